@@ -1,10 +1,10 @@
 #include "agent/cluster/vip.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "common/base/ip_address.h"
 
 /* NULL: it has none, or is unreachable. */
 static const Mha__VipState *vip_of(const struct policy_input *input, const struct policy_node *node)
@@ -28,10 +28,10 @@ static const char *obstacle(const struct policy_input *input)
 bool policy_request_vip(const struct policy_input *input, const char *address,
                         struct cluster_command *command, char *error, size_t size)
 {
-    struct in_addr binary;
+    struct ip_address parsed;
 
-    if (inet_pton(AF_INET, address, &binary) != 1) {
-        snprintf(error, size, "\"%.64s\" is not an IPv4 address, such as 192.0.2.50", address);
+    if (!ip_address_parse(address, &parsed)) {
+        snprintf(error, size, "\"%.64s\" is not " IP_ADDRESS_WANTED, address);
         return false;
     }
     if (obstacle(input)) {
@@ -41,7 +41,7 @@ bool policy_request_vip(const struct policy_input *input, const char *address,
     if (!policy_has_level(input, LEVEL_OPERATIONS, error, size))
         return false;
     *command = (struct cluster_command){.kind = COMMAND_VIP};
-    snprintf(command->vip.address, sizeof command->vip.address, "%s", address);
+    ip_address_print(&parsed, command->vip.address);
     for (unsigned i = 0; i < input->node_count && command->vip.count < CLUSTER_VIP_NODES_MAX; i++)
         if (!input->nodes[i].arbiter && input->nodes[i].id)
             command->vip.awaited[command->vip.count++] = input->nodes[i].id;

@@ -93,6 +93,11 @@ static bool judge_host(const struct admission_cluster *cluster, const Mha__JoinR
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "mha4rdb %.20s is too old for this cluster; install the version that %s runs",
                  asked->program_version, cluster->self);
+    else if (cluster->new_vips && !asked->arbiter && !asked->knows_vips)
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "mha4rdb %.20s there knows only one virtual IP, of IPv4, and this cluster has others; "
+                 "install the version that %s runs",
+                 asked->program_version, cluster->self);
     else if (strlen(asked->name) >= GROUP_NAME_BYTES || !group_name_valid(asked->name))
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "\"%.80s\" cannot be a node's name: use letters, digits, \"_\", \".\" and \"-\", %d at "

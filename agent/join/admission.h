@@ -41,6 +41,7 @@ struct admission_cluster {
     const char *self;        /* the node that invites */
     const char *server_kind; /* mariadb, mysql */
     bool galera;
+    bool new_vips; /* several virtual IPs, or one of IPv6 */
     bool accounts_per_node;
     unsigned data_max;
     unsigned level;   /* the feature level in force */

@@ -16,7 +16,7 @@
 #include "common/net/invitation.h"
 
 #define FORWARD_TIMEOUT_US 3000000u
-#define USUAL_PORT ":7420"
+#define USUAL_PORT 7420
 
 /* One code. */
 struct invited {
@@ -348,9 +348,12 @@ static struct admission_cluster describe_cluster(struct agent *agent,
                                                  struct group_member members[GROUP_TOLD_MAX])
 {
     const struct db_kind *kind = agent->settings->database.kind;
+    const struct vip_settings *vips = &agent->settings->vips;
     const struct admission_cluster cluster = {.self = agent->settings->group.node,
                                               .server_kind = kind->mariadb ? "mariadb" : kind->name,
                                               .galera = kind->galera,
+                                              .new_vips = vips->additional.count || vips->readers.count ||
+                                                          strchr(agent->settings->vip_address, ':'),
                                               .accounts_per_node =
                                                   db_distinguishes_nodes(&agent->settings->database),
                                               .data_max = AGENT_DATA_NODES_MAX,
@@ -435,15 +438,14 @@ static void on_closed(void *context, struct net_conn *conn, const char *why)
 static void describe_address(const struct agent *agent, char *out, size_t size)
 {
     const struct group_settings *group = &agent->settings->group;
-    size_t length;
+    char host[GROUP_ADDRESS_BYTES];
+    unsigned port;
 
     for (unsigned i = 0; i < group->node_count; i++)
         if (strcmp(group->nodes[i].name, group->node) == 0)
             snprintf(out, size, "%s", group->nodes[i].address);
-    length = strlen(out);
-    if (out[0] != '[' && length > strlen(USUAL_PORT) &&
-        strcmp(out + length - strlen(USUAL_PORT), USUAL_PORT) == 0)
-        out[length - strlen(USUAL_PORT)] = '\0';
+    if (config_parse_address(out, host, sizeof host, &port) && port == USUAL_PORT)
+        snprintf(out, size, "%s", host);
 }
 
 static enum error_code open_code(struct invited *invited, char text[INVITATION_TEXT_BYTES], struct error *err)

@@ -15,7 +15,10 @@
 
 struct join_settings {
     char key[2 * NET_KEY_BYTES + 1];
-    char vip[VIP_ADDRESS_BYTES + 8];
+    unsigned vip_count;
+    char vip_texts[VIP_ADDRESSES_MAX][VIP_ADDRESS_BYTES + 8];
+    Mha__JoinVip vips[VIP_ADDRESSES_MAX];
+    Mha__JoinVip *vip_pointers[VIP_ADDRESSES_MAX];
     char agent_password[DB_TEXT_BYTES];
     char replication_password[DB_TEXT_BYTES];
     struct group_member members[GROUP_TOLD_MAX];
@@ -118,16 +121,40 @@ static void add_members(struct join_settings *all, const struct agent *agent, Mh
     }
 }
 
-static void add_vip(struct join_settings *all, const struct agent *agent, Mha__JoinReply *reply)
+/* In the order of agent->addresses. */
+static void add_vip(struct join_settings *all, const struct agent *agent, const char *address, bool reader)
 {
-    const struct vip_state *vip = agent->vip ? vip_get_state(agent->vip) : NULL;
+    unsigned i = all->vip_count++;
+    const struct vip_state *state = i < agent->address_count ? vip_get_state(agent->addresses[i].vip) : NULL;
+    Mha__JoinVip *vip = all->vip_pointers[i] = &all->vips[i];
+
+    mha__join_vip__init(vip);
+    vip->address = all->vip_texts[i];
+    vip->reader = reader;
+    vip->routed = state && strcmp(state->interface, "lo") == 0;
+    snprintf(vip->address, sizeof all->vip_texts[i], "%s", address);
+    if (state && state->prefix_length)
+        text_append(vip->address, sizeof all->vip_texts[i], "/%u", state->prefix_length);
+}
+
+static void add_vips(struct join_settings *all, const struct agent *agent, Mha__JoinReply *reply)
+{
+    const struct vip_settings *vips = &agent->settings->vips;
     bool changing = cluster_vip_awaits(&agent->state.vip, group_id(agent->group));
 
-    snprintf(all->vip, sizeof all->vip, "%s",
-             changing ? agent->state.vip.address : agent->settings->vip_address);
-    if (vip && vip->prefix_length)
-        snprintf(strchr(all->vip, '\0'), 8, "/%u", vip->prefix_length % 1000);
-    reply->vip = all->vip;
+    add_vip(all, agent, changing ? agent->state.vip.address : agent->settings->vip_address, false);
+    for (unsigned i = 0; i < vips->additional.count; i++)
+        add_vip(all, agent, vips->additional.addresses[i], false);
+    for (unsigned i = 0; i < vips->readers.count; i++)
+        add_vip(all, agent, vips->readers.addresses[i], true);
+    reply->vip = all->vips[0].address;
+    reply->vip_routed = all->vips[0].routed;
+    reply->other_vips = all->vip_pointers + 1;
+    reply->n_other_vips = all->vip_count - 1;
+    if (!vips->readers.count)
+        return;
+    add(all, "vip.reader_lag_most_ms", "%u", vips->reader_lag_most_ms);
+    add(all, "vip.readers_fall_back", "%s", vips->readers_fall_back ? "true" : "false");
 }
 
 static ProtobufCBinaryData read_file(const char *path, char *buffer, size_t size)
@@ -172,7 +199,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
     if (settings->database.kind->galera)
         add_galera(all, agent, reply);
     if (!arbiter) {
-        add_vip(all, agent, reply);
+        add_vips(all, agent, reply);
         reply->server_kind = (char *)settings->database.kind->name;
         reply->gives_configuration = true;
         add_database_hosts(all, settings);

@@ -1,5 +1,6 @@
 #include "client/ctl/arbiter_host.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
@@ -14,6 +15,7 @@
 #include "client/setup/units.h"
 #include "common/base/config.h"
 #include "common/base/io.h"
+#include "common/base/ip_address.h"
 #include "common/base/message.h"
 #include "common/group/membership.h"
 
@@ -264,10 +266,25 @@ static enum error_code check_name(const struct change *change, const struct setu
     return ERR_OK;
 }
 
+static bool needs_ipv6(const struct setup_spec *spec)
+{
+    for (unsigned i = 0; i < spec->node_count; i++)
+        if (strcmp(spec->nodes[i].name, spec->node) == 0 && spec->nodes[i].address[0] == '[')
+            return true;
+    return spec->ipv6;
+}
+
 static enum error_code render(struct change *change, const struct setup_spec *spec, struct error *err)
 {
     char listen[SETUP_ADDRESS_BYTES];
 
+    if (change->old.data && !change->listed && needs_ipv6(spec) &&
+        conf_get(change->old.data, "listen", listen, sizeof listen) && isdigit((unsigned char)listen[0]))
+        return error_set(
+            err, ERR_REFUSED,
+            "this arbiter listens on %s, but \"%s\" uses IPv6: set listen = \"*:%u\" in " FILES_ARBITER
+            ", which serves both families, and run: systemctl restart " UNIT,
+            listen, spec->cluster, setup_arbiter_port());
     if (change->old.data) {
         if (arbiter_conf_set(&change->text, spec))
             return ERR_OK;
@@ -278,7 +295,7 @@ static enum error_code render(struct change *change, const struct setup_spec *sp
     }
     if (file_read_sample("arbiter.conf", &change->text, err) != ERR_OK)
         return err->code;
-    snprintf(listen, sizeof listen, "0.0.0.0:%u", setup_own_port(spec));
+    ip_host_print_port(needs_ipv6(spec) ? "*" : "0.0.0.0", setup_own_port(spec), listen, sizeof listen);
     conf_set_string(&change->text, "listen", listen);
     render_arbiter(&(struct rendering){.spec = spec}, true, &change->text);
     return ERR_OK;

@@ -13,7 +13,8 @@
 
 const struct ctl_verb ctl_verbs[] = {
     {"setup",
-     "--cluster NAME --vip ADDRESS [--node NAME] [--interface NAME] [--server UNIT] [--no-tls] [--yes] "
+     "--cluster NAME --vip ADDRESS... [--reader-vip ADDRESS]... [--node NAME] [--address ADDRESS] "
+     "[--interface NAME|ADDRESS=NAME]... [--server UNIT] [--no-tls] [--yes] "
      "[--galera] [--several-writers] "
      "[--dry-run] [--from REPOSITORY --key FILE [--to TARGET] [--line NUMBER] [--rclone-config FILE]]",
      "start a new cluster on this host", ctl_setup},
@@ -65,7 +66,8 @@ const struct ctl_verb ctl_verbs[] = {
     {"list", "", "the same as member list", ctl_list},
     {"invite", "[--arbiter] [--replace NODE]", "create a code that lets one new host join", ctl_invite},
     {"join",
-     "HOST --code CODE [--arbiter] [--node NAME] [--address ADDRESS] [--interface NAME] [--server UNIT] "
+     "HOST --code CODE [--arbiter] [--node NAME] [--address ADDRESS] [--interface NAME|ADDRESS=NAME]... "
+     "[--server UNIT] "
      "[--keep-settings] [--dry-run] [--from REPOSITORY --key FILE [--rclone-config FILE]]",
      "add this host to the cluster of HOST", ctl_join},
     {"key",
@@ -201,6 +203,12 @@ bool ctl_read_words(struct ctl *ctl, int argc, char **argv, const struct ctl_opt
             return false;
         if (option->value)
             *option->value = value;
+        if (option->values && option->values->count == CTL_VALUES_MAX) {
+            fprintf(ctl->err, "mhactl %s: --%s is given too often\n", argv[0], option->name);
+            return false;
+        }
+        if (option->values)
+            option->values->values[option->values->count++] = value;
     }
     if (ctl->local && ctl->endpoints) {
         fprintf(ctl->err, "mhactl %s: this command works only on the local host; omit --endpoints\n",

@@ -96,16 +96,23 @@ enum ctl_exit ctl_fail(const struct ctl *ctl, enum ctl_exit status, const char *
 
 /* ---- arguments (ctl.c) ---- */
 
+#define CTL_VALUES_MAX 32
+struct ctl_values {
+    unsigned count;
+    const char *values[CTL_VALUES_MAX];
+};
+
 /* Reads the options that stand after the verb: the common ones (-s, -o, --timeout) into *ctl, a verb's own
- * into its list. `value` takes a text, `number` milliseconds from 1 to 86400000, `flag` neither. The list
- * ends with name NULL, or is NULL. A verb's own option comes before a common one of the same name. false: a
- * mistake, already explained on ctl->err. */
+ * into its list. `value` takes a text, `values` one for each time that it is given, `number` milliseconds
+ * from 1 to 86400000, `flag` nothing. The list ends with name NULL, or is NULL. A verb's own option comes
+ * before a common one of the same name. false: a mistake, already explained on ctl->err. */
 struct ctl_option {
     const char *name; /* without the dashes */
     char letter;      /* 0: none */
     const char **value;
     uint32_t *number;
     bool *flag;
+    struct ctl_values *values;
 };
 bool ctl_read_options(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options);
 /* The same, among other words. Those, and all after "--", are moved to argv[1...]; *count, 0 at first, says

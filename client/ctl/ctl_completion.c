@@ -56,6 +56,8 @@ static void print_cases(FILE *out, const char *files)
         "--at|--tries|--priority|--time-limit|--tube|--after|--zone|--allow|--port) ;;\n"
         "--key|--socket|-s|--from|--file|--input) %s; return ;;\n"
         "--timeout|--reason|--endpoints|--name|--cluster|--code|--length|--wait|--rate|--vip|--address) ;;\n"
+        "--reader-vip) ;;\n"
+        "--interface) found=$(ls /sys/class/net 2>/dev/null) ;;\n"
         "*)\n"
         "\tcase $verb in\n"
         "\t'') found='",

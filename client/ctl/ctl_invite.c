@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "client/ctl/ctl.h"
+#include "common/base/shell.h"
 #include "common/status/galera.h"
 
 #define INVITE_COMMAND_BYTES 400
@@ -11,6 +12,7 @@ static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, const char *r
                                     char command[INVITE_COMMAND_BYTES], Mha__ControlReply **reply)
 {
     Mha__InviteRequest invite = MHA__INVITE_REQUEST__INIT;
+    struct text host = {0};
     enum ctl_exit result;
 
     invite.arbiter = arbiter;
@@ -25,8 +27,11 @@ static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, const char *r
         *reply = NULL;
         return CTL_REFUSED;
     }
-    snprintf(command, INVITE_COMMAND_BYTES, "mhactl join %s --code %s%s", (*reply)->invitation->address,
-             (*reply)->invitation->code, arbiter ? " --arbiter" : "");
+    shell_add_word(&host, "", (*reply)->invitation->address); /* brackets are a pattern */
+    snprintf(command, INVITE_COMMAND_BYTES, "mhactl join %s --code %s%s",
+             host.failed ? (*reply)->invitation->address : host.data, (*reply)->invitation->code,
+             arbiter ? " --arbiter" : "");
+    text_free(&host);
     return CTL_OK;
 }
 

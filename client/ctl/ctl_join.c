@@ -18,14 +18,12 @@ static enum ctl_exit gather_local(struct joining *joining)
 
     spec->role = joining->arbiter ? SETUP_ARBITER : SETUP_DATABASE;
     if (join_find_listener(joining->host, joining->code, &joining->listener, &err) != ERR_OK ||
-        setup_find(spec->role, joining->listener.ip, joining->server, &joining->here, &err) != ERR_OK)
+        setup_find(spec->role, joining->listener.ip, "", joining->server, &joining->here, &err) != ERR_OK)
         return join_fail(joining, &err);
     snprintf(spec->node, sizeof spec->node, "%s", joining->node[0] ? joining->node : joining->here.node);
-    snprintf(spec->interface, sizeof spec->interface, "%s", joining->interface);
-    snprintf(joining->own_address, sizeof joining->own_address,
-             strchr(joining->address, ':') ? "%s" : "%s:%u",
-             joining->address[0] ? joining->address : joining->here.address,
-             joining->arbiter ? setup_arbiter_port() : SETUP_PORT);
+    join_add_port(joining->address[0] ? joining->address : joining->here.address,
+                  joining->arbiter ? setup_arbiter_port() : SETUP_PORT, joining->own_address,
+                  sizeof joining->own_address);
     return CTL_OK;
 }
 
@@ -142,7 +140,7 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
                                          {.name = "arbiter", .flag = &joining->arbiter},
                                          {.name = "node", .value = &joining->node},
                                          {.name = "address", .value = &joining->address},
-                                         {.name = "interface", .value = &joining->interface},
+                                         {.name = "interface", .values = &joining->interfaces},
                                          {.name = "server", .value = &joining->server},
                                          {.name = "keep-settings", .flag = &joining->keep_settings},
                                          {.name = "from", .value = &joining->source.from},
@@ -173,7 +171,7 @@ static bool read_arguments(struct joining *joining, int argc, char **argv)
 
 enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
 {
-    struct joining joining = {.ctl = ctl, .node = "", .address = "", .interface = "", .server = ""};
+    struct joining joining = {.ctl = ctl, .node = "", .address = "", .server = ""};
     struct error err;
     enum ctl_exit result;
 

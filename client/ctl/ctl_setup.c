@@ -8,6 +8,7 @@
 #include "client/setup/galera.h"
 #include "client/setup/notice.h"
 #include "client/setup/setup.h"
+#include "client/setup/vips.h"
 #include "common/base/clock.h"
 #include "common/base/shell.h"
 
@@ -18,7 +19,7 @@
 struct choices {
     bool dry_run, no_tls, yes, galera, several_writers;
     const char *server;
-    const char *prefix; /* what follows the address in --vip: "/24", or "" */
+    const char *address; /* this host's own; "": it is found */
     struct backup_source source;
 };
 
@@ -69,19 +70,6 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
     }
 }
 
-/* People write an address as `ip address` shows it. vipd gets /32 either way: its sample says why. */
-static enum error_code check_prefix(const char *prefix, const struct setup_spec *spec,
-                                    const struct setup_host *host, struct error *err)
-{
-    char own[16];
-
-    snprintf(own, sizeof own, "/%u", host->prefix);
-    if (!prefix[0] || strcmp(prefix, own) == 0 || strcmp(prefix, "/32") == 0)
-        return ERR_OK;
-    return error_set(err, ERR_INVALID, "this host is %s%s: give the virtual IP without %s, as --vip %s",
-                     host->address, own, prefix, spec->vip);
-}
-
 static bool confirm(struct ctl *ctl, const struct setup_host *host)
 {
     char line[64], word[8];
@@ -115,10 +103,9 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
     struct setup_host host;
     struct setup_plan *plan;
     struct error err;
-    enum error_code code = setup_find(SETUP_FIRST, spec->vip, choices->server, &host, &err);
+    enum error_code code =
+        setup_find(SETUP_FIRST, spec->vips[0].address, choices->address, choices->server, &host, &err);
 
-    if (code == ERR_OK)
-        code = check_prefix(choices->prefix, spec, &host, &err);
     if (code == ERR_OK && host.agent_configured)
         take_members(ctl, spec);
     if (code == ERR_OK)
@@ -141,7 +128,7 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
         plan_notice(plan,
                     "Applications should connect to %s, because this server will not always be the primary. "
                     "Once another database host has joined, each commit waits for a replica.",
-                    spec->vip);
+                    spec->vips[0].address);
     if (setup_plan_steps(plan) == 0)
         fprintf(ctl->out, "This host is already set up: nothing was changed.\n");
     else
@@ -167,14 +154,27 @@ static void print_after_restore(const struct backup_source *source, FILE *out)
     text_free(&options);
 }
 
+static enum error_code take_vips(struct setup_spec *spec, const struct ctl_values *vips, bool readers,
+                                 struct error *err)
+{
+    enum error_code code = ERR_OK;
+
+    for (unsigned i = 0; i < vips->count && code == ERR_OK; i++)
+        code = vips_add(spec, vips->values[i], readers, err);
+    return code;
+}
+
 enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
 {
-    const char *cluster = "", *vip = "", *node = "", *interface = "";
-    struct choices choices = {.server = ""};
+    const char *cluster = "", *node = "";
+    struct ctl_values vips = {0}, readers = {0}, interfaces = {0};
+    struct choices choices = {.server = "", .address = ""};
     const struct ctl_option options[] = {{.name = "cluster", .value = &cluster},
-                                         {.name = "vip", .value = &vip},
+                                         {.name = "vip", .values = &vips},
+                                         {.name = "reader-vip", .values = &readers},
+                                         {.name = "address", .value = &choices.address},
                                          {.name = "node", .value = &node},
-                                         {.name = "interface", .value = &interface},
+                                         {.name = "interface", .values = &interfaces},
                                          {.name = "server", .value = &choices.server},
                                          {.name = "from", .value = &choices.source.from},
                                          {.name = "key", .value = &choices.source.key},
@@ -193,17 +193,16 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
 
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
-    if (!cluster[0] || !vip[0] || vip[0] == '/')
+    if (!cluster[0] || !vips.count || strchr("/", vips.values[0][0]))
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
                         "mhactl setup --cluster shop --vip 192.0.2.10\n");
-    if (source_check_options(&choices.source, &err) != ERR_OK)
+    if (source_check_options(&choices.source, &err) || take_vips(&spec, &vips, false, &err) ||
+        take_vips(&spec, &readers, true, &err) ||
+        vips_name_interfaces(&spec, interfaces.values, interfaces.count, &err))
         return fail(ctl, &err);
     snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
-    choices.prefix = strchrnul(vip, '/');
-    snprintf(spec.vip, sizeof spec.vip, "%.*s", (int)(choices.prefix - vip), vip);
     snprintf(spec.node, sizeof spec.node, "%s", node);
-    snprintf(spec.interface, sizeof spec.interface, "%s", interface);
     result = set_up(ctl, &spec, &choices);
     bool galera = spec.galera.on;
     explicit_bzero(&spec, sizeof spec);

@@ -1,4 +1,3 @@
-#include <arpa/inet.h>
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
@@ -7,6 +6,7 @@
 #include "client/setup/files.h"
 #include "client/setup/run.h"
 #include "client/setup/vip_edit.h"
+#include "common/base/ip_address.h"
 
 #define PACKET_BYTES_MAX 4096 /* vipd.proto */
 #define REQUEST_MS 5000       /* a check is not acted on when it is older */
@@ -74,7 +74,8 @@ static enum ctl_exit serve(struct ctl *ctl, int argc, char **argv)
 enum ctl_exit ctl_vip(struct ctl *ctl, int argc, char **argv)
 {
     Mha__VipSetRequest request = MHA__VIP_SET_REQUEST__INIT;
-    struct in_addr binary;
+    char text[IP_ADDRESS_TEXT_BYTES];
+    struct ip_address address;
 
     if (argc >= 2 && strcmp(argv[1], "serve") == 0)
         return serve(ctl, argc - 1, argv + 1);
@@ -85,10 +86,12 @@ enum ctl_exit ctl_vip(struct ctl *ctl, int argc, char **argv)
     argv[2] = argv[0];
     if (!ctl_read_options(ctl, argc - 2, argv + 2, NULL))
         return CTL_USAGE;
-    if (inet_pton(AF_INET, request.address, &binary) != 1)
+    if (!ip_address_parse(request.address, &address))
         return ctl_fail(ctl, CTL_USAGE, "mhactl vip set: \"%s\" %s\n", request.address,
                         strchr(request.address, '/')
                             ? "has a prefix length; leave it out, as each host keeps the one in its vipd.conf"
-                            : "is not an IPv4 address, such as 192.0.2.50");
+                            : "is not " IP_ADDRESS_WANTED);
+    ip_address_print(&address, text);
+    request.address = text;
     return ctl_command(ctl, &request.base, CTL_COMMAND_TIMEOUT_MS);
 }

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "common/base/message.h"
 #include "common/base/text.h"
 #include "common/net/client_key.h"
@@ -49,6 +50,8 @@ bool endpoints_next(const char **list, char endpoint[ENDPOINT_BYTES])
 {
     const char *at = *list + strspn(*list, ", "), *colon;
     size_t length = strcspn(at, ", ");
+    char text[IP_ADDRESS_TEXT_BYTES];
+    struct ip_address address;
 
     *list = at + length;
     if (length == 0)
@@ -57,7 +60,9 @@ bool endpoints_next(const char **list, char endpoint[ENDPOINT_BYTES])
         length = ENDPOINT_BYTES - 16; /* no name is that long: it will not be found */
     snprintf(endpoint, ENDPOINT_BYTES, "%.*s", (int)length, at);
     colon = strrchr(endpoint, ':');
-    if (!colon || strchr(colon, ']')) /* "[::1]" */
+    if (ip_address_parse(endpoint, &address))
+        ip_host_print_port(ip_address_print(&address, text), CLIENT_KEY_PORT, endpoint, ENDPOINT_BYTES);
+    else if (!colon || strchr(colon, ']'))
         snprintf(endpoint + length, 16, ":%d", CLIENT_KEY_PORT);
     return true;
 }

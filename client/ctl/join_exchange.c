@@ -1,6 +1,5 @@
 #include "client/ctl/join_exchange.h"
 
-#include <arpa/inet.h>
 #include <netdb.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
@@ -11,35 +10,80 @@
 #include "common/base/clock.h"
 #include "common/base/config.h"
 #include "common/base/io.h"
+#include "common/base/ip_address.h"
 #include "common/base/message.h"
 #include "common/net/dial.h"
 #include "common/net/stream.h"
 
-#define NAMESAKE_MS 2000
+#define KNOCK_MS 2000
 
 /* ---- where to ---- */
 
-static enum error_code resolve(struct join_listener *listener, const char *host, struct error *err)
+static bool accepts(const char *host, unsigned port, int family)
+{
+    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_family = family}, *found;
+    struct error ignored;
+    char service[16];
+    int fd;
+
+    snprintf(service, sizeof service, "%u", port);
+    if (getaddrinfo(host, service, &hints, &found) != 0)
+        return false;
+    struct endpoint_timeout timeout = {host, "", clock_now_us() + MS_TO_US(KNOCK_MS)};
+    const struct net_stream_waiter waiter = {endpoint_wait, &timeout};
+    bool accepted = dial_any(found, host, &waiter, &fd, &ignored) == ERR_OK;
+    io_close(&fd);
+    freeaddrinfo(found);
+    return accepted;
+}
+
+/* This host's own address will be of the same family, so it must be the one that the members use. */
+static enum error_code resolve(struct join_listener *listener, const char *host, unsigned port,
+                               struct error *err)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
+    struct ip_address ipv4 = {0}, ipv6 = {0};
     int result = getaddrinfo(host, NULL, &hints, &found);
 
     if (result != 0)
         return error_set(err, ERR_INVALID, "%s: %s; give the address of a member of the cluster", host,
                          gai_strerror(result));
-    const struct addrinfo *best = found; /* setup finds this host's address by the route to an IPv4 one */
-    while (best->ai_family != AF_INET && best->ai_next)
-        best = best->ai_next;
-    result = getnameinfo(best->ai_addr, best->ai_addrlen, listener->ip, sizeof listener->ip, NULL, 0,
-                         NI_NUMERICHOST);
+    for (const struct addrinfo *at = found; at; at = at->ai_next) {
+        struct ip_address address = ip_address_from_socket(at->ai_addr);
+        struct ip_address *first = address.family == AF_INET ? &ipv4 : &ipv6;
+        if (!first->family && !ip_address_needs_zone(&address))
+            *first = address;
+    }
     freeaddrinfo(found);
-    return result == 0 ? ERR_OK : error_set(err, ERR_INVALID, "%s: %s", host, gai_strerror(result));
+    if (!ipv4.family && !ipv6.family)
+        return error_set(err, ERR_INVALID, "%s is link-local; give the address that `mhactl invite` prints",
+                         host);
+    bool only_ipv6 =
+        !ipv4.family || (ipv6.family && !accepts(host, port, AF_INET) && accepts(host, port, AF_INET6));
+    ip_address_print(only_ipv6 ? &ipv6 : &ipv4, listener->ip);
+    return ERR_OK;
+}
+
+void join_add_port(const char *host, unsigned port, char *out, size_t size)
+{
+    char name[256];
+    struct ip_address address;
+
+    if (!config_parse_address(host, name, sizeof name, &port))
+        snprintf(name, sizeof name, "%s", host);
+    if (ip_address_parse(name, &address))
+        ip_address_print(&address, name);
+    else if (strchr(host, ':')) { /* a name with its port, or a mistake that the caller finds */
+        snprintf(out, size, "%s", host);
+        return;
+    }
+    ip_host_print_port(name, port, out, size);
 }
 
 enum error_code join_find_listener(const char *host, const char *code, struct join_listener *out,
                                    struct error *err)
 {
-    uint8_t secret[INVITATION_BYTES], binary[sizeof(struct in6_addr)];
+    uint8_t secret[INVITATION_BYTES];
     char name[256];
     unsigned port;
     enum error_code failed = invitation_read(code, secret, err);
@@ -48,17 +92,12 @@ enum error_code join_find_listener(const char *host, const char *code, struct jo
         return failed;
     invitation_derive(secret, out->identity, out->key);
     OPENSSL_cleanse(secret, sizeof secret);
-    if (inet_pton(AF_INET6, host, binary) == 1)
-        snprintf(out->address, sizeof out->address, "[%s]:%d", host, JOIN_PORT);
-    else if (strchr(host, ':'))
-        snprintf(out->address, sizeof out->address, "%s", host);
-    else
-        snprintf(out->address, sizeof out->address, "%s:%d", host, JOIN_PORT);
+    join_add_port(host, JOIN_PORT, out->address, sizeof out->address);
     if (strlen(host) >= sizeof name || !config_parse_address(out->address, name, sizeof name, &port) ||
         port == 0)
         return error_set(err, ERR_INVALID,
                          "\"%.200s\" is not a valid host; give a name, an address or host:port", host);
-    return resolve(out, name, err);
+    return resolve(out, name, port, err);
 }
 
 /* ---- the question ---- */
@@ -117,18 +156,5 @@ enum error_code join_ask(const struct join_listener *listener, const Mha__JoinRe
 
 bool join_namesake_runs(const Mha__JoinReply *reply)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
-    struct error ignored;
-    char port[16];
-    int fd;
-
-    snprintf(port, sizeof port, "%u", reply->namesake_port);
-    if (!reply->namesake_host[0] || getaddrinfo(reply->namesake_host, port, &hints, &found) != 0)
-        return false;
-    struct endpoint_timeout timeout = {reply->namesake_host, "", clock_now_us() + MS_TO_US(NAMESAKE_MS)};
-    const struct net_stream_waiter waiter = {endpoint_wait, &timeout};
-    bool runs = dial_any(found, reply->namesake_host, &waiter, &fd, &ignored) == ERR_OK;
-    io_close(&fd);
-    freeaddrinfo(found);
-    return runs;
+    return reply->namesake_host[0] && accepts(reply->namesake_host, reply->namesake_port, AF_UNSPEC);
 }

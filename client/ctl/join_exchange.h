@@ -12,11 +12,13 @@
 /* The agent to ask, and the code. */
 struct join_listener {
     char address[280]; /* host:port */
-    char ip[64];       /* an address of that name: IPv4 if it has one */
+    char ip[64];       /* an address of that name: IPv4, unless only IPv6 responds */
     char identity[NET_CLUSTER_BYTES];
     uint8_t key[NET_KEY_BYTES];
 };
 
+/* "host:port" from a name or an address that may have a port already; an address gets its one spelling. */
+void join_add_port(const char *host, unsigned port, char *out, size_t size);
 /* `host` is a name or an address, with or without a port. ERR_INVALID: it, or the code, has a mistake. */
 enum error_code join_find_listener(const char *host, const char *code, struct join_listener *out,
                                    struct error *err);

@@ -5,6 +5,7 @@
 #include "client/ctl/joining.h"
 #include "client/setup/galera.h"
 #include "client/setup/plan.h"
+#include "client/setup/vips.h"
 #include "common/base/clock.h"
 
 #define ENTER_US (60 * 1000000ull)
@@ -33,6 +34,7 @@ static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mh
     request.step = step;
     request.takes_over = true;
     request.knows_galera = true;
+    request.knows_vips = true;
     request.name = (char *)joining->spec.node;
     request.address = (char *)joining->own_address;
     request.arbiter = joining->arbiter;
@@ -81,6 +83,29 @@ static bool take_galera(struct setup_galera *galera, const Mha__JoinGalera *told
            take_bytes(galera->certificate, sizeof galera->certificate, told->certificate);
 }
 
+/* Interfaces have other names on other hosts, except the loopback. */
+static enum error_code take_vips(struct joining *joining, const Mha__JoinReply *reply, struct error *err)
+{
+    struct setup_spec *spec = &joining->spec;
+
+    if (joining->arbiter)
+        return ERR_OK;
+    if (!reply->vip[0])
+        return error_set(err, ERR_INVALID,
+                         "the cluster has no virtual IP: set this host up by hand, see mha4rdb(7)");
+    if (vips_add(spec, reply->vip, false, err) != ERR_OK)
+        return err->code;
+    for (size_t i = 0; i < reply->n_other_vips; i++)
+        if (vips_add(spec, reply->other_vips[i]->address, reply->other_vips[i]->reader, err) != ERR_OK)
+            return err->code;
+    if (vips_name_interfaces(spec, joining->interfaces.values, joining->interfaces.count, err) != ERR_OK)
+        return err->code;
+    for (unsigned i = 0; i < spec->vip_count; i++)
+        if (!spec->vips[i].interface[0] && (i ? reply->other_vips[i - 1]->routed : reply->vip_routed))
+            strcpy(spec->vips[i].interface, NETWORK_LOOPBACK);
+    return ERR_OK;
+}
+
 /* false: something does not fit. */
 static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
 {
@@ -89,7 +114,6 @@ static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
         take_text(spec->cluster, sizeof spec->cluster, reply->cluster) &&
         take_text(joining->replaces, sizeof joining->replaces, reply->replaces) &&
         take_text(spec->key, sizeof spec->key, reply->key) &&
-        take_text(spec->vip, sizeof spec->vip, reply->vip) &&
         take_text(spec->agent_password, sizeof spec->agent_password, reply->agent_password) &&
         take_text(spec->replication_password, sizeof spec->replication_password, reply->replication_password);
 
@@ -127,7 +151,7 @@ enum ctl_exit join_get_settings(struct joining *joining)
     if (reply->error[0]) {
         fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->listener.address, reply->error);
         result = CTL_REFUSED;
-    } else if (strcmp(reply->namesake_host, joining->here.address) != 0 && join_namesake_runs(reply)) {
+    } else if (!ip_host_equal(reply->namesake_host, joining->here.address) && join_namesake_runs(reply)) {
         result =
             ctl_fail(joining->ctl, CTL_REFUSED,
                      "mhactl join: the database server of the old %s is still running at %s, and both would "
@@ -138,6 +162,8 @@ enum ctl_exit join_get_settings(struct joining *joining)
                 "mhactl join: the settings of %s are too large; set this host up by hand, see mha4rdb(7)\n",
                 joining->listener.address);
         result = CTL_REFUSED;
+    } else if (take_vips(joining, reply, &err) != ERR_OK) {
+        result = join_fail(joining, &err);
     }
     joining->gives_configuration = reply->gives_configuration;
     joining->uses_jobs = reply->uses_jobs;

@@ -1,10 +1,10 @@
 /* Follows a joining host from its admission until it is ready. */
-#include <arpa/inet.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "client/ctl/joining.h"
 #include "client/setup/garbd.h"
+#include "client/setup/vips.h"
 #include "common/base/clock.h"
 
 #define REPLICATES_US (600 * 1000000ull) /* not counting a copy of the data that is advancing */
@@ -188,11 +188,10 @@ static enum ctl_exit wait_until_ready(const struct joining *joining, bool last)
 static void mention_subnet(const struct joining *joining)
 {
     const struct setup_host *here = &joining->here;
-    struct in_addr own, other;
+    struct ip_address own, other;
 
-    if (here->prefix && inet_pton(AF_INET, here->address, &own) == 1 &&
-        inet_pton(AF_INET, joining->listener.ip, &other) == 1 &&
-        ntohl(own.s_addr ^ other.s_addr) >> (32 - here->prefix))
+    if (!vip_is_routed(&joining->spec.vips[0]) && ip_address_parse(here->address, &own) &&
+        ip_address_parse(joining->listener.ip, &other) && !ip_address_in_network(&other, &own, here->prefix))
         fprintf(joining->ctl->err,
                 "This host (%s/%u) is in another subnet than %s, and setup allows replication only within "
                 "one; to change that, see join in mhactl(1).\n",

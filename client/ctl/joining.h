@@ -11,7 +11,8 @@
 
 struct joining {
     struct ctl *ctl;
-    const char *host, *node, *address, *interface, *server;
+    const char *host, *node, *address, *server;
+    struct ctl_values interfaces;
     char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
     bool arbiter, dry_run;
     bool runs_garbd;

@@ -133,7 +133,8 @@ enum error_code setup_arbiter_check_beside(const struct setup_spec *spec, struct
                 "this host is the arbiter of a cluster named \"%s\"; first run: mhactl leave --cluster %s",
                 spec->cluster, spec->cluster);
         else if (port_of(listen) == setup_own_port(spec) &&
-                 (strncmp(listen, "0.0.0.0:", 8) == 0 || strncmp(listen, "[::]:", 5) == 0))
+                 (strncmp(listen, "0.0.0.0:", 8) == 0 || strncmp(listen, "[::]:", 5) == 0 ||
+                  listen[0] == '*'))
             code = error_set(
                 err, ERR_REFUSED,
                 "this host's arbiter listens on %s, so an agent needs another port: %smhactl join ... "

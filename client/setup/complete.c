@@ -1,5 +1,4 @@
 /* What a spec left open, and whether it makes sense. */
-#include <arpa/inet.h>
 #include <ctype.h>
 #include <net/if.h>
 #include <string.h>
@@ -9,6 +8,7 @@
 #include "client/ctl/ctl.h"
 #include "client/setup/files.h"
 #include "client/setup/postgresql.h"
+#include "client/setup/vips.h"
 #include "common/base/edit.h"
 #include "common/base/secret.h"
 
@@ -78,11 +78,10 @@ static enum error_code same_or_fill(const char *conf, const char *key, char *out
                                     struct error *err)
 {
     char value[SETUP_PATH_BYTES];
-    size_t length = strcspn(out, "/"); /* an address may have a prefix length */
 
     if (!conf_get(conf, key, value, sizeof value))
         return error_set(err, ERR_INVALID, "%s: %s is missing", FILES_AGENT, key);
-    if (out[0] && (strcspn(value, "/") != length || strncmp(out, value, length) != 0))
+    if (out[0] && !ip_host_equal(out, value))
         return error_set(err, ERR_REFUSED,
                          "this host is already set up, with %s = \"%s\" in %s: change it there, or run "
                          "`mhactl leave` first",
@@ -111,6 +110,19 @@ static void read_nodes(const char *conf, struct setup_spec *spec)
     }
 }
 
+static enum error_code read_vips(const char *conf, struct setup_spec *spec, struct error *err)
+{
+    struct setup_vip *first = &spec->vips[0];
+    struct text vipd = {0};
+    enum error_code code = same_or_fill(conf, "vip.address", first->address, sizeof first->address, err);
+
+    if (code == ERR_OK)
+        code =
+            vips_take_own(spec, conf, file_read(FILES_VIPD, &vipd, NULL) == ERR_OK ? vipd.data : NULL, err);
+    text_free(&vipd);
+    return code;
+}
+
 static enum error_code read_own(struct setup_spec *spec, struct error *err)
 {
     char theirs[SETUP_SECRET_BYTES]; /* the key of the cluster that this host is to join; "": none */
@@ -123,7 +135,7 @@ static enum error_code read_own(struct setup_spec *spec, struct error *err)
     if (code == ERR_OK)
         code = same_or_fill(conf.data, "node", spec->node, sizeof spec->node, err);
     if (code == ERR_OK)
-        code = same_or_fill(conf.data, "vip.address", spec->vip, sizeof spec->vip, err);
+        code = read_vips(conf.data, spec, err);
     if (code == ERR_OK)
         code = read_secret(conf.data, "key_file", spec->key, err);
     if (code == ERR_OK && strncasecmp(theirs, spec->key, strlen(theirs)) != 0)
@@ -195,47 +207,33 @@ static enum error_code check_accounts(const struct setup_spec *spec, struct erro
 }
 
 /* It would be set up, and wait for the interface forever. */
-static enum error_code check_interface(const struct setup_spec *spec, const struct setup_host *host,
-                                       struct error *err)
+static enum error_code check_interface(const struct setup_vip *vip, const struct setup_host *host,
+                                       const struct network *network, struct error *err)
 {
-    if (strcmp(spec->interface, host->interface) == 0 || if_nametoindex(spec->interface) != 0)
+    const struct own_address *subnet;
+    struct ip_address address;
+
+    ip_address_parse(vip->address, &address);
+    subnet = network_subnet_of(network, &address);
+    if (if_nametoindex(vip->interface) != 0)
         return ERR_OK;
     return error_set(err, ERR_REFUSED,
                      "there is no interface \"%s\" here; the default without --interface is %s, through "
                      "which this host reaches that subnet",
-                     spec->interface, host->interface);
+                     vip->interface, subnet ? subnet->interface : host->interface);
 }
 
-/* The network or broadcast address of this host's subnet. */
-static bool is_for_all(struct in_addr vip, const struct setup_host *host)
+static enum error_code check_vips(struct setup_spec *spec, const struct setup_host *host, struct error *err)
 {
-    uint32_t mask = host->prefix ? UINT32_MAX << (32 - host->prefix) : 0;
-    struct in_addr own;
+    struct network network;
+    enum error_code code = network_read(&network, err);
 
-    if (host->prefix > 30 || inet_pton(AF_INET, host->address, &own) != 1 ||
-        ((ntohl(vip.s_addr) ^ ntohl(own.s_addr)) & mask) != 0)
-        return false;
-    return (ntohl(vip.s_addr) & ~mask) == 0 || (ntohl(vip.s_addr) | mask) == UINT32_MAX;
-}
-
-static enum error_code check_vip(const struct setup_spec *spec, const struct setup_host *host,
-                                 struct error *err)
-{
-    char address[SETUP_NAME_BYTES];
-    struct in_addr binary;
-    const char *slash = strchr(spec->vip, '/');
-
-    snprintf(address, sizeof address, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
-    if (inet_pton(AF_INET, address, &binary) != 1 ||
-        (slash && (strspn(slash + 1, "0123456789") != strlen(slash + 1) || !slash[1] || strlen(slash) > 3)))
-        return error_set(err, ERR_INVALID, "\"%s\" is not an IPv4 address, such as 192.0.2.10", spec->vip);
-    if (strcmp(address, host->address) == 0)
-        return error_set(err, ERR_INVALID,
-                         "%s is this host's own address: the virtual IP must be a different one", address);
-    if (is_for_all(binary, host))
-        return error_set(err, ERR_INVALID, "%s is not a host address: it stands for the whole subnet %s/%u",
-                         address, host->address, host->prefix);
-    return check_interface(spec, host, err);
+    if (code == ERR_OK)
+        code = vips_place(spec, host, &network, err);
+    for (unsigned i = 0; i < spec->vip_count && code == ERR_OK; i++)
+        code = check_interface(&spec->vips[i], host, &network, err);
+    network_free(&network);
+    return code;
 }
 
 enum error_code setup_complete(struct setup_spec *spec, const struct setup_host *host, struct error *err)
@@ -253,8 +251,7 @@ enum error_code setup_complete(struct setup_spec *spec, const struct setup_host 
     secret_keep(spec->replication_password);
     if (!spec->node[0])
         snprintf(spec->node, sizeof spec->node, "%s", host->node);
-    if (!spec->interface[0])
-        snprintf(spec->interface, sizeof spec->interface, "%s", host->interface);
+    spec->ipv6 = strchr(host->address, ':') != NULL;
     if (spec->server != SETUP_NO_SERVER && spec->role != SETUP_ARBITER && spec->server != host->server)
         return error_set(err, ERR_REFUSED, "the cluster runs %s, but this host has %s: they must be the same",
                          setup_server_name(spec->server), setup_server_name(host->server));
@@ -262,12 +259,12 @@ enum error_code setup_complete(struct setup_spec *spec, const struct setup_host 
     if (spec->node_count == 0) {
         spec->node_count = 1;
         snprintf(spec->nodes[0].name, sizeof spec->nodes[0].name, "%s", spec->node);
-        snprintf(spec->nodes[0].address, sizeof spec->nodes[0].address, "%s:%u", host->address, SETUP_PORT);
+        ip_host_print_port(host->address, SETUP_PORT, spec->nodes[0].address, sizeof spec->nodes[0].address);
     }
     code = check_name("the cluster's name", spec->cluster, err);
     if (code == ERR_OK)
         code = check_node(spec, host, err);
     if (code == ERR_OK && !host->agent_configured)
         code = check_accounts(spec, err);
-    return code == ERR_OK && spec->role != SETUP_ARBITER ? check_vip(spec, host, err) : code;
+    return code == ERR_OK && spec->role != SETUP_ARBITER ? check_vips(spec, host, err) : code;
 }

@@ -1,11 +1,7 @@
 #include "client/setup/find.h"
 
-#include <arpa/inet.h>
-#include <ifaddrs.h>
-#include <net/if.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -17,94 +13,6 @@
 #include "client/setup/units.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"
-
-/* ---- the network ---- */
-
-static uint32_t ipv4(const struct sockaddr *address)
-{
-    struct sockaddr_in v4;
-
-    memcpy(&v4, address, sizeof v4);
-    return ntohl(v4.sin_addr.s_addr);
-}
-
-/* The source address that the kernel would choose: nothing is sent. 0: no way there. */
-static uint32_t source_toward(uint32_t toward)
-{
-    struct sockaddr_in to = {
-        .sin_family = AF_INET, .sin_port = htons(SETUP_PORT), .sin_addr.s_addr = htonl(toward)};
-    struct sockaddr_in own = {0};
-    socklen_t size = sizeof own;
-    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    bool found = fd >= 0 && connect(fd, (struct sockaddr *)&to, sizeof to) == 0 &&
-                 getsockname(fd, (struct sockaddr *)&own, &size) == 0;
-
-    io_close(&fd);
-    return found ? ntohl(own.sin_addr.s_addr) : 0;
-}
-
-enum error_code find_address(const char *toward, struct setup_host *host, struct error *err)
-{
-    struct ifaddrs *all, *best = NULL;
-    struct in_addr address;
-    uint32_t to, source;
-    bool is_own = false;
-
-    if (strchr(toward, '/'))
-        return error_set(err, ERR_INVALID, "%s has a prefix length; write the address without %s", toward,
-                         strchr(toward, '/'));
-    if (inet_pton(AF_INET, toward, &address) != 1)
-        return error_set(err, ERR_INVALID, "%s is not an IPv4 address, such as 192.0.2.10", toward);
-    if (getifaddrs(&all) != 0)
-        return error_set(err, ERR_IO, "cannot get this host's addresses from the kernel");
-    to = ntohl(address.s_addr);
-    source = source_toward(to);
-    for (struct ifaddrs *at = all; at; at = at->ifa_next) {
-        if (!at->ifa_addr || !at->ifa_netmask || at->ifa_addr->sa_family != AF_INET ||
-            (at->ifa_flags & IFF_LOOPBACK))
-            continue;
-        uint32_t own = ipv4(at->ifa_addr), mask = ipv4(at->ifa_netmask);
-        if (own == to) { /* the virtual address itself, on its present holder */
-            is_own = true;
-            continue;
-        }
-        if (((own ^ to) & mask) == 0) {
-            best = at;
-            break;
-        }
-        if (own == source)
-            best = at;
-    }
-    if (best) {
-        address.s_addr = htonl(ipv4(best->ifa_addr));
-        inet_ntop(AF_INET, &address, host->address, sizeof host->address);
-        snprintf(host->interface, sizeof host->interface, "%s", best->ifa_name);
-        host->prefix = (unsigned)__builtin_popcount(ipv4(best->ifa_netmask));
-    }
-    freeifaddrs(all);
-    if (best)
-        return ERR_OK;
-    if (is_own)
-        return error_set(err, ERR_REFUSED,
-                         "%s is this host's own address: a virtual IP must be unused, and join needs the "
-                         "address of another host",
-                         toward);
-    return error_set(
-        err, ERR_REFUSED,
-        "no interface of this host has an address that can reach %s: give it one in that subnet first",
-        toward);
-}
-
-bool find_port_is_free(unsigned port)
-{
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    bool bound = fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) == 0 &&
-                 bind(fd, (struct sockaddr *)&address, sizeof address) == 0;
-
-    io_close(&fd);
-    return bound;
-}
 
 /* ---- the server's program ---- */
 
@@ -497,7 +405,7 @@ static enum error_code find_new_server(const char *wanted, struct setup_host *ho
     return postgresql_find(candidates[chosen].unit, host, err);
 }
 
-enum error_code setup_find(enum setup_role role, const char *toward, const char *unit,
+enum error_code setup_find(enum setup_role role, const char *toward, const char *own, const char *unit,
                            struct setup_host *host, struct error *err)
 {
     enum error_code code;
@@ -508,7 +416,7 @@ enum error_code setup_find(enum setup_role role, const char *toward, const char 
     host->agent_configured = access(FILES_AGENT, F_OK) == 0;
     code = toward[0] ? find_package(role, err) : ERR_OK;
     if (code == ERR_OK && toward[0])
-        code = find_address(toward, host, err);
+        code = find_address(role, toward, own, host, err);
     if (code != ERR_OK || role == SETUP_ARBITER)
         return code;
     return host->agent_configured ? find_member_server(unit, host, err) : find_new_server(unit, host, err);

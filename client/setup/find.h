@@ -28,9 +28,10 @@ enum error_code find_options_folder(const char *root, struct setup_host *host, s
 /* ERR_REFUSED: Debian's my.cnf was rewritten and does not read that folder. Setup does not add it, because the
  * distribution's files there would override the operator's settings. */
 enum error_code find_check_includer(const char *root, const struct setup_host *host, struct error *err);
-/* The address and interface of this host in the subnet of `toward`, or else those by which it would send
- * there. ERR_REFUSED: no way there. */
-enum error_code find_address(const char *toward, struct setup_host *host, struct error *err);
+/* The address and interface of this host: `own`; with "", one that lasts (network.h) in the subnet of `toward`,
+ * or else where it would send there. ERR_REFUSED: no way there; ERR_INVALID. */
+enum error_code find_address(enum setup_role role, const char *toward, const char *own,
+                             struct setup_host *host, struct error *err);
 /* Whether a server could listen on this TCP port now. */
 bool find_port_is_free(unsigned port);
 

@@ -117,6 +117,9 @@ static void render_addresses(const struct setup_spec *spec, struct text *options
     for (unsigned i = 0; i < spec->node_count; i++) {
         if (spec->nodes[i].arbiter || !config_parse_address(spec->nodes[i].address, host, sizeof host, &port))
             continue;
+        if (strchr(host, ':')) /* in its brackets */
+            snprintf(host, sizeof host, "%.*s", (int)strcspn(spec->nodes[i].address, "]") + 1,
+                     spec->nodes[i].address);
         text_append(list, sizeof list, "%s%s", count++ ? "," : "", host);
         if (strcmp(spec->nodes[i].name, spec->node) == 0)
             option_set(options, "wsrep_node_address", host);
@@ -233,18 +236,18 @@ static bool has_several_writers(const struct setup_spec *spec)
 
 static void announce_takeover(struct setup_plan *plan, const struct setup_spec *spec)
 {
-    int vip = (int)strcspn(spec->vip, "/");
+    const char *vip = spec->vips[0].address;
 
     plan_notice(plan, "The server is not restarted, and keeps its Galera settings.");
     if (has_several_writers(spec))
-        plan_notice(plan, "All nodes stay writable, and %.*s follows one of them.", vip, spec->vip);
+        plan_notice(plan, "All nodes stay writable, and %s follows one of them.", vip);
     else if (spec->role == SETUP_FIRST)
         plan_notice(plan,
                     "Each other node becomes read-only when its host joins, so first point the applications "
-                    "that write at %.*s. --several-writers keeps all nodes writable.",
-                    vip, spec->vip);
+                    "that write at %s. --several-writers keeps all nodes writable.",
+                    vip);
     else
-        plan_notice(plan, "This server becomes read-only: applications must write to %.*s.", vip, spec->vip);
+        plan_notice(plan, "This server becomes read-only: applications must write to %s.", vip);
     if (spec->role == SETUP_FIRST)
         plan_notice(plan,
                     "Until the hosts of all nodes have joined, the cluster does not come back by itself "
@@ -257,7 +260,8 @@ static void announce_creation(struct setup_plan *plan, const struct setup_spec *
     plan_notice(plan,
                 "Galera replicates only InnoDB tables, and each needs a primary key. `mhactl check` names "
                 "the others.");
-    plan_notice(plan, "Applications should connect to %s, which follows a writable node.", spec->vip);
+    plan_notice(plan, "Applications should connect to %s, which follows a writable node.",
+                spec->vips[0].address);
     plan_notice(plan, "The hosts must reach each other on the TCP ports 4444, 4567 and 4568 too.");
 }
 

@@ -112,6 +112,10 @@ static enum error_code render(const struct jobs_host *host, const char *allow, u
         conf_set(text, "port", value);
     if (allow && !conf_get(text->data, "beanstalk", value, sizeof value))
         conf_set(text, "beanstalk", "{\n    listen = \"*:11300\";\n}");
+    /* As an earlier version wrote it. */
+    if (allow && strchr(allow, ':') && conf_get(text->data, "beanstalk.listen", value, sizeof value) &&
+        strcmp(value, "0.0.0.0:11300") == 0)
+        conf_set_string(text, "beanstalk.listen", "*:11300");
     if (allow)
         conf_set(text, "beanstalk.allow", allow);
     return text->failed ? error_set(err, ERR_NO_MEMORY, "out of memory for %s", host->file) : ERR_OK;

@@ -339,6 +339,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
         code = setup_arbiter_check_beside(spec, err);
     if (code == ERR_OK && host->server != SETUP_POSTGRESQL && host->runs && !answers_nothing)
         code = setup_server_probe(host, &facts, err);
+    settings_check_families(spec, &facts);
     plan->holds_data = !facts.asked || facts.databases > 0;
     if (code == ERR_OK && spec->galera.on)
         code = galera_check_host(&rendering, err);

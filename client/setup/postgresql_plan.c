@@ -247,7 +247,7 @@ static enum error_code compare_with_primary(struct setup_plan *plan, const struc
 
     *login =
         (struct server_login){.port = carry_port(spec, &plan->host), .user = POSTGRESQL_REPLICATION_USER};
-    snprintf(login->address, sizeof login->address, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
+    snprintf(login->address, sizeof login->address, "%s", spec->vips[0].address);
     memcpy(login->password, spec->replication_password, sizeof login->password);
     code = server_ask_primary(&plan->host, login, IDENTITY, &primary.variables, err);
     if (code == ERR_OK)

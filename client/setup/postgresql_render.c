@@ -1,10 +1,10 @@
 /* PostgreSQL's files and statements for one host. */
-#include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/setup/encryption.h"
 #include "client/setup/postgresql.h"
+#include "client/setup/vips.h"
 #include "common/base/edit.h"
 #include "common/base/secret.h"
 
@@ -216,15 +216,16 @@ void postgresql_render_include(struct text *text)
              text->size && text->data[text->size - 1] != '\n' ? "\n" : "");
 }
 
-static bool is_in_subnet(const struct setup_host *host, const char *address)
+static bool is_in_subnet(const struct setup_host *host, const struct setup_vip *vip)
 {
-    struct in_addr own, other;
-    char number[SETUP_NAME_BYTES];
+    struct ip_address own, address;
 
-    snprintf(number, sizeof number, "%.*s", (int)strcspn(address, "/"), address);
-    return host->prefix > 0 && inet_pton(AF_INET, host->address, &own) == 1 &&
-           inet_pton(AF_INET, number, &other) == 1 &&
-           ntohl(own.s_addr ^ other.s_addr) >> (32 - host->prefix) == 0;
+    if (vip_is_routed(vip) || !ip_address_parse(host->address, &own) ||
+        !ip_address_parse(vip->address, &address) || host->prefix == 0)
+        return false;
+    if (own.family != address.family)
+        return vip->in_subnet && host->prefix < 8 * ip_address_size(&own);
+    return ip_address_in_network(&address, &own, host->prefix);
 }
 
 /* Later hosts must get in without an edit. They will be in the virtual IP's subnet if this host is; otherwise
@@ -240,7 +241,7 @@ void postgresql_render_hba(const struct rendering *rendering, struct text *text)
              "%-7s replication,postgres  " POSTGRESQL_REPLICATION_USER
              "  %-7s  scram-sha-256  " POSTGRESQL_MARK "\n%s",
              encryption_is_wanted(rendering->spec) ? "hostssl" : "host",
-             is_in_subnet(rendering->host, rendering->spec->vip) ? "samenet" : "all",
+             is_in_subnet(rendering->host, &rendering->spec->vips[0]) ? "samenet" : "all",
              text->data ? text->data : "");
     replace_text(text, &out);
 }

@@ -1,10 +1,9 @@
 /* A member's PostgreSQL server becomes standalone. Each step can be repeated. */
-#include <arpa/inet.h>
-#include <ifaddrs.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "client/setup/certificate.h"
+#include "client/setup/network.h"
 #include "client/setup/postgresql.h"
 #include "common/base/edit.h"
 #include "common/base/secret.h"
@@ -82,20 +81,14 @@ void postgresql_plan_close(struct setup_plan *plan)
     plan_add_command(plan, STEP_COMMAND, "restart the server", "systemctl restart %s", plan->host.unit);
 }
 
-static bool is_own_address(const char *address)
+static bool is_own_address(const char *text)
 {
-    struct ifaddrs *all = NULL;
-    struct sockaddr_in own;
-    bool found = false;
+    struct ip_address address;
+    struct network network;
+    bool found = network_read(&network, NULL) == ERR_OK && ip_address_parse(text, &address) &&
+                 network_find(&network, &address);
 
-    if (getifaddrs(&all) != 0)
-        return false;
-    for (const struct ifaddrs *at = all; at && !found; at = at->ifa_next)
-        if (at->ifa_addr && at->ifa_addr->sa_family == AF_INET) {
-            memcpy(&own, at->ifa_addr, sizeof own);
-            found = own.sin_addr.s_addr == inet_addr(address);
-        }
-    freeifaddrs(all);
+    network_free(&network);
     return found;
 }
 

@@ -1,11 +1,12 @@
 #include "client/setup/render.h"
 
-#include <arpa/inet.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/setup/carry.h"
+#include "client/setup/vips.h"
+#include "common/base/config.h"
 #include "common/base/edit.h"
 
 #define SERVER_ID_MAX 131071u /* MariaDB's limit for a node that may stand by */
@@ -98,17 +99,31 @@ static void set_database(const struct setup_host *host, unsigned number, struct 
     }
 }
 
+/* One of the lists beside vip.address, unless it is empty. */
+static void set_vip_list(const struct setup_spec *spec, const char *name, bool readers, struct text *text)
+{
+    char list[SETUP_VIPS_MAX * SETUP_NAME_BYTES] = "";
+
+    for (unsigned i = 1; i < spec->vip_count; i++)
+        if (spec->vips[i].reader == readers)
+            text_append(list, sizeof list, "%s\"%s\"", list[0] ? ", " : "[", spec->vips[i].address);
+    if (!list[0])
+        return;
+    text_append(list, sizeof list, "]");
+    conf_set(text, name, list);
+}
+
 void render_agent(const struct rendering *rendering, bool sample, struct text *text)
 {
     const struct setup_spec *spec = rendering->spec;
-    char vip[SETUP_NAME_BYTES];
 
     if (sample) {
         conf_set_string(text, "cluster", spec->cluster);
         conf_set_string(text, "node", spec->node);
         set_format(text, "key_file", "/etc/mha4rdb/%s.key", spec->cluster);
-        snprintf(vip, sizeof vip, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
-        conf_set_string(text, "vip.address", vip);
+        conf_set_string(text, "vip.address", spec->vips[0].address);
+        set_vip_list(spec, "vip.additional", false, text);
+        set_vip_list(spec, "vip.readers", true, text);
         set_database(rendering->host, carry_port(spec, rendering->host), text);
     } else if (spec->configuration) {
         set_port(rendering->host, carry_port(spec, rendering->host), text);
@@ -133,12 +148,47 @@ void render_arbiter(const struct rendering *rendering, bool sample, struct text 
 void render_vipd(const struct rendering *rendering, struct text *text)
 {
     const struct setup_spec *spec = rendering->spec;
+    char list[SETUP_VIPS_MAX * 3 * SETUP_NAME_BYTES] = "(\n";
 
-    set_format(text, "addresses.0.address", "%s%s", spec->vip, strchr(spec->vip, '/') ? "" : "/32");
-    conf_set_string(text, "addresses.0.interface", spec->interface);
+    for (unsigned i = 0; i < spec->vip_count; i++) {
+        const struct setup_vip *vip = &spec->vips[i];
+        text_append(list, sizeof list, "    { address = \"%s/%u\"; interface = \"\"; }%s", vip->address,
+                    vip->prefix, i + 1 < spec->vip_count ? ",\n" : "\n)");
+    }
+    conf_set(text, "addresses", list);
+    for (unsigned i = 0; i < spec->vip_count; i++) { /* a name may need escapes */
+        char key[32];
+        snprintf(key, sizeof key, "addresses.%u.interface", i);
+        conf_set_string(text, key, spec->vips[i].interface);
+    }
+}
+
+/* The length of the subnet that all database hosts are in, later ones too; 0: they may be anywhere. */
+static unsigned shared_prefix(const struct rendering *rendering)
+{
+    return vip_is_routed(&rendering->spec->vips[0]) ? 0 : rendering->host->prefix;
+}
+
+static unsigned group_at(const struct ip_address *address, unsigned number)
+{
+    return (unsigned)address->bytes[2 * number] << 8 | address->bytes[2 * number + 1];
 }
 
 /* ---- the server's options ---- */
+
+/* Of 16 bits. With IPv6, hosts may differ in any group; if they differ in only one, so do their numbers. */
+static unsigned number_of_host(const struct rendering *rendering)
+{
+    unsigned prefix = shared_prefix(rendering), number = 0;
+    struct ip_address address;
+
+    ip_address_parse(rendering->host->address, &address);
+    if (address.family != AF_INET6)
+        return group_at(&address, 1) & (prefix > 16 && prefix < 32 ? ~0u >> prefix : 0xffffu);
+    for (unsigned i = 0; i < 8; i++)
+        number = (number * 40503u + group_at(&address, i)) & 0xffffu;
+    return number;
+}
 
 /* The number that the server has, where it may stay; else that of the host in its subnet. One that comes to a
  * cluster may be a copy of another member's host, number and all, unless it replicates already. Servers that
@@ -151,14 +201,12 @@ static unsigned long choose_server_id(const struct rendering *rendering)
     bool copied =
         rendering->spec->role == SETUP_DATABASE && !host->agent_configured && !rendering->facts->replicates;
     unsigned long number;
-    struct in_addr address = {0};
 
     server_variable(rendering->facts, "server_id", value, sizeof value);
     number = strtoul(value, NULL, 10);
     if (number > (differs ? 0u : 1u) && !copied && (host->server == SETUP_MYSQL || number <= SERVER_ID_MAX))
         return number;
-    inet_pton(AF_INET, host->address, &address);
-    number = ntohl(address.s_addr) & (host->prefix > 16 ? ~0u >> host->prefix : 0xffffu);
+    number = number_of_host(rendering);
     return number > 1 ? number : number | 0x10000u;
 }
 
@@ -234,40 +282,53 @@ void render_options(const struct rendering *rendering, struct text *text)
 
 /* ---- the accounts ---- */
 
-static uint32_t number_of(const char *address)
+static bool is_in_subnet(const struct setup_node *node, const struct ip_address *own, unsigned prefix)
 {
-    struct in_addr binary = {0};
-    char host[SETUP_NAME_BYTES];
+    char host[SETUP_ADDRESS_BYTES];
+    struct ip_address address;
+    unsigned port;
 
-    snprintf(host, sizeof host, "%.*s", (int)strcspn(address, ":"), address);
-    return inet_pton(AF_INET, host, &binary) == 1 ? ntohl(binary.s_addr) : 0;
+    return config_parse_address(node->address, host, sizeof host, &port) &&
+           ip_address_parse(host, &address) && ip_address_in_network(&address, own, prefix);
+}
+
+/* The servers have no masks for IPv6, and match its text. So the pattern is the prefix's whole groups, up to
+ * any zeros that may be written as "::". */
+static void add_ipv6_groups(const struct ip_address *own, unsigned prefix, char *out, size_t size)
+{
+    unsigned whole = prefix / 16;
+
+    for (unsigned i = 0; i < whole && (group_at(own, i) || (i + 1 < whole && group_at(own, i + 1))); i++)
+        text_append(out, size, "%x:", group_at(own, i));
 }
 
 /* "192.0.2.%": where the replicas' accounts may come from. */
 static void render_host_part(const struct rendering *rendering, char *out, size_t size)
 {
     const struct setup_spec *spec = rendering->spec;
-    unsigned prefix = rendering->host->prefix;
-    uint32_t own = number_of(rendering->host->address), mask = prefix ? ~0u << (32 - prefix) : 0;
-    struct in_addr net, binary_mask;
-    char texts[2][INET_ADDRSTRLEN];
+    const struct ip_address ones = {{255, 255, 255, 255}, AF_INET};
+    unsigned prefix = shared_prefix(rendering);
+    char texts[2][IP_ADDRESS_TEXT_BYTES];
+    struct ip_address own;
 
+    ip_address_parse(rendering->host->address, &own);
     for (unsigned i = 0; i < spec->node_count; i++)
-        if (!spec->nodes[i].arbiter && ((number_of(spec->nodes[i].address) ^ own) & mask) != 0)
+        if (!spec->nodes[i].arbiter && !is_in_subnet(&spec->nodes[i], &own, prefix))
             prefix = 0; /* several subnets, or names */
-    net.s_addr = htonl(own & mask);
-    binary_mask.s_addr = htonl(mask);
-    if (prefix < 8 || prefix == 32)
-        snprintf(out, size, "%%");
-    else if (prefix == 8)
-        snprintf(out, size, "%u.%%", own >> 24);
-    else if (prefix == 16)
-        snprintf(out, size, "%u.%u.%%", own >> 24, own >> 16 & 255);
-    else if (prefix == 24)
-        snprintf(out, size, "%u.%u.%u.%%", own >> 24, own >> 16 & 255, own >> 8 & 255);
-    else
-        snprintf(out, size, "%s/%s", inet_ntop(AF_INET, &net, texts[0], sizeof texts[0]),
-                 inet_ntop(AF_INET, &binary_mask, texts[1], sizeof texts[1]));
+    if (prefix < 8 || prefix == 8 * ip_address_size(&own))
+        prefix = 0;
+    out[0] = '\0';
+    if (own.family == AF_INET && prefix % 8) {
+        struct ip_address network = ip_address_network(&own, prefix),
+                          mask = ip_address_network(&ones, prefix);
+        snprintf(out, size, "%s/%s", ip_address_print(&network, texts[0]), ip_address_print(&mask, texts[1]));
+        return;
+    }
+    if (own.family == AF_INET6)
+        add_ipv6_groups(&own, prefix, out, size);
+    for (unsigned i = 0; own.family == AF_INET && i < prefix / 8; i++)
+        text_append(out, size, "%u.", own.bytes[i]);
+    text_append(out, size, "%%");
 }
 
 /* The lines in which `word` stands, from the first to the last of them. */
@@ -366,7 +427,7 @@ static void replace_quoted(struct text *text, const char *from, const char *to)
 
 void render_accounts(const struct rendering *rendering, struct text *text)
 {
-    char host_part[SETUP_NAME_BYTES];
+    char host_part[2 * IP_ADDRESS_TEXT_BYTES];
 
     render_host_part(rendering, host_part, sizeof host_part);
     render_nodes(rendering->spec, text);

@@ -127,21 +127,18 @@ static void note(struct server_facts *facts, const char *line, size_t length)
         text_add(list, "%.*s\n", (int)(length - word - 1), line + word + 1);
 }
 
-static bool listens_everywhere(unsigned port)
+static bool has_wildcard(const char *path, unsigned port)
 {
-    static const char *const tables[] = {"/proc/net/tcp", "/proc/net/tcp6"};
+    FILE *table = fopen(path, "re");
+    char line[512], address[40];
+    unsigned at, state;
     bool found = false;
 
-    for (unsigned i = 0; i < 2 && !found; i++) {
-        FILE *table = fopen(tables[i], "re");
-        char line[512], address[40];
-        unsigned at, state;
-        while (table && !found && fgets(line, sizeof line, table))
-            found = sscanf(line, " %*u: %39[0-9A-F]:%x %*[0-9A-F]:%*x %x", address, &at, &state) == 3 &&
-                    at == port && state == TCP_LISTEN && address[strspn(address, "0")] == '\0';
-        if (table)
-            fclose(table);
-    }
+    while (table && !found && fgets(line, sizeof line, table))
+        found = sscanf(line, " %*u: %39[0-9A-F]:%x %*[0-9A-F]:%*x %x", address, &at, &state) == 3 &&
+                at == port && state == TCP_LISTEN && address[strspn(address, "0")] == '\0';
+    if (table)
+        fclose(table);
     return found;
 }
 
@@ -164,7 +161,9 @@ enum error_code setup_server_probe(const struct setup_host *host, struct server_
     if (code == ERR_OK && (facts->variables.failed || facts->accounts.failed || facts->named.failed))
         code = error_set(err, ERR_NO_MEMORY, "no memory for the server's variables");
     facts->asked = code == ERR_OK;
-    facts->listens_everywhere = listens_everywhere(host->port);
+    facts->wildcard_ipv4 = has_wildcard("/proc/net/tcp", host->port);
+    facts->wildcard_ipv6 = has_wildcard("/proc/net/tcp6", host->port);
+    facts->listens_everywhere = facts->wildcard_ipv4 || facts->wildcard_ipv6;
     text_free(&rows);
     text_free(&sources);
     return code;

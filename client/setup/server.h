@@ -11,10 +11,12 @@
     "mysql.user WHERE User = 'mha4rdb' OR User LIKE 'mha4rdb!_%' ESCAPE '!' AND Repl_slave_priv = 'Y'"
 
 struct server_facts {
-    bool asked;              /* false: it does not run, and nothing below is known */
-    struct text variables;   /* "name\tvalue\n", as SHOW GLOBAL VARIABLES has them */
-    struct text accounts;    /* "user\thost\n", those of mha4rdb */
-    struct text named;       /* "user\thost\n", those whose host part only a name server makes sense of */
+    bool asked;            /* false: it does not run, and nothing below is known */
+    struct text variables; /* "name\tvalue\n", as SHOW GLOBAL VARIABLES has them */
+    struct text accounts;  /* "user\thost\n", those of mha4rdb */
+    struct text named;     /* "user\thost\n", those whose host part only a name server makes sense of */
+    bool wildcard_ipv4, wildcard_ipv6; /* it has a listener on 0.0.0.0, on :: */
+    const char *deaf_to; /* "IPv6": a family that the cluster needs, and its wildcard leaves out; or NULL */
     bool listens_everywhere; /* at its port, whatever its options say: systemd may have opened that */
     unsigned databases;      /* of users */
     unsigned replicas;       /* that are connected */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/setup/vips.h"
 #include "common/base/edit.h"
 
 static const struct known {
@@ -60,6 +61,22 @@ static void need_restart(struct text *restart, const char *reason)
     text_add(restart, "%s%s", restart->size ? ", " : "", reason);
 }
 
+void settings_check_families(const struct setup_spec *spec, struct server_facts *facts)
+{
+    char bound[8];
+
+    server_variable(facts, "bind_address", bound, sizeof bound);
+    if (!facts->listens_everywhere)
+        return;
+    if (!facts->wildcard_ipv6 && (spec->ipv6 || vips_have_family(spec, AF_INET6)))
+        facts->deaf_to = "IPv6";
+    /* MySQL's listener on "::" takes both families, and so does systemd's. */
+    else if (!facts->wildcard_ipv4 && spec->server == SETUP_MARIADB && strcmp(bound, "::") == 0 &&
+             (!spec->ipv6 || vips_have_family(spec, AF_INET)))
+        facts->deaf_to = "IPv4";
+    facts->listens_everywhere = !facts->deaf_to;
+}
+
 /* Clients come by the virtual address, and other nodes by this host's. */
 static void compare_address(const struct server_facts *facts, struct text *restart)
 {
@@ -67,6 +84,11 @@ static void compare_address(const struct server_facts *facts, struct text *resta
 
     if (facts->listens_everywhere)
         return;
+    if (facts->deaf_to) {
+        need_restart(restart, "it does not listen on ");
+        text_add(restart, "%s", facts->deaf_to);
+        return;
+    }
     server_variable(facts, "skip_networking", value, sizeof value);
     if (strcasecmp(value, "ON") == 0) {
         need_restart(restart, "it does not listen on the network");

@@ -14,5 +14,7 @@ void settings_compare(const char *options, enum setup_server server, const struc
  * be relying on them, and option files that are not ours name them. */
 enum error_code settings_check_plugins(enum setup_server server, const struct server_facts *facts,
                                        struct error *err);
+/* Corrects listens_everywhere, and sets deaf_to, for the families of the members and the virtual IPs. */
+void settings_check_families(const struct setup_spec *spec, struct server_facts *facts);
 
 #endif

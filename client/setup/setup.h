@@ -36,6 +36,9 @@
 #define SETUP_SECRET_BYTES 80
 #define SETUP_NODES_MAX 8
 #define SETUP_SETTINGS_MAX 24
+#define SETUP_PRIMARY_VIPS_MAX 8 /* the agent's limits */
+#define SETUP_READER_VIPS_MAX 8
+#define SETUP_VIPS_MAX (SETUP_PRIMARY_VIPS_MAX + SETUP_READER_VIPS_MAX)
 #define SETUP_PORT 7420
 #define SETUP_AGENT_FILE "/etc/mha4rdb/agent.conf"
 #define SETUP_UNDO_LOG "/var/lib/mha4rdb-setup" /* root's own */
@@ -65,6 +68,15 @@ struct setup_setting {
     char value[SETUP_NAME_BYTES];
 };
 
+/* A virtual IP (vips.h). */
+struct setup_vip {
+    char address[SETUP_NAME_BYTES];   /* as ip_address_print writes it */
+    unsigned prefix;                  /* its length in vipd.conf */
+    char interface[SETUP_NAME_BYTES]; /* "": the one of its subnet */
+    bool reader;
+    bool in_subnet; /* of this host; from setup_complete */
+};
+
 /* A Galera cluster (galera.h). */
 struct setup_galera {
     bool on; /* false: the cluster is of another kind */
@@ -87,10 +99,11 @@ struct setup_spec {
     /* As they are to appear in this host's file, including this one. None: only this host. */
     unsigned node_count;
     struct setup_node nodes[SETUP_NODES_MAX];
-    char vip[SETUP_NAME_BYTES]; /* "192.0.2.10", or with a prefix length for vipd.conf; "/32" without one */
-    char interface[SETUP_NAME_BYTES]; /* that gets the address; "": the one that reaches it */
-    enum setup_server server;         /* SETUP_NO_SERVER: what is there */
-    char key[SETUP_SECRET_BYTES];     /* 64 hexadecimal digits; "": a new one (SETUP_FIRST only) */
+    unsigned vip_count;                    /* 0 for an arbiter */
+    struct setup_vip vips[SETUP_VIPS_MAX]; /* the first is vip.address */
+    bool ipv6;                             /* this host talks to the members by IPv6; from setup_complete */
+    enum setup_server server;              /* SETUP_NO_SERVER: what is there */
+    char key[SETUP_SECRET_BYTES];          /* 64 hexadecimal digits; "": a new one (SETUP_FIRST only) */
     /* The passwords of "mha4rdb" and "mha4rdb_%n", the same on all database hosts. "": new ones (SETUP_FIRST
      * only), of 32 characters. */
     char agent_password[SETUP_SECRET_BYTES];
@@ -131,7 +144,7 @@ struct setup_galera_host {
 /* What is there. */
 struct setup_host {
     char node[SETUP_NAME_BYTES];      /* the host's name up to the first dot */
-    char address[SETUP_NAME_BYTES];   /* its own address on the way to `toward` */
+    char address[SETUP_NAME_BYTES];   /* `own`, or its address on the way to `toward` */
     char interface[SETUP_NAME_BYTES]; /* and the interface */
     unsigned prefix;                  /* the length of that subnet */
     bool agent_configured;            /* agent.conf exists */
@@ -151,17 +164,19 @@ struct setup_host {
     struct setup_galera_host galera;
 };
 
-/* Examines this host. `toward`: an IPv4 address that the cluster uses: the virtual one, or a member's; "":
- * the network does not matter. ERR_INVALID, ERR_REFUSED: something is missing for this role, a package say;
- * the text names the remedy. An arbiter's host needs no server. `unit`: the server's, from --server; "": the one in agent.conf, or the obvious one. */
-enum error_code setup_find(enum setup_role role, const char *toward, const char *unit,
+/* Examines this host. `toward`: an address that the cluster uses: the virtual one, or a member's; "": the
+ * network does not matter. `own`: the one of its addresses that the host is to use; "": that on the way there.
+ * ERR_INVALID, ERR_REFUSED: something is missing for this role, a package say; the text names the remedy. An
+ * arbiter's host needs no server. `unit`: the server's, from --server; "": the one in agent.conf, or the
+ * obvious one. */
+enum error_code setup_find(enum setup_role role, const char *toward, const char *own, const char *unit,
                            struct setup_host *host, struct error *err);
 
 /* Fills in what a spec left open, from what was found and with new secrets, and checks all of it. Where the
  * cluster is set up here already, its key and passwords are read from its files instead. */
 enum error_code setup_complete(struct setup_spec *spec, const struct setup_host *host, struct error *err);
 
-/* For a cluster that begins: ERR_REFUSED if another host answers for the virtual IP. Takes a moment. Where
+/* For a cluster that begins: ERR_REFUSED if another host answers for a virtual IP. Takes a moment. Where
  * nobody can be asked, without privilege say, nothing is said against it. */
 enum error_code setup_check_free(const struct setup_spec *spec, struct error *err);
 

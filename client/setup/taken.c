@@ -1,5 +1,4 @@
-/* Whether another host has the virtual IP already. */
-#include <arpa/inet.h>
+/* Whether another host has a virtual IP already. */
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <net/if_arp.h>
@@ -44,30 +43,37 @@ static bool is_answered(struct announce *announce, uint8_t mac[MAC_BYTES])
     return false;
 }
 
-bool taken_by(const char *interface, struct in_addr address, uint8_t mac[MAC_BYTES])
+bool taken_by(const char *interface, const struct ip_address *address, uint8_t mac[MAC_BYTES])
 {
     struct announce announce;
     bool taken;
 
-    if (announce_open(&announce, ip_address_from_bytes(AF_INET, &address), NULL) != ERR_OK)
+    if (announce_open(&announce, *address, NULL) != ERR_OK)
         return false;
     taken = bind_to(&announce, interface) && is_answered(&announce, mac);
     announce_close(&announce);
     return taken;
 }
 
-enum error_code setup_check_free(const struct setup_spec *spec, struct error *err)
+static enum error_code check_free(const struct setup_vip *vip, struct error *err)
 {
+    struct ip_address address;
     uint8_t mac[MAC_BYTES];
-    struct in_addr vip;
-    char text[SETUP_NAME_BYTES];
 
-    snprintf(text, sizeof text, "%.*s", (int)strcspn(spec->vip, "/"), spec->vip);
-    if (inet_pton(AF_INET, text, &vip) != 1 || !taken_by(spec->interface, vip, mac))
+    if (!ip_address_parse(vip->address, &address) || !taken_by(vip->interface, &address, mac))
         return ERR_OK;
     return error_set(
         err, ERR_REFUSED,
         "another host, %02x:%02x:%02x:%02x:%02x:%02x, has the address %s: choose an unused one. If it is the "
         "virtual IP of a cluster that this host is to join, run `mhactl invite` there",
-        mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], text);
+        mac[0], mac[1], mac[2], mac[3], mac[4], mac[5], vip->address);
+}
+
+enum error_code setup_check_free(const struct setup_spec *spec, struct error *err)
+{
+    enum error_code code = ERR_OK;
+
+    for (unsigned i = 0; i < spec->vip_count && code == ERR_OK; i++)
+        code = check_free(&spec->vips[i], err);
+    return code;
 }

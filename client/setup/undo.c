@@ -261,7 +261,7 @@ enum error_code setup_undo(bool dry_run, FILE *out, struct error *err)
     if (database)
         code = file_read(FILES_AGENT, &conf, err);
     if (code == ERR_OK && database)
-        code = setup_find(SETUP_DATABASE, "", "", &plan->host, err);
+        code = setup_find(SETUP_DATABASE, "", "", "", &plan->host, err);
     if (postgresql_is_gone(&plan->host))
         code = ERR_OK;
     if (code == ERR_OK)

@@ -1,6 +1,5 @@
 #include "client/setup/vip_edit.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <limits.h>
 #include <netdb.h>
@@ -12,7 +11,7 @@
 #include "client/setup/files.h"
 #include "client/setup/run.h"
 #include "client/setup/taken.h"
-#include "client/setup/vip_rule.h"
+#include "client/setup/vips.h"
 #include "common/base/config.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"
@@ -29,38 +28,8 @@ struct file {
 struct draft {
     struct file agent, vipd;
     struct vip_entry entry;
-    uint32_t wanted;
+    struct ip_address wanted;
 };
-
-static bool parse(const char *text, uint32_t *out)
-{
-    struct in_addr binary = {0};
-    bool valid = inet_pton(AF_INET, text, &binary) == 1;
-
-    *out = ntohl(binary.s_addr);
-    return valid;
-}
-
-static bool get_item(const struct file *file, const char *list, unsigned i, const char *name, char *value,
-                     size_t size)
-{
-    char key[64];
-
-    snprintf(key, sizeof key, "%s.%u.%s", list, i, name);
-    return conf_get(file->text.data, key, value, size);
-}
-
-static bool read_entry(const struct file *vipd, unsigned i, struct vip_entry *out)
-{
-    char value[VALUE_BYTES], *slash;
-
-    if (!get_item(vipd, "addresses", i, "address", value, sizeof value) || !(slash = strchr(value, '/')))
-        return false;
-    *slash = '\0';
-    out->prefix_length = (unsigned)strtoul(slash + 1, NULL, 10);
-    return parse(value, &out->address) &&
-           get_item(vipd, "addresses", i, "interface", out->interface, sizeof out->interface);
-}
 
 /* The one that agent.conf names. After an interrupted save it has the wanted address already. */
 static enum error_code find_entry(struct draft *draft, unsigned *index, struct error *err)
@@ -68,13 +37,21 @@ static enum error_code find_entry(struct draft *draft, unsigned *index, struct e
     char value[VALUE_BYTES];
     struct vip_entry entry;
     unsigned count, matches = 0;
-    uint32_t old;
+    struct ip_address old;
+    const char *list = vips_list_of(draft->agent.text.data, &draft->wanted);
 
-    if (!conf_get(draft->agent.text.data, "vip.address", value, sizeof value) || !parse(value, &old))
+    if (!conf_get(draft->agent.text.data, "vip.address", value, sizeof value) ||
+        !ip_address_parse(value, &old))
         return error_set(err, ERR_INVALID, "%s names no virtual IP (included files are not edited)",
                          draft->agent.path);
-    for (count = 0; read_entry(&draft->vipd, count, &entry); count++) {
-        bool match = entry.address == old || entry.address == draft->wanted;
+    if (list)
+        return error_set(err, ERR_REFUSED,
+                         "%s is already in vip.%s, and only vip.address can be set; to free it, see "
+                         "\"Removing an address\" in operations.md",
+                         ip_address_print(&draft->wanted, value), list);
+    for (count = 0; vips_read_entry(draft->vipd.text.data, count, &entry); count++) {
+        bool match =
+            ip_address_equal(&entry.address, &old) || ip_address_equal(&entry.address, &draft->wanted);
 
         matches += match;
         if (match || count == 0) {
@@ -112,15 +89,16 @@ static enum error_code set(struct file *file, const char *key, const char *value
                : error_set(err, ERR_INVALID, "%s: %s cannot be edited", file->path, key);
 }
 
-static enum error_code make_draft(struct draft *draft, const char *folder, const char *address,
+static enum error_code make_draft(struct draft *draft, const char *folder, const char *asked,
                                   struct error *err)
 {
-    char key[64], value[VALUE_BYTES];
+    char key[64], value[VALUE_BYTES], address[IP_ADDRESS_TEXT_BYTES];
     enum error_code code;
     unsigned index = 0;
 
-    if (!parse(address, &draft->wanted))
-        return error_set(err, ERR_REFUSED, "that is not an IPv4 address");
+    if (!ip_address_parse(asked, &draft->wanted))
+        return error_set(err, ERR_REFUSED, "that is not an IP address");
+    ip_address_print(&draft->wanted, address);
     if ((code = load(&draft->agent, folder, "agent.conf", err)) != ERR_OK ||
         (code = load(&draft->vipd, folder, "vipd.conf", err)) != ERR_OK ||
         (code = find_entry(draft, &index, err)) != ERR_OK ||
@@ -137,41 +115,42 @@ static void free_draft(struct draft *draft)
     text_free(&draft->vipd.text);
 }
 
-/* false: the list has ended. *out is 0 for a member without an IPv4 address. */
-static bool read_member(const struct file *agent, unsigned i, uint32_t *out)
+/* false: the list has ended. *out is no address for a member whose name is not known. One of `family` comes
+ * first. */
+static bool read_member(const struct file *agent, unsigned i, int family, struct ip_address *out)
 {
-    char value[VALUE_BYTES], host[VALUE_BYTES];
-    struct sockaddr_in ipv4 = {0};
+    char key[64], value[VALUE_BYTES], host[VALUE_BYTES];
     struct addrinfo *found;
     unsigned port;
 
-    if (!get_item(agent, "nodes", i, "address", value, sizeof value))
+    *out = (struct ip_address){0};
+    snprintf(key, sizeof key, "nodes.%u.address", i);
+    if (!conf_get(agent->text.data, key, value, sizeof value))
         return false;
-    if (config_parse_address(value, host, sizeof host, &port) &&
-        getaddrinfo(host, NULL, &(struct addrinfo){.ai_family = AF_INET}, &found) == 0) {
-        memcpy(&ipv4, found->ai_addr, sizeof ipv4);
+    if (config_parse_address(value, host, sizeof host, &port) && getaddrinfo(host, NULL, NULL, &found) == 0) {
+        for (const struct addrinfo *at = found; at && out->family != family; at = at->ai_next)
+            *out = ip_address_from_socket(at->ai_addr);
         freeaddrinfo(found);
     }
-    *out = ntohl(ipv4.sin_addr.s_addr);
     return true;
 }
 
-static bool is_answered(const struct draft *draft, uint32_t address, uint8_t mac[MAC_BYTES])
+static bool is_answered(const struct draft *draft, const struct ip_address *address, uint8_t mac[MAC_BYTES])
 {
-    return address && taken_by(draft->entry.interface, (struct in_addr){htonl(address)}, mac);
+    return address->family && taken_by(draft->entry.interface, address, mac);
 }
 
 /* A host that was away finds the address in use already, by the primary. */
 static enum error_code check_unused(const struct draft *draft, const Mha__VipEdit *edit, struct error *err)
 {
     uint8_t mac[MAC_BYTES], its_mac[MAC_BYTES];
-    bool foreign = is_answered(draft, draft->wanted, mac);
-    uint32_t member;
+    bool foreign = is_answered(draft, &draft->wanted, mac);
+    struct ip_address member;
 
-    for (unsigned i = 0; read_member(&draft->agent, i, &member); i++) {
-        if (member == draft->wanted)
+    for (unsigned i = 0; read_member(&draft->agent, i, draft->wanted.family, &member); i++) {
+        if (ip_address_equal(&member, &draft->wanted))
             return error_set(err, ERR_REFUSED, "%s is the address of a member", edit->address);
-        if (foreign && edit->in_service && is_answered(draft, member, its_mac))
+        if (foreign && edit->in_service && is_answered(draft, &member, its_mac))
             foreign = memcmp(mac, its_mac, MAC_BYTES) != 0;
     }
     if (!foreign)
@@ -234,9 +213,9 @@ enum error_code vip_edit_check(const char *folder, const Mha__VipEdit *edit, str
     if (code == ERR_OK)
         code = run(RUN("mha4rdb-vipd", "-t", "-c", draft.vipd.path), NULL, RUN_QUERY_MS, NULL, err);
     if (code == ERR_OK)
-        code = vip_host_read(draft.entry.interface, draft.wanted, edit->port, &host, err);
+        code = vip_host_read(draft.entry.interface, &draft.wanted, edit->port, &host, err);
     if (code == ERR_OK)
-        code = vip_rule_judge(&draft.entry, draft.wanted, &host, err);
+        code = vip_rule_judge(&draft.entry, &draft.wanted, &host, err);
     if (code == ERR_OK && draft.vipd.changed)
         code = check_unused(&draft, edit, err);
     free_draft(&draft);

@@ -1,7 +1,6 @@
 /* What the kernel says about an address that is to become the virtual IP. */
 #include "client/setup/vip_rule.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
 #include <linux/rtnetlink.h>
@@ -9,42 +8,35 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/setup/network.h"
 #include "common/base/io.h"
 
-static uint32_t ipv4_of(const struct sockaddr *address)
-{
-    struct sockaddr_in ipv4 = {0};
-
-    if (address && address->sa_family == AF_INET)
-        memcpy(&ipv4, address, sizeof ipv4);
-    return ntohl(ipv4.sin_addr.s_addr);
-}
-
-static bool read_addresses(const char *interface, uint32_t wanted, struct vip_host *out)
+static bool read_addresses(const char *interface, const struct ip_address *wanted, struct vip_host *out)
 {
     struct ifaddrs *all;
 
     if (getifaddrs(&all) != 0)
         return false;
     for (const struct ifaddrs *at = all; at; at = at->ifa_next) {
-        uint32_t address = ipv4_of(at->ifa_addr), mask = ipv4_of(at->ifa_netmask);
+        struct ip_address address = ip_address_from_socket(at->ifa_addr);
+        unsigned prefix = network_mask_length(at->ifa_netmask);
         char name[IFNAMSIZ];
 
         snprintf(name, sizeof name, "%.*s", (int)strcspn(at->ifa_name, ":"), at->ifa_name);
-        if (address && address == wanted)
+        if (ip_address_equal(&address, wanted))
             strcpy(out->own_on, name);
         if (strcmp(name, interface) != 0)
             continue;
         out->link_up = at->ifa_flags & IFF_RUNNING;
-        if (address && !((address ^ wanted) & mask) && mask > out->subnet_mask)
-            out->subnet_mask = mask;
+        if (ip_address_in_network(wanted, &address, prefix) && prefix > out->subnet_prefix)
+            out->subnet_prefix = prefix;
     }
     freeifaddrs(all);
     return true;
 }
 
 /* Among the attributes of a route, or of one of its next hops. */
-static bool has_gateway(const uint8_t *bytes, size_t size, uint32_t wanted)
+static bool has_gateway(const uint8_t *bytes, size_t size, const struct ip_address *wanted)
 {
     struct rtattr head;
     struct rtnexthop hop;
@@ -56,8 +48,8 @@ static bool has_gateway(const uint8_t *bytes, size_t size, uint32_t wanted)
         end = at + head.rta_len;
         if (end < value || end > size)
             break;
-        if (head.rta_type == RTA_GATEWAY && end - value == sizeof wanted &&
-            memcmp(bytes + value, &(uint32_t){htonl(wanted)}, sizeof wanted) == 0)
+        if (head.rta_type == RTA_GATEWAY && end - value == ip_address_size(wanted) &&
+            memcmp(bytes + value, wanted->bytes, end - value) == 0)
             return true;
         for (; head.rta_type == RTA_MULTIPATH && value + sizeof hop <= end; value += hop.rtnh_len) {
             memcpy(&hop, bytes + value, sizeof hop);
@@ -71,14 +63,14 @@ static bool has_gateway(const uint8_t *bytes, size_t size, uint32_t wanted)
 }
 
 /* /proc/net/route has only the main table, and the first hop of each route. */
-static bool read_routes(int fd, uint32_t wanted, struct vip_host *out)
+static bool read_routes(int fd, const struct ip_address *wanted, struct vip_host *out)
 {
     struct {
         struct nlmsghdr head;
         struct rtmsg route;
     } message = {
         {.nlmsg_len = sizeof message, .nlmsg_type = RTM_GETROUTE, .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP},
-        {.rtm_family = AF_INET}};
+        {.rtm_family = (unsigned char)wanted->family}};
     uint8_t bytes[32768];
     struct nlmsghdr head;
     ssize_t size;
@@ -120,20 +112,23 @@ static enum listeners read_listeners(const char *path, unsigned port, const char
 }
 
 /* Beside an IPv4 listener, one on "::" is for IPv6 alone. */
-static bool listens_elsewhere(uint32_t wanted, unsigned port)
+static bool listens_elsewhere(const struct ip_address *wanted, unsigned port)
 {
-    char mapped[33];
-    enum listeners found;
+    uint32_t words[4] = {[2] = htonl(0xffff)}; /* IPv4 in its mapped form */
+    enum listeners ipv4, ipv6;
+    char text[33];
 
-    snprintf(mapped, sizeof mapped, "%024X%08X", htonl(0xffff), htonl(wanted));
-    found = read_listeners("/proc/self/net/tcp", port, mapped + 24);
-    if (found == LISTEN_NOWHERE)
-        found = read_listeners("/proc/self/net/tcp6", port, mapped);
-    return found == LISTEN_ELSEWHERE;
+    memcpy((uint8_t *)words + sizeof words - ip_address_size(wanted), wanted->bytes, ip_address_size(wanted));
+    snprintf(text, sizeof text, "%08X%08X%08X%08X", words[0], words[1], words[2], words[3]);
+    ipv4 = read_listeners("/proc/self/net/tcp", port, text + 24);
+    ipv6 = read_listeners("/proc/self/net/tcp6", port, text);
+    if (wanted->family == AF_INET6)
+        return ipv6 != LISTEN_THERE && (ipv4 != LISTEN_NOWHERE || ipv6 != LISTEN_NOWHERE);
+    return (ipv4 == LISTEN_NOWHERE ? ipv6 : ipv4) == LISTEN_ELSEWHERE;
 }
 
-enum error_code vip_host_read(const char *interface, uint32_t wanted, unsigned port, struct vip_host *out,
-                              struct error *err)
+enum error_code vip_host_read(const char *interface, const struct ip_address *wanted, unsigned port,
+                              struct vip_host *out, struct error *err)
 {
     enum error_code code = ERR_OK;
     int fd;

@@ -1,4 +1,4 @@
-/* joiner HOST CODE settings|enter NAME ADDRESS data|arbiter [KIND]: one question of a new host, as `mhactl
+/* joiner HOST CODE settings|enter NAME ADDRESS data|arbiter [KIND [old]]: one question of a new host, as `mhactl
  * join` asks it, without anything done on this host. Prints the answer as JSON; exit status 1: there was
  * none, and why is on standard error. */
 #include <jansson.h>
@@ -13,12 +13,13 @@ int main(int argc, char **argv)
     Mha__JoinReply *reply;
     struct join_listener listener;
     struct error err;
-    json_t *nodes, *settings, *answer;
+    json_t *nodes, *settings, *vips, *answer;
 
     if (argc < 7)
         return 2;
     request.version = 1;
     request.takes_over = true;
+    request.knows_vips = argc <= 8;
     request.step =
         strcmp(argv[3], "enter") == 0 ? MHA__JOIN_STEP__JOIN_STEP_ENTER : MHA__JOIN_STEP__JOIN_STEP_SETTINGS;
     request.name = argv[4];
@@ -37,11 +38,15 @@ int main(int argc, char **argv)
     settings = json_object();
     for (size_t i = 0; i < reply->n_settings; i++)
         json_object_set_new(settings, reply->settings[i]->name, json_string(reply->settings[i]->value));
-    answer = json_pack("{s:s s:b s:s s:s s:o s:o s:s s:s s:s s:s s:b}", "error", reply->error, "again",
+    vips = json_array();
+    for (size_t i = 0; i < reply->n_other_vips; i++)
+        json_array_append_new(
+            vips, json_pack("[s b]", reply->other_vips[i]->address, reply->other_vips[i]->reader));
+    answer = json_pack("{s:s s:b s:s s:s s:o s:o s:s s:s s:s s:s s:b s:o}", "error", reply->error, "again",
                        reply->again, "cluster", reply->cluster, "key", reply->key, "nodes", nodes, "settings",
                        settings, "vip", reply->vip, "server_kind", reply->server_kind, "agent_password",
                        reply->agent_password, "replication_password", reply->replication_password, "member",
-                       reply->member);
+                       reply->member, "other_vips", vips);
     json_dumpf(answer, stdout, 0);
     json_decref(answer);
     mha__join_reply__free_unpacked(reply, NULL);

@@ -36,14 +36,28 @@ def invite(cluster, *options):
     return told["code"]
 
 
-def ask(cluster, host, code, step="settings", name=None, arbiter=False, kind="mariadb"):
+def ask(cluster, host, code, step="settings", name=None, arbiter=False, kind="mariadb", old=False):
     """The answer; one that never came is one with the reason as its error. `host` is a bed's."""
     name = name or host.name
     result = host.run_command(cluster.run.program("tests/cluster/joiner"), cluster["db1"].host.address, code, step, name,
-                              "%s:%d" % (host.address, settings.PORT), "arbiter" if arbiter else "data", "" if arbiter else kind, timeout=20)
+                              "%s:%d" % (host.address, settings.PORT), "arbiter" if arbiter else "data", "" if arbiter else kind,
+                              *["old"] * old, timeout=20)
     if result.returncode:
         return {"error": result.stderr, "key": "", "agent_password": "", "member": False, "again": True}
     return json.loads(result.stdout)
+
+
+def test_a_new_host_gets_every_address_unless_it_is_too_old(make_cluster):
+    cluster = make_cluster(data=("db1",), arbiter=None, additional=["2001:db8:77::10"], readers=["192.0.2.20"],
+                           vip_extra="reader_lag_most_ms = 2000; readers_fall_back = false;")
+    cluster.begin(writer=False)
+    host, code = Host(cluster.run, "one", 51, cluster.switch), invite(cluster)
+    refused = ask(cluster, host, code, old=True)
+    assert "only one virtual IP" in refused["error"] and "install the version that db1 runs" in refused["error"] and not refused["key"]
+    answer = ask(cluster, host, code)
+    assert answer["other_vips"] == [["2001:db8:77::10/128", False], ["192.0.2.20/32", True]]
+    assert (answer["settings"]["vip.reader_lag_most_ms"], answer["settings"]["vip.readers_fall_back"]) == ("2000", "false")
+    assert ask(cluster, host, invite(cluster, "--arbiter"), arbiter=True, old=True)["error"] == ""
 
 
 OTHER_CODE = "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s"  # well formed, but another cluster's
@@ -69,8 +83,8 @@ def test_a_code_is_for_one_host_and_gives_what_its_kind_needs(cluster, hosts):
     assert cluster.mhactl("key", "cancel", node=cluster["db1"]).returncode == 0
 
     # the first host that proves the code gets all, again too; nobody else does
-    for _ in range(2):
-        answer = ask(cluster, one, code)
+    for old in (False, True):
+        answer = ask(cluster, one, code, old=old)
         assert answer["error"] == "" and answer["cluster"] == "shop" and answer["key"] == cluster.key.strip()
         assert (answer["agent_password"], answer["replication_password"]) == (AGENT_PASSWORD, REPLICATION_PASSWORD)
         assert answer["vip"] == settings.VIP + "/32" and len(answer["settings"]) > 5

@@ -146,7 +146,7 @@ def test_refusals_change_nothing(begin):
     refused("198.51.100.50", "changed:\n  %s: 198.51.100.50 is not in a subnet" % replica.name)
     refused(NETWORK + "255", "broadcast")
     refused(NEW + "/24", "has a prefix length", 2)
-    refused(NETWORK + "050", "not an IPv4 address", 2)
+    refused(NETWORK + "050", "not an IP address", 2)
     rewrite(replica, "peer_user", "peer_usr", FILES[1])
     refused(NEW, "peer_usr")
     rewrite(replica, "peer_usr", "peer_user", FILES[1])

@@ -140,8 +140,8 @@ static struct setup_spec spec(void)
     return (struct setup_spec){
         .cluster = "web",
         .node = "one",
-        .vip = "10.1.2.3",
-        .interface = "ens3",
+        .vip_count = 1,
+        .vips = {{"10.1.2.3", 32, "ens3"}},
         .agent_password = "first secret",
         .replication_password = "second secret",
         .node_count = 3,

@@ -66,7 +66,7 @@ static void test_own_values(void)
 static void test_marked_lines(void)
 {
     const struct setup_spec spec = {
-        .vip = "192.0.2.10/32", .setting_count = 1, .settings = {{"database.replication_tls", "true"}}};
+        .vips = {{"192.0.2.10"}}, .setting_count = 1, .settings = {{"database.replication_tls", "true"}}};
     struct setup_host host = {.address = "192.0.2.11", .prefix = 24};
     const struct rendering rendering = {.spec = &spec, .host = &host};
     struct text text = {0};

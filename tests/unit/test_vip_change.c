@@ -6,37 +6,48 @@
 
 #define OLD "192.0.2.10"
 #define NEW "192.0.2.50"
-#define NET 0xc0000200u
-#define MASK 0xffffff00u
+#define OLD6 "2001:db8::10"
+#define NEW6 "2001:db8::50"
 
 static void test_roots_rule(void)
 {
     static const struct {
-        unsigned prefix_length;
-        uint32_t wanted;
+        const char *entry, *wanted;
         struct vip_host host;
         const char *refusal;
     } cases[] = {
-        {32, NET + 50, {.link_up = true, .subnet_mask = MASK}, NULL},
-        {32, NET + 10, {.own_on = "eth0"}, NULL},
-        {24, NET + 50, {.link_up = true}, NULL},
-        {32, NET + 50, {.link_up = true}, "not in a subnet"},
-        {28, NET + 50, {.link_up = true, .subnet_mask = MASK}, "outside the /28"},
-        {32, NET, {.link_up = true, .subnet_mask = MASK}, "network or broadcast"},
-        {28, NET + 15, {.link_up = true, .subnet_mask = MASK}, "network or broadcast"},
-        {32, 0x7f000002, {.link_up = true, .subnet_mask = 0xff000000}, "clients can reach"},
-        {1, 0xe0000001, {.link_up = true}, "clients can reach"},
-        {24, NET + 50, {.link_up = false}, "no carrier"},
-        {24, NET + 50, {.link_up = true, .own_on = "eth1"}, "own address, on eth1"},
-        {24, NET + 50, {.link_up = true, .gateway = true}, "gateway"},
-        {24, NET + 50, {.link_up = true, .listens_elsewhere = true}, "does not listen on " NEW},
+        {OLD "/32", NEW, {.link_up = true, .subnet_prefix = 24}, NULL},
+        {OLD "/32", OLD, {.own_on = "eth0"}, NULL},
+        {OLD "/24", NEW, {.link_up = true}, NULL},
+        {OLD "/32", NEW, {.link_up = true}, "not in a subnet"},
+        {OLD "/28", NEW, {.link_up = true, .subnet_prefix = 24}, "outside the /28"},
+        {OLD "/32", "192.0.2.0", {.link_up = true, .subnet_prefix = 24}, "network or broadcast"},
+        {OLD "/28", "192.0.2.15", {.link_up = true, .subnet_prefix = 24}, "network or broadcast"},
+        {OLD "/32", "127.0.0.2", {.link_up = true, .subnet_prefix = 8}, "clients can reach"},
+        {OLD "/1", "224.0.0.1", {.link_up = true}, "clients can reach"},
+        {OLD "/24", NEW, {.link_up = false}, "no carrier"},
+        {OLD "/24", NEW, {.link_up = true, .own_on = "eth1"}, "own address, on eth1"},
+        {OLD "/24", NEW, {.link_up = true, .gateway = true}, "gateway"},
+        {OLD "/24", NEW, {.link_up = true, .listens_elsewhere = true}, "does not listen on " NEW},
+        {OLD6 "/128", NEW6, {.link_up = true, .subnet_prefix = 64}, NULL},
+        {OLD6 "/32", NEW6, {.link_up = true}, NULL},
+        {OLD6 "/64", "2001:db8::ffff:ffff:ffff:ffff", {.link_up = true}, NULL},
+        {OLD6 "/128", NEW6, {.link_up = true}, "not in a subnet"},
+        {OLD6 "/64", "2001:db8:0:1::50", {.link_up = true, .subnet_prefix = 48}, "outside the /64"},
+        {OLD6 "/128", "2001:db8::", {.link_up = true, .subnet_prefix = 64}, "routers' anycast"},
+        {OLD6 "/128", "fe80::50", {.link_up = true, .subnet_prefix = 64}, "clients can reach"},
+        {OLD6 "/128", NEW, {.link_up = true, .subnet_prefix = 24}, "is IPv4, and the virtual IP is not"},
+        {OLD "/32", NEW6, {.link_up = true, .subnet_prefix = 64}, "is IPv6, and the virtual IP is not"},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct vip_entry entry = {NET + 10, cases[i].prefix_length, "eth0"};
+        struct vip_entry entry = {.interface = "eth0"};
+        struct ip_address wanted;
         struct error err = {0};
 
-        CU_ASSERT_EQUAL(vip_rule_judge(&entry, cases[i].wanted, &cases[i].host, &err),
+        CU_ASSERT(ip_address_parse_prefix(cases[i].entry, &entry.address, &entry.prefix_length));
+        CU_ASSERT(ip_address_parse(cases[i].wanted, &wanted));
+        CU_ASSERT_EQUAL(vip_rule_judge(&entry, &wanted, &cases[i].host, &err),
                         cases[i].refusal ? ERR_REFUSED : ERR_OK);
         CU_ASSERT(!cases[i].refusal || strstr(err.text, cases[i].refusal));
     }
