@@ -1,7 +1,7 @@
 """`make bench`: the gap that a client sees in each kind of event, what ordinary clients see of it, how long a hang goes unnoticed, what
 the commit rule costs, what the programs cost at rest, and how fast the replicated log, the gate and backups are. Ends with tables for
 docs/figures.md. PARTS=probe: how long busy servers take to answer. PARTS=arbiter: an arbiter of 10,000 clusters. PARTS=kubernetes: the operator.
-PARTS=jobs: the job queue. PARTS=galera: a Galera cluster.
+PARTS=jobs: the job queue. PARTS=galera: a Galera cluster. PARTS=addresses: IPv6 beside IPv4, and readers whose replica fails.
 
 Every round is printed; a round that fails, loses a row or leaves a connected client waiting for ever fails the bench. The gap is the
 writer's own: from its last acknowledged row before to its first after. Release build.
@@ -16,6 +16,7 @@ import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "cluster"))
 
+import addresses  # noqa: E402
 import arbiter  # noqa: E402
 import backups  # noqa: E402
 import clients  # noqa: E402
@@ -27,24 +28,13 @@ import jobs  # noqa: E402
 import kubernetes  # noqa: E402
 import probe  # noqa: E402
 import replicated_log  # noqa: E402
-from bed import host, wire  # noqa: E402
-from bed.cluster import KINDS, Cluster, sleep_ms  # noqa: E402
-from bed.host import BedError, wait_for  # noqa: E402
+from bed import host  # noqa: E402
+from bed.cluster import KINDS, sleep_ms  # noqa: E402
+from bed.host import BedError  # noqa: E402
 from bed.ordinary import DRIVERS, speaking_to  # noqa: E402
-from bed.postgresql import LargeSegments  # noqa: E402
+from rounds import (MEASURED_APART, QUIET_MS, ROUNDS_PER_CLUSTER, SERVERS, begin_alone, missing_rows, new_cluster, one_round,  # noqa: E402
+                    one_round_alone)
 
-MS = 1e6
-# All that the writer and the watcher have noted is read again and again, on the processors on which the clients come back: after some minutes
-# that would be a part of their wait.
-ROUNDS_PER_CLUSTER = 12
-REST_MS = 3000  # between two rounds: a server that has just lost its replica switches semi-sync off slowly
-# PostgreSQL starts a process for each attempt to log in, and this machine's processors are those of all hosts, clients and instruments. So
-# the measuring writer and the ordinary clients get separate rounds there; and in both, for QUIET_MS while clients come back, the old
-# primary's server is not started yet and the bench neither logs in nor reads notes.
-MEASURED_APART = ("postgresql",)
-QUIET_MS = 300
-# A promotion of PostgreSQL copies a segment of its log: the events are measured with both sizes.
-SERVERS = {**KINDS, "postgresql_16mb": LargeSegments}
 BESIDE = {"postgresql": ["postgresql_16mb"]}
 
 
@@ -55,57 +45,6 @@ def machine():
         memory_kb = int(f.readline().split()[1])
     return "%d cores (%s), %.0f GB, Linux %s" % (len(models) or os.cpu_count(), models[0] if models else "?", memory_kb / 1048576,
                                                  os.uname().release)
-
-
-def wait_applied(cluster):
-    """The next round begins with servers that are no longer at what the last one left."""
-    primary = cluster.primary()
-    newest = primary.server.query("SELECT MAX(k) AS k FROM shop.writes")[0]["k"]
-    for node in cluster.others(primary):
-        wait_for("%s has applied what it has" % node.name,
-                 lambda: node.server.query("SELECT MAX(k) AS k FROM shop.writes")[0]["k"] >= newest, 120)
-
-
-def make_event(cluster, ordinary, name):
-    """Returns when it began and the old primary, once clients are served again. The fault is still to be ended."""
-    event = events.EVENTS[name]
-    ordinary.begin()
-    old = cluster.wait_primary(30)
-    new = cluster.other(old)
-    begun = wire.now_ns()
-    event.begin(cluster, old, new)
-    if event.moves and cluster.kind in MEASURED_APART:
-        wait_for("%s has the address" % new.name, lambda: cluster.has_vip(new), 30)
-        sleep_ms(QUIET_MS)
-    cluster.wait_primary(30, but=old if event.moves else None)
-    if cluster.client.running("writer"):
-        cluster.wait_acknowledged(wire.now_ns())
-    ordinary.end(name, event, new, begun, wire.now_ns())
-    return begun, old
-
-
-def one_round(cluster, ordinary, name):
-    """The writer's (gap, noticed) in ms; noticed is None where nothing is to be noticed."""
-    event = events.EVENTS[name]
-    begun, old = make_event(cluster, ordinary, name)
-    noticed = (events.wait_address_left(cluster, old, begun) - begun) / MS if event.hang else None
-    event.end(cluster, old)
-    gap = cluster.writes().gap_after(begun)
-    cluster.wait_in_sync(120)
-    wait_applied(cluster)
-    sleep_ms(REST_MS)
-    return (gap[1] - gap[0]) / MS, noticed
-
-
-def new_cluster(run, server, profile, names):
-    kind = SERVERS[server].KIND
-    return Cluster(run, kind=kind, server_class=SERVERS[server], profile=profile, server_extra=SERVERS[server].DEFAULT_SIZES,
-                   late_start_s=QUIET_MS / 1000 if kind in MEASURED_APART else 0,
-                   disk_mb=1500 if any(events.EVENTS[n].needs_disk for n in names) else 0)
-
-
-def missing_rows(ordinary):
-    return ["the primary misses row %d of ordinary client %d" % (n, client) for client, n in ordinary.missing()[:5]]
 
 
 def on_one_cluster(server, profile, plan, ordinary, results):
@@ -126,19 +65,13 @@ def on_one_cluster(server, profile, plan, ordinary, results):
 
 
 def ordinary_alone(server, profile, name, rounds, ordinary):
-    """All rounds of one event; returns what did not hold. The watcher runs only if a host dies: its notes show when the address moved."""
-    event = events.EVENTS[name]
+    """All rounds of one event; returns what did not hold."""
     with host.Run("release", "bench") as run:
         cluster = new_cluster(run, server, profile, [name])
-        cluster.begin(writer=False)
-        if not event.silent:
-            cluster.end_writing()
+        begin_alone(cluster, name)
         ordinary.use(cluster)
         for number in range(1, rounds + 1):
-            _begun, old = make_event(cluster, ordinary, name)
-            event.end(cluster, old)
-            cluster.wait_in_sync(120)
-            sleep_ms(REST_MS)
+            one_round_alone(cluster, ordinary, name)
             print("bench: %s %s %s: round %d of %d with ordinary clients" % (server, profile, name, number, rounds), flush=True)
         return cluster.harm() + missing_rows(ordinary)
 
@@ -200,7 +133,8 @@ def main():
     arguments.add_argument("--drivers", type=lambda s: [d for d in s.split(",") if d != "none"], default=list(DRIVERS),
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
-                           help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera")
+                           help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera, "
+                                "addresses (which is ipv6 and readers)")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None, help="of `probe`, some of %s" % ", ".join(probe.LOADS))
     arguments.add_argument("--seconds", type=int, default=6, help="of each measurement of the cost and the log")
@@ -208,7 +142,9 @@ def main():
     host.end_on_signals()
     begun = time.monotonic()
     good, measured, seen = True, {}, {}
-    drivers = clients.available(options.drivers) if "events" in options.parts else []
+    options.parts += ["ipv6", "readers"] * ("addresses" in options.parts)
+    drivers = clients.available(options.drivers) if {"events", "ipv6"} & set(options.parts) else []
+    by_address = addresses.Bench(options.events, options.rounds, drivers)
     costs, rests, probes, requests, restores = [], [], {}, {}, {}
     try:
         for server in options.servers:
@@ -217,6 +153,10 @@ def main():
                 results, found, version, problems = bench_events(variant, profile, names, options.rounds, drivers)
                 measured[variant, version, profile], seen[variant, version, profile] = results, found
                 good = good and not problems
+            if "ipv6" in options.parts:
+                by_address.compare_families(server)
+            if "readers" in options.parts:
+                by_address.measure_readers(server)
             if "cost" in options.parts:
                 costs += cost.bench_commit_rule(server, options.seconds)
             if "rest" in options.parts:
@@ -251,6 +191,7 @@ def main():
         clients.print_table(seen, events.EVENTS, {column: title(column) for column in seen}, sum(BESIDE.values(), []))
     if any(SERVERS[server].KIND in MEASURED_APART for server, _version, _profile in measured):
         print("\nOn PostgreSQL the writer and the ordinary clients had separate rounds, and the old primary was restarted %d ms late." % QUIET_MS)
+    by_address.print_tables()
     if costs:
         cost.print_costs(costs)
     if rests:
@@ -262,7 +203,7 @@ def main():
     if requests:
         gate.print_gate(requests)
     print("\nBy `sudo make bench ROUNDS=%d` on a machine with %s, in %.0f s." % (options.rounds, machine(), time.monotonic() - begun))
-    return 0 if good else 1
+    return 0 if good and not by_address.problems else 1
 
 
 if __name__ == "__main__":

@@ -62,9 +62,12 @@ class Notes:
 
 
 class Clients:
-    """Of each driver `writers` that keep their connection, `short` that connect for each row, `waiters` in a long query."""
+    """Of each driver `writers` that keep their connection, `short` that connect for each row, `waiters` in a long query.
+    read_at: they go to this address instead of the VIP, and read where they would write; for the drivers c and libpq."""
 
-    def __init__(self, cluster, drivers, writers=8, short=2, waiters=4, pace_ms=50):
+    def __init__(self, cluster, drivers, writers=8, short=2, waiters=4, pace_ms=50, read_at=None):
+        assert not read_at or set(drivers) <= {"c", "libpq"}
+        self.read_at = read_at
         self.cluster, self.drivers, self.pace_ms = cluster, drivers, pace_ms
         self.counts = (writers, short, waiters)
         self.first = 0
@@ -83,9 +86,9 @@ class Clients:
         self.first += 1000 * len(DRIVERS)
         for driver in self.drivers:
             self.cluster.client.service("ordinary-" + driver, self.command(driver) + [
-                self.cluster.vip, str(self.cluster.port), APP_USER, self.cluster.app_password, SCHEMA, self.path(driver),
+                self.read_at or self.cluster.vip, str(self.cluster.port), APP_USER, self.cluster.app_password, SCHEMA, self.path(driver),
                 str(self.first_of(driver)), *map(str, self.counts), str(self.pace_ms)],
-                env={"NODE_PATH": NODE_MODULES} if driver == "node" else None)
+                env={"NODE_PATH": NODE_MODULES} if driver == "node" else {"BED_READS": 1} if self.read_at else None)
             self.cluster.client.start("ordinary-" + driver)
         hosts.wait_for("all clients are served", lambda: all(c.acks for c in self.writers().values()) and
                        all(c.sits for c in self.waiters().values()), 20, 0.1)

@@ -79,7 +79,10 @@ static inline bool sql_connect(sql_session **session, char *const *where)
 
 static inline bool sql_run(sql_session *session, const char *statement)
 {
-    return mysql_query(session, statement) == 0;
+    if (mysql_query(session, statement) != 0)
+        return false;
+    mysql_free_result(mysql_store_result(session));
+    return mysql_errno(session) == 0;
 }
 
 static inline const char *sql_error(sql_session *session)

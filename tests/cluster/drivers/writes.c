@@ -4,6 +4,7 @@
  *
  * WRITERS keep their connection, SHORT connect for each row, WAITERS sit in a long query. They are numbered
  * from FIRST on, in this order, and try again 5 ms after an error. bed/ordinary.py says what stands in FILE.
+ * With $BED_READS they read where they would write.
  */
 #include <fcntl.h>
 #include <pthread.h>
@@ -63,6 +64,7 @@ static sql_session *connect_to_server(const struct client *client)
 static void write_rows(const struct client *client)
 {
     sql_session *session = NULL;
+    bool reads = getenv("BED_READS");
     char text[200];
 
     for (unsigned row = 1;;) {
@@ -74,7 +76,7 @@ static void write_rows(const struct client *client)
         snprintf(text, sizeof text,
                  "INSERT INTO ordinary (client, n, server) VALUES (%u, %u, " SQL_SERVER_ID ")",
                  client->number, row++);
-        if (!sql_run(session, text)) {
+        if (!sql_run(session, reads ? "SELECT MAX(k) FROM writes" : text)) {
             session = broken(client, session);
             continue;
         }
