@@ -81,7 +81,7 @@ static int add_host(const char *text, const char *key_file, struct endpoints *ou
     unsigned long port;
     int code;
 
-    if (text[0] != '[' && strchr(text, ':') != strrchr(text, ':'))
+    if (!strpbrk(text, "[/") && strchr(text, ':') != strrchr(text, ':'))
         return why_set(
             why, MHA4RDB_EINVAL,
             "\"%s\" is not an endpoint; put an IPv6 address in brackets, as in \"[2001:db8::11]:%d\"", text,

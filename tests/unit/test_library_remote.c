@@ -151,6 +151,7 @@ static void test_mistakes(void)
     mha4rdb_close(open_handle("127.0.0.1, [::1]:7500 ,unix:/a"));
     for (unsigned i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         expect_refusal(wrong[i], key_path, "is not an endpoint");
+    expect_refusal("2001:db8::11", key_path, "in brackets");
     expect_refusal("127.0.0.1", NULL, "needs a key");
     expect_refusal("127.0.0.1", "/nonexistent", "cannot be read");
     expect_refusal("127.0.0.1", client_key_path, "is not a personal key");
