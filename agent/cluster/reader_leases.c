@@ -164,7 +164,8 @@ static void follow_grant(struct readers *readers, const struct reader_facts *fac
     } else if (grant) {
         take(lease, grant, input->raft->term);
     }
-    if (lease->until_us <= now_us)
+    /* vipd removes the address a little before the end. What is left then is not worth taking it again. */
+    if (lease->until_us <= now_us + (fact->vip->held ? 0 : input->settings.election_us / 4))
         lease->until_us = 0;
 }
 

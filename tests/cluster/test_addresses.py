@@ -58,20 +58,25 @@ class Holders(threading.Thread):
         super().__init__(daemon=True)
         self.cluster, self.address, self.nodes = cluster, address, nodes or cluster.data
         self.seen, self.over = [], threading.Event()
+        self.note()
         self.start()
 
     def look(self):
         return [n.name for n in self.nodes if self.cluster.has_vip(n, self.address)]
 
+    def note(self):
+        now = self.look()
+        if self.seen[-1:] != [now] and now == self.look():  # the kernels are asked one after the other
+            self.seen.append(now)
+
     def run(self):
         while not self.over.wait(0.005):
-            now = self.look()
-            if self.seen[-1:] != [now] and now == self.look():  # the kernels are asked one after the other
-                self.seen.append(now)
+            self.note()
 
     def end(self):
         self.over.set()
         self.join()
+        self.note()
         return self.seen
 
 
@@ -186,6 +191,8 @@ def test_readers_on_galera(make_cluster):
 
 
 def add_link(node, number):
+    """It shares the wire with eth0, so each must answer for its own addresses only."""
+    node.host.run_command("sysctl", "net.ipv4.conf.all.arp_ignore=1", check=True)
     node.host.ip_batch("link add link eth0 name lan2 type macvlan mode bridge\naddress add 198.51.100.%d/24 dev lan2\nlink set lan2 up\n" % number)
 
 

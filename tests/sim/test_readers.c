@@ -1,7 +1,8 @@
 /* Where the reader addresses go in one kind of trouble after another, and how soon: on every kind of server. */
 #include <CUnit/Basic.h>
 
-#include "tests/sim/agent.h"
+#include "agent/cluster/step.h"
+#include "tests/sim/agent_internal.h"
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/database.h"
 #include "tests/sim/operator.h"
@@ -195,6 +196,47 @@ static void refused(void)
     CU_ASSERT_EQUAL(holder(0), primary);
 }
 
+/* ---- what faults bring about too seldom: a turn of one agent, with its last input changed ---- */
+
+static struct step *last_turn(unsigned host)
+{
+    agent_gather(cluster, host);
+    return &agent_of(cluster, host)->step;
+}
+
+static void late_grant(void)
+{
+    struct step *step;
+
+    begin(2, 1, true);
+    step = last_turn(holder(0));
+    step->input.stopping = true;
+    readers_decide(&step->readers, &step->facts.readers, &step->input);
+    CU_ASSERT_EQUAL(step->readers.leases[0].until_us, 0);
+    step->input.stopping = false; /* fit again, and the leader's last report still has the grant */
+    step->readers.fitness.current = true;
+    readers_decide(&step->readers, &step->facts.readers, &step->input);
+    CU_ASSERT_STRING_EQUAL(step->readers.fitness.obstacle, "");
+    CU_ASSERT_EQUAL(step->readers.leases[0].until_us, 0);
+}
+
+static void stalled_leader(void)
+{
+    struct step *step;
+    uint64_t stamp_us;
+
+    begin(2, 1, true);
+    cluster->faults.start_fails[holder(0)] = true;
+    cluster_kill(cluster, holder(0), PROCESS_SERVER);
+    pass(SECOND_US);
+    step = last_turn(primary);
+    stamp_us = step->readers.grants[0].stamp_us;
+    step->input.now_us += SECOND_US; /* and raft has not had its turn yet */
+    step->nodes[step->input.self - step->nodes].reported_us = step->input.now_us;
+    readers_decide(&step->readers, &step->facts.readers, &step->input);
+    CU_ASSERT_EQUAL(step->readers.grants[0].stamp_us, stamp_us);
+}
+
 #define ON_EVERY_KIND(name)                           \
     static void test_##name(void)                     \
     {                                                 \
@@ -214,6 +256,8 @@ ON_EVERY_KIND(lag)
 ON_EVERY_KIND(maintenance)
 ON_EVERY_KIND(no_fall_back)
 ON_EVERY_KIND(refused)
+ON_EVERY_KIND(late_grant)
+ON_EVERY_KIND(stalled_leader)
 
 int main(void)
 {
@@ -232,6 +276,8 @@ int main(void)
     CU_add_test(suite, "a node in maintenance has none", test_maintenance);
     CU_add_test(suite, "falling back can be switched off", test_no_fall_back);
     CU_add_test(suite, "an address that cannot be taken goes elsewhere", test_refused);
+    CU_add_test(suite, "a grant from before a release is refused", test_late_grant);
+    CU_add_test(suite, "a leader that may have been replaced grants nothing", test_stalled_leader);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
