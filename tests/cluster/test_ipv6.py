@@ -2,6 +2,8 @@
 
 import contextlib
 import json
+import os
+import pathlib
 import re
 import subprocess
 
@@ -182,16 +184,32 @@ def test_both_families_and_servers_that_listen_on_one(make_cluster, kind):
     assert accepts(replica.host.address6) and accepts(replica.host.address4) == (kind == "mysql")
 
 
+def encrypt_galera(cluster):
+    """As `mhactl setup` does."""
+    pem = os.path.join(cluster.run.dir, "galera.pem")
+    with open(pem, "w") as f:
+        f.writelines(pathlib.Path(path).read_text() for path in cluster.data[0].server.certificate())
+    options = "socket.ssl_cert={0};socket.ssl_key={0};socket.ssl_ca={0}".format(pem)
+    for node in cluster.data:
+        rewrite(node, 'wsrep_provider_options="', 'wsrep_provider_options="%s;' % options, "etc/my.cnf")
+        node.server.configure("[sst]\nencrypt = 4\ntca = {0}\ntcert = {0}\ntkey = {0}\n".format(pem))
+    cluster.configure_garbd(options="socket.ssl=yes;" + options)
+
+
 @full
 @pytest.mark.timeout(900)
-def test_galera_with_garbd_transfers_and_a_full_stop(make_cluster):
+@pytest.mark.parametrize("encrypted", [False, True])
+def test_galera_with_garbd_transfers_and_a_full_stop(make_cluster, encrypted):
     cluster = make_cluster(network="ipv6", **FORMS[2])
+    if encrypted:
+        encrypt_galera(cluster)
     cluster.begin()
     old, new, _gap = fail_over(cluster, kill_database, 120)
     cluster.wait_in_sync()
     assert old.server.copies() == 0, "it did not join incrementally"
     rebuild(cluster, old)
     assert old.server.copies() == 1
+    assert ("socket.ssl = YES" in old.server.variable("wsrep_provider_options")) == encrypted
     for node in cluster.nodes.values():
         node.power_off()
     for node in cluster.nodes.values():

@@ -20,9 +20,10 @@ from standin import files, tools
 
 
 class Servers(list):
-    """`count` copies of one new server, each with an address of its own; none is started."""
+    """`count` copies of one new server, each with an address of its own; none is started. `host`: one address for all, which will do for two."""
 
-    def __init__(self, count, kind="opengauss", **settings):
+    def __init__(self, count, kind="opengauss", host=None, **settings):
+        self.host = host
         if SINGLE_USER:
             subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         self.kind, self.system = kind, random.getrandbits(63)
@@ -48,7 +49,7 @@ class Server:
 
     def __init__(self, group, number):
         self.group, self.kind, self.server_id, self.name = group, group.kind, number, f"n{number}"
-        self.host, self.port, self.replication_port = f"127.0.0.{number}", free_port(), free_port()
+        self.host, self.port, self.replication_port = group.host or f"127.0.0.{number}", free_port(), free_port()
         self.dir = os.path.join(group.root, self.name)
         self.data, self.socket = os.path.join(self.dir, "data"), os.path.join(self.dir, f".s.PGSQL.{self.port}")
         self.log, self.process = os.path.join(self.data, "log"), None

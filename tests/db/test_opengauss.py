@@ -15,7 +15,8 @@ full = pytest.mark.full
 
 @pytest.fixture
 def servers(request):
-    made = Servers(3, getattr(request, "param", "opengauss"), standin_spin_s=0.02)
+    kind = getattr(request, "param", "opengauss")
+    made = Servers(2, host="0:0::1", standin_spin_s=0.02) if kind == "ipv6" else Servers(3, kind, standin_spin_s=0.02)
     yield made
     made.remove()
 
@@ -327,6 +328,15 @@ def test_a_server_starts_closed_without_gs_guc(servers):
     servers[0].start()
     assert servers[0].role() == "Standby"
     assert files.settings(servers[0].data) == {**before, "synchronous_standby_names": "ANY 1 (mha4rdb_closed)"}
+
+
+@full
+@pytest.mark.parametrize("servers", ["ipv6"], indirect=True)
+def test_a_source_on_ipv6_in_another_spelling(primary, node):
+    second = node(2)
+    second.ask("follow", host="::1", port=primary.server.port, epoch=3)
+    assert rule(primary, 3, "n2")["acks_enforced"]
+    wait_for(lambda: second.ask("follow", host="::1", port=primary.server.port, epoch=3)["observation"]["receiving"])
 
 
 @full

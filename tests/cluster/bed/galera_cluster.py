@@ -23,15 +23,16 @@ class GaleraCluster(Cluster):
             self.configure_garbd()
             self.arbiter.helpers.append("garbd")
 
-    def configure_garbd(self, plain=False):
-        """For its next start: by the packages' script, or `plain` as an operator's own."""
+    def configure_garbd(self, plain=False, options=""):
+        """For its next start: by the packages' script, or `plain` as an operator's own. `options`: Galera's, for the script."""
         host, uid = self.arbiter.host, self.run.users.arbiter
         folder = host.directory("garbd", uid)
         command = (["garbd", "--group", galera.NAME, "--address", galera.group_address(self.run, len(self.data)), "--workdir", folder]
                    if plain else ["/bin/sh", host.program("garbd-run"), "shop"])
         host.service("garbd", ["/bin/sh", "-c", RESTARTING, "sh", *command], uid, group_stop=signal.SIGTERM, env={
             "PATH": host.program("") + ":/usr/bin:/bin", "RUNTIME_DIRECTORY": folder, "ARBITER_SOCKET": self.arbiter.control,
-            "GROUP": galera.NAME, "SERVER_PORT": galera.GROUP_PORT, "LISTEN_PORT": galera.GROUP_PORT, "ASAN_OPTIONS": "detect_leaks=0"})
+            "GROUP": galera.NAME, "SERVER_PORT": galera.GROUP_PORT, "LISTEN_PORT": galera.GROUP_PORT, "OPTIONS": options,
+            "ASAN_OPTIONS": "detect_leaks=0"})
 
     def first_start(self):
         running = any(node.server.answers() for node in self.data)

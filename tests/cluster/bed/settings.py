@@ -43,7 +43,7 @@ REPLICATION = """    replication_user = "{user}";
     replication_tls = false;
 """
 
-ARBITER_CONF = """listen = "{before_port}:%d";
+ARBITER_CONF = """listen = "{address}:%d";
 data_dir = "{dir}/arbiter";
 control_socket = "{dir}/arbiter-run/arbiter.sock";
 log_level = "{log_level}";
@@ -137,7 +137,7 @@ def values(cluster, node):
     hostctl = cluster.run.program("tests/cluster/hostctl")
     return {"cluster": "shop", "node": node.name, "dir": host.dir, "log_level": cluster.log_level, "profile": cluster.profile,
             "nodes": node_list(cluster, node.lists), "vip": cluster.vip, "address": host.address, "user": AGENT_USER,
-            "before_port": network.bracketed(host.address), "vip_more": vip_more(cluster), "vipd_addresses": vipd_addresses(cluster),
+            "vip_more": vip_more(cluster), "vipd_addresses": vipd_addresses(cluster),
             "replication": "" if cluster.kind == "galera" else REPLICATION.format(user=server.REPLICATION_USER, dir=host.dir),
             "database_extra": cluster.database_extra, "agent_extra": cluster.agent_extra,
             "kind": cluster.kind, "database_socket": node.server.socket if node.server else "",
@@ -192,7 +192,8 @@ def configure(cluster, node):
     if node.arbiter:
         host.directory("arbiter", uid, 0o700)
         host.directory("arbiter-run", uid)
-        path = host.file("etc/arbiter.conf", trace_setting(cluster, node, uid) + ARBITER_CONF.format(**values(cluster, node)))
+        text = ARBITER_CONF.format(**{**values(cluster, node), "address": network.bracketed(host.address)})
+        path = host.file("etc/arbiter.conf", trace_setting(cluster, node, uid) + text)
         host.service("arbiter", [host.program("mha4rdb-arbiter"), "-c", path], uid, env=member_env, first=True)
         return
     host.directory("agent", uid, 0o700)

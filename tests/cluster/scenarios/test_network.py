@@ -12,10 +12,15 @@ from bed import rows, wire
 from bed.cluster import VIP, sleep_ms
 from bed.faults import hears
 from bed.host import wait_for
-from bed.watch import RTM_DELADDR, RTMGRP_IPV4_IFADDR
+from bed.watch import RTM_DELADDR, RTMGRP_IPV4_IFADDR, RTMGRP_IPV6_IFADDR
 from bed.wire import go_first, socket_in
 from scenario import scenario
 from steps import ELECTION_MS, Stalls, fail_over, gap_ms, kill_database, logs, recorded, rejoin, rewrite, switch_over, words
+
+
+def on_eth0(address):
+    """For `ip address`; it can be used at once."""
+    return address + ("/64 dev eth0 nodad\n" if ":" in address else "/24 dev eth0\n")
 
 
 @scenario(4, "primary partitioned from everybody, its clients with it", quick=("mariadb-3", "postgresql-2"))
@@ -138,7 +143,7 @@ def test_06_replica_cut_off_from_all_comes_back(cluster):
 def test_25_address_removed_by_another_program(cluster):
     cluster.begin()
     primary, event, stalls = cluster.primary(), wire.now_ns(), Stalls()
-    primary.host.ip_batch("address del %s/32 dev eth0\n" % VIP)
+    primary.host.ip_batch("address del %s dev eth0\n" % cluster.places[VIP][0])
     cluster.wait_acknowledged(wire.now_ns(), 10)
     assert cluster.primary() is primary
     wait_for("the removal is seen", lambda: any(
@@ -162,7 +167,7 @@ def test_25_link_down(cluster):
 def test_25_hosts_own_address_is_renewed(cluster):
     """As by DHCP or ifup: for a moment the virtual address is the only one there. When it moves it takes nothing along."""
     old = cluster.begin()
-    own = "%s/24 dev eth0\n" % old.host.address
+    own = on_eth0(old.host.address)
     old.host.ip_batch("address del " + own)
     sleep_ms(100)
     old.host.ip_batch("address add " + own)
@@ -170,7 +175,7 @@ def test_25_hosts_own_address_is_renewed(cluster):
     cluster.wait_in_sync(60)
     assert cluster.primary() is old and switch_over(cluster).returncode == 0
     assert cluster.wait_primary(20, but=old)
-    assert old.host.address in old.host.run_command("ip", "-4", "address", "show", "eth0").stdout
+    assert old.host.address in old.host.run_command("ip", "address", "show", "eth0").stdout
     cluster.wait_in_sync(60)
     assert cluster.judge() == []
 
@@ -220,13 +225,13 @@ def test_25_another_host_holds_it(cluster):
     old = cluster.begin(writer=False)
     cluster.end_writing()
     squatter = cluster.client
-    squatter.ip_batch("address add %s/24 dev eth0\n" % VIP)
+    squatter.ip_batch("address add " + on_eth0(VIP))
     kill_database(old)
     wait_for("the conflict is reported", lambda: squatter.mac in logs(cluster, "vipd") and VIP in logs(cluster, "vipd"), 20)
     sleep_ms(2 * ELECTION_MS)
     assert not any(cluster.has_vip(n) for n in cluster.data), "it was fought over"
     wait_for("the status names it", lambda: any(word in words(cluster) for word in ("address", "virtual IP", VIP)), 20)
-    squatter.ip_batch("address del %s/24 dev eth0\n" % VIP)
+    squatter.ip_batch("address del " + on_eth0(VIP))
     cluster.wait_primary(30)
     cluster.wait_in_sync(60)
 
@@ -277,14 +282,14 @@ class StopAtRelease:
     def __init__(self, host, pid):
         self.pid, self.stopped_ns = pid, 0
         self.sock = socket_in(host.pid, socket.AF_NETLINK, socket.SOCK_RAW, 0)
-        self.sock.bind((0, RTMGRP_IPV4_IFADDR))
+        self.sock.bind((0, RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR))
         self.sock.settimeout(5)
         self.thread = threading.Thread(target=self._run)
         self.thread.start()
 
     def _run(self):
         go_first()
-        address = socket.inet_aton(VIP)
+        address = socket.inet_pton(wire.family_of(VIP), VIP)
         with contextlib.suppress(OSError):
             while True:
                 data = self.sock.recv(65536)

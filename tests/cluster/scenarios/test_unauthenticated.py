@@ -10,6 +10,7 @@ import sys
 from bed import settings, wire
 from bed.cluster import sleep_ms
 from bed.settings import PORT
+from bed.network import bracketed
 from scenario import scenario
 from steps import Stalls
 
@@ -22,7 +23,7 @@ kind, seconds, targets = sys.argv[1], float(sys.argv[2]), [(a, PORT) for a in sy
 dice, end, held = random.Random(1), time.monotonic() + seconds, []
 hello = bytes.fromhex("160301012c010001280303") + bytes(range(32)) + b"\x20" + bytes(32)
 def dial(target):
-    s = socket.socket(); s.setblocking(False)
+    s = socket.socket(socket.AF_INET6 if ":" in sys.argv[-1] else socket.AF_INET); s.setblocking(False)
     s.connect_ex(target)
     return s
 def send(s, data):
@@ -119,7 +120,7 @@ def stranger(cluster, key, name="shop"):
     host.directory("arbiter-run", uid)
     host.file("etc/cluster.key", key, uid, 0o600)
     path = host.file("etc/arbiter.conf", settings.ARBITER_CONF.format(
-        cluster=name, node=node, dir=host.dir, address=host.address, log_level="info", profile="lan",
+        cluster=name, node=node, dir=host.dir, address=bracketed(host.address), log_level="info", profile="lan",
         nodes=settings.node_list(cluster, as_arbiter=node)))
     host.service("arbiter", [run.program("mha4rdb-arbiter"), "-c", path], uid)
     host.start("arbiter")

@@ -267,8 +267,9 @@ class Server:
         own = files.channels(self.settings)[0]
         files.take(folder, f".s.PGSQL.{port}")
         spawn(accept, socket.create_server(f"{folder}/.s.PGSQL.{port}", family=socket.AF_UNIX), lambda c: serve(self, c))
-        spawn(accept, socket.create_server((own["localhost"], int(port))), lambda c: serve(self, c))
-        spawn(accept, socket.create_server((own["localhost"], int(own["localport"]))), self.send_wal)
+        family = socket.AF_INET6 if ":" in own["localhost"] else socket.AF_INET
+        spawn(accept, socket.create_server((own["localhost"], int(port)), family=family), lambda c: serve(self, c))
+        spawn(accept, socket.create_server((own["localhost"], int(own["localport"])), family=family), self.send_wal)
         if self.recovers():
             spawn(self.replay)
             spawn(self.look_for_wal)
