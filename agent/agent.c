@@ -256,8 +256,8 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
     if ((code = agent_open_addresses(agent, err)) != ERR_OK)
         return code;
     if (settings->vip_address[0] &&
-        (code = vip_clients_new(base, settings->vip_socket, settings->vip_address, pass_clients, agent,
-                                &agent->vip_clients, err)) != ERR_OK)
+        (code = vip_clients_new(base, settings->vip_socket, settings->vip_address, &settings->vips,
+                                pass_clients, agent, &agent->vip_clients, err)) != ERR_OK)
         return code;
     agent_spawn_worker(agent);
     agent_wake(agent);

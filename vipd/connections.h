@@ -13,23 +13,18 @@
 #ifndef MHA_VIPD_CONNECTIONS_H
 #define MHA_VIPD_CONNECTIONS_H
 
-#include <netinet/in.h>
-#include <stdint.h>
-
 #include "vipd/settings.h"
 
 struct connections {
-    int helper;               /* the socket to it; -1: there is none */
-    uint64_t asked, answered; /* request counters: while they differ it is busy */
+    int helper; /* the socket to it; -1: there is none */
+    bool busy;  /* it has not answered yet */
 };
 
-/* Starts the helper, which ends with vipd. Call it first, as root: it inherits what is open, and drops its
- * privileges by itself. */
-void connections_open(struct connections *connections, const struct vipd_settings *settings);
-void connections_close(struct connections *connections);
+/* Starts the helper (privileges_start). */
+void connections_open(struct connections *connections, struct vipd_settings *settings);
 
-/* Ends all connections whose local end is `address`, or as many as there is time for until `until_us`. Does
- * not wait at all while the helper is still busy with an earlier address. */
-void connections_end(struct connections *connections, const struct ip_address *address, uint64_t until_us);
+/* Ends all connections whose local end is one of `addresses`, or as many as there is time for until
+ * `until_us`. Does not wait at all while the helper is still busy with earlier ones. */
+void connections_end(struct connections *connections, vipd_set addresses, uint64_t until_us);
 
 #endif

@@ -5,9 +5,12 @@
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <string.h>
-#include <sys/socket.h>
+#include <sys/mman.h>
 
+#include "common/base/clock.h"
 #include "common/base/io.h"
+#include "vipd/privileges.h"
+#include "vipd/unprivileged/clients.h"
 
 #define SYN 0x02
 #define ACK 0x10
@@ -33,7 +36,7 @@ static uint32_t word_of(const struct hearing *hearing, unsigned number)
 /* Offsets are from the IP header on. Only what was sent to this host: the rest does not wake anybody. */
 static int filter(const struct hearing *hearing)
 {
-    const bool new_only = hearing->what == HEARING_NEW, v6 = hearing->address.family == AF_INET6;
+    const bool new_only = hearing->new_only, v6 = hearing->address.family == AF_INET6;
     const struct sock_filter v4_header = BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0),
                              v6_header = BPF_STMT(BPF_LDX | BPF_IMM, 40);
     /* clang-format off */
@@ -52,18 +55,6 @@ static int filter(const struct hearing *hearing)
     /* clang-format on */
 
     return attach(hearing->socket, program, sizeof program / sizeof program[0]);
-}
-
-int hearing_open(struct ip_address address, enum hearing_kind what, struct hearing *out)
-{
-    *out = (struct hearing){
-        .socket = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0), .address = address, .what = what};
-    return out->socket < 0 ? errno : filter(out);
-}
-
-void hearing_close(struct hearing *hearing)
-{
-    io_close(&hearing->socket);
 }
 
 void hearing_start(const struct hearing *hearing, int interface)
@@ -87,23 +78,62 @@ void hearing_stop(const struct hearing *hearing)
     attach(hearing->socket, &nothing, 1);
 }
 
-bool hearing_next(const struct hearing *hearing, uint64_t *client)
+static bool open_one(struct ip_address address, bool new_only, struct hearing *out)
 {
-    uint8_t packet[HEARING_BYTES];
+    *out = (struct hearing){socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0), address, new_only};
+    return out->socket >= 0 && filter(out) == 0;
+}
 
-    for (;;) {
-        ssize_t size = recv(hearing->socket, packet, sizeof packet, MSG_DONTWAIT);
-        size_t tcp = 4 * (size_t)(packet[0] & 15);
+void hearing_begin(struct hearings *hearings, const struct vipd_settings *settings, int server)
+{
+    bool fine;
 
-        if (size < 0)
-            return false;
-        if ((size_t)size < tcp + 4)
-            continue;
-        *client = 0;
-        for (unsigned i = 12; i < 16; i++) /* its address */
-            *client = *client << 8 | packet[i];
-        for (size_t i = tcp; i < tcp + 4; i++) /* both ports */
-            *client = *client << 8 | packet[i];
-        return true;
+    *hearings = (struct hearings){.settings = settings, .helper = -1, .server = server, .raw = {-1, -1}};
+    hearings->refusals = mmap(NULL, VIPD_ADDRESSES_MAX * sizeof hearings->refusals[0], PROT_READ | PROT_WRITE,
+                              MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    fine = hearings->refusals != MAP_FAILED;
+    for (unsigned i = 0; i < settings->address_count && fine; i++) {
+        const struct ip_address address = settings->addresses[i].address;
+        int *raw = &hearings->raw[address.family == AF_INET6];
+
+        if (*raw < 0 && (*raw = socket(address.family, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW)) < 0)
+            log_warning(
+                "%s: cannot notify the clients of a lost host: no raw socket: %s; the unit must allow "
+                "AF_INET and AF_INET6",
+                settings->addresses[i].text, strerror(errno));
+        fine = open_one(address, false, &hearings->listeners[i]) &&
+               open_one(address, true, &hearings->arrivals[i]);
     }
+    if (fine)
+        hearings->helper = privileges_start(settings, ROLE_CLIENTS, clients_run, hearings);
+    else
+        log_warning(
+            "cannot refuse clients that connect while a VIP is moving: %s; they will wait for a second",
+            strerror(errno));
+    io_close(&hearings->server);
+    io_close(&hearings->raw[0]);
+    io_close(&hearings->raw[1]);
+    for (unsigned i = 0; i < settings->address_count && fine; i++)
+        io_close(&hearings->arrivals[i].socket);
+}
+
+void hearing_refuse(struct hearings *hearings, unsigned address, int interface)
+{
+    if (hearings->helper < 0)
+        return;
+    atomic_store(&hearings->refusals[address].interface, interface);
+    atomic_store(&hearings->refusals[address].until_us,
+                 clock_now_us() + (interface ? HEARING_REFUSE_US : HEARING_REFUSE_ROUTED_US));
+    hearing_start(&hearings->listeners[address], interface);
+}
+
+void hearing_accept(struct hearings *hearings, unsigned address)
+{
+    if (hearings->helper >= 0)
+        atomic_store(&hearings->refusals[address].until_us, 0);
+}
+
+void hearing_left(const struct hearings *hearings, vipd_set addresses)
+{
+    send(hearings->helper, &addresses, sizeof addresses, MSG_DONTWAIT | MSG_NOSIGNAL);
 }

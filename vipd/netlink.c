@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <linux/if_arp.h>
+#include <linux/ipv6.h>
 #include <linux/rtnetlink.h>
 #include <stdio.h>
 #include <string.h>
@@ -77,17 +78,27 @@ void netlink_close(struct netlink *netlink)
     io_close(&netlink->events);
 }
 
+static const struct rtattr *find_from(const struct rtattr *at, int left, unsigned type)
+{
+    for (; RTA_OK(at, left); at = RTA_NEXT(at, left))
+        if ((at->rta_type & NLA_TYPE_MASK) == type)
+            return at;
+    return NULL;
+}
+
+static const struct rtattr *find_inside(const struct rtattr *outer, unsigned type)
+{
+    return outer ? find_from(RTA_DATA(outer), (int)RTA_PAYLOAD(outer), type) : NULL;
+}
+
 /* The value of an attribute that has `size` bytes, or any number for 0; else NULL. `fixed`: what precedes the
  * attributes. */
 static const void *find(const struct nlmsghdr *header, size_t fixed, unsigned type, size_t size)
 {
-    int left = (int)header->nlmsg_len - (int)NLMSG_SPACE(fixed);
+    const struct rtattr *found = find_from((const void *)((const char *)header + NLMSG_SPACE(fixed)),
+                                           (int)header->nlmsg_len - (int)NLMSG_SPACE(fixed), type);
 
-    for (const struct rtattr *at = (const void *)((const char *)header + NLMSG_SPACE(fixed));
-         RTA_OK(at, left); at = RTA_NEXT(at, left))
-        if (at->rta_type == type && (size == 0 || RTA_PAYLOAD(at) == size))
-            return RTA_DATA(at);
-    return NULL;
+    return found && (size == 0 || RTA_PAYLOAD(found) == size) ? RTA_DATA(found) : NULL;
 }
 
 static void report_link(const struct nlmsghdr *header, const struct netlink_callbacks *callbacks)
@@ -96,6 +107,9 @@ static void report_link(const struct nlmsghdr *header, const struct netlink_call
     const char *name = find(header, sizeof *info, IFLA_IFNAME, 0);
     const uint8_t *mac = find(header, sizeof *info, IFLA_ADDRESS, MAC_BYTES);
     const uint32_t *event = find(header, sizeof *info, IFLA_EVENT, sizeof *event);
+    const struct rtattr *families = find(header, sizeof *info, IFLA_AF_SPEC, 0);
+    const struct rtattr *v6 =
+        find_inside(find_inside(families ? families - 1 : NULL, AF_INET6), IFLA_INET6_CONF);
     struct netlink_link link = {0};
 
     if (!name || info->ifi_family != AF_UNSPEC || !callbacks->link)
@@ -105,6 +119,7 @@ static void report_link(const struct nlmsghdr *header, const struct netlink_call
     link.there = header->nlmsg_type == RTM_NEWLINK;
     link.up = (info->ifi_flags & IFF_UP) && (info->ifi_flags & IFF_LOWER_UP);
     link.moved = event && (*event == IFLA_EVENT_BONDING_FAILOVER || *event == IFLA_EVENT_NOTIFY_PEERS);
+    link.ipv6_errno = !v6 ? EINVAL : ((const int32_t *)RTA_DATA(v6))[DEVCONF_DISABLE_IPV6] ? EACCES : 0;
     link.ethernet = info->ifi_type == ARPHRD_ETHER && !(info->ifi_flags & IFF_NOARP) && mac;
     if (link.ethernet)
         memcpy(link.mac, mac, sizeof link.mac);
@@ -185,8 +200,7 @@ bool netlink_read(struct netlink *netlink, const struct netlink_callbacks *callb
 
         if (left < 0)
             return left != -ENOBUFS;
-        EACH_MESSAGE(header, left)
-        {
+        EACH_MESSAGE (header, left) {
             if (header->nlmsg_pid != netlink->port) /* else we asked for it ourselves */
                 report(netlink, header, callbacks);
         }
@@ -214,8 +228,7 @@ static int ask(struct netlink *netlink, struct request *request, const struct ne
 
         if (left < 0)
             return -left;
-        EACH_MESSAGE(header, left)
-        {
+        EACH_MESSAGE (header, left) {
             if (header->nlmsg_seq != netlink->sequence)
                 continue; /* of a request that was given up */
             if (header->nlmsg_type == NLMSG_DONE)
@@ -254,6 +267,22 @@ int netlink_dump(struct netlink *netlink, const struct netlink_callbacks *callba
     begin(&addresses, RTM_GETADDR, NLM_F_DUMP, sizeof addresses.address);
     problem = callbacks->link ? ask(netlink, &links, callbacks) : 0;
     return problem ? problem : ask(netlink, &addresses, callbacks);
+}
+
+static void note_ipv6(void *context, const struct netlink_link *link)
+{
+    *(int *)context = link->ipv6_errno;
+}
+
+int netlink_check_ipv6(struct netlink *netlink, int index)
+{
+    struct request request;
+    int problem = 0;
+
+    begin(&request, RTM_GETLINK, NLM_F_ACK, sizeof request.link);
+    request.link.ifi_index = index;
+    ask(netlink, &request, &(struct netlink_callbacks){note_ipv6, NULL, &problem});
+    return problem;
 }
 
 static void begin_address(struct request *request, uint16_t type, int index, const struct ip_address *address,

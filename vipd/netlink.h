@@ -27,6 +27,7 @@ struct netlink_link {
     bool moved;    /* its frames take another way now: a bond has changed its active slave, say */
     bool ethernet; /* speaks ARP and neighbour discovery; `mac` is set */
     uint8_t mac[MAC_BYTES];
+    int ipv6_errno; /* 0: it takes IPv6 addresses; EACCES: switched off; EINVAL: it has no IPv6 */
 };
 
 /* An address of this host. */
@@ -67,6 +68,9 @@ bool netlink_read(struct netlink *netlink, const struct netlink_callbacks *callb
 bool netlink_discard(struct netlink *netlink);
 /* Calls back for every link, then for every address that is there. Returns 0 or an errno. */
 int netlink_dump(struct netlink *netlink, const struct netlink_callbacks *callbacks);
+
+/* `ipv6_errno` as it is now: the kernel tells of no change. */
+int netlink_check_ipv6(struct netlink *netlink, int index);
 
 /* Adds it, or gives it a new lifetime if it is there. Returns 0 or the kernel's errno. */
 int netlink_put(struct netlink *netlink, int index, const struct ip_address *address, unsigned prefix_length,

@@ -1,7 +1,5 @@
 #include "vipd/own.h"
 
-#include <string.h>
-
 /* A host with more: nothing is said of those beyond. */
 #define LIST_MAX 1024
 
@@ -42,30 +40,4 @@ const struct netlink_ip *own_find(struct netlink *netlink, const struct ip_addre
             (!has_neighbour(&ips[i], 0) || (at_start && is_first_of_subnet(&ips[i]))))
             return &ips[i];
     return NULL;
-}
-
-enum error_code own_check(const struct vipd_settings *settings, const char *config, struct error *err)
-{
-    const struct vipd_address_settings *address = NULL;
-    const struct netlink_ip *own = NULL;
-    char interface[IFNAMSIZ];
-    struct netlink netlink;
-
-    if (netlink_open(&netlink, NULL) != ERR_OK)
-        return ERR_OK;
-    for (unsigned i = 0; i < settings->address_count && !own; i++) {
-        address = &settings->addresses[i];
-        own = own_find(&netlink, &address->address, true);
-    }
-    netlink_close(&netlink);
-    if (!own)
-        return ERR_OK;
-    if (!if_indextoname((unsigned)own->index, interface))
-        strcpy(interface, "?");
-    return error_set(
-        err, ERR_INVALID,
-        "%s:%u: %s is this host's own address (%s/%u on %s), and vipd would remove it; choose an unused "
-        "address. If this host is not reached through it, remove it first: ip address del %s/%u dev %s",
-        config, address->line, address->text, address->text, own->prefix_length, interface, address->text,
-        own->prefix_length, interface);
 }

@@ -1,4 +1,4 @@
-/* settings.h - vipd.conf, read once at the start. */
+/* settings.h - what vipd.conf says (unprivileged/settings_file.h reads it). */
 #ifndef MHA_VIPD_SETTINGS_H
 #define MHA_VIPD_SETTINGS_H
 
@@ -13,6 +13,8 @@
 #define VIPD_ADDRESSES_MAX 16
 #define VIPD_SOCKET_BYTES 108 /* sun_path of unix(7) */
 
+typedef uint32_t vipd_set; /* of addresses: a bit for each, by its place in the file */
+
 struct vipd_address_settings {
     char text[IP_ADDRESS_TEXT_BYTES]; /* without the prefix length, as requests name it */
     struct ip_address address;
@@ -26,14 +28,11 @@ struct vipd_settings {
     uid_t peer_uid; /* whose agent may ask */
     enum log_level log_level;
     bool change_user; /* run_as is set, or the user mha4rdb-vipd exists */
+    bool run_as_named;
     uid_t run_as_uid;
     gid_t run_as_gid;
     struct vipd_address_settings addresses[VIPD_ADDRESSES_MAX];
     unsigned address_count;
 };
-
-/* ERR_IO: cannot be read; ERR_INVALID: "file:line: problem; remedy", also for a file that belongs to another
- * user than root (or the one that runs this) or that others may write. */
-enum error_code vipd_settings_read(const char *path, struct vipd_settings *out, struct error *err);
 
 #endif

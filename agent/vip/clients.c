@@ -15,7 +15,7 @@
 #include "common/base/timer.h"
 
 #define PACKET_BYTES_MAX 4096 /* vipd.proto */
-#define NOTIFY_MAX 480
+#define NOTIFY_BYTES 3840
 #define PACKETS_AT_ONCE 64
 /* vipd is dialled again so long after its end, or, if it is too old for this, ... */
 #define DIAL_AGAIN_US 1000000u
@@ -27,21 +27,29 @@
 /* What could not leave for another agent is tried again so soon. */
 #define PASS_AGAIN_US 1000u
 
+struct watched {
+    struct vip_clients *clients;
+    char address[VIP_ADDRESS_BYTES];
+    bool asked;       /* on this connection */
+    bool known, held; /* what vipd has said of the address, if anything */
+    struct timer *again;
+    unsigned told_parts; /* how many of `others` vipd has; RELAY_PARTS: all, or there is nothing to tell */
+    struct relay own;    /* while the address is here */
+    struct relay_list others; /* of the last other holder */
+};
+
 struct vip_clients {
     struct event_base *base;
     char socket_path[sizeof((struct sockaddr_un *)NULL)->sun_path];
-    char address[64];
     bool (*pass)(void *context, uint64_t node, Mha__VipClients *part);
     void *context;
 
     int fd; /* -1: not connected */
     struct event *readable, *writable;
-    struct timer *dial, *again, *rest;
-    bool known, held; /* what vipd has said of the address, if anything */
-
-    struct relay own;         /* while the address is here */
-    struct relay_list others; /* of the last other holder */
-    unsigned told_parts;      /* how many of them vipd has; RELAY_PARTS: all, or there is nothing to tell */
+    struct timer *dial, *rest;
+    unsigned turn; /* the address whose list is passed on first */
+    unsigned count;
+    struct watched addresses[]; /* the first is the primary's first */
 };
 
 static void disconnect(struct vip_clients *clients, uint64_t again_us)
@@ -49,7 +57,8 @@ static void disconnect(struct vip_clients *clients, uint64_t again_us)
     loop_free_event(&clients->readable);
     loop_free_event(&clients->writable);
     io_close(&clients->fd);
-    clients->known = false;
+    for (unsigned i = 0; i < clients->count; i++)
+        clients->addresses[i].known = clients->addresses[i].asked = false;
     timer_set(clients->dial, clock_now_us() + again_us);
 }
 
@@ -65,109 +74,149 @@ static bool send_request(const struct vip_clients *clients, uint64_t id, const P
            0;
 }
 
-static void ask_for_clients(const struct vip_clients *clients)
+static struct watched *find(struct vip_clients *clients, const char *address)
 {
-    Mha__VipQuery query = MHA__VIP_QUERY__INIT;
-
-    query.address = (char *)clients->address;
-    query.clients = true;
-    send_request(clients, 1, &query.base);
+    for (unsigned i = 0; i < clients->count; i++)
+        if (strcmp(clients->addresses[i].address, address) == 0)
+            return &clients->addresses[i];
+    return NULL;
 }
 
-/* As many whole parts as a packet holds, from `part` on; how many. */
-static unsigned fill(const struct vip_clients *clients, unsigned part, uint64_t out[NOTIFY_MAX],
-                     size_t *count)
+/* An older vipd would close the connection at an IPv6 address: those wait until it has said that it knows
+ * them. */
+static void ask_for_clients(struct vip_clients *clients, bool ipv6)
 {
-    const struct relay_list *others = &clients->others;
-    unsigned first = part;
+    for (struct watched *at = clients->addresses; at < clients->addresses + clients->count; at++) {
+        Mha__VipQuery query = MHA__VIP_QUERY__INIT;
 
-    for (*count = 0; part < RELAY_PARTS && *count + others->counts[part] <= NOTIFY_MAX; part++) {
-        memcpy(out + *count, others->clients[part], others->counts[part] * sizeof out[0]);
-        *count += others->counts[part];
+        query.address = at->address;
+        query.clients = true;
+        if (!at->asked && (ipv6 || !strchr(at->address, ':')))
+            at->asked = send_request(clients, 1, &query.base);
     }
-    return part - first;
 }
 
-static void notify_rest(struct vip_clients *clients)
+/* As many whole parts as a packet holds, from `part` on, and of the address's family; the next part. */
+static unsigned fill(const struct watched *watched, unsigned part, bool v6, uint8_t *out, size_t *size)
 {
-    while (clients->told_parts < RELAY_PARTS && clients->fd >= 0) {
-        Mha__VipTell tell = MHA__VIP_TELL__INIT;
-        uint64_t who[NOTIFY_MAX];
-        unsigned parts = fill(clients, clients->told_parts, who, &tell.n_clients);
+    for (*size = 0; part < RELAY_PARTS && *size + watched->others.parts[part].size <= NOTIFY_BYTES; part++) {
+        const struct relay_part *kept = &watched->others.parts[part];
 
-        tell.address = clients->address;
+        if (kept->size == 0 || kept->v6 != v6)
+            continue;
+        memcpy(out + *size, kept->clients, kept->size);
+        *size += kept->size;
+    }
+    return part;
+}
+
+static void notify_rest(struct watched *watched)
+{
+    const bool v6 = strchr(watched->address, ':') != NULL;
+
+    while (watched->told_parts < RELAY_PARTS && watched->clients->fd >= 0) {
+        Mha__VipTell tell = MHA__VIP_TELL__INIT;
+        uint64_t who[NOTIFY_BYTES / sizeof(uint64_t)];
+        size_t size;
+        unsigned next = fill(watched, watched->told_parts, v6, (uint8_t *)who, &size);
+
+        tell.address = watched->address;
         tell.clients = who;
-        if (tell.n_clients && !send_request(clients, 2, &tell.base)) {
-            event_add(clients->writable, NULL);
+        tell.n_clients = v6 ? 0 : size / sizeof who[0];
+        tell.clients6 = (ProtobufCBinaryData){v6 ? size : 0, (uint8_t *)who};
+        if (size && !send_request(watched->clients, 2, &tell.base)) {
+            event_add(watched->clients->writable, NULL);
             return;
         }
-        clients->told_parts += parts;
+        watched->told_parts = next;
     }
 }
 
 static void on_writable(evutil_socket_t fd, short what, void *context)
 {
+    struct vip_clients *clients = context;
+
     (void)fd, (void)what;
-    notify_rest(context);
+    for (unsigned i = 0; i < clients->count; i++)
+        notify_rest(&clients->addresses[i]);
 }
 
 static void on_again(void *context)
 {
-    struct vip_clients *clients = context;
+    struct watched *watched = context;
 
-    if (!clients->held)
+    if (!watched->held)
         return;
-    clients->told_parts = 0;
-    notify_rest(clients);
+    watched->told_parts = 0;
+    notify_rest(watched);
+}
+
+/* true: that node lacks more of this list. */
+static bool pass_to(struct watched *watched, unsigned node)
+{
+    static struct relay_message message; /* large, and of the loop's thread alone */
+    const struct vip_clients *clients = watched->clients;
+    Mha__VipClients named = MHA__VIP_CLIENTS__INIT;
+
+    if (!relay_next(&watched->own, node, &message))
+        return false;
+    named.address = watched->address;
+    named.named_parts = message.clients.parts;
+    named.n_named_parts = message.clients.n_parts;
+    if (!clients->pass(clients->context, watched->own.nodes[node].id,
+                       watched == clients->addresses ? &message.clients : &named))
+        return true;
+    relay_sent(&watched->own, node, &message);
+    return relay_next(&watched->own, node, &message);
 }
 
 /* One message to each node at a time: the next one goes once that has left this process. */
 static void pass_on(void *context)
 {
     struct vip_clients *clients = context;
-    struct relay *own = &clients->own;
-    struct relay_message message;
     bool rest = false;
 
-    for (unsigned i = 0; i < own->node_count; i++) {
-        if (!relay_next(own, i, &message))
-            continue;
-        if (clients->pass(clients->context, own->nodes[i].id, &message.clients))
-            relay_sent(own, i, &message);
-        rest = rest || relay_next(own, i, &message);
+    for (unsigned i = 0; i < clients->count; i++) {
+        struct watched *watched = &clients->addresses[(clients->turn + i) % clients->count];
+
+        for (unsigned node = 0; watched->held && node < watched->own.node_count; node++)
+            rest = pass_to(watched, node) || rest;
     }
+    clients->turn = (clients->turn + 1) % clients->count;
     timer_set(clients->rest, rest ? clock_now_us() + PASS_AGAIN_US : 0);
 }
 
 void vip_clients_reach(struct vip_clients *clients, const uint64_t *nodes, unsigned count)
 {
-    bool same = count == clients->own.node_count;
+    const struct relay *first = &clients->addresses[0].own;
+    bool same = count == first->node_count;
 
     for (unsigned i = 0; i < count && same; i++)
-        same = nodes[i] == clients->own.nodes[i].id;
+        same = nodes[i] == first->nodes[i].id;
     if (same)
         return;
-    relay_reach(&clients->own, nodes, count);
+    for (unsigned i = 0; i < clients->count; i++)
+        relay_reach(&clients->addresses[i].own, nodes, count);
     pass_on(clients);
 }
 
-static void on_state(struct vip_clients *clients, const Mha__VipState *state)
+static void on_state(struct watched *watched, const Mha__VipState *state)
 {
-    bool came = state->held && clients->known && !clients->held;
+    bool came = state->held && watched->known && !watched->held;
 
-    clients->known = true;
-    clients->held = state->held;
-    if (!state->held)
-        relay_forget(&clients->own);
-    if (state->clients) {
-        relay_take(&clients->own, state->clients);
-        pass_on(clients);
+    if (watched->held && !state->held)
+        relay_forget(&watched->own);
+    watched->known = true;
+    watched->held = state->held;
+    if (state->held && state->clients) {
+        relay_take(&watched->own, state->clients);
+        pass_on(watched->clients);
     }
     if (!came)
         return;
-    clients->told_parts = 0;
-    timer_set(clients->again, clock_now_us() + NOTIFY_AGAIN_US);
-    notify_rest(clients);
+    watched->told_parts = 0;
+    timer_set(watched->again, clock_now_us() + NOTIFY_AGAIN_US);
+    notify_rest(watched);
 }
 
 static void on_readable(evutil_socket_t fd, short what, void *context)
@@ -179,6 +228,7 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
         uint8_t packet[PACKET_BYTES_MAX];
         ssize_t size = recv(fd, packet, sizeof packet, MSG_DONTWAIT);
         Mha__VipState *state;
+        struct watched *watched;
         bool able;
 
         if (size < 0 && (errno == EAGAIN || errno == EINTR))
@@ -189,8 +239,10 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
             return;
         }
         able = state->lists_clients;
-        if (able && strcmp(state->address, clients->address) == 0)
-            on_state(clients, state);
+        if (able && (watched = find(clients, state->address)))
+            on_state(watched, state);
+        if (state->ipv6)
+            ask_for_clients(clients, true);
         mha__vip_state__free_unpacked(state, NULL);
         if (!able) {
             disconnect(clients, UPGRADED_US);
@@ -201,6 +253,7 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
 
 static void on_dial(void *context)
 {
+    const Mha__VipQuery nothing = MHA__VIP_QUERY__INIT;
     struct vip_clients *clients = context;
 
     clients->fd = io_connect(clients->socket_path, SOCK_SEQPACKET);
@@ -212,32 +265,50 @@ static void on_dial(void *context)
         disconnect(clients, DIAL_AGAIN_US); /* the agent's other connection says what is wrong (vip.h) */
         return;
     }
-    ask_for_clients(clients);
+    ask_for_clients(clients, false);
+    send_request(clients, 1, &nothing.base); /* the answer says what this vipd knows */
+}
+
+/* false: no memory. */
+static bool watch(struct vip_clients *clients, const char *address)
+{
+    struct watched *watched = &clients->addresses[clients->count++];
+
+    watched->clients = clients;
+    watched->told_parts = RELAY_PARTS;
+    strcpy(watched->address, address);
+    watched->again = timer_new(clients->base, on_again, watched);
+    return watched->again != NULL;
 }
 
 enum error_code vip_clients_new(struct event_base *base, const char *socket_path, const char *address,
+                                const struct vip_settings *others,
                                 bool (*pass)(void *context, uint64_t node, Mha__VipClients *part),
                                 void *context, struct vip_clients **out, struct error *err)
 {
+    const unsigned count = 1 + others->additional.count + others->readers.count;
     struct vip_clients *clients;
+    bool made;
 
-    if (strlen(socket_path) >= sizeof clients->socket_path || strlen(address) >= sizeof clients->address)
+    if (strlen(socket_path) >= sizeof clients->socket_path || strlen(address) >= VIP_ADDRESS_BYTES)
         return error_set(err, ERR_INVALID, "vip: \"%s\" or \"%s\" is too long; shorten it", socket_path,
                          address);
-    clients = calloc(1, sizeof *clients);
+    clients = calloc(1, sizeof *clients + count * sizeof clients->addresses[0]);
     if (!clients)
         return error_set(err, ERR_NO_MEMORY, "no memory for the clients of the virtual IP");
     clients->base = base;
     clients->pass = pass;
     clients->context = context;
     clients->fd = -1;
-    clients->told_parts = RELAY_PARTS;
     strcpy(clients->socket_path, socket_path);
-    strcpy(clients->address, address);
     clients->dial = timer_new(base, on_dial, clients);
-    clients->again = timer_new(base, on_again, clients);
     clients->rest = timer_new(base, pass_on, clients);
-    if (!clients->dial || !clients->again || !clients->rest) {
+    made = clients->dial && clients->rest && watch(clients, address);
+    for (unsigned i = 0; made && i < others->additional.count; i++)
+        made = watch(clients, others->additional.addresses[i]);
+    for (unsigned i = 0; made && i < others->readers.count; i++)
+        made = watch(clients, others->readers.addresses[i]);
+    if (!made) {
         vip_clients_free(clients);
         return error_set(err, ERR_NO_MEMORY, "no memory for the clients of the virtual IP");
     }
@@ -254,19 +325,27 @@ void vip_clients_free(struct vip_clients *clients)
     loop_free_event(&clients->writable);
     io_close(&clients->fd);
     timer_free(clients->dial);
-    timer_free(clients->again);
     timer_free(clients->rest);
+    for (unsigned i = 0; i < clients->count; i++) {
+        timer_free(clients->addresses[i].again);
+        relay_forget(&clients->addresses[i].own);
+        relay_list_clear(&clients->addresses[i].others);
+    }
     free(clients);
 }
 
 void vip_clients_set_address(struct vip_clients *clients, const char *address)
 {
-    snprintf(clients->address, sizeof clients->address, "%s", address);
+    snprintf(clients->addresses[0].address, VIP_ADDRESS_BYTES, "%s", address);
     disconnect(clients, 0);
 }
 
 void vip_clients_heard(struct vip_clients *clients, const Mha__VipClients *heard)
 {
+    struct watched *named = find(clients, heard->address);
+
     for (size_t i = 0; i < heard->n_parts; i++)
-        relay_list_take(&clients->others, heard->parts[i]);
+        relay_list_take(&clients->addresses[0].others, heard->parts[i]);
+    for (size_t i = 0; named && i < heard->n_named_parts; i++)
+        relay_list_take(&named->others, heard->named_parts[i]);
 }

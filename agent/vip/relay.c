@@ -1,20 +1,45 @@
 #include "agent/vip/relay.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 bool relay_list_take(struct relay_list *list, const Mha__VipClientsPart *part)
 {
-    size_t bytes = part->n_clients * sizeof part->clients[0];
+    const bool v6 = part->clients6.len > 0;
+    const void *clients = v6 ? (const void *)part->clients6.data : part->clients;
+    const size_t size = v6 ? part->clients6.len : part->n_clients * sizeof part->clients[0];
+    struct relay_part *kept;
 
-    if (part->part >= RELAY_PARTS || part->n_clients > RELAY_PART_MAX)
+    if (part->part >= RELAY_PARTS || size > RELAY_PART_BYTES || (v6 && size % RELAY_CLIENT6_BYTES != 0))
         return false;
-    if (list->counts[part->part] == part->n_clients &&
-        (bytes == 0 || memcmp(list->clients[part->part], part->clients, bytes) == 0))
+    kept = &list->parts[part->part];
+    if (kept->size == size && kept->v6 == v6 && (size == 0 || memcmp(kept->clients, clients, size) == 0))
         return false;
-    list->counts[part->part] = (uint16_t)part->n_clients;
-    if (bytes)
-        memcpy(list->clients[part->part], part->clients, bytes);
+    free(kept->clients);
+    *kept = (struct relay_part){.clients = size ? malloc(size) : NULL};
+    if (kept->clients) { /* without memory it is empty */
+        memcpy(kept->clients, clients, size);
+        kept->size = (uint16_t)size;
+        kept->v6 = v6;
+    }
     return true;
+}
+
+void relay_list_clear(struct relay_list *list)
+{
+    for (unsigned i = 0; i < RELAY_PARTS; i++)
+        if (list->parts[i].clients) {
+            free(list->parts[i].clients);
+            list->parts[i] = (struct relay_part){0};
+        }
+}
+
+void relay_forget(struct relay *relay)
+{
+    relay_list_clear(&relay->list);
+    memset(relay->known, 0, sizeof relay->known);
+    for (unsigned node = 0; node < relay->node_count; node++)
+        memset(relay->nodes[node].owes, 0, sizeof relay->nodes[node].owes);
 }
 
 void relay_take(struct relay *relay, const Mha__VipClients *clients)
@@ -29,14 +54,6 @@ void relay_take(struct relay *relay, const Mha__VipClients *clients)
         for (unsigned node = 0; node < relay->node_count; node++)
             relay->nodes[node].owes[part] = true;
     }
-}
-
-void relay_forget(struct relay *relay)
-{
-    memset(relay->list.counts, 0, sizeof relay->list.counts);
-    memset(relay->known, 0, sizeof relay->known);
-    for (unsigned node = 0; node < relay->node_count; node++)
-        memset(relay->nodes[node].owes, 0, sizeof relay->nodes[node].owes);
 }
 
 void relay_reach(struct relay *relay, const uint64_t *nodes, unsigned count)
@@ -62,14 +79,19 @@ bool relay_next(const struct relay *relay, unsigned node, struct relay_message *
     mha__vip_clients__init(&out->clients);
     out->clients.parts = out->pointers;
     for (unsigned i = 0; i < RELAY_PARTS; i++) {
+        const struct relay_part *kept = &relay->list.parts[i];
         Mha__VipClientsPart *part = &out->parts[out->clients.n_parts];
 
         if (!relay->nodes[node].owes[i])
             continue;
         mha__vip_clients_part__init(part);
         part->part = i;
-        part->n_clients = relay->list.counts[i];
-        part->clients = (uint64_t *)relay->list.clients[i];
+        if (kept->v6) {
+            part->clients6 = (ProtobufCBinaryData){kept->size, kept->clients};
+        } else {
+            part->n_clients = kept->size / sizeof part->clients[0];
+            part->clients = kept->clients;
+        }
         out->pointers[out->clients.n_parts++] = part;
         if (mha__vip_clients__get_packed_size(&out->clients) > RELAY_MESSAGE_BYTES) {
             out->clients.n_parts--;

@@ -1,4 +1,4 @@
-/* relay.h - which parts of the list of clients every other agent has. Pure.
+/* relay.h - which parts of an address's list of clients every other agent has. Pure.
  *
  * The list is cut into parts that change one by one (VipClients of vipd.proto). A part stays pending for a
  * node until a message with it has left for that node, so that one which found no room is sent as soon as
@@ -11,14 +11,19 @@
 
 #include "vipd.pb-c.h"
 
-#define RELAY_PARTS 256
-#define RELAY_PART_MAX 300 /* clients of one */
+#define RELAY_PARTS 512 /* IPv4 uses half of them */
+#define RELAY_PART_BYTES 3000
+#define RELAY_CLIENT6_BYTES 20
 #define RELAY_NODES_MAX 16
-#define RELAY_MESSAGE_BYTES 3072 /* of an encoded VipClients */
+#define RELAY_MESSAGE_BYTES 3072 /* of an encoded VipClients, without the address */
 
+/* Begins as zeros, and owns the memory of its clients until it is cleared. */
 struct relay_list {
-    uint16_t counts[RELAY_PARTS];
-    uint64_t clients[RELAY_PARTS][RELAY_PART_MAX];
+    struct relay_part {
+        void *clients; /* as in VipClientsPart; NULL: none */
+        uint16_t size; /* bytes */
+        bool v6;
+    } parts[RELAY_PARTS];
 };
 
 struct relay {
@@ -38,10 +43,11 @@ struct relay_message {
 
 /* true: it is another list now. A part that cannot be is passed over. */
 bool relay_list_take(struct relay_list *list, const Mha__VipClientsPart *part);
+void relay_list_clear(struct relay_list *list);
 
 /* vipd says: these are its clients. */
 void relay_take(struct relay *relay, const Mha__VipClients *clients);
-/* It begins with all of them again, or the address has left. */
+/* It begins with all of them again, or the address has left. Frees the list. */
 void relay_forget(struct relay *relay);
 /* The nodes that can be reached now. */
 void relay_reach(struct relay *relay, const uint64_t *nodes, unsigned count);

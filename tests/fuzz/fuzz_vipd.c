@@ -1,4 +1,4 @@
-/* Packets to vipd and its lease under them (vipd/packet.h, vipd/lease.h). fuzz: runs=60000 max_len=4200
+/* Packets to vipd and its lease under them (packet.h, lease.h, segment.h). fuzz: runs=60000 max_len=4200
  *
  * Steps are packets; the control byte moves the clock and carries out, or fails, what the lease asks for. A
  * packet that is accepted says what its message says. The lease never goes back to an older epoch, keeps
@@ -8,10 +8,17 @@
 #include "tests/fuzz/fuzz.h"
 #include "vipd.pb-c.h"
 #include "vipd/lease.h"
-#include "vipd/packet.h"
+#include "vipd/unprivileged/packet.h"
+#include "vipd/unprivileged/segment.h"
 
-static const char *const words[] = {"192.0.2.10",       "192.0.2.11", "255.255.255.255",
-                                    "255.255.255.2555", "",           NULL};
+static const char *const words[] = {"192.0.2.10",
+                                    "192.0.2.11",
+                                    "255.255.255.255",
+                                    "255.255.255.2555",
+                                    "2001:db8::10",
+                                    "2001:db8:1111:2222:3333:4444:5555:6666",
+                                    "",
+                                    NULL};
 
 size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsigned seed)
 {
@@ -48,6 +55,7 @@ static void check_packet(const struct packet_request *request)
         tell.address = address;
         tell.n_clients = request->client_count;
         tell.clients = (uint64_t *)request->clients;
+        tell.clients6 = (ProtobufCBinaryData){request->clients6_size, (uint8_t *)request->clients6};
     } else {
         message.body_case = MHA__VIP_REQUEST__BODY_QUERY;
         message.query = &query;
@@ -75,6 +83,23 @@ static void check_answer(const struct vip_lease *lease, const struct packet_requ
                    message->epoch == state.epoch && strcmp(message->trouble, state.trouble) == 0,
                "the answer says what is");
     mha__vip_state__free_unpacked(message, NULL);
+}
+
+/* The same bytes as a client's segment. */
+static void check_segment(const uint8_t *data, size_t size)
+{
+    uint8_t answer[SEGMENT_BYTES], again[SEGMENT_BYTES];
+    size_t answer_size = segment_refuse(data, size, answer);
+    struct segment_ends in, out;
+
+    if (answer_size == 0)
+        return;
+    FUZZ_CHECK(segment_read_ends(data, size, &in) && segment_read_ends(answer, answer_size, &out),
+               "both are segments");
+    FUZZ_CHECK(ip_address_equal(&in.from, &out.to) && ip_address_equal(&in.to, &out.from) &&
+                   in.from_port == out.to_port && in.to_port == out.from_port,
+               "a refusal goes back to the sender");
+    FUZZ_CHECK(segment_refuse(answer, answer_size, again) == 0, "and is not answered");
 }
 
 /* Does what the lease asks for until it waits. */
@@ -113,6 +138,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     while (fuzz_next_step(&input, &step)) {
         struct packet_request request;
         now_us += (uint64_t)(step.control & 15) << 12 << (step.control >> 4 & 3) * 2;
+        check_segment(step.data, step.size);
         if (packet_parse(step.data, step.size, &request)) {
             check_packet(&request);
             uint64_t deadline_us =

@@ -3,6 +3,8 @@
 
 #include "agent/vip/relay.h"
 
+#define PART_MAX (RELAY_PART_BYTES / sizeof(uint64_t))
+
 static struct relay relay;
 static struct relay_message message;
 
@@ -10,7 +12,7 @@ static void say(uint32_t part, uint64_t first, size_t count)
 {
     Mha__VipClients clients = MHA__VIP_CLIENTS__INIT;
     Mha__VipClientsPart one = MHA__VIP_CLIENTS_PART__INIT, *pointer = &one;
-    uint64_t numbers[RELAY_PART_MAX + 1];
+    uint64_t numbers[PART_MAX + 1];
 
     for (size_t i = 0; i < count; i++)
         numbers[i] = first + i;
@@ -85,7 +87,7 @@ static void test_a_message_has_its_size(void)
 
     begin(1);
     for (uint32_t i = 0; i < RELAY_PARTS; i++)
-        say(i, i, RELAY_PART_MAX);
+        say(i, i, PART_MAX);
     while (relay_next(&relay, 0, &message)) {
         CU_ASSERT_TRUE(mha__vip_clients__get_packed_size(&message.clients) <= RELAY_MESSAGE_BYTES);
         relay_sent(&relay, 0, &message);
@@ -101,8 +103,30 @@ static void test_what_no_vipd_says_is_passed_over(void)
     begin(1);
     say(RELAY_PARTS, 1, 1);
     CU_ASSERT_FALSE(relay_next(&relay, 0, &message));
-    say(0, 1, RELAY_PART_MAX + 1);
-    CU_ASSERT_EQUAL(relay.list.counts[0], 0);
+    say(0, 1, PART_MAX + 1);
+    CU_ASSERT_EQUAL(relay.list.parts[0].size, 0);
+}
+
+static void test_ipv6_clients_pass_whole(void)
+{
+    uint8_t bytes[RELAY_PART_BYTES] = {[RELAY_PART_BYTES - 1] = 7};
+    Mha__VipClients clients = MHA__VIP_CLIENTS__INIT;
+    Mha__VipClientsPart one = MHA__VIP_CLIENTS_PART__INIT, *pointer = &one;
+
+    begin(1);
+    clients.parts = &pointer;
+    clients.n_parts = 1;
+    one.part = RELAY_PARTS - 1;
+    one.clients6 = (ProtobufCBinaryData){RELAY_CLIENT6_BYTES + 1, bytes};
+    relay_take(&relay, &clients);
+    CU_ASSERT_EQUAL(relay.list.parts[one.part].size, 0);
+    one.clients6.len = sizeof bytes;
+    relay_take(&relay, &clients);
+    CU_ASSERT_TRUE_FATAL(relay_next(&relay, 0, &message));
+    CU_ASSERT_FATAL(message.parts[0].n_clients == 0 && message.parts[0].clients6.len == sizeof bytes);
+    CU_ASSERT_EQUAL(message.parts[0].clients6.data[sizeof bytes - 1], 7);
+    relay_forget(&relay);
+    CU_ASSERT_PTR_NULL(relay.list.parts[one.part].clients);
 }
 
 int main(void)
@@ -117,6 +141,7 @@ int main(void)
     CU_add_test(suite, "who comes is owed all", test_who_comes_is_owed_all);
     CU_add_test(suite, "a message has its size", test_a_message_has_its_size);
     CU_add_test(suite, "what no vipd says is passed over", test_what_no_vipd_says_is_passed_over);
+    CU_add_test(suite, "IPv6 clients pass whole", test_ipv6_clients_pass_whole);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
     CU_cleanup_registry();

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "vipd.pb-c.h"
-#include "vipd/packet.h"
+#include "vipd/unprivileged/packet.h"
 
 static uint8_t bytes[PACKET_BYTES_MAX + 64];
 static struct packet_request request;
@@ -73,6 +73,14 @@ static void test_clients_to_tell(void)
     CU_ASSERT_EQUAL(request.clients[CLIENTS_NOTIFY_MAX - 1], CLIENTS_NOTIFY_MAX);
     tell.n_clients++;
     CU_ASSERT_FALSE(packet_parse(bytes, mha__vip_request__pack(&message, bytes), &request));
+    tell.address = (char *)"2001:db8:1111:2222:3333:4444:5555:6666";
+    tell.n_clients = 0;
+    tell.clients6 = (ProtobufCBinaryData){CLIENTS_NOTIFY_BYTES, (uint8_t *)clients};
+    CU_ASSERT_TRUE(packet_parse(bytes, mha__vip_request__pack(&message, bytes), &request));
+    CU_ASSERT(request.clients6_size == CLIENTS_NOTIFY_BYTES &&
+              memcmp(request.clients6, clients, CLIENTS_NOTIFY_BYTES) == 0);
+    tell.clients6.len++;
+    CU_ASSERT_FALSE(packet_parse(bytes, mha__vip_request__pack(&message, bytes), &request));
 }
 
 static void test_what_is_no_request_is_refused(void)
@@ -82,7 +90,8 @@ static void test_what_is_no_request_is_refused(void)
 
     CU_ASSERT_FALSE(packet_parse(no_body, 0, &request));
     CU_ASSERT_FALSE(packet_parse(no_body, sizeof no_body, &request));
-    CU_ASSERT_FALSE(packet_parse(bytes, pack_lease("an address that is far too long for IPv4"), &request));
+    CU_ASSERT_FALSE(
+        packet_parse(bytes, pack_lease("an address that is far too long, even for one of IPv6"), &request));
     size = pack_lease("192.0.2.10");
     CU_ASSERT_TRUE(packet_parse(bytes, size, &request));
     for (size_t cut = 3; cut < size; cut++)

@@ -2,10 +2,11 @@
 #include <CUnit/Basic.h>
 #include <arpa/inet.h>
 #include <netinet/ip.h>
+#include <netinet/ip6.h>
 #include <netinet/tcp.h>
 #include <string.h>
 
-#include "vipd/segment.h"
+#include "vipd/unprivileged/segment.h"
 
 #define V4_BYTES 40
 
@@ -122,6 +123,34 @@ static void test_a_tickle_fits_no_connection(void)
     CU_ASSERT(tickle.tcp.source == htons(3306) && tickle.tcp.dest == htons(40000));
 }
 
+static void test_ipv6_is_refused_alike(void)
+{
+    struct {
+        struct ip6_hdr ip;
+        struct tcphdr tcp;
+    } syn = {.tcp = {.source = htons(40000), .dest = htons(3306), .seq = htonl(7), .doff = 5, .syn = 1}},
+      answer;
+    uint8_t out[SEGMENT_BYTES];
+
+    syn.ip.ip6_flow = htonl(6u << 28);
+    syn.ip.ip6_plen = htons(sizeof syn.tcp);
+    syn.ip.ip6_nxt = IPPROTO_TCP;
+    inet_pton(AF_INET6, "2001:db8::20", &syn.ip.ip6_src);
+    inet_pton(AF_INET6, "2001:db8::10", &syn.ip.ip6_dst);
+    CU_ASSERT_EQUAL_FATAL(segment_refuse((const uint8_t *)&syn, sizeof syn, out), sizeof answer);
+    memcpy(&answer, out, sizeof answer);
+    CU_ASSERT(answer.tcp.rst && answer.tcp.ack_seq == htonl(8) && answer.tcp.dest == syn.tcp.source);
+    CU_ASSERT(memcmp(&answer.ip.ip6_dst, &syn.ip.ip6_src, 16) == 0);
+    CU_ASSERT_EQUAL(sum(IPPROTO_TCP + sizeof answer.tcp, out + 8, sizeof answer - 8), 0xffff);
+    for (size_t size = 0; size < sizeof syn; size++)
+        CU_ASSERT_FALSE(segment_refuse((const uint8_t *)&syn, size, out));
+    syn.ip.ip6_nxt = IPPROTO_FRAGMENT;
+    CU_ASSERT_FALSE(segment_refuse((const uint8_t *)&syn, sizeof syn, out));
+    syn.ip.ip6_nxt = IPPROTO_TCP;
+    inet_pton(AF_INET6, "::ffff:192.0.2.20", &syn.ip.ip6_src);
+    CU_ASSERT_FALSE(segment_refuse((const uint8_t *)&syn, sizeof syn, out));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -133,6 +162,7 @@ int main(void)
     CU_add_test(suite, "an old one is reset", test_an_old_one_is_reset);
     CU_add_test(suite, "what is not answered", test_what_is_not_answered);
     CU_add_test(suite, "a tickle fits no connection", test_a_tickle_fits_no_connection);
+    CU_add_test(suite, "IPv6 is refused alike", test_ipv6_is_refused_alike);
     CU_basic_set_mode(CU_BRM_NORMAL);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

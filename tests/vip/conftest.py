@@ -384,6 +384,7 @@ class Vipd:
         self.config = directory / "vipd.conf"
         self.socket = directory / "vipd.sock"
         self.log = directory / "log"
+        self.mode = 0o644
         self.process = None
         self.agents = []
 
@@ -391,7 +392,7 @@ class Vipd:
         settings = {"socket": f'"{self.socket}"', "peer_user": '"0"', "run_as": '"0"', "log_level": '"debug"',
                     "addresses": f'( {{ address = "{VIP}/24"; interface = "{LINK}"; }} )', **settings}
         self.config.write_text("".join(f"{key} = {value};\n" for key, value in settings.items() if value is not None))
-        self.config.chmod(0o644)
+        self.config.chmod(self.mode)
 
     def start(self, prefix=(), wait=True, stderr=None, **settings):
         self.configure(**settings)
@@ -419,6 +420,27 @@ class Vipd:
     def agent(self):
         self.agents.append(Agent(self.socket))
         return self.agents[-1]
+
+    def processes(self):
+        """Their numbers, by name."""
+        keeper = self.process.pid
+        numbers = [keeper, *map(int, pathlib.Path(f"/proc/{keeper}/task/{keeper}/children").read_text().split())]
+        return {pathlib.Path(f"/proc/{number}/comm").read_text().strip(): number for number in numbers}
+
+    @staticmethod
+    @contextlib.contextmanager
+    def stopped(pid):
+        """One of its processes stands still meanwhile."""
+        handle = os.pidfd_open(pid)
+        signal.pidfd_send_signal(handle, signal.SIGSTOP)
+        while pathlib.Path(f"/proc/{pid}/stat").read_text().split()[2] != "T":
+            time.sleep(0.001)
+        try:
+            yield
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                signal.pidfd_send_signal(handle, signal.SIGCONT)
+            os.close(handle)
 
     def send_signal(self, number):
         self.process.send_signal(number)

@@ -15,9 +15,9 @@ from test_connections import PORT, answers, connect, hold, is_reset, serve  # no
 # Listens, and accepts nobody: its clients are connected, and wait for a greeting that does not come.
 DEAF = f"""
 import socket, time
-listener = socket.socket()
+listener = socket.socket(socket.AF_INET6)
 listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-listener.bind(("0.0.0.0", {PORT}))
+listener.bind(("::", {PORT}))
 listener.listen(64)
 print("listens", flush=True)
 time.sleep(60)
@@ -132,7 +132,7 @@ def test_its_helpers_end_with_it(net, vipd, how):
     vipd.start()
     hold(vipd)
     helpers = [pathlib.Path("/proc", pid) for pid in pathlib.Path(f"/proc/{vipd.process.pid}/task/{vipd.process.pid}/children").read_text().split()]
-    assert len(helpers) == 2
+    assert len(helpers) == 3
     vipd.stop(how)
     until = time.monotonic() + 5
     while any(helper.exists() for helper in helpers):
@@ -148,9 +148,9 @@ def client_number(client):
 class Listener:
     """An agent that wants to know the clients: what it has heard of them, by parts."""
 
-    def __init__(self, vipd):
+    def __init__(self, vipd, address=VIP):
         self.sock = vipd.agent().sock
-        self.sock.send(field(1, 1) + field(4, field(1, VIP.encode()) + field(2, 1)))
+        self.sock.send(field(1, 1) + field(4, field(1, address.encode()) + field(2, 1)))
         self.parts = {}
 
     def until(self, wanted, timeout=5):
@@ -159,8 +159,8 @@ class Listener:
             assert time.monotonic() < until, f"{len(listed)} are listed"
             for part in repeated(fields_of(self.sock.recv(4096)).get(13, [b""])[0], 1):
                 found = fields_of(part)
-                packed = found.get(2, [b""])[0]
-                self.parts[found.get(1, [0])[0]] = struct.unpack(f"<{len(packed) // 8}Q", packed)
+                packed, six = found.get(2, [b""])[0], found.get(3, [b""])[0]
+                self.parts[found.get(1, [0])[0]] = struct.unpack(f"<{len(packed) // 8}Q", packed) + tuple(six[at:at + 20] for at in range(0, len(six), 20))
 
 
 def fields_of(data):

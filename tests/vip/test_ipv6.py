@@ -9,9 +9,9 @@ import time
 
 import pytest
 
-from conftest import HOST6_LEFT, HOST6_RIGHT, LINK, VIP6, VIPD, AddressWatch, ArpWatch, inside, listed, now_us, packed, run, stalls
-from test_clients import attempt
-from test_connections import answers, connect, hold, is_reset, serve  # noqa: F401 - serve is a fixture
+from conftest import HOST6_LEFT, HOST6_RIGHT, LINK, VIP6, VIPD, AddressWatch, ArpWatch, field, inside, listed, now_us, packed, run, stalls
+from test_clients import Listener, attempt, deaf  # noqa: F401 - deaf is a fixture
+from test_connections import PORT, answers, connect, hold, is_reset, serve  # noqa: F401 - serve is a fixture
 from test_lease import LATE_US
 
 SOLICITATION, ADVERTISEMENT, OVERRIDE = 135, 136, 0x20
@@ -195,7 +195,8 @@ def test_a_later_advertisement_is_reported_while_it_stays(net6, six):
 
 
 @pytest.mark.parametrize("why", ["interface", "all", "mtu"])
-def test_without_ipv6_it_says_so_and_waits(net6, six, why):
+@pytest.mark.parametrize("leased", [True, False])
+def test_without_ipv6_it_says_so_and_waits(net6, six, why, leased):
     def switch(off):
         if why == "mtu":
             net6.ip("link", "set", LINK, "mtu", "1000" if off else "1500")
@@ -205,12 +206,12 @@ def test_without_ipv6_it_says_so_and_waits(net6, six, why):
     agent = six.agent()
     switch(True)
     try:
-        agent.lease_for(1, 5000, VIP6)
-        state = agent.until(lambda state: state.trouble)
+        state = agent.lease_for(1, 5000, VIP6) if leased else agent.query(VIP6)
+        state = state if state.trouble else agent.until(lambda state: state.trouble)
         assert not state.held and ("at least 1280" if why == "mtu" else "IPv6 is switched off") in state.trouble
     finally:
         switch(False)
-    assert agent.until(lambda state: state.held).trouble == ""
+    agent.until(lambda state: state.held == leased and not state.trouble)
 
 
 @pytest.mark.parametrize("prefix", [64, 128])
@@ -231,3 +232,29 @@ def test_clients_are_reset_and_then_refused(net6, six, serve):  # noqa: F811
     server.send_signal(signal.SIGCONT)
     assert {attempt(net6, VIP6, 0.9)[0] for _ in range(20)} == {"refused"}
     assert answers(others)
+
+
+def test_who_was_let_in_at_the_last_moment_hears_of_it(net6, six, deaf):  # noqa: F811
+    agent = hold6(six)
+    waiting = [connect(net6, VIP6, answered=False) for _ in range(20)]
+    agent.release(1, VIP6)
+    assert all(is_reset(client) for client in waiting)
+
+
+def test_clients_are_listed_and_told_by_the_next_holder(net6, six, serve):  # noqa: F811
+    hold6(six)
+    serve("::")
+    listener = Listener(six, VIP6)
+    waiting = [connect(net6, VIP6) for _ in range(192)]
+    records = sorted(packed(HOST6_RIGHT) + struct.pack("!HH", client.getsockname()[1], PORT) for client in waiting)
+    listener.until(records)
+    six.stop(signal.SIGKILL)
+    net6.ip("address", "del", f"{VIP6}/64", "dev", LINK)
+    net6.ip("route", "add", "blackhole", HOST6_RIGHT)  # IPv6 sends from an address that is gone
+    run("ip", "netns", "exec", net6.left, "ss", "-K", "src", f"[{VIP6}]")  # as on another host: nobody here knows of them
+    net6.ip("route", "del", "blackhole", HOST6_RIGHT)
+    waiting[0].settimeout(0.3)
+    assert not is_reset(waiting[0])
+    six.start(addresses=listed(f"{VIP6}/64"))
+    hold6(six, epoch=2).ask(5, field(1, VIP6.encode()) + field(3, b"".join(records)))
+    assert all(is_reset(client) for client in waiting)

@@ -10,13 +10,12 @@ import pytest
 
 from conftest import SANITISED, VIP, VIPD, Agent, AddressWatch, now_us, run, stalls
 
-NET_ADMIN, NET_RAW = 12, 13
-TWO_CAPABILITIES = 1 << NET_ADMIN | 1 << NET_RAW
+NET_ADMIN = 1 << 12
 SOMEBODY, SOMEBODY_ELSE = 64321, 64322
 
 
-def status_of(vipd):
-    with open(f"/proc/{vipd.process.pid}/status") as file:
+def status_of(vipd, name="mha4rdb-vipd"):
+    with open(f"/proc/{vipd.processes()[name]}/status") as file:
         return dict(line.rstrip("\n").split(":\t", 1) for line in file if ":\t" in line)
 
 
@@ -29,23 +28,23 @@ def others_exist():
 needs_users = pytest.mark.skipif(not others_exist(), reason="a second user is needed, and this user namespace has none")
 
 
-def assert_only_two_capabilities(status):
+def assert_confined(status, capabilities=NET_ADMIN):
     for kind in ("CapPrm", "CapEff"):
-        assert int(status[kind], 16) == TWO_CAPABILITIES, kind
+        assert int(status[kind], 16) == capabilities, kind
     for kind in ("CapInh", "CapAmb"):
         assert int(status[kind], 16) == 0, kind
-    assert status["NoNewPrivs"] == "1"
+    assert status["NoNewPrivs"] == "1" and status["Seccomp"] == "2"
 
 
-def test_keeps_two_capabilities_as_root(net, vipd):
+def test_keeps_one_capability_as_root(net, vipd):
     vipd.start()
     status = status_of(vipd)
-    assert_only_two_capabilities(status)
+    assert_confined(status)
     assert int(status["CapBnd"], 16) == 0
     assert int(status["Threads"]) == 1
 
 
-# What the packaged unit leaves to root.
+# What the unit of earlier releases leaves to root.
 UNIT = ("setpriv", "--bounding-set=-all,+net_admin,+net_raw,+chown,+setuid,+setgid,+setpcap", "--no-new-privs")
 
 
@@ -60,7 +59,7 @@ def test_is_scheduled_before_ordinary_processes(net, vipd):
 def test_becomes_another_user_and_still_does_its_work(net, vipd, prefix):
     vipd.start(prefix=prefix, run_as=f'"{SOMEBODY}"')
     status = status_of(vipd)
-    assert_only_two_capabilities(status)
+    assert_confined(status)
     assert set(status["Uid"].split()) == {str(SOMEBODY)} and set(status["Gid"].split()) == {str(SOMEBODY)}
     assert status["Groups"].strip() == ""
     assert int(status["CapBnd"], 16) == 0
@@ -78,7 +77,7 @@ def test_started_as_another_user_with_ambient_capabilities(net, vipd):
               "--ambient-caps=+net_admin,+net_raw")
     vipd.start(prefix=prefix, run_as=None, peer_user=f'"{SOMEBODY}"')
     # The bounding set stays: only CAP_SETPCAP could empty it. With no_new_privs it gives nothing.
-    assert_only_two_capabilities(status_of(vipd))
+    assert_confined(status_of(vipd))
     assert vipd.socket.stat().st_uid == SOMEBODY
 
 
@@ -219,6 +218,11 @@ def test_good_configuration_passes_the_check(vipd):
     ({"addresses": '( { address = "192.0.2.10/33"; interface = "eth0"; } )'}, "1 to 32"),
     ({"addresses": '( { address = "192.0.2.300/24"; interface = "eth0"; } )'}, "not an IP address"),
     ({"addresses": '( { address = "fe80::1/64"; interface = "eth0"; } )'}, "link-local"),
+    ({"addresses": '( { address = "2001:db8::1%eth0/64"; interface = "eth0"; } )'}, "zone"),
+    ({"addresses": '( { address = "2001:db8::1"; interface = "eth0"; } )'}, "2001:db8::1/128"),
+    ({"addresses": '( { address = "2001:db8::1/129"; interface = "eth0"; } )'}, "1 to 128"),
+    ({"addresses": '( { address = "ff02::1/64"; interface = "eth0"; } )'}, "cannot be a host's"),
+    ({"addresses": '( { address = "2001:db8::1/64"; interface = "a"; }, { address = "2001:DB8:0::1/64"; interface = "b"; } )'}, "twice"),
     ({"addresses": '( { address = "224.0.0.1/24"; interface = "eth0"; } )'}, "cannot be a host's"),
     ({"addresses": '( { address = "192.0.2.10/24"; } )'}, '"interface" is missing'),
     ({"addresses": '( { address = "192.0.2.10/24"; interface = "a-name-that-is-too-long"; } )'}, "longer than 15"),

@@ -1,4 +1,4 @@
-/* lister.h - when the clients of each address are listed, and the changes passed to vipd.
+/* lister.h - when the clients of each address are listed, and the changes passed on.
  *
  * A client is to be on the list before its host can die under it: its first segment puts it there. The kernel
  * is asked for all of them from time to time, which drops those that have left. It is bounded: a listing
@@ -11,14 +11,19 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "vipd/settings.h"
+#include "vipd/diag.h"
+#include "vipd/unprivileged/listing.h"
+
+/* Half-open connections too: a client far away may be let in at any moment. */
+#define LISTER_STATES (DIAG_STATES_OPEN | 1u << TCP_SYN_RECV)
 
 struct lister {
     const struct vipd_settings *settings;
-    /* A packet of an address's list, for vipd. What is lost is replaced by a refresh. */
+    /* A packet of an address's list. What is lost is replaced by a refresh. */
     void (*pass)(void *context, unsigned address, const uint8_t *data, size_t size);
     void *context;
-    bool listed[VIPD_ADDRESSES_MAX];
+    struct listing *listings[VIPD_ADDRESSES_MAX]; /* NULL until it is first listed */
+    vipd_set listed;
     bool arrived[VIPD_ADDRESSES_MAX]; /* a client has, and is not sorted in yet */
     uint64_t list_us, refresh_us;     /* UINT64_MAX: never */
     uint64_t pass_us;                 /* the next packet, if there is something to pass */
@@ -30,8 +35,10 @@ void lister_init(struct lister *lister, const struct vipd_settings *settings,
                  void *context);
 /* From now on, all of them; or no more. */
 void lister_list(struct lister *lister, unsigned address, bool on);
-/* These connect, as in VipClientsPart. */
-void lister_arrived(struct lister *lister, unsigned address, const uint64_t *clients, unsigned count);
+/* This one connects. */
+void lister_arrived(struct lister *lister, unsigned address, const struct segment_ends *to_client);
+/* From the address to the client. */
+struct segment_ends lister_ends(const struct inet_diag_msg *connection);
 /* What is due. How long until there is more to do, in milliseconds; -1: for ever. */
 int lister_run(struct lister *lister);
 

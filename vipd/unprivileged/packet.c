@@ -1,4 +1,4 @@
-#include "vipd/packet.h"
+#include "vipd/unprivileged/packet.h"
 
 #include <assert.h>
 #include <string.h>
@@ -72,11 +72,15 @@ bool packet_parse(const uint8_t *data, size_t size, struct packet_request *out)
         return copy_address(request->query->address, out);
     case MHA__VIP_REQUEST__BODY_TELL:
         out->kind = PACKET_NOTIFY;
-        if (request->tell->n_clients > CLIENTS_NOTIFY_MAX)
+        if (request->tell->n_clients > CLIENTS_NOTIFY_MAX ||
+            request->tell->clients6.len > sizeof out->clients6)
             return false;
         out->client_count = (unsigned)request->tell->n_clients;
         if (out->client_count)
             memcpy(out->clients, request->tell->clients, out->client_count * sizeof out->clients[0]);
+        out->clients6_size = request->tell->clients6.len;
+        if (out->clients6_size)
+            memcpy(out->clients6, request->tell->clients6.data, out->clients6_size);
         return copy_address(request->tell->address, out);
     default:
         return false;
@@ -112,6 +116,7 @@ size_t packet_write(uint8_t out[PACKET_BYTES_MAX], uint64_t id, const char *addr
     message.prefix_length = state->prefix_length;
     message.last = state->last;
     message.lists_clients = true;
+    message.ipv6 = true;
     assert(clients_size <= CLIENTS_LIST_BYTES);
     assert(mha__vip_state__get_packed_size(&message) <= PACKET_BYTES_MAX - CLIENTS_LIST_BYTES - 3);
     size = mha__vip_state__pack(&message, out);

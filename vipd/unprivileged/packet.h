@@ -5,12 +5,12 @@
 #ifndef MHA_VIPD_PACKET_H
 #define MHA_VIPD_PACKET_H
 
-#include <netinet/in.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "vipd/address.h"
+#include "vipd/unprivileged/clients.h"
+#include "vipd/unprivileged/state.h"
 
 #define PACKET_BYTES_MAX 4096
 
@@ -24,7 +24,9 @@ struct packet_request {
     uint64_t deadline_us;
     bool wants_clients;    /* query */
     unsigned client_count; /* of a VipTell */
+    size_t clients6_size;
     uint64_t clients[CLIENTS_NOTIFY_MAX];
+    uint8_t clients6[CLIENTS_NOTIFY_BYTES];
 };
 
 /* false: not a request. */

@@ -1,4 +1,4 @@
-#include "vipd/segment.h"
+#include "vipd/unprivileged/segment.h"
 
 #include <netinet/ip.h>
 #include <netinet/ip6.h>

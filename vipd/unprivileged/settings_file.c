@@ -1,4 +1,4 @@
-#include "vipd/settings.h"
+#include "vipd/unprivileged/settings_file.h"
 
 #include <pwd.h>
 #include <stdint.h>
@@ -14,7 +14,7 @@
 #define DEFAULT_RUN_AS "mha4rdb-vipd"
 #define USER_BYTES 64
 
-/* What is in this file, vipd does with root's powers: only root may have written it. */
+/* What is in this file, vipd does with CAP_NET_ADMIN: only root may have written it. */
 static enum error_code check_owner(const char *path, struct error *err)
 {
     struct stat status;
@@ -69,7 +69,7 @@ static void read_users(struct config_file *file, const config_setting_t *root, s
         config_show_default(file, root, "run_as", out->change_user ? DEFAULT_RUN_AS : "");
         return;
     }
-    out->change_user = true;
+    out->change_user = out->run_as_named = true;
     if (!find_user(run_as, &out->run_as_uid, &out->run_as_gid))
         config_fail(file, config_place(root, "run_as"),
                     "there is no user \"%s\"; create it or name another in run_as", run_as);
