@@ -211,6 +211,10 @@ static void check_vip(struct config_file *file, const config_setting_t *root,
             config_fail(file, config_setting_get_member(vip, key),
                         "%s is the address of %s's own host; choose one that no host uses", host, node->name);
     }
+    if (vip_settings_key_of(&out->vips, out->database.host))
+        config_fail(file, database_member(root, "host"),
+                    "%s is a virtual IP, which moves between hosts; write this host's own address",
+                    out->database.host);
 }
 
 static void read_all(struct config_file *file, struct agent_settings *out)

@@ -52,6 +52,13 @@ static void report_trouble(const Mha__VipState *state, bool reader, struct findi
                  "%s: %s", state->address, state->trouble);
 }
 
+/* Only the primary says so. */
+static bool is_nowhere(const struct policy_input *input, const char *address)
+{
+    return input->state->primary.node == input->self->id && policy_vip_is_due(input) &&
+           !policy_address_holder(input, address);
+}
+
 void address_check_report(const struct address_check *check, const struct agent *agent, bool switchover,
                           struct findings *out)
 {
@@ -72,6 +79,10 @@ void address_check_report(const struct address_check *check, const struct agent 
                 "check the addresses that the server listens on, the firewalls and `ip neighbour show`",
                 "port %u at %s cannot be reached from here: %s", attempt->port, state->address,
                 attempt->failed);
+        else if (!switchover && is_nowhere(&agent->step.input, state->address))
+            findings_add(out, "", i < of_primary, FINDING_VIP_NOWHERE, "mhactl status   (it shows why)",
+                         "%s is on no node, although the primary accepts writes: clients cannot reach it",
+                         state->address);
     }
 }
 

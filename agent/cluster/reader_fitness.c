@@ -5,6 +5,7 @@
  * While no primary serves, nothing gets older. */
 #include <string.h>
 
+#include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/readers.h"
 
@@ -39,7 +40,11 @@ static const char *obstacle_of(const struct policy_input *input)
     if (db->state == MHA__DB_STATE__DB_HUNG && !policy_is_held_up(db))
         return "its server does not respond";
     if (input->settings.kind->galera)
-        return db->state == MHA__DB_STATE__DB_UP && !db->receiving ? "its server is not ready" : NULL;
+        return db->state == MHA__DB_STATE__DB_UP &&
+                       (!db->receiving ||
+                        (input->raft->current && !policy_mode(input)->in_sync(input, input->self)))
+                   ? "its server is not a ready part of the cluster"
+                   : NULL;
     if (db->filtered && !is_primary(input))
         return "a replication filter drops a part of the data";
     if (policy_needs_rebuild(input, input->self) != NEED_NONE ||
@@ -112,7 +117,7 @@ static void measure_lag(struct reader_fitness *fitness, const struct policy_inpu
     const Mha__DbObservation *primary = serving_primary(input), *db = own_server(input);
 
     /* A lost primary's last marks may be of transactions that no replica ever got. */
-    if (!primary || is_primary(input) || fitness->epoch != input->state->primary.epoch) {
+    if (is_primary(input) || fitness->epoch != input->state->primary.epoch) {
         fitness->mark_count = 0;
         fitness->epoch = input->state->primary.epoch;
     }
@@ -149,10 +154,16 @@ static const char *why_not_current(const struct reader_fitness *fitness, const s
 }
 
 void readers_judge(struct reader_fitness *fitness, const struct reader_facts *facts,
-                   const struct policy_input *input)
+                   const struct policy_input *input, bool leased)
 {
+    const struct policy_node *leader = policy_find_node(input, input->raft->leader);
     const char *obstacle = obstacle_of(input);
 
+    /* One that was cut off cannot know what it has missed. A live lease says that it was not for long. */
+    if (!leased && input->now_us > fitness->in_touch_us + facts->lag_most_us)
+        fitness->current = false;
+    if (leader && policy_node_reachable(input, leader))
+        fitness->in_touch_us = input->now_us;
     if (obstacle) {
         fitness->current = false;
         fitness->mark_count = 0;

@@ -66,8 +66,6 @@ static void inherit(struct readers *readers, struct reader_grant *grant, const s
             grant->inherited = false;
             grant->node = node->id;
             grant->run = node->report->readers->run;
-            grant->stamp_us = node->report->readers->stamp_us;
-            grant->length_us = lease_length_us(input);
             return;
         }
         all_free = all_free && (node->arbiter || (claim && claim->free_us));
@@ -122,13 +120,17 @@ static unsigned load_of(const struct readers *readers, uint64_t node)
     return count;
 }
 
-/* Lower is better: a replica before the primary, then the fewest addresses, then one that has proved itself. */
+/* Lower is better: a replica before the primary, then the fewest addresses, then one that has proved itself. Last
+ * comes a node that has lately failed to take this address. */
 static unsigned cost_of(const struct readers *readers, const struct policy_input *input,
-                        const struct policy_node *node)
+                        const struct policy_node *node, const char *address)
 {
-    if (node->id == input->state->primary.node)
-        return 2 * VIP_READERS_MAX + 2;
-    return 2 * load_of(readers, node->id) + !node->report->readers->steady;
+    unsigned of_primary = 2 * VIP_READERS_MAX + 2;
+    unsigned cost = node->id == input->state->primary.node
+                        ? of_primary
+                        : 2 * load_of(readers, node->id) + !node->report->readers->steady;
+
+    return readers_claim_of(node, address)->failed ? of_primary + 1 + cost : cost;
 }
 
 /* NULL: none. */
@@ -140,7 +142,7 @@ static const struct policy_node *best_node(const struct readers *readers, const 
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         if (can_hold(input, node, address) &&
-            (!best || cost_of(readers, input, node) < cost_of(readers, input, best)))
+            (!best || cost_of(readers, input, node, address) < cost_of(readers, input, best, address)))
             best = node;
     }
     return best;
@@ -153,7 +155,8 @@ static bool should_move(const struct readers *readers, const struct reader_grant
 {
     const struct policy_node *best = grant->node ? best_node(readers, input, address) : NULL;
 
-    return best && best->report->readers->steady && best->id != input->state->primary.node &&
+    return best && best->report->readers->steady && !readers_claim_of(best, address)->failed &&
+           best->id != input->state->primary.node &&
            (grant->node == input->state->primary.node ||
             load_of(readers, grant->node) >= load_of(readers, best->id) + 2);
 }

@@ -3,12 +3,22 @@
 
 #include "agent/cluster/readers.h"
 
-/* After an address could not be taken, others get their turn for so many E. */
+/* After an address could not be taken, others get their turn for so many E. If one of them holds it, it is taken
+ * from there for another try only after the second time, which doubles with each failure. */
 #define TRY_AGAIN_ELECTIONS 2
+#define DOUBT_ELECTIONS 20
+#define DOUBLINGS_MAX 7
 
-static bool is_able(const struct reader_lease *lease, const struct reader_fact *fact, uint64_t now_us)
+static bool failed_within(const struct reader_lease *lease, uint64_t now_us, uint64_t length_us)
 {
-    return fact->connected && fact->vip->link_up && now_us >= lease->try_again_us;
+    return lease->failures && now_us < lease->failed_us + length_us;
+}
+
+static bool is_able(const struct reader_lease *lease, const struct reader_fact *fact, uint64_t now_us,
+                    uint64_t election_us)
+{
+    return fact->connected && fact->vip->link_up &&
+           !failed_within(lease, now_us, TRY_AGAIN_ELECTIONS * election_us);
 }
 
 static bool is_gone(const struct reader_lease *lease, const struct reader_fact *fact, uint64_t now_us)
@@ -31,10 +41,12 @@ static void report_claim(struct readers *readers, const struct reader_fact *fact
 {
     const struct reader_lease *lease = &readers->leases[i];
     Mha__ReaderClaim *claim = &readers->claims[i];
+    uint64_t election_us = readers->report.election_us;
 
     mha__reader_claim__init(claim);
     claim->address = fact->vip->address;
-    claim->able = is_able(lease, fact, now_us);
+    claim->able = is_able(lease, fact, now_us, election_us);
+    claim->failed = failed_within(lease, now_us, (DOUBT_ELECTIONS * election_us << lease->failures) / 2);
     claim->leased = lease->until_us > now_us;
     /* vipd may yet read a lease from the socket of an earlier agent, whatever it has confirmed to this one. */
     if (readers->inherited_us && now_us >= readers->inherited_us && is_gone(lease, fact, now_us))
@@ -138,7 +150,11 @@ static void take(struct reader_lease *lease, const Mha__ReaderGrant *grant, uint
 static bool keeps_failing(struct reader_lease *lease, const struct reader_fact *fact,
                           const struct policy_input *input)
 {
-    if (!lease->until_us || (fact->connected && fact->vip->held && fact->vip->link_up))
+    bool serves = fact->connected && fact->vip->held && fact->vip->link_up;
+
+    if (lease->until_us && serves)
+        lease->failures = 0;
+    if (!lease->until_us || serves)
         lease->failing_us = 0;
     else if (!lease->failing_us)
         lease->failing_us = input->now_us;
@@ -156,10 +172,11 @@ static void follow_grant(struct readers *readers, const struct reader_facts *fac
     if (grant && (grant->stamp_us < lease->void_us || grant->stamp_us > now_us))
         grant = NULL;
     if (keeps_failing(lease, fact, input)) {
-        lease->try_again_us = now_us + TRY_AGAIN_ELECTIONS * input->settings.election_us;
+        lease->failed_us = now_us;
+        lease->failures += lease->failures <= DOUBLINGS_MAX;
         give_up(lease, now_us);
     } else if (readers->fitness.obstacle[0] || (grant && !grant->length_us) ||
-               (!lease->until_us && !is_able(lease, fact, now_us))) {
+               (!lease->until_us && !is_able(lease, fact, now_us, input->settings.election_us))) {
         give_up(lease, now_us);
     } else if (grant) {
         take(lease, grant, input->raft->term);
@@ -173,7 +190,7 @@ void readers_decide(struct readers *readers, const struct reader_facts *facts,
                     const struct policy_input *input)
 {
     uint64_t election_us = input->settings.election_us, now_us = input->now_us;
-    bool was_fit = readers->fitness.obstacle && !readers->fitness.obstacle[0];
+    bool was_fit = readers->fitness.obstacle && !readers->fitness.obstacle[0], leased = false;
 
     readers->news = false;
     if (!facts->count)
@@ -183,9 +200,11 @@ void readers_decide(struct readers *readers, const struct reader_facts *facts,
         for (unsigned i = 0; i < facts->count; i++)
             give_up(&readers->leases[i], now_us);
     }
-    for (unsigned i = 0; i < facts->count; i++)
+    for (unsigned i = 0; i < facts->count; i++) {
         adopt(readers, &readers->leases[i], &facts->addresses[i], now_us);
-    readers_judge(&readers->fitness, facts, input);
+        leased = leased || readers->leases[i].until_us > now_us;
+    }
+    readers_judge(&readers->fitness, facts, input, leased);
     readers->news = was_fit != !readers->fitness.obstacle[0];
     /* A leader hears its own report like any other, and then its own grants. */
     readers_report(readers, facts, input->raft, election_us, now_us);

@@ -43,6 +43,7 @@ struct reader_facts {
 
 struct reader_fitness {
     bool current;         /* it has been seen to keep up, and has not fallen behind since */
+    uint64_t in_touch_us; /* when it last knew a leader */
     uint64_t astray_us;   /* since when it does not replicate from a primary that serves; 0: it does */
     uint64_t steady_us;   /* since when it is a fit replica that replicates; 0: it is not */
     uint64_t epoch;       /* of the primary that the marks are of */
@@ -56,13 +57,14 @@ struct reader_fitness {
 };
 
 struct reader_lease {
-    bool known;            /* vipd has said what an earlier agent left */
-    uint64_t until_us;     /* 0: none */
-    uint64_t epoch;        /* vipd was last given a lease under it */
-    uint64_t given_us;     /* no lease that this agent gave to vipd ends later */
-    uint64_t void_us;      /* grants with an earlier stamp are refused */
-    uint64_t failing_us;   /* since when it is leased, and not in service; 0: not so */
-    uint64_t try_again_us; /* after such a failure */
+    bool known;          /* vipd has said what an earlier agent left */
+    uint64_t until_us;   /* 0: none */
+    uint64_t epoch;      /* vipd was last given a lease under it */
+    uint64_t given_us;   /* no lease that this agent gave to vipd ends later */
+    uint64_t void_us;    /* grants with an earlier stamp are refused */
+    uint64_t failing_us; /* since when it is leased, and not in service; 0: not so */
+    uint64_t failed_us;  /* when it was last given up for that */
+    unsigned failures;   /* in a row */
 };
 
 struct reader_grant {
@@ -105,7 +107,7 @@ const Mha__ReaderClaim *readers_claim_of(const struct policy_node *node, const c
 
 /* ---- between the files ---- */
 void readers_judge(struct reader_fitness *fitness, const struct reader_facts *facts,
-                   const struct policy_input *input);
+                   const struct policy_input *input, bool leased);
 void readers_grant(struct readers *readers, const struct reader_facts *facts,
                    const struct policy_input *input);
 

@@ -147,7 +147,7 @@ bool policy_could_hold_address(const struct policy_input *input, const struct po
     /* One that still serves gives way only to one that has the new address, and a link for each of the others. */
     if (theirs && input->vip && input->vip->held && input->vip->link_up &&
         (policy_vip_progress(input, other) != MHA__VIP_PROGRESS__VIP_DONE ||
-         theirs->n_additional < input->vip->n_additional || policy_vip_without_link(theirs)))
+         policy_vip_lacking(theirs, input->vip) || policy_vip_without_link(theirs)))
         return false;
     return theirs && theirs->link_up && !theirs->conflict && theirs->trouble[0] == '\0' &&
            !(input->vip && input->vip->conflict);

@@ -104,14 +104,6 @@ static bool describe_vip_trouble(const struct policy_input *input, const struct 
     return text[0] != '\0';
 }
 
-static bool has_additional(const Mha__VipState *vip, const char *address)
-{
-    for (size_t i = 0; vip && i < vip->n_additional; i++)
-        if (strcmp(vip->additional[i]->address, address) == 0)
-            return true;
-    return false;
-}
-
 /* One that is ahead in a change of the address is not at fault. */
 static void describe_other_vip(const struct policy_input *input, const struct policy_node *node, char *text,
                                size_t size)
@@ -124,10 +116,9 @@ static void describe_other_vip(const struct policy_input *input, const struct po
 
     if (node->report && used[0] && strcmp(own, used) != 0 && !ahead)
         append(text, size, "VIP: it would take %s, but clients use %s", own, used);
-    for (size_t i = 0; served && node->report && !text[0] && i < served->n_additional; i++)
-        if (!has_additional(node->report->vip, served->additional[i]->address))
-            append(text, size, "VIP: it would not take %s, which its agent.conf does not name",
-                   served->additional[i]->address);
+    else if (node->report && policy_vip_lacking(node->report->vip, served))
+        append(text, size, "VIP: it would not take %s, which its agent.conf does not name",
+               policy_vip_lacking(node->report->vip, served));
 }
 
 /* Returns whether it is well, or has only troubles that no takeover depends on. */

@@ -120,6 +120,19 @@ const Mha__VipState *policy_vip_without_link(const Mha__VipState *vip)
     return NULL;
 }
 
+const char *policy_vip_lacking(const Mha__VipState *vip, const Mha__VipState *wanted)
+{
+    for (size_t i = 0; wanted && i < wanted->n_additional; i++) {
+        bool named = false;
+
+        for (size_t k = 0; vip && k < vip->n_additional; k++)
+            named = named || strcmp(vip->additional[k]->address, wanted->additional[i]->address) == 0;
+        if (!named)
+            return wanted->additional[i]->address;
+    }
+    return NULL;
+}
+
 bool policy_vip_is_due(const struct policy_input *input)
 {
     const struct policy_node *primary = policy_find_node(input, input->state->primary.node);

@@ -3,6 +3,7 @@ answers there of a client."""
 
 import contextlib
 import json
+import select
 import socket
 import threading
 
@@ -12,6 +13,7 @@ from bed import wire
 from bed.cluster import KINDS, sleep_ms
 from bed.galera_cluster import FORMS
 from bed.host import wait_for
+from bed.server import APP_USER
 from cures import look
 from steps import fail_over, kill_database, rewrite, switch_over
 
@@ -34,6 +36,26 @@ def answers(cluster, address):
     with contextlib.suppress(OSError), dial(cluster, address):
         return True
     return False
+
+
+def reply(session):
+    while True:
+        assert select.select(*([[], [session]] if session.state == "connecting" else [[session], []]), [], 10) != ([], [], [])
+        result = session.step()
+        if result:
+            return result
+
+
+def log_in(cluster, address):
+    there = wire.socket_in(cluster.client.pid, wire.family_of(address), socket.SOCK_STREAM)
+    session = wire.session_to(there, (address, cluster.port), APP_USER, cluster.app_password, "shop")
+    assert reply(session) == ("ready",)
+    return session
+
+
+def reads(session):
+    session.statement("SELECT COUNT(*) FROM shop.writes")
+    return session.state != "closed" and reply(session)[0] == "rows"
 
 
 def wait_on(cluster, address, node, timeout_s=20):
@@ -106,10 +128,13 @@ def test_readers_keep_their_sessions_through_a_failover(make_cluster, kind):
     wait_for("each replica has one", lambda: {n for a in (READER, READER6) for n in cluster.holders(a)} == set(replicas), 30)
     places = {a: cluster.holders(a)[0] for a in (READER, READER6)}
     watched = {a: Holders(cluster, a, replicas) for a in places}
+    sessions = {node: log_in(cluster, a) for a, node in places.items()}
+    assert all(reads(session) for session in sessions.values())
     _old, new, _gap = fail_over(cluster, lambda old: old.power_off())
     left = next(n for n in replicas if n is not new)
     for address in places:
         wait_on(cluster, address, left)
+    assert reads(sessions[left]) and not reads(sessions[new])
     for address, holders in watched.items():
         seen = [names for names in holders.end() if names] if places[address] is new else holders.end()
         assert seen == ([[new.name]] if places[address] is new else []) + [[left.name]]
@@ -158,6 +183,7 @@ def test_a_replica_is_cut_off_and_nothing_falls_back(make_cluster):
     second.server.forbid_start()
     kill_database(second)
     wait_shown(cluster, READER6, primary, "readers_fall_back is off")
+    assert READER6 in look(cluster, primary)[("vip-nowhere", primary.name, "VIP")]["problem"]
     assert holders.end() == [[first.name], [], [second.name], []]
     first.host.uncut()
     second.server.allow_start()

@@ -186,6 +186,7 @@ static void no_fall_back(void)
 static void refused(void)
 {
     unsigned first;
+    uint64_t before;
 
     begin(3, 1, true);
     first = holder(0);
@@ -193,6 +194,31 @@ static void refused(void)
     cluster->faults.start_fails[first] = true;
     cluster_kill(cluster, first, PROCESS_SERVER);
     pass(1300000);
+    CU_ASSERT_EQUAL(holder(0), primary);
+    before = takings();
+    pass(60 * SECOND_US);
+    CU_ASSERT(takings() - before <= 2); /* it is tried there again, ever more seldom */
+    cluster->faults.vip_refused[3 - first - primary] = false;
+    pass(60 * SECOND_US);
+    CU_ASSERT_TRUE(is_on_a_replica(0));
+}
+
+static void back_from_a_cut(void)
+{
+    unsigned away, other;
+
+    begin(3, 1, true);
+    other = holder(0), away = 3 - other - primary;
+    for (unsigned i = 0; i < 3; i++) {
+        world_cut(cluster->world, i, away, true);
+        world_cut(cluster->world, away, i, true);
+    }
+    cluster->hosts[away].server->applier_held_until_us = cluster->world->now_us + 60 * SECOND_US;
+    pass(20 * SECOND_US);
+    world_heal(cluster->world);
+    pass(400000);
+    cluster_kill(cluster, other, PROCESS_SERVER);
+    pass(50000);
     CU_ASSERT_EQUAL(holder(0), primary);
 }
 
@@ -237,6 +263,23 @@ static void stalled_leader(void)
     CU_ASSERT_EQUAL(step->readers.grants[0].stamp_us, stamp_us);
 }
 
+static void late_first_report(void)
+{
+    struct step *step;
+    const struct reader_grant *grant;
+    unsigned replica;
+
+    begin(2, 1, true);
+    replica = holder(0);
+    step = last_turn(primary);
+    grant = &step->readers.grants[0];
+    step->readers.grants[0] =
+        (struct reader_grant){.inherited = true, .until_us = step->input.now_us + SECOND_US};
+    readers_decide(&step->readers, &step->facts.readers, &step->input);
+    CU_ASSERT_EQUAL(cluster_host_of(grant->node), replica);
+    CU_ASSERT(grant->until_us >= agent_of(cluster, primary)->heard[replica].reported_us + grant->length_us);
+}
+
 #define ON_EVERY_KIND(name)                           \
     static void test_##name(void)                     \
     {                                                 \
@@ -256,6 +299,8 @@ ON_EVERY_KIND(lag)
 ON_EVERY_KIND(maintenance)
 ON_EVERY_KIND(no_fall_back)
 ON_EVERY_KIND(refused)
+ON_EVERY_KIND(back_from_a_cut)
+ON_EVERY_KIND(late_first_report)
 ON_EVERY_KIND(late_grant)
 ON_EVERY_KIND(stalled_leader)
 
@@ -278,6 +323,8 @@ int main(void)
     CU_add_test(suite, "an address that cannot be taken goes elsewhere", test_refused);
     CU_add_test(suite, "a grant from before a release is refused", test_late_grant);
     CU_add_test(suite, "a leader that may have been replaced grants nothing", test_stalled_leader);
+    CU_add_test(suite, "a replica that was cut off must catch up first", test_back_from_a_cut);
+    CU_add_test(suite, "a new leader counts the lease that it carries on", test_late_first_report);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

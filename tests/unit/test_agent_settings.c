@@ -94,6 +94,7 @@ static void test_good_file(void)
 
 static void test_several_addresses(void)
 {
+    const char *vip = good[11];
     struct agent_settings settings;
     struct error err = {0};
 
@@ -108,6 +109,12 @@ static void test_several_addresses(void)
     CU_ASSERT_STRING_EQUAL(settings.vips.readers.addresses[0], "2001:db8::20");
     CU_ASSERT_EQUAL(settings.vips.reader_lag_most_ms, 5000);
     CU_ASSERT_TRUE(settings.vips.readers_fall_back);
+
+    good[11] = "vip = { address = \"192.0.2.10\"; readers = \"192.0.2.20\"; };";
+    CU_ASSERT_EQUAL(read_with(15, "host = \"192.0.2.20\"; port = 3306; user = \"mha4rdb\";", &settings, &err),
+                    ERR_INVALID);
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "192.0.2.20 is a virtual IP"));
+    good[11] = vip;
 }
 
 /* What may stand there beside: `line` in the place of the timeout's. */
