@@ -166,7 +166,7 @@ def test_refusals_change_nothing(begin):
     assert cluster.mhactl("pause", node=primary).returncode == 0
     refused(NEW, "mhactl resume")
     assert [files(node) for node in cluster.data] == texts
-    assert cluster.status(primary)["vip"] == {"address": VIP, "holder": primary.name, "change": None}
+    assert cluster.status(primary)["vip"] == {"address": VIP, "holder": primary.name, "change": None, "additional": [], "readers": []}
     assert len(cluster.sights().holdings()[primary.name]) == 1
 
 
