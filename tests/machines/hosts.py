@@ -28,6 +28,7 @@ from one_host import MySQL
 SERVERS = ("mariadb", "mysql", "postgresql")
 NUMBERS = {"db1": 11, "db2": 12, "arb": 13, "db3": 14}
 CLIENT = "192.0.2.100"
+IPV6 = "2001:db8:0:7::"  # a host's number follows, as with IPv4
 MARIADB = ("mariadb", " mariadb-server mariadb-client mariadb-backup", "mha4rdb")
 # By server: the system's name, what it has from Debian, and which of our packages a host installs.
 SYSTEMS = {None: ("bare", "", "mha4rdb-arbiter mha4rdb-client"), "mariadb": MARIADB, "mysql": MARIADB,
@@ -48,10 +49,22 @@ def base(server):
 
 
 class Host(machines.Machine):
-    def __init__(self, name, server, number, switch):
+    def __init__(self, name, server, number, switch, families=(4,)):
         super().__init__(name, [], switch, base(server), number)
-        self.server, self.address = server, "192.0.2.%d" % number
+        self.server, self.families = server, families
+        self.address = self.address_of(number)
         self.port = 5432 if server == "postgresql" else 3306
+
+    def address_of(self, number):
+        return ("192.0.2.%d" if 4 in self.families else IPV6 + "%d") % number
+
+    def add_ipv6(self):
+        """With a temporary address, which its connections come from, and a deprecated one."""
+        systems.sh("ip", "netns", "exec", self.netns, "sh", "-ec", """
+            cd /proc/sys/net/ipv6/conf/eth0; echo 2 >use_tempaddr; echo 0 >accept_dad
+            ip address add {0}{1}/64 dev eth0 mngtmpaddr; ip address add {0}dead:{1}/64 dev eth0 preferred_lft 0""".format(IPV6, self.number))
+        if 4 not in self.families:
+            systems.sh("ip", "-n", self.netns, "-4", "address", "flush", "dev", "eth0")
 
     def outside(self, path):
         """Its name on this machine, where a host's absolute links would lead to this machine's own files."""
@@ -68,7 +81,9 @@ class Host(machines.Machine):
 
     def provide(self):
         self.make()
-        others = "".join("192.0.2.%d %s\n" % (number, name) for name, number in NUMBERS.items() if name != self.name)
+        if 6 in self.families:
+            self.add_ipv6()
+        others = "".join("%s %s\n" % (self.address_of(number), name) for name, number in NUMBERS.items() if name != self.name)
         self.write("/etc/hosts", "127.0.0.1 localhost\n127.0.1.1 %s\n%s" % (self.name, others))
         self.write("/etc/dpkg/dpkg.cfg.d/quick", "force-unsafe-io\n")
         if self.server == "postgresql":  # each host runs its own initdb, or all would have the same system identifier
@@ -103,7 +118,7 @@ class Host(machines.Machine):
         self.sql("CREATE TABLE writes (k BIGINT PRIMARY KEY)", "shop")
         if self.server == "postgresql":
             self.sql("CREATE ROLE app LOGIN PASSWORD 'app'; ALTER TABLE writes OWNER TO app", "shop")
-            self.write(self.sql("SHOW hba_file"), "host shop app %s/32 scram-sha-256\n" % CLIENT, "a")
+            self.write(self.sql("SHOW hba_file"), "host shop app %s/32 scram-sha-256\nhost shop app %s100/128 scram-sha-256\n" % (CLIENT, IPV6), "a")
             self.sql("SELECT pg_reload_conf()")
         else:
             self.sql("CREATE USER app IDENTIFIED BY 'app'; GRANT ALL ON shop.* TO app")
@@ -123,7 +138,9 @@ class Hosts:
         self.switch = "mha-%d-switch" % os.getpid()
         self.notes = os.path.join(systems.PLACE, self.switch + ".notes")
         self.all, self.application = [], None
+        self.families = (4,)  # of the hosts that are added
         machines.make_switch(self.switch)
+        systems.sh("ip", "-n", self.switch, "address", "add", IPV6 + "100/64", "dev", "br0", "nodad")
 
     def __getitem__(self, name):
         """The newest host of that name."""
@@ -131,7 +148,7 @@ class Hosts:
 
     def add(self, name, server=None, number=None):
         """A booted host at 192.0.2.NUMBER. Without a server it has the arbiter's package."""
-        host = Host(name, server, number or NUMBERS[name], self.switch)
+        host = Host(name, server, number or NUMBERS[name], self.switch, self.families)
         self.all.append(host)
         host.provide()
         return host
@@ -141,8 +158,8 @@ class Hosts:
         host.remove()
         self.all.remove(host)
 
-    def set_up(self, first, *others):
-        print(first.shell("mhactl setup --cluster shop --vip " + VIP))
+    def set_up(self, first, *others, options="--vip " + VIP):
+        print(first.shell("mhactl setup --cluster shop " + options))
         for host in others:
             print(host.shell(join_line(first.shell("mhactl invite" + ("" if host.server else " --arbiter")))))
 
@@ -174,6 +191,22 @@ class Hosts:
     def on_client(self, *command):
         """Runs one of this machine's programs at the address CLIENT."""
         return systems.sh("ip", "netns", "exec", self.switch, *command)
+
+    def answers_at(self, address):
+        """The name of the host whose server a client gets there; None: there is none."""
+        host = next(host for host in self.all if host.server)
+        question = "import application, sys; application.connect(*sys.argv[1:3], int(sys.argv[3])).cursor().execute('SELECT 1')"
+        with contextlib.suppress(machines.BedError):
+            self.on_client("env", "-C", machines.HERE, sys.executable, "-Bc", question, host.server, address, str(host.port))
+            return self.holder(address)
+
+    def holder(self, address):
+        """The name of the host that has the address; None: none, or several."""
+        names = [host.name for host in self.all if not host.ended() and " %s/" % address in host.shell("ip -o address")]
+        return names[0] if len(names) == 1 else None
+
+    def wait_served(self, address, host):
+        wait_for("%s serves at %s" % (host.name, address), lambda: self.answers_at(address) == host.name, 60, 0.2)
 
     def start_application(self, *addresses):
         """It writes until the test ends: to the first of the addresses that works, by default the virtual IP."""

@@ -91,6 +91,23 @@ def test_routine_work(hosts, server):
     assert_well(hosts, db1, db2, arb)
 
 
+@on_packaged_servers
+def test_an_address_comes_and_goes(hosts, server):
+    db1, db2, arb = hosts.cluster(server)
+    wait_for_table_checks(hosts)
+    with changes_of_primary(hosts, 1):
+        follow(hosts, "Adding an address")
+    hosts.wait_served("192.0.2.20", db1)
+    assert_well(hosts, db1, db2, arb)
+    db2.shell("mhactl switchover")
+    hosts.wait_served("192.0.2.20", db2)
+    hosts.wait_redundant()
+    with changes_of_primary(hosts, 1):
+        follow(hosts, "Removing an address")
+    assert not any("192.0.2.20" in host.shell("ip address; mhactl status") for host in (db1, db2))
+    assert_well(hosts, db1, db2, arb)
+
+
 @on_each_server
 def test_replacing_hosts(hosts, server):
     db1, db2, arb = hosts.cluster(server)
