@@ -13,7 +13,7 @@
 
 #include "common/base/io.h"
 
-#define BACKLOG 8
+#define BACKLOG 64    /* an agent dials once for each address, all at once */
 #define LINGER_MS 200 /* the helper of a vipd that was killed ends a moment after it */
 
 /* connect(2) tells a live socket from one left behind. */

@@ -126,13 +126,13 @@ def test_only_the_peer_user_is_heard(net, vipd):
 
 def test_many_connections_of_the_peer_are_served_and_the_oldest_gives_way(net, vipd):
     vipd.start()
-    agents = [vipd.agent() for _ in range(9)]
+    agents = [vipd.agent() for _ in range(41)]
     for agent in agents[1:]:
         assert agent.query().address == VIP
     with pytest.raises(ConnectionError):
         agents[0].query()
     agents[1].lease_for(1, 5000)
-    assert agents[8].until(lambda state: state.held).id == 0, "everyone is told"
+    assert agents[40].until(lambda state: state.held).id == 0, "everyone is told"
 
 
 def test_second_vipd_on_the_same_socket_is_refused(net, vipd):

@@ -10,7 +10,8 @@
 #include "common/base/io.h"
 #include "vipd/unprivileged/packet.h"
 
-#define CONNECTIONS_MAX 8 /* one more closes the oldest */
+/* An agent has one for each of its addresses, and one for their clients. One more closes the oldest. */
+#define CONNECTIONS_MAX (2 * VIPD_ADDRESSES_MAX + 8)
 #define BATCH_MAX VIPD_ADDRESSES_MAX
 #define COMPLAINT_US (60u * 1000000ull)
 
