@@ -1,10 +1,12 @@
 """docs/bgp.md: vipd leases the address on lo, and Debian's BIRD announces it. With -s the tests print how long the writer waited."""
 
 import contextlib
+import fcntl
 import re
 import select
 import signal
 import socket
+import termios
 
 import pytest
 
@@ -53,6 +55,8 @@ def long_query(cluster):
         session.statement("SELECT SLEEP(600)")
         server = cluster.primary().server
         wait_for("its query runs", lambda: "SLEEP(600)" in str(server.sessions()))
+        # Or its kernel would send the query again, and be refused by the next holder.
+        wait_for("the query is acknowledged", lambda: not any(fcntl.ioctl(sock, termios.TIOCOUTQ, bytes(4))))
         yield
         wait_for("the waiting client is told", lambda: reaches("closed"), 15)
 
@@ -86,6 +90,29 @@ def test_the_route_follows_the_primary(make_routed):
     assert not cluster.harm()
     leases = sum(len(spans) for spans in cluster.sights().holdings().values())
     assert len(re.findall(r"db\d\.ipv\d > added ", cluster.router.log("bird"))) == leases, "renewing a lease must not move the route"
+
+
+def greets(cluster, address):
+    """Whether a client behind the router gets a server's greeting there."""
+    with contextlib.suppress(OSError), wire.socket_in(cluster.client.pid, wire.family_of(address), socket.SOCK_STREAM) as sock:
+        sock.settimeout(1)
+        sock.connect((address, cluster.port))
+        return b"MariaDB" in sock.recv(1024)
+    return False
+
+
+def test_a_reader_address_has_its_own_route(make_routed):
+    cluster = make_routed(with_reader=True)
+    primary, (reader,) = cluster.primary(), cluster.readers
+    replica = cluster.other(primary)
+    wait_routes(cluster, {(cluster.vip, primary.name), (reader, replica.name)})
+    assert greets(cluster, reader)
+    cluster.cut(replica)
+    wait_routes(cluster, {(cluster.vip, primary.name), (reader, primary.name)})
+    assert greets(cluster, reader)
+    cluster.uncut()
+    wait_routes(cluster, {(cluster.vip, primary.name), (reader, replica.name)})
+    assert not cluster.harm()
 
 
 def test_the_route_ends_with_the_lease_when_no_program_is_left(make_routed):
