@@ -88,8 +88,8 @@ def test_the_route_follows_the_primary(make_routed):
     cluster.wait_in_sync(120)
     assert cluster.routes() == {(cluster.vip, new.name)}
     assert not cluster.harm()
-    leases = sum(len(spans) for spans in cluster.sights().holdings().values())
-    assert len(re.findall(r"db\d\.ipv\d > added ", cluster.router.log("bird"))) == leases, "renewing a lease must not move the route"
+    announcers = re.findall(r"(db\d)\.ipv\d > added ", cluster.router.log("bird"))
+    assert announcers == [old.name, new.name] * 2, "one route for each primary: renewing a lease must not move it"
 
 
 def greets(cluster, address):
