@@ -274,7 +274,8 @@ uint64_t address_run(struct address *address, bool may_leave)
                    lease->epoch);
     address->facts.epoch = lease->epoch;
     address->facts.deadline_us = lease->deadline_us;
-    address->facts.held = lease->held;
+    /* Who is told that it is here may connect at once. Under a live lease nothing else depends on it. */
+    address->facts.held = lease->held && !(address->settling && lease->deadline_us && lease->link_up);
     address->facts.there = lease->there;
     address->facts.link_up = lease->link_up;
     address->facts.conflict = lease->conflict;

@@ -3,6 +3,8 @@
 import os
 import sys
 
+import pytest
+
 from bed import ordinary, wire
 from bed.host import wait_for
 from bed.server import APP_USER
@@ -37,3 +39,22 @@ def test_a_thousand_idle_clients_hear_of_a_dead_host(make_cluster):
     wait_for("all have heard", lambda: times(notes, "H").keys() >= set(connected), 15, 0.05)
     heard = times(notes, "H")
     assert max(heard[number] - announced for number in connected) < 200 * MS
+
+
+@pytest.mark.full
+def test_idle_readers_of_both_families_hear_of_a_dead_replica(make_cluster):
+    """Each address has a list of its own, which the replica passes to the primary."""
+    readers, count = ("192.0.2.20", "2001:db8:77::20"), 60
+    cluster = make_cluster(readers=readers)
+    replica = cluster.other(cluster.begin())
+    notes = [os.path.join(cluster.client.dir, "idle%d.notes" % number) for number in range(len(readers))]
+    for number, (address, path) in enumerate(zip(readers, notes)):
+        wait_for("the replica has " + address, lambda: cluster.holders(address) == [replica], 30)
+        cluster.client.service("idle%d" % number, [sys.executable, os.path.join(ordinary.FOLDER, "idle.py"), address, "3306", APP_USER,
+                                                   cluster.app_password, str(count), path])
+        cluster.client.start("idle%d" % number)
+    wait_for("the sessions are idle", lambda: all(os.path.exists(path) and len(times(path, "I")) == count for path in notes), 30, 0.02)
+    last = max(max(times(path, "I").values()) for path in notes)
+    wait_for("the last one has had its time to be listed", lambda: wire.now_ns() > last + 50 * MS, 1, 0.01)
+    replica.host.cut()
+    wait_for("all have heard", lambda: all(len(times(path, "H")) == count for path in notes), 15, 0.05)

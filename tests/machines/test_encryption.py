@@ -202,6 +202,7 @@ def test_joins_across_versions(hosts):
     shutil.copy(RELEASED + "mhactl", old.root + "/usr/bin")
     for program in ("agent", "dbworker", "vipd"):
         shutil.copy(RELEASED + "mha4rdb-" + program, old.root + "/usr/sbin")
+    shutil.copy(RELEASED + "../../packaging/systemd/mha4rdb-vipd.service", old.root + "/etc/systemd/system")  # it must start as root
     shutil.copytree(RELEASED + "../../packaging/samples", old.root + "/usr/share/mha4rdb/samples", dirs_exist_ok=True)
     # 0.2.0 does not find a server that its unit starts through a shell.
     old.write("/etc/systemd/system/mariadb.service.d/direct.conf", "[Service]\nExecStart=\nExecStart=/usr/sbin/mariadbd\n")

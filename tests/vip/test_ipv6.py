@@ -80,6 +80,16 @@ def test_it_is_usable_when_it_is_announced(net6, six, serve):  # noqa: F811
     assert "another program" not in six.text() and "without a lease" not in six.text()
 
 
+def test_it_is_usable_when_the_agent_is_told(net6, six):
+    agent = six.agent()
+    for epoch in range(1, 101):
+        if not agent.lease_for(epoch, 5000, VIP6).held:
+            agent.until(lambda state: state.held)
+        with inside(net6.left), open("/proc/thread-self/net/ipv6_route") as routes:
+            assert packed(VIP6).hex() + " 80 " in routes.read(), "the kernel does not deliver to it yet"
+        agent.release(epoch, VIP6)
+
+
 def test_a_neighbour_believes_the_announcement(net6, six):
     net6.ip_right("neighbour", "add", VIP6, "lladdr", "02:00:5e:00:00:01", "nud", "reachable", "dev", LINK)
     wire = NdpWatch(net6)

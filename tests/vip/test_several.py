@@ -128,6 +128,8 @@ def test_where_nobody_can_be_asked_it_is_taken_at_once(net, vipd, serve, address
         server = serve("::")
         agent, watch = vipd.start(addresses=listed((address, interface))).agent(), AddressWatch(net, plain)
         state = agent.lease_for(1, 5000, plain)
+        if ":" in plain:  # the kernel finishes it a moment later
+            state = agent.until(lambda state: state.held)
         assert state.held and state.link_up and state.trouble == "" and watch.came()
         client = connect(net, plain)
         server.send_signal(signal.SIGSTOP)
