@@ -16,7 +16,7 @@
 
 #include "common/base/io.h"
 #include "vipd/diag.h"
-#include "vipd/unprivileged/settings_file.h"
+#include "vipd/unprivileged/settings.h"
 
 #define KEEPER (1u << ROLE_KEEPER)
 #define RESET (1u << ROLE_RESET)

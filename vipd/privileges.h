@@ -7,7 +7,7 @@
  *
  * Sockets that need CAP_NET_RAW are opened first. From then on a process has a short list of system calls,
  * with which it cannot open a file, start a program, connect or send a signal; others fail with EPERM. The
- * configuration is read by a fifth process, which has ended by then (unprivileged/settings_file.h).
+ * configuration is read by a fifth process, which has ended by then (unprivileged/settings.h).
  *
  * The files of this folder run with a capability; those of unprivileged/ never do. */
 #ifndef MHA_VIPD_PRIVILEGES_H

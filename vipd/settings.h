@@ -1,4 +1,4 @@
-/* settings.h - what vipd.conf says (unprivileged/settings_file.h reads it). */
+/* settings.h - what vipd.conf says (unprivileged/settings.h reads it). */
 #ifndef MHA_VIPD_SETTINGS_H
 #define MHA_VIPD_SETTINGS_H
 

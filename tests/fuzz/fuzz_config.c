@@ -14,7 +14,7 @@
 #include "common/base/config_text.h"
 #include "common/group/membership.h"
 #include "tests/fuzz/fuzz.h"
-#include "vipd/unprivileged/settings_file.h"
+#include "vipd/unprivileged/settings.h"
 
 #define TEXT_BYTES 8192
 

@@ -1,4 +1,4 @@
-/* The agent's requests as bytes (vipd/packet.h): what is understood, and that nothing else is. */
+/* The agent's requests as bytes (packet.h): what is understood, and that nothing else is. */
 #include <CUnit/Basic.h>
 #include <CUnit/CUnit.h>
 #include <stdlib.h>

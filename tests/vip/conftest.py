@@ -146,6 +146,7 @@ def net(network):
         for prefix in ("24", "32"):
             side("address", "del", f"{VIP}/{prefix}", "dev", LINK, check=False)
     network.ip("address", "del", f"{VIP}/32", "dev", "lo", check=False)
+    network.ip("address", "replace", f"{HOST_LEFT}/24", "dev", LINK)  # it goes with a VIP that was the first of the subnet
 
 
 @pytest.fixture

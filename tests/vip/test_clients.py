@@ -160,7 +160,8 @@ class Listener:
             for part in repeated(fields_of(self.sock.recv(4096)).get(13, [b""])[0], 1):
                 found = fields_of(part)
                 packed, six = found.get(2, [b""])[0], found.get(3, [b""])[0]
-                self.parts[found.get(1, [0])[0]] = struct.unpack(f"<{len(packed) // 8}Q", packed) + tuple(six[at:at + 20] for at in range(0, len(six), 20))
+                records = tuple(six[at:at + 20] for at in range(0, len(six), 20))
+                self.parts[found.get(1, [0])[0]] = struct.unpack(f"<{len(packed) // 8}Q", packed) + records
 
 
 def fields_of(data):

@@ -1,4 +1,4 @@
-/* The command line, and the settings against what this host has (settings_file.h). */
+/* The command line, and the settings against what this host has (settings.h). */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "common/base/io.h"
 #include "common/base/program.h"
 #include "vipd/own.h"
-#include "vipd/unprivileged/settings_file.h"
+#include "vipd/unprivileged/settings.h"
 
 #define DEFAULT_CONFIG "/etc/mha4rdb/vipd.conf"
 

@@ -1,6 +1,6 @@
-/* settings_file.h - the command line and vipd.conf, read once at the start, by a process of their own. */
-#ifndef MHA_VIPD_SETTINGS_FILE_H
-#define MHA_VIPD_SETTINGS_FILE_H
+/* settings.h - the command line and vipd.conf, read once at the start, by a process of their own. */
+#ifndef MHA_VIPD_UNPRIVILEGED_SETTINGS_H
+#define MHA_VIPD_UNPRIVILEGED_SETTINGS_H
 
 #include "vipd/settings.h"
 

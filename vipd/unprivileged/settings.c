@@ -1,4 +1,4 @@
-#include "vipd/unprivileged/settings_file.h"
+#include "vipd/unprivileged/settings.h"
 
 #include <pwd.h>
 #include <stdint.h>
