@@ -14,8 +14,8 @@ static void on_changed(void *context, const struct vip_state *state)
         log_warning("virtual IP: %s", state->trouble);
     else if (state->trouble[0])
         log_warning("virtual IP %s: %s", address->text, state->trouble);
+    address->agent->report_due = true; /* one for all that change together */
     agent_wake(address->agent);
-    agent_send_report(address->agent);
 }
 
 static void add(struct agent *agent, const char *text)

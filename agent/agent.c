@@ -124,7 +124,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     agent_log_readers(agent);
     name_former_members(agent);
     trace_flush(agent->trace);
-    if (agent->raft.term != agent->report_term)
+    if (agent->report_due || agent->raft.term != agent->report_term)
         agent_send_report(agent);
     if (agent->stepped)
         agent->stepped(agent->stepped_context);

@@ -89,6 +89,7 @@ struct agent {
     Mha__VipState *vip_pointers[VIP_ADDRESSES_MAX]; /* for step.facts */
 
     uint64_t report_term; /* of the last report sent */
+    bool report_due;      /* after the next step */
     struct command *server_command;
     struct repeat start_said, start_failed; /* of a database that does not come up */
     char last_waiting_for[POLICY_WHY_BYTES];

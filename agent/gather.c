@@ -158,6 +158,7 @@ void agent_send_report(struct agent *agent)
     mha__agent_message__pack(&message, bytes);
     group_send(agent->group, 0, bytes, size);
     agent->report_term = agent->raft.term;
+    agent->report_due = false;
     if (bytes != stack)
         free(bytes);
 }

@@ -76,6 +76,8 @@ void relay_reach(struct relay *relay, const uint64_t *nodes, unsigned count)
 
 bool relay_next(const struct relay *relay, unsigned node, struct relay_message *out)
 {
+    size_t bytes = 0, part_bytes;
+
     mha__vip_clients__init(&out->clients);
     out->clients.parts = out->pointers;
     for (unsigned i = 0; i < RELAY_PARTS; i++) {
@@ -92,11 +94,11 @@ bool relay_next(const struct relay *relay, unsigned node, struct relay_message *
             part->n_clients = kept->size / sizeof part->clients[0];
             part->clients = kept->clients;
         }
-        out->pointers[out->clients.n_parts++] = part;
-        if (mha__vip_clients__get_packed_size(&out->clients) > RELAY_MESSAGE_BYTES) {
-            out->clients.n_parts--;
+        part_bytes = mha__vip_clients_part__get_packed_size(part);
+        bytes += part_bytes + (part_bytes < 128 ? 2 : 3); /* with its tag and its length */
+        if (bytes > RELAY_MESSAGE_BYTES)
             break;
-        }
+        out->pointers[out->clients.n_parts++] = part;
     }
     return out->clients.n_parts > 0;
 }
