@@ -59,7 +59,7 @@ int diag_list(const struct vipd_settings *settings, vipd_set addresses, uint32_t
     int problem = netlink < 0 ? errno : ask(netlink, settings, addresses, states);
 
     while (problem == 0) {
-        int left = (int)recv(netlink, packet, sizeof packet, 0);
+        ssize_t left = recv(netlink, packet, sizeof packet, 0);
 
         problem = left < 0 ? errno : 0;
         for (struct nlmsghdr *at = (void *)packet; !problem && NLMSG_OK(at, left);

@@ -196,7 +196,7 @@ static int receive(int fd)
 bool netlink_read(struct netlink *netlink, const struct netlink_callbacks *callbacks)
 {
     for (int i = 0; i < EVENT_PACKETS_AT_ONCE; i++) {
-        int left = receive(netlink->events);
+        ssize_t left = receive(netlink->events);
 
         if (left < 0)
             return left != -ENOBUFS;
@@ -224,10 +224,10 @@ static int ask(struct netlink *netlink, struct request *request, const struct ne
     if (send(netlink->requests, request, request->header.nlmsg_len, 0) < 0)
         return errno;
     for (;;) {
-        int left = receive(netlink->requests);
+        ssize_t left = receive(netlink->requests);
 
         if (left < 0)
-            return -left;
+            return (int)-left;
         EACH_MESSAGE (header, left) {
             if (header->nlmsg_seq != netlink->sequence)
                 continue; /* of a request that was given up */

@@ -153,10 +153,12 @@ static void check_vipd(const char *path)
     FUZZ_CHECK(settings.address_count > 0 && settings.address_count <= VIPD_ADDRESSES_MAX,
                "the addresses are bounded");
     for (unsigned i = 0; i < settings.address_count; i++) {
-        FUZZ_CHECK(settings.addresses[i].prefix_length <= 32 && settings.addresses[i].interface[0],
+        FUZZ_CHECK(settings.addresses[i].prefix_length <=
+                           8 * ip_address_size(&settings.addresses[i].address) &&
+                       settings.addresses[i].interface[0],
                    "an address has a prefix length and an interface");
         for (unsigned j = 0; j < i; j++)
-            FUZZ_CHECK(settings.addresses[i].address.s_addr != settings.addresses[j].address.s_addr,
+            FUZZ_CHECK(!ip_address_equal(&settings.addresses[i].address, &settings.addresses[j].address),
                        "each address once");
     }
 }
