@@ -261,8 +261,10 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
             continue;
         }
         if (size <= 0) {
-            disconnect(vip, vip->answered_id
-                                ? "mha4rdb-vipd has closed the connection; see its log"
+            disconnect(vip, vip->answered_id ? "mha4rdb-vipd has closed the connection; see its log"
+                            : strchr(vip->address, ':')
+                                ? "mha4rdb-vipd refuses this agent; restart it if it is too old for IPv6, or "
+                                  "make this user its peer_user"
                                 : "mha4rdb-vipd refuses this agent; make this user its peer_user");
             return;
         }
