@@ -27,6 +27,8 @@ PROTO_LIBS := -lprotobuf-c
 EVENT_LIBS := -levent_core -levent_extra
 TLS_LIBS := -levent_openssl -lssl -lcrypto
 CONFIG_LIBS := -lconfig
+NL_CFLAGS := $(shell $(PKG_CONFIG) --cflags libnl-3.0 2>/dev/null)
+NL_LIBS := -lnl-3
 CONFINE_LIBS := -lcap-ng -lseccomp
 # MariaDB's Connector/C or MySQL's own libmysqlclient, whichever the machine has; both of these variables on make's
 # command line choose another one (tests/servers.mk does).
@@ -100,6 +102,7 @@ $(BUILD)/proto/%.o: $(BUILD)/proto/%.c | $(PROTO_H)
 $(BUILD)/db/mysql/%.o $(BUILD)/db/galera/%.o $(BUILD)/rebuild/mysql/%.o $(BUILD)/backup/mysql/%.o $(BUILD)/backup/galera/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS) -pthread
 $(BUILD)/db/postgres/%.o $(BUILD)/db/opengauss/%.o $(BUILD)/rebuild/postgres/%.o $(BUILD)/backup/postgres/%.o: ALL_CFLAGS += $(PQ_CFLAGS) -pthread
 $(BUILD)/dbworker/%.o $(BUILD)/rebuild/%.o: ALL_CFLAGS += -pthread
+$(BUILD)/vipd/%.o: ALL_CFLAGS += $(NL_CFLAGS)
 $(BUILD)/tests/unit/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS)
 
 # What says the version is compiled again once that is another one.
@@ -176,7 +179,7 @@ $(BUILD)/mha4rdb-backup: $(BUILD)/backup/mysql/main.o $(BACKUP_LIB) $(DB_LIB) $(
 $(BUILD)/mha4rdb-backup-postgresql: $(BUILD)/backup/postgres/main.o $(POSTGRES_LIB) $(BACKUP_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -ljansson -lz -pthread
 $(BUILD)/mha4rdb-vipd: $(BUILD)/vipd/main.o $(VIPD_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(CONFINE_LIBS)
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(CONFINE_LIBS)
 $(BUILD)/mha4rdb-arbiter: $(BUILD)/arbiter/main.o $(ARBITER_LIB) $(BUILD)/db/finding.o $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz -pthread
 $(BUILD)/mha4rdb-gate: $(BUILD)/gate/main.o $(GATE_LIB) $(COMMON_LIB)
@@ -237,7 +240,7 @@ $(LIBRARY_A): $(LIBRARY_O) $(BUILD)/libproto-pic.a
 
 # A unit test links the part that it names and what lies below; the archives give each what it uses.
 $(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(BACKUP_LIB) $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(LIBRARY_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) $(CONFINE_LIBS) -ljansson -lz -lzstd -pthread
+	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) $(NL_LIBS) $(CONFINE_LIBS) -ljansson -lz -lzstd -pthread
 $(filter $(BUILD)/tests/unit/test_kube_%,$(UNIT_TESTS)): %: %.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lcurl -ljansson -pthread
 $(filter $(BUILD)/tests/unit/test_jobs_%,$(UNIT_TESTS)): %: %.o $(JOBS_LIB) $(COMMON_LIB)
@@ -245,7 +248,7 @@ $(filter $(BUILD)/tests/unit/test_jobs_%,$(UNIT_TESTS)): %: %.o $(JOBS_LIB) $(CO
 $(BUILD)/tests/unit/test_galera_policy: %: %.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(filter $(BUILD)/tests/unit/test_vipd_%,$(filter-out %_client,$(UNIT_TESTS))): %: %.o $(VIPD_LIB) $(COMMON_LIB)
-	$(link) -lcunit $(PROTO_LIBS) $(CONFIG_LIBS) $(CONFINE_LIBS)
+	$(link) -lcunit $(PROTO_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(CONFINE_LIBS)
 $(BUILD)/tests/unit/test_launcher: %: %.o $(LAUNCHER_LIB) $(DBWORKER_LIB) $(COMMON_LIB)
 	$(link) -lcunit
 # These need common/ alone.

@@ -4,6 +4,8 @@
 #include <linux/if_arp.h>
 #include <linux/ipv6.h>
 #include <linux/rtnetlink.h>
+#include <netlink/attr.h>
+#include <netlink/msg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/utsname.h>
@@ -20,16 +22,6 @@
 #define ADDRESS_PROTOCOL 11 /* IFA_PROTO, which older headers lack */
 #define ROUTE_METRIC 65535  /* behind whatever the host has */
 #define ROUTE_LONGER_S 2    /* the kernel may be a second late with the address */
-
-struct request {
-    struct nlmsghdr header;
-    union {
-        struct ifinfomsg link;
-        struct ifaddrmsg address;
-        struct rtmsg route;
-    };
-    char room[128]; /* for attributes */
-};
 
 /* Single-threaded, and nothing is kept from one packet to the next. */
 static char packet[EVENT_BUFFER_BYTES] __attribute__((aligned(8)));
@@ -59,10 +51,10 @@ static int open_socket(uint32_t groups, uint32_t *port)
 
 enum error_code netlink_open(struct netlink *netlink, struct error *err)
 {
-    *netlink = (struct netlink){.keeps_marks = kernel_keeps_marks()};
+    *netlink = (struct netlink){.keeps_marks = kernel_keeps_marks(), .message = nlmsg_alloc()};
     netlink->events = open_socket(RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR, &netlink->port);
     netlink->requests = open_socket(0, &netlink->port);
-    if (netlink->requests >= 0 && netlink->events >= 0)
+    if (netlink->requests >= 0 && netlink->events >= 0 && netlink->message)
         return ERR_OK;
     error_set(err, ERR_IO,
               "no route netlink socket: %s; vipd needs Linux with CONFIG_NET and AF_NETLINK "
@@ -76,40 +68,32 @@ void netlink_close(struct netlink *netlink)
 {
     io_close(&netlink->requests);
     io_close(&netlink->events);
+    nlmsg_free(netlink->message);
+    netlink->message = NULL;
 }
 
-static const struct rtattr *find_from(const struct rtattr *at, int left, unsigned type)
+static struct nlattr *find_inside(const struct nlattr *outer, int type)
 {
-    for (; RTA_OK(at, left); at = RTA_NEXT(at, left))
-        if ((at->rta_type & NLA_TYPE_MASK) == type)
-            return at;
-    return NULL;
-}
-
-static const struct rtattr *find_inside(const struct rtattr *outer, unsigned type)
-{
-    return outer ? find_from(RTA_DATA(outer), (int)RTA_PAYLOAD(outer), type) : NULL;
+    return outer ? nla_find(nla_data(outer), nla_len(outer), type) : NULL;
 }
 
 /* The value of an attribute that has `size` bytes, or any number for 0; else NULL. `fixed`: what precedes the
  * attributes. */
-static const void *find(const struct nlmsghdr *header, size_t fixed, unsigned type, size_t size)
+static const void *find(struct nlmsghdr *header, int fixed, int type, int size)
 {
-    const struct rtattr *found = find_from((const void *)((const char *)header + NLMSG_SPACE(fixed)),
-                                           (int)header->nlmsg_len - (int)NLMSG_SPACE(fixed), type);
+    const struct nlattr *found = nlmsg_find_attr(header, fixed, type);
 
-    return found && (size == 0 || RTA_PAYLOAD(found) == size) ? RTA_DATA(found) : NULL;
+    return found && (size == 0 || nla_len(found) == size) ? nla_data(found) : NULL;
 }
 
-static void report_link(const struct nlmsghdr *header, const struct netlink_callbacks *callbacks)
+static void report_link(struct nlmsghdr *header, const struct netlink_callbacks *callbacks)
 {
-    const struct ifinfomsg *info = NLMSG_DATA(header);
+    const struct ifinfomsg *info = nlmsg_data(header);
     const char *name = find(header, sizeof *info, IFLA_IFNAME, 0);
     const uint8_t *mac = find(header, sizeof *info, IFLA_ADDRESS, MAC_BYTES);
     const uint32_t *event = find(header, sizeof *info, IFLA_EVENT, sizeof *event);
-    const struct rtattr *families = find(header, sizeof *info, IFLA_AF_SPEC, 0);
-    const struct rtattr *v6 =
-        find_inside(find_inside(families ? families - 1 : NULL, AF_INET6), IFLA_INET6_CONF);
+    const struct nlattr *v6 = find_inside(
+        find_inside(nlmsg_find_attr(header, sizeof *info, IFLA_AF_SPEC), AF_INET6), IFLA_INET6_CONF);
     struct netlink_link link = {0};
 
     if (!name || info->ifi_family != AF_UNSPEC || !callbacks->link)
@@ -119,7 +103,7 @@ static void report_link(const struct nlmsghdr *header, const struct netlink_call
     link.there = header->nlmsg_type == RTM_NEWLINK;
     link.up = (info->ifi_flags & IFF_UP) && (info->ifi_flags & IFF_LOWER_UP);
     link.moved = event && (*event == IFLA_EVENT_BONDING_FAILOVER || *event == IFLA_EVENT_NOTIFY_PEERS);
-    link.ipv6_errno = !v6 ? EINVAL : ((const int32_t *)RTA_DATA(v6))[DEVCONF_DISABLE_IPV6] ? EACCES : 0;
+    link.ipv6_errno = !v6 ? EINVAL : ((const int32_t *)nla_data(v6))[DEVCONF_DISABLE_IPV6] ? EACCES : 0;
     link.ethernet = info->ifi_type == ARPHRD_ETHER && !(info->ifi_flags & IFF_NOARP) && mac;
     if (link.ethernet)
         memcpy(link.mac, mac, sizeof link.mac);
@@ -129,9 +113,9 @@ static void report_link(const struct nlmsghdr *header, const struct netlink_call
 /* Every release has marked what it leases. Without marks a short lifetime tells: a host's own address has
  * none, or a longer one from DHCP. Only an IPv4 address that was leased for a pause looks like that, and goes
  * by itself; an IPv6 address shows by its flags too. */
-static bool is_leased(const struct netlink *netlink, const struct nlmsghdr *header)
+static bool is_leased(const struct netlink *netlink, struct nlmsghdr *header)
 {
-    const struct ifaddrmsg *info = NLMSG_DATA(header);
+    const struct ifaddrmsg *info = nlmsg_data(header);
     const uint8_t *mark = find(header, sizeof *info, ADDRESS_PROTOCOL, 1);
     const struct ifa_cacheinfo *lifetime = find(header, sizeof *info, IFA_CACHEINFO, sizeof *lifetime);
 
@@ -144,10 +128,10 @@ static bool is_leased(const struct netlink *netlink, const struct nlmsghdr *head
     return lifetime->ifa_valid <= NETLINK_LEASED_S;
 }
 
-static void report_address(const struct netlink *netlink, const struct nlmsghdr *header,
+static void report_address(const struct netlink *netlink, struct nlmsghdr *header,
                            const struct netlink_callbacks *callbacks)
 {
-    const struct ifaddrmsg *info = NLMSG_DATA(header);
+    const struct ifaddrmsg *info = nlmsg_data(header);
     const bool v6 = info->ifa_family == AF_INET6;
     const void *local = find(header, sizeof *info, IFA_LOCAL, v6 ? 16 : 4);
 
@@ -167,7 +151,7 @@ static void report_address(const struct netlink *netlink, const struct nlmsghdr 
                                                         (v6 && info->ifa_scope == RT_SCOPE_LINK)});
 }
 
-static void report(const struct netlink *netlink, const struct nlmsghdr *header,
+static void report(const struct netlink *netlink, struct nlmsghdr *header,
                    const struct netlink_callbacks *callbacks)
 {
     if (header->nlmsg_type == RTM_NEWLINK || header->nlmsg_type == RTM_DELLINK)
@@ -190,13 +174,13 @@ static int receive(int fd)
 }
 
 #define EACH_MESSAGE(header, left)                                                    \
-    for (struct nlmsghdr *header = (struct nlmsghdr *)packet; NLMSG_OK(header, left); \
-         header = NLMSG_NEXT(header, left))
+    for (struct nlmsghdr *header = (struct nlmsghdr *)packet; nlmsg_ok(header, left); \
+         header = nlmsg_next(header, &left))
 
 bool netlink_read(struct netlink *netlink, const struct netlink_callbacks *callbacks)
 {
     for (int i = 0; i < EVENT_PACKETS_AT_ONCE; i++) {
-        ssize_t left = receive(netlink->events);
+        int left = receive(netlink->events);
 
         if (left < 0)
             return left != -ENOBUFS;
@@ -216,57 +200,48 @@ bool netlink_discard(struct netlink *netlink)
     return false;
 }
 
-/* Sends it, and reads the answers up to their end; 0 or the kernel's errno. `callbacks` may be NULL. */
-static int ask(struct netlink *netlink, struct request *request, const struct netlink_callbacks *callbacks)
+/* Sends the message, and reads the answers up to their end; 0 or the kernel's errno. `callbacks` may be NULL. */
+static int ask(struct netlink *netlink, const struct netlink_callbacks *callbacks)
 {
-    request->header.nlmsg_seq = ++netlink->sequence;
-    request->header.nlmsg_pid = netlink->port;
-    if (send(netlink->requests, request, request->header.nlmsg_len, 0) < 0)
+    const struct nlmsghdr *request = nlmsg_hdr(netlink->message);
+
+    if (send(netlink->requests, request, request->nlmsg_len, 0) < 0)
         return errno;
     for (;;) {
-        ssize_t left = receive(netlink->requests);
+        int left = receive(netlink->requests);
 
         if (left < 0)
-            return (int)-left;
+            return -left;
         EACH_MESSAGE (header, left) {
             if (header->nlmsg_seq != netlink->sequence)
                 continue; /* of a request that was given up */
             if (header->nlmsg_type == NLMSG_DONE)
                 return 0;
             if (header->nlmsg_type == NLMSG_ERROR)
-                return -((const struct nlmsgerr *)NLMSG_DATA(header))->error;
+                return -((const struct nlmsgerr *)nlmsg_data(header))->error;
             if (callbacks)
                 report(netlink, header, callbacks);
         }
     }
 }
 
-static void begin(struct request *request, uint16_t type, uint16_t flags, size_t fixed)
+/* Starts the message afresh. It has room for a page, and no request comes near that. */
+static void begin(struct netlink *netlink, int type, int flags, void *fixed, size_t size)
 {
-    memset(request, 0, sizeof *request);
-    request->header = (struct nlmsghdr){
-        .nlmsg_len = NLMSG_SPACE(fixed), .nlmsg_type = type, .nlmsg_flags = NLM_F_REQUEST | flags};
-}
-
-static void add(struct request *request, uint16_t type, const void *value, size_t size)
-{
-    const struct rtattr attribute = {.rta_len = RTA_LENGTH(size), .rta_type = type};
-    char *end = (char *)request + request->header.nlmsg_len;
-
-    memcpy(end, &attribute, sizeof attribute);
-    memcpy(end + sizeof attribute, value, size);
-    request->header.nlmsg_len += RTA_SPACE(size);
+    nlmsg_hdr(netlink->message)->nlmsg_len = NLMSG_HDRLEN;
+    nlmsg_put(netlink->message, netlink->port, ++netlink->sequence, type, 0, NLM_F_REQUEST | flags);
+    nlmsg_append(netlink->message, fixed, size, NLMSG_ALIGNTO);
 }
 
 int netlink_dump(struct netlink *netlink, const struct netlink_callbacks *callbacks)
 {
-    struct request links, addresses;
     int problem;
 
-    begin(&links, RTM_GETLINK, NLM_F_DUMP, sizeof links.link);
-    begin(&addresses, RTM_GETADDR, NLM_F_DUMP, sizeof addresses.address);
-    problem = callbacks->link ? ask(netlink, &links, callbacks) : 0;
-    return problem ? problem : ask(netlink, &addresses, callbacks);
+    begin(netlink, RTM_GETLINK, NLM_F_DUMP, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
+    if (callbacks->link && (problem = ask(netlink, callbacks)) != 0)
+        return problem;
+    begin(netlink, RTM_GETADDR, NLM_F_DUMP, &(struct ifaddrmsg){0}, sizeof(struct ifaddrmsg));
+    return ask(netlink, callbacks);
 }
 
 static void note_ipv6(void *context, const struct netlink_link *link)
@@ -276,23 +251,25 @@ static void note_ipv6(void *context, const struct netlink_link *link)
 
 int netlink_check_ipv6(struct netlink *netlink, int index)
 {
-    struct request request;
     int problem = 0;
 
-    begin(&request, RTM_GETLINK, NLM_F_ACK, sizeof request.link);
-    request.link.ifi_index = index;
-    ask(netlink, &request, &(struct netlink_callbacks){note_ipv6, NULL, &problem});
+    begin(netlink, RTM_GETLINK, NLM_F_ACK, &(struct ifinfomsg){.ifi_index = index}, sizeof(struct ifinfomsg));
+    ask(netlink, &(struct netlink_callbacks){note_ipv6, NULL, &problem});
     return problem;
 }
 
-static void begin_address(struct request *request, uint16_t type, int index, const struct ip_address *address,
+static void begin_address(struct netlink *netlink, int type, int index, const struct ip_address *address,
                           unsigned prefix_length)
 {
-    begin(request, type, NLM_F_ACK, sizeof request->address);
-    request->address = (struct ifaddrmsg){.ifa_family = (uint8_t)address->family,
-                                          .ifa_prefixlen = (uint8_t)prefix_length,
-                                          .ifa_index = (uint32_t)index};
-    add(request, IFA_LOCAL, address->bytes, ip_address_size(address));
+    bool for_host = type == RTM_NEWADDR && address->family == AF_INET && ip_address_is_loopback(address);
+    struct ifaddrmsg fixed = {.ifa_family = (uint8_t)address->family,
+                              .ifa_prefixlen = (uint8_t)prefix_length,
+                              .ifa_scope = for_host ? RT_SCOPE_HOST : RT_SCOPE_UNIVERSE,
+                              .ifa_index = (uint32_t)index};
+
+    begin(netlink, type, NLM_F_ACK | (type == RTM_NEWADDR ? NLM_F_CREATE | NLM_F_REPLACE : 0), &fixed,
+          sizeof fixed);
+    nla_put(netlink->message, IFA_LOCAL, (int)ip_address_size(address), address->bytes);
 }
 
 /* For a route that is there the kernel takes the new lifetime, and says EEXIST. An interface that is down
@@ -301,19 +278,18 @@ static void put_route(struct netlink *netlink, int index, const struct ip_addres
                       unsigned prefix_length, uint32_t lifetime_s)
 {
     const struct ip_address network = ip_address_network(address, prefix_length);
-    struct request request;
+    struct rtmsg fixed = {.rtm_family = AF_INET6,
+                          .rtm_dst_len = (uint8_t)prefix_length,
+                          .rtm_table = RT_TABLE_MAIN,
+                          .rtm_protocol = RTPROT_KERNEL,
+                          .rtm_type = RTN_UNICAST};
 
-    begin(&request, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE, sizeof request.route);
-    request.route = (struct rtmsg){.rtm_family = AF_INET6,
-                                   .rtm_dst_len = (uint8_t)prefix_length,
-                                   .rtm_table = RT_TABLE_MAIN,
-                                   .rtm_protocol = RTPROT_KERNEL,
-                                   .rtm_type = RTN_UNICAST};
-    add(&request, RTA_DST, network.bytes, sizeof network.bytes);
-    add(&request, RTA_OIF, &index, sizeof index);
-    add(&request, RTA_PRIORITY, &(uint32_t){ROUTE_METRIC}, sizeof(uint32_t));
-    add(&request, RTA_EXPIRES, &(uint32_t){lifetime_s + ROUTE_LONGER_S}, sizeof(uint32_t));
-    ask(netlink, &request, NULL);
+    begin(netlink, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE, &fixed, sizeof fixed);
+    nla_put(netlink->message, RTA_DST, sizeof network.bytes, network.bytes);
+    nla_put_u32(netlink->message, RTA_OIF, (uint32_t)index);
+    nla_put_u32(netlink->message, RTA_PRIORITY, ROUTE_METRIC);
+    nla_put_u32(netlink->message, RTA_EXPIRES, lifetime_s + ROUTE_LONGER_S);
+    ask(netlink, NULL);
 }
 
 int netlink_put(struct netlink *netlink, int index, const struct ip_address *address, unsigned prefix_length,
@@ -321,18 +297,14 @@ int netlink_put(struct netlink *netlink, int index, const struct ip_address *add
 {
     const bool v6 = address->family == AF_INET6;
     const struct ifa_cacheinfo lifetime = {.ifa_valid = lifetime_s, .ifa_prefered = v6 ? 0 : lifetime_s};
-    struct request request;
     int problem;
 
-    begin_address(&request, RTM_NEWADDR, index, address, prefix_length);
-    request.header.nlmsg_flags |= NLM_F_CREATE | NLM_F_REPLACE;
-    add(&request, IFA_CACHEINFO, &lifetime, sizeof lifetime);
-    add(&request, ADDRESS_PROTOCOL, &(uint8_t){NETLINK_PROTOCOL_MARK}, 1);
+    begin_address(netlink, RTM_NEWADDR, index, address, prefix_length);
+    nla_put(netlink->message, IFA_CACHEINFO, sizeof lifetime, &lifetime);
+    nla_put_u8(netlink->message, ADDRESS_PROTOCOL, NETLINK_PROTOCOL_MARK);
     if (v6)
-        add(&request, IFA_FLAGS, &(uint32_t){IFA_F_NODAD | IFA_F_NOPREFIXROUTE}, sizeof(uint32_t));
-    else if (address->bytes[0] == IN_LOOPBACKNET)
-        request.address.ifa_scope = RT_SCOPE_HOST;
-    problem = ask(netlink, &request, NULL);
+        nla_put_u32(netlink->message, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
+    problem = ask(netlink, NULL);
     if (problem == 0 && v6 && prefix_length < 128 && index != LOOPBACK)
         put_route(netlink, index, address, prefix_length, lifetime_s);
     return problem;
@@ -348,16 +320,15 @@ int netlink_remove(struct netlink *netlink, int index, const struct ip_address *
 {
     for (int i = 0; i < SAME_ADDRESS_MAX; i++) {
         unsigned prefix_length = 32;
-        struct request request;
         int problem = 0;
 
         if (address->family == AF_INET6) {
-            begin_address(&request, RTM_GETADDR, index, address, 0);
-            problem = ask(netlink, &request, &(struct netlink_callbacks){NULL, note_prefix, &prefix_length});
+            begin_address(netlink, RTM_GETADDR, index, address, 0);
+            problem = ask(netlink, &(struct netlink_callbacks){NULL, note_prefix, &prefix_length});
         }
-        begin_address(&request, RTM_DELADDR, index, address, prefix_length);
+        begin_address(netlink, RTM_DELADDR, index, address, prefix_length);
         if (problem == 0)
-            problem = ask(netlink, &request, NULL);
+            problem = ask(netlink, NULL);
         /* The last two: there is no IPv6 on the interface, or on the host. */
         if (problem == EADDRNOTAVAIL || problem == ENODEV || problem == ENXIO || problem == EOPNOTSUPP)
             return 0;

@@ -1,6 +1,7 @@
 /* netlink.h - the kernel's addresses and links, through rtnetlink (rtnetlink(7)).
  *
- * Requests are made on the stack and answers are read into one static buffer, so nothing allocates. rtnetlink
+ * libnl builds each request in one message that is made at the start, and parses the answers in one static
+ * buffer, so nothing allocates afterwards. rtnetlink
  * carries a request out inside sendto(2): a call returns when the address is there or gone.
  *
  * Addresses are added with a valid lifetime (IFA_CACHEINFO), after which the kernel itself removes them, and
@@ -52,7 +53,8 @@ struct netlink_callbacks {
 };
 
 struct netlink {
-    int requests, events; /* `events` is readable: call netlink_read */
+    int requests, events;   /* `events` is readable: call netlink_read */
+    struct nl_msg *message; /* the request */
     uint32_t port, sequence;
     bool keeps_marks; /* the kernel does */
 };
