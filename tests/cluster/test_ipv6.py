@@ -15,7 +15,7 @@ from bed.cluster import KINDS
 from bed.galera_cluster import FORMS
 from bed.host import wait_for
 from bed.network import IPV6, bracketed
-from steps import fail_over, hand_over, kill_database, logs, rejoin, rewrite
+from steps import fail_over, hand_over, kill_database, logs, rejoin, rewrite, stop_agent
 from test_gate import answer, cluster_with_gates, code, dial
 from test_library import examples, follow_the_primary  # noqa: F401
 from test_operator import check, wait_finding
@@ -91,12 +91,17 @@ def test_addresses_in_other_spellings(make_cluster, kind):
         rewrite(node, '"%s"' % cluster.vip, '"%s"' % spelt_out(cluster.vip))
     primary = cluster.begin()
     replica = cluster.other(primary)
-    replica.host.stop("agent")
-    logged = len(replica.host.log("agent"))
+    senders = primary.server.senders()
+    stop_agent(replica)
     replica.host.start("agent")
-    cluster.wait_in_sync()
-    assert "frozen" not in replica.host.log("agent")[logged:]
-    assert [f for f in check(cluster, primary) if f["fatal"]] == []
+
+    def at_rest():
+        own = [told for told in (cluster.status(replica) or {}).get("nodes", []) if told["name"] == replica.name]
+        return own and own[0]["role"] == "replica" and not own[0]["waiting_for"]
+
+    wait_for("its agent has nothing left to do", at_rest)
+    assert primary.server.senders() == senders, "it was told to follow anew"
+    wait_for("the check finds nothing", lambda: not [f for f in check(cluster, primary) if f["fatal"]])
     hand_over(cluster, replica, primary)
     assert cluster.judge() == []
 
