@@ -72,15 +72,17 @@ static void ask_all(struct vip_set *set)
 static const char *member_at(const struct agent *agent, const char *address)
 {
     const struct policy_input *input = &agent->step.input;
-    size_t length = strlen(address);
+    char host[GROUP_ADDRESS_BYTES];
+    unsigned port;
 
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         struct group_member member;
 
         group_member_at(agent->group, i, &member);
-        if ((strncmp(member.address, address, length) == 0 && member.address[length] == ':') ||
-            (node->report && strcmp(node->report->database_host, address) == 0))
+        if ((config_parse_address(member.address, host, sizeof host, &port) &&
+             ip_host_equal(host, address)) ||
+            (node->report && ip_host_equal(node->report->database_host, address)))
             return node->name;
     }
     return NULL;

@@ -1,8 +1,8 @@
 /* demote.c - how the primary is demoted: the database closed, the VIP released, the leadership handed
  * over. */
 
+#include "agent/cluster/additional.h"
 #include "agent/cluster/policy_internal.h"
-#include "agent/cluster/vip.h"
 
 /* A hand-over that has not come about after so many E is given up. */
 #define HAND_OVER_ELECTIONS 4

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
+#include "agent/cluster/additional.h"
 #include "agent/cluster/policy_internal.h"
-#include "agent/cluster/vip.h"
 
 /* Clients would wait while a candidate applies its backlog. */
 #define PROMPT_LAG_MS 5000u

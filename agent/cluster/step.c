@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/additional.h"
 #include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
-#include "agent/cluster/vip.h"
 
 /* The worker bounds each operation itself; beyond this the agent no longer waits for its answer. */
 #define OP_TIMEOUT_US 30000000u

@@ -1,6 +1,6 @@
 /* step_lease.c - how long this node's leases last, and where they are sent. */
+#include "agent/cluster/additional.h"
 #include "agent/cluster/step.h"
-#include "agent/cluster/vip.h"
 
 /* The lease of raft, or that of a pause which this agent proposed: from the moment before its proposal. */
 static uint64_t lease_until(const struct step *step)

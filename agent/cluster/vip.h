@@ -5,6 +5,7 @@
 #ifndef MHA_CLUSTER_VIP_H
 #define MHA_CLUSTER_VIP_H
 
+#include "agent/cluster/additional.h"
 #include "agent/cluster/policy.h"
 
 /* An operator's request, at the leader. false: `error` says why not. The hosts judge the address further. */
@@ -18,14 +19,6 @@ Mha__VipProgress policy_vip_progress(const struct policy_input *input, const str
 /* Whether this node may begin now. The primary goes last: its clients then wait only for itself, and the
  * others find the address unused. */
 bool policy_may_change_vip(const struct policy_input *input);
-
-/* Of the primary's addresses on one host: the first and the additional ones. `vip` may be NULL. */
-bool policy_vip_any_held(const Mha__VipState *vip);
-uint64_t policy_vip_leased_until_us(const Mha__VipState *vip); /* the latest; 0: none is leased */
-/* The first additional one whose link is down, or which vipd does not know; NULL: none. */
-const Mha__VipState *policy_vip_without_link(const Mha__VipState *vip);
-/* The first additional address of `wanted` that `vip` does not name; NULL: none. */
-const char *policy_vip_lacking(const Mha__VipState *vip, const Mha__VipState *wanted);
 
 /* There is a writable primary, which should hold one. */
 bool policy_vip_is_due(const struct policy_input *input);

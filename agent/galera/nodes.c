@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/cluster/vip.h"
+#include "agent/cluster/additional.h"
 #include "agent/galera/galera.h"
 
 bool galera_refuse(char *why, size_t size, const char *format, ...)
