@@ -19,45 +19,39 @@ from bed.host import wait_for
 COMPARED = ("switchover", "database_killed", "host_cut")
 FAMILIES = ("ipv4", "ipv6")
 LONGER_MOST = 0.10
+UNREAD_MS = 300  # while readers come back: reading their notes would be a part of their wait
 # event -> what it is for readers, and the goal for their median wait
 READERS = {"database_killed": ("kill -9 of the replica's server", 300), "host_cut": ("the replica's host is off the network", None)}
 FORMS = {"the primary": {"data": ("db1", "db2"), "arbiter": "arb"}, "another replica": {"data": ("db1", "db2", "db3"), "arbiter": None}}
 
 
 def signal_instruments(cluster, number):
-    if cluster.client.running("writer"):
-        cluster.client.signal("writer", number)
-    if cluster.watch:
-        cluster.watch.send_signal(number)
+    cluster.client.signal("writer", number)
+    cluster.watch.send_signal(number)
 
 
 @contextlib.contextmanager
 def its_turn(cluster):
     signal_instruments(cluster, signal.SIGCONT)
-    if cluster.client.running("writer"):
-        cluster.wait_acknowledged(wire.now_ns(), count=20)
+    cluster.wait_acknowledged(wire.now_ns(), count=20)
     yield
     signal_instruments(cluster, signal.SIGSTOP)
 
 
 def in_turns(server, name, numbers, seen):
     """These rounds on each family; `seen`: family -> clients.Rounds. Returns what did not hold."""
-    apart = rounds.SERVERS[server].KIND in rounds.MEASURED_APART
     with contextlib.ExitStack() as stack:
         clusters, problems = {}, []
         for family in FAMILIES:
             cluster = clusters[family] = rounds.new_cluster(stack.enter_context(host.Run("release", "bench")), server, "lan", [name], family)
-            if apart:
-                rounds.begin_alone(cluster, name)
-            else:
-                cluster.begin(pace_ms=2)
+            cluster.begin(pace_ms=2)
             seen[family].use(cluster)
             signal_instruments(cluster, signal.SIGSTOP)
         for number in numbers:
             for family in FAMILIES if number % 2 else reversed(FAMILIES):
                 before = len(seen[family].found.get((name, None), clients.Event()).writers.waits)
                 with its_turn(clusters[family]):  # it rests through the other one's round too
-                    (rounds.one_round_alone if apart else rounds.one_round)(clusters[family], seen[family], name, rounds.REST_MS / 2)
+                    rounds.one_round(clusters[family], seen[family], name, rounds.REST_MS / 2)
                 print_round(server, "%s on %s" % (name, family), number, seen[family].found[name, None].writers.waits[before:])
         for family, cluster in clusters.items():
             signal_instruments(cluster, signal.SIGCONT)
@@ -85,7 +79,7 @@ def reader_round(cluster, readers, event, seen):
     event.begin(cluster, old, heir)
     new = wait_for("another node has the reader address", lambda: [n for n in cluster.holders(readers.read_at) if n is not old], 30)[0]
     moved = wire.now_ns()
-    sleep_ms(rounds.QUIET_MS)  # reading their notes would be a part of their wait
+    sleep_ms(UNREAD_MS)
     readers.wait_served(moved)
     for number, client in readers.notes().items():
         if not event.silent or number - readers.first_of(readers.drivers[0]) < clients.COUNTS["writers"]:
@@ -149,14 +143,14 @@ class Bench:
         for (server, name), (four, six) in self.families.items():
             longer = statistics.median(six.waits) / statistics.median(four.waits) - 1 if four.waits and six.waits else float("nan")
             print("| %s | %s | %s | %s | %+.0f %% | %.0f %%: %s |" % (
-                events.EVENTS[name].__doc__, rounds.SERVERS[server].NAME, four.cell(), six.cell(), 100 * longer, 100 * LONGER_MOST,
+                events.EVENTS[name].__doc__, rounds.name_of(server), four.cell(), six.cell(), 100 * longer, 100 * LONGER_MOST,
                 "met" if longer <= LONGER_MOST and not six.hung else "MISSED"))
         if self.readers:
             print("\n| event | server | the address goes to | readers wait | goal |\n" + "| --- " * 5 + "|")
         for (server, name, heir), seen in self.readers.items():
             title, goal = READERS[name]
             verdict = "%d: %s" % (goal, "met" if seen.meets((goal, float("inf"))) else "MISSED") if goal else "-"
-            print("| %s | %s | %s | %s | %s |" % (title, rounds.SERVERS[server].NAME, heir, seen.cell(), verdict))
+            print("| %s | %s | %s | %s | %s |" % (title, rounds.name_of(server), heir, seen.cell(), verdict))
         if self.families or self.readers:
             print("\nMilliseconds, median (longest) of so many ordinary clients in %d rounds; the goals are for the median. Each client sends a "
                   "statement every %d ms, which is a part of its wait." % (len(self.numbers), clients.PACE_MS))

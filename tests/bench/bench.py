@@ -8,7 +8,6 @@ writer's own: from its last acknowledged row before to its first after. Release 
 """
 
 import argparse
-import itertools
 import os
 import statistics
 import sys
@@ -32,10 +31,7 @@ from bed import host  # noqa: E402
 from bed.cluster import KINDS, sleep_ms  # noqa: E402
 from bed.host import BedError  # noqa: E402
 from bed.ordinary import DRIVERS, speaking_to  # noqa: E402
-from rounds import (MEASURED_APART, QUIET_MS, ROUNDS_PER_CLUSTER, SERVERS, begin_alone, missing_rows, new_cluster, one_round,  # noqa: E402
-                    one_round_alone)
-
-BESIDE = {"postgresql": ["postgresql_16mb"]}
+from rounds import ROUNDS_PER_CLUSTER, SERVERS, missing_rows, name_of, new_cluster, one_round  # noqa: E402
 
 
 def machine():
@@ -64,29 +60,14 @@ def on_one_cluster(server, profile, plan, ordinary, results):
         return cluster.data[0].server.release(), cluster.judge() + missing_rows(ordinary)
 
 
-def ordinary_alone(server, profile, name, rounds, ordinary):
-    """All rounds of one event; returns what did not hold."""
-    with host.Run("release", "bench") as run:
-        cluster = new_cluster(run, server, profile, [name])
-        begin_alone(cluster, name)
-        ordinary.use(cluster)
-        for number in range(1, rounds + 1):
-            one_round_alone(cluster, ordinary, name)
-            print("bench: %s %s %s: round %d of %d with ordinary clients" % (server, profile, name, number, rounds), flush=True)
-        return cluster.harm() + missing_rows(ordinary)
-
-
 def bench_events(server, profile, names, rounds, drivers):
     """{event: ([gap], [noticed])}, what ordinary clients saw, the server's version, and what did not hold."""
     results, ordinary, problems = {name: ([], []) for name in names}, clients.Rounds(speaking_to(SERVERS[server].KIND, drivers)), []
     plan = [(name, number, rounds) for name in names for number in range(1, rounds + 1)]
-    apart = SERVERS[server].KIND in MEASURED_APART and ordinary.drivers
     version = "?"
     for first in range(0, len(plan), ROUNDS_PER_CLUSTER):
-        version, found = on_one_cluster(server, profile, plan[first:first + ROUNDS_PER_CLUSTER], clients.Rounds([]) if apart else ordinary, results)
+        version, found = on_one_cluster(server, profile, plan[first:first + ROUNDS_PER_CLUSTER], ordinary, results)
         problems += found
-    for name in names if apart else ():
-        problems += ordinary_alone(server, profile, name, rounds, ordinary)
     lost = sum("misses" in p for p in problems)
     for name, (gaps, noticed) in results.items():
         print("bench: server=%s-%s profile=%s event=%s rounds=%d median_ms=%.0f min_ms=%.0f max_ms=%.0f lost=%d%s"
@@ -105,8 +86,7 @@ def summary(values):
 
 def title(column):
     server, version, profile = column
-    segments = ", %d MB segments" % SERVERS[server].SEGMENT_MB if SERVERS[server].KIND == "postgresql" else ""
-    return "%s %s%s, `%s`" % (SERVERS[server].NAME, version, segments, profile)
+    return "%s, %s, `%s`" % (name_of(server), version, profile)
 
 
 def print_gaps(measured, rounds):
@@ -126,7 +106,7 @@ def print_gaps(measured, rounds):
 def main():
     arguments = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     arguments.add_argument("--rounds", type=int, default=10)
-    arguments.add_argument("--servers", type=lambda s: s.split(","), default=list(KINDS))
+    arguments.add_argument("--servers", type=lambda s: s.split(","), default=list(KINDS), help="some of " + ", ".join(SERVERS))
     arguments.add_argument("--profiles", type=lambda s: s.split(","), default=["lan", "fast"])
     arguments.add_argument("--events", type=lambda s: s.split(",") if s else [], default=None,
                            help="some of %s; nothing: none" % ", ".join(events.EVENTS))
@@ -139,6 +119,8 @@ def main():
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None, help="of `probe`, some of %s" % ", ".join(probe.LOADS))
     arguments.add_argument("--seconds", type=int, default=6, help="of each measurement of the cost and the log")
     options = arguments.parse_args()
+    if set(options.servers) - set(SERVERS):
+        arguments.error("SERVERS takes some of " + ", ".join(SERVERS))
     host.end_on_signals()
     begun = time.monotonic()
     good, measured, seen = True, {}, {}
@@ -148,15 +130,17 @@ def main():
     costs, rests, probes, requests, restores = [], [], {}, {}, {}
     try:
         for server in options.servers:
-            for variant, profile in itertools.product([server] + BESIDE.get(server, []), options.profiles if "events" in options.parts else ()):
+            for profile in options.profiles if "events" in options.parts else ():
                 names = [n for n in options.events or events.BY_DEFAULT if events.can_be_made(n)]
-                results, found, version, problems = bench_events(variant, profile, names, options.rounds, drivers)
-                measured[variant, version, profile], seen[variant, version, profile] = results, found
+                results, found, version, problems = bench_events(server, profile, names, options.rounds, drivers)
+                measured[server, version, profile], seen[server, version, profile] = results, found
                 good = good and not problems
             if "ipv6" in options.parts:
                 by_address.compare_families(server)
             if "readers" in options.parts:
                 by_address.measure_readers(server)
+            if server not in KINDS:  # a variant differs in its promotion only
+                continue
             if "cost" in options.parts:
                 costs += cost.bench_commit_rule(server, options.seconds)
             if "rest" in options.parts:
@@ -188,9 +172,7 @@ def main():
     if measured:
         print_gaps(measured, options.rounds)
     if drivers and measured:
-        clients.print_table(seen, events.EVENTS, {column: title(column) for column in seen}, sum(BESIDE.values(), []))
-    if any(SERVERS[server].KIND in MEASURED_APART for server, _version, _profile in measured):
-        print("\nOn PostgreSQL the writer and the ordinary clients had separate rounds, and the old primary was restarted %d ms late." % QUIET_MS)
+        clients.print_table(seen, events.EVENTS, {column: title(column) for column in seen})
     by_address.print_tables()
     if costs:
         cost.print_costs(costs)

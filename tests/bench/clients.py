@@ -122,14 +122,13 @@ def verdict(event, profile, seen):
     return "%d (%d): %s" % (*goal, "met" if seen.writers.meets(goal) and not seen.waiters.hung else "MISSED")
 
 
-def print_table(measured, events, names, without_goal):
-    """measured: (server, version, profile) -> Rounds.found; without_goal: servers that are measured only for comparison"""
+def print_table(measured, events, names):
+    """measured: (server, version, profile) -> Rounds.found"""
     print("\n| event | server | driver | writers wait | goal | long queries hear of it | connecting to a dead host |\n" + "| --- " * 7 + "|")
     for name, event in events.items():
         for column, found in measured.items():
             for driver in (d for d in (None, *ordinary.DRIVERS) if (name, d) in found):
                 seen = found[name, driver]
-                goal = "-" if column[0] in without_goal else verdict(event, column[2], seen)
-                cells = [driver or "all", seen.writers.cell(), goal, seen.waiters.cell(), seen.late.cell()]
+                cells = [driver or "all", seen.writers.cell(), verdict(event, column[2], seen), seen.waiters.cell(), seen.late.cell()]
                 print("| %s | %s | %s |" % (event.__doc__.splitlines()[0], names[column], " | ".join(cells)))
     print("\nMilliseconds, median (longest) of so many ordinary clients. Each writes every %d ms, which is a part of its wait." % PACE_MS)

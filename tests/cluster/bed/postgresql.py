@@ -110,6 +110,7 @@ class PostgreSQL(Server):
     ACCOUNTS = "accounts-postgresql.sql"
     REPLICATION_USER = "mha4rdb_replication"
     SEGMENT_MB = 1
+    DEFAULT_SIZES = "shared_buffers = 128MB\n"
     DISK_MB = 200
     SLEEP = "pg_sleep(%d)::text"
     NEW_USER = "CREATE USER somebody"

@@ -32,7 +32,7 @@ vip = {{ address = "{vip}"; socket = "{dir}/vipd-run/vipd.sock"; {vip_more}}};
     port = {port};
     user = "{user}";
     password_file = "{dir}/etc/db.password";
-{replication}    start = "{pause}{hostctl} {dir}/ctl start";
+{replication}    start = "{hostctl} {dir}/ctl start";
 {start_to_follow}    stop = "{hostctl} {dir}/ctl stop";
     kill = "{hostctl} {dir}/ctl kill";
 {database_extra}}};
@@ -141,7 +141,6 @@ def values(cluster, node):
             "replication": "" if cluster.kind == "galera" else REPLICATION.format(user=server.REPLICATION_USER, dir=host.dir),
             "database_extra": cluster.database_extra, "agent_extra": cluster.agent_extra,
             "kind": cluster.kind, "database_socket": node.server.socket if node.server else "",
-            "pause": "sleep %g; " % cluster.late_start_s if cluster.late_start_s else "",
             "hostctl": hostctl, "agent": users.agent, "port": server.PORT,
             "start_to_follow": '    start_to_follow = "%s %s/ctl start-follow";\n' % (hostctl, host.dir) * (".follow" in server.MODES),
             "run_as": 'run_as = "%d";\n' % users.vipd if users.separate else ""}
