@@ -29,17 +29,23 @@ build/releases/%/log: tests/bench/log.c | build/releases/%/built
 		$(addprefix -I$(@D)/,. build/release build/release/proto) $@.c $(@D)/build/release/libagent.a $$(ls $(@D)/build/release/libdb.a 2>/dev/null) $(@D)/build/release/libcommon.a -o $@ \
 		$(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 
+# pgbench comes with PostgreSQL.
+/usr/bin/sysbench:
+	@echo "  FETCH sysbench"
+	$(Q)env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends sysbench >/dev/null
+
 comma := ,
 BENCH_PARTS := $(subst $(comma), ,$(or $(PARTS),events cost rest log gate backup))
-BENCH_NEEDS = $(if $(filter-out log arbiter kubernetes jobs galera,$(BENCH_PARTS)),programs bed build/release/tests/bench/commits build/release/tests/bench/commits-libpq build/release/tests/bench/requests \
+BENCH_NEEDS = $(if $(filter-out log arbiter kubernetes jobs galera busy,$(BENCH_PARTS)),programs bed build/release/tests/bench/commits build/release/tests/bench/commits-libpq build/release/tests/bench/requests \
 		$(if $(or $(findstring node,$(DRIVERS)),$(if $(DRIVERS),,all)),build/node/node_modules/mysql2)) \
 	$(if $(filter kubernetes,$(BENCH_PARTS)),kube-ready) \
 	$(if $(filter jobs,$(BENCH_PARTS)),programs bed build/release/tests/bench/job_cycles) \
+	$(if $(filter busy,$(BENCH_PARTS)),programs bed $(if $(shell command -v sysbench),,/usr/bin/sysbench)) \
 	$(if $(filter arbiter galera,$(BENCH_PARTS)),programs bed) \
 	$(if $(filter log,$(BENCH_PARTS)),build/release/tests/bench/log build/releases/$(firstword $(RELEASES))/log)
 
-# ROUNDS=10; parts of it: SERVERS=mariadb,mysql,postgresql,postgresql_1mb PROFILES=lan,fast EVENTS=host_cut,... DRIVERS=c,pymysql,node,libpq,psycopg2 PARTS=events,cost,rest,log,gate,backup,archive,probe,arbiter,kubernetes,jobs,galera,addresses,ipv6,readers LOADS=disk,...
-bench: test-deps $(if $(filter-out log arbiter kubernetes jobs,$(BENCH_PARTS)),servers) ## how long clients wait in each event, what the commit rule and the programs cost, how fast the log and the gate are (ROUNDS=10, SERVERS= PROFILES= EVENTS= DRIVERS= PARTS=)
+# ROUNDS=10; parts of it: SERVERS=mariadb,mysql,postgresql,postgresql_1mb PROFILES=lan,fast EVENTS=host_cut,... DRIVERS=c,pymysql,node,libpq,psycopg2 PARTS=events,cost,rest,log,gate,backup,archive,probe,arbiter,kubernetes,jobs,galera,addresses,ipv6,readers,busy LOADS=disk,... (of probe) or oltp,batch (of busy)
+bench: test-deps $(if $(filter-out log arbiter kubernetes jobs,$(BENCH_PARTS)),servers) ## how long clients wait in each event, what the commit rule and the programs cost, how fast the log and the gate are (ROUNDS=10, SERVERS= PROFILES= EVENTS= DRIVERS= PARTS= LOADS=)
 	@$(MAKE) --no-print-directory VARIANT=release $(BENCH_NEEDS)
 	@exec $(AS_ROOT) $(PYTHON) tests/bench/bench.py --rounds $(or $(ROUNDS),10) $(if $(SERVERS),--servers $(SERVERS)) \
 		$(if $(PROFILES),--profiles $(PROFILES)) $(if $(EVENTS),--events $(EVENTS)) $(if $(DRIVERS),--drivers $(DRIVERS)) $(if $(PARTS),--parts $(PARTS)) $(if $(LOADS),--loads $(LOADS))

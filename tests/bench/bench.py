@@ -2,6 +2,7 @@
 the commit rule costs, what the programs cost at rest, and how fast the replicated log, the gate and backups are. Ends with tables for
 docs/figures.md. PARTS=probe: how long busy servers take to answer. PARTS=arbiter: an arbiter of 10,000 clusters. PARTS=kubernetes: the operator.
 PARTS=jobs: the job queue. PARTS=galera: a Galera cluster. PARTS=addresses: IPv6 beside IPv4, and readers whose replica fails.
+PARTS=busy: the events on a busy database.
 
 Every round is printed; a round that fails, loses a row or leaves a connected client waiting for ever fails the bench. The gap is the
 writer's own: from its last acknowledged row before to its first after. Release build.
@@ -18,6 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import addresses  # noqa: E402
 import arbiter  # noqa: E402
 import backups  # noqa: E402
+import busy  # noqa: E402
 import clients  # noqa: E402
 import cost  # noqa: E402
 import events  # noqa: E402
@@ -31,7 +33,7 @@ from bed import host  # noqa: E402
 from bed.cluster import KINDS, sleep_ms  # noqa: E402
 from bed.host import BedError  # noqa: E402
 from bed.ordinary import DRIVERS, speaking_to  # noqa: E402
-from rounds import ROUNDS_PER_CLUSTER, SERVERS, missing_rows, name_of, new_cluster, one_round  # noqa: E402
+from rounds import ROUNDS_PER_CLUSTER, SERVERS, missing_rows, name_of, new_cluster, one_round, summary  # noqa: E402
 
 
 def machine():
@@ -80,10 +82,6 @@ def bench_events(server, profile, names, rounds, drivers):
     return results, ordinary.found, version, problems
 
 
-def summary(values):
-    return "%.0f (%.0f-%.0f)" % (statistics.median(values), min(values), max(values)) if values else "-"
-
-
 def title(column):
     server, version, profile = column
     return "%s, %s, `%s`" % (name_of(server), version, profile)
@@ -114,9 +112,10 @@ def main():
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
                            help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera, "
-                                "addresses (which is ipv6 and readers)")
+                                "busy, addresses (which is ipv6 and readers)")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
-    arguments.add_argument("--loads", type=lambda s: s.split(","), default=None, help="of `probe`, some of %s" % ", ".join(probe.LOADS))
+    arguments.add_argument("--loads", type=lambda s: s.split(","), default=None,
+                           help="of `probe`, some of %s; of `busy`, some of %s" % (", ".join(probe.LOADS), ", ".join(busy.LOADS)))
     arguments.add_argument("--seconds", type=int, default=6, help="of each measurement of the cost and the log")
     options = arguments.parse_args()
     if set(options.servers) - set(SERVERS):
@@ -127,6 +126,7 @@ def main():
     options.parts += ["ipv6", "readers"] * ("addresses" in options.parts)
     drivers = clients.available(options.drivers) if {"events", "ipv6"} & set(options.parts) else []
     by_address = addresses.Bench(options.events, options.rounds, drivers)
+    under_load = busy.Bench(options.loads, options.events, options.rounds)
     costs, rests, probes, requests, restores = [], [], {}, {}, {}
     try:
         for server in options.servers:
@@ -139,6 +139,8 @@ def main():
                 by_address.compare_families(server)
             if "readers" in options.parts:
                 by_address.measure_readers(server)
+            if "busy" in options.parts:
+                under_load.measure(server)
             if server not in KINDS:  # a variant differs in its promotion only
                 continue
             if "cost" in options.parts:
@@ -174,6 +176,7 @@ def main():
     if drivers and measured:
         clients.print_table(seen, events.EVENTS, {column: title(column) for column in seen})
     by_address.print_tables()
+    under_load.print_tables()
     if costs:
         cost.print_costs(costs)
     if rests:
@@ -185,7 +188,7 @@ def main():
     if requests:
         gate.print_gate(requests)
     print("\nBy `sudo make bench ROUNDS=%d` on a machine with %s, in %.0f s." % (options.rounds, machine(), time.monotonic() - begun))
-    return 0 if good and not by_address.problems else 1
+    return 0 if good and not by_address.problems and not under_load.problems else 1
 
 
 if __name__ == "__main__":

@@ -1,5 +1,7 @@
 """How one round of an event is made and measured."""
 
+import statistics
+
 import events
 from bed import wire
 from bed.cluster import KINDS, Cluster, sleep_ms
@@ -18,6 +20,10 @@ SERVERS = {**KINDS, "postgresql": LargeSegments, "postgresql_1mb": PostgreSQL}
 def name_of(server):
     """For people."""
     return SERVERS[server].NAME + " with 1 MB segments" * (SERVERS[server] is PostgreSQL)
+
+
+def summary(values):
+    return "%.0f (%.0f-%.0f)" % (statistics.median(values), min(values), max(values)) if values else "-"
 
 
 def wait_applied(cluster):

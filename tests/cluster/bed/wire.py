@@ -41,21 +41,26 @@ def family_of(address):
     return socket.AF_INET6 if ":" in address else socket.AF_INET
 
 
+def move_thread_to(pid):
+    """The calling thread is in the network of process `pid` from now on."""
+    there = os.open("/proc/%d/ns/net" % pid, os.O_RDONLY)
+    try:
+        if _libc.setns(there, CLONE_NEWNET) != 0:
+            raise OSError(ctypes.get_errno(), "setns")
+    finally:
+        os.close(there)
+
+
 def socket_in(pid, *arguments):
     """A socket in the network of process `pid`."""
     home = os.open("/proc/self/ns/net", os.O_RDONLY)
     try:
-        there = os.open("/proc/%d/ns/net" % pid, os.O_RDONLY)
+        move_thread_to(pid)
         try:
-            if _libc.setns(there, CLONE_NEWNET) != 0:
-                raise OSError(ctypes.get_errno(), "setns")
-            try:
-                return socket.socket(*arguments)
-            finally:
-                if _libc.setns(home, CLONE_NEWNET) != 0:
-                    os._exit(70)  # never go on in a foreign network
+            return socket.socket(*arguments)
         finally:
-            os.close(there)
+            if _libc.setns(home, CLONE_NEWNET) != 0:
+                os._exit(70)  # never go on in a foreign network
     finally:
         os.close(home)
 
