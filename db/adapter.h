@@ -42,6 +42,7 @@
 #define DB_DISKS_MAX 3 /* devices that a server writes to */
 
 #define PROBE_POSITION_BYTES 16384
+#define PROBE_LOG_FILE_SHIFT 40 /* a place in a log is the file's number, shifted by this, plus the offset */
 #define PROBE_TEXT_BYTES 512
 #define FINDINGS_MAX 48
 #define ACKNOWLEDGERS_MAX 16
@@ -137,6 +138,7 @@ struct probe_result {
     bool standby_account;
     bool withdrawn;        /* the receiver found its account locked, as when the node leaves the sync set */
     uint64_t received_log; /* where the receiver is in its source's log; 0: not known */
+    uint64_t applied_log;  /* likewise the applier */
     bool acknowledging;
     /* What shows that the receiver has reconnected between two probes (MariaDB, tried on 10.11): its
      * acknowledgements are counted from 0 again, and it begins another relay log; the name of that is known

@@ -39,6 +39,7 @@
 #include "db/server_process.h"
 #include "db/settings.h"
 #include "dbworker.pb-c.h"
+#include "dbworker/backlog.h"
 #include "dbworker/pace.h"
 #include "dbworker/pause_note.h"
 #include "dbworker/standstill.h"
@@ -227,6 +228,7 @@ struct worker {
     struct probe_result probe_buffer;
     struct error probe_error;
     struct pace pace;
+    struct backlog backlog;
 
     /* health */
     struct trouble trouble;

@@ -177,6 +177,9 @@ static void seen_up(struct worker *worker)
     worker->has_probed = true;
     worker->not_ready = false;
     worker->view_is_old = false;
+    if (first)
+        worker->backlog.probed_us = 0;
+    backlog_update(&worker->backlog, &worker->probed, worker->probe_began_us);
     worker_see_records(worker, first);
     worker_see_galera(worker);
     /* a probe that began before a freeze was done may come back after it */

@@ -56,6 +56,7 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
         out->frozen_term = worker->frozen_term;
     out->drained = probed->drained;
     out->lag_ms = probed->lag_ms;
+    out->drain_ms = worker->backlog.drain_ms;
     out->applier_delay_s = probed->applier_delay_s;
     out->received_log = probed->received_log;
     out->standby_account = probed->standby_account;

@@ -192,6 +192,11 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
     write_faults(writer, status);
     simple(writer, "successors", status_count_successors(status),
            "Other members that could take over now, as the configured durability demands.");
+    if (status->verdict && status->verdict->takeover_ms) {
+        gauge(writer, "takeover_seconds",
+              "How long writes would stop if the primary's host were lost now; absent if unknown.");
+        sample_us(writer, NULL, NULL, status->verdict->takeover_ms * 1000);
+    }
     simple(writer, "sync_members", sync ? (int64_t)sync->n_members : 0,
            "Members of the sync set, the primary included.");
     simple(writer, "acks_required", sync ? sync->acks : 0, "Acknowledgements that each commit waits for.");

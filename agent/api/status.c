@@ -69,6 +69,7 @@ static void fill_verdict(const struct agent *agent, struct status_storage *stora
     verdict_make(input, &agent->findings, &storage->verdict);
     mha__verdict__init(&storage->verdict_message);
     storage->verdict_message.successors = storage->verdict.successors;
+    storage->verdict_message.takeover_ms = storage->verdict.takeover_ms;
     storage->verdict_message.redundancy_lost = storage->verdict.redundancy_lost;
     storage->reply.verdict = &storage->verdict_message;
     storage->reply.if_one_fails = storage->verdict.if_one_fails;

@@ -43,7 +43,8 @@ static void start_to_follow(struct policy_tracker *tracker, const struct policy_
 /* Whether a server that may have a tail is needed as it is: no other node can be promoted, or the leader lets
  * this one go before it (lead.c). Where a later start could have cut the tail off, a mistake costs a rebuild,
  * so that must have been true for E: a leader that cannot be promoted may be about to hand over, and what
- * arrives after a partition, or after a standstill here, was sent long ago. */
+ * arrives after a partition, or after a standstill here, was sent long ago. A leader with a long backlog is about
+ * to do nothing of the kind. */
 static bool is_needed_in_place(struct policy_tracker *tracker, const struct policy_input *input,
                                struct policy_output *output)
 {
@@ -58,7 +59,8 @@ static bool is_needed_in_place(struct policy_tracker *tracker, const struct poli
     }
     if (tracker->needed_from_us == 0)
         tracker->needed_from_us = input->now_us + input->settings.election_us;
-    if (!input->settings.kind->cuts_unacknowledged || input->now_us >= tracker->needed_from_us)
+    if (!input->settings.kind->cuts_unacknowledged || input->now_us >= tracker->needed_from_us ||
+        policy_has_long_backlog(input, leader))
         return true;
     policy_wake_at(output, tracker->needed_from_us);
     return false;

@@ -7,6 +7,8 @@
 
 /* A candidate that takes this long to freeze or drain yields to the old primary, if that can be opened. */
 #define APPLY_TIMEOUT_US 10000000u
+/* With less than this left to apply, handing over would gain nothing. */
+#define HAND_OVER_MS 300
 
 /* ---- taking over ---- */
 
@@ -211,8 +213,9 @@ static bool positions_suffice(const struct policy_input *input, struct policy_ou
 }
 
 /* The old primary has applied all that it holds, and may serve long before this node does: while a change of
- * a large table is applied here, say, or while its receiver hangs. Not at once: new writes would exist only
- * there until this node has applied its part, and can receive again. */
+ * a large table is applied here, say, or while its receiver hangs. Its server is asked for only once a long wait
+ * is predicted or seen: new writes would exist only there until this node has applied its part, and can receive
+ * again. */
 static void let_old_primary_go_before(const struct policy_input *input, struct policy_output *output)
 {
     uint64_t until_us = input->raft->leader_since_us + APPLY_TIMEOUT_US;
@@ -220,11 +223,13 @@ static void let_old_primary_go_before(const struct policy_input *input, struct p
 
     if (input->state->force.id || input->state->switchover.id)
         return;
+    if (input->now_us >= until_us || policy_has_long_backlog(input, input->self))
+        output->promotable = false; /* said to all: if its database is down it is started in place */
     if (input->now_us < until_us) {
         policy_wake_at(output, until_us);
-        return;
+        if (input->db->drain_ms < HAND_OVER_MS)
+            return;
     }
-    output->promotable = false; /* said to all: if its database is down it is started in place */
     old = old_primary_instead(input);
     if (!old || !policy_frozen_db(input, old) || !policy_fresh_db(input, old)->drained)
         return;

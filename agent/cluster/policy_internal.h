@@ -104,6 +104,8 @@ bool policy_has_skipped(const struct policy_input *input, const Mha__DbObservati
 bool policy_holds(const char *position, const char *part);
 /* This node is the committed primary of this very term. */
 bool policy_serving_here(const struct policy_input *input);
+/* It is frozen, and expects to apply for longer than a server takes to restart. */
+bool policy_has_long_backlog(const struct policy_input *input, const struct policy_node *node);
 /* What it has received waits until its applier is repaired. NULL: not known, so no. */
 bool policy_cannot_apply(const Mha__DbObservation *db);
 /* It is frozen, and its applier has ended before the end of what was received. */

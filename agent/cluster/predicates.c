@@ -313,6 +313,16 @@ bool policy_cannot_go_on(const Mha__DbObservation *db)
     return db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_NOT_IN_LOG;
 }
 
+/* Not less: a MariaDB that was started in vain has kept its unacknowledged tail, and needs a rebuild for it. */
+#define LONG_BACKLOG_MS 2000
+
+bool policy_has_long_backlog(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__DbObservation *db = policy_frozen_db(input, node);
+
+    return db && db->drain_ms >= LONG_BACKLOG_MS;
+}
+
 bool policy_cannot_apply(const Mha__DbObservation *db)
 {
     return db && db->applier_failed && !db->drained;

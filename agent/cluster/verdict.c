@@ -9,12 +9,16 @@
 #include "agent/cluster/vip.h"
 #include "db/finding.h"
 
+/* From the election to the opening, without a backlog: docs/figures.md. */
+#define PROMOTION_MS 100
+
 /* What the sentences are made of. Arrays are as the input's nodes. */
 struct assessment {
     const struct policy_mode *mode;
     const struct policy_input *input;
     const struct policy_node *primary; /* NULL: none */
     unsigned voters, heard, successors;
+    uint64_t takeover_ms;                                   /* as in the verdict */
     char fault[POLICY_NODES_MAX][VERDICT_HEALTH_BYTES / 2]; /* "": none that counts */
     bool endangers[POLICY_NODES_MAX];       /* the fault may cost a takeover, and not only a rebuild */
     const char *obstacle[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
@@ -288,6 +292,30 @@ static struct outcome without(const struct assessment *all, const struct policy_
         holds_readers(node) ? "nothing changes for writers" : "nothing changes for clients", true};
 }
 
+/* The successor goes on applying while the others wait for the election timeout. Which one it will be is not
+ * known, so the slowest counts. */
+static uint64_t predict_takeover_ms(const struct assessment *all)
+{
+    const struct policy_input *input = all->input;
+    uint64_t longest_ms = input->settings.election_us / 1000;
+
+    if (!all->primary || !all->successors || input->settings.kind->galera || !has_spare_vote(all) ||
+        input->state->pause.id)
+        return 0;
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__DbObservation *db = policy_fresh_db(input, node);
+
+        if (node == all->primary || node->arbiter || all->obstacle[i])
+            continue;
+        if (!db || (!db->drained && !db->drain_ms)) /* an older agent, or a server that does not tell */
+            return 0;
+        if (db->drain_ms > longest_ms)
+            longest_ms = db->drain_ms;
+    }
+    return longest_ms + PROMOTION_MS;
+}
+
 /* "; db2: ..." for each member with a fault, and, where nobody could take over, for each that should. */
 static void append_causes(const struct assessment *all, char *text, size_t size)
 {
@@ -316,11 +344,15 @@ static void describe_failures(const struct assessment *all, char *text, size_t s
         bool explained =
             all->primary && policy_node_reachable(input, all->primary) ? node == all->primary : node->self;
         struct outcome outcome = without(all, node);
+        char outage[64] = "";
         if (!policy_node_reachable(input, node))
             continue;
         if (text[0] && strlen(text) + 1 < size)
             strcat(text, "\n");
-        append(text, size, "If %s fails: %s%s%s.", node->name, outcome.then,
+        if (node == all->primary && all->takeover_ms)
+            snprintf(outage, sizeof outage, "; writes stop for about %.*f s", all->takeover_ms < 9950,
+                     (double)all->takeover_ms / 1000);
+        append(text, size, "If %s fails: %s%s%s%s.", node->name, outcome.then, outage,
                holds_readers(node) ? "; its readers are disconnected" : "",
                explained && (has_fault(all) || (node == all->primary && !outcome.harmless)) ? causes : "");
     }
@@ -379,6 +411,7 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
         return;
     }
     out->successors = all.successors;
+    out->takeover_ms = all.takeover_ms = predict_takeover_ms(&all);
     describe_failures(&all, out->if_one_fails, sizeof out->if_one_fails);
     describe_redundancy(&all, out->redundancy_lost, sizeof out->redundancy_lost);
 }

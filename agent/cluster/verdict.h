@@ -24,6 +24,7 @@ struct verdict_findings {
 struct verdict {
     char health[POLICY_NODES_MAX][VERDICT_HEALTH_BYTES]; /* as the input's nodes: "ok", or what is wrong */
     unsigned successors;                                 /* members that could take over now */
+    uint64_t takeover_ms; /* how long writes would stop if the primary's host were lost now; 0: not known */
     char redundancy_lost[2048]; /* why one more failure could stop the service; "": it could not */
     char if_one_fails[8192];    /* a line for each member that is heard */
 };

@@ -435,6 +435,9 @@ json_t *status_to_json(const Mha__StatusReply *status)
         status->feature_level ? number(status->feature_level) : json_null(), "upgrade",
         text_or_null(status->upgrade), "backup", backup_to_json(status), "jobs",
         jobs_summary_to_json(status->jobs));
+    json_object_set_new(json, "takeover_ms",
+                        status->verdict && status->verdict->takeover_ms ? number(status->verdict->takeover_ms)
+                                                                        : json_null());
     if (status->state && status->state->galera)
         json_object_set_new(json, "galera", galera_record_to_json(status));
     return json;

@@ -107,6 +107,21 @@ static void find_reason(struct session *session, struct replica_status *out)
         session_ask_rows(session, STATEMENT_APPLIER_REASON, NO_ARGUMENTS, note_reason, out, &err);
 }
 
+static uint64_t place_in_log(const char *file, uint64_t position)
+{
+    const char *number = strrchr(file, '.');
+
+    return (number ? strtoull(number + 1, NULL, 10) << PROBE_LOG_FILE_SHIFT : 0) + position;
+}
+
+static uint64_t applied_place(MYSQL_RES *result, MYSQL_ROW row)
+{
+    char file[512];
+
+    copy_column(result, row, "Relay_Master_Log_File", "Relay_Source_Log_File", file, sizeof file);
+    return place_in_log(file, number_column(result, row, "Exec_Master_Log_Pos", "Exec_Source_Log_Pos"));
+}
+
 enum error_code sql_replica_status(struct session *session, struct replica_status *out, struct error *err)
 {
     MYSQL_RES *result;
@@ -148,6 +163,7 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
         copy_column(result, row, "Relay_Source_Log_File", NULL, out->applied_log_file,
                     sizeof out->applied_log_file);
         out->applied_log_position = number_column(result, row, "Exec_Source_Log_Pos", NULL);
+        out->applied_log = applied_place(result, row);
         copy_column(result, row, "Slave_IO_State", "Replica_IO_State", out->receiver_state,
                     sizeof out->receiver_state);
         copy_column(result, row, "Slave_SQL_Running_State", "Replica_SQL_Running_State", out->applier_state,
@@ -162,9 +178,7 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
 
 uint64_t sql_received_log(const struct replica_status *replica)
 {
-    const char *number = strrchr(replica->log_file, '.');
-
-    return (number ? strtoull(number + 1, NULL, 10) << 40 : 0) + replica->log_position;
+    return place_in_log(replica->log_file, replica->log_position);
 }
 
 /* MySQL's receiver says it, and goes on to count as running (tried on 9.7); MariaDB's SHOW SLAVE STATUS hangs
@@ -205,6 +219,7 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
     }
     if (!replica->configured)
         return;
+    probed->applied_log = replica->applied_log;
     probed->applier_delay_s = replica->delay_s;
     probed->applier_failed = !replica->applying && replica->applier_errno;
     probed->applier_may_go_on = !replica->applying && may_go_on(replica->applier_errno);

@@ -121,6 +121,7 @@ static void view_standby(const struct pg_known *known, const struct pg_probe *pr
     probed->receiving = probed->acknowledging = probe->streams;
     probed->applying = !probe->paused && !has_target;
     probed->received_log = probe->received;
+    probed->applied_log = probe->replayed;
     probed->lag_ms = probe->lag_ms;
     probed->applier_delay_s = (probe->delay_ms + 999) / 1000;
     if (!probed->has_source || (probe->streams && !memory->trouble_while_streaming) ||

@@ -45,6 +45,13 @@ groups:
     annotations:
       summary: No host serves the address {{ $labels.address }} of {{ $labels.scope }}
       description: '"mhactl status" says why.'
+  - alert: Mha4rdbTakeoverSlow
+    expr: max by (scope) (mha4rdb_takeover_seconds) > 10
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: A failover of {{ $labels.scope }} would stop writes for {{ $value | humanizeDuration }}
+      description: The replica has that much to apply. "mhactl status" shows it; slow the writers down, or give the replica more appliers.
   - alert: Mha4rdbArchiveStalled
     expr: >-
       max by (scope) (mha4rdb_backup_fault{cause=~"backup-behind|backup-missing"}

@@ -66,6 +66,17 @@ tests:
     eval_time: 4m
     exp_samples: [{labels: 'ALERTS{address="192.0.2.20",alertname="Mha4rdbAddressNowhere",alertstate="firing",scope="shop",severity="critical"}', value: 1}]
 
+- name: a backlog that would make a failover slow, if it lasts
+  interval: 15s
+  input_series:
+  - {series: 'mha4rdb_primary{scope="shop",name="db1"}', values: '1x20'}
+  - {series: 'mha4rdb_takeover_seconds{scope="shop",name="db1"}', values: '1.1 30 30 1.1x4 40x12'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertstate="firing"}', eval_time: 90s, exp_samples: []}
+  - expr: ALERTS{alertstate="firing"}
+    eval_time: 4m
+    exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbTakeoverSlow",alertstate="firing",scope="shop",severity="warning"}', value: 1}]
+
 - name: a backup fault that lasts is a warning, and critical once the primary's log is not archived
   interval: 15s
   input_series:

@@ -83,7 +83,7 @@ struct cluster_config cluster_chaos_config(uint64_t seed)
         config.standstill_timeout_us = 1000000;
     config.reload_max_us = dice_between(&dice, 1000, 200000);
     if (seed >= CHAOS_ADDRESSES_SEED) {
-        config.has_vip = config.has_additional = true;
+        config.has_vip = config.has_additional = config.tells_backlog = true;
         config.reader_count = (unsigned)dice_between(&dice, 1, VIP_MODELS - VIP_FIRST_READER);
         config.readers_fall_back = dice_chance(&dice, 800);
         config.reader_lag_most_us = dice_between(&dice, 1000000, 5000000) + 2 * profile->heartbeat_us;

@@ -81,6 +81,10 @@ static void fill_observation(struct cluster *cluster, unsigned host, uint64_t ob
         if (view->receiver_stopped)
             out->frozen_term = worker->frozen_term;
         out->drained = view->drained;
+        if (cluster->config.tells_backlog && !view->drained &&
+            cluster->hosts[host].server->applier_held_until_us > cluster->world->now_us)
+            out->drain_ms =
+                (cluster->hosts[host].server->applier_held_until_us - cluster->world->now_us) / 1000;
         out->acknowledging = view->acknowledging;
         out->executed = view->executed;
         out->received = view->received;

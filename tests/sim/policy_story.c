@@ -301,6 +301,7 @@ static bool do_applier(struct policy_story *story, unsigned count, char **words)
     if (count != 4 || !policy_story_host(story, words[1], &host) || !story_time(words[3], &us))
         return false;
     story->cluster->hosts[host].server->applier_held_until_us = story->base.world->now_us + us;
+    story->cluster->config.tells_backlog |= strcmp(words[2], "busy") == 0;
     return true;
 }
 

@@ -19,6 +19,7 @@
  *   late-lease A                  its vipd reads the last lease of the agent before only now
  *   cut A | B X, cut A > B, heal, delay KIND A > B 3s, drop KIND A > B        as in story.h
  *   applier A held 3s             received, not applied
+ *   applier A busy 3s             the same, and its dbworker predicts that
  *   replication to B 300ms        on its way to it for that much longer
  *   disk A hangs | works          the server's: every write hangs
  *   log A lost | works            its binary log was removed: no replica that connects gets anything

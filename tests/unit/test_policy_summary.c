@@ -16,9 +16,20 @@ static void test_summary(void)
     all_well();
     describe();
     CU_ASSERT_STRING_EQUAL(summary, "a serves; every commit waits for 1 acknowledgement.");
-    CU_ASSERT_PTR_NOT_NULL(
-        strstr(verdict.if_one_fails, "If a fails: a member of the sync set takes over, nothing is lost."));
+    CU_ASSERT_PTR_NOT_NULL(strstr(
+        verdict.if_one_fails,
+        "If a fails: a member of the sync set takes over, nothing is lost; writes stop for about 1.1 s."));
     CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "If arb fails: nothing changes for clients."));
+    w.db[B].drained = false;
+    describe();
+    CU_ASSERT_EQUAL(verdict.takeover_ms, 0); /* an older agent does not say how much */
+    w.db[B].drain_ms = 700;
+    describe();
+    CU_ASSERT_EQUAL(verdict.takeover_ms, 1100);
+    w.db[B].drain_ms = 42000;
+    describe();
+    CU_ASSERT_EQUAL(verdict.takeover_ms, 42100);
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "writes stop for about 42 s."));
     w.db[B].applier_failed = true;
     w.db[B].drained = false;
     describe();
@@ -37,8 +48,9 @@ static void test_summary_of_several(void)
 {
     group_is_well(3, DB_WAITS_COUNT);
     describe();
-    CU_ASSERT_PTR_NOT_NULL(
-        strstr(verdict.if_one_fails, "If a fails: a member of the sync set takes over, nothing is lost."));
+    CU_ASSERT_PTR_NOT_NULL(strstr(
+        verdict.if_one_fails,
+        "If a fails: a member of the sync set takes over, nothing is lost; writes stop for about 1.1 s."));
     CU_ASSERT_PTR_NOT_NULL(
         strstr(verdict.if_one_fails, "If b fails: nothing changes for clients: enough others acknowledge"));
     sync_is(2, 1);

@@ -1,0 +1,100 @@
+#include "dbworker/backlog.h"
+
+/* Measurements fade, so that a new kind of load soon outweighs the old, and a hiccup is forgotten. */
+#define FADE_S 3.0
+#define MEASURED_S 0.4 /* less than this says nothing */
+
+static uint64_t file_of(uint64_t place)
+{
+    return place >> PROBE_LOG_FILE_SHIFT;
+}
+
+/* A place in a file that is not known counts as the beginning of the oldest that is. */
+static uint64_t bytes_at(const struct backlog *backlog, uint64_t place)
+{
+    uint64_t file = file_of(place);
+
+    if (file < backlog->first_file || file > backlog->last_file)
+        return backlog->begins[backlog->first_file % BACKLOG_FILES];
+    return backlog->begins[file % BACKLOG_FILES] + (place - (file << PROBE_LOG_FILE_SHIFT));
+}
+
+/* A file is taken to end where the receiver was last seen in it. false: it is another log. */
+static bool follow_files(struct backlog *backlog, uint64_t place)
+{
+    uint64_t file = file_of(place);
+
+    if (!backlog->probed_us || file < backlog->last_file || file - backlog->last_file >= BACKLOG_FILES ||
+        (file == backlog->last_file && bytes_at(backlog, place) < backlog->received)) {
+        backlog->first_file = backlog->last_file = file;
+        backlog->begins[file % BACKLOG_FILES] = 0;
+        return false;
+    }
+    while (backlog->last_file < file)
+        backlog->begins[++backlog->last_file % BACKLOG_FILES] = backlog->received;
+    if (backlog->last_file - backlog->first_file >= BACKLOG_FILES)
+        backlog->first_file = backlog->last_file - BACKLOG_FILES + 1;
+    return true;
+}
+
+static void fade(struct backlog *backlog, double for_s)
+{
+    backlog->bytes *= FADE_S / (FADE_S + for_s);
+    backlog->took_s *= FADE_S / (FADE_S + for_s);
+}
+
+static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_us)
+{
+    /* It had something to do all the time if it has not reached what was there at the last probe. */
+    if (applied < backlog->received)
+        backlog->busy_us += passed_us;
+    else if (backlog->busy_us)
+        backlog->busy_us += passed_us / 2;
+    else
+        fade(backlog, (double)passed_us / 1e6);
+    if (applied > backlog->applied && backlog->busy_us) {
+        fade(backlog, (double)backlog->busy_us / 1e6);
+        backlog->bytes += (double)(applied - backlog->applied);
+        backlog->took_s += (double)backlog->busy_us / 1e6;
+        backlog->busy_us = 0;
+    }
+}
+
+static uint64_t estimate_ms(const struct backlog *backlog)
+{
+    double rate =
+        backlog->took_s >= MEASURED_S ? backlog->bytes / backlog->took_s : BACKLOG_ASSUMED_BYTES_PER_S;
+    double begun_ms = (double)backlog->busy_us / 1000;
+    double left_ms = (double)(backlog->received - backlog->applied) / rate * 1000 - begun_ms;
+
+    /* A transaction can take far longer than its size says, as ALTER TABLE does. */
+    return 1 + (uint64_t)(left_ms > begun_ms / 2 ? left_ms : begun_ms / 2);
+}
+
+void backlog_update(struct backlog *backlog, const struct probe_result *probed, uint64_t now_us)
+{
+    bool goes_on;
+    uint64_t received, applied;
+
+    backlog->drain_ms = 0;
+    if (!probed->received_log || (!probed->applied_log && !probed->drained)) {
+        backlog->probed_us = 0;
+        return;
+    }
+    goes_on = follow_files(backlog, probed->received_log);
+    received = bytes_at(backlog, probed->received_log);
+    applied = probed->drained ? received : bytes_at(backlog, probed->applied_log);
+    applied = applied < received ? applied : received;
+    /* An applier that is stopped, or waits on purpose, says nothing of its speed. */
+    if (goes_on && probed->applying && !probed->applier_delay_s)
+        measure(backlog, applied, now_us - backlog->probed_us);
+    else
+        backlog->busy_us = 0;
+    backlog->probed_us = now_us;
+    backlog->received = received;
+    backlog->applied = applied;
+    if (probed->drained)
+        backlog->busy_us = 0;
+    else
+        backlog->drain_ms = estimate_ms(backlog);
+}

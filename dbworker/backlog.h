@@ -1,0 +1,27 @@
+/* backlog.h - how long a replica would need to apply what it has received. Pure.
+ *
+ * That is the bytes of its source's log between receiver and applier, divided by the rate at which it has lately
+ * applied them. Transactions would not do as the unit, since one may change a million rows. The rate is measured
+ * only while the applier cannot keep up; otherwise it would be that of the writers. */
+#ifndef MHA_DBWORKER_BACKLOG_H
+#define MHA_DBWORKER_BACKLOG_H
+
+#include "db/adapter.h"
+
+#define BACKLOG_FILES 64
+#define BACKLOG_ASSUMED_BYTES_PER_S 20e6 /* without a recent measurement */
+
+/* Zeroed at first. Bytes are counted through all files of the source's log. */
+struct backlog {
+    uint64_t first_file, last_file; /* that `begins` has, each at its number modulo BACKLOG_FILES */
+    uint64_t begins[BACKLOG_FILES];
+    uint64_t probed_us; /* 0: the next probe is not compared with the last */
+    uint64_t received, applied;
+    uint64_t busy_us;     /* since `applied` last grew */
+    double bytes, took_s; /* of the measurements, the older ones faded */
+    uint64_t drain_ms;    /* the result; 0: there is nothing to apply, or the server does not tell */
+};
+
+void backlog_update(struct backlog *backlog, const struct probe_result *probed, uint64_t now_us);
+
+#endif

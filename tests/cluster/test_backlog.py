@@ -1,0 +1,59 @@
+"""A replica with a backlog: the status predicts the outage, and a primary whose server alone died does not wait for it."""
+
+import pytest
+
+from bed import wire
+from bed.host import wait_for
+from steps import fail_over, gap_ms, kill_database, last_change
+
+KINDS = ("mariadb", "mysql")
+EACH_S = 0.25
+
+
+def fall_behind(cluster, primary, seconds):
+    """Statements that take their time on the replica alone, one after the other. Returns the prediction, once some of them are applied."""
+    replica = cluster.other(primary).server
+    primary.server.query("CREATE TABLE shop.slow (k INT PRIMARY KEY, n INT)", "INSERT INTO shop.slow VALUES (1, 0)")
+    wait_for("the replica has the table", lambda: replica.has_table("slow"), 20)
+    before, slow = [], "UPDATE shop.slow SET n = n + 1"
+    if cluster.kind == "mariadb":
+        replica.unlogged("SET GLOBAL slave_run_triggers_for_rbr = YES",
+                         "CREATE TRIGGER shop.slowly BEFORE UPDATE ON shop.slow FOR EACH ROW SET @slept = SLEEP(%s)" % EACH_S)
+    else:
+        before = ["SET SESSION binlog_format = STATEMENT"]
+        slow += " + SLEEP(IF(@@GLOBAL.server_id = %s, %s, 0))" % (replica.variable("server_id"), EACH_S)
+    primary.server.query(*before, *[slow] * int(seconds / EACH_S), timeout_s=30)
+    wait_for("it has applied some", lambda: replica.query("SELECT SUM(n) >= 10 AS so FROM shop.slow")[0]["so"], 30)
+    return cluster.status(primary)["takeover_ms"]
+
+
+def begin(make_cluster, kind):
+    """The writer is slow, so that the backlog is of one kind."""
+    cluster = make_cluster(kind=kind)
+    primary = cluster.begin(pace_ms=250)
+    wait_for("an idle cluster predicts its election timeout", lambda: cluster.status(primary)["takeover_ms"] == 1100, 20)
+    return cluster, primary
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_outage_is_predicted(make_cluster, kind):
+    cluster, primary = begin(make_cluster, kind)
+    predicted_ms = fall_behind(cluster, primary, 12)
+    _old, _new, waited_ms = fail_over(cluster, lambda old: old.power_off(), 60)
+    assert waited_ms > 5000 and predicted_ms / 2 < waited_ms < predicted_ms * 2
+    assert cluster.judge(rejoined=False) == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_restarted_primary_goes_first(make_cluster, kind):
+    cluster, primary = begin(make_cluster, kind)
+    fall_behind(cluster, primary, 20)
+    killed = wire.now_ns()
+    kill_database(primary)
+    cluster.wait_acknowledged(wire.now_ns(), 60)
+    assert cluster.wait_primary() is primary and last_change(cluster)["kind"] == "restart"
+    assert gap_ms(cluster, killed) < 10000  # without a prediction its server is not even started before that
+    cluster.wait_in_sync(90)
+    assert cluster.judge() == []

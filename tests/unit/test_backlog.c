@@ -1,0 +1,135 @@
+/* The estimate of how long a replica needs for its backlog, against a replica whose speed is known. */
+#include <CUnit/Basic.h>
+
+#include "dbworker/backlog.h"
+
+#define MB 1000000ull
+#define PROBE_US 250000u
+#define FILE_BYTES (128 * MB)
+
+static struct backlog backlog;
+static struct probe_result probed;
+static uint64_t now_us, written, worked;
+
+static uint64_t place_of(uint64_t bytes)
+{
+    return (7 + bytes / FILE_BYTES) << PROBE_LOG_FILE_SHIFT | (4 + bytes % FILE_BYTES);
+}
+
+static void begin(void)
+{
+    backlog = (struct backlog){0};
+    probed.applying = true;
+    probed.applier_delay_s = written = worked = 0;
+}
+
+/* Positions move by whole transactions of `size` bytes. Returns how long the rest would really take. */
+static uint64_t run_ms(unsigned seconds, uint64_t writes_per_s, uint64_t applies_per_s, uint64_t size)
+{
+    for (unsigned i = 0; i < 4 * seconds; i++) {
+        written += writes_per_s / 4;
+        worked += applies_per_s / 4;
+        if (worked > written / size * size)
+            worked = written / size * size;
+        probed.received_log = place_of(written / size * size);
+        probed.applied_log = place_of(worked / size * size);
+        probed.drained = probed.received_log == probed.applied_log;
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+    }
+    return applies_per_s ? (written / size * size - worked) * 1000 / applies_per_s : 0;
+}
+
+static bool is_near(uint64_t true_ms)
+{
+    return true_ms > 1000 && 3 * backlog.drain_ms > 2 * true_ms && 2 * backlog.drain_ms < 3 * true_ms;
+}
+
+static void test_small_transactions(void)
+{
+    begin();
+    CU_ASSERT_TRUE(is_near(run_ms(20, 300000, 200000, 500)));
+    run_ms(12, 0, 200000, 500);
+    CU_ASSERT_EQUAL(backlog.drain_ms, 0);
+}
+
+static void test_small_and_slow_transactions(void)
+{
+    begin();
+    run_ms(1, 16000, 1200, 300);
+    CU_ASSERT_TRUE(is_near(run_ms(2, 0, 1200, 300)));
+}
+
+static void test_large_transactions_over_several_files(void)
+{
+    begin();
+    CU_ASSERT_TRUE(is_near(run_ms(30, 48 * MB, 30 * MB, 16 * MB)));
+}
+
+static void test_light_load_says_nothing_of_the_speed(void)
+{
+    begin();
+    run_ms(1, 10000, 0, 500); /* a hiccup */
+    run_ms(30, 10000, 20 * MB, 500);
+    written += 80 * MB;
+    probed.received_log = place_of(written);
+    probed.drained = false;
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+    CU_ASSERT_TRUE(is_near(4000));
+}
+
+static void test_a_new_kind_of_load(void)
+{
+    begin();
+    run_ms(10, 40 * MB, 30 * MB, MB);
+    run_ms(10, 0, 30 * MB, MB);
+    CU_ASSERT_TRUE(is_near(run_ms(30, 2 * MB, MB, 500)));
+}
+
+static void test_a_stopped_applier_keeps_its_speed(void)
+{
+    begin();
+    run_ms(10, 3 * MB, 2 * MB, 500);
+    probed.applying = false;
+    run_ms(10, 3 * MB, 0, 500);
+    CU_ASSERT_TRUE(is_near(20000));
+}
+
+static void test_a_transaction_that_takes_long(void)
+{
+    begin();
+    run_ms(1, 2000, 0, 2000);
+    run_ms(60, 0, 0, 2000);
+    CU_ASSERT(backlog.drain_ms >= 29000);
+}
+
+static void test_another_source(void)
+{
+    begin();
+    run_ms(30, 48 * MB, 30 * MB, MB);
+    written = worked = 0;
+    run_ms(1, 4000, 30 * MB, 500);
+    CU_ASSERT_EQUAL(backlog.drain_ms, 0);
+    CU_ASSERT_TRUE(is_near(run_ms(10, 48 * MB, 30 * MB, MB)));
+}
+
+int main(void)
+{
+    CU_pSuite suite;
+    unsigned failures;
+
+    CU_initialize_registry();
+    suite = CU_add_suite("backlog", NULL, NULL);
+    CU_add_test(suite, "small transactions", test_small_transactions);
+    CU_add_test(suite, "small and slow transactions", test_small_and_slow_transactions);
+    CU_add_test(suite, "large transactions over several files", test_large_transactions_over_several_files);
+    CU_add_test(suite, "light load says nothing of the speed", test_light_load_says_nothing_of_the_speed);
+    CU_add_test(suite, "a new kind of load", test_a_new_kind_of_load);
+    CU_add_test(suite, "a stopped applier keeps its speed", test_a_stopped_applier_keeps_its_speed);
+    CU_add_test(suite, "a transaction that takes long", test_a_transaction_that_takes_long);
+    CU_add_test(suite, "another source", test_another_source);
+    CU_basic_set_mode(CU_BRM_VERBOSE);
+    CU_basic_run_tests();
+    failures = CU_get_number_of_failures();
+    CU_cleanup_registry();
+    return failures != 0;
+}
