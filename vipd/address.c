@@ -179,10 +179,10 @@ static int carry_out(struct address *address, const struct lease_step *step)
         hearing_accept(address->hearings, address->number);
         address->settling = is_v6(address);
         return netlink_put(address->netlink, address->index, &address->settings->address,
-                           address->settings->prefix_length, step->lifetime_s);
+                           address->settings->prefix_length, step->lifetime_s, address->number);
     case LEASE_REFRESH:
         return netlink_put(address->netlink, address->index, &address->settings->address,
-                           address->settings->prefix_length, step->lifetime_s);
+                           address->settings->prefix_length, step->lifetime_s, address->number);
     case LEASE_REMOVE:
         return remove_from(address, address->index);
     case LEASE_ANNOUNCE:

@@ -275,7 +275,7 @@ static void begin_address(struct netlink *netlink, int type, int index, const st
 /* For a route that is there the kernel takes the new lifetime, and says EEXIST. An interface that is down
  * takes none. It is not removed with the address: the clients are still to be told. */
 static void put_route(struct netlink *netlink, int index, const struct ip_address *address,
-                      unsigned prefix_length, uint32_t lifetime_s)
+                      unsigned prefix_length, uint32_t lifetime_s, unsigned number)
 {
     const struct ip_address network = ip_address_network(address, prefix_length);
     struct rtmsg fixed = {.rtm_family = AF_INET6,
@@ -287,13 +287,13 @@ static void put_route(struct netlink *netlink, int index, const struct ip_addres
     begin(netlink, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE, &fixed, sizeof fixed);
     nla_put(netlink->message, RTA_DST, sizeof network.bytes, network.bytes);
     nla_put_u32(netlink->message, RTA_OIF, (uint32_t)index);
-    nla_put_u32(netlink->message, RTA_PRIORITY, ROUTE_METRIC);
+    nla_put_u32(netlink->message, RTA_PRIORITY, ROUTE_METRIC + number);
     nla_put_u32(netlink->message, RTA_EXPIRES, lifetime_s + ROUTE_LONGER_S);
     ask(netlink, NULL);
 }
 
 int netlink_put(struct netlink *netlink, int index, const struct ip_address *address, unsigned prefix_length,
-                uint32_t lifetime_s)
+                uint32_t lifetime_s, unsigned number)
 {
     const bool v6 = address->family == AF_INET6;
     const struct ifa_cacheinfo lifetime = {.ifa_valid = lifetime_s, .ifa_prefered = v6 ? 0 : lifetime_s};
@@ -306,7 +306,7 @@ int netlink_put(struct netlink *netlink, int index, const struct ip_address *add
         nla_put_u32(netlink->message, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
     problem = ask(netlink, NULL);
     if (problem == 0 && v6 && prefix_length < 128 && index != LOOPBACK)
-        put_route(netlink, index, address, prefix_length, lifetime_s);
+        put_route(netlink, index, address, prefix_length, lifetime_s, number);
     return problem;
 }
 

@@ -74,9 +74,9 @@ int netlink_dump(struct netlink *netlink, const struct netlink_callbacks *callba
 /* `ipv6_errno` as it is now: the kernel tells of no change. */
 int netlink_check_ipv6(struct netlink *netlink, int index);
 
-/* Adds it, or gives it a new lifetime if it is there. Returns 0 or the kernel's errno. */
+/* Adds it, or gives it a new lifetime if it is there. Returns 0 or the kernel's errno. `number` differs for each address, and keeps its route apart from those of the others in its subnet, which have other lifetimes. */
 int netlink_put(struct netlink *netlink, int index, const struct ip_address *address, unsigned prefix_length,
-                uint32_t lifetime_s);
+                uint32_t lifetime_s, unsigned number);
 /* Removes it under whatever prefix length; 0 if it is not there now. `removed` is raised for each time. */
 int netlink_remove(struct netlink *netlink, int index, const struct ip_address *address, unsigned *removed);
 

@@ -127,6 +127,21 @@ def test_it_may_be_the_hosts_only_one_of_its_subnet(net6, six, serve):  # noqa: 
         assert watch.went(0.2) is None and answers(client)
 
 
+def test_its_route_outlasts_a_shorter_lease_in_the_subnet(net6, vipd, serve):  # noqa: F811
+    """As in a pause, when the primary's address has a long lease and a reader address a short one."""
+    other = "2001:db8::20"
+    net6.ip("address", "del", f"{HOST6_LEFT}/64", "dev", LINK)
+    vipd.start(addresses=listed(f"{VIP6}/64", f"{other}/64"))
+    serve("::")
+    hold6(vipd)
+    client = connect(net6, VIP6)
+    hold(vipd, 500, 1, other)
+    watch = AddressWatch(net6, VIP6)
+    for _ in range(20):  # beyond the lifetime of the other's route
+        assert watch.went(0.2) is None and answers(client)
+    assert answers(connect(net6, VIP6))
+
+
 def test_it_goes_by_the_deadline(net6, six):
     watch, deadline = AddressWatch(net6, VIP6), now_us() + 400000
     six.agent().lease(1, deadline, VIP6)
