@@ -23,8 +23,7 @@ const struct own_address *network_find(const struct network *network, const stru
 static bool is_candidate(const struct own_address *own, const struct ip_address *other, enum own_kind worst)
 {
     return own->kind <= worst && own->address.family == other->family &&
-           !ip_address_equal(&own->address, other) && strcmp(own->interface, NETWORK_LOOPBACK) != 0 &&
-           strncmp(own->interface, NETWORK_LOOPBACK ":", sizeof NETWORK_LOOPBACK) != 0;
+           !ip_address_equal(&own->address, other) && strcmp(own->interface, NETWORK_LOOPBACK) != 0;
 }
 
 static const struct own_address *best_in_subnet(const struct network *network,
@@ -67,6 +66,11 @@ const struct own_address *network_choose(const struct network *network, const st
             best = own;
     }
     return best;
+}
+
+void network_name_interface(const char *label, char *out, size_t size)
+{
+    snprintf(out, size, "%.*s", (int)strcspn(label, ":"), label);
 }
 
 bool network_is_for_all(const struct ip_address *address, unsigned prefix)
@@ -158,7 +162,7 @@ enum error_code network_read(struct network *network, struct error *err)
         struct own_address *own = &network->addresses[network->count];
         own->address = ip_address_from_socket(at->ifa_addr);
         own->prefix = network_mask_length(at->ifa_netmask);
-        snprintf(own->interface, sizeof own->interface, "%s", at->ifa_name);
+        network_name_interface(at->ifa_name, own->interface, sizeof own->interface);
         network->count += own->address.family != 0;
     }
     freeifaddrs(all);

@@ -19,7 +19,7 @@ enum own_kind {
 struct own_address {
     struct ip_address address;
     unsigned prefix;
-    char interface[IFNAMSIZ]; /* with IPv4, its label: "eth0:1" */
+    char interface[IFNAMSIZ];
     enum own_kind kind;
 };
 
@@ -43,6 +43,8 @@ const struct own_address *network_subnet_of(const struct network *network, const
 const struct own_address *network_choose(const struct network *network, const struct ip_address *toward,
                                          const struct ip_address *source);
 
+/* "eth0" for the alias "eth0:1", which only labels an IPv4 address: vipd would wait for it forever. */
+void network_name_interface(const char *label, char *out, size_t size);
 /* The network or broadcast address of IPv4, or the routers' anycast address of IPv6. */
 bool network_is_for_all(const struct ip_address *address, unsigned prefix);
 /* Of a mask as getifaddrs(3) gives it. */

@@ -22,7 +22,7 @@ static bool read_addresses(const char *interface, const struct ip_address *wante
         unsigned prefix = network_mask_length(at->ifa_netmask);
         char name[IFNAMSIZ];
 
-        snprintf(name, sizeof name, "%.*s", (int)strcspn(at->ifa_name, ":"), at->ifa_name);
+        network_name_interface(at->ifa_name, name, sizeof name);
         if (ip_address_equal(&address, wanted))
             strcpy(out->own_on, name);
         if (strcmp(name, interface) != 0)

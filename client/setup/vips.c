@@ -93,11 +93,11 @@ enum error_code vips_name_interfaces(struct setup_spec *spec, const char *const 
                              "--interface %s does not name one of the virtual IPs and an interface, as in "
                              "--interface %s=eth0",
                              values[i], spec->vips[0].address);
-        snprintf(vip->interface, sizeof vip->interface, "%s", sign + 1);
+        network_name_interface(sign + 1, vip->interface, sizeof vip->interface);
     }
     for (unsigned i = 0; i < spec->vip_count; i++)
         if (!spec->vips[i].interface[0])
-            snprintf(spec->vips[i].interface, sizeof spec->vips[i].interface, "%s", rest);
+            network_name_interface(rest, spec->vips[i].interface, sizeof spec->vips[i].interface);
     return ERR_OK;
 }
 

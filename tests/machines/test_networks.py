@@ -162,6 +162,14 @@ def test_several_addresses_on_both_families(hosts):
     assert not any(hosts.holder(address) for address in (VIP, VIP6, SECOND, READER6))
 
 
+def test_an_alias_stands_for_its_interface(hosts):
+    db1 = hosts.add("db1", "mariadb")
+    db1.shell("ip address add 198.51.100.11/24 dev eth0 label eth0:1")
+    db1.shell(SETUP + "--vip {0} --vip {1} --interface {0}=eth0:0".format(VIP, SECOND))
+    assert entries(db1) == {VIP + "/32": "eth0", SECOND + "/32": "eth0"}
+    wait_for("db1 has both", lambda: hosts.holder(VIP) == hosts.holder(SECOND) == "db1", 10)
+
+
 def test_members_on_ipv4_and_clients_on_ipv6(hosts):
     db1, db2, arb = add(hosts, "postgresql", (4, 6))
     refused(db1, SETUP + "--vip %s --address 192.0.2.99" % VIP6, "does not have the address")
