@@ -43,7 +43,7 @@ def base(server):
         fcntl.flock(lock, fcntl.LOCK_EX)
         path = systems.system(name, systems.BOOTABLE + packages)
         if not os.path.exists(path + ".cached") or os.path.getmtime(path + ".cached") < os.path.getmtime(path + ".updated"):
-            systems.download(path, "--no-install-recommends ./*.deb zstd age galera-arbitrator-4")
+            systems.download(path, "--no-install-recommends ./*.deb zstd age galera-arbitrator-4 libnl-route-3-200")
             open(path + ".cached", "w").close()
     return path
 

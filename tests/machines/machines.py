@@ -39,10 +39,12 @@ MS = 1_000_000
 ELECTION_S = 1
 
 
-def make_base():
+def make_base(*releases):
+    """With what today's packages need in apt's cache, and those of the earlier releases, which need other libraries."""
     systems.system("mariadb", systems.BOOTABLE + " mariadb-server mariadb-client mariadb-backup")
     systems.build_packages()
-    systems.download(BASE, "--no-install-recommends ./*.deb")
+    for debs in (DEBS, *(os.path.join(ROOT, "build", "releases", release, "build", "deb") for release in releases)):
+        systems.download(BASE, "--no-install-recommends ./*.deb", debs)
 
 
 def make_switch(switch=None):
@@ -378,8 +380,8 @@ class Day:
 
 def main():
     end_on_signals()
-    make_base()
     releases = [word for word in sys.argv[1:] if word != "access"]
+    make_base(*releases)
     day = Day(releases[0] if releases else None)
     try:
         day.set_up()

@@ -124,8 +124,8 @@ def build_packages():
     inside(builder, "make -C /src -j%d CFLAGS=-g0 deb" % os.cpu_count(), [(ROOT, "/src"), (BUILD, "/src/build")])
 
 
-def download(path, arguments):
+def download(path, arguments, debs=DEBS):
     """Machines have no network: this fetches what `apt install ARGUMENTS` will need there. Our packages are ./NAME.deb."""
-    if not glob.glob(DEBS + "/*.deb"):
-        raise BedError("there are no packages in %s: run `make machines`" % DEBS)
-    inside(path, "cd /srv/deb; %s install --download-only %s" % (APT, arguments), [(DEBS, "/srv/deb")])
+    if not glob.glob(debs + "/*.deb"):
+        raise BedError("there are no packages in %s: run `make machines`" % debs)
+    inside(path, "cd /srv/deb; %s install --download-only %s" % (APT, arguments), [(debs, "/srv/deb")])

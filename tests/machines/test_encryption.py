@@ -199,6 +199,7 @@ def test_certificate_hidden_from_the_server(hosts):
 
 def test_joins_across_versions(hosts):
     new, old = hosts.add("db1", "mariadb"), hosts.add("db2", "mariadb")
+    old.shell("apt-get install -q -y libnl-route-3-200")  # for its vipd
     shutil.copy(RELEASED + "mhactl", old.root + "/usr/bin")
     for program in ("agent", "dbworker", "vipd"):
         shutil.copy(RELEASED + "mha4rdb-" + program, old.root + "/usr/sbin")

@@ -162,7 +162,7 @@ def main():
     earlier = sys.argv[1] if len(sys.argv) > 1 else None
     debs = [os.path.join(ROOT, "build", "releases", earlier, "build", "deb")] if earlier else []
     end_on_signals()
-    machines.make_base()
+    machines.make_base(*sys.argv[1:2])
     host = Host("units", [*debs, DEBS])
     try:
         sh("ip", "netns", "add", machines.SWITCH)
