@@ -168,11 +168,13 @@ static const struct row rows[] = {
     {STATEMENT_SESSIONS, MARIADB,
      "SELECT ID, USER, COMMAND, COALESCE(STATE, ''), INFO LIKE 'REPLACE INTO mha4rdb.probe %' FROM "
      "information_schema.PROCESSLIST "
-     "WHERE USER NOT IN ('system user', 'event_scheduler') AND COMMAND NOT IN ('Binlog Dump', 'Daemon')"},
+     "WHERE USER NOT IN ('system user', 'event_scheduler') AND COMMAND NOT IN ('Binlog Dump', 'Daemon', "
+     "'Slave_SQL', 'Slave_worker')"}, /* in a trigger an applier has the definer's name */
     {STATEMENT_KILL, MARIADB, "KILL HARD CONNECTION $1"},
     {STATEMENT_PRIVILEGED_SESSIONS, MARIADB,
      "SELECT ID, USER, HOST FROM information_schema.PROCESSLIST p "
-     "WHERE USER NOT IN ('system user', 'event_scheduler', ?1) AND COMMAND != 'Killed' AND (EXISTS "
+     "WHERE USER NOT IN ('system user', 'event_scheduler', ?1) AND COMMAND NOT IN ('Killed', 'Slave_SQL', "
+     "'Slave_worker') AND (EXISTS "
      "(SELECT 1 FROM information_schema.USER_PRIVILEGES g "
      "WHERE g.PRIVILEGE_TYPE IN ('SUPER', 'READ_ONLY ADMIN', 'READ ONLY ADMIN') "
      "AND LEFT(g.GRANTEE, CHAR_LENGTH(p.USER) + 3) = CONCAT('''', p.USER, '''@')) OR EXISTS "

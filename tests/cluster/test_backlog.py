@@ -1,5 +1,7 @@
 """A replica with a backlog: the status predicts the outage, and a primary whose server alone died does not wait for it."""
 
+import os
+
 import pytest
 
 from bed import wire
@@ -11,11 +13,12 @@ EACH_S = 0.25
 
 
 def fall_behind(cluster, primary, seconds):
-    """Statements that take their time on the replica alone, one after the other. Returns the prediction, once some of them are applied."""
+    """Statements that take their time on the replica alone, one after the other, and outweigh the writer's and the watcher's.
+    Returns the prediction, once some of them are applied."""
     replica = cluster.other(primary).server
-    primary.server.query("CREATE TABLE shop.slow (k INT PRIMARY KEY, n INT)", "INSERT INTO shop.slow VALUES (1, 0)")
+    primary.server.query("CREATE TABLE shop.slow (k INT PRIMARY KEY, n INT, pad TEXT)", "INSERT INTO shop.slow VALUES (1, 0, '')")
     wait_for("the replica has the table", lambda: replica.has_table("slow"), 20)
-    before, slow = [], "UPDATE shop.slow SET n = n + 1"
+    before, slow = [], "UPDATE shop.slow SET pad = '%s', n = n + 1" % os.urandom(10000).hex()
     if cluster.kind == "mariadb":
         replica.unlogged("SET GLOBAL slave_run_triggers_for_rbr = YES",
                          "CREATE TRIGGER shop.slowly BEFORE UPDATE ON shop.slow FOR EACH ROW SET @slept = SLEEP(%s)" % EACH_S)
@@ -28,7 +31,6 @@ def fall_behind(cluster, primary, seconds):
 
 
 def begin(make_cluster, kind):
-    """The writer is slow, so that the backlog is of one kind."""
     cluster = make_cluster(kind=kind)
     primary = cluster.begin(pace_ms=250)
     wait_for("an idle cluster predicts its election timeout", lambda: cluster.status(primary)["takeover_ms"] == 1100, 20)
