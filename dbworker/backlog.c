@@ -2,7 +2,8 @@
 
 /* Measurements fade, so that a new kind of load soon outweighs the old, and a hiccup is forgotten. */
 #define FADE_S 3.0
-#define MEASURED_S 0.4 /* less than this says nothing */
+#define ARRIVING_BYTES 1000000 /* between two probes */
+#define MEASURED_S 0.4         /* less than this says nothing */
 
 static uint64_t file_of(uint64_t place)
 {
@@ -73,7 +74,7 @@ static uint64_t estimate_ms(const struct backlog *backlog)
 
 void backlog_update(struct backlog *backlog, const struct probe_result *probed, uint64_t now_us)
 {
-    bool goes_on;
+    bool goes_on, drained;
     uint64_t received, applied;
 
     backlog->drain_ms = 0;
@@ -83,8 +84,12 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     }
     goes_on = follow_files(backlog, probed->received_log);
     received = bytes_at(backlog, probed->received_log);
-    applied = probed->drained ? received : bytes_at(backlog, probed->applied_log);
+    /* A server does not count a transaction that is still arriving, but it is there in a moment. */
+    drained =
+        probed->drained && !(goes_on && probed->applied_log && received > backlog->received + ARRIVING_BYTES);
+    applied = drained ? received : bytes_at(backlog, probed->applied_log);
     applied = applied < received ? applied : received;
+    drained = drained || (probed->drained && applied == received);
     /* An applier that is stopped, or waits on purpose, says nothing of its speed. */
     if (goes_on && probed->applying && !probed->applier_delay_s)
         measure(backlog, applied, now_us - backlog->probed_us);
@@ -93,7 +98,7 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     backlog->probed_us = now_us;
     backlog->received = received;
     backlog->applied = applied;
-    if (probed->drained)
+    if (drained)
         backlog->busy_us = 0;
     else
         backlog->drain_ms = estimate_ms(backlog);

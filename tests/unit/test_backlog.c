@@ -77,6 +77,15 @@ static void test_light_load_says_nothing_of_the_speed(void)
     CU_ASSERT_TRUE(is_near(4000));
 }
 
+static void test_a_transaction_that_is_arriving(void)
+{
+    begin();
+    run_ms(1, 10000, 20 * MB, 500);
+    probed.received_log = place_of(written + 80 * MB);
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+    CU_ASSERT_TRUE(probed.drained && is_near(4000));
+}
+
 static void test_a_new_kind_of_load(void)
 {
     begin();
@@ -123,6 +132,7 @@ int main(void)
     CU_add_test(suite, "small and slow transactions", test_small_and_slow_transactions);
     CU_add_test(suite, "large transactions over several files", test_large_transactions_over_several_files);
     CU_add_test(suite, "light load says nothing of the speed", test_light_load_says_nothing_of_the_speed);
+    CU_add_test(suite, "a transaction that is arriving", test_a_transaction_that_is_arriving);
     CU_add_test(suite, "a new kind of load", test_a_new_kind_of_load);
     CU_add_test(suite, "a stopped applier keeps its speed", test_a_stopped_applier_keeps_its_speed);
     CU_add_test(suite, "a transaction that takes long", test_a_transaction_that_takes_long);
