@@ -249,6 +249,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
         (code = agent_open_rebuild(agent, rebuild_program, err)) != ERR_OK ||
         (code = net_new(base, &agent->net, err)) != ERR_OK ||
         (code = group_open(base, agent->net, &config, &callbacks, agent, &agent->group, err)) != ERR_OK ||
+        (code = agent_note_unsynced(agent, err)) != ERR_OK ||
         (code = net_listen(agent->net, settings->listen, err)) != ERR_OK)
         return code;
     group_status(agent->group, &agent->raft);

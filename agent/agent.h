@@ -52,6 +52,7 @@ struct agent {
     const char *dbworker_program;
     char dbworker_lock[GROUP_PATH_BYTES + 32];
     char received_path[GROUP_PATH_BYTES + 32];
+    char unsynced_path[GROUP_PATH_BYTES + 32];
     char promotion_path[GROUP_PATH_BYTES + 32];
 
     struct net *net;
@@ -162,6 +163,8 @@ void agent_check_vip(struct agent *agent, struct vip_editor *editor, const char 
 
 /* ---- worker.c ---- */
 /* Unless one is there, or a rebuild has the database. */
+/* Before the first dbworker: reads the note of sync_received = false, or writes it. ERR_IO: it cannot. */
+enum error_code agent_note_unsynced(struct agent *agent, struct error *err);
 void agent_spawn_worker(struct agent *agent);
 /* After agent_gather: the worker gets the timeouts in force, if they are not those that it has. */
 void agent_pass_timeouts(struct agent *agent);

@@ -327,6 +327,8 @@ static void agent_settings_describe(const struct agent_settings *settings,
     }
     text_add(out, "kind=\"%s\"\nreplication_user=\"%s\"\nreplication_tls=%s\n", settings->database.kind->name,
              settings->database.replication_user, settings->database.replication_tls ? "true" : "false");
+    if (settings->database.kind->syncs_each_event)
+        text_add(out, "sync_received=%s\n", settings->database.unsynced ? "false" : "true");
     if (settings->database.kind->galera)
         text_add(out, "several_writers=%s\n", settings->database.several_writers ? "true" : "false");
     text_add(out, "durability=\"%s\"\nrejoin=\"%s\"\n",

@@ -1,9 +1,12 @@
 /* worker.c - a dbworker for as long as the agent lives: another one when it ends, and its observations. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/agent.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/note.h"
@@ -12,17 +15,47 @@
 #define RECHECK_US 1000000u
 #define RESTORED_US 50000u /* writes may be waiting for a restore to hand the database back */
 
+enum error_code agent_note_unsynced(struct agent *agent, struct error *err)
+{
+    struct received_unsynced *unsynced = &agent->step.received.unsynced;
+    char *path = agent->unsynced_path;
+
+    snprintf(path, sizeof agent->unsynced_path, "%s/" UNSYNCED_FILE, agent->settings->data_dir);
+    unsynced->wanted = agent->settings->database.unsynced;
+    unsynced->noted = access(path, F_OK) == 0 || errno != ENOENT;
+    if (!unsynced->wanted)
+        return ERR_OK;
+    /* One that exists needs no room on the disk. */
+    if (unsynced->noted ? !io_sync_folder_of(path) : !note_write_public(path, "sync_received = false\n"))
+        return error_set(err, ERR_IO, "cannot write %s, which sync_received = false needs: %s", path,
+                         strerror(errno));
+    unsynced->noted = true;
+    return ERR_OK;
+}
+
+static void forget_unsynced(const struct agent *agent)
+{
+    log_notice("the database syncs what it receives again: that counts after a restart too");
+    if (unlink(agent->unsynced_path) != 0)
+        log_warning("cannot remove %s: %s", agent->unsynced_path, strerror(errno));
+}
+
 static void track_received(struct agent *agent, Mha__DbObservation *observation)
 {
     const struct received_memory *received = &agent->step.received;
     const struct sync_member *self = cluster_sync_find(&agent->state.sync, group_id(agent->group));
     uint64_t dropped = received->note.dropped;
     bool failed_before = agent->received_unwritten;
+    bool unsynced = received->unsynced.noted;
+    bool changed = step_observed(&agent->step, clock_now_us(), self, observation);
     char text[RECEIVED_TEXT_BYTES];
 
-    if (!step_observed(&agent->step, clock_now_us(), self, observation) && !failed_before)
+    if (unsynced && !received->unsynced.noted)
+        forget_unsynced(agent);
+    if (!changed && !failed_before)
         return;
-    if (received->note.dropped > dropped)
+    /* The dbworker says so itself when it fetches an unsynced relay log again. */
+    if (received->note.dropped > dropped && !(unsynced && agent->step.running_op == DB_OP_FOLLOW))
         log_notice("replication was stopped or reset by hand: the server may have dropped what it had "
                    "received, so this node must catch up and join the sync set again");
     received_write(received, text);

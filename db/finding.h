@@ -86,6 +86,7 @@
     FINDING(SLAVE_PARALLEL_MODE, "slave-parallel-mode", "slave_parallel_mode") \
     FINDING(CUTS_WHEN_ACKNOWLEDGING, "cuts-when-acknowledging", "rpl_semi_sync_slave_enabled") \
     FINDING(SYNC_RELAY_LOG, "sync-relay-log", "sync_relay_log") \
+    FINDING(RECEIVED_UNSYNCED, "received-unsynced", "sync_received") \
     FINDING(REPLICATE_SAME_SERVER_ID, "replicate-same-server-id", "replicate_same_server_id") \
     FINDING(REDO_LOG_OFF, "redo-log-off", "innodb_redo_log_enabled") \
     FINDING(PLUGIN, "plugin", "plugins") \

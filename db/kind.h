@@ -48,6 +48,7 @@ struct db_kind {
     const char *socket_prefix; /* of its socket's file, before the port; NULL: any name */
     /* It can be started so that what nobody acknowledged is cut off (database.start_to_follow). */
     bool cuts_unacknowledged;
+    bool syncs_each_event; /* as a replica that acknowledges, unless database.sync_received is false */
     unsigned port;
     unsigned user_bytes_max; /* of a name of an account */
     /* A longer one is refused, and nothing replicates. The agent starts all the same: a lone primary serves

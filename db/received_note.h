@@ -10,6 +10,7 @@
 
 #define RECEIVED_TEXT_BYTES 20480
 #define RECEIVED_FILE "received" /* in data_dir */
+#define UNSYNCED_FILE "unsynced" /* beside it; unlike that one it survives a power cut */
 
 struct received_note {
     uint64_t incarnation;       /* of the server that was seen last; 0: none */
@@ -20,9 +21,18 @@ struct received_note {
     enum db_op op;              /* was under way then, and may have stopped and started threads since */
 };
 
+/* No part of the note's text. */
+struct received_unsynced {
+    bool wanted; /* sync_received = false */
+    bool noted;  /* UNSYNCED_FILE exists: the server may have acknowledged what is not on its disk */
+    bool ending; /* it syncs again, and had received `end` when that was first seen */
+    struct position end;
+};
+
 struct received_memory {
     struct received_note note;
     struct position received; /* as a replica */
+    struct received_unsynced unsynced;
 };
 
 void received_write(const struct received_memory *memory, char text[RECEIVED_TEXT_BYTES]);

@@ -194,6 +194,20 @@ static void read_replication(struct config_file *file, const config_setting_t *g
     config_get_bool(file, group, "replication_tls", false, &out->replication_tls);
 }
 
+static void read_sync_received(struct config_file *file, const config_setting_t *group,
+                               struct db_settings *out)
+{
+    const config_setting_t *at = group ? config_setting_get_member(group, "sync_received") : NULL;
+    bool syncs = true;
+
+    if (out->kind->syncs_each_event)
+        config_get_bool(file, group, "sync_received", true, &syncs);
+    else if (at)
+        config_fail(file, at, "\"sync_received\" is for MySQL only, and has no meaning for %s; remove it",
+                    out->kind->words.product);
+    out->unsynced = !syncs;
+}
+
 void db_settings_read(struct config_file *file, const config_setting_t *group, struct db_settings *out)
 {
     static const char *const known[] = {
@@ -206,6 +220,7 @@ void db_settings_read(struct config_file *file, const config_setting_t *group, s
         "replication_user",
         "replication_password_file",
         "replication_tls",
+        "sync_received",
         "several_writers",
         "probe_interval_ms",
         "probe_timeout_ms",
@@ -236,6 +251,7 @@ void db_settings_read(struct config_file *file, const config_setting_t *group, s
     db_resolve_host(file, config_place(group, "host"), out->host);
     check_host(file, group, out);
     read_replication(file, group, out);
+    read_sync_received(file, group, out);
     if (out->kind->galera)
         config_get_bool(file, group, "several_writers", false, &out->several_writers);
     else

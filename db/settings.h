@@ -39,6 +39,7 @@ struct db_settings {
     char replication_password_file[DB_PATH_BYTES];
     char replication_password[DB_TEXT_BYTES];
     bool replication_tls; /* replicas demand TLS of their source */
+    bool unsynced;        /* sync_received = false: a replica acknowledges what it has not synced yet */
     bool several_writers; /* Galera: every ready server accepts writes; the virtual IP still follows one */
     unsigned probe_interval_ms;             /* 10 .. 60000, default 250 */
     unsigned probe_timeout_ms;              /* 100 .. 600000, default 2000 */

@@ -185,6 +185,8 @@ static const struct setting {
     {"lag_most_ms", "", false, "what a failover may lose depends on which node is promoted"},
     {"rejoin", "", false, "how a returning node rejoins depends on which node it is"},
     {"replication_tls", ", database", false, "whether replication is encrypted depends on the node"},
+    {"sync_received", ", database", false,
+     "the commit rate, and what survives a power cut, depend on which node is the replica"},
 };
 
 static bool value_of(const char *text, const char *name, char value[VALUE_BYTES])
@@ -202,13 +204,15 @@ static bool value_of(const char *text, const char *name, char value[VALUE_BYTES]
     return false;
 }
 
-/* Breaks a tie between two values: the durability that loses nothing; else what the
+/* Breaks a tie between two values: the one that loses nothing; else what the
  * primary has, for clients and replicas use that now. */
 static bool goes_before(const struct compare_input *input, const char *name, const struct compare_node *node,
                         const char *value)
 {
     if (strcmp(name, "durability") == 0)
         return strstr(value, "quorum") != NULL;
+    if (strcmp(name, "sync_received") == 0)
+        return strcmp(value, "true") == 0;
     return strcmp(node->name, input->primary) == 0;
 }
 

@@ -292,6 +292,18 @@ static void judge_gtid_reset(struct local_check *check)
                      "GTIDs name different transactions, so this node can neither replicate nor take over");
 }
 
+/* Chosen on purpose, so the regular check, which raises alerts, leaves it out. */
+static void explain_unsynced(struct local_check *check)
+{
+    if (check->agent->settings->database.unsynced && !check->switchover)
+        findings_add(&check->findings, "", false, FINDING_RECEIVED_UNSYNCED,
+                     "in agent.conf, database: sync_received = true;   (and a restart of mha4rdb-agent, in "
+                     "mhactl pause; only if you prefer that to the higher commit rate)",
+                     "it is false: as a replica this node acknowledges commits before they are on its disk. "
+                     "If its server restarts and the primary is lost, writes wait for the primary; without "
+                     "the primary's disk, the last commits can then be lost");
+}
+
 static void report_vip(const struct local_check *check, Mha__CheckFacts *facts, Mha__VipState *state,
                        char *text, size_t size)
 {
@@ -440,6 +452,7 @@ bool local_check_step(struct local_check *check)
     judge_vip(check);
     address_check_report(&check->addresses, agent, check->switchover, &check->findings);
     judge_gtid_reset(check);
+    explain_unsynced(check);
     report_services(&check->services);
     hooks_check(agent->config_path, &check->findings);
     if (!check->switchover)

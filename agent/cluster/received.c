@@ -89,17 +89,40 @@ static bool same(const struct received_note *a, const struct received_note *b)
            a->op == b->op;
 }
 
+/* `is_member`: as this start of the server, which therefore holds all that the node has acknowledged. */
+static void end_unsynced(struct received_unsynced *unsynced, bool is_member, const Mha__DbObservation *db)
+{
+    struct position executed;
+
+    if (!unsynced->noted || unsynced->wanted || !is_member || !db->received_is_durable) {
+        unsynced->ending = false;
+        return;
+    }
+    if (!unsynced->ending)
+        unsynced->ending = position_parse(db->received, &unsynced->end);
+    if (unsynced->ending && position_parse(db->executed, &executed) &&
+        position_contains(&executed, &unsynced->end))
+        unsynced->noted = false;
+}
+
+static bool is_durable(const struct received_memory *memory, const Mha__DbObservation *db)
+{
+    return db->received_is_durable && !memory->note.lost_by_start && !memory->unsynced.noted;
+}
+
 bool received_update(struct received_memory *memory, enum db_op op, const struct sync_member *member,
                      Mha__DbObservation *db)
 {
     struct received_note *note = &memory->note, before = *note;
 
+    if (memory->unsynced.noted && db->incarnation == 0)
+        db->received_is_durable = false;
     if (db->incarnation == 0)
         return false;
     if (db->state != MHA__DB_STATE__DB_UP || !db->version[0] || db->view_is_old) { /* nothing new is told */
         if (db->incarnation == note->incarnation)
             db->incarnation += note->dropped;
-        db->received_is_durable = db->received_is_durable && !note->lost_by_start;
+        db->received_is_durable = is_durable(memory, db);
         note->op = under_way(note, op);
         return !same(&before, note);
     }
@@ -122,6 +145,15 @@ bool received_update(struct received_memory *memory, enum db_op op, const struct
     db->incarnation += note->dropped;
     if (member && member->incarnation == db->incarnation)
         note->lost_by_start = false;
-    db->received_is_durable = db->received_is_durable && !note->lost_by_start;
+    end_unsynced(&memory->unsynced, member && member->incarnation == db->incarnation, db);
+    db->received_is_durable = is_durable(memory, db);
     return !same(&before, note);
+}
+
+void received_complete_order(const struct received_memory *memory, struct db_order *order)
+{
+    if (order->op != DB_OP_FOLLOW)
+        return;
+    order->unsynced = memory->unsynced.wanted;
+    order->may_be_torn = memory->unsynced.noted;
 }

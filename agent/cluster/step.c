@@ -73,6 +73,7 @@ static void give_order(struct step *step)
         step->fence_again_us = now_us + FENCE_PACE_US;
         step_add(step, STEP_FENCE)->until_us = now_us + OP_TIMEOUT_US;
     } else if (order->op != DB_OP_NONE) {
+        received_complete_order(&step->received, &step->output.order);
         step_add(step, STEP_ORDER)->until_us = now_us + OP_TIMEOUT_US + more_us(order);
     }
 }

@@ -10,7 +10,7 @@
 #include "db/galera_handover.h"
 #include "db/password.h"
 
-#define SETTINGS_MAX 16
+#define SETTINGS_MAX 24
 #define VALUE_BYTES 300
 
 struct join_settings {
@@ -68,6 +68,8 @@ static void add_replication(struct join_settings *all, const struct agent_settin
         add(all, "lag_most_ms", "%u", settings->lag_most_ms);
     add(all, "database.replication_user", "\"%s\"", settings->database.replication_user);
     add(all, "database.replication_tls", "%s", settings->database.replication_tls ? "true" : "false");
+    if (settings->database.unsynced) /* only then: an older host does not know the key */
+        add(all, "database.sync_received", "false");
 }
 
 static void add_database_hosts(struct join_settings *all, const struct agent_settings *settings)

@@ -68,7 +68,7 @@ static void check_variable(const char *name, const char *value, struct db_findin
     if (strcasecmp(name, "server_id") == 0)
         out->server_id = strtoull(value, NULL, 10);
     if (strcasecmp(name, "sync_relay_log") == 0 && strcmp(value, "1") != 0 &&
-        strcmp(value, MYSQLD_SYNC_STANDING_BY) != 0)
+        strcmp(value, MYSQLD_SYNC_SELDOM) != 0)
         sql_finding(out, false, FINDING_SYNC_RELAY_LOG, "SET PERSIST sync_relay_log = 1;",
                     "it is %.60s: transactions that this node acknowledged may not survive a restart, so "
                     "after one a failover can rely only on those it has applied",

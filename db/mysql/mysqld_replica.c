@@ -15,7 +15,9 @@
  * - With sync_relay_log = 1 each *event* is synced, five for a transaction of one row: a disk with 500 of
  *   that a second receives 100 transactions, and never catches up with a primary that does not wait for it.
  *   So only a replica that acknowledges syncs that often. A receiver that stops syncs and closes its file:
- *   with its restart under sync_relay_log = 1 all that was received before is on disk, too. */
+ *   with its restart under sync_relay_log = 1 all that was received before is on disk, too.
+ * - With sync_received = false no replica syncs that often. A power cut then leaves a relay log that ends
+ *   anywhere, even before the applier's place in it: see is_to_fetch_again. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -106,7 +108,7 @@ enum error_code mysqld_freeze(struct adapter *adapter, struct adapter_call *call
 struct target {
     const char *host;
     unsigned port;
-    bool standing_by, counted_on, tls;
+    bool standing_by, counted_on, unsynced, tls;
     char user[DB_TEXT_BYTES];
 };
 
@@ -123,7 +125,7 @@ static enum error_code receives_well(struct session *session, const struct repli
     *out = code == ERR_OK && status->receiving && ip_host_equal(status->host, target->host) &&
            status->port == target->port && strcmp(status->user, target->user) == 0 &&
            status->tls == target->tls && semi_sync.replica_on == !target->standing_by &&
-           (synced == 1 || target->standing_by);
+           ((synced == 1) != target->unsynced || target->standing_by);
     return code;
 }
 
@@ -133,10 +135,9 @@ static enum error_code set_receiving(struct session *session, const struct targe
     enum error_code code =
         session_run(session, target->standing_by ? STATEMENT_ACKNOWLEDGE_OFF : STATEMENT_ACKNOWLEDGE_ON,
                     NO_ARGUMENTS, err);
+    const char *every = target->standing_by || target->unsynced ? MYSQLD_SYNC_SELDOM : "1";
 
-    return code == ERR_OK ? session_run(session, STATEMENT_SYNC_RECEIVED,
-                                        ARGUMENTS(target->standing_by ? MYSQLD_SYNC_STANDING_BY : "1"), err)
-                          : code;
+    return code == ERR_OK ? session_run(session, STATEMENT_SYNC_RECEIVED, ARGUMENTS(every), err) : code;
 }
 
 static enum error_code change_source(struct adapter *adapter, struct session *session,
@@ -275,6 +276,24 @@ static enum error_code has_old_number(struct session *session, const struct repl
     return code;
 }
 
+/* A relay log that may be torn is not continued once nothing in it is needed, as after a restart: it can lack
+ * transactions that the server lists as retrieved, and those it would never ask for again. */
+static bool is_to_fetch_again(const struct db_order *order, const struct replica_status *status)
+{
+    return order->may_be_torn && !order->counted_on && status->configured &&
+           (!status->receiver_runs || status->applier_errno == SESSION_ERRNO_RELAY_LOG_UNREADABLE_MYSQL);
+}
+
+static enum error_code fetch_again(struct adapter *adapter, struct session *session,
+                                   const struct target *target, struct error *err)
+{
+    enum error_code code = begin_to_follow(adapter, session, target, err);
+
+    if (relay_log_is_gone(session, code))
+        return forget_relay_log(session, err) ?: begin_to_follow(adapter, session, target, err);
+    return code;
+}
+
 static enum error_code point_to(struct adapter *adapter, struct session *session, struct adapter_call *call,
                                 struct replica_status *status, const struct target *target, struct error *err)
 {
@@ -305,6 +324,7 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
                             .port = order->port,
                             .standing_by = order->standing_by,
                             .counted_on = order->counted_on,
+                            .unsynced = order->unsynced,
                             .tls = adapter->settings->replication_tls};
     struct session *session;
     struct replica_status status;
@@ -327,7 +347,7 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
         code = has_old_number(session, &status, &renumbered, err);
     if (code != ERR_OK)
         return code;
-    if (well && !renumbered)
+    if (well && !renumbered && !is_to_fetch_again(order, &status))
         return start_applier(session, &status, err);
     /* A replica never waits for acknowledgements of what it applies: its applier would hang without a replica
      * of its own. */
@@ -344,6 +364,10 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
     if (code == ERR_OK && renumbered) { /* what was received and not applied comes again */
         log_notice("its relay log was written under another server_id: fetching it again");
         return begin_to_follow(adapter, session, &target, err);
+    }
+    if (code == ERR_OK && is_to_fetch_again(order, &status)) {
+        log_notice("its relay log was not synced, and nothing in it is needed: fetching it again");
+        return fetch_again(adapter, session, &target, err);
     }
     return code == ERR_OK ? point_to(adapter, session, call, &status, &target, err) : code;
 }

@@ -112,7 +112,7 @@ def main():
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
                            help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera, "
-                                "busy, addresses (which is ipv6 and readers)")
+                                "busy, unsynced (a part of cost), addresses (which is ipv6 and readers)")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None,
                            help="of `probe`, some of %s; of `busy`, some of %s" % (", ".join(probe.LOADS), ", ".join(busy.LOADS)))
@@ -128,6 +128,7 @@ def main():
     by_address = addresses.Bench(options.events, options.rounds, drivers)
     under_load = busy.Bench(options.loads, options.events, options.rounds)
     costs, rests, probes, requests, restores = [], [], {}, {}, {}
+    unsynced = {}
     try:
         for server in options.servers:
             for profile in options.profiles if "events" in options.parts else ():
@@ -145,6 +146,8 @@ def main():
                 continue
             if "cost" in options.parts:
                 costs += cost.bench_commit_rule(server, options.seconds)
+            if server == "mysql" and {"cost", "unsynced"} & set(options.parts):
+                unsynced = cost.bench_unsynced(options.rounds)
             if "rest" in options.parts:
                 rests.append(cost.bench_rest(server, 20))
             if "backup" in options.parts:
@@ -179,6 +182,8 @@ def main():
     under_load.print_tables()
     if costs:
         cost.print_costs(costs)
+    if unsynced:
+        cost.print_unsynced(unsynced)
     if rests:
         cost.print_rests(rests)
     if restores:

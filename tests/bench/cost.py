@@ -1,6 +1,8 @@
 """What the commit rule costs a client, and what the programs cost at rest."""
 
 import os
+import re
+import statistics
 import time
 
 from bed import host
@@ -9,6 +11,7 @@ from bed.host import BedError, wait_for
 from bed.server import APP_USER, create_schema
 
 SESSIONS = (1, 16)
+UNSYNCED_SESSIONS, UNSYNCED_ROUNDS, UNSYNCED_SECONDS, UNSYNCED_GOAL = (16, 64), 5, 4, 1.8
 TABLE = "CREATE TABLE shop.commits (id %s PRIMARY KEY, session INT NOT NULL, note VARCHAR(64) NOT NULL)"
 
 
@@ -63,6 +66,68 @@ def bench_commit_rule(server, seconds):
         print("bench: cost server=%s sessions=%d share_of_its_own_rule=%.2f"
               % (server, same["sessions"], same["per_second"] / theirs["per_second"]), flush=True)
     return found + own + ours + with_rule(server, seconds, ("db1", "db2", "db3"), "k=1, three nodes")
+
+
+def set_sync_received(cluster, replica, syncs):
+    """As an operator does it: in the file, with a restart of the agent."""
+    path = os.path.join(replica.host.dir, "etc/agent.conf")
+    with open(path) as f:
+        text = f.read()
+    wanted = re.sub(r"sync_received = \w+", "sync_received = %s" % str(syncs).lower(), text)
+    if wanted == text:
+        return
+    with open(path, "w") as f:
+        f.write(wanted)
+    replica.host.stop("agent")
+    replica.host.start("agent")
+    wait_for("the replica has the setting", lambda: (replica.server.variable("sync_relay_log") == 1) == syncs, 30)
+    cluster.wait_in_sync(60)
+
+
+def acknowledged_rate(cluster, primary, replica, sessions):
+    """Begins without a backlog, and counts only if commits waited for the replica throughout."""
+    wait_for("the replica has applied all", lambda: replica.server.same_as(primary.server), 90, 0.1)
+    cluster.wait_in_sync(60)
+    before = int(primary.server.status_value("Rpl_semi_sync_source_yes_tx"))
+    found = measure(cluster, VIP, sessions, UNSYNCED_SECONDS)
+    waited = int(primary.server.status_value("Rpl_semi_sync_source_yes_tx")) - before
+    if found["failed"] or not waited or not primary.server.commits_wait():
+        raise BedError("commits failed, or did not wait for the replica: %s" % found)
+    return found["per_second"]
+
+
+def bench_unsynced(rounds):
+    """MySQL with and without sync_received, in turns on the same servers: {sessions: {syncs: [commits a second]}}"""
+    rates = {n: {True: [], False: []} for n in UNSYNCED_SESSIONS}
+    with host.Run("release", "bench") as run:
+        cluster = Cluster(run, kind="mysql", server_extra=KINDS["mysql"].DEFAULT_SIZES, database_extra="    sync_received = true;\n")
+        cluster.start()
+        primary = cluster.wait_primary(60)
+        replica = cluster.other(primary)
+        wait_for("the tables can be made", cluster._try_schema, 20)
+        primary.server.query(TABLE % primary.server.COUNTER)
+        cluster.wait_in_sync(90)
+        measure(cluster, VIP, max(UNSYNCED_SESSIONS), 2)  # warms the servers up
+        for number in range(min(rounds, UNSYNCED_ROUNDS)):
+            for syncs in (True, False) if number % 2 == 0 else (False, True):
+                set_sync_received(cluster, replica, syncs)
+                for n in UNSYNCED_SESSIONS:
+                    rates[n][syncs].append(acknowledged_rate(cluster, primary, replica, n))
+                    print("bench: unsynced round=%d sync_received=%s sessions=%d per_second=%.0f"
+                          % (number + 1, str(syncs).lower(), n, rates[n][syncs][-1]), flush=True)
+    return rates
+
+
+def print_unsynced(rates):
+    def summary(values, form):
+        return (form + " (" + form + "-" + form + ")") % (statistics.median(values), min(values), max(values))
+
+    print("\n| MySQL, commits/s | default | `sync_received = false` | ratio | goal |\n| --- | --- | --- | --- | --- |")
+    for sessions, found in rates.items():
+        ratios = [unsynced / synced for unsynced, synced in zip(found[False], found[True])]
+        print("| %d sessions | %s | %s | %s | %.1f |"
+              % (sessions, summary(found[True], "%.0f"), summary(found[False], "%.0f"), summary(ratios, "%.2f"), UNSYNCED_GOAL))
+    print("\nMedian (smallest-largest) of %d rounds in turns; a ratio is that of one round." % len(ratios))
 
 
 def print_costs(costs):

@@ -60,6 +60,14 @@ def test_a_new_host_gets_every_address_unless_it_is_too_old(make_cluster):
     assert ask(cluster, host, invite(cluster, "--arbiter"), arbiter=True, old=True)["error"] == ""
 
 
+@pytest.mark.full
+def test_a_new_mysql_host_does_not_sync_either(make_cluster):
+    cluster = make_cluster(kind="mysql", data=("db1",), arbiter=None, database_extra="    sync_received = false;\n")
+    cluster.begin(writer=False)
+    answer = ask(cluster, Host(cluster.run, "one", 51, cluster.switch), invite(cluster), kind="mysql")
+    assert answer["settings"]["database.sync_received"] == "false"
+
+
 OTHER_CODE = "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s"  # well formed, but another cluster's
 
 

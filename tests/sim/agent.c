@@ -163,6 +163,7 @@ static void on_reply(struct cluster *cluster, unsigned host, const void *data)
                       cluster_sync_find(&agent->state.sync, cluster->world->nodes[host].id),
                       reply->observation))
         received_write(&agent->step.received, cluster->hosts[host].received);
+    cluster->hosts[host].unsynced_noted = agent->step.received.unsynced.noted;
     agent->newest = reply;
     agent->newest_arena = arena;
     agent_wake(cluster, host);
@@ -241,6 +242,18 @@ static void tell_restored(struct cluster *cluster, unsigned host)
     free(state);
 }
 
+static void note_unsynced(struct cluster *cluster, unsigned host)
+{
+    struct received_unsynced *unsynced = &agent_of(cluster, host)->step.received.unsynced;
+    struct host *h = &cluster->hosts[host];
+    unsigned permille = cluster->config.switches_sync_permille;
+
+    if (permille && world_chance(cluster->world, permille))
+        h->unsynced = !h->unsynced;
+    unsynced->wanted = h->unsynced;
+    unsynced->noted = h->unsynced_noted = h->unsynced_noted || h->unsynced;
+}
+
 void agent_started(struct cluster *cluster, unsigned host)
 {
     struct agent_model *agent = agent_of(cluster, host);
@@ -252,6 +265,7 @@ void agent_started(struct cluster *cluster, unsigned host)
     forget(cluster, agent);
     agent_tell_settings(cluster, host);
     received_read(cluster->hosts[host].received, &agent->step.received);
+    note_unsynced(cluster, host);
     verify_read(cluster->hosts[host].promotion, &agent->step.promotion);
     cluster_state_init(&agent->state);
     if (cluster->world->trace_file)

@@ -69,6 +69,8 @@ static void send_order(struct cluster *cluster, unsigned host, uint64_t deadline
         request.source = host_by_name(cluster, order->host);
         request.standing_by = order->standing_by;
         request.counted_on = order->counted_on;
+        request.unsynced = order->unsynced;
+        request.may_be_torn = order->may_be_torn;
     }
     request.galera = order->galera;
     request.id = agent->order_id = ++agent->next_id;

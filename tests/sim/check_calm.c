@@ -52,7 +52,7 @@ static bool counts_as_before(const struct cluster *cluster, const struct sync_me
     unsigned host = cluster_host_of(member->node);
 
     return data_is_there(cluster, member->node) &&
-           (cluster->config.kind != SERVER_ONE_WAIT ||
+           ((cluster->config.kind != SERVER_ONE_WAIT && !cluster->config.unsynced) ||
             cluster->check->hosts[host].calm_incarnation == member->incarnation);
 }
 

@@ -286,6 +286,8 @@ void cluster_power_off(struct cluster *cluster, unsigned host)
         vip_host_down(cluster, host);
         server_died(cluster, host);
         server_lost_power(cluster, host);
+        if (h->unsynced_noted)
+            h->received[0] = '\0'; /* this note is not synced, so it cannot stand in for that one */
         worker_server_statements_end(h->worker);
     }
 }
@@ -453,6 +455,8 @@ struct cluster *cluster_new(const struct cluster_config *config)
     cluster->check = cluster_check_new(cluster);
     cluster->clients = calloc(CLIENTS_MAX, sizeof *cluster->clients);
     assert(cluster->clients != NULL);
+    for (unsigned i = 0; i < cluster->data_count; i++)
+        cluster->hosts[i].unsynced = config->unsynced;
     for (unsigned i = 0; i < cluster->world->node_count; i++) {
         struct host *host = &cluster->hosts[i];
         cluster->world->nodes[i].hooks = (struct world_hooks){.context = cluster,

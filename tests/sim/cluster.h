@@ -75,6 +75,7 @@ struct host {
     struct restore_model restore;
     char received[RECEIVED_TEXT_BYTES]; /* the agent's, on its disk */
     char promotion[VERIFY_TEXT_BYTES];  /* the same */
+    bool unsynced, unsynced_noted;      /* sync_received = false in agent.conf; the agent's note of it */
 };
 
 struct cluster;
@@ -107,9 +108,11 @@ struct cluster_config {
     bool galera, several_writers; /* galera.h: it replicates for one-wait servers */
     bool volatile_commits; /* servers that the preflight objects to: they do not sync what they commit or
                               receive */
-    unsigned tables_every; /* each so many'th transaction changes tables; 0: none */
-    bool shared_account;   /* replicas connect by one account: who acknowledges cannot be told apart */
-    bool available;        /* durability: a failover may lose what is younger than ... */
+    bool unsynced;         /* k-wait: hosts begin with sync_received = false */
+    unsigned switches_sync_permille; /* ... and an agent's start finds that setting reversed */
+    unsigned tables_every;           /* each so many'th transaction changes tables; 0: none */
+    bool shared_account; /* replicas connect by one account: who acknowledges cannot be told apart */
+    bool available;      /* durability: a failover may lose what is younger than ... */
     uint64_t lag_most_us;
     bool rejoin_auto;   /* who holds something alone is rebuilt by itself */
     bool tells_backlog; /* dbworkers predict for how long an applier is held */

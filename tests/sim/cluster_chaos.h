@@ -12,6 +12,9 @@
 #define CHAOS_DECISIONS_MAX 64
 /* From this seed on a cluster has an additional address and reader addresses. */
 #define CHAOS_ADDRESSES_SEED 1000000u
+/* So many seeds from this one on are MySQL with sync_received = false, switched back and forth. */
+#define CHAOS_UNSYNCED_SEED 7000000u
+#define CHAOS_UNSYNCED_SEEDS 1000000u
 
 /* Which decisions take effect, and after which time passes. */
 struct chaos_choice {

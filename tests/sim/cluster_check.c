@@ -114,7 +114,7 @@ static unsigned holders(const struct cluster *cluster, unsigned host, unsigned i
     const struct cluster_state *state = &cluster->check->state;
     const struct server *server = cluster->hosts[host].server;
     uint64_t uid = server->log.txns[index].uid;
-    bool durable = cluster->config.kind != SERVER_ONE_WAIT;
+    bool durable = cluster->config.kind != SERVER_ONE_WAIT && !cluster->config.unsynced;
     unsigned count = 0;
 
     for (unsigned i = 0; i < state->sync.count; i++) {

@@ -47,6 +47,11 @@ struct cluster_config cluster_chaos_config(uint64_t seed)
     const struct profile *profile = choose_profile(&dice);
 
     choose_topology(&dice, &config);
+    if (seed >= CHAOS_UNSYNCED_SEED && seed < CHAOS_UNSYNCED_SEED + CHAOS_UNSYNCED_SEEDS) {
+        config.kind = SERVER_K_WAIT;
+        config.unsynced = true;
+        config.switches_sync_permille = dice_chance(&dice, 500) ? 300 : 0;
+    }
     config.world.seed = seed;
     config.world.heartbeat_us = profile->heartbeat_us;
     config.world.election_us = profile->election_us;

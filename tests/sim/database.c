@@ -263,6 +263,7 @@ void server_boot(struct cluster *cluster, unsigned host, bool to_follow)
     server->closing = false;
     forget_rule(cluster, server);
     server->acknowledging = to_follow;
+    server->unsynced = false;
     server->receiver_on = server->applier_on = false; /* skip_slave_start */
     server->receiver_failed = server->applier_failed = server->not_in_log = false;
     server->connection.up = false;
@@ -292,9 +293,14 @@ void server_died(struct cluster *cluster, unsigned host)
 
 void server_lost_power(struct cluster *cluster, unsigned host)
 {
-    struct log *log = &cluster->hosts[host].server->log;
+    struct server *server = cluster->hosts[host].server;
+    struct log *log = &server->log;
     uint64_t lost = world_between(cluster->world, 0, 30);
 
+    if (server->relay_at_risk) {
+        counts_add(&cluster->world->counts, COUNT_RELAY_LOST, server->relay.count > 0);
+        log_cut(&server->relay, server->relay.count ? (unsigned)(lost % server->relay.count) : 0);
+    }
     if (!cluster->config.volatile_commits)
         return;
     for (; lost > 0 && log->count > 0 && log->txns[log->count - 1].epoch == 0; lost--)

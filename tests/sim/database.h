@@ -92,8 +92,10 @@ struct server {
     unsigned source;
     bool receiver_on, applier_on, acknowledging;
     uint64_t receiver_thread, applier_thread, last_thread; /* as numbered by the server */
-    uint64_t anew;    /* one-wait: so often was what it had received thrown away, in this start */
-    bool standing_by; /* it connects by the account of those whose acknowledgements never count */
+    uint64_t anew;      /* so often was what it had received thrown away, in this start */
+    bool standing_by;   /* it connects by the account of those whose acknowledgements never count */
+    bool unsynced;      /* k-wait: sync_relay_log is not 1; each start says 1 again */
+    bool relay_at_risk; /* its relay log was written so: a power cut leaves any beginning of it */
     bool receiver_failed, applier_failed;
     bool not_in_log; /* the receiver failed at its source's log */
     struct connection connection;

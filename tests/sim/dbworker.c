@@ -159,6 +159,7 @@ static void sample(struct cluster *cluster, unsigned host, struct worker_view *v
     view->applying = server->applier_on;
     view->applier_failed = server->applier_failed;
     view->applies_late = server->delayed;
+    view->unsynced = server->unsynced;
     if (server->kind == SERVER_ONE_WAIT) {
         view->receiver_thread = server->receiver_on ? server->receiver_thread : 0;
         view->applier_thread = server->applier_on ? server->applier_thread : 0;

@@ -20,6 +20,8 @@ struct worker_request {
     bool allowed;     /* set_acknowledging */
     bool standing_by; /* follow */
     bool counted_on;  /* follow */
+    bool unsynced;    /* follow */
+    bool may_be_torn; /* follow */
     bool has_target;  /* close */
     uint64_t timeout_us;
     struct galera_order galera;
@@ -41,6 +43,7 @@ struct worker_view {
     unsigned acknowledging_clients;
     unsigned source;
     bool not_in_log;
+    bool unsynced;
     char executed[512], received[512], own_passed[48], trouble[96];
     uint64_t received_log;
     struct {

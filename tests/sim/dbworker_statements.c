@@ -113,6 +113,12 @@ enum worker_outcome worker_close_server(struct cluster *cluster, unsigned host, 
     return outcome;
 }
 
+static bool is_fetched_again(const struct server *server, const struct worker_request *request)
+{
+    return !server->receiver_on &&
+           (server->kind == SERVER_ONE_WAIT ? !server->applier_on : request->may_be_torn);
+}
+
 static enum worker_outcome follow(struct cluster *cluster, unsigned host)
 {
     struct worker_model *worker = worker_of(cluster, host);
@@ -123,11 +129,12 @@ static enum worker_outcome follow(struct cluster *cluster, unsigned host)
         return make_read_only(cluster, host);
     case 1:
         if (server->configured && server->source == worker->running.source && server->connection.up &&
-            server->applier_on && server->standing_by == worker->running.standing_by)
+            server->applier_on && server->standing_by == worker->running.standing_by &&
+            server->unsynced == worker->running.unsynced)
             return OUTCOME_DONE;
         server_set_rule(cluster, host, 0);
-        if (!server->configured || (server->kind == SERVER_ONE_WAIT && !server->receiver_on &&
-                                    !server->applier_on && !worker->running.counted_on)) {
+        if (!server->configured ||
+            (is_fetched_again(server, &worker->running) && !worker->running.counted_on)) {
             worker->stage = 2; /* nothing to save, or it comes again from the new source */
             return OUTCOME_NEXT;
         }
@@ -144,6 +151,9 @@ static enum worker_outcome follow(struct cluster *cluster, unsigned host)
     default:
         counts_add(&cluster->world->counts, COUNT_STANDING_BY,
                    worker->running.standing_by && !server->standing_by);
+        if (worker->running.may_be_torn && server->relay.count > 0)
+            server->anew++; /* the agent may see its position go back */
+        server->unsynced = server->relay_at_risk = worker->running.unsynced;
         server_follow(cluster, host, worker->running.source, worker->running.standing_by);
         return OUTCOME_DONE;
     }

@@ -60,6 +60,10 @@ static bool option(struct policy_story *story, const char *word, struct cluster_
         config->available = story_time(value + 1, &config->lag_most_us);
         return config->available;
     }
+    if (strcmp(word, "unsynced") == 0) {
+        config->unsynced = true;
+        return true;
+    }
     if (strcmp(word, "shared-account") == 0) {
         config->shared_account = true;
         return true;
@@ -231,6 +235,16 @@ static bool do_install(struct policy_story *story, unsigned count, char **words)
             return false;
         story->cluster->hosts[host].installed_level = LEVEL_NEWEST;
     }
+    return true;
+}
+
+static bool do_syncs_again(struct policy_story *story, unsigned count, char **words)
+{
+    unsigned host;
+
+    if (count != 2 || !policy_story_host(story, words[1], &host))
+        return false;
+    story->cluster->hosts[host].unsynced = false;
     return true;
 }
 
@@ -674,6 +688,7 @@ static const struct {
     {"told-to-stop", 2, do_told_to_stop},
     {"install", 2, do_install},
     {"put-back", 2, do_put_back},
+    {"syncs-again", 2, do_syncs_again},
     {"late-lease", 2, do_late_lease},
     {"cut", 4, do_cut},
     {"heal", 1, do_heal},

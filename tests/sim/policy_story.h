@@ -5,6 +5,7 @@
  *   cluster A B X [E=1s] [H=100ms] [net=1ms] [probe-timeout=2s] [start=500ms] [write=10ms] [seed=1] [no-vip]
  *           [mariadb | mysql | postgresql] [rejoin-auto] [shared-account] [copy=500ms]
  *           [available=10s]      durability, and lag_most
+ *           [unsynced]           MySQL with sync_received = false
  *                                 the first line; all hosts are off
  *   on A B X | off A              power
  *   kill WHAT A                   server, agent, worker, vipd: SIGKILL; the service manager starts the last
@@ -16,6 +17,7 @@
  *   crash A after 3 steps         its agent, that many steps of its raft later
  *   told-to-stop A                SIGTERM to its agent
  *   install A B | put-back A      the newest programs, or older ones, for the next start of its agent
+ *   syncs-again A                 sync_received = true, for the next start of its agent
  *   late-lease A                  its vipd reads the last lease of the agent before only now
  *   cut A | B X, cut A > B, heal, delay KIND A > B 3s, drop KIND A > B        as in story.h
  *   applier A held 3s             received, not applied

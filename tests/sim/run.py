@@ -26,8 +26,9 @@ import time
 # name: (executable, seeds in one process, one seed for so many that are asked for)
 PROGRAMS = {"raft": ("tests/sim/test_raft_random", 50, 1), "cluster": ("tests/sim/test_policy_random", 10, 1),
             "galera": ("tests/sim/test_galera_random", 10, 10),
-            "cluster+vips": ("tests/sim/test_policy_random", 10, 10), "galera+vips": ("tests/sim/test_galera_random", 10, 100)}
-ADDRESSES_SEED = 1000000  # as in cluster_chaos.h
+            "cluster+vips": ("tests/sim/test_policy_random", 10, 10), "galera+vips": ("tests/sim/test_galera_random", 10, 100),
+            "cluster+nosync": ("tests/sim/test_policy_random", 10, 20)}
+FIRST_SEEDS = {"": 0, "vips": 1000000, "nosync": 7000000}  # as in cluster_chaos.h
 ENOUGH_SEEDS = 1000  # with fewer a kind may be missing by chance
 HANG_S = 600
 SHOWN_MOST = 20
@@ -128,10 +129,10 @@ def print_table(totals):
     for counts in totals.counts.values():
         names += [name for name in counts if name not in names]
     names = [name for name in names if name not in HEAD]
-    print(" " * 24 + "".join(f"{program:>14}" for program in PROGRAMS))
+    print(" " * 24 + "".join(f"{program:>15}" for program in PROGRAMS))
     for name in names:
         cells = [str(counts[name]) if name in counts else "" for counts in totals.counts.values()]
-        print(f"{name:24}" + "".join(f"{cell:>14}" for cell in cells))
+        print(f"{name:24}" + "".join(f"{cell:>15}" for cell in cells))
 
 
 def missing_kinds(totals):
@@ -159,7 +160,7 @@ def main():
     # Evenly mixed, so that the last ones to run are short.
     waiting = queue.Queue()
     for program, first, seeds in sorted(ranges, key=lambda item: (item[1], item[0])):
-        waiting.put((program, first + ADDRESSES_SEED * ("+" in program), seeds))
+        waiting.put((program, first + FIRST_SEEDS[program.partition("+")[2]], seeds))
 
     def end_early(*_):
         """Told to stop: no further ranges, and a report of those that ran."""

@@ -161,6 +161,17 @@ static void test_start_to_follow(void)
     CU_ASSERT_STRING_EQUAL(settings.start_to_follow, "a");
 }
 
+static void test_sync_received(void)
+{
+    CU_ASSERT_EQUAL(read_with("kind = \"mysql\";"), ERR_OK);
+    CU_ASSERT_FALSE(settings.unsynced);
+    CU_ASSERT_EQUAL(read_with("kind = \"mysql\"; sync_received = false;"), ERR_OK);
+    CU_ASSERT_TRUE(settings.unsynced);
+    CU_ASSERT_EQUAL(read_with("kind = \"mysql\"; sync_received = 0;"), ERR_INVALID);
+    CU_ASSERT_EQUAL(read_with("sync_received = false;"), ERR_INVALID);
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "is for MySQL only, and has no meaning for MariaDB"));
+}
+
 static void test_without_a_password_of_its_own(void)
 {
     CU_ASSERT_EQUAL(read_with("password_file = \"\";"), ERR_OK);
@@ -238,6 +249,7 @@ int main(void)
     CU_initialize_registry();
     suite = CU_add_suite("database settings", set_up, tear_down);
     CU_add_test(suite, "good", test_good);
+    CU_add_test(suite, "sync_received", test_sync_received);
     CU_add_test(suite, "one timeout is for every hang", test_one_timeout_is_for_every_hang);
     CU_add_test(suite, "accounts of nodes", test_accounts_of_nodes);
     CU_add_test(suite, "start_to_follow", test_start_to_follow);

@@ -271,6 +271,33 @@ static void test_start_that_was_not_durable(void)
     CU_ASSERT_TRUE(db.received_is_durable);
 }
 
+/* sync_received was false, and is true again. */
+static void test_unsynced(void)
+{
+    replica();
+    db.executed = (char *)U ":1-10";
+    db.received = (char *)U ":1-10";
+    memory.unsynced.wanted = memory.unsynced.noted = true;
+    starts_anew(START, true);
+    CU_ASSERT_FALSE(db.received_is_durable); /* it may be told to stop syncing at any moment */
+    memory.unsynced.wanted = false;
+    starts_anew(START, false);
+    CU_ASSERT_TRUE(memory.unsynced.noted);
+    starts_anew(0, true);
+    CU_ASSERT_FALSE(db.received_is_durable);
+    starts_anew(2000, true);
+    CU_ASSERT_FALSE(db.received_is_durable); /* the member is an earlier start */
+    member.incarnation = 2000;
+    db.received = (char *)U ":1-20";
+    starts_anew(2000, true);
+    CU_ASSERT_FALSE(db.received_is_durable); /* 11 to 20 may be in a file that was not synced */
+    db.executed = (char *)U ":1-20";
+    db.received = (char *)U ":1-30";
+    starts_anew(2000, true);
+    CU_ASSERT_TRUE(db.received_is_durable);
+    CU_ASSERT_FALSE(memory.unsynced.noted);
+}
+
 /* The next agent goes on where this one was. */
 static void test_note(void)
 {
@@ -325,6 +352,7 @@ int main(void)
     CU_add_test(suite, "a GTID list goes back", test_gtid_list_goes_back);
     CU_add_test(suite, "a GTID set goes back", test_gtid_set_goes_back);
     CU_add_test(suite, "a start that was not durable", test_start_that_was_not_durable);
+    CU_add_test(suite, "unsynced", test_unsynced);
     CU_add_test(suite, "note", test_note);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
