@@ -34,18 +34,29 @@ build/releases/%/log: tests/bench/log.c | build/releases/%/built
 	@echo "  FETCH sysbench"
 	$(Q)env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends sysbench >/dev/null
 
+# These packages would start services by being installed, so they are only unpacked, with the libraries that this machine lacks.
+PATRONI_PACKAGES := patroni python3-etcd etcd-server
+build/tools/patroni:
+	@echo "  FETCH $@"
+	$(Q)rm -rf $@.new && mkdir -p $@.new
+	$(Q)cd $@.new && apt-get -o APT::Sandbox::User=root download -q $(PATRONI_PACKAGES) \
+		$$(apt-get install --simulate --no-install-recommends $(PATRONI_PACKAGES) | awk '$$1 == "Inst" { print $$2 }') >/dev/null
+	$(Q)cd $@.new && for package in *.deb; do dpkg-deb -x $$package . && rm $$package || exit 1; done
+	$(Q)mv $@.new $@
+
 comma := ,
 BENCH_PARTS := $(subst $(comma), ,$(or $(PARTS),events cost rest log gate backup))
-BENCH_NEEDS = $(if $(filter-out log arbiter kubernetes jobs galera busy,$(BENCH_PARTS)),programs bed build/release/tests/bench/commits build/release/tests/bench/commits-libpq build/release/tests/bench/requests \
+BENCH_NEEDS = $(if $(filter-out log arbiter kubernetes jobs galera busy peers,$(BENCH_PARTS)),programs bed build/release/tests/bench/commits build/release/tests/bench/commits-libpq build/release/tests/bench/requests \
 		$(if $(or $(findstring node,$(DRIVERS)),$(if $(DRIVERS),,all)),build/node/node_modules/mysql2)) \
 	$(if $(filter kubernetes,$(BENCH_PARTS)),kube-ready) \
 	$(if $(filter jobs,$(BENCH_PARTS)),programs bed build/release/tests/bench/job_cycles) \
 	$(if $(filter busy,$(BENCH_PARTS)),programs bed $(if $(shell command -v sysbench),,/usr/bin/sysbench)) \
+	$(if $(filter peers,$(BENCH_PARTS)),programs bed build/tools/patroni) \
 	$(if $(filter arbiter galera,$(BENCH_PARTS)),programs bed) \
 	$(if $(filter log,$(BENCH_PARTS)),build/release/tests/bench/log build/releases/$(firstword $(RELEASES))/log)
 
-# ROUNDS=10; parts of it: SERVERS=mariadb,mysql,postgresql,postgresql_1mb PROFILES=lan,fast EVENTS=host_cut,... DRIVERS=c,pymysql,node,libpq,psycopg2 PARTS=events,cost,rest,log,gate,backup,archive,probe,arbiter,kubernetes,jobs,galera,addresses,ipv6,readers,busy LOADS=disk,... (of probe) or oltp,batch (of busy)
-bench: test-deps $(if $(filter-out log arbiter kubernetes jobs,$(BENCH_PARTS)),servers) ## how long clients wait in each event, what the commit rule and the programs cost, how fast the log and the gate are (ROUNDS=10, SERVERS= PROFILES= EVENTS= DRIVERS= PARTS= LOADS=)
+# ROUNDS=10; parts of it: SERVERS=mariadb,mysql,postgresql,postgresql_1mb PROFILES=lan,fast EVENTS=host_cut,... DRIVERS=c,pymysql,node,libpq,psycopg2 PARTS=events,cost,rest,log,gate,backup,archive,probe,arbiter,kubernetes,jobs,galera,addresses,ipv6,readers,busy,peers LOADS=disk,... (of probe) or oltp,batch (of busy)
+bench: test-deps $(if $(filter-out log arbiter kubernetes jobs peers,$(BENCH_PARTS)),servers) ## how long clients wait in each event, what the commit rule and the programs cost, how fast the log and the gate are (ROUNDS=10, SERVERS= PROFILES= EVENTS= DRIVERS= PARTS= LOADS=)
 	@$(MAKE) --no-print-directory VARIANT=release $(BENCH_NEEDS)
 	@exec $(AS_ROOT) $(PYTHON) tests/bench/bench.py --rounds $(or $(ROUNDS),10) $(if $(SERVERS),--servers $(SERVERS)) \
 		$(if $(PROFILES),--profiles $(PROFILES)) $(if $(EVENTS),--events $(EVENTS)) $(if $(DRIVERS),--drivers $(DRIVERS)) $(if $(PARTS),--parts $(PARTS)) $(if $(LOADS),--loads $(LOADS))

@@ -2,7 +2,7 @@
 the commit rule costs, what the programs cost at rest, and how fast the replicated log, the gate and backups are. Ends with tables for
 docs/figures.md. PARTS=probe: how long busy servers take to answer. PARTS=arbiter: an arbiter of 10,000 clusters. PARTS=kubernetes: the operator.
 PARTS=jobs: the job queue. PARTS=galera: a Galera cluster. PARTS=addresses: IPv6 beside IPv4, and readers whose replica fails.
-PARTS=busy: the events on a busy database.
+PARTS=busy: the events on a busy database. PARTS=peers: Patroni beside mha4rdb.
 
 Every round is printed; a round that fails, loses a row or leaves a connected client waiting for ever fails the bench. The gap is the
 writer's own: from its last acknowledged row before to its first after. Release build.
@@ -27,6 +27,7 @@ import galera  # noqa: E402
 import gate  # noqa: E402
 import jobs  # noqa: E402
 import kubernetes  # noqa: E402
+import peers  # noqa: E402
 import probe  # noqa: E402
 import replicated_log  # noqa: E402
 from bed import host  # noqa: E402
@@ -112,7 +113,7 @@ def main():
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
                            help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera, "
-                                "busy, unsynced (a part of cost), addresses (which is ipv6 and readers)")
+                                "busy, peers, unsynced (a part of cost), addresses (which is ipv6 and readers)")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None,
                            help="of `probe`, some of %s; of `busy`, some of %s" % (", ".join(probe.LOADS), ", ".join(busy.LOADS)))
@@ -166,6 +167,8 @@ def main():
             jobs.bench_jobs(options.rounds, options.seconds)
         if "galera" in options.parts:
             galera.bench_galera(options.events, options.rounds)
+        if "peers" in options.parts:
+            peers.bench_peers(options.events, options.rounds)
         if "kubernetes" in options.parts:
             kubernetes.bench_kubernetes(options.servers, options.events, options.rounds)
     except KeyboardInterrupt:
