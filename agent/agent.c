@@ -117,6 +117,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
         dbworker_stop(agent->worker);
     agent_pass_timeouts(agent);
     agent_pass_members(agent);
+    agent_pass_brake(agent);
     step_decide(&agent->step, &agent->tracer);
     agent_carry_out(agent);
     if (agent->vip)

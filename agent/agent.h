@@ -15,6 +15,7 @@
 
 #include <event2/event.h>
 
+#include "agent/cluster/brake.h"
 #include "agent/cluster/failing.h"
 #include "agent/cluster/former.h"
 #include "agent/cluster/settled.h"
@@ -71,6 +72,7 @@ struct agent {
     struct event *worker_timer;                     /* spawn the next worker */
     bool worker_killed;                             /* for it hangs */
     unsigned worker_probe_ms, worker_standstill_ms; /* the timeouts that it goes by; 0: its file's */
+    struct brake brake;
 
     struct rebuild_child *rebuild;
     char set_aside[GROUP_PATH_BYTES + 128]; /* where its errant transactions were last saved; "" */
@@ -170,6 +172,8 @@ void agent_spawn_worker(struct agent *agent);
 void agent_pass_timeouts(struct agent *agent);
 /* Directly after a step: the worker gets the data nodes' names, if they have changed. */
 void agent_pass_members(struct agent *agent);
+/* After agent_gather: the worker gets the delay that takeover_most_ms calls for. */
+void agent_pass_brake(struct agent *agent);
 
 /* ---- apply.c ---- */
 /* ERR_NOT_LEADER, ERR_BUSY. */

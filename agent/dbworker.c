@@ -25,6 +25,7 @@ struct waiting {
 enum waiting_slot { WAITING_REQUEST, WAITING_FENCE, WAITING_CHECK, WAITING_COUNT };
 
 struct dbworker {
+    unsigned brake_us;                        /* as last sent */
     char members[DBWORKER_REQUEST_BYTES_MAX]; /* as it was last told them, each with a line feed */
     struct dbworker_callbacks callbacks;
     void *context;
@@ -362,6 +363,17 @@ bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned stan
     timeouts.probe_timeout_ms = probe_ms;
     timeouts.standstill_timeout_ms = standstill_ms;
     return send_notice(worker, &timeouts.base);
+}
+
+bool dbworker_brake(struct dbworker *worker, unsigned delay_us)
+{
+    Mha__DbBrake brake = MHA__DB_BRAKE__INIT;
+
+    brake.delay_us = delay_us;
+    if (delay_us != worker->brake_us && !send_notice(worker, &brake.base))
+        return false;
+    worker->brake_us = delay_us;
+    return true;
 }
 
 bool dbworker_members(struct dbworker *worker, const char *const *names, size_t count)

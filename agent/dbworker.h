@@ -90,6 +90,8 @@ enum error_code dbworker_fence(struct dbworker *worker, const char *reason, uint
 bool dbworker_lease(struct dbworker *worker, uint64_t epoch, uint64_t deadline_us, bool paused);
 bool dbworker_watch(struct dbworker *worker, uint64_t interval_us, uint64_t duration_us);
 bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned standstill_ms);
+/* The delay of commits. Nothing is sent if the worker has the same. */
+bool dbworker_brake(struct dbworker *worker, unsigned delay_us);
 /* The data nodes. Nothing is sent if the worker has the same list. */
 bool dbworker_members(struct dbworker *worker, const char *const *names, size_t count);
 /* Fence (unless paused) and exit; seen as `exited`. */

@@ -126,6 +126,7 @@ static void complete_report(struct agent *agent)
     const char *failing = failing_operation(agent);
 
     agent->step.report.checks_made = agent->checks_made + 1;
+    agent->step.report.takeover_most_ms = agent->settings->takeover_most_ms;
     agent->step.report.makes_backups = agent->makes_backups;
     agent->step.report.failing = (char *)(failing ? failing : "");
 }

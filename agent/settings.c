@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/brake.h"
 #include "agent/settings_doubts.h"
 #include "db/server_place.h"
 
@@ -217,6 +218,21 @@ static void check_vip(struct config_file *file, const config_setting_t *root,
                     out->database.host);
 }
 
+static void check_takeover_bound(struct config_file *file, const config_setting_t *root,
+                                 const struct agent_settings *out)
+{
+    const config_setting_t *at = config_place(root, "takeover_most_ms");
+    const struct db_kind *kind = out->database.kind;
+
+    if (out->takeover_most_ms && kind->no_brake)
+        config_fail(file, at, "\"takeover_most_ms\" is not for %s: %s; remove it", kind->words.product,
+                    kind->no_brake);
+    else if (out->takeover_most_ms && out->takeover_most_ms < BRAKE_BOUND_MIN_MS)
+        config_fail(file, at,
+                    "\"takeover_most_ms\" is %u, too short to be held; write %d or more, or 0 for no bound",
+                    out->takeover_most_ms, BRAKE_BOUND_MIN_MS);
+}
+
 static void read_all(struct config_file *file, struct agent_settings *out)
 {
     static const char *const keys[] = {GROUP_SETTINGS_KEYS,
@@ -233,6 +249,7 @@ static void read_all(struct config_file *file, struct agent_settings *out)
                                        "database",
                                        "switchover_timeout_ms",
                                        "pause_length_ms",
+                                       "takeover_most_ms",
                                        "durability",
                                        "lag_most_ms",
                                        "rejoin",
@@ -262,6 +279,7 @@ static void read_all(struct config_file *file, struct agent_settings *out)
     read_vip(file, root, out);
     out->switchover_timeout_ms = config_get_unsigned(file, root, "switchover_timeout_ms", 10000, 100, 600000);
     out->pause_length_ms = config_get_unsigned(file, root, "pause_length_ms", 60000, 1000, 600000);
+    out->takeover_most_ms = config_get_unsigned(file, root, "takeover_most_ms", 0, 0, BRAKE_BOUND_MAX_MS);
     out->durability_available = read_choice(file, root, "durability", "quorum", "available");
     out->lag_most_ms = config_get_unsigned(file, root, "lag_most_ms", 10000, 0, 3600000);
     out->rejoin_auto = read_choice(file, root, "rejoin", "manual", "auto");
@@ -279,6 +297,7 @@ static void read_all(struct config_file *file, struct agent_settings *out)
         config_fail(file, config_place(root, "node"),
                     "Galera cuts a node's name after %d characters; choose a shorter one",
                     GALERA_NODE_NAME_MAX);
+    check_takeover_bound(file, root, out);
     check_nodes(file, root, out);
     check_accounts(file, root, out);
     for (unsigned i = 0; i < out->group.node_count; i++) {
@@ -336,6 +355,8 @@ static void agent_settings_describe(const struct agent_settings *settings,
              in_force->rejoin_auto ? "auto" : "manual");
     if (in_force->durability_available)
         text_add(out, "lag_most_ms=%u\n", dynamic_value(in_force, DYNAMIC_LAG_MAX_MS));
+    if (!settings->database.kind->no_brake)
+        text_add(out, "takeover_most_ms=%u\n", settings->takeover_most_ms);
 }
 
 enum error_code agent_settings_read(const char *path, struct agent_settings *out, struct error *err)

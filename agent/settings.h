@@ -34,7 +34,8 @@ struct agent_settings {
     unsigned lag_most_ms;           /* with "available": 0 .. 3600000, default 10000 */
     bool rejoin_auto;               /* "manual", the default, or "auto" */
     struct rebuild_settings rebuild;
-    unsigned pause_length_ms; /* 1000 .. 600000, default 60000 */
+    unsigned pause_length_ms;  /* 1000 .. 600000, default 60000 */
+    unsigned takeover_most_ms; /* cluster/brake.h; 0, the default: no bound */
     /* What is no reason not to start, "file:line: problem; remedy"; "": nothing */
     char mistake[ERROR_TEXT_BYTES];
 };

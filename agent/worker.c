@@ -132,6 +132,14 @@ void agent_pass_members(struct agent *agent)
         dbworker_members(agent->worker, names, count);
 }
 
+void agent_pass_brake(struct agent *agent)
+{
+    unsigned delay_us = brake_update(&agent->brake, &agent->step.input, agent->settings->takeover_most_ms);
+
+    if (agent->worker)
+        dbworker_brake(agent->worker, delay_us);
+}
+
 void agent_pass_timeouts(struct agent *agent)
 {
     const struct policy_settings *in_force = &agent->step.input.settings;

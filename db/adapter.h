@@ -15,6 +15,7 @@
  *   probe write      the probe's, for a statement that it does not wait for
  *   heartbeat write  the same, for writes that take waiting commits along
  *   housekeeping     is opened now and then, for slow work
+ *   brake            is open while commits are delayed
  *
  * No late statements (design, section 5): a statement that its caller has given up may still run in the
  * server. So before the first statement of the ops connection, before every opening, and in every fence, all
@@ -62,6 +63,7 @@ enum adapter_connection {
     CONN_HEARTBEAT_WRITE,
     CONN_HEARTBEAT_WRITE_LAST = CONN_HEARTBEAT_WRITE + 2,
     CONN_HOUSEKEEPING,
+    CONN_BRAKE,
     CONN_RECORD,  /* connected while the epoch record is restored */
     CONN_RESERVE, /* by which the others get a connection on a full server; of whichever thread needs one */
     CONN_COUNT
@@ -325,6 +327,12 @@ struct adapter_kind {
 
     /* Writes a row that is logged, as a client would: done once it is acknowledged. */
     enum error_code (*write_logged)(struct adapter *adapter, struct error *err);
+
+    /* ---- brake connection ---- */
+
+    /* From now on each commit waits about so long. 0: the server's own values are back, also those that an
+     * earlier worker has replaced. NULL: this kind has no sound way (db_kind.no_brake). */
+    enum error_code (*brake)(struct adapter *adapter, unsigned delay_us, struct error *err);
 
     /* ---- record connection ---- */
 

@@ -8,20 +8,25 @@
 
 #include "common/base/text.h"
 
+#define NO_BRAKE_IN_FILES                                                                               \
+    "it delays all commits only by a setting in its files, which would outlast a crash and a restart; " \
+    "synchronous_commit = remote_apply keeps the backlog short at all times"
+
 /* openGauss and what is made of it differ in the names of their programs; see db/opengauss/gauss.h. */
-#define GAUSS_KIND(kind, product_name, ctl)                                                                  \
-    {                                                                                                        \
-        .name = kind, .programs = "postgresql", .waits = DB_WAITS_NAMED, .data_nodes_max = 3,                \
-        .promotes_by_command = true, .replicates_without_account = true, .closes_by_stopping = true,         \
-        .begins_as_copy = true, .socket_prefix = ".s.PGSQL.", .port = 5432, .user_bytes_max = 63, .words = { \
-            .product = product_name,                                                                         \
-            .list_databases = "\\l",                                                                         \
-            .throw_received_away = ctl " build",                                                             \
-            .close_by_hand = "stop it, so that the agent starts it as a standby,",                           \
-            .acknowledging = "synchronous replication",                                                      \
-            .rebuild_by_hand = "stop its agent, dump what you need, run " ctl                                \
-                               " build -b full -M standby, stop the server, and start the agent"             \
-        }                                                                                                    \
+#define GAUSS_KIND(kind, product_name, ctl)                                                          \
+    {                                                                                                \
+        .name = kind, .programs = "postgresql", .waits = DB_WAITS_NAMED, .data_nodes_max = 3,        \
+        .promotes_by_command = true, .replicates_without_account = true, .closes_by_stopping = true, \
+        .begins_as_copy = true, .socket_prefix = ".s.PGSQL.", .port = 5432, .user_bytes_max = 63,    \
+        .no_brake = NO_BRAKE_IN_FILES, .words = {                                                    \
+            .product = product_name,                                                                 \
+            .list_databases = "\\l",                                                                 \
+            .throw_received_away = ctl " build",                                                     \
+            .close_by_hand = "stop it, so that the agent starts it as a standby,",                   \
+            .acknowledging = "synchronous replication",                                              \
+            .rebuild_by_hand = "stop its agent, dump what you need, run " ctl                        \
+                               " build -b full -M standby, stop the server, and start the agent"     \
+        }                                                                                            \
     }
 
 /* Names: MySQL takes 32 characters, MariaDB 128 (tried on 10.11; more is error 1470), PostgreSQL 63 bytes.
@@ -57,6 +62,7 @@ static const struct db_kind kinds[] = {
      .waits = DB_WAITS_NAMED,
      .closes_by_stopping = true,
      .holds_commits = true,
+     .no_brake = NO_BRAKE_IN_FILES,
      .slow_after_promotion = true,
      .has_children = true,
      .begins_as_copy = true,
@@ -72,6 +78,7 @@ static const struct db_kind kinds[] = {
     {.name = "galera",
      .mariadb = true,
      .galera = true,
+     .no_brake = "its own flow control bounds the backlog, by gcs.fc_limit",
      .replicates_without_account = true,
      .port = 3306,
      .user_bytes_max = 128,

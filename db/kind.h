@@ -54,8 +54,9 @@ struct db_kind {
     /* A longer one is refused, and nothing replicates. The agent starts all the same: a lone primary serves
      * without it. */
     unsigned replication_password_bytes_max;
-    bool copies_itself; /* a replica fetches a copy from its donor; else commands of agent.conf do */
-    bool streams_copy;  /* ... and one of them runs at the donor (rebuild.donate) */
+    bool copies_itself;   /* a replica fetches a copy from its donor; else commands of agent.conf do */
+    bool streams_copy;    /* ... and one of them runs at the donor (rebuild.donate) */
+    const char *no_brake; /* why takeover_most_ms is refused; NULL: its writers can be slowed */
     struct db_words words;
 };
 

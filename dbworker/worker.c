@@ -18,6 +18,8 @@ static void end_if_done(struct worker *worker)
 
     if (!why)
         return; /* worker_judge waits for the lease's end, or fences */
+    if (!worker_brake_lets_exit(worker))
+        return;
     log_notice("exiting: %s", why);
     if (memcmp(&worker->starts, &worker->starts_saved, sizeof worker->starts) != 0)
         start_note_save(&worker->starts, false);
@@ -85,6 +87,9 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
         break;
     case MHA__DB_REQUEST__BODY_MEMBERS:
         worker_take_members(worker, request->members);
+        break;
+    case MHA__DB_REQUEST__BODY_BRAKE:
+        worker->brake.wanted_us = request->brake->delay_us;
         break;
     case MHA__DB_REQUEST__BODY_FENCE:
         worker_fence(worker, request->fence->reason, request->id);
@@ -162,7 +167,7 @@ bool worker_start(struct worker *worker)
 {
     worker->lease_timer = timer_new(worker->base, on_lease_timer, worker);
     return worker->lease_timer && worker_fence_start(worker) && worker_request_start(worker) &&
-           worker_observe_start(worker);
+           worker_observe_start(worker) && worker_brake_start(worker);
 }
 
 /* What follows from the events of one turn of the loop: the end, the next operation, another probe. (A fence
@@ -178,6 +183,7 @@ static void go_on(struct worker *worker)
         if (probes)
             worker_probe(worker);
     } while (probes);
+    worker_keep_brake(worker);
 }
 
 bool worker_turn(struct worker *worker)

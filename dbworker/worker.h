@@ -12,6 +12,7 @@
  *                          open
  *   worker_disk.c          whether a closed server's disk writes
  *   worker_commits.c       how long writes wait for an acknowledgement
+ *   worker_brake.c         slows writers down
  *   worker_galera_state.c  a Galera server's phase, and its last Primary view
  *   worker_galera_stop.c   stops a Galera server
  *   worker_report.c        reports to the agent
@@ -121,6 +122,21 @@ struct commit_watch {
     uint64_t waits_since_us; /* commits wait, and it has not grown since; 0: they do not */
     uint64_t asked_us;       /* when the agent's own write began */
     uint64_t commit_us;      /* how long the last one took */
+    enum error_code code;
+    struct error error;
+};
+
+/* The delay of commits (worker_brake.c). */
+struct worker_brake {
+    struct task task;
+    struct timer *timer;
+    unsigned wanted_us;             /* by the agent */
+    unsigned in_force_us;           /* as last set */
+    bool released;                  /* for certain: the server has its own values */
+    uint64_t again_us;              /* the same job is not repeated before */
+    uint64_t exit_us;               /* the worker waits until then for the release; 0: it is not exiting */
+    char trouble[PROBE_TEXT_BYTES]; /* "": none */
+    unsigned job_us;                /* the job's argument and results */
     enum error_code code;
     struct error error;
 };
@@ -269,6 +285,7 @@ struct worker {
     struct fresh_login login;
     struct disk_probe disk;
     struct commit_watch commits;
+    struct worker_brake brake;
     struct worker_galera galera;
     /* periodic upkeep */
     struct task housekeeping_task;
@@ -378,6 +395,15 @@ bool worker_commits_start(struct worker *worker);
 /* After every probe. */
 void worker_see_commits(struct worker *worker);
 void worker_report_commits(const struct worker *worker, Mha__DbObservation *out);
+
+/* ---- worker_brake.c ---- */
+
+bool worker_brake_start(struct worker *worker);
+/* After every turn of the loop. */
+void worker_keep_brake(struct worker *worker);
+/* false: it is being released first, for a second at most. */
+bool worker_brake_lets_exit(struct worker *worker);
+void worker_report_brake(struct worker *worker, Mha__DbObservation *out);
 
 /* ---- worker_report.c ---- */
 

@@ -95,6 +95,7 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
     worker_report_refusal(worker, out);
     worker_report_disk(worker, out);
     worker_report_commits(worker, out);
+    worker_report_brake(worker, out);
     worker_report_galera(worker, out);
 }
 

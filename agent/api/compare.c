@@ -183,6 +183,7 @@ static const struct setting {
     {"heartbeat_ms", "", false, "how quickly a failure is noticed depends on which node is the leader"},
     {"election_ms", "", false, "how quickly a failure is noticed depends on which node is the leader"},
     {"lag_most_ms", "", false, "what a failover may lose depends on which node is promoted"},
+    {"takeover_most_ms", "", false, "how long a takeover may take depends on which node is the primary"},
     {"rejoin", "", false, "how a returning node rejoins depends on which node it is"},
     {"replication_tls", ", database", false, "whether replication is encrypted depends on the node"},
     {"sync_received", ", database", false,

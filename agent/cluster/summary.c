@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/brake.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/restore.h"
 #include "common/base/text.h"
@@ -180,5 +181,7 @@ void policy_summary(const struct policy_input *input, char *text, size_t size)
                  input->cannot_apply);
     else
         summarise(input, text, size);
+    if (!input->cannot_apply)
+        brake_describe(input, text, size);
     policy_describe_restore(input, text, size);
 }

@@ -66,6 +66,8 @@ static void add_replication(struct join_settings *all, const struct agent_settin
     add(all, "durability", "\"%s\"", settings->durability_available ? "available" : "quorum");
     if (settings->durability_available)
         add(all, "lag_most_ms", "%u", settings->lag_most_ms);
+    if (settings->takeover_most_ms) /* else left out, as an older host does not know it */
+        add(all, "takeover_most_ms", "%u", settings->takeover_most_ms);
     add(all, "database.replication_user", "\"%s\"", settings->database.replication_user);
     add(all, "database.replication_tls", "%s", settings->database.replication_tls ? "true" : "false");
     if (settings->database.unsynced) /* only then: an older host does not know the key */

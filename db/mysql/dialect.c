@@ -98,6 +98,9 @@ static const struct row rows[] = {
     /* max_user_connections does not bind who has CONNECTION ADMIN. */
     {STATEMENT_LIMITS_ASK, MARIADB, "SELECT @@global.max_connections, 0"},
     {STATEMENT_CONNECTED, MARIADB, "SHOW GLOBAL STATUS LIKE 'Threads_connected'"},
+    {STATEMENT_VARIABLE_ASK, MARIADB, "SELECT @@global.$1"},
+    {STATEMENT_VARIABLE_SWAP, MARIADB,
+     "SET GLOBAL $1 = CAST(IF(@@global.$1 = $2, $3, @@global.$1) AS UNSIGNED)"},
     {STATEMENT_LIMITS_SWAP, MARIADB,
      "SET GLOBAL max_connections = IF(@@global.max_connections = $1, $2, @@global.max_connections)"},
 
@@ -419,6 +422,9 @@ static const struct row rows[] = {
 
     {STATEMENT_LIMITS_ASK, MYSQL, "SELECT @@global.max_connections, @@global.max_user_connections"},
     {STATEMENT_CONNECTED, MYSQL, "SHOW GLOBAL STATUS LIKE 'Threads_connected'"},
+    {STATEMENT_VARIABLE_ASK, MYSQL, "SELECT @@global.$1"},
+    {STATEMENT_VARIABLE_SWAP, MYSQL,
+     "SET GLOBAL $1 = CAST(IF(@@global.$1 = $2, $3, @@global.$1) AS UNSIGNED)"},
     {STATEMENT_LIMITS_SWAP, MYSQL,
      "SET GLOBAL max_connections = CAST(IF(@@global.max_connections = $1, $2, @@global.max_connections) AS "
      "UNSIGNED), GLOBAL "

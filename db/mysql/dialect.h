@@ -32,7 +32,9 @@ enum statement {
     STATEMENT_SESSION_SETUP,
     STATEMENT_LIMITS_ASK, /* max_connections; and max_user_connections where it binds us, else 0 */
     STATEMENT_CONNECTED,
-    STATEMENT_LIMITS_SWAP, /* each of the two from what to what, unless somebody else has changed it */
+    STATEMENT_LIMITS_SWAP,   /* each of the two from what to what, unless somebody else has changed it */
+    STATEMENT_VARIABLE_ASK,  /* the global number $1 */
+    STATEMENT_VARIABLE_SWAP, /* ... from $2 to $3, unless somebody else has changed it */
     /* probing */
     STATEMENT_VARIABLES,
     STATEMENT_OWNED,

@@ -306,6 +306,7 @@ const struct adapter_kind adapter_mariadb = {
     .write_closed = mariadb_write_closed,
     .diagnose = mariadb_diagnose,
     .fence = mariadb_fence,
+    .brake = sql_brake,
     .intruder = "SHOW BINLOG EVENTS shows the statement, and `mhactl check` names the accounts that may "
                 "write under read_only",
     .expel = mariadb_expel,

@@ -344,6 +344,7 @@ const struct adapter_kind adapter_mysql = {
     .diagnose = mysqld_diagnose,
     .prepare_fence = mysqld_prepare_fence,
     .fence = mysqld_fence,
+    .brake = sql_brake,
     .intruder = "SHOW BINLOG EVENTS, or mysqlbinlog --include-gtids, shows the statement",
     .operations = {[DB_OP_CLOSE] = sql_close,
                    [DB_OP_FREEZE] = mysqld_freeze,

@@ -13,6 +13,7 @@
 
 #include "db/adapter.h"
 #include "db/mysql/session.h"
+#include "db/mysql/sql_brake.h"
 #include "db/position/position.h"
 
 /* What a variable must be, and why. */
@@ -195,6 +196,7 @@ struct adapter {
     const struct db_settings *settings;
     struct sessions list;
     struct session sessions[CONN_COUNT];
+    struct sql_brake brake;
     struct round probe;        /* the probe connection's */
     char log_end[512];         /* the log connection's last result */
     unsigned log_end_missing;  /* so many answers in a row named a place that the log's file does not have */

@@ -413,7 +413,7 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
     }
     code = sql_fresh_login(adapter, session, code == ERR_OK ? password : NULL, out, err);
     if (code == ERR_OK && session_connected(session) && request->configuration) {
-        code = sql_read_configuration(session, request->configuration, err);
+        code = sql_read_configuration(adapter, session, request->configuration, err);
     } else if (code == ERR_OK && session_connected(session)) {
         bool is_source = false;
 

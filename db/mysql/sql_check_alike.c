@@ -19,6 +19,7 @@ struct reading {
     char *report;
     struct text *text;
     const char *printed;
+    struct adapter *adapter; /* with `text` */
 };
 
 static enum catalogue_server server_of(const struct session *session)
@@ -29,13 +30,16 @@ static enum catalogue_server server_of(const struct session *session)
 static void take_setting(void *context, MYSQL_ROW row)
 {
     const struct reading *reading = context;
+    char own[24];
 
     if (!row[0] || !row[1])
         return;
     if (reading->report)
         catalogue_report(reading->server, row[0], row[1], reading->report);
     else
-        configuration_add_setting(reading->text, reading->server, row[0], row[1], sql_truth(row[2]));
+        configuration_add_setting(reading->text, reading->server, row[0],
+                                  sql_brake_own_value(reading->adapter, row[0], row[1], own, sizeof own),
+                                  sql_truth(row[2]));
 }
 
 enum error_code sql_report_settings(struct session *session, struct db_findings *out, struct error *err)
@@ -54,9 +58,10 @@ enum error_code sql_report_settings(struct session *session, struct db_findings 
     return session_ask_rows(session, STATEMENT_PLUGIN_OPTIONS, NO_ARGUMENTS, take_setting, &reading, err);
 }
 
-enum error_code sql_read_configuration(struct session *session, struct text *configuration, struct error *err)
+enum error_code sql_read_configuration(struct adapter *adapter, struct session *session,
+                                       struct text *configuration, struct error *err)
 {
-    struct reading reading = {.server = server_of(session), .text = configuration};
+    struct reading reading = {.server = server_of(session), .text = configuration, .adapter = adapter};
     enum error_code code =
         session_ask_rows(session, STATEMENT_ALL_VARIABLES, NO_ARGUMENTS, take_setting, &reading, err);
 

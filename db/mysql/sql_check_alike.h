@@ -10,8 +10,8 @@
 /* Fills out->settings. */
 enum error_code sql_report_settings(struct session *session, struct db_findings *out, struct error *err);
 /* Adds to a db/configuration.h. */
-enum error_code sql_read_configuration(struct session *session, struct text *configuration,
-                                       struct error *err);
+enum error_code sql_read_configuration(struct adapter *adapter, struct session *session,
+                                       struct text *configuration, struct error *err);
 /* Names the compared settings, and a few sizes, for which the option files have a new value. `printed`: the
  * server's --print-defaults. */
 enum error_code sql_check_pending(struct session *session, const char *printed, struct db_findings *out,

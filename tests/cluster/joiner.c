@@ -1,4 +1,4 @@
-/* joiner HOST CODE settings|enter NAME ADDRESS data|arbiter [KIND [old]]: one question of a new host, as `mhactl
+/* joiner HOST CODE settings|configuration|enter NAME ADDRESS data|arbiter [KIND [old]]: one question of a new host, as `mhactl
  * join` asks it, without anything done on this host. Prints the answer as JSON; exit status 1: there was
  * none, and why is on standard error. */
 #include <jansson.h>
@@ -22,6 +22,8 @@ int main(int argc, char **argv)
     request.knows_vips = argc <= 8;
     request.step =
         strcmp(argv[3], "enter") == 0 ? MHA__JOIN_STEP__JOIN_STEP_ENTER : MHA__JOIN_STEP__JOIN_STEP_SETTINGS;
+    if (strcmp(argv[3], "configuration") == 0)
+        request.step = MHA__JOIN_STEP__JOIN_STEP_CONFIGURATION;
     request.name = argv[4];
     request.address = argv[5];
     request.arbiter = strcmp(argv[6], "arbiter") == 0;
@@ -42,11 +44,12 @@ int main(int argc, char **argv)
     for (size_t i = 0; i < reply->n_other_vips; i++)
         json_array_append_new(
             vips, json_pack("[s b]", reply->other_vips[i]->address, reply->other_vips[i]->reader));
-    answer = json_pack("{s:s s:b s:s s:s s:o s:o s:s s:s s:s s:s s:b s:o}", "error", reply->error, "again",
-                       reply->again, "cluster", reply->cluster, "key", reply->key, "nodes", nodes, "settings",
-                       settings, "vip", reply->vip, "server_kind", reply->server_kind, "agent_password",
-                       reply->agent_password, "replication_password", reply->replication_password, "member",
-                       reply->member, "other_vips", vips);
+    answer =
+        json_pack("{s:s s:b s:s s:s s:o s:o s:s s:s s:s s:s s:b s:o s:s}", "error", reply->error, "again",
+                  reply->again, "cluster", reply->cluster, "key", reply->key, "nodes", nodes, "settings",
+                  settings, "vip", reply->vip, "server_kind", reply->server_kind, "agent_password",
+                  reply->agent_password, "replication_password", reply->replication_password, "member",
+                  reply->member, "other_vips", vips, "configuration", reply->configuration);
     json_dumpf(answer, stdout, 0);
     json_decref(answer);
     mha__join_reply__free_unpacked(reply, NULL);

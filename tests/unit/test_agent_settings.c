@@ -324,6 +324,18 @@ static void test_mysql_mistakes(void)
     good[13] = kind;
 }
 
+static void test_takeover_bound(void)
+{
+    struct agent_settings settings;
+    struct error err = {0};
+
+    CU_ASSERT_EQUAL(read_with(0, NULL, &settings, &err), ERR_OK);
+    CU_ASSERT_EQUAL(settings.takeover_most_ms, 0);
+    CU_ASSERT_EQUAL(read_with(13, "takeover_most_ms = 1000;", &settings, &err), ERR_OK);
+    CU_ASSERT_EQUAL(settings.takeover_most_ms, 1000);
+    expect(13, "takeover_most_ms = 5;", "write 1000 or more, or 0 for no bound");
+}
+
 static void test_rebuilds_of_postgresql(void)
 {
     const char *kind = good[13], *place = good[14], *start = good[17];
@@ -336,6 +348,8 @@ static void test_rebuilds_of_postgresql(void)
     CU_ASSERT_EQUAL(read_with(13, "rejoin = \"auto\"; rebuild = { receive = \"r\"; };", &settings, &err),
                     ERR_OK);
     expect(13, "rejoin = \"auto\";", "needs the command \"receive\"");
+    expect(13, "takeover_most_ms = 2000;", "remote_apply keeps the backlog short at all times; remove it");
+    CU_ASSERT_EQUAL(read_with(13, "takeover_most_ms = 0;", &settings, &err), ERR_OK);
     expect(13, "rebuild = { donate = \"d\"; receive = \"r\"; };", "remove \"donate\"");
     good[13] = kind;
     good[14] = place;
@@ -450,6 +464,7 @@ int main(void)
     CU_add_test(suite, "names of accounts that are too long", test_long_accounts);
     CU_add_test(suite, "a node's account that is the agent's", test_account_of_the_agent);
     CU_add_test(suite, "MySQL copies itself", test_mysql_mistakes);
+    CU_add_test(suite, "the bound on a takeover", test_takeover_bound);
     CU_add_test(suite, "rebuilds of PostgreSQL", test_rebuilds_of_postgresql);
     CU_add_test(suite, "the files that it names", test_files_around_it);
     CU_basic_set_mode(CU_BRM_VERBOSE);
