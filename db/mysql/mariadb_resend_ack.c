@@ -10,13 +10,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/ip_address.h"
 #include "db/mysql/connection.h"
 #include "db/mysql/mariadb.h"
 
 #ifdef MARIADB_BASE_VERSION
 #include <mariadb_rpl.h>
-
-#include "common/base/ip_address.h"
 #endif
 
 #define DIAL_S 2u
