@@ -61,7 +61,7 @@ def begin(make_cluster, monkeypatch):
         primary = cluster.begin()
         old = cluster.old = copy.copy(cluster)
         if ends_at != VIP:
-            cluster.vip = ends_at
+            cluster.vip = old.vip = ends_at
             with monkeypatch.context() as patch:  # the first watcher alone tries to write
                 patch.setattr(cluster, "port", 1)
                 patch.setattr(cluster, "pace_ms", 10000)
