@@ -118,7 +118,7 @@ class Operator:
         pause = "mhactl pause && " if "in mhactl pause" in notes else ""
         self.run(node, pause + "systemctl restart " + unit)
         if pause:
-            wait_for("its agent is back", lambda: (self.cluster.status(node) or {}).get("quorum"), 30)
+            wait_for("its agent knows the leader again", lambda: (self.cluster.status(node) or {}).get("leader"), 30)
             self.run(node, "mhactl resume")
 
     # -- commands --
