@@ -178,8 +178,7 @@ static int carry_out(struct address *address, const struct lease_step *step)
     case LEASE_ADD:
         hearing_accept(address->hearings, address->number);
         address->settling = is_v6(address);
-        return netlink_put(address->netlink, address->index, &address->settings->address,
-                           address->settings->prefix_length, step->lifetime_s, address->number);
+        /* fall through */
     case LEASE_REFRESH:
         return netlink_put(address->netlink, address->index, &address->settings->address,
                            address->settings->prefix_length, step->lifetime_s, address->number);

@@ -22,14 +22,6 @@ static int attach(int socket, struct sock_filter *program, unsigned short length
     return setsockopt(socket, SOL_SOCKET, SO_ATTACH_FILTER, &fprog, sizeof fprog) < 0 ? errno : 0;
 }
 
-static uint32_t word_of(const struct hearing *hearing, unsigned number)
-{
-    uint32_t word;
-
-    memcpy(&word, hearing->address.bytes + 4 * number, sizeof word);
-    return ntohl(word);
-}
-
 #define IS(value) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 1, 0), BPF_STMT(BPF_RET | BPF_K, 0)
 #define LOAD(width, offset) BPF_STMT(BPF_LD | (width) | BPF_ABS, offset)
 
@@ -41,10 +33,10 @@ static int filter(const struct hearing *hearing)
                              v6_header = BPF_STMT(BPF_LDX | BPF_IMM, 40);
     /* clang-format off */
     struct sock_filter program[] = {
-        LOAD(BPF_W, v6 ? 36 : 16), IS(word_of(hearing, v6 ? 3 : 0)), /* the destination; IPv4's four times */
-        LOAD(BPF_W, v6 ? 32 : 16), IS(word_of(hearing, v6 ? 2 : 0)),
-        LOAD(BPF_W, v6 ? 28 : 16), IS(word_of(hearing, v6 ? 1 : 0)),
-        LOAD(BPF_W, v6 ? 24 : 16), IS(word_of(hearing, 0)),
+        LOAD(BPF_W, v6 ? 36 : 16), IS(ip_address_word(&hearing->address, v6 ? 3 : 0)), /* the destination; IPv4's four times */
+        LOAD(BPF_W, v6 ? 32 : 16), IS(ip_address_word(&hearing->address, v6 ? 2 : 0)),
+        LOAD(BPF_W, v6 ? 28 : 16), IS(ip_address_word(&hearing->address, v6 ? 1 : 0)),
+        LOAD(BPF_W, v6 ? 24 : 16), IS(ip_address_word(&hearing->address, 0)),
         LOAD(BPF_B, v6 ? 6 : 9), IS(IPPROTO_TCP),
         LOAD(BPF_W, SKF_AD_OFF + SKF_AD_PKTTYPE), IS(PACKET_HOST),
         v6 ? v6_header : v4_header, /* its length */

@@ -29,6 +29,11 @@ const Mha__VipState *policy_vip_without_link(const Mha__VipState *vip)
     return NULL;
 }
 
+bool policy_vip_is_usable(const Mha__VipState *vip)
+{
+    return vip && vip->link_up && !vip->trouble[0] && !policy_vip_without_link(vip);
+}
+
 const char *policy_vip_lacking(const Mha__VipState *vip, const Mha__VipState *wanted)
 {
     for (size_t i = 0; wanted && i < wanted->n_additional; i++) {

@@ -33,7 +33,7 @@ static bool could_serve_promptly(const struct policy_input *input, const struct 
     const Mha__DbObservation *db = policy_fresh_db(input, node);
     const Mha__VipState *vip = node->report ? node->report->vip : NULL;
 
-    if (input->settings.has_vip && (!vip || !vip->link_up || vip->trouble[0] || policy_vip_without_link(vip)))
+    if (input->settings.has_vip && !policy_vip_is_usable(vip))
         return false;
     return db && (db->drained || (db->applying && !db->applier_delay_s && db->lag_ms <= PROMPT_LAG_MS));
 }

@@ -185,8 +185,7 @@ unsigned galera_rank(const struct policy_input *input, const struct policy_node 
 {
     const Mha__GaleraState *state = galera_state(input, node);
     const Mha__VipState *vip = node->report ? node->report->vip : NULL;
-    unsigned addressable = !input->settings.has_vip ||
-                           (vip && vip->link_up && !vip->trouble[0] && !policy_vip_without_link(vip));
+    unsigned addressable = !input->settings.has_vip || policy_vip_is_usable(vip);
     unsigned ready = state && galera_state_is_ready(state);
 
     return (2 * addressable + ready) * (PRIORITY_MAX + 1) + policy_priority(input, node);

@@ -22,16 +22,6 @@ static bool is_absent(const struct ip_address *address)
     return absent;
 }
 
-static unsigned length_of(const struct sockaddr *netmask)
-{
-    struct ip_address mask = ip_address_from_socket(netmask);
-    unsigned length = 0;
-
-    for (unsigned i = 0; i < ip_address_size(&mask); i++)
-        length += (unsigned)__builtin_popcount(mask.bytes[i]);
-    return length;
-}
-
 bool vip_place_find(const char *address, struct vip_place *out)
 {
     struct ip_address wanted;
@@ -48,7 +38,7 @@ bool vip_place_find(const char *address, struct vip_place *out)
             continue;
         snprintf(out->interface, sizeof out->interface, "%.*s", (int)strcspn(entry->ifa_name, ":"),
                  entry->ifa_name);
-        out->prefix_length = length_of(entry->ifa_netmask);
+        out->prefix_length = ip_address_mask_length(entry->ifa_netmask);
     }
     freeifaddrs(list);
     return found;

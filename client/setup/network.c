@@ -89,16 +89,6 @@ bool network_is_for_all(const struct ip_address *address, unsigned prefix)
 
 /* ---- the kernel ---- */
 
-unsigned network_mask_length(const struct sockaddr *mask)
-{
-    struct ip_address bits = ip_address_from_socket(mask);
-    unsigned length = 0;
-
-    for (unsigned i = 0; i < ip_address_size(&bits); i++)
-        length += (unsigned)__builtin_popcount(bits.bytes[i]);
-    return length;
-}
-
 struct ip_address network_source(const struct ip_address *toward)
 {
     struct sockaddr_storage to, own = {0};
@@ -161,7 +151,7 @@ enum error_code network_read(struct network *network, struct error *err)
     for (const struct ifaddrs *at = all; at && network->addresses; at = at->ifa_next) {
         struct own_address *own = &network->addresses[network->count];
         own->address = ip_address_from_socket(at->ifa_addr);
-        own->prefix = network_mask_length(at->ifa_netmask);
+        own->prefix = ip_address_mask_length(at->ifa_netmask);
         network_name_interface(at->ifa_name, own->interface, sizeof own->interface);
         network->count += own->address.family != 0;
     }

@@ -47,7 +47,5 @@ const struct own_address *network_choose(const struct network *network, const st
 void network_name_interface(const char *label, char *out, size_t size);
 /* The network or broadcast address of IPv4, or the routers' anycast address of IPv6. */
 bool network_is_for_all(const struct ip_address *address, unsigned prefix);
-/* Of a mask as getifaddrs(3) gives it. */
-unsigned network_mask_length(const struct sockaddr *mask);
 
 #endif

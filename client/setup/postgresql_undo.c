@@ -3,10 +3,10 @@
 #include <unistd.h>
 
 #include "client/setup/certificate.h"
-#include "client/setup/network.h"
 #include "client/setup/postgresql.h"
 #include "common/base/edit.h"
 #include "common/base/secret.h"
+#include "db/own_address.h"
 
 #define IN_AUTO_CONF "sourcefile LIKE '%/postgresql.auto.conf'"
 
@@ -81,17 +81,6 @@ void postgresql_plan_close(struct setup_plan *plan)
     plan_add_command(plan, STEP_COMMAND, "restart the server", "systemctl restart %s", plan->host.unit);
 }
 
-static bool is_own_address(const char *text)
-{
-    struct ip_address address;
-    struct network network;
-    bool found = network_read(&network, NULL) == ERR_OK && ip_address_parse(text, &address) &&
-                 network_find(&network, &address);
-
-    network_free(&network);
-    return found;
-}
-
 /* Does the cluster go on without this host? Its slot there is left to the agent, because a successor of the
  * same name may be using it. */
 static bool find_primary(struct setup_plan *plan, const char *conf)
@@ -106,7 +95,7 @@ static bool find_primary(struct setup_plan *plan, const char *conf)
         return false;
     login->port = plan->host.port;
     secret_keep(login->password);
-    return !is_own_address(login->address) &&
+    return !own_address(login->address) &&
            server_ask_primary(&plan->host, login, "", NULL, &(struct error){0}) == ERR_OK;
 }
 

@@ -19,7 +19,7 @@ static bool read_addresses(const char *interface, const struct ip_address *wante
         return false;
     for (const struct ifaddrs *at = all; at; at = at->ifa_next) {
         struct ip_address address = ip_address_from_socket(at->ifa_addr);
-        unsigned prefix = network_mask_length(at->ifa_netmask);
+        unsigned prefix = ip_address_mask_length(at->ifa_netmask);
         char name[IFNAMSIZ];
 
         network_name_interface(at->ifa_name, name, sizeof name);

@@ -89,6 +89,16 @@ struct ip_address ip_address_from_socket(const struct sockaddr *socket)
     return (struct ip_address){0};
 }
 
+unsigned ip_address_mask_length(const struct sockaddr *mask)
+{
+    struct ip_address bits = ip_address_from_socket(mask);
+    unsigned length = 0;
+
+    for (unsigned i = 0; i < ip_address_size(&bits); i++)
+        length += (unsigned)__builtin_popcount(bits.bytes[i]);
+    return length;
+}
+
 socklen_t ip_address_to_socket(const struct ip_address *address, unsigned port, struct sockaddr_storage *out)
 {
     struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons((uint16_t)port)};
@@ -108,6 +118,14 @@ socklen_t ip_address_to_socket(const struct ip_address *address, unsigned port, 
 unsigned ip_address_size(const struct ip_address *address)
 {
     return address->family == AF_INET6 ? 16 : address->family == AF_INET ? 4 : 0;
+}
+
+uint32_t ip_address_word(const struct ip_address *address, unsigned number)
+{
+    uint32_t word;
+
+    memcpy(&word, address->bytes + 4 * number, sizeof word);
+    return ntohl(word);
 }
 
 bool ip_address_equal(const struct ip_address *a, const struct ip_address *b)

@@ -32,10 +32,14 @@ const char *ip_address_print(const struct ip_address *address, char out[IP_ADDRE
 struct ip_address ip_address_from_bytes(int family, const void *bytes);
 /* NULL, or another family, gives no address. */
 struct ip_address ip_address_from_socket(const struct sockaddr *socket);
+/* The prefix length of a mask as getifaddrs(3) gives it; 0 for NULL. */
+unsigned ip_address_mask_length(const struct sockaddr *mask);
 /* Returns the length for bind(2) and connect(2). */
 socklen_t ip_address_to_socket(const struct ip_address *address, unsigned port, struct sockaddr_storage *out);
 
 unsigned ip_address_size(const struct ip_address *address); /* bytes: 4, 16; 0 for no address */
+/* Its 32-bit word `number` (0 to 3) in host order, as a packet filter compares it. */
+uint32_t ip_address_word(const struct ip_address *address, unsigned number);
 bool ip_address_equal(const struct ip_address *a, const struct ip_address *b);
 /* How many leading bits are the same; 0 between families. */
 unsigned ip_address_common_bits(const struct ip_address *a, const struct ip_address *b);

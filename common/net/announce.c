@@ -38,14 +38,6 @@ static bool is_v6(const struct announce *announce)
     return announce->address.family == AF_INET6;
 }
 
-static uint32_t word_of(const struct announce *announce, unsigned number)
-{
-    uint32_t word;
-
-    memcpy(&word, announce->address.bytes + 4 * number, sizeof word);
-    return ntohl(word);
-}
-
 /* Three instructions. A load beyond the end of a short packet drops it too. */
 #define REQUIRE(width, offset, value)                                                               \
     BPF_STMT(BPF_LD | (width) | BPF_ABS, offset), BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 1, 0), \
@@ -55,17 +47,17 @@ static uint32_t word_of(const struct announce *announce, unsigned number)
 static int attach_filter(const struct announce *announce)
 {
     struct sock_filter arp[] = {
-        REQUIRE(BPF_W, offsetof(struct arp_packet, sender), word_of(announce, 0)),
+        REQUIRE(BPF_W, offsetof(struct arp_packet, sender), ip_address_word(&announce->address, 0)),
         REQUIRE(BPF_W, offsetof(struct arp_packet, hardware), ARPHRD_ETHER << 16 | ETH_P_IP),
         BPF_STMT(BPF_RET | BPF_K, sizeof(struct arp_packet)),
     };
     struct sock_filter ndp[] = {
         REQUIRE(BPF_H, offsetof(struct ndp_packet, ip.ip6_nxt), IPPROTO_ICMPV6 << 8 | NDP_HOPS),
         REQUIRE(BPF_H, offsetof(struct ndp_packet, icmp), ND_NEIGHBOR_ADVERT << 8),
-        REQUIRE(BPF_W, offsetof(struct ndp_packet, target), word_of(announce, 0)),
-        REQUIRE(BPF_W, offsetof(struct ndp_packet, target) + 4, word_of(announce, 1)),
-        REQUIRE(BPF_W, offsetof(struct ndp_packet, target) + 8, word_of(announce, 2)),
-        REQUIRE(BPF_W, offsetof(struct ndp_packet, target) + 12, word_of(announce, 3)),
+        REQUIRE(BPF_W, offsetof(struct ndp_packet, target), ip_address_word(&announce->address, 0)),
+        REQUIRE(BPF_W, offsetof(struct ndp_packet, target) + 4, ip_address_word(&announce->address, 1)),
+        REQUIRE(BPF_W, offsetof(struct ndp_packet, target) + 8, ip_address_word(&announce->address, 2)),
+        REQUIRE(BPF_W, offsetof(struct ndp_packet, target) + 12, ip_address_word(&announce->address, 3)),
         BPF_STMT(BPF_RET | BPF_K, sizeof(struct arp_packet)),
     };
     struct sock_fprog program = {.len = (is_v6(announce) ? sizeof ndp : sizeof arp) / sizeof arp[0],
