@@ -164,9 +164,9 @@ void agent_follow_vip(struct agent *agent);
 void agent_check_vip(struct agent *agent, struct vip_editor *editor, const char *address, bool in_service);
 
 /* ---- worker.c ---- */
-/* Unless one is there, or a rebuild has the database. */
 /* Before the first dbworker: reads the note of sync_received = false, or writes it. ERR_IO: it cannot. */
 enum error_code agent_note_unsynced(struct agent *agent, struct error *err);
+/* Unless one is there, or a rebuild has the database. */
 void agent_spawn_worker(struct agent *agent);
 /* After agent_gather: the worker gets the timeouts in force, if they are not those that it has. */
 void agent_pass_timeouts(struct agent *agent);

@@ -273,7 +273,7 @@ uint64_t address_run(struct address *address, bool may_leave)
                    lease->epoch);
     address->facts.epoch = lease->epoch;
     address->facts.deadline_us = lease->deadline_us;
-    /* Who is told that it is here may connect at once. Under a live lease nothing else depends on it. */
+    /* Clients may connect as soon as it is reported. Under a live lease nothing else depends on that. */
     address->facts.held = lease->held && !(address->settling && lease->deadline_us && lease->link_up);
     address->facts.there = lease->there;
     address->facts.link_up = lease->link_up;

@@ -231,8 +231,8 @@ static bool serve(void)
     }
 }
 
-/* The addresses go, and the agent is told so. false: the kernel refuses; then its own lifetime removes
- * them. */
+/* Removes the addresses and reports that to the agent. false: the kernel refused, and will remove them when
+ * their lifetimes end. */
 static bool stop(void)
 {
     bool held = true;

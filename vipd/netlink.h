@@ -1,8 +1,8 @@
 /* netlink.h - the kernel's addresses and links, through rtnetlink (rtnetlink(7)).
  *
  * libnl builds each request in one message that is made at the start, and parses the answers in one static
- * buffer, so nothing allocates afterwards. rtnetlink
- * carries a request out inside sendto(2): a call returns when the address is there or gone.
+ * buffer, so nothing allocates afterwards. rtnetlink carries a request out inside sendto(2): a call returns
+ * when the address is there or gone.
  *
  * Addresses are added with a valid lifetime (IFA_CACHEINFO), after which the kernel itself removes them, and
  * marked with NETLINK_PROTOCOL_MARK (IFA_PROTO, from Linux 5.18 on; older kernels ignore it, and there a
@@ -74,7 +74,9 @@ int netlink_dump(struct netlink *netlink, const struct netlink_callbacks *callba
 /* `ipv6_errno` as it is now: the kernel tells of no change. */
 int netlink_check_ipv6(struct netlink *netlink, int index);
 
-/* Adds it, or gives it a new lifetime if it is there. Returns 0 or the kernel's errno. `number` differs for each address, and keeps its route apart from those of the others in its subnet, which have other lifetimes. */
+/* Adds it, or gives it a new lifetime if it is there. Returns 0 or the kernel's errno. `number` differs
+ * for each address, and keeps its route apart from those of the others in its subnet, which have other
+ * lifetimes. */
 int netlink_put(struct netlink *netlink, int index, const struct ip_address *address, unsigned prefix_length,
                 uint32_t lifetime_s, unsigned number);
 /* Removes it under whatever prefix length; 0 if it is not there now. `removed` is raised for each time. */

@@ -58,7 +58,7 @@ def long_query(cluster):
         # Or its kernel would send the query again, and be refused by the next holder.
         wait_for("the query is acknowledged", lambda: not any(fcntl.ioctl(sock, termios.TIOCOUTQ, bytes(4))))
         yield
-        wait_for("the waiting client is told", lambda: reaches("closed"), 15)
+        wait_for("the waiting client is disconnected", lambda: reaches("closed"), 15)
 
 
 def test_the_route_follows_the_primary(make_routed):

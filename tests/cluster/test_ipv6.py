@@ -100,7 +100,7 @@ def test_addresses_in_other_spellings(make_cluster, kind):
         return own and own[0]["role"] == "replica" and not own[0]["waiting_for"]
 
     wait_for("its agent has nothing left to do", at_rest)
-    assert primary.server.senders() == senders, "it was told to follow anew"
+    assert primary.server.senders() == senders, "its replication was restarted"
     wait_for("the check finds nothing", lambda: not [f for f in check(cluster, primary) if f["fatal"]])
     hand_over(cluster, replica, primary)
     assert cluster.judge() == []

@@ -114,7 +114,7 @@ struct cluster_config {
     bool shared_account; /* replicas connect by one account: who acknowledges cannot be told apart */
     bool available;      /* durability: a failover may lose what is younger than ... */
     uint64_t lag_most_us;
-    bool rejoin_auto;   /* who holds something alone is rebuilt by itself */
+    bool rejoin_auto;   /* a node with errant transactions is rebuilt automatically */
     bool tells_backlog; /* dbworkers predict for how long an applier is held */
     bool has_vip;
     bool has_additional, readers_fall_back;

@@ -132,7 +132,7 @@ def test_many_connections_of_the_peer_are_served_and_the_oldest_gives_way(net, v
     with pytest.raises(ConnectionError):
         agents[0].query()
     agents[1].lease_for(1, 5000)
-    assert agents[40].until(lambda state: state.held).id == 0, "everyone is told"
+    assert agents[40].until(lambda state: state.held).id == 0, "every connection gets the new state"
 
 
 def test_second_vipd_on_the_same_socket_is_refused(net, vipd):

@@ -44,7 +44,7 @@ struct server {
     vipd_set listed;
     struct connection connections[CONNECTIONS_MAX];
     unsigned turn;         /* the connection that is read first */
-    uint64_t complaint_us; /* of the last line about strangers, and about packets that are no requests */
+    uint64_t complaint_us; /* when an unauthorised user or an invalid packet was last logged */
     unsigned complaints;   /* since then */
 };
 
