@@ -42,8 +42,8 @@ SUITES = {
     "mysql": ("db/",),  # without the cases on PostgreSQL and openGauss
     "postgres": ("db/",),  # without those on MariaDB and MySQL
     "rebuild": ("rebuild/", "cluster/scenarios/test_rejoin.py", "cluster/test_operator.py::test_rebuild_"),
-    "vipd": ("vip/", "cluster/test_vip_set.py", "cluster/test_idle_clients.py", "cluster/scenarios/*::test_08_", "cluster/scenarios/*::test_2[56]_",
-             "cluster/scenarios/*::test_3[23]_"),
+    "vipd": ("vip/", "cluster/test_vip_set.py", "cluster/test_addresses.py", "cluster/test_ipv6.py", "cluster/test_idle_clients.py",
+             "cluster/scenarios/*::test_08_", "cluster/scenarios/*::test_2[56]_", "cluster/scenarios/*::test_3[23]_"),
     "gate": ("cluster/test_gate", "cluster/test_haproxy.py", "cluster/test_page.py", "cluster/test_prometheus.py", "cluster/test_remote.py"),
     "backup": ("cluster/backup/",),
     "jobs": ("cluster/jobs/",),
@@ -52,7 +52,7 @@ SUITES = {
     "client": ("cluster/test_operator.py", "cluster/test_remedies", "cluster/test_join.py", "cluster/test_config.py", "cluster/test_history.py",
                "cluster/test_members.py", "cluster/test_remote.py", "cluster/upgrade/test_scripts.py"),
     "agent": ("cluster/scenarios/test_programs.py", "cluster/scenarios/test_first_start.py", "cluster/scenarios/test_switchover.py",
-              "cluster/upgrade/"),
+              "cluster/upgrade/", "cluster/test_addresses.py", "cluster/test_ipv6.py"),
     "group": ("cluster/test_keys.py", "cluster/test_members.py", "cluster/test_trace.py", "cluster/scenarios/*::test_27_",
               "cluster/scenarios/test_votes.py", "cluster/scenarios/test_replaced.py", "cluster/test_arbiter.py"),
     "bed": ("cluster/test_bed.py", "cluster/test_scenario_table.py"),

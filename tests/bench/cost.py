@@ -9,6 +9,7 @@ from bed import host
 from bed.cluster import KINDS, VIP, Cluster, sleep_ms
 from bed.host import BedError, wait_for
 from bed.server import APP_USER, create_schema
+from rounds import summary
 
 SESSIONS = (1, 16)
 UNSYNCED_SESSIONS, UNSYNCED_ROUNDS, UNSYNCED_SECONDS, UNSYNCED_GOAL = (16, 64), 5, 4, 1.8
@@ -119,14 +120,11 @@ def bench_unsynced(rounds):
 
 
 def print_unsynced(rates):
-    def summary(values, form):
-        return (form + " (" + form + "-" + form + ")") % (statistics.median(values), min(values), max(values))
-
     print("\n| MySQL, commits/s | default | `sync_received = false` | ratio | goal |\n| --- | --- | --- | --- | --- |")
     for sessions, found in rates.items():
         ratios = [unsynced / synced for unsynced, synced in zip(found[False], found[True])]
         print("| %d sessions | %s | %s | %s | %.1f |"
-              % (sessions, summary(found[True], "%.0f"), summary(found[False], "%.0f"), summary(ratios, "%.2f"), UNSYNCED_GOAL))
+              % (sessions, summary(found[True]), summary(found[False]), summary(ratios, "%.2f"), UNSYNCED_GOAL))
     print("\nMedian (smallest-largest) of %d rounds in turns; a ratio is that of one round." % len(ratios))
 
 

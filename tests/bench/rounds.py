@@ -22,8 +22,8 @@ def name_of(server):
     return SERVERS[server].NAME + " with 1 MB segments" * (SERVERS[server] is PostgreSQL)
 
 
-def summary(values):
-    return "%.0f (%.0f-%.0f)" % (statistics.median(values), min(values), max(values)) if values else "-"
+def summary(values, form="%.0f"):
+    return f"{form} ({form}-{form})" % (statistics.median(values), min(values), max(values)) if values else "-"
 
 
 def wait_applied(cluster):

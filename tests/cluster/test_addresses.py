@@ -6,6 +6,7 @@ import json
 import select
 import socket
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -162,11 +163,11 @@ def test_a_replica_that_lags_or_is_worked_on_has_none(make_cluster, kind):
     assert cluster.mhactl("maintenance", replica.name, "off", node=primary).returncode == 0
     wait_on(cluster, READER, replica)
 
-    rebuild = threading.Thread(target=cluster.mhactl, args=("rebuild", "--node", replica.name), kwargs={"node": primary, "timeout_s": 200})
-    rebuild.start()
-    wait_for("the rebuild runs", lambda: replica.host.processes("mha4rdb-rebuild"), 30)
-    assert not cluster.has_vip(replica, READER)
-    rebuild.join()
+    with ThreadPoolExecutor() as pool:
+        rebuild = pool.submit(cluster.mhactl, "rebuild", "--node", replica.name, node=primary, timeout_s=200)
+        wait_for("the rebuild runs", lambda: replica.host.processes("mha4rdb-rebuild"), 30)
+        assert not cluster.has_vip(replica, READER)
+    assert rebuild.result().returncode == 0, rebuild.result().stderr
     wait_on(cluster, READER, replica, 60)
     assert cluster.judge() == []
 

@@ -14,10 +14,10 @@ from test_connections import PORT, answers, connect, hold, is_reset, serve  # no
 
 # Listens, and accepts nobody: its clients are connected, and wait for a greeting that does not come.
 DEAF = f"""
-import socket, time
-listener = socket.socket(socket.AF_INET6)
+import socket, sys, time
+listener = socket.socket(socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET)
 listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-listener.bind(("::", {PORT}))
+listener.bind((sys.argv[1], {PORT}))
 listener.listen(64)
 print("listens", flush=True)
 time.sleep(60)
@@ -25,8 +25,9 @@ time.sleep(60)
 
 
 @pytest.fixture
-def deaf(net):
-    with subprocess.Popen(["ip", "netns", "exec", net.left, "/usr/bin/python3", "-c", DEAF], stdout=subprocess.PIPE, text=True) as server:
+def deaf(request, net):
+    listen = getattr(request, "param", "::")
+    with subprocess.Popen(["ip", "netns", "exec", net.left, "/usr/bin/python3", "-c", DEAF, listen], stdout=subprocess.PIPE, text=True) as server:
         assert server.stdout.readline() == "listens\n"
         yield server
         server.kill()
@@ -69,6 +70,7 @@ def test_who_connects_while_the_address_is_on_its_way_is_refused_at_once(net, vi
     assert outcome == "refused" and seconds < 0.5, "the second time as the first"
 
 
+@pytest.mark.parametrize("deaf", ["0.0.0.0", "::"], indirect=True)
 def test_who_was_let_in_at_the_last_moment_hears_of_it(net, vipd, deaf):
     """Accepted by the kernel and by no process yet, such a connection must not be ended through the kernel."""
     vipd.start()
