@@ -114,10 +114,10 @@ class Prometheus:
 
 
 def expect_documented_names(prometheus):
-    """Without hooks, backups, jobs, Galera or further addresses there are no metrics of them, and without a fault there is no series of one."""
+    """Without hooks, backups, jobs or Galera there are no metrics of them, and without a fault there is no series of one."""
     documented = set(re.findall(r"^\.It Cm (\w+)", read("man", "mha4rdb-metrics.7"), re.M))
     scraped = {name for name in prometheus.api("label/__name__/values") if name.startswith("mha4rdb_")}
-    assert scraped == {name for name in documented if not re.match("mha4rdb_(hook_|fault|backup_|jobs_|schedule_|galera_|address_)", name)}
+    assert scraped == {name for name in documented if not re.match("mha4rdb_(hook_|fault|backup_|jobs_|schedule_|galera_)", name)}
 
 
 def expect_dashboard(prometheus):
@@ -129,7 +129,7 @@ def expect_dashboard(prometheus):
 
 @pytest.mark.parametrize("hurried", [pytest.param(True, id="hurried"), pytest.param(False, id="as-shipped", marks=pytest.mark.full)])
 def test_alerts_follow_a_failover(make_cluster, hurried):
-    cluster = cluster_with_gates(make_cluster)
+    cluster = cluster_with_gates(make_cluster, readers=["192.0.2.20"])
     prometheus = Prometheus(cluster, hurried)
     old = begin(cluster)
     new = cluster.other(old)
@@ -137,6 +137,7 @@ def test_alerts_follow_a_failover(make_cluster, hurried):
     prometheus.expect_silence()
     assert prometheus.by_name("patroni_primary") == {old.name: 1, new.name: 0}
     assert prometheus.by_name("patroni_replica") == {old.name: 0, new.name: 1}
+    wait_for("the replica serves readers", lambda: prometheus.by_name("mha4rdb_address_in_service") == {old.name: 0, new.name: 1}, 20)
 
     cluster.end_writing()  # or the old primary comes back minutes behind, which is worth an alert of its own
     old.power_off()
