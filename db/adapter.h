@@ -151,6 +151,7 @@ struct probe_result {
     uint64_t unacked_commits; /* commits so far that no replica acknowledged; 0 where not reported */
     bool standing_by;
     bool applier_may_go_on; /* it stopped over what may be over by now (sql_replica.c) */
+    bool offline;           /* it refuses ordinary clients */
     bool filtered;          /* it drops a part of what it receives, and acknowledges it anyway */
     bool received_is_durable;
     bool foreign; /* no epoch record; or, by worker_records.c, only another cluster's */

@@ -18,6 +18,7 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     out->acknowledgers_known = probed->acknowledgers_known;
     out->acknowledging_clients = probed->acknowledging_clients;
     out->standing_by = probed->standing_by;
+    out->offline = probed->offline;
     out->filtered = probed->filtered;
     out->applier_may_go_on = probed->applier_may_go_on;
     out->received_is_durable = probed->received_is_durable;

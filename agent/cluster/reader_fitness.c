@@ -45,6 +45,8 @@ static const char *obstacle_of(const struct policy_input *input)
                         (input->raft->current && !policy_mode(input)->in_sync(input, input->self)))
                    ? "its server is not a ready part of the cluster"
                    : NULL;
+    if (db->offline)
+        return "its server refuses clients, as offline_mode is on";
     if (db->filtered && !is_primary(input))
         return "a replication filter drops a part of the data";
     if (policy_needs_rebuild(input, input->self) != NEED_NONE ||

@@ -109,6 +109,7 @@ static void judge_trouble(const struct adapter *adapter, const struct probe *pro
 {
     const struct replica_status *replica = &probe->replica;
 
+    probed->offline = probe->offline_mode;
     if (!probe->log_bin || !probe->gtid_mode) {
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         snprintf(probed->trouble, sizeof probed->trouble, "%s; see `mhactl check`",
