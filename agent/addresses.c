@@ -81,6 +81,7 @@ static const struct vip_state *gather_address(struct agent_address *address)
     state->deadline_us = vip->deadline_us;
     state->link_up = vip->link_up;
     state->conflict = vip->conflict;
+    state->helper_lost = vip->connected && vip->helper_lost;
     state->interface = (char *)vip->interface;
     state->prefix_length = vip->prefix_length;
     state->trouble = (char *)(vip->connected ? vip->trouble : vip->reason);

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/base/clock.h"
-#include "common/base/io.h"
 #include "vipd/diag.h"
 #include "vipd/privileges.h"
 
@@ -141,10 +140,7 @@ static void wait_for_answer(struct connections *connections, uint64_t until_us)
               NULL) <= 0)
         return;
     connections->busy = false;
-    if (recv(connections->helper, &byte, 1, MSG_DONTWAIT) != 1) {
-        log_warning("the helper that closes connections has exited; restart vipd");
-        io_close(&connections->helper);
-    }
+    recv(connections->helper, &byte, 1, MSG_DONTWAIT); /* or its end, which the keeper's loop sees too */
 }
 
 void connections_end(struct connections *connections, vipd_set addresses, uint64_t until_us)

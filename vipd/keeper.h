@@ -27,6 +27,7 @@ struct keeper_facts {
     bool held, there, link_up, conflict; /* as in struct vip_lease */
     bool own;                            /* the host depends on it: it is left alone, and no lease is taken */
     bool gone;                           /* in the last report: the kernel confirms it */
+    bool helper_lost;                    /* vipd-reset or vipd-clients does not run */
     uint8_t other_mac[MAC_BYTES];        /* of the conflict */
     enum lease_action failed_action;     /* with `failed_errno` != 0: what the kernel refused last, and why */
     int failed_errno;

@@ -98,6 +98,7 @@ static uint64_t run_addresses(bool for_good)
     EACH_ADDRESS (address) {
         uint64_t own_us = address_run(address, !for_good || (leaving >> address->number & 1));
 
+        address->facts.helper_lost = connections.helper < 0 || hearings.helper < 0;
         wake_us = own_us < wake_us ? own_us : wake_us;
         report_owed |= memcmp(&report.of[address->number], &address->facts, sizeof address->facts) != 0;
         memcpy(&report.of[address->number], &address->facts, sizeof address->facts);
@@ -206,13 +207,24 @@ static bool read_requests(void)
     return true;
 }
 
-enum { POLL_TIMER, POLL_SIGNALS, POLL_NETLINK, POLL_SERVER, POLL_ANNOUNCE };
+/* vipd goes on without it: to end would cost an outage, for what is only a help. */
+static void watch_helper(struct pollfd *watched, int *helper, const char *job)
+{
+    if (!watched->revents)
+        return;
+    log_warning("the helper that %s has exited; restart vipd", job);
+    io_close(helper);
+    watched->fd = -1;
+}
+
+enum { POLL_TIMER, POLL_SIGNALS, POLL_NETLINK, POLL_SERVER, POLL_RESET, POLL_CLIENTS, POLL_ANNOUNCE };
 
 /* Until SIGTERM or SIGINT; false: until the agent cannot be heard any more. */
 static bool serve(void)
 {
     struct pollfd polls[POLL_ANNOUNCE + VIPD_ADDRESSES_MAX] = {
-        {timer, POLLIN, 0}, {signals, POLLIN, 0}, {netlink.events, POLLIN, 0}, {server, POLLIN, 0}};
+        {timer, POLLIN, 0},  {signals, POLLIN, 0},       {netlink.events, POLLIN, 0},
+        {server, POLLIN, 0}, {connections.helper, 0, 0}, {hearings.helper, 0, 0}};
 
     EACH_ADDRESS (address)
         polls[POLL_ANNOUNCE + address->number] = (struct pollfd){address->announce.fd, POLLIN, 0};
@@ -224,6 +236,8 @@ static bool serve(void)
         run_addresses(true);
         if (polls[POLL_SIGNALS].revents)
             return true;
+        watch_helper(&polls[POLL_RESET], &connections.helper, "closes connections");
+        watch_helper(&polls[POLL_CLIENTS], &hearings.helper, "notifies clients");
         read_events();
         run_addresses(true);
         if ((polls[POLL_SERVER].revents & ~POLLOUT) && !read_requests())

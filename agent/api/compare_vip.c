@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "agent/api/compare_parts.h"
+#include "agent/cluster/verdict.h"
 #include "agent/vip/vip.h"
 
 /* One that hangs runs, for all that systemd knows. */
@@ -40,6 +41,9 @@ static void check_vipd(const struct compare_input *input, const struct compare_n
                      facts->vipd_trouble);
         return;
     }
+    if (vip->helper_lost)
+        findings_add_about(out, node->name, false, FINDING_VIP_TROUBLE, "vipd",
+                           "systemctl restart mha4rdb-vipd", VERDICT_HELPER_LOST);
     if (vip->progress == MHA__VIP_PROGRESS__VIP_FAILED) {
         findings_add(out, node->name, true, FINDING_VIP_TROUBLE, COMPARE_VIP_CHANGE_REMEDY, "%s",
                      vip->trouble);

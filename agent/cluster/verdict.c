@@ -152,7 +152,12 @@ static bool describe_health(const struct policy_input *input, const struct polic
             append(text, size, "; %s", fault);
         return false;
     }
-    append(text, size, "%.500s", fault[0] ? fault : housekeeping ? db->trouble : "ok");
+    if (fault[0] || housekeeping)
+        append(text, size, "%.500s", fault[0] ? fault : db->trouble);
+    else if (node->report && node->report->vip && node->report->vip->helper_lost)
+        append(text, size, "VIP: " VERDICT_HELPER_LOST "; systemctl restart mha4rdb-vipd");
+    else
+        append(text, size, "ok");
     return true;
 }
 

@@ -14,6 +14,9 @@
 #include "agent/cluster/policy.h"
 
 #define VERDICT_HEALTH_BYTES 1024
+#define VERDICT_HELPER_LOST                                                                              \
+    "a helper of mha4rdb-vipd does not run, so clients may wait for their own timeouts when an address " \
+    "moves"
 
 /* Faults that have lasted; each names its member in `node`. */
 struct verdict_findings {

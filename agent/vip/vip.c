@@ -207,6 +207,7 @@ static void on_state(struct vip *vip, const Mha__VipState *message)
     state->deadline_us = message->deadline_us;
     state->link_up = message->link_up;
     state->conflict = message->conflict;
+    state->helper_lost = message->helper_lost;
     set_text(state->trouble, message->trouble);
     memset(state->interface, 0, sizeof state->interface);
     snprintf(state->interface, sizeof state->interface, "%s", message->interface);

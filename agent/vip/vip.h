@@ -43,6 +43,7 @@ struct vip_state {
                          * lease of that epoch or a lower one was given since. Survives reconnections. */
     bool link_up;       /* the interface is there and has a carrier */
     bool conflict;      /* another host answers for the address */
+    bool helper_lost;   /* as in VipState of vipd.proto */
     char trouble[VIP_TEXT_BYTES];        /* why a lease was refused, or what stands in the way; "": nothing */
     char interface[VIP_INTERFACE_BYTES]; /* as in vipd's configuration; "": it has not said */
     unsigned prefix_length;

@@ -3,7 +3,10 @@ answers there of a client."""
 
 import contextlib
 import json
+import os
+import pathlib
 import select
+import signal
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -203,6 +206,41 @@ def test_a_killed_agent_leaves_its_readers_alone(make_cluster):
     replica.host.start("agent")
     sleep_ms(5000)  # longer than the lease that it left
     assert holders.end() == [[replica.name]]
+    assert cluster.judge() == []
+
+
+@pytest.mark.full
+def test_a_replica_in_offline_mode_has_none(make_cluster):
+    cluster = make_cluster(kind="mysql", readers=[READER])
+    primary = cluster.begin()
+    replica = cluster.other(primary)
+    wait_on(cluster, READER, replica)
+    replica.server.query("SET GLOBAL offline_mode = 1")
+    wait_on(cluster, READER, primary, 3)
+    assert reads(log_in(cluster, READER))
+    wait_shown(cluster, READER, primary, "offline_mode is on")
+    replica.server.query("SET GLOBAL offline_mode = 0")
+    wait_on(cluster, READER, replica)
+    assert cluster.judge() == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("helper", ["vipd-reset", "vipd-clients"])
+def test_a_lost_helper_of_vipd_is_shown(make_cluster, helper):
+    cluster = make_cluster()
+    primary = cluster.begin()
+    replica = cluster.other(primary)
+
+    def is_shown():
+        return "a helper of mha4rdb-vipd does not run" in cluster.mhactl("status", node=primary).stdout
+    assert not is_shown()
+    pid, = [pid for pid in replica.host.processes("mha4rdb-vipd") if pathlib.Path("/proc/%d/comm" % pid).read_text().strip() == helper]
+    os.kill(pid, signal.SIGKILL)
+    wait_for("the status shows it", is_shown, 5)
+    assert look(cluster, primary)[("vip-trouble", replica.name, "vipd")]["remedy"] == "systemctl restart mha4rdb-vipd"
+    replica.host.stop("vipd")
+    replica.host.start("vipd")
+    wait_for("all is well again", lambda: cluster.mhactl("status", "--redundant", node=primary).returncode == 0 and not is_shown(), 10)
     assert cluster.judge() == []
 
 

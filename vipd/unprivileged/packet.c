@@ -112,6 +112,7 @@ size_t packet_write(uint8_t out[PACKET_BYTES_MAX], uint64_t id, const char *addr
     message.link_up = state->link_up;
     message.trouble = (char *)state->trouble;
     message.conflict = state->conflict;
+    message.helper_lost = state->helper_lost;
     message.interface = (char *)state->interface;
     message.prefix_length = state->prefix_length;
     message.last = state->last;

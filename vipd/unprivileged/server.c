@@ -294,10 +294,8 @@ static void pass_clients(struct server *server)
     ssize_t size = recv(server->clients, &part, sizeof part, MSG_DONTWAIT);
     size_t packet_size;
 
-    if (size <= 0) {
-        log_warning("the helper that notifies clients has exited; restart vipd");
+    if (size <= 0)
         io_close(&server->clients);
-    }
     if (size <= (ssize_t)offsetof(struct clients_part, clients) ||
         part.address >= server->settings->address_count || !(server->listed >> part.address & 1))
         return;

@@ -46,6 +46,7 @@ void state_describe(const struct vipd_address_settings *address, const struct ke
     out->held = facts->held;
     out->link_up = facts->link_up;
     out->conflict = facts->conflict;
+    out->helper_lost = facts->helper_lost;
     out->epoch = facts->epoch;
     out->deadline_us = facts->deadline_us;
     memcpy(out->interface, interface, sizeof out->interface);

@@ -11,6 +11,7 @@ struct address_state {
     bool held;
     bool link_up;
     bool conflict;
+    bool helper_lost;
     uint64_t epoch;
     uint64_t deadline_us;
     char trouble[ADDRESS_TROUBLE_BYTES];
