@@ -69,7 +69,7 @@ static unsigned which_of(const void *data)
     return (unsigned)(*(const uint64_t *)data >> TAG_SHIFT);
 }
 
-bool vip_is_used(const struct cluster *cluster, unsigned which)
+static bool vip_is_used(const struct cluster *cluster, unsigned which)
 {
     if (which >= VIP_FIRST_READER)
         return which - VIP_FIRST_READER < cluster->config.reader_count;

@@ -23,7 +23,6 @@ void vip_model_free(struct vip_model *vip);
 void vip_daemon_start(struct cluster *cluster, unsigned host); /* removes what an earlier run left */
 void vip_daemon_gone(struct cluster *cluster, unsigned host);  /* its connection breaks */
 void vip_host_down(struct cluster *cluster, unsigned host);    /* power: the address is gone */
-bool vip_is_used(const struct cluster *cluster, unsigned which);
 bool vip_is_here(const struct cluster *cluster, unsigned host, unsigned which);   /* in its kernel */
 bool vip_is_leased(const struct cluster *cluster, unsigned host, unsigned which); /* at its vipd */
 /* One of the primary's addresses, a lease, or a lease on its way. */

@@ -4,7 +4,7 @@ import pytest
 
 from bed.host import wait_for
 from releases import RELEASES, RELEASES_AND_KINDS, TODAY, Running, database_dies, hand_over, packages, runs
-from steps import errant, kill_database, set_aside
+from steps import errant, kill_database, rewrite, set_aside
 
 pytestmark = pytest.mark.full
 
@@ -52,3 +52,28 @@ def test_agent_and_vipd(cluster_of, release, first):
     cluster.primary().power_off()
     cluster.wait_primary(30)
     assert cluster.judge(rejoined=False) == []
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_further_addresses_with_an_old_vipd(cluster_of, release):
+    """Its vipd.conf has had them all along, and only the agents are restarted."""
+    additional, reader = "192.0.2.30", "192.0.2.20"
+    keys = 'additional = ["%s"]; readers = ["%s"];' % (additional, reader)
+    cluster = cluster_of(release, spare=[additional, reader])
+    cluster.begin()
+    running = Running(cluster)
+    for node in cluster.nodes.values():
+        node.host.install(TODAY)
+    running.restart(cluster.arbiter)
+    for _ in cluster.data:
+        replica = cluster.other(cluster.primary())
+        rewrite(replica, "vip = {", "vip = { " + keys)
+        running.restart(replica, ["agent"])
+        hand_over(cluster)
+    assert all(runs(node, "vipd", packages(release)) for node in cluster.data)
+    for _ in cluster.data:
+        primary = cluster.primary()
+        wait_for("each address is in its place",
+                 lambda: (cluster.holders(additional), cluster.holders(reader)) == ([primary], [cluster.other(primary)]), 30)
+        database_dies(cluster)
+    assert cluster.judge() == []
