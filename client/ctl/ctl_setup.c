@@ -46,6 +46,15 @@ static void take_members(const struct ctl *ctl, struct setup_spec *spec)
     control_client_reply_free(reply);
 }
 
+/* It serves at its first address, whatever is wrong with the others. */
+static void mention_health(struct ctl *ctl, const Mha__StatusReply *status)
+{
+    const Mha__NodeStatus *node = status_find_name(status, status->self);
+
+    if (node && strcmp(node->health, "ok") != 0)
+        fprintf(ctl->out, "However: %s; see mhactl check.\n", node->health);
+}
+
 static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
 {
     uint64_t deadline_us = clock_now_us() + (galera ? GALERA_SERVES_US : SERVES_US);
@@ -55,6 +64,7 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
         bool serves = reply && status_is_serving(reply->status), late = clock_now_us() >= deadline_us;
         if (serves) {
             fprintf(ctl->out, "%s is serving on %s.\n", reply->status->self, reply->status->vip);
+            mention_health(ctl, reply->status);
             invitation_print_missing(ctl, reply->status);
         } else if (late) {
             fprintf(ctl->err, "mhactl setup: setup is complete, but the cluster is not serving yet%s\n",
