@@ -1,8 +1,11 @@
 #include "agent/api/address_check.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/cluster/vip.h"
+#include "agent/vip/bgp.h"
 
 static void on_reached(void *context, const char *why)
 {
@@ -84,6 +87,22 @@ void address_check_report(const struct address_check *check, const struct agent 
                          "%s is on no node, although the primary accepts writes: clients cannot reach it",
                          state->address);
     }
+}
+
+void address_check_bgp(const struct agent *agent, struct findings *out)
+{
+    int problem = agent->settings->vips.bgp ? bgp_find_session() : 0;
+
+    if (problem == ENOENT)
+        findings_add_about(
+            out, "", true, FINDING_VIP_TROUBLE, "BGP",
+            "birdc show protocols   (and systemctl status bird; if the addresses are not "
+            "announced by BGP, remove bgp from agent.conf)",
+            "this host has no session with a router, so clients cannot reach a virtual IP here");
+    else if (problem)
+        findings_add_about(out, "", true, FINDING_VIP_TROUBLE, "BGP",
+                           "modprobe tcp_diag   (or remove bgp from agent.conf)",
+                           "the kernel does not say whether this host has a session: %s", strerror(problem));
 }
 
 void address_check_end(struct address_check *check)

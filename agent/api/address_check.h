@@ -23,6 +23,8 @@ bool address_check_is_done(const struct address_check *check);
 /* Also without a start. Before a `switchover` only the primary's addresses count. */
 void address_check_report(const struct address_check *check, const struct agent *agent, bool switchover,
                           struct findings *out);
+/* Whether the routers can learn of any address of this host. It asks only the kernel. */
+void address_check_bgp(const struct agent *agent, struct findings *out);
 void address_check_end(struct address_check *check);
 
 #endif

@@ -409,6 +409,7 @@ void local_check_kept(struct server_check *kept, local_check_done done, void *co
     judge_program(&check);
     judge_gtid_reset(&check);
     judge_rebuild(&check);
+    address_check_bgp(check.agent, &check.findings);
     answer(&check);
     findings_free(&check.findings);
 }
@@ -451,6 +452,9 @@ bool local_check_step(struct local_check *check)
     judge_program(check);
     judge_vip(check);
     address_check_report(&check->addresses, agent, check->switchover, &check->findings);
+    /* For a primary without a session the switchover is the cure. */
+    if (!check->switchover || agent->state.primary.node != agent->step.input.self->id)
+        address_check_bgp(agent, &check->findings);
     judge_gtid_reset(check);
     explain_unsynced(check);
     report_services(&check->services);

@@ -155,6 +155,8 @@ static void add_vips(struct join_settings *all, const struct agent *agent, Mha__
     reply->vip_routed = all->vips[0].routed;
     reply->other_vips = all->vip_pointers + 1;
     reply->n_other_vips = all->vip_count - 1;
+    if (vips->bgp)
+        add(all, "vip.bgp", "true");
     if (!vips->readers.count)
         return;
     add(all, "vip.reader_lag_most_ms", "%u", vips->reader_lag_most_ms);

@@ -61,6 +61,7 @@ void vip_settings_read(struct config_file *file, const config_setting_t *group, 
     read_list(file, group, "readers", VIP_READERS_MAX, first, out, &out->readers);
     out->reader_lag_most_ms = config_get_unsigned(file, group, "reader_lag_most_ms", 5000, 1000, 3600000);
     config_get_bool(file, group, "readers_fall_back", true, &out->readers_fall_back);
+    config_get_bool(file, group, "bgp", false, &out->bgp);
 }
 
 static int compare_addresses(const void *a, const void *b)

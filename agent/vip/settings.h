@@ -12,7 +12,7 @@
 #define VIP_READERS_MAX 8
 #define VIP_ADDRESSES_MAX (1 + VIP_ADDITIONAL_MAX + VIP_READERS_MAX)
 
-#define VIP_SETTINGS_KEYS "additional", "readers", "reader_lag_most_ms", "readers_fall_back"
+#define VIP_SETTINGS_KEYS "additional", "readers", "reader_lag_most_ms", "readers_fall_back", "bgp"
 
 /* As ip_address_print writes them, so that equal texts are equal addresses. */
 struct vip_list {
@@ -25,6 +25,7 @@ struct vip_settings {
     struct vip_list readers;
     unsigned reader_lag_most_ms;
     bool readers_fall_back; /* to the primary, when no replica is left */
+    bool bgp;               /* this host announces its addresses by BGP, so it needs a session */
 };
 
 /* Reads `address` into `first`, and the keys above. No address may be named twice. */

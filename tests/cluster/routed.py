@@ -41,7 +41,7 @@ class RoutedCluster(Cluster):
         self.family, self.router_of = family, {}
         vip, reader = VIRTUAL[family]
         run.network = NETWORKS[family]._replace(vips=((vip, "lo"),))
-        super().__init__(run, readers=[(reader, "lo")] * with_reader, **options)
+        super().__init__(run, readers=[(reader, "lo")] * with_reader, vip_extra="bgp = true;", **options)
 
     def configure(self):
         self.router = self.switch

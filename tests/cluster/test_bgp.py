@@ -124,13 +124,35 @@ def test_the_route_ends_with_the_lease_when_no_program_is_left(make_routed):
     assert not cluster.harm(rejoined=False, only_kernel_since=(old.name, since))
 
 
-def test_without_bird_the_check_says_that_the_address_is_unreachable(make_routed):
+def wait_session_shown(cluster, node, there):
+    wait_for("the status says whether %s has a session" % node.name,
+             lambda: ("%s: BGP: this host has no session" % node.name in cluster.mhactl("status", node=node).stdout) != there, 40, 0.5)
+    assert (cluster.mhactl("status", "--redundant", node=node).returncode == 0) == there
+
+
+def test_a_replica_without_a_session_is_shown_and_gets_no_switchover(make_routed):
+    """The router ends the session, and the host's BIRD keeps trying."""
+    cluster = make_routed()
+    primary = cluster.primary()
+    replica = cluster.other(primary)
+    cluster.ask_router("disable", replica.name)
+    wait_session_shown(cluster, replica, False)
+    refused = cluster.mhactl("switchover", node=primary)
+    assert refused.returncode != 0 and "birdc show protocols" in refused.stdout + refused.stderr
+    cluster.ask_router("enable", replica.name)
+    wait_session_shown(cluster, replica, True)
+    assert cluster.primary() is primary and not cluster.harm()
+
+
+def test_a_primary_without_bird_is_shown_and_can_be_left(make_routed):
     cluster = make_routed()
     primary = cluster.primary()
     assert "cannot be reached" not in cluster.mhactl("check", node=primary).stdout
     primary.host.kill("bird")
     wait_routes(cluster, set())
     assert "at %s cannot be reached from here" % cluster.vip in cluster.mhactl("check", node=primary).stdout
+    wait_session_shown(cluster, primary, False)
+    print(cluster.mhactl("status", node=primary).stdout)
     assert cluster.primary() is primary
 
     since = wire.now_ns()

@@ -170,6 +170,13 @@ def test_an_alias_stands_for_its_interface(hosts):
     wait_for("db1 has both", lambda: hosts.holder(VIP) == hosts.holder(SECOND) == "db1", 10)
 
 
+def test_setup_names_an_address_that_could_not_be_taken(hosts):
+    db1 = hosts.add("db1", "mariadb")
+    db1.shell("ip link add lan2 type veth peer name unplugged; ip address add 198.51.100.11/24 dev lan2; ip link set lan2 up")
+    said = db1.shell(SETUP + "--vip %s --vip %s" % (VIP, SECOND))
+    assert "However: VIP: %s: interface lan2 is down or has no carrier" % SECOND in said
+
+
 def test_members_on_ipv4_and_clients_on_ipv6(hosts):
     db1, db2, arb = add(hosts, "postgresql", (4, 6))
     refused(db1, SETUP + "--vip %s --address 192.0.2.99" % VIP6, "does not have the address")
@@ -194,6 +201,13 @@ def test_members_on_ipv6_and_routed_addresses(hosts):
     assert members(db1) == ["[%s13]:7500" % IPV6, "[%s11]:7420" % IPV6, "[%s12]:7420" % IPV6]
     assert entries(db1) == entries(db2) == {ROUTED + "/32": "lo", reader + "/128": "lo"}
     assert "nothing was changed" in db1.shell(SETUP + "--vip " + ROUTED)
+    assert db1.try_("mhactl", "check").stdout.count("this host has no session with a router") == 2
+    for host in (db1, db2):
+        host.shell("grep -q 'bgp = true;' /etc/mha4rdb/agent.conf; sed -i 's/bgp = true;//' /etc/mha4rdb/agent.conf")
+    db1.shell("mhactl pause")
+    for host in (db2, db1):
+        host.shell("systemctl restart mha4rdb-agent")
+    wait_for("the pause ends", lambda: db1.try_("mhactl", "resume").returncode == 0)
     for primary, replica in ((db1, db2), (db2, db1)):
         hosts.on_client("ip", "route", "replace", ROUTED, "via", primary.address)
         hosts.on_client("ip", "route", "replace", reader, "via", IPV6 + str(replica.number))
