@@ -10,20 +10,36 @@ static uint64_t file_of(uint64_t place)
     return place >> PROBE_LOG_FILE_SHIFT;
 }
 
+static uint64_t offset_of(uint64_t place)
+{
+    return place - (file_of(place) << PROBE_LOG_FILE_SHIFT);
+}
+
 /* A place in a file that is not known counts as the beginning of the oldest that is. */
 static uint64_t bytes_at(const struct backlog *backlog, uint64_t place)
 {
-    uint64_t file = file_of(place);
+    uint64_t file = file_of(place), bytes, end;
 
     if (file < backlog->first_file || file > backlog->last_file)
         return backlog->begins[backlog->first_file % BACKLOG_FILES];
-    return backlog->begins[file % BACKLOG_FILES] + (place - (file << PROBE_LOG_FILE_SHIFT));
+    bytes = backlog->begins[file % BACKLOG_FILES] + offset_of(place);
+    end = file < backlog->last_file ? backlog->begins[(file + 1) % BACKLOG_FILES] : bytes;
+    return bytes < end ? bytes : end;
 }
 
-/* A file is taken to end where the receiver was last seen in it. false: it is another log. */
-static bool follow_files(struct backlog *backlog, uint64_t place)
+/* No server tells where a file of its source ended, and it is often a large transaction that ends one. So the
+ * rest of it is what the relay log has grown by, less what has arrived of the new file. */
+static uint64_t unseen_rest(const struct backlog *backlog, const struct probe_result *probed)
 {
-    uint64_t file = file_of(place);
+    uint64_t explained = backlog->relay_log_bytes + offset_of(probed->received_log);
+
+    return probed->relay_log_bytes > explained ? probed->relay_log_bytes - explained : 0;
+}
+
+/* false: it is another log. */
+static bool follow_files(struct backlog *backlog, const struct probe_result *probed)
+{
+    uint64_t place = probed->received_log, file = file_of(place);
 
     if (!backlog->probed_us || file < backlog->last_file || file - backlog->last_file >= BACKLOG_FILES ||
         (file == backlog->last_file && bytes_at(backlog, place) < backlog->received)) {
@@ -32,7 +48,8 @@ static bool follow_files(struct backlog *backlog, uint64_t place)
         return false;
     }
     while (backlog->last_file < file)
-        backlog->begins[++backlog->last_file % BACKLOG_FILES] = backlog->received;
+        backlog->begins[++backlog->last_file % BACKLOG_FILES] =
+            backlog->received + unseen_rest(backlog, probed);
     if (backlog->last_file - backlog->first_file >= BACKLOG_FILES)
         backlog->first_file = backlog->last_file - BACKLOG_FILES + 1;
     return true;
@@ -61,15 +78,15 @@ static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_u
     }
 }
 
-static uint64_t estimate_ms(const struct backlog *backlog)
+static uint64_t estimate_ms(const struct backlog *backlog, bool compressed)
 {
-    double rate =
-        backlog->took_s >= MEASURED_S ? backlog->bytes / backlog->took_s : BACKLOG_ASSUMED_BYTES_PER_S;
+    double assumed = compressed ? BACKLOG_ASSUMED_COMPRESSED_BYTES_PER_S : BACKLOG_ASSUMED_BYTES_PER_S;
+    double rate = backlog->took_s >= MEASURED_S ? backlog->bytes / backlog->took_s : assumed;
     double begun_ms = (double)backlog->busy_us / 1000;
     double left_ms = (double)(backlog->received - backlog->applied) / rate * 1000 - begun_ms;
 
     /* A transaction can take far longer than its size says, as ALTER TABLE does. */
-    return 1 + (uint64_t)(left_ms > begun_ms / 2 ? left_ms : begun_ms / 2);
+    return 1 + (uint64_t)(left_ms > 0 ? left_ms : -left_ms / 2);
 }
 
 void backlog_update(struct backlog *backlog, const struct probe_result *probed, uint64_t now_us)
@@ -82,7 +99,7 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
         backlog->probed_us = 0;
         return;
     }
-    goes_on = follow_files(backlog, probed->received_log);
+    goes_on = follow_files(backlog, probed);
     received = bytes_at(backlog, probed->received_log);
     /* A server does not count a transaction that is still arriving, but it is there in a moment. */
     drained =
@@ -96,10 +113,11 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     else
         backlog->busy_us = 0;
     backlog->probed_us = now_us;
+    backlog->relay_log_bytes = probed->relay_log_bytes;
     backlog->received = received;
     backlog->applied = applied;
     if (drained)
         backlog->busy_us = 0;
     else
-        backlog->drain_ms = estimate_ms(backlog);
+        backlog->drain_ms = estimate_ms(backlog, probed->log_is_compressed);
 }

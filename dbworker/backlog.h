@@ -9,14 +9,16 @@
 #include "db/adapter.h"
 
 #define BACKLOG_FILES 64
-#define BACKLOG_ASSUMED_BYTES_PER_S 20e6 /* without a recent measurement */
+/* Without a recent measurement. Both are for changes of whole tables, by which a backlog comes out of the blue. */
+#define BACKLOG_ASSUMED_BYTES_PER_S 20e6
+#define BACKLOG_ASSUMED_COMPRESSED_BYTES_PER_S 5e6
 
 /* Zeroed at first. Bytes are counted through all files of the source's log. */
 struct backlog {
     uint64_t first_file, last_file; /* that `begins` has, each at its number modulo BACKLOG_FILES */
     uint64_t begins[BACKLOG_FILES];
     uint64_t probed_us; /* 0: the next probe is not compared with the last */
-    uint64_t received, applied;
+    uint64_t received, applied, relay_log_bytes;
     uint64_t busy_us;     /* since `applied` last grew */
     double bytes, took_s; /* of the measurements, the older ones faded */
     uint64_t drain_ms;    /* the result; 0: there is nothing to apply, or the server does not tell */

@@ -437,7 +437,7 @@ static const struct row rows[] = {
      "@@global.rpl_semi_sync_source_wait_no_replica, @@global.rpl_semi_sync_source_wait_point, "
      "@@global.rpl_semi_sync_source_wait_for_replica_count, @@global.rpl_semi_sync_replica_enabled, "
      "@@global.log_bin, @@global.gtid_mode, @@global.sync_relay_log, @@global.relay_log_recovery, "
-     "@@global.super_read_only, @@global.offline_mode"},
+     "@@global.super_read_only, @@global.offline_mode, @@global.binlog_transaction_compression"},
     /* The GTIDs of transactions that are in the binary log, or on their way there, and not committed yet. */
     {STATEMENT_OWNED, MYSQL, "SELECT @@global.gtid_owned"},
     /* All in one: the server computes all its status variables, however few are asked for. */

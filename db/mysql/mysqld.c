@@ -41,6 +41,7 @@ enum column {
     COLUMN_RELAY_LOG_RECOVERY,
     COLUMN_SUPER_READ_ONLY,
     COLUMN_OFFLINE_MODE,
+    COLUMN_COMPRESSION,
     COLUMN_COUNT,
 };
 
@@ -55,6 +56,7 @@ static void read_variables(MYSQL_ROW row, struct probe *probe, struct probe_resu
     probe->read_only = sql_truth(text[COLUMN_READ_ONLY]);
     probe->super_read_only = sql_truth(text[COLUMN_SUPER_READ_ONLY]);
     probe->offline_mode = sql_truth(text[COLUMN_OFFLINE_MODE]);
+    probed->log_is_compressed = sql_truth(text[COLUMN_COMPRESSION]);
     probe->rule.enabled = sql_truth(text[COLUMN_SOURCE_ENABLED]);
     probe->rule.timeout_ms = strtoull(text[COLUMN_SOURCE_TIMEOUT], NULL, 10);
     probe->rule.wait_no_replica = sql_truth(text[COLUMN_WAIT_NO_REPLICA]);

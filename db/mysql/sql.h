@@ -249,6 +249,7 @@ struct replica_status {
                                                 items */
     char relay_log[128];                     /* where the applier reads */
     uint64_t relay_log_position;             /* ... goes on after what it has applied */
+    uint64_t relay_log_bytes;                /* of all its files */
     char log_file[512];                      /* in the source's log, up to where the receiver has read */
     uint64_t log_position;
     char applied_log_file[512]; /* MySQL: the same, up to where all is applied */

@@ -156,6 +156,7 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
         copy_column(result, row, "Gtid_IO_Pos", "Retrieved_Gtid_Set", out->received, sizeof out->received);
         copy_column(result, row, "Relay_Log_File", NULL, out->relay_log, sizeof out->relay_log);
         out->relay_log_position = number_column(result, row, "Relay_Log_Pos", NULL);
+        out->relay_log_bytes = number_column(result, row, "Relay_Log_Space", NULL);
         copy_column(result, row, "Master_Log_File", "Source_Log_File", out->log_file, sizeof out->log_file);
         out->log_position = number_column(result, row, "Read_Master_Log_Pos", "Read_Source_Log_Pos");
         out->receiver_errno = (unsigned)number_column(result, row, "Last_IO_Errno", NULL);
@@ -220,6 +221,7 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
     if (!replica->configured)
         return;
     probed->applied_log = replica->applied_log;
+    probed->relay_log_bytes = replica->relay_log_bytes;
     probed->applier_delay_s = replica->delay_s;
     probed->applier_failed = !replica->applying && replica->applier_errno;
     probed->applier_may_go_on = !replica->applying && may_go_on(replica->applier_errno);

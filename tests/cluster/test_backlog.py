@@ -48,6 +48,21 @@ def test_the_outage_is_predicted(make_cluster, kind):
 
 
 @pytest.mark.full
+def test_a_transaction_that_ends_a_log_file_counts(make_cluster):
+    """It arrives compressed, as one event, and the receiver is in the next file before anybody looks."""
+    cluster = make_cluster(kind="mysql", server_extra="max_binlog_size = 1M\n")
+    primary = cluster.begin(writer=False)
+    replica = cluster.other(primary).server
+    primary.server.query("CREATE TABLE shop.wide (k INT PRIMARY KEY, pad BLOB)")
+    wait_for("the replica has the table", lambda: replica.has_table("wide"), 20)
+    with replica.hold_table("shop.wide"):
+        primary.server.query("SET cte_max_recursion_depth = 30000", "INSERT INTO shop.wide WITH RECURSIVE n (k) AS "
+                             "(SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < 30000) SELECT k, RANDOM_BYTES(1000) FROM n", timeout_s=60)
+        wait_for("30 MB are predicted to take seconds", lambda: (cluster.status(primary)["takeover_ms"] or 0) > 3000, 2)
+    wait_for("the prediction falls again", lambda: cluster.status(primary)["takeover_ms"] == 1100, 30)
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_restarted_primary_goes_first(make_cluster, kind):
     cluster, primary = begin(make_cluster, kind)

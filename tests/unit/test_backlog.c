@@ -20,6 +20,8 @@ static void begin(void)
 {
     backlog = (struct backlog){0};
     probed.applying = true;
+    probed.log_is_compressed = false;
+    probed.relay_log_bytes = 0;
     probed.applier_delay_s = written = worked = 0;
 }
 
@@ -77,6 +79,35 @@ static void test_light_load_says_nothing_of_the_speed(void)
     CU_ASSERT_TRUE(is_near(4000));
 }
 
+static void test_the_first_large_transaction_of_a_compressed_log(void)
+{
+    begin();
+    probed.log_is_compressed = true;
+    run_ms(30, 10000, 20 * MB, 500);
+    probed.received_log = place_of(written + 21 * MB);
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+    CU_ASSERT_TRUE(is_near(4500));
+}
+
+static void test_a_transaction_that_ends_its_file(void)
+{
+    begin();
+    run_ms(1, 10000, 20 * MB, 500);
+    probed.received_log = place_of(FILE_BYTES + 500);
+    probed.relay_log_bytes += 200 * MB;
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+    CU_ASSERT_TRUE(is_near(10000));
+}
+
+static void test_a_large_transaction_is_counted_down(void)
+{
+    begin();
+    run_ms(1, 100 * MB, 0, 100 * MB);
+    CU_ASSERT_TRUE(is_near(run_ms(3, 0, 20 * MB, 100 * MB)));
+    run_ms(1, 0, 20 * MB, 100 * MB);
+    CU_ASSERT(backlog.drain_ms <= 1001);
+}
+
 static void test_a_transaction_that_is_arriving(void)
 {
     begin();
@@ -132,6 +163,10 @@ int main(void)
     CU_add_test(suite, "small and slow transactions", test_small_and_slow_transactions);
     CU_add_test(suite, "large transactions over several files", test_large_transactions_over_several_files);
     CU_add_test(suite, "light load says nothing of the speed", test_light_load_says_nothing_of_the_speed);
+    CU_add_test(suite, "the first large transaction of a compressed log",
+                test_the_first_large_transaction_of_a_compressed_log);
+    CU_add_test(suite, "a transaction that ends its file", test_a_transaction_that_ends_its_file);
+    CU_add_test(suite, "a large transaction is counted down", test_a_large_transaction_is_counted_down);
     CU_add_test(suite, "a transaction that is arriving", test_a_transaction_that_is_arriving);
     CU_add_test(suite, "a new kind of load", test_a_new_kind_of_load);
     CU_add_test(suite, "a stopped applier keeps its speed", test_a_stopped_applier_keeps_its_speed);
