@@ -22,6 +22,7 @@ static const struct known {
     {"gtid_strict_mode", NULL},
     {"binlog_expire_logs_seconds", NULL},
     {"max_binlog_size", NULL},
+    {"max_relay_log_size", NULL},
     {"slave_connections_needed_for_purge", NULL},
     {"binlog_transaction_compression", NULL},
 };

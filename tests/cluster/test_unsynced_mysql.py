@@ -100,6 +100,22 @@ def test_a_restarted_member_is_not_promoted_alone(make_cluster):
 
 
 @pytest.mark.separate_users
+def test_by_default_it_is_promoted_alone_though_its_relay_log_rotates(make_cluster):
+    """Every few transactions begin a new file, some of them between their two events."""
+    cluster = make_cluster(**{**ON_DISKS, "database_extra": ""}, server_extra="max_relay_log_size = 4096\n")
+    primary = cluster.begin()
+    replica = cluster.other(primary)
+    with leave_unapplied(cluster, replica):
+        first = relay_log(replica)
+        cluster.wait_acknowledged(wire.now_ns(), count=100)
+        cut_power(replica, primary)
+    assert relay_log(replica) > first
+    replica.power_on()
+    assert cluster.wait_primary(60) is replica
+    assert cluster.judge(rejoined=False) == []
+
+
+@pytest.mark.separate_users
 def test_switching_back(make_cluster):
     """As `mhactl check` says. Afterwards the replica takes over alone after a power cut, as it does by default."""
     cluster = make_cluster(**ON_DISKS)
