@@ -5,12 +5,15 @@ that has applied everything, and its event comes after LOAD_S of one of the load
 
 oltp   16 sessions of sysbench's oltp_write_only, or of pgbench, write through the virtual IP as fast as they can.
 batch  One session updates all rows of a table, again and again. The event follows the last commit.
+amid   The same, but the event comes at a random moment, and the session does not stop for it.
 """
 
 import collections
 import contextlib
+import random
 import statistics
 import subprocess
+import threading
 import time
 
 import events
@@ -19,7 +22,7 @@ from bed import host
 from bed.cluster import Cluster, sleep_ms
 from bed.host import BedError
 from bed.postgresql import tool
-from bed.server import APP_USER, SCHEMA, settle
+from bed.server import APP_USER, ERRORS, SCHEMA, settle
 from rounds import SERVERS, name_of, summary
 
 LOAD_S = 10
@@ -32,7 +35,8 @@ EVENTS = ("switchover", "database_killed", "host_cut")
 CASES = {("oltp", "switchover"): {"mariadb": 192, "mysql": 131, "postgresql": 143},
          ("oltp", "database_killed"): {"mariadb": 90, "mysql": 60, "postgresql": 198},
          ("batch", "database_killed"): {"mariadb": 2133, "mysql": 3787, "postgresql": 278},
-         ("batch", "host_cut"): {}}
+         ("batch", "host_cut"): {},
+         ("amid", "host_cut"): {}}
 PREDICTED_EVENT = "host_cut"  # what takeover_ms is about
 PREDICTION_FACTOR = 2
 
@@ -97,7 +101,26 @@ def batch(cluster, primary):
     yield
 
 
-LOADS = {"oltp": oltp, "batch": batch}
+@contextlib.contextmanager
+def amid(cluster, primary):
+    """at a random moment amid such UPDATEs"""
+    over = threading.Event()
+
+    def update():
+        with contextlib.suppress(*ERRORS):
+            while not over.is_set():
+                primary.server.query(program_for(cluster).UPDATE, timeout_s=600)
+    session = threading.Thread(target=update, daemon=True)
+    session.start()
+    sleep_ms(1000 * random.uniform(LOAD_S / 2, LOAD_S * 3 / 2))
+    if not session.is_alive():
+        raise BedError("the load ended before the event")
+    yield
+    over.set()
+    session.join(60)
+
+
+LOADS = {"oltp": oltp, "batch": batch, "amid": amid}
 
 
 def wait_caught_up(cluster):

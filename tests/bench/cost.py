@@ -9,7 +9,7 @@ from bed import host
 from bed.cluster import KINDS, VIP, Cluster, sleep_ms
 from bed.host import BedError, wait_for
 from bed.server import APP_USER, create_schema
-from rounds import summary
+from rounds import SERVERS, summary
 
 SESSIONS = (1, 16)
 UNSYNCED_SESSIONS, UNSYNCED_ROUNDS, UNSYNCED_SECONDS, UNSYNCED_GOAL = (16, 64), 5, 4, 1.8
@@ -31,10 +31,14 @@ def report(server, rule, found, sessions):
     return {"server": server, "rule": rule, "sessions": sessions, **found}
 
 
+def new_cluster(run, server, **options):
+    return Cluster(run, kind=server, server_class=SERVERS[server], server_extra=SERVERS[server].DEFAULT_SIZES, **options)
+
+
 def by_hand(server, seconds, waits, rule):
     """The same two servers with the replication that they have by themselves, and no mha4rdb anywhere."""
     with host.Run("release", "bench") as run:
-        cluster = Cluster(run, kind=server)
+        cluster = new_cluster(run, server)
         first, second = [n.server for n in cluster.data]
         for one in (first, second):
             one.start()
@@ -48,7 +52,7 @@ def by_hand(server, seconds, waits, rule):
 
 def with_rule(server, seconds, data, rule):
     with host.Run("release", "bench") as run:
-        cluster = Cluster(run, kind=server, data=data, arbiter="arb" if len(data) == 2 else None)
+        cluster = new_cluster(run, server, data=data, arbiter="arb" if len(data) == 2 else None)
         cluster.start()
         primary = cluster.wait_primary(60)
         wait_for("the tables can be made", cluster._try_schema, 20)
@@ -101,7 +105,7 @@ def bench_unsynced(rounds):
     """MySQL with and without sync_received, in turns on the same servers: {sessions: {syncs: [commits a second]}}"""
     rates = {n: {True: [], False: []} for n in UNSYNCED_SESSIONS}
     with host.Run("release", "bench") as run:
-        cluster = Cluster(run, kind="mysql", server_extra=KINDS["mysql"].DEFAULT_SIZES, database_extra="    sync_received = true;\n")
+        cluster = new_cluster(run, "mysql", database_extra="    sync_received = true;\n")
         cluster.start()
         primary = cluster.wait_primary(60)
         replica = cluster.other(primary)
