@@ -141,8 +141,10 @@ struct probe_result {
     bool withdrawn;        /* the receiver found its account locked, as when the node leaves the sync set */
     uint64_t received_log; /* where the receiver is in its source's log; 0: not known */
     uint64_t applied_log;  /* likewise the applier */
-    uint64_t relay_log_bytes; /* what it keeps of all that it has received; 0: it has no such log */
-    bool log_is_compressed;   /* its own, and so presumably its source's */
+    uint64_t relay_log_bytes;   /* what it keeps of all that it has received; 0: it has no such log */
+    uint64_t relay_log_applied; /* of the oldest file of that */
+    uint64_t rows_changed;  /* a counter; 0: not told, or too little waits to be applied for it to matter */
+    bool log_is_compressed; /* its own, and so presumably its source's */
     bool acknowledging;
     /* What shows that the receiver has reconnected between two probes (MariaDB, tried on 10.11): its
      * acknowledgements are counted from 0 again, and it begins another relay log; the name of that is known

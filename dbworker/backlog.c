@@ -4,6 +4,8 @@
 #define FADE_S 3.0
 #define ARRIVING_BYTES 1000000 /* between two probes */
 #define MEASURED_S 0.4         /* less than this says nothing */
+#define WORKING_ROWS_PER_S 200 /* a few are changed by others, such as this worker */
+#define ORIGIN (1ull << 60)    /* bytes are counted from here, so that earlier files have room below */
 
 static uint64_t file_of(uint64_t place)
 {
@@ -15,15 +17,16 @@ static uint64_t offset_of(uint64_t place)
     return place - (file_of(place) << PROBE_LOG_FILE_SHIFT);
 }
 
-/* A place in a file that is not known counts as the beginning of the oldest that is. */
+static bool is_known(const struct backlog *backlog, uint64_t place)
+{
+    return file_of(place) >= backlog->first_file && file_of(place) <= backlog->last_file;
+}
+
+/* Of a place that is known. */
 static uint64_t bytes_at(const struct backlog *backlog, uint64_t place)
 {
-    uint64_t file = file_of(place), bytes, end;
-
-    if (file < backlog->first_file || file > backlog->last_file)
-        return backlog->begins[backlog->first_file % BACKLOG_FILES];
-    bytes = backlog->begins[file % BACKLOG_FILES] + offset_of(place);
-    end = file < backlog->last_file ? backlog->begins[(file + 1) % BACKLOG_FILES] : bytes;
+    uint64_t file = file_of(place), bytes = backlog->begins[file % BACKLOG_FILES] + offset_of(place);
+    uint64_t end = file < backlog->last_file ? backlog->begins[(file + 1) % BACKLOG_FILES] : bytes;
     return bytes < end ? bytes : end;
 }
 
@@ -44,7 +47,7 @@ static bool follow_files(struct backlog *backlog, const struct probe_result *pro
     if (!backlog->probed_us || file < backlog->last_file || file - backlog->last_file >= BACKLOG_FILES ||
         (file == backlog->last_file && bytes_at(backlog, place) < backlog->received)) {
         backlog->first_file = backlog->last_file = file;
-        backlog->begins[file % BACKLOG_FILES] = 0;
+        backlog->begins[file % BACKLOG_FILES] = ORIGIN;
         return false;
     }
     while (backlog->last_file < file)
@@ -53,6 +56,24 @@ static bool follow_files(struct backlog *backlog, const struct probe_result *pro
     if (backlog->last_file - backlog->first_file >= BACKLOG_FILES)
         backlog->first_file = backlog->last_file - BACKLOG_FILES + 1;
     return true;
+}
+
+/* In a file from before this worker's time, the applier has all of the relay log before it that it has not passed.
+ * That is too much where applied relay logs are kept, so it is only used there. */
+static uint64_t find_applier(const struct backlog *backlog, const struct probe_result *probed, bool goes_on,
+                             uint64_t received)
+{
+    uint64_t unread = probed->relay_log_bytes > probed->relay_log_applied
+                          ? probed->relay_log_bytes - probed->relay_log_applied
+                          : 0;
+    uint64_t latest = backlog->begins[backlog->first_file % BACKLOG_FILES];
+
+    if (is_known(backlog, probed->applied_log))
+        return bytes_at(backlog, probed->applied_log);
+    if (goes_on && file_of(probed->applied_log) == file_of(backlog->applied_log) &&
+        probed->applied_log >= backlog->applied_log)
+        return backlog->applied + (probed->applied_log - backlog->applied_log);
+    return received - unread < latest ? received - unread : latest;
 }
 
 static void fade(struct backlog *backlog, double for_s)
@@ -81,17 +102,36 @@ static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_u
 static uint64_t estimate_ms(const struct backlog *backlog, bool compressed)
 {
     double assumed = compressed ? BACKLOG_ASSUMED_COMPRESSED_BYTES_PER_S : BACKLOG_ASSUMED_BYTES_PER_S;
-    double rate = backlog->took_s >= MEASURED_S ? backlog->bytes / backlog->took_s : assumed;
-    double begun_ms = (double)backlog->busy_us / 1000;
-    double left_ms = (double)(backlog->received - backlog->applied) / rate * 1000 - begun_ms;
-
+    double per_ms = (backlog->took_s >= MEASURED_S ? backlog->bytes / backlog->took_s : assumed) / 1000;
+    double first_ms = (double)(backlog->first_ends - backlog->applied) / per_ms;
+    double worked_ms = (double)backlog->worked_us / 1000;
+    double left_ms = (double)(backlog->received - backlog->applied) / per_ms -
+                     (worked_ms < first_ms ? worked_ms : first_ms);
     /* A transaction can take far longer than its size says, as ALTER TABLE does. */
-    return 1 + (uint64_t)(left_ms > 0 ? left_ms : -left_ms / 2);
+    double overrun_ms = (double)backlog->busy_us / 1000 - first_ms;
+
+    return 1 + (uint64_t)(left_ms > overrun_ms / 2 ? left_ms : overrun_ms / 2);
+}
+
+/* The applier's place stands still both within a large transaction and at a lock. Only the first shortens the
+ * backlog, and by no more than had arrived when the applier began with it. */
+static void follow_first(struct backlog *backlog, const struct probe_result *probed, bool goes_on,
+                         uint64_t received, uint64_t applied, uint64_t passed_us)
+{
+    if (!goes_on || applied != backlog->applied)
+        backlog->worked_us = 0;
+    else if (backlog->rows_changed &&
+             probed->rows_changed > backlog->rows_changed + passed_us * WORKING_ROWS_PER_S / 1000000)
+        backlog->worked_us += passed_us;
+    if (!goes_on || applied != backlog->applied || backlog->none_whole)
+        backlog->first_ends = received;
+    backlog->none_whole = probed->drained;
+    backlog->rows_changed = probed->rows_changed;
 }
 
 void backlog_update(struct backlog *backlog, const struct probe_result *probed, uint64_t now_us)
 {
-    bool goes_on, drained;
+    bool goes_on, drained, jumps;
     uint64_t received, applied;
 
     backlog->drain_ms = 0;
@@ -104,15 +144,20 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     /* A server does not count a transaction that is still arriving, but it is there in a moment. */
     drained =
         probed->drained && !(goes_on && probed->applied_log && received > backlog->received + ARRIVING_BYTES);
-    applied = drained ? received : bytes_at(backlog, probed->applied_log);
+    applied = drained ? received : find_applier(backlog, probed, goes_on, received);
     applied = applied < received ? applied : received;
     drained = drained || (probed->drained && applied == received);
+    /* From one way of finding the applier to the other. */
+    jumps = !is_known(backlog, backlog->applied_log) &&
+            file_of(probed->applied_log) != file_of(backlog->applied_log);
     /* An applier that is stopped, or waits on purpose, says nothing of its speed. */
-    if (goes_on && probed->applying && !probed->applier_delay_s)
+    if (goes_on && probed->applying && !probed->applier_delay_s && !jumps)
         measure(backlog, applied, now_us - backlog->probed_us);
     else
         backlog->busy_us = 0;
+    follow_first(backlog, probed, goes_on, received, applied, now_us - backlog->probed_us);
     backlog->probed_us = now_us;
+    backlog->applied_log = probed->applied_log;
     backlog->relay_log_bytes = probed->relay_log_bytes;
     backlog->received = received;
     backlog->applied = applied;

@@ -18,8 +18,12 @@ struct backlog {
     uint64_t first_file, last_file; /* that `begins` has, each at its number modulo BACKLOG_FILES */
     uint64_t begins[BACKLOG_FILES];
     uint64_t probed_us; /* 0: the next probe is not compared with the last */
-    uint64_t received, applied, relay_log_bytes;
+    uint64_t received, applied;
+    uint64_t applied_log, relay_log_bytes, rows_changed; /* as in the last probe */
+    bool none_whole;                                     /* no whole transaction was waiting then */
+    uint64_t first_ends;  /* the transaction that is being applied, at the latest */
     uint64_t busy_us;     /* since `applied` last grew */
+    uint64_t worked_us;   /* of that, while rows were changed */
     double bytes, took_s; /* of the measurements, the older ones faded */
     uint64_t drain_ms;    /* the result; 0: there is nothing to apply, or the server does not tell */
 };

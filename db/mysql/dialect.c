@@ -119,6 +119,8 @@ static const struct row rows[] = {
     /* LIKE picks them by name; WHERE, and the information schema, work out all first, and wait for the lock
        that a GRANT or CREATE USER holds while it waits for its acknowledgement (tried on 10.11). */
     {STATEMENT_SEMI_SYNC_STATUS, MARIADB, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync%'"},
+    {STATEMENT_ROWS_CHANGED, MARIADB,
+     "SHOW GLOBAL STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')"},
     /* of named connections, too */
     {STATEMENT_REPLICA_STATUS, MARIADB, "SHOW ALL SLAVES STATUS"},
     {STATEMENT_WRITTEN_BY, MARIADB, "SELECT node FROM mha4rdb.epoch ORDER BY epoch DESC LIMIT 1"},
@@ -446,6 +448,10 @@ static const struct row rows[] = {
      "'Rpl_semi_sync_source_wait_sessions', 'Rpl_semi_sync_source_yes_tx', 'Rpl_semi_sync_source_clients', "
      "'Rpl_semi_sync_replica_status', "
      "'Innodb_redo_log_enabled', 'Com_reset')"},
+    /* Handler_write counts the rows of this very statement there. */
+    {STATEMENT_ROWS_CHANGED, MYSQL,
+     "SHOW GLOBAL STATUS WHERE Variable_name IN ('Innodb_rows_inserted', 'Innodb_rows_updated', "
+     "'Innodb_rows_deleted')"},
     {STATEMENT_REPLICA_STATUS, MYSQL, "SHOW REPLICA STATUS"},
     {STATEMENT_RELAY_LOG_EVENTS, MYSQL, "SHOW RELAYLOG EVENTS IN ?1 FROM $2 LIMIT $3"},
     {STATEMENT_SERVER_ID, MYSQL, "SELECT @@global.server_id"},

@@ -336,6 +336,9 @@ struct semi_sync_status {
 };
 enum error_code sql_semi_sync_status(const struct sql_status_names *names, struct session *session,
                                      struct semi_sync_status *out, struct error *err);
+/* Sets probed->rows_changed, if that replica has enough to apply for a large transaction. */
+enum error_code sql_probe_rows_changed(struct session *session, const struct replica_status *replica,
+                                       struct probe_result *probed, struct error *err);
 /* For a probe of a server that has no GTID: whether it has no schema of its owner's either. */
 enum error_code sql_probe_for_schemas(struct session *session, struct probe_result *probed,
                                       struct error *err);

@@ -82,6 +82,24 @@ enum error_code sql_semi_sync_status(const struct sql_status_names *names, struc
     return session_ask_rows(session, STATEMENT_SEMI_SYNC_STATUS, NO_ARGUMENTS, read_semi_sync, &reading, err);
 }
 
+static void add_value(void *context, MYSQL_ROW row)
+{
+    uint64_t *sum = context;
+
+    *sum += row[1] ? strtoull(row[1], NULL, 10) : 0;
+}
+
+enum error_code sql_probe_rows_changed(struct session *session, const struct replica_status *replica,
+                                       struct probe_result *probed, struct error *err)
+{
+    const uint64_t large_bytes = 1000000;
+
+    if (!replica->applying || sql_received_log(replica) < replica->applied_log + large_bytes)
+        return ERR_OK;
+    return session_ask_rows(session, STATEMENT_ROWS_CHANGED, NO_ARGUMENTS, add_value, &probed->rows_changed,
+                            err);
+}
+
 enum error_code sql_probe_for_schemas(struct session *session, struct probe_result *probed, struct error *err)
 {
     uint64_t schemas;

@@ -222,6 +222,7 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
         return;
     probed->applied_log = replica->applied_log;
     probed->relay_log_bytes = replica->relay_log_bytes;
+    probed->relay_log_applied = replica->relay_log_position;
     probed->applier_delay_s = replica->delay_s;
     probed->applier_failed = !replica->applying && replica->applier_errno;
     probed->applier_may_go_on = !replica->applying && may_go_on(replica->applier_errno);

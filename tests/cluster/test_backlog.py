@@ -1,15 +1,25 @@
 """A replica with a backlog: the status predicts the outage, and a primary whose server alone died does not wait for it."""
 
 import os
+import time
 
 import pytest
 
 from bed import wire
 from bed.host import wait_for
-from steps import fail_over, gap_ms, kill_database, last_change
+from bed.server import settle
+from steps import fail_over, gap_ms, kill_database, last_change, stop_agent
 
 KINDS = ("mariadb", "mysql")
 EACH_S = 0.25
+
+
+def applied(replica):
+    return replica.query("SELECT COALESCE(SUM(n), 0) AS n FROM shop.slow")[0]["n"]
+
+
+def wait_applied(replica, count):
+    wait_for("it has applied %d" % count, lambda: applied(replica) >= count, 30)
 
 
 def fall_behind(cluster, primary, seconds):
@@ -26,7 +36,7 @@ def fall_behind(cluster, primary, seconds):
         before = ["SET SESSION binlog_format = STATEMENT"]
         slow += " + SLEEP(IF(@@GLOBAL.server_id = %s, %s, 0))" % (replica.variable("server_id"), EACH_S)
     primary.server.query(*before, *[slow] * int(seconds / EACH_S), timeout_s=30)
-    wait_for("it has applied some", lambda: replica.query("SELECT SUM(n) >= 10 AS so FROM shop.slow")[0]["so"], 30)
+    wait_applied(replica, 10)
     return cluster.status(primary)["takeover_ms"]
 
 
@@ -45,6 +55,47 @@ def test_the_outage_is_predicted(make_cluster, kind):
     _old, _new, waited_ms = fail_over(cluster, lambda old: old.power_off(), 60)
     assert waited_ms > 5000 and predicted_ms / 2 < waited_ms < predicted_ms * 2
     assert cluster.judge(rejoined=False) == []
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_new_agent_finds_the_backlog_of_an_earlier_log_file(make_cluster, kind):
+    cluster, primary = begin(make_cluster, kind)
+    replica = cluster.other(primary)
+    fall_behind(cluster, primary, 25)
+    primary.server.query("FLUSH BINARY LOGS")
+    stop_agent(replica)
+    replica.host.start("agent")
+    cluster.wait_in_sync(20)
+    wait_applied(replica.server, applied(replica.server) + 10)
+    predicted_ms = cluster.status(primary)["takeover_ms"]
+    _old, _new, waited_ms = fail_over(cluster, lambda old: old.power_off(), 60)
+    assert waited_ms > 5000 and predicted_ms / 2 < waited_ms < predicted_ms * 2
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", KINDS)
+def test_it_is_counted_down_only_while_the_applier_works(make_cluster, kind):
+    """One large transaction, which waits for a lock at first."""
+    cluster, primary = begin(make_cluster, kind)
+    replica, seen = cluster.other(primary).server, []
+
+    def predict():
+        seen.append(cluster.status(primary)["takeover_ms"] or seen[-1])
+        return seen[-1]
+    primary.server.query("CREATE TABLE shop.wide (k INT AUTO_INCREMENT PRIMARY KEY, pad BLOB)", "INSERT INTO shop.wide VALUES (NULL, '')")
+    for _ in range(19):
+        primary.server.query("INSERT INTO shop.wide SELECT NULL, '' FROM shop.wide", timeout_s=60)
+    settle(replica, primary.server, 60)
+    with replica.hold_table("shop.wide"):
+        primary.server.query("UPDATE shop.wide SET pad = CONCAT(SHA2(k, 256), SHA2(-k, 256))", timeout_s=60)
+        whole_ms = wait_for("it is predicted", lambda: predict() > 2000 and seen[-1], 5)
+        until = time.monotonic() + whole_ms / 1000
+        while time.monotonic() < until:
+            assert predict() > whole_ms * 0.9
+    held_ms = seen[-1]
+    wait_for("it is counted down", lambda: 1100 < predict() < held_ms - 400, 30)
+    assert not replica.same_as(primary.server)
 
 
 @pytest.mark.full

@@ -21,7 +21,7 @@ static void begin(void)
     backlog = (struct backlog){0};
     probed.applying = true;
     probed.log_is_compressed = false;
-    probed.relay_log_bytes = 0;
+    probed.relay_log_bytes = probed.relay_log_applied = 0;
     probed.applier_delay_s = written = worked = 0;
 }
 
@@ -36,6 +36,7 @@ static uint64_t run_ms(unsigned seconds, uint64_t writes_per_s, uint64_t applies
         probed.received_log = place_of(written / size * size);
         probed.applied_log = place_of(worked / size * size);
         probed.drained = probed.received_log == probed.applied_log;
+        probed.rows_changed = 1 + worked / 100;
         backlog_update(&backlog, &probed, now_us += PROBE_US);
     }
     return applies_per_s ? (written / size * size - worked) * 1000 / applies_per_s : 0;
@@ -97,6 +98,38 @@ static void test_a_transaction_that_ends_its_file(void)
     probed.relay_log_bytes += 200 * MB;
     backlog_update(&backlog, &probed, now_us += PROBE_US);
     CU_ASSERT_TRUE(is_near(10000));
+}
+
+static void test_it_is_not_counted_down_at_a_lock(void)
+{
+    begin();
+    run_ms(10, 4 * MB, 2 * MB, 500);
+    for (unsigned i = 0; i < 20; i++) {
+        run_ms(1, 0, 0, 500);
+        CU_ASSERT_TRUE(is_near(10000));
+    }
+}
+
+static void test_what_arrives_behind_a_long_statement_counts_whole(void)
+{
+    begin();
+    run_ms(1, 2000, 0, 2000);
+    for (unsigned i = 0; i < 40; i++) {
+        probed.received_log = place_of(written += 5 * MB);
+        probed.rows_changed += 10000;
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+    }
+    CU_ASSERT_TRUE(is_near(10000));
+}
+
+static void test_a_worker_that_starts_amid_a_backlog(void)
+{
+    begin();
+    run_ms(10, 40 * MB, 10 * MB, MB);
+    backlog = (struct backlog){0};
+    probed.relay_log_applied = 3 * MB;
+    probed.relay_log_bytes = written - worked + probed.relay_log_applied;
+    CU_ASSERT_TRUE(is_near(run_ms(2, 0, 10 * MB, MB)));
 }
 
 static void test_a_large_transaction_is_counted_down(void)
@@ -166,6 +199,10 @@ int main(void)
     CU_add_test(suite, "the first large transaction of a compressed log",
                 test_the_first_large_transaction_of_a_compressed_log);
     CU_add_test(suite, "a transaction that ends its file", test_a_transaction_that_ends_its_file);
+    CU_add_test(suite, "it is not counted down at a lock", test_it_is_not_counted_down_at_a_lock);
+    CU_add_test(suite, "what arrives behind a long statement counts whole",
+                test_what_arrives_behind_a_long_statement_counts_whole);
+    CU_add_test(suite, "a worker that starts amid a backlog", test_a_worker_that_starts_amid_a_backlog);
     CU_add_test(suite, "a large transaction is counted down", test_a_large_transaction_is_counted_down);
     CU_add_test(suite, "a transaction that is arriving", test_a_transaction_that_is_arriving);
     CU_add_test(suite, "a new kind of load", test_a_new_kind_of_load);
