@@ -31,7 +31,7 @@ static const struct policy_node *slowest_successor(const struct policy_input *in
         const Mha__DbObservation *db = node ? policy_fresh_db(input, node) : NULL;
 
         if (!db || node->id == input->state->primary.node || db->state != MHA__DB_STATE__DB_UP ||
-            policy_cannot_apply(db) || policy_never_promoted(input, node) || db->drain_ms < *drain_ms)
+            !db->applying || policy_never_promoted(input, node) || db->drain_ms < *drain_ms)
             continue;
         slowest = node;
         *drain_ms = db->drain_ms;

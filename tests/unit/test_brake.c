@@ -55,7 +55,7 @@ static void test_only_successors_count(void)
     CU_ASSERT_EQUAL(at_once(1100), 5000);
 
     all_well();
-    w.db[B].applier_failed = true;
+    w.db[B].applying = false;
     w.db[B].drained = false;
     CU_ASSERT_EQUAL(at_once(9000), 0);
     all_well();
