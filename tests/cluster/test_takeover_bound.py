@@ -145,7 +145,9 @@ def test_the_backlog_and_a_failover_stay_near_the_bound(make_cluster, kind):
     with load(primary):
         wait_slowed(primary)
         keep_up_the_load(cluster, primary, replica)
+        primary.server.forbid_start()  # or, with a backlog of two seconds, it would be back first
         old, new, gap = fail_over(cluster, kill_database)
+    old.server.allow_start()
     print("caught up in %.0f ms; failover in %.0f ms" % (took_ms, gap))
     assert gap < 1.5 * BOUND_MS + 1000
     cluster.wait_in_sync(120)
@@ -158,6 +160,8 @@ def test_a_switchover_releases_it(make_cluster, kind):
     cluster, primary, replica = begin(make_cluster, kind)
     with load(primary):
         wait_slowed(primary)
+        keep_up_the_load(cluster, primary, replica)  # a switchover is refused to a replica that needs too long
+    assert values(primary) != OWN
     result = switch_over(cluster)
     assert result.returncode == 0 and cluster.wait_primary() is replica, result.stderr
     assert values(primary) == values(replica) == OWN
