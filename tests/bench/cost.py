@@ -2,7 +2,6 @@
 
 import os
 import re
-import statistics
 import time
 
 from bed import host
