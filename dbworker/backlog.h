@@ -11,7 +11,7 @@
 #define BACKLOG_FILES 64
 /* Without a recent measurement. Both are for changes of whole tables, by which a backlog comes out of the blue. */
 #define BACKLOG_ASSUMED_BYTES_PER_S 20e6
-#define BACKLOG_ASSUMED_COMPRESSED_BYTES_PER_S 5e6
+#define BACKLOG_ASSUMED_COMPRESSED_BYTES_PER_S 4e6
 
 /* Zeroed at first. Bytes are counted through all files of the source's log. */
 struct backlog {
