@@ -1,9 +1,6 @@
 #include "dbworker/backlog.h"
 
-/* Measurements fade, so that a new kind of load soon outweighs the old, and a hiccup is forgotten. */
-#define FADE_S 3.0
-#define ARRIVING_BYTES 1000000 /* between two probes */
-#define MEASURED_S 0.4         /* less than this says nothing */
+#define ARRIVING_BYTES 1000000 /* between two probes: it comes in bulk */
 #define WORKING_ROWS_PER_S 200 /* a few are changed by others, such as this worker */
 #define ORIGIN (1ull << 60)    /* bytes are counted from here, so that earlier files have room below */
 
@@ -76,12 +73,6 @@ static uint64_t find_applier(const struct backlog *backlog, const struct probe_r
     return received - unread < latest ? received - unread : latest;
 }
 
-static void fade(struct backlog *backlog, double for_s)
-{
-    backlog->bytes *= FADE_S / (FADE_S + for_s);
-    backlog->took_s *= FADE_S / (FADE_S + for_s);
-}
-
 static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_us)
 {
     /* It had something to do all the time if it has not reached what was there at the last probe. */
@@ -90,23 +81,27 @@ static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_u
     else if (backlog->busy_us)
         backlog->busy_us += passed_us / 2;
     else
-        fade(backlog, (double)passed_us / 1e6);
+        apply_rate_idle(&backlog->rate, passed_us);
     if (applied > backlog->applied && backlog->busy_us) {
-        fade(backlog, (double)backlog->busy_us / 1e6);
-        backlog->bytes += (double)(applied - backlog->applied);
-        backlog->took_s += (double)backlog->busy_us / 1e6;
+        apply_rate_measure(&backlog->rate, backlog->applied, applied, backlog->busy_us);
         backlog->busy_us = 0;
     }
 }
 
-static uint64_t estimate_ms(const struct backlog *backlog, bool compressed)
+/* Near what was measured for docs/figures.md. */
+static struct apply_assumed assume(const struct probe_result *probed)
 {
-    double assumed = compressed ? BACKLOG_ASSUMED_COMPRESSED_BYTES_PER_S : BACKLOG_ASSUMED_BYTES_PER_S;
-    double per_ms = (backlog->took_s >= MEASURED_S ? backlog->bytes / backlog->took_s : assumed) / 1000;
-    double first_ms = (double)(backlog->first_ends - backlog->applied) / per_ms;
+    if (!probed->relay_log_bytes) /* PostgreSQL replays pages, and a commit costs it nothing */
+        return (struct apply_assumed){20e6, 20e6};
+    return probed->log_is_compressed ? (struct apply_assumed){0.2e6, 4e6} : (struct apply_assumed){1e6, 20e6};
+}
+
+static uint64_t estimate_ms(const struct backlog *backlog, struct apply_assumed assumed)
+{
+    double whole_ms = apply_rate_needed_ms(&backlog->rate, assumed, backlog->applied, backlog->received);
+    double first_ms = apply_rate_needed_ms(&backlog->rate, assumed, backlog->applied, backlog->first_ends);
     double worked_ms = (double)backlog->worked_us / 1000;
-    double left_ms = (double)(backlog->received - backlog->applied) / per_ms -
-                     (worked_ms < first_ms ? worked_ms : first_ms);
+    double left_ms = whole_ms - (worked_ms < first_ms ? worked_ms : first_ms);
     /* A transaction can take far longer than its size says, as ALTER TABLE does. */
     double overrun_ms = (double)backlog->busy_us / 1000 - first_ms;
 
@@ -131,7 +126,7 @@ static void follow_first(struct backlog *backlog, const struct probe_result *pro
 
 void backlog_update(struct backlog *backlog, const struct probe_result *probed, uint64_t now_us)
 {
-    bool goes_on, drained, jumps;
+    bool goes_on, in_bulk, drained, jumps;
     uint64_t received, applied;
 
     backlog->drain_ms = 0;
@@ -141,9 +136,13 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     }
     goes_on = follow_files(backlog, probed);
     received = bytes_at(backlog, probed->received_log);
+    in_bulk = goes_on && received > backlog->received + ARRIVING_BYTES;
+    if (!goes_on)
+        apply_rate_restart(&backlog->rate, received);
+    else if (in_bulk)
+        apply_rate_note_bulk(&backlog->rate, backlog->received, received);
     /* A server does not count a transaction that is still arriving, but it is there in a moment. */
-    drained =
-        probed->drained && !(goes_on && probed->applied_log && received > backlog->received + ARRIVING_BYTES);
+    drained = probed->drained && !(in_bulk && probed->applied_log);
     applied = drained ? received : find_applier(backlog, probed, goes_on, received);
     applied = applied < received ? applied : received;
     drained = drained || (probed->drained && applied == received);
@@ -156,6 +155,7 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     else
         backlog->busy_us = 0;
     follow_first(backlog, probed, goes_on, received, applied, now_us - backlog->probed_us);
+    apply_rate_forget(&backlog->rate, applied);
     backlog->probed_us = now_us;
     backlog->applied_log = probed->applied_log;
     backlog->relay_log_bytes = probed->relay_log_bytes;
@@ -164,5 +164,5 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     if (drained)
         backlog->busy_us = 0;
     else
-        backlog->drain_ms = estimate_ms(backlog, probed->log_is_compressed);
+        backlog->drain_ms = estimate_ms(backlog, assume(probed));
 }

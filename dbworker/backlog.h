@@ -7,11 +7,9 @@
 #define MHA_DBWORKER_BACKLOG_H
 
 #include "db/adapter.h"
+#include "dbworker/apply_rate.h"
 
 #define BACKLOG_FILES 64
-/* Without a recent measurement. Both are for changes of whole tables, by which a backlog comes out of the blue. */
-#define BACKLOG_ASSUMED_BYTES_PER_S 20e6
-#define BACKLOG_ASSUMED_COMPRESSED_BYTES_PER_S 4e6
 
 /* Zeroed at first. Bytes are counted through all files of the source's log. */
 struct backlog {
@@ -21,11 +19,11 @@ struct backlog {
     uint64_t received, applied;
     uint64_t applied_log, relay_log_bytes, rows_changed; /* as in the last probe */
     bool none_whole;                                     /* no whole transaction was waiting then */
-    uint64_t first_ends;  /* the transaction that is being applied, at the latest */
-    uint64_t busy_us;     /* since `applied` last grew */
-    uint64_t worked_us;   /* of that, while rows were changed */
-    double bytes, took_s; /* of the measurements, the older ones faded */
-    uint64_t drain_ms;    /* the result; 0: there is nothing to apply, or the server does not tell */
+    uint64_t first_ends; /* the transaction that is being applied, at the latest */
+    uint64_t busy_us;    /* since `applied` last grew */
+    uint64_t worked_us;  /* of that, while rows were changed */
+    struct apply_rate rate;
+    uint64_t drain_ms; /* the result; 0: there is nothing to apply, or the server does not tell */
 };
 
 void backlog_update(struct backlog *backlog, const struct probe_result *probed, uint64_t now_us);

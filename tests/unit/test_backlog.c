@@ -84,6 +84,7 @@ static void test_the_first_large_transaction_of_a_compressed_log(void)
 {
     begin();
     probed.log_is_compressed = true;
+    probed.relay_log_bytes = 1;
     run_ms(30, 10000, 20 * MB, 500);
     probed.received_log = place_of(written + 21 * MB);
     backlog_update(&backlog, &probed, now_us += PROBE_US);
@@ -130,6 +131,26 @@ static void test_a_worker_that_starts_amid_a_backlog(void)
     probed.relay_log_applied = 3 * MB;
     probed.relay_log_bytes = written - worked + probed.relay_log_applied;
     CU_ASSERT_TRUE(is_near(run_ms(2, 0, 10 * MB, MB)));
+}
+
+static void test_a_large_transaction_after_slow_small_ones(void)
+{
+    begin();
+    run_ms(1, 10000, 20 * MB, 500);
+    run_ms(3, 200000, 100000, 500);
+    probed.received_log = place_of(written + 80 * MB);
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+    CU_ASSERT_TRUE(is_near(3000 + 4000));
+}
+
+static void test_small_transactions_behind_a_large_one(void)
+{
+    begin();
+    probed.relay_log_bytes = 1;
+    run_ms(1, 10000, 20 * MB, 500);
+    written += 40 * MB;
+    run_ms(2, 2 * MB, 0, 500);
+    CU_ASSERT_TRUE(is_near(2000 + 3500));
 }
 
 static void test_a_large_transaction_is_counted_down(void)
@@ -203,6 +224,9 @@ int main(void)
     CU_add_test(suite, "what arrives behind a long statement counts whole",
                 test_what_arrives_behind_a_long_statement_counts_whole);
     CU_add_test(suite, "a worker that starts amid a backlog", test_a_worker_that_starts_amid_a_backlog);
+    CU_add_test(suite, "a large transaction after slow small ones",
+                test_a_large_transaction_after_slow_small_ones);
+    CU_add_test(suite, "small transactions behind a large one", test_small_transactions_behind_a_large_one);
     CU_add_test(suite, "a large transaction is counted down", test_a_large_transaction_is_counted_down);
     CU_add_test(suite, "a transaction that is arriving", test_a_transaction_that_is_arriving);
     CU_add_test(suite, "a new kind of load", test_a_new_kind_of_load);

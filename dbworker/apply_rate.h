@@ -1,0 +1,41 @@
+/* apply_rate.h - how long a replica takes for a stretch of its source's log. Pure.
+ *
+ * A byte of a change to a whole table is applied some twenty times as fast as one of a small transaction, which
+ * has a commit to itself. So there are two rates, and a stretch is told apart by how it arrived: in bulk, or not.
+ * Stretches are counted as in backlog.h, from `begin` up to `end`. */
+#ifndef MHA_DBWORKER_APPLY_RATE_H
+#define MHA_DBWORKER_APPLY_RATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define APPLY_BULKS 32
+
+/* Zeroed at first. */
+struct apply_rate {
+    struct apply_measured {
+        double bytes, took_s; /* the older measurements faded */
+    } small, bulk;
+    unsigned bulk_count;
+    struct apply_bulk {
+        uint64_t begin, end;
+    } bulks[APPLY_BULKS]; /* that are not applied yet, in order; when they are too many, the last one grows */
+};
+
+/* Bytes a second, for a kind of which there is no recent measurement. */
+struct apply_assumed {
+    double small, bulk;
+};
+
+/* The log begins anew; nothing is known of what waits before `end`, and that counts as bulk. */
+void apply_rate_restart(struct apply_rate *rate, uint64_t end);
+void apply_rate_note_bulk(struct apply_rate *rate, uint64_t begin, uint64_t end);
+/* The applier was busy with that stretch for so long. */
+void apply_rate_measure(struct apply_rate *rate, uint64_t begin, uint64_t end, uint64_t took_us);
+void apply_rate_idle(struct apply_rate *rate, uint64_t for_us);
+/* Nothing before `place` is asked about any more. */
+void apply_rate_forget(struct apply_rate *rate, uint64_t place);
+double apply_rate_needed_ms(const struct apply_rate *rate, struct apply_assumed assumed, uint64_t begin,
+                            uint64_t end);
+
+#endif
