@@ -1,6 +1,6 @@
 /* backlog.h - how long a replica would need to apply what it has received. Pure.
  *
- * That is the bytes of its source's log between receiver and applier, divided by the rate at which it has lately
+ * That is the bytes of its source's log between receiver and applier, divided by the rates at which it has lately
  * applied them. Transactions would not do as the unit, since one may change a million rows. The rate is measured
  * only while the applier cannot keep up; otherwise it would be that of the writers. */
 #ifndef MHA_DBWORKER_BACKLOG_H
