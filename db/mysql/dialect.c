@@ -119,8 +119,7 @@ static const struct row rows[] = {
     /* LIKE picks them by name; WHERE, and the information schema, work out all first, and wait for the lock
        that a GRANT or CREATE USER holds while it waits for its acknowledgement (tried on 10.11). */
     {STATEMENT_SEMI_SYNC_STATUS, MARIADB, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync%'"},
-    {STATEMENT_ROWS_CHANGED, MARIADB,
-     "SHOW GLOBAL STATUS WHERE Variable_name IN ('Handler_write', 'Handler_update', 'Handler_delete')"},
+    {STATEMENT_ROWS_CHANGED, MARIADB, "SHOW GLOBAL STATUS LIKE 'Handler_%te'"}, /* write, update, delete */
     /* of named connections, too */
     {STATEMENT_REPLICA_STATUS, MARIADB, "SHOW ALL SLAVES STATUS"},
     {STATEMENT_WRITTEN_BY, MARIADB, "SELECT node FROM mha4rdb.epoch ORDER BY epoch DESC LIMIT 1"},

@@ -82,11 +82,13 @@ enum error_code sql_semi_sync_status(const struct sql_status_names *names, struc
     return session_ask_rows(session, STATEMENT_SEMI_SYNC_STATUS, NO_ARGUMENTS, read_semi_sync, &reading, err);
 }
 
-static void add_value(void *context, MYSQL_ROW row)
+/* MariaDB's pattern also matches the counters of internal temporary tables. */
+static void add_rows(void *context, MYSQL_ROW row)
 {
     uint64_t *sum = context;
 
-    *sum += row[1] ? strtoull(row[1], NULL, 10) : 0;
+    if (row[0] && row[1] && !strstr(row[0], "_tmp_"))
+        *sum += strtoull(row[1], NULL, 10);
 }
 
 enum error_code sql_probe_rows_changed(struct session *session, const struct replica_status *replica,
@@ -96,7 +98,7 @@ enum error_code sql_probe_rows_changed(struct session *session, const struct rep
 
     if (!replica->applying || sql_received_log(replica) < replica->applied_log + large_bytes)
         return ERR_OK;
-    return session_ask_rows(session, STATEMENT_ROWS_CHANGED, NO_ARGUMENTS, add_value, &probed->rows_changed,
+    return session_ask_rows(session, STATEMENT_ROWS_CHANGED, NO_ARGUMENTS, add_rows, &probed->rows_changed,
                             err);
 }
 
