@@ -1,7 +1,7 @@
 /* apply_rate.h - how long a replica takes for a stretch of its source's log. Pure.
  *
- * A byte of a change to a whole table is applied some twenty times as fast as one of a small transaction, which
- * has a commit to itself. So there are two rates, and a stretch is told apart by how it arrived: in bulk, or not.
+ * Per byte, a change to a whole table is applied about twenty times as fast as small transactions, which each need
+ * a commit. So there are two rates, and the bulk rate is for whatever arrived in bulk.
  * Stretches are counted as in backlog.h, from `begin` up to `end`. */
 #ifndef MHA_DBWORKER_APPLY_RATE_H
 #define MHA_DBWORKER_APPLY_RATE_H
@@ -27,7 +27,7 @@ struct apply_assumed {
     double small, bulk;
 };
 
-/* The log begins anew; nothing is known of what waits before `end`, and that counts as bulk. */
+/* Starts over. How the backlog up to `end` arrived is unknown, so it counts as bulk. */
 void apply_rate_restart(struct apply_rate *rate, uint64_t end);
 void apply_rate_note_bulk(struct apply_rate *rate, uint64_t begin, uint64_t end);
 /* The applier was busy with that stretch for so long. */

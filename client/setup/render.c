@@ -124,8 +124,8 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
         conf_set_string(text, "vip.address", spec->vips[0].address);
         set_vip_list(spec, "vip.additional", false, text);
         set_vip_list(spec, "vip.readers", true, text);
-        if (spec->role == SETUP_FIRST &&
-            vip_is_routed(&spec->vips[0])) /* the others are told at their join */
+        /* Hosts that join inherit it. */
+        if (spec->role == SETUP_FIRST && vip_is_routed(&spec->vips[0]))
             conf_set(text, "vip.bgp", "true");
         set_database(rendering->host, carry_port(spec, rendering->host), text);
     } else if (spec->configuration) {

@@ -16,7 +16,7 @@ struct probe {
     struct position owned, executed;
     char uuid[64];
     bool log_bin, gtid_mode;
-    bool read_only, super_read_only, admitted, offline_mode;
+    bool read_only, super_read_only, admitted;
     bool replica_enabled;
     bool received_is_durable;
     struct semi_sync_status status;
@@ -55,7 +55,7 @@ static void read_variables(MYSQL_ROW row, struct probe *probe, struct probe_resu
     snprintf(probe->uuid, sizeof probe->uuid, "%s", text[COLUMN_UUID]);
     probe->read_only = sql_truth(text[COLUMN_READ_ONLY]);
     probe->super_read_only = sql_truth(text[COLUMN_SUPER_READ_ONLY]);
-    probe->offline_mode = sql_truth(text[COLUMN_OFFLINE_MODE]);
+    probed->offline = sql_truth(text[COLUMN_OFFLINE_MODE]);
     probed->log_is_compressed = sql_truth(text[COLUMN_COMPRESSION]);
     probe->rule.enabled = sql_truth(text[COLUMN_SOURCE_ENABLED]);
     probe->rule.timeout_ms = strtoull(text[COLUMN_SOURCE_TIMEOUT], NULL, 10);
@@ -111,14 +111,13 @@ static void judge_trouble(const struct adapter *adapter, const struct probe *pro
 {
     const struct replica_status *replica = &probe->replica;
 
-    probed->offline = probe->offline_mode;
     if (!probe->log_bin || !probe->gtid_mode) {
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         snprintf(probed->trouble, sizeof probed->trouble, "%s; see `mhactl check`",
                  probe->log_bin ? "gtid_mode is not ON" : "log_bin is off");
     } else {
         sql_judge_replica(replica, &mysqld_words, probed);
-        if (!replica->configured && probe->offline_mode) {
+        if (!replica->configured && probed->offline) {
             probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
             snprintf(probed->trouble, sizeof probed->trouble,
                      "offline_mode is on: clients are refused; SET GLOBAL offline_mode = 0");

@@ -152,7 +152,6 @@ def test_a_primary_without_bird_is_shown_and_can_be_left(make_routed):
     wait_routes(cluster, set())
     assert "at %s cannot be reached from here" % cluster.vip in cluster.mhactl("check", node=primary).stdout
     wait_session_shown(cluster, primary, False)
-    print(cluster.mhactl("status", node=primary).stdout)
     assert cluster.primary() is primary
 
     since = wire.now_ns()
