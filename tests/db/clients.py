@@ -43,8 +43,10 @@ class Writer(threading.Thread):
             self.told = repr(error)
 
     def begun(self):
-        """Once the server works on its statement."""
+        """Once the server works on its statement. The process list shows it before it has its locks; one that sleeps has them."""
         mine = f"SELECT 1 FROM information_schema.PROCESSLIST WHERE ID = {self.connection.thread_id()} AND INFO LIKE 'INSERT%'"
+        if "SLEEP" in str(self.value):
+            mine += " AND STATE = 'User sleep'"
         while self.told is None and not self.server.query(mine):
             time.sleep(0.01)
         return self

@@ -8,7 +8,7 @@ import time
 import pymysql
 import pytest
 
-from clients import Load, Raw, Writer, create_orders, stalls, values
+from clients import Load, Raw, Writer, create_orders, stalls, values, wait_for
 from dbworker import Refused
 
 
@@ -186,9 +186,9 @@ def test_close_does_not_wait_for_a_large_transaction_to_be_rolled_back(server, w
 def test_close_given_up_for_a_newer_request(server, worker):
     worker.open(3)
     create_orders(server)
-    long_one = Writer(server, Raw("SLEEP(3)")).begun()
+    long_one = Writer(server, Raw("SLEEP(30)")).begun()
     close = worker.send("close", timeout_us=10000000)
-    time.sleep(0.2)
+    wait_for(lambda: server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for%lock' AND INFO LIKE '%read_only%'"))
     begin = time.monotonic()
     check = worker.send("set_commit_rule", epoch=3, acks=0)
     with pytest.raises(Refused, match="newer request"):
