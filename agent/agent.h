@@ -172,6 +172,8 @@ void agent_spawn_worker(struct agent *agent);
 void agent_pass_timeouts(struct agent *agent);
 /* Directly after a step: the worker gets the data nodes' names, if they have changed. */
 void agent_pass_members(struct agent *agent);
+/* The worker probes its server now, outside its pace; a report follows. */
+void agent_probe_now(struct agent *agent);
 /* After agent_gather: the worker gets the delay that takeover_most_ms calls for. */
 void agent_pass_brake(struct agent *agent);
 

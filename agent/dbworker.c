@@ -356,6 +356,13 @@ bool dbworker_watch(struct dbworker *worker, uint64_t interval_us, uint64_t dura
     return send_notice(worker, &watch.base);
 }
 
+bool dbworker_probe(struct dbworker *worker)
+{
+    Mha__DbProbe probe = MHA__DB_PROBE__INIT;
+
+    return send_notice(worker, &probe.base);
+}
+
 bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned standstill_ms)
 {
     Mha__DbTimeouts timeouts = MHA__DB_TIMEOUTS__INIT;

@@ -89,6 +89,7 @@ enum error_code dbworker_fence(struct dbworker *worker, const char *reason, uint
  * does its work. */
 bool dbworker_lease(struct dbworker *worker, uint64_t epoch, uint64_t deadline_us, bool paused);
 bool dbworker_watch(struct dbworker *worker, uint64_t interval_us, uint64_t duration_us);
+bool dbworker_probe(struct dbworker *worker);
 bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned standstill_ms);
 /* The delay of commits. Nothing is sent if the worker has the same. */
 bool dbworker_brake(struct dbworker *worker, unsigned delay_us);

@@ -119,6 +119,12 @@ void agent_spawn_worker(struct agent *agent)
         dbworker_lease(agent->worker, lease.epoch, lease.until_us, lease.paused);
 }
 
+void agent_probe_now(struct agent *agent)
+{
+    if (agent->worker)
+        dbworker_probe(agent->worker);
+}
+
 void agent_pass_members(struct agent *agent)
 {
     const struct policy_input *input = &agent->step.input;

@@ -82,6 +82,9 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
     case MHA__DB_REQUEST__BODY_WATCH:
         worker_watch(worker, request->watch->interval_us, request->watch->duration_us);
         break;
+    case MHA__DB_REQUEST__BODY_PROBE:
+        worker_probe(worker);
+        break;
     case MHA__DB_REQUEST__BODY_TIMEOUTS:
         take_timeouts(worker, request->timeouts);
         break;

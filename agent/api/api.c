@@ -4,6 +4,7 @@
 #include "agent/api/check.h"
 #include "agent/api/deferred.h"
 #include "agent/api/donor.h"
+#include "agent/api/fresh_status.h"
 #include "agent/api/jobs.h"
 #include "agent/api/listeners.h"
 #include "agent/api/switchover_hooks.h"
@@ -70,6 +71,7 @@ struct api {
     struct donor *donor;
     struct join *join;
     struct watch *watch;
+    struct fresh_status *fresh;
     struct vip_set vip_set;
     struct pending pending[PENDING_MAX];
 };
@@ -222,6 +224,7 @@ static void on_step(void *context)
     vip_set_step(&api->vip_set);
     backups_step(api->agent->backups);
     watch_step(api->watch);
+    fresh_status_step(api->fresh);
 }
 
 /* ---- commands ---- */
@@ -434,6 +437,8 @@ static void on_agent_message(void *context, uint64_t from, const Mha__AgentMessa
         forward_take(&api->forwards, from, message->reply);
     else if (message->body_case == MHA__AGENT_MESSAGE__BODY_BACKUP)
         backups_take_member(api->agent->backups, from, message->backup);
+    else if (message->body_case == MHA__AGENT_MESSAGE__BODY_PROBE)
+        agent_probe_now(api->agent);
 }
 
 /* ---- the control socket ---- */
@@ -451,6 +456,11 @@ static void answer_status(struct api *api, struct control_request *request, bool
     reply.status->confirmed = confirmed;
     answer(api, request, &reply);
     api_status_free(reply.status);
+}
+
+static void on_status_fresh(void *context, struct control_request *request)
+{
+    answer_status(context, request, false);
 }
 
 static void answer_keys(struct api *api, struct control_request *request, const Mha__KeyRequest *asked)
@@ -543,6 +553,8 @@ static void on_request(void *context, struct control_request *request, enum role
             confirm_status(api, request, role, asked);
         else if (role == ROLE_OBSERVER)
             watch_answer(api->watch, request);
+        else if (asked->status->fresh)
+            fresh_status_ask(api->fresh, request);
         else
             answer_status(api, request, false);
         break;
@@ -596,10 +608,11 @@ enum error_code api_start(struct agent *agent, struct api **out, struct error *e
     api->donor = donor_new(agent, &api->forwards);
     api->join = join_new(agent, &api->forwards, api->checks);
     api->watch = watch_new(agent);
+    api->fresh = fresh_status_new(agent, on_status_fresh, api);
     agent->backups = backups_new(agent);
     agent->jobs = jobs_link_new(agent);
-    if (api->checks && api->switchover_hooks && api->donor && api->join && api->watch && agent->backups &&
-        agent->jobs)
+    if (api->checks && api->switchover_hooks && api->donor && api->join && api->watch && api->fresh &&
+        agent->backups && agent->jobs)
         code = listeners_new(agent, on_request, api, &api->listeners, err);
     else
         code = error_set(err, ERR_NO_MEMORY, "no memory for the control socket");
@@ -623,6 +636,7 @@ void api_free(struct api *api)
     for (unsigned i = 0; i < PENDING_MAX; i++)
         if (api->pending[i].kind != PENDING_NONE)
             finish(&api->pending[i], "the agent is being stopped", "");
+    fresh_status_free(api->fresh);
     vip_set_stop(&api->vip_set);
     checks_free(api->checks);
     switchover_hooks_free(api->switchover_hooks);

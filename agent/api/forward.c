@@ -5,7 +5,7 @@
 
 #include "common/base/clock.h"
 
-static bool send_message(struct agent *agent, uint64_t to, const Mha__AgentMessage *message)
+bool forward_message(struct agent *agent, uint64_t to, const Mha__AgentMessage *message)
 {
     size_t size = mha__agent_message__get_packed_size(message);
     uint8_t *bytes = size <= GROUP_APPLICATION_BYTES_MAX ? malloc(size ? size : 1) : NULL;
@@ -49,7 +49,7 @@ bool forward_send(struct forwards *forwards, uint64_t to, Mha__ControlRequest *a
         forwarded.request = asked;
         message.body_case = MHA__AGENT_MESSAGE__BODY_REQUEST;
         message.request = &forwarded;
-        if (!send_message(forwards->agent, to, &message))
+        if (!forward_message(forwards->agent, to, &message))
             forward->id = 0;
         return forward->id != 0;
     }
@@ -97,5 +97,5 @@ void forward_reply(struct agent *agent, uint64_t to, uint64_t id, Mha__ControlRe
     back.reply = reply;
     message.body_case = MHA__AGENT_MESSAGE__BODY_REPLY;
     message.reply = &back;
-    send_message(agent, to, &message);
+    forward_message(agent, to, &message);
 }

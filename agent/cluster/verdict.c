@@ -321,6 +321,20 @@ static uint64_t predict_takeover_ms(const struct assessment *all)
     return longest_ms + PROMOTION_MS;
 }
 
+bool verdict_backlog_is_older(const struct policy_input *input, const struct policy_node *node,
+                              uint64_t at_us)
+{
+    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
+    const Mha__DbObservation *source = primary ? policy_fresh_db(input, primary) : NULL;
+    const Mha__DbObservation *db = policy_fresh_db(input, node);
+
+    if (input->settings.kind->galera || !source || !source->open || !db ||
+        db->state != MHA__DB_STATE__DB_UP || db->view_is_old || !db->receiving)
+        return false;
+    return node->self ? db->observed_us < at_us
+                      : node->reported_us < at_us + node->report->observed_ms * 1000;
+}
+
 /* "; db2: ..." for each member with a fault, and, where nobody could take over, for each that should. */
 static void append_causes(const struct assessment *all, char *text, size_t size)
 {

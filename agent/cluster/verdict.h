@@ -36,6 +36,11 @@ struct verdict {
 void verdict_make(const struct policy_input *input, const struct verdict_findings *findings,
                   struct verdict *out);
 
+/* Whether `takeover_ms` may depend on this member's backlog, and the probe that showed it began before `at_us`.
+ * The time that its report was under way is not known, and counts as none. */
+bool verdict_backlog_is_older(const struct policy_input *input, const struct policy_node *node,
+                              uint64_t at_us);
+
 /* Whether the next failure can involve this member. One that is not heard, has no running server, is joining,
  * being rebuilt or in maintenance is counted out already, and what is found there says nothing new. */
 bool verdict_takes_part(const struct policy_input *input, const struct policy_node *node);

@@ -339,6 +339,7 @@ enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirme
 
     status.cluster = (char *)cluster;
     status.confirmed = confirmed;
+    status.fresh = true;
     if (cluster[0] && !ctl->endpoints && strcmp(ctl->socket, CONTROL_SOCKET) == 0 &&
         access(SETUP_AGENT_FILE, F_OK) == 0 && arbiter_host_lists(cluster))
         ctl->socket = arbiter_host_socket();

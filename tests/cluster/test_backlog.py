@@ -1,6 +1,7 @@
 """A replica with a backlog: the status predicts the outage, and a primary whose server alone died does not wait for it."""
 
 import os
+import signal
 import time
 
 import pytest
@@ -111,6 +112,33 @@ def test_a_transaction_that_ends_a_log_file_counts(make_cluster):
                              "(SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < 30000) SELECT k, RANDOM_BYTES(1000) FROM n", timeout_s=60)
         wait_for("30 MB are predicted to take seconds", lambda: (cluster.status(primary)["takeover_ms"] or 0) > 3000, 2)
     wait_for("the prediction falls again", lambda: cluster.status(primary)["takeover_ms"] == 1100, 30)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("on_primary", (True, False))
+def test_a_commit_of_a_moment_ago_counts(make_cluster, on_primary):
+    """It arrives all at once, and here the next regular probe is far away."""
+    cluster = make_cluster(kind="mysql", database_extra="probe_interval_ms = 1900;\n")
+    primary = cluster.begin(writer=False)
+    replica = cluster.other(primary)
+    asked = primary if on_primary else replica
+    primary.server.query("CREATE TABLE shop.wide (k INT PRIMARY KEY, pad BLOB)")
+    wait_for("the replica has the table", lambda: replica.server.has_table("wide"), 20)
+    with replica.server.hold_table("shop.wide"):
+        wait_for("nothing is left to apply", lambda: cluster.status(asked)["takeover_ms"] == 1100, 20)
+        primary.server.query("INSERT INTO shop.wide WITH RECURSIVE n (k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < 1000) "
+                             "SELECT k, CONCAT(" + ", ".join(["RANDOM_BYTES(1000)"] * 10) + ") FROM n", timeout_s=60)
+        assert cluster.status(asked)["takeover_ms"] > 2000
+
+
+@pytest.mark.full
+def test_the_status_does_not_wait_long_for_a_replica(make_cluster):
+    cluster, primary = begin(make_cluster, "mariadb")
+    for pid in cluster.other(primary).host.processes("mha4rdb-dbworker"):
+        os.kill(pid, signal.SIGSTOP)
+    began = time.monotonic()
+    assert cluster.status(primary)["serving"]
+    assert 0.1 < time.monotonic() - began < 0.5
 
 
 @pytest.mark.full
