@@ -1,6 +1,5 @@
 #include "dbworker/backlog.h"
 
-#define ARRIVING_BYTES 1000000 /* between two probes: it comes in bulk */
 #define WORKING_ROWS_PER_S 200 /* a few are changed by others, such as this worker */
 #define ORIGIN (1ull << 60)    /* bytes are counted from here, so that earlier files have room below */
 
@@ -88,6 +87,12 @@ static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_u
     }
 }
 
+/* More than 1 MB between two regular probes, or at that speed between closer ones. */
+static bool is_bulk(uint64_t bytes, uint64_t passed_us)
+{
+    return bytes > 1000000 || (bytes > 100000 && bytes > 4 * passed_us);
+}
+
 /* Near what was measured for docs/figures.md. */
 static struct apply_assumed assume(const struct probe_result *probed)
 {
@@ -136,7 +141,7 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     }
     goes_on = follow_files(backlog, probed);
     received = bytes_at(backlog, probed->received_log);
-    in_bulk = goes_on && received > backlog->received + ARRIVING_BYTES;
+    in_bulk = goes_on && is_bulk(received - backlog->received, now_us - backlog->probed_us);
     if (!goes_on)
         apply_rate_restart(&backlog->rate, received);
     else if (in_bulk)

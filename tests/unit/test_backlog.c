@@ -171,6 +171,19 @@ static void test_a_transaction_that_is_arriving(void)
     CU_ASSERT_TRUE(probed.drained && is_near(4000));
 }
 
+static void test_probes_in_quick_succession(void)
+{
+    begin();
+    probed.relay_log_bytes = 1;
+    run_ms(1, 10000, 20 * MB, 500);
+    probed.drained = false;
+    for (unsigned i = 0; i < 100; i++) {
+        probed.received_log = place_of(written += 800000);
+        backlog_update(&backlog, &probed, now_us += 20000);
+    }
+    CU_ASSERT_TRUE(is_near(4000));
+}
+
 static void test_a_new_kind_of_load(void)
 {
     begin();
@@ -229,6 +242,7 @@ int main(void)
     CU_add_test(suite, "small transactions behind a large one", test_small_transactions_behind_a_large_one);
     CU_add_test(suite, "a large transaction is counted down", test_a_large_transaction_is_counted_down);
     CU_add_test(suite, "a transaction that is arriving", test_a_transaction_that_is_arriving);
+    CU_add_test(suite, "probes in quick succession", test_probes_in_quick_succession);
     CU_add_test(suite, "a new kind of load", test_a_new_kind_of_load);
     CU_add_test(suite, "a stopped applier keeps its speed", test_a_stopped_applier_keeps_its_speed);
     CU_add_test(suite, "a transaction that takes long", test_a_transaction_that_takes_long);
