@@ -142,7 +142,7 @@ struct probe_result {
     uint64_t received_log; /* where the receiver is in its source's log; 0: not known */
     uint64_t applied_log;  /* likewise the applier */
     uint64_t relay_log_bytes;   /* what it keeps of all that it has received; 0: it has no such log */
-    uint64_t relay_log_applied; /* of the oldest file of that */
+    uint64_t relay_log_applied; /* the applier's offset in its current relay log */
     uint64_t rows_changed;  /* a counter; 0: not told, or too little waits to be applied for it to matter */
     bool log_is_compressed; /* its own, and so presumably its source's */
     bool acknowledging;

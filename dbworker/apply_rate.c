@@ -44,20 +44,20 @@ static void fade(struct apply_measured *measured, uint64_t for_us)
     measured->took_s *= share;
 }
 
+void apply_rate_pass_time(struct apply_rate *rate, uint64_t for_us)
+{
+    fade(&rate->small, for_us);
+    fade(&rate->bulk, for_us);
+}
+
 void apply_rate_measure(struct apply_rate *rate, uint64_t begin, uint64_t end, uint64_t took_us)
 {
     struct apply_measured *measured =
         bulk_within(rate, begin, end) > (end - begin) / 2 ? &rate->bulk : &rate->small;
 
-    fade(measured, took_us);
+    apply_rate_pass_time(rate, took_us);
     measured->bytes += (double)(end - begin);
     measured->took_s += (double)took_us / 1e6;
-}
-
-void apply_rate_idle(struct apply_rate *rate, uint64_t for_us)
-{
-    fade(&rate->small, for_us);
-    fade(&rate->bulk, for_us);
 }
 
 static double bytes_per_s(const struct apply_measured *measured, double assumed)

@@ -32,7 +32,8 @@ void apply_rate_restart(struct apply_rate *rate, uint64_t end);
 void apply_rate_note_bulk(struct apply_rate *rate, uint64_t begin, uint64_t end);
 /* The applier was busy with that stretch for so long. */
 void apply_rate_measure(struct apply_rate *rate, uint64_t begin, uint64_t end, uint64_t took_us);
-void apply_rate_idle(struct apply_rate *rate, uint64_t for_us);
+/* The applier was idle for so long. */
+void apply_rate_pass_time(struct apply_rate *rate, uint64_t for_us);
 /* Nothing before `place` is asked about any more. */
 void apply_rate_forget(struct apply_rate *rate, uint64_t place);
 double apply_rate_needed_ms(const struct apply_rate *rate, struct apply_assumed assumed, uint64_t begin,

@@ -1,5 +1,8 @@
 #include "dbworker/backlog.h"
 
+#define BULK_BYTES 1000000 /* between two regular probes */
+#define HEAD_BYTES 1000    /* of a transaction: they may arrive before the rest */
+#define STILL_US 200000
 #define WORKING_ROWS_PER_S 200 /* a few are changed by others, such as this worker */
 #define ORIGIN (1ull << 60)    /* bytes are counted from here, so that earlier files have room below */
 
@@ -26,19 +29,61 @@ static uint64_t bytes_at(const struct backlog *backlog, uint64_t place)
     return bytes < end ? bytes : end;
 }
 
-/* No server tells where a file of its source ended, and it is often a large transaction that ends one. So the
- * rest of it is what the relay log has grown by, less what has arrived of the new file. */
-static uint64_t unseen_rest(const struct backlog *backlog, const struct probe_result *probed)
+/* Overestimates if relay logs older than the applier's remain. */
+static uint64_t unread_relay_log(const struct probe_result *probed)
 {
-    uint64_t explained = backlog->relay_log_bytes + offset_of(probed->received_log);
+    return probed->relay_log_bytes > probed->relay_log_applied
+               ? probed->relay_log_bytes - probed->relay_log_applied
+               : 0;
+}
 
-    return probed->relay_log_bytes > explained ? probed->relay_log_bytes - explained : 0;
+/* Of a file that is known, whatever is believed about its end. */
+static uint64_t applier_at(const struct backlog *backlog, const struct probe_result *probed)
+{
+    return backlog->begins[file_of(probed->applied_log) % BACKLOG_FILES] + offset_of(probed->applied_log);
+}
+
+/* Where the receiver's file begins, if the relay logs before the applier's have been deleted. */
+static uint64_t begin_by_unread(const struct backlog *backlog, const struct probe_result *probed)
+{
+    return applier_at(backlog, probed) + unread_relay_log(probed) - offset_of(probed->received_log);
+}
+
+/* No server tells where a file of its source ended, and it is often a large transaction that ends one. So the
+ * rest of it is what the relay logs have grown by, less what has arrived of the new file. If that is negative, old
+ * ones were deleted meanwhile. */
+static uint64_t find_begin(const struct backlog *backlog, const struct probe_result *probed)
+{
+    uint64_t begin = backlog->received + probed->relay_log_bytes - backlog->relay_log_bytes -
+                     offset_of(probed->received_log);
+
+    if (begin < backlog->received && probed->relay_log_bytes && is_known(backlog, probed->applied_log))
+        begin = begin_by_unread(backlog, probed);
+    return begin > backlog->received ? begin : backlog->received;
+}
+
+/* MySQL deletes old relay logs just when it has read such a transaction, which hides that much of it. It has done
+ * so by the time that its applier stands still in the part of the file that no probe saw arrive. */
+static void correct_begin(struct backlog *backlog, const struct probe_result *probed)
+{
+    uint64_t *begin = &backlog->begins[backlog->last_file % BACKLOG_FILES], found;
+
+    if (!probed->relay_log_bytes || !is_known(backlog, probed->applied_log) ||
+        file_of(probed->applied_log) + 1 != backlog->last_file ||
+        probed->applied_log != backlog->applied_log || backlog->busy_us < STILL_US ||
+        applier_at(backlog, probed) + HEAD_BYTES < backlog->seen_end)
+        return;
+    found = begin_by_unread(backlog, probed);
+    if (found > *begin + BULK_BYTES) {
+        backlog->first_ends = found;
+        *begin = found;
+    }
 }
 
 /* false: it is another log. */
 static bool follow_files(struct backlog *backlog, const struct probe_result *probed)
 {
-    uint64_t place = probed->received_log, file = file_of(place);
+    uint64_t place = probed->received_log, file = file_of(place), begin;
 
     if (!backlog->probed_us || file < backlog->last_file || file - backlog->last_file >= BACKLOG_FILES ||
         (file == backlog->last_file && bytes_at(backlog, place) < backlog->received)) {
@@ -46,9 +91,14 @@ static bool follow_files(struct backlog *backlog, const struct probe_result *pro
         backlog->begins[file % BACKLOG_FILES] = ORIGIN;
         return false;
     }
+    if (file == backlog->last_file) {
+        correct_begin(backlog, probed);
+        return true;
+    }
+    begin = find_begin(backlog, probed);
+    backlog->seen_end = backlog->received;
     while (backlog->last_file < file)
-        backlog->begins[++backlog->last_file % BACKLOG_FILES] =
-            backlog->received + unseen_rest(backlog, probed);
+        backlog->begins[++backlog->last_file % BACKLOG_FILES] = begin;
     if (backlog->last_file - backlog->first_file >= BACKLOG_FILES)
         backlog->first_file = backlog->last_file - BACKLOG_FILES + 1;
     return true;
@@ -59,9 +109,7 @@ static bool follow_files(struct backlog *backlog, const struct probe_result *pro
 static uint64_t find_applier(const struct backlog *backlog, const struct probe_result *probed, bool goes_on,
                              uint64_t received)
 {
-    uint64_t unread = probed->relay_log_bytes > probed->relay_log_applied
-                          ? probed->relay_log_bytes - probed->relay_log_applied
-                          : 0;
+    uint64_t unread = unread_relay_log(probed);
     uint64_t latest = backlog->begins[backlog->first_file % BACKLOG_FILES];
 
     if (is_known(backlog, probed->applied_log))
@@ -80,17 +128,17 @@ static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_u
     else if (backlog->busy_us)
         backlog->busy_us += passed_us / 2;
     else
-        apply_rate_idle(&backlog->rate, passed_us);
+        apply_rate_pass_time(&backlog->rate, passed_us);
     if (applied > backlog->applied && backlog->busy_us) {
         apply_rate_measure(&backlog->rate, backlog->applied, applied, backlog->busy_us);
         backlog->busy_us = 0;
     }
 }
 
-/* More than 1 MB between two regular probes, or at that speed between closer ones. */
+/* Between closer probes less will do, at the same speed. */
 static bool is_bulk(uint64_t bytes, uint64_t passed_us)
 {
-    return bytes > 1000000 || (bytes > 100000 && bytes > 4 * passed_us);
+    return bytes > BULK_BYTES || (bytes > BULK_BYTES / 10 && bytes > 4 * passed_us);
 }
 
 /* Near what was measured for docs/figures.md. */
@@ -106,7 +154,9 @@ static uint64_t estimate_ms(const struct backlog *backlog, struct apply_assumed 
     double whole_ms = apply_rate_needed_ms(&backlog->rate, assumed, backlog->applied, backlog->received);
     double first_ms = apply_rate_needed_ms(&backlog->rate, assumed, backlog->applied, backlog->first_ends);
     double worked_ms = (double)backlog->worked_us / 1000;
-    double left_ms = whole_ms - (worked_ms < first_ms ? worked_ms : first_ms);
+    /* No server says how far it is within a transaction, and it may well be slower than assumed. */
+    double done_ms = worked_ms < first_ms * 2 / 3 ? worked_ms : first_ms * 2 / 3;
+    double left_ms = whole_ms - done_ms;
     /* A transaction can take far longer than its size says, as ALTER TABLE does. */
     double overrun_ms = (double)backlog->busy_us / 1000 - first_ms;
 

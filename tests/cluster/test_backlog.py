@@ -13,6 +13,7 @@ from steps import fail_over, gap_ms, kill_database, last_change, stop_agent
 
 KINDS = ("mariadb", "mysql")
 EACH_S = 0.25
+RATE_FORGOTTEN_S = 6  # of an idle replica, after it has applied for a second or two
 
 
 def applied(replica):
@@ -99,18 +100,33 @@ def test_it_is_counted_down_only_while_the_applier_works(make_cluster, kind):
     assert not replica.same_as(primary.server)
 
 
-@pytest.mark.full
-def test_a_transaction_that_ends_a_log_file_counts(make_cluster):
-    """It arrives compressed, as one event, and the receiver is in the next file before anybody looks."""
-    cluster = make_cluster(kind="mysql", server_extra="max_binlog_size = 1M\n")
+def begin_wide(make_cluster, **extra):
+    cluster = make_cluster(kind="mysql", **extra)
     primary = cluster.begin(writer=False)
-    replica = cluster.other(primary).server
-    primary.server.query("CREATE TABLE shop.wide (k INT PRIMARY KEY, pad BLOB)")
-    wait_for("the replica has the table", lambda: replica.has_table("wide"), 20)
-    with replica.hold_table("shop.wide"):
-        primary.server.query("SET cte_max_recursion_depth = 30000", "INSERT INTO shop.wide WITH RECURSIVE n (k) AS "
-                             "(SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < 30000) SELECT k, RANDOM_BYTES(1000) FROM n", timeout_s=60)
-        wait_for("30 MB are predicted to take seconds", lambda: (cluster.status(primary)["takeover_ms"] or 0) > 3000, 2)
+    replica = cluster.other(primary)
+    primary.server.query("CREATE TABLE shop.wide (k INT AUTO_INCREMENT PRIMARY KEY, pad BLOB)")
+    wait_for("the replica has the table", lambda: replica.server.has_table("wide"), 20)
+    return cluster, primary, replica
+
+
+def insert_mb(node, count):
+    node.server.query("SET cte_max_recursion_depth = 100000", "INSERT INTO shop.wide WITH RECURSIVE n (k) AS "
+                      "(SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < %d) SELECT NULL, RANDOM_BYTES(1000) FROM n" % (1000 * count), timeout_s=60)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("earlier_mb", (0, 18, 22))
+def test_a_transaction_that_ends_a_log_file_counts(make_cluster, earlier_mb):
+    """It arrives compressed, as one event, and the receiver is in the next file before anybody looks. The relay log of the earlier one is
+    deleted at that moment, so that the relay logs hardly grow, or even shrink."""
+    cluster, primary, replica = begin_wide(make_cluster, server_extra="max_binlog_size = %dM\n" % (earlier_mb + 10))
+    insert_mb(primary, earlier_mb)
+    settle(replica.server, primary.server, 60)
+    time.sleep(RATE_FORGOTTEN_S)
+    with replica.server.hold_table("shop.wide"):
+        insert_mb(primary, 20)
+        wait_for("it is in the next file", lambda: replica.server.replica_status()["Source_Log_File"].endswith("2"), 10)
+        wait_for("20 MB are predicted to take 5 s", lambda: 4000 < cluster.status(primary)["takeover_ms"] < 7000, 1.5)
     wait_for("the prediction falls again", lambda: cluster.status(primary)["takeover_ms"] == 1100, 30)
 
 
@@ -118,16 +134,11 @@ def test_a_transaction_that_ends_a_log_file_counts(make_cluster):
 @pytest.mark.parametrize("on_primary", (True, False))
 def test_a_commit_of_a_moment_ago_counts(make_cluster, on_primary):
     """It arrives all at once, and here the next regular probe is far away."""
-    cluster = make_cluster(kind="mysql", database_extra="probe_interval_ms = 1900;\n")
-    primary = cluster.begin(writer=False)
-    replica = cluster.other(primary)
+    cluster, primary, replica = begin_wide(make_cluster, database_extra="probe_interval_ms = 1900;\n")
     asked = primary if on_primary else replica
-    primary.server.query("CREATE TABLE shop.wide (k INT PRIMARY KEY, pad BLOB)")
-    wait_for("the replica has the table", lambda: replica.server.has_table("wide"), 20)
     with replica.server.hold_table("shop.wide"):
         wait_for("nothing is left to apply", lambda: cluster.status(asked)["takeover_ms"] == 1100, 20)
-        primary.server.query("INSERT INTO shop.wide WITH RECURSIVE n (k) AS (SELECT 1 UNION ALL SELECT k + 1 FROM n WHERE k < 1000) "
-                             "SELECT k, CONCAT(" + ", ".join(["RANDOM_BYTES(1000)"] * 10) + ") FROM n", timeout_s=60)
+        insert_mb(primary, 10)
         assert cluster.status(asked)["takeover_ms"] > 2000
 
 

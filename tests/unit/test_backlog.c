@@ -101,6 +101,43 @@ static void test_a_transaction_that_ends_its_file(void)
     CU_ASSERT_TRUE(is_near(10000));
 }
 
+/* A transaction of 200 MB ends its file, and a relay log of that size is deleted at the same moment. */
+static void end_file_amid_purge(uint64_t deleted)
+{
+    begin();
+    probed.relay_log_applied = 10 * MB;
+    probed.relay_log_bytes = deleted + 10 * MB;
+    run_ms(1, 10000, 20 * MB, 500);
+    probed.received_log = place_of(FILE_BYTES + 500);
+    probed.relay_log_bytes = 210 * MB;
+    probed.drained = false;
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+}
+
+static void test_it_ends_its_file_while_a_relay_log_is_deleted(void)
+{
+    end_file_amid_purge(200 * MB);
+    CU_ASSERT_TRUE(is_near(10000));
+    end_file_amid_purge(190 * MB);
+    for (unsigned i = 0; i < 2; i++)
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+    CU_ASSERT_TRUE(is_near(10000));
+}
+
+static void test_old_relay_logs_are_no_backlog(void)
+{
+    begin();
+    probed.relay_log_bytes = 900 * MB;
+    run_ms(1, 10000, 20 * MB, 500);
+    run_ms(1, 10000, 0, 500);
+    probed.received_log = place_of(FILE_BYTES + 500);
+    probed.relay_log_bytes += 1000;
+    for (unsigned i = 0; i < 4; i++) {
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+        CU_ASSERT(backlog.drain_ms < 1500);
+    }
+}
+
 static void test_it_is_not_counted_down_at_a_lock(void)
 {
     begin();
@@ -159,7 +196,25 @@ static void test_a_large_transaction_is_counted_down(void)
     run_ms(1, 100 * MB, 0, 100 * MB);
     CU_ASSERT_TRUE(is_near(run_ms(3, 0, 20 * MB, 100 * MB)));
     run_ms(1, 0, 20 * MB, 100 * MB);
-    CU_ASSERT(backlog.drain_ms <= 1001);
+    CU_ASSERT_EQUAL(backlog.drain_ms, 1 + 5000 / 3);
+}
+
+static void test_a_large_transaction_that_is_slower_than_assumed(void)
+{
+    begin();
+    run_ms(1, 100 * MB, 0, 100 * MB);
+    CU_ASSERT_TRUE(is_near(run_ms(5, 0, 14 * MB, 100 * MB)));
+}
+
+static void test_a_wait_is_forgotten_amid_large_transactions(void)
+{
+    begin();
+    probed.relay_log_bytes = 1;
+    run_ms(1, 2000, 0, 500);
+    run_ms(10, 0, 0, 500);
+    run_ms(1, 0, MB, 500);
+    run_ms(30, 30 * MB, 20 * MB, MB);
+    CU_ASSERT_TRUE(is_near(run_ms(2, 40000, 20 * MB, 500)));
 }
 
 static void test_a_transaction_that_is_arriving(void)
@@ -233,6 +288,9 @@ int main(void)
     CU_add_test(suite, "the first large transaction of a compressed log",
                 test_the_first_large_transaction_of_a_compressed_log);
     CU_add_test(suite, "a transaction that ends its file", test_a_transaction_that_ends_its_file);
+    CU_add_test(suite, "it ends its file while a relay log is deleted",
+                test_it_ends_its_file_while_a_relay_log_is_deleted);
+    CU_add_test(suite, "old relay logs are no backlog", test_old_relay_logs_are_no_backlog);
     CU_add_test(suite, "it is not counted down at a lock", test_it_is_not_counted_down_at_a_lock);
     CU_add_test(suite, "what arrives behind a long statement counts whole",
                 test_what_arrives_behind_a_long_statement_counts_whole);
@@ -241,6 +299,10 @@ int main(void)
                 test_a_large_transaction_after_slow_small_ones);
     CU_add_test(suite, "small transactions behind a large one", test_small_transactions_behind_a_large_one);
     CU_add_test(suite, "a large transaction is counted down", test_a_large_transaction_is_counted_down);
+    CU_add_test(suite, "a large transaction that is slower than assumed",
+                test_a_large_transaction_that_is_slower_than_assumed);
+    CU_add_test(suite, "a wait is forgotten amid large transactions",
+                test_a_wait_is_forgotten_amid_large_transactions);
     CU_add_test(suite, "a transaction that is arriving", test_a_transaction_that_is_arriving);
     CU_add_test(suite, "probes in quick succession", test_probes_in_quick_succession);
     CU_add_test(suite, "a new kind of load", test_a_new_kind_of_load);
