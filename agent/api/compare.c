@@ -205,7 +205,7 @@ static bool value_of(const char *text, const char *name, char value[VALUE_BYTES]
     return false;
 }
 
-/* Breaks a tie between two values: the one that loses nothing; else what the
+/* Breaks a tie between two values: the one that promises more; else what the
  * primary has, for clients and replicas use that now. */
 static bool goes_before(const struct compare_input *input, const char *name, const struct compare_node *node,
                         const char *value)
@@ -214,6 +214,8 @@ static bool goes_before(const struct compare_input *input, const char *name, con
         return strstr(value, "quorum") != NULL;
     if (strcmp(name, "sync_received") == 0)
         return strcmp(value, "true") == 0;
+    if (strcmp(name, "takeover_most_ms") == 0)
+        return strcmp(value, "0") != 0;
     return strcmp(node->name, input->primary) == 0;
 }
 

@@ -337,6 +337,10 @@ static void test_settings(void)
     facts[DB1].settings = s(settings_of_data);
     facts[DB2].settings = mine;
     EXPECT("db2", true, "durability", "durability = \"quorum\";");
+    make_healthy(); /* a bound that so far only the replica has */
+    facts[DB1].settings = s("takeover_most_ms=0\n");
+    facts[DB2].settings = s("takeover_most_ms=3000\n");
+    EXPECT("db1", false, "takeover_most_ms", "takeover_most_ms = 3000;");
     make_healthy();
     facts[DB2].settings = s("replication_tls=true\n");
     EXPECT("db2", false, "replication_tls", "in agent.conf, database: replication_tls = false;");
