@@ -8,7 +8,7 @@ from bed import host
 from bed.cluster import KINDS, VIP, Cluster, sleep_ms
 from bed.host import BedError, wait_for
 from bed.server import APP_USER, create_schema
-from rounds import SERVERS, summary
+from rounds import new_cluster, summary
 
 SESSIONS = (1, 16)
 UNSYNCED_SESSIONS, UNSYNCED_ROUNDS, UNSYNCED_SECONDS, UNSYNCED_GOAL = (16, 64), 5, 4, 1.8
@@ -28,10 +28,6 @@ def report(server, rule, found, sessions):
     print("bench: cost server=%s rule=%s sessions=%d %s"
           % (server, rule.replace(" ", "_"), sessions, " ".join("%s=%.0f" % item for item in found.items())), flush=True)
     return {"server": server, "rule": rule, "sessions": sessions, **found}
-
-
-def new_cluster(run, server, **options):
-    return Cluster(run, kind=server, server_class=SERVERS[server], server_extra=SERVERS[server].DEFAULT_SIZES, **options)
 
 
 def by_hand(server, seconds, waits, rule):

@@ -55,9 +55,9 @@ def one_round(cluster, ordinary, name, rest_ms=REST_MS):
     return (gap[1] - gap[0]) / MS, noticed
 
 
-def new_cluster(run, server, profile, names, network=None):
+def new_cluster(run, server, profile="lan", names=(), network=None, **options):
     return Cluster(run, kind=SERVERS[server].KIND, server_class=SERVERS[server], profile=profile, server_extra=SERVERS[server].DEFAULT_SIZES,
-                   network=network, disk_mb=1500 if any(events.EVENTS[n].needs_disk for n in names) else 0)
+                   network=network, disk_mb=1500 if any(events.EVENTS[n].needs_disk for n in names) else 0, **options)
 
 
 def missing_rows(ordinary):
