@@ -83,7 +83,8 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
         worker_watch(worker, request->watch->interval_us, request->watch->duration_us);
         break;
     case MHA__DB_REQUEST__BODY_PROBE:
-        worker_probe(worker);
+        if (!worker->running.id) /* an operation is not slowed, and ends with a probe anyway */
+            worker_probe(worker);
         break;
     case MHA__DB_REQUEST__BODY_TIMEOUTS:
         take_timeouts(worker, request->timeouts);

@@ -39,7 +39,7 @@ void forward_take(struct forwards *forwards, uint64_t from, const Mha__Forwarded
 void forward_step(struct forwards *forwards);
 /* Answers one that came from another member. */
 void forward_reply(struct agent *agent, uint64_t to, uint64_t id, Mha__ControlReply *reply);
-/* One that has no answer. false: it is too large, or no memory. */
+/* Sends a message that expects no reply. false: it is too large, or no memory. */
 bool forward_message(struct agent *agent, uint64_t to, const Mha__AgentMessage *message);
 
 #endif

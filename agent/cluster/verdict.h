@@ -37,7 +37,7 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
                   struct verdict *out);
 
 /* Whether `takeover_ms` may depend on this member's backlog, and the probe that showed it began before `at_us`.
- * The time that its report was under way is not known, and counts as none. */
+ * Its report's transit time is unknown and taken as zero. */
 bool verdict_backlog_is_older(const struct policy_input *input, const struct policy_node *node,
                               uint64_t at_us);
 

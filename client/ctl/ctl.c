@@ -332,14 +332,15 @@ Mha__ControlReply *ctl_try_status(const struct ctl *ctl, const char *cluster)
     return reply;
 }
 
-enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirmed, Mha__ControlReply **reply)
+enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, enum ctl_status_kind kind,
+                             Mha__ControlReply **reply)
 {
     Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
     enum ctl_exit result;
 
     status.cluster = (char *)cluster;
-    status.confirmed = confirmed;
-    status.fresh = true;
+    status.confirmed = kind == STATUS_CONFIRMED;
+    status.fresh = kind == STATUS_FRESH;
     if (cluster[0] && !ctl->endpoints && strcmp(ctl->socket, CONTROL_SOCKET) == 0 &&
         access(SETUP_AGENT_FILE, F_OK) == 0 && arbiter_host_lists(cluster))
         ctl->socket = arbiter_host_socket();

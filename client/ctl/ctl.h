@@ -137,9 +137,14 @@ enum ctl_exit ctl_ask_whole(struct ctl *ctl, const ProtobufCMessage *body, uint3
  * may hold what a client of it made up, and must not steer an operator's terminal. ctl_ask does so for all
  * but JSON, which has escapes of its own. */
 void ctl_make_printable(ProtobufCMessage *message);
-/* `cluster` picks one of an arbiter's clusters; "": the only or first one. `confirmed`: only what a quorum
- * has confirmed, by the leader. */
-enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, bool confirmed, Mha__ControlReply **reply);
+enum ctl_status_kind {
+    STATUS_AS_KNOWN,
+    STATUS_FRESH,     /* after the replicas have been probed again */
+    STATUS_CONFIRMED, /* only what a quorum has confirmed, by the leader */
+};
+/* `cluster` picks one of an arbiter's clusters; "": the only or first one. */
+enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, enum ctl_status_kind kind,
+                             Mha__ControlReply **reply);
 /* As above, but silent if there is no answer: NULL, as while a program starts. */
 Mha__ControlReply *ctl_try_status(const struct ctl *ctl, const char *cluster);
 /* Asks, prints the reply's message ({"message": ...} as JSON), frees it. */

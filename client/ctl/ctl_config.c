@@ -33,7 +33,7 @@ static enum ctl_exit show(struct ctl *ctl, int argc, char **argv)
 
     if (!ctl_read_options(ctl, argc, argv, NULL))
         return CTL_USAGE;
-    result = ctl_ask_status(ctl, "", false, &reply);
+    result = ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply);
     if (result != CTL_OK)
         return result;
     if (reply->status->n_settings == 0) {

@@ -98,7 +98,7 @@ static enum ctl_exit explain(struct ctl *ctl, const Mha__FailoverRequest *asked)
 
     failover.explain = true;
     result = ctl_ask_whole(ctl, &failover.base, CTL_TIMEOUT_MS, &answer);
-    if (result != CTL_UNREACHABLE && ctl_ask_status(ctl, "", false, &status) == CTL_OK) {
+    if (result != CTL_UNREACHABLE && ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &status) == CTL_OK) {
         failover_explain(ctl, status->status, asked->to, answer->message, asked->accept_data_loss);
         leaderless = !status->status->leader[0];
         control_client_reply_free(status);

@@ -62,7 +62,7 @@ enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)
 
     if (!ctl_read_options(ctl, argc, argv, NULL))
         return CTL_USAGE;
-    result = ctl_ask_status(ctl, "", false, &reply);
+    result = ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply);
     if (result != CTL_OK)
         return result;
     self = status_find_name(reply->status, reply->status->self);

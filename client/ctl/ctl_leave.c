@@ -78,7 +78,7 @@ static enum ctl_exit leave_group(struct ctl *ctl, const Mha__StatusReply *status
 static enum ctl_exit ask_group(struct ctl *ctl, bool dry_run)
 {
     Mha__ControlReply *reply;
-    enum ctl_exit result = ctl_ask_status(ctl, "", false, &reply);
+    enum ctl_exit result = ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply);
 
     if (result != CTL_OK)
         return ctl_fail(ctl, result,
@@ -115,7 +115,8 @@ static enum ctl_exit check_arbiter_is_out(const struct ctl *ctl, const struct le
         control_client_reply_free(reply);
         usleep(ASK_INTERVAL_US);
     }
-    if (!reply && !leaving->removed && (result = ctl_ask_status(&asked, cluster, false, &reply)) != CTL_OK)
+    if (!reply && !leaving->removed &&
+        (result = ctl_ask_status(&asked, cluster, STATUS_AS_KNOWN, &reply)) != CTL_OK)
         return ctl_fail(ctl, result,
                         "mhactl leave: cannot tell whether \"%s\" has removed this arbiter. If it has, or is "
                         "gone, run: mhactl leave --cluster %s --removed\n",
@@ -137,7 +138,7 @@ static bool agent_is_out(struct ctl *ctl)
     Mha__ControlReply *reply;
     bool out;
 
-    if (ctl_ask_status(ctl, "", false, &reply) != CTL_OK)
+    if (ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply) != CTL_OK)
         return false;
     out = reply->status->removed[0] || !reply->status->has_quorum;
     control_client_reply_free(reply);

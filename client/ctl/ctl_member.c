@@ -73,7 +73,7 @@ enum ctl_exit ctl_list(struct ctl *ctl, int argc, char **argv)
 
     if (!ctl_read_options(ctl, argc, argv, options))
         return CTL_USAGE;
-    result = ctl_ask_status(ctl, cluster, false, &reply);
+    result = ctl_ask_status(ctl, cluster, STATUS_AS_KNOWN, &reply);
     if (result != CTL_OK)
         return result;
     if (ctl->json)
@@ -119,7 +119,7 @@ static enum ctl_exit ask_members(struct ctl *ctl, const char *cluster, struct se
 {
     const char *obstacle;
     Mha__ControlReply *reply;
-    enum ctl_exit result = ctl_ask_status(ctl, cluster, false, &reply);
+    enum ctl_exit result = ctl_ask_status(ctl, cluster, STATUS_AS_KNOWN, &reply);
 
     spec->node_count = 0;
     if (result != CTL_OK)

@@ -49,7 +49,7 @@ static enum ctl_exit watch(struct ctl *ctl, const char *name)
 
     for (;;) {
         Mha__ControlReply *reply;
-        enum ctl_exit result = ctl_ask_status(ctl, "", false, &reply);
+        enum ctl_exit result = ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply);
         if (result != CTL_OK)
             return result;
         progress = rebuild_progress(reply->status, name, text, sizeof text);

@@ -65,7 +65,7 @@ static enum ctl_exit find_under_way(struct ctl *ctl, bool *found)
 static enum ctl_exit check(struct ctl *ctl)
 {
     Mha__ControlReply *reply;
-    enum ctl_exit result = ctl_ask_status(ctl, "", false, &reply);
+    enum ctl_exit result = ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply);
     char why[STATUS_WHY_BYTES];
     bool obstacle, under_way = false;
 

@@ -25,7 +25,8 @@ static Mha__ControlReply *wait_until_good(const struct ctl *ctl, const char *clu
     for (; clock_now_us() < until_us; usleep(POLL_US)) {
         Mha__ControlReply *reply;
         char why[STATUS_WHY_BYTES];
-        enum ctl_exit result = ctl_ask_status(&quiet, cluster, confirmed, &reply);
+        enum ctl_exit result =
+            ctl_ask_status(&quiet, cluster, confirmed ? STATUS_CONFIRMED : STATUS_AS_KNOWN, &reply);
 
         if (result == CTL_USAGE)
             break;
@@ -65,7 +66,8 @@ enum ctl_exit ctl_status(struct ctl *ctl, int argc, char **argv)
     if (watched)
         return ctl_watch_status(ctl);
     reply = wait ? wait_until_good(ctl, cluster, confirmed, redundant, wait_s) : NULL;
-    result = reply ? CTL_OK : ctl_ask_status(ctl, cluster, confirmed, &reply);
+    result =
+        reply ? CTL_OK : ctl_ask_status(ctl, cluster, confirmed ? STATUS_CONFIRMED : STATUS_FRESH, &reply);
     if (result != CTL_OK)
         return result;
     fine = is_good(reply->status, redundant, why);

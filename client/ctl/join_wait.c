@@ -165,7 +165,8 @@ static enum ctl_exit wait_until_ready(const struct joining *joining, bool last)
         bool late = clock_now_us() >= waiting.deadline_us;
         Mha__ControlReply *reply = ctl_try_status(ctl, joining->spec.cluster);
         if (late && !reply)
-            ctl_ask_status(ctl, joining->spec.cluster, false, &reply); /* which says why there is none */
+            ctl_ask_status(ctl, joining->spec.cluster, STATUS_AS_KNOWN,
+                           &reply); /* which says why there is none */
         enum ctl_exit result = reply ? take_status(ctl, reply->status, &waiting) : CTL_OK;
         if (reply && waiting.progress == JOIN_DONE && last)
             print_end(joining, reply->status, waiting.text);
