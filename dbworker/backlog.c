@@ -2,6 +2,7 @@
 
 #define BULK_BYTES 1000000 /* between two regular probes */
 #define HEAD_BYTES 1000    /* of a transaction: they may arrive before the rest */
+#define LATE_BYTES 100000
 #define STILL_US 200000
 #define WORKING_ROWS_PER_S 200 /* a few are changed by others, such as this worker */
 #define ORIGIN (1ull << 60)    /* bytes are counted from here, so that earlier files have room below */
@@ -62,8 +63,8 @@ static uint64_t find_begin(const struct backlog *backlog, const struct probe_res
     return begin > backlog->received ? begin : backlog->received;
 }
 
-/* MySQL deletes old relay logs just when it has read such a transaction, which hides that much of it. It has done
- * so by the time that its applier stands still in the part of the file that no probe saw arrive. */
+/* A MySQL that keeps up deletes old relay logs just when such a transaction arrives, which hides that much of it.
+ * It has done so by the time that its applier stands still in the part of the file that no probe saw arrive. */
 static void correct_begin(struct backlog *backlog, const struct probe_result *probed)
 {
     uint64_t *begin = &backlog->begins[backlog->last_file % BACKLOG_FILES], found;
@@ -96,7 +97,7 @@ static bool follow_files(struct backlog *backlog, const struct probe_result *pro
         return true;
     }
     begin = find_begin(backlog, probed);
-    backlog->seen_end = backlog->received;
+    backlog->seen_end = backlog->received - backlog->applied < BULK_BYTES ? backlog->received : UINT64_MAX;
     while (backlog->last_file < file)
         backlog->begins[++backlog->last_file % BACKLOG_FILES] = begin;
     if (backlog->last_file - backlog->first_file >= BACKLOG_FILES)
@@ -200,6 +201,9 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     drained = probed->drained && !(in_bulk && probed->applied_log);
     applied = drained ? received : find_applier(backlog, probed, goes_on, received);
     applied = applied < received ? applied : received;
+    /* MySQL updates its applier's position every 300 ms, so it may be before what has been seen applied. */
+    if (goes_on && applied < backlog->applied && backlog->applied - applied < LATE_BYTES)
+        applied = backlog->applied;
     drained = drained || (probed->drained && applied == received);
     /* From one way of finding the applier to the other. */
     jumps = !is_known(backlog, backlog->applied_log) &&

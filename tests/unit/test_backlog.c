@@ -80,6 +80,21 @@ static void test_light_load_says_nothing_of_the_speed(void)
     CU_ASSERT_TRUE(is_near(4000));
 }
 
+static void test_a_late_position_says_nothing_of_the_speed(void)
+{
+    begin();
+    for (unsigned i = 0; i < 40; i++) {
+        run_ms(1, 8000, MB, 500);
+        probed.applied_log = place_of(written - 1000);
+        probed.received_log = place_of(written += 500);
+        probed.drained = false;
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+    }
+    probed.received_log = place_of(written + 80000);
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+    CU_ASSERT(backlog.drain_ms < 200);
+}
+
 static void test_the_first_large_transaction_of_a_compressed_log(void)
 {
     begin();
@@ -122,6 +137,25 @@ static void test_it_ends_its_file_while_a_relay_log_is_deleted(void)
     for (unsigned i = 0; i < 2; i++)
         backlog_update(&backlog, &probed, now_us += PROBE_US);
     CU_ASSERT_TRUE(is_near(10000));
+}
+
+/* The applier was still at the one before, whose relay log therefore stays. */
+static void test_a_transaction_that_ends_its_file_counts_once(void)
+{
+    begin();
+    run_ms(1, 10000, 20 * MB, 500);
+    probed.received_log = place_of(written += 100 * MB);
+    probed.relay_log_bytes = 100 * MB;
+    probed.drained = false;
+    for (unsigned i = 0; i < 20; i++)
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+    probed.received_log = place_of(FILE_BYTES + 500);
+    probed.relay_log_bytes += 100 * MB;
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+    probed.applied_log = place_of(written);
+    for (unsigned i = 0; i < 4; i++)
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+    CU_ASSERT_TRUE(is_near(5000));
 }
 
 static void test_old_relay_logs_are_no_backlog(void)
@@ -285,11 +319,15 @@ int main(void)
     CU_add_test(suite, "small and slow transactions", test_small_and_slow_transactions);
     CU_add_test(suite, "large transactions over several files", test_large_transactions_over_several_files);
     CU_add_test(suite, "light load says nothing of the speed", test_light_load_says_nothing_of_the_speed);
+    CU_add_test(suite, "a late position says nothing of the speed",
+                test_a_late_position_says_nothing_of_the_speed);
     CU_add_test(suite, "the first large transaction of a compressed log",
                 test_the_first_large_transaction_of_a_compressed_log);
     CU_add_test(suite, "a transaction that ends its file", test_a_transaction_that_ends_its_file);
     CU_add_test(suite, "it ends its file while a relay log is deleted",
                 test_it_ends_its_file_while_a_relay_log_is_deleted);
+    CU_add_test(suite, "a transaction that ends its file counts once",
+                test_a_transaction_that_ends_its_file_counts_once);
     CU_add_test(suite, "old relay logs are no backlog", test_old_relay_logs_are_no_backlog);
     CU_add_test(suite, "it is not counted down at a lock", test_it_is_not_counted_down_at_a_lock);
     CU_add_test(suite, "what arrives behind a long statement counts whole",
