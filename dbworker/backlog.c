@@ -1,11 +1,19 @@
 #include "dbworker/backlog.h"
 
+#define ALIKE 2.5          /* a factor */
 #define BULK_BYTES 1000000 /* between two regular probes */
 #define HEAD_BYTES 1000    /* of a transaction: they may arrive before the rest */
+#define STILL_US 200000    /* about one regular probe */
+/* MySQL updates its applier's position every 300 ms, so it may be late by as much. */
+#define LATE_US 300000
 #define LATE_BYTES 100000
-#define STILL_US 200000
 #define WORKING_ROWS_PER_S 200 /* a few are changed by others, such as this worker */
 #define ORIGIN (1ull << 60)    /* bytes are counted from here, so that earlier files have room below */
+
+static double larger(double a, double b)
+{
+    return a > b ? a : b;
+}
 
 static uint64_t file_of(uint64_t place)
 {
@@ -150,18 +158,35 @@ static struct apply_assumed assume(const struct probe_result *probed)
     return probed->log_is_compressed ? (struct apply_assumed){0.2e6, 4e6} : (struct apply_assumed){1e6, 20e6};
 }
 
+/* What is left of the transaction that is being applied, for which its size suggests `first_ms`. No server says,
+ * but its rows do, if it has as many for its size as the last long one. Their speed shows whether it has. */
+static double first_left_ms(const struct backlog *backlog, double first_ms)
+{
+    double rows = backlog->rows_per_byte * (double)(backlog->first_ends - backlog->applied);
+    double done = rows ? (double)backlog->worked_rows / rows : 0,
+           worked_ms = (double)backlog->worked_us / 1000;
+
+    if (done < 1.1 && worked_ms > done * first_ms / ALIKE && worked_ms < done * first_ms * ALIKE)
+        return larger(first_ms * (1 - done), 0);
+    return larger(first_ms - worked_ms, first_ms / 3); /* it may well be slower than assumed */
+}
+
 static uint64_t estimate_ms(const struct backlog *backlog, struct apply_assumed assumed)
 {
     double whole_ms = apply_rate_needed_ms(&backlog->rate, assumed, backlog->applied, backlog->received);
     double first_ms = apply_rate_needed_ms(&backlog->rate, assumed, backlog->applied, backlog->first_ends);
-    double worked_ms = (double)backlog->worked_us / 1000;
-    /* No server says how far it is within a transaction, and it may well be slower than assumed. */
-    double done_ms = worked_ms < first_ms * 2 / 3 ? worked_ms : first_ms * 2 / 3;
-    double left_ms = whole_ms - done_ms;
     /* A transaction can take far longer than its size says, as ALTER TABLE does. */
     double overrun_ms = (double)backlog->busy_us / 1000 - first_ms;
 
-    return 1 + (uint64_t)(left_ms > overrun_ms / 2 ? left_ms : overrun_ms / 2);
+    return 1 + (uint64_t)larger(whole_ms - first_ms + first_left_ms(backlog, first_ms), overrun_ms / 2);
+}
+
+/* The rows before the first probe and after the last one were not counted: one interval's worth in all. */
+static void learn_rows(struct backlog *backlog, uint64_t bytes, uint64_t passed_us)
+{
+    if (bytes > BULK_BYTES && backlog->worked_us > 3 * passed_us)
+        backlog->rows_per_byte = (double)backlog->worked_rows *
+                                 (1 + (double)passed_us / (double)backlog->worked_us) / (double)bytes;
 }
 
 /* The applier's place stands still both within a large transaction and at a lock. Only the first shortens the
@@ -169,12 +194,16 @@ static uint64_t estimate_ms(const struct backlog *backlog, struct apply_assumed 
 static void follow_first(struct backlog *backlog, const struct probe_result *probed, bool goes_on,
                          uint64_t received, uint64_t applied, uint64_t passed_us)
 {
-    if (!goes_on || applied != backlog->applied)
-        backlog->worked_us = 0;
-    else if (backlog->rows_changed &&
-             probed->rows_changed > backlog->rows_changed + passed_us * WORKING_ROWS_PER_S / 1000000)
+    if (goes_on && applied > backlog->applied)
+        learn_rows(backlog, applied - backlog->applied, passed_us);
+    if (!goes_on || applied != backlog->applied) {
+        backlog->worked_us = backlog->worked_rows = 0;
+    } else if (backlog->rows_changed &&
+               probed->rows_changed > backlog->rows_changed + passed_us * WORKING_ROWS_PER_S / 1000000) {
         backlog->worked_us += passed_us;
-    if (!goes_on || applied != backlog->applied || backlog->none_whole)
+        backlog->worked_rows += probed->rows_changed - backlog->rows_changed;
+    }
+    if (!goes_on || applied != backlog->applied || backlog->none_whole || backlog->busy_us < LATE_US)
         backlog->first_ends = received;
     backlog->none_whole = probed->drained;
     backlog->rows_changed = probed->rows_changed;
@@ -201,7 +230,6 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     drained = probed->drained && !(in_bulk && probed->applied_log);
     applied = drained ? received : find_applier(backlog, probed, goes_on, received);
     applied = applied < received ? applied : received;
-    /* MySQL updates its applier's position every 300 ms, so it may be before what has been seen applied. */
     if (goes_on && applied < backlog->applied && backlog->applied - applied < LATE_BYTES)
         applied = backlog->applied;
     drained = drained || (probed->drained && applied == received);

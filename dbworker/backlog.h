@@ -21,9 +21,11 @@ struct backlog {
     uint64_t received, applied;
     uint64_t applied_log, relay_log_bytes, rows_changed; /* as in the last probe */
     bool none_whole;                                     /* no whole transaction was waiting then */
-    uint64_t first_ends; /* the transaction that is being applied, at the latest */
-    uint64_t busy_us;    /* since `applied` last grew */
-    uint64_t worked_us;  /* of that, while rows were changed */
+    uint64_t first_ends;  /* the transaction that is being applied, at the latest */
+    uint64_t busy_us;     /* since `applied` last grew */
+    uint64_t worked_us;   /* of that, while rows were changed */
+    uint64_t worked_rows; /* how many */
+    double rows_per_byte; /* of the last long transaction; 0: none was seen */
     struct apply_rate rate;
     uint64_t drain_ms; /* the result; 0: there is nothing to apply, or the server does not tell */
 };

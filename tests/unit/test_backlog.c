@@ -9,7 +9,7 @@
 
 static struct backlog backlog;
 static struct probe_result probed;
-static uint64_t now_us, written, worked;
+static uint64_t now_us, written, worked, row_bytes;
 
 static uint64_t place_of(uint64_t bytes)
 {
@@ -23,12 +23,16 @@ static void begin(void)
     probed.log_is_compressed = false;
     probed.relay_log_bytes = probed.relay_log_applied = 0;
     probed.applier_delay_s = written = worked = 0;
+    row_bytes = 100;
+    probed.rows_changed = 1;
 }
 
 /* Positions move by whole transactions of `size` bytes. Returns how long the rest would really take. */
 static uint64_t run_ms(unsigned seconds, uint64_t writes_per_s, uint64_t applies_per_s, uint64_t size)
 {
     for (unsigned i = 0; i < 4 * seconds; i++) {
+        uint64_t before = worked;
+
         written += writes_per_s / 4;
         worked += applies_per_s / 4;
         if (worked > written / size * size)
@@ -36,7 +40,7 @@ static uint64_t run_ms(unsigned seconds, uint64_t writes_per_s, uint64_t applies
         probed.received_log = place_of(written / size * size);
         probed.applied_log = place_of(worked / size * size);
         probed.drained = probed.received_log == probed.applied_log;
-        probed.rows_changed = 1 + worked / 100;
+        probed.rows_changed += (worked - before) / row_bytes;
         backlog_update(&backlog, &probed, now_us += PROBE_US);
     }
     return applies_per_s ? (written / size * size - worked) * 1000 / applies_per_s : 0;
@@ -240,6 +244,53 @@ static void test_a_large_transaction_that_is_slower_than_assumed(void)
     CU_ASSERT_TRUE(is_near(run_ms(5, 0, 14 * MB, 100 * MB)));
 }
 
+#define LONG_ONE (24 * MB) /* 6 s, as assumed for a compressed log */
+
+static void begin_after_a_long_one(void)
+{
+    begin();
+    probed.log_is_compressed = true;
+    probed.relay_log_bytes = 1;
+    run_ms(1, LONG_ONE, 0, LONG_ONE);
+    run_ms(6, 0, 4 * MB, LONG_ONE);
+}
+
+static void test_the_rows_of_the_last_one_show_how_far_it_is(void)
+{
+    const uint64_t per_s[] = {3 * MB, 6 * MB, 4 * MB};
+
+    begin_after_a_long_one();
+    for (unsigned i = 0; i < 3; i++) {
+        run_ms(60, 0, 0, LONG_ONE);
+        run_ms(1, LONG_ONE, 0, LONG_ONE);
+        while (run_ms(1, 0, per_s[i], LONG_ONE))
+            CU_ASSERT_DOUBLE_EQUAL(backlog.drain_ms, 6000.0 * (double)(written - worked) / LONG_ONE, 300);
+    }
+}
+
+static void test_a_late_position_does_not_hide_its_progress(void)
+{
+    begin();
+    run_ms(1, 10000, 20 * MB, 500);
+    probed.drained = false;
+    probed.received_log = place_of(written += 500);
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+    probed.received_log = place_of(written + 100 * MB);
+    for (unsigned i = 0; i < 12; i++) {
+        probed.rows_changed += 10000;
+        backlog_update(&backlog, &probed, now_us += PROBE_US);
+    }
+    CU_ASSERT_TRUE(is_near(2000));
+}
+
+static void test_other_rows_do_not(void)
+{
+    begin_after_a_long_one();
+    row_bytes = 5000;
+    run_ms(1, LONG_ONE, 0, LONG_ONE);
+    CU_ASSERT_TRUE(is_near(run_ms(2, 0, 4 * MB, LONG_ONE)));
+}
+
 static void test_a_wait_is_forgotten_amid_large_transactions(void)
 {
     begin();
@@ -339,6 +390,11 @@ int main(void)
     CU_add_test(suite, "a large transaction is counted down", test_a_large_transaction_is_counted_down);
     CU_add_test(suite, "a large transaction that is slower than assumed",
                 test_a_large_transaction_that_is_slower_than_assumed);
+    CU_add_test(suite, "the rows of the last one show how far it is",
+                test_the_rows_of_the_last_one_show_how_far_it_is);
+    CU_add_test(suite, "a late position does not hide its progress",
+                test_a_late_position_does_not_hide_its_progress);
+    CU_add_test(suite, "other rows do not", test_other_rows_do_not);
     CU_add_test(suite, "a wait is forgotten amid large transactions",
                 test_a_wait_is_forgotten_amid_large_transactions);
     CU_add_test(suite, "a transaction that is arriving", test_a_transaction_that_is_arriving);
