@@ -15,8 +15,8 @@
 struct backlog {
     uint64_t first_file, last_file; /* that `begins` has, each at its number modulo BACKLOG_FILES */
     uint64_t begins[BACKLOG_FILES];
-    uint64_t
-        seen_end; /* how much of the file before the last a probe had seen; UINT64_MAX: it was behind then */
+    /* How much of the file before the last a probe had seen; UINT64_MAX: the applier was far behind then. */
+    uint64_t seen_end;
     uint64_t probed_us; /* 0: the next probe is not compared with the last */
     uint64_t received, applied;
     uint64_t applied_log, relay_log_bytes, rows_changed; /* as in the last probe */
