@@ -5,6 +5,8 @@
 /* MySQL updates its applier's position every 300 ms, so it may be late by about this much. */
 #define LATE_US 300000
 #define LATE_BYTES 100000
+#define BULK_BYTES_PER_US 4
+#define ONSET 10               /* times the bytes of the interval before */
 #define WORKING_ROWS_PER_S 200 /* a few are changed by others, such as this worker */
 #define ALIKE 2.5              /* the factor by which the speed of similar rows varies */
 
@@ -28,10 +30,20 @@ static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_u
     }
 }
 
-/* Between closer probes less will do, at the same speed. */
-static bool is_bulk(uint64_t bytes, uint64_t passed_us)
+/* Whether it arrives in bulk. Probes cut a burst into pieces: it begins in the interval in which far more came than
+ * before, and lasts while the speed is that of a bulk change. */
+static bool follow_arrival(struct backlog *backlog, uint64_t received, uint64_t passed_us)
 {
-    return bytes > BACKLOG_BULK_BYTES || (bytes > BACKLOG_BULK_BYTES / 10 && bytes > 4 * passed_us);
+    uint64_t bytes = received - backlog->received;
+    bool fast = bytes > BACKLOG_BULK_BYTES || bytes > passed_us * BULK_BYTES_PER_US;
+
+    if (!fast)
+        backlog->burst_begins = bytes > ONSET * backlog->arrived ? backlog->received : received;
+    backlog->arrived = bytes;
+    if (!fast || received - backlog->burst_begins <= BACKLOG_BULK_BYTES)
+        return false;
+    apply_rate_note_bulk(&backlog->rate, backlog->burst_begins, received);
+    return true;
 }
 
 /* Near what was measured for docs/figures.md. */
@@ -106,11 +118,11 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     }
     goes_on = backlog_follow_files(backlog, probed);
     received = backlog_bytes_at(backlog, probed->received_log);
-    in_bulk = goes_on && is_bulk(received - backlog->received, now_us - backlog->probed_us);
-    if (!goes_on)
+    in_bulk = goes_on && follow_arrival(backlog, received, now_us - backlog->probed_us);
+    if (!goes_on) {
         apply_rate_restart(&backlog->rate, received);
-    else if (in_bulk)
-        apply_rate_note_bulk(&backlog->rate, backlog->received, received);
+        backlog->burst_begins = received;
+    }
     /* A server does not count a transaction that is still arriving, but it is there in a moment. */
     drained = probed->drained && !(in_bulk && probed->applied_log);
     applied = drained ? received : backlog_find_applier(backlog, probed, goes_on, received);

@@ -19,6 +19,8 @@ struct backlog {
     uint64_t seen_end;
     uint64_t probed_us; /* 0: the next probe is not compared with the last */
     uint64_t received, applied;
+    uint64_t arrived;                                    /* between the last two probes */
+    uint64_t burst_begins;                               /* the one that is arriving, if any is */
     uint64_t applied_log, relay_log_bytes, rows_changed; /* as in the last probe */
     bool none_whole;                                     /* no whole transaction was waiting then */
     uint64_t first_ends;  /* the transaction that is being applied, at the latest */

@@ -324,6 +324,17 @@ static void test_probes_in_quick_succession(void)
     CU_ASSERT_TRUE(is_near(4000));
 }
 
+static void test_a_burst_of_slow_ones_that_a_probe_cuts_in_two(void)
+{
+    begin();
+    run_ms(1, 1000, MB, 250);
+    probed.drained = false;
+    probed.received_log = place_of(written += 600000);
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+    written += 2400000;
+    CU_ASSERT_TRUE(is_near(run_ms(2, 0, 240000, 250)));
+}
+
 static void test_a_new_kind_of_load(void)
 {
     begin();
@@ -399,6 +410,8 @@ int main(void)
                 test_a_wait_is_forgotten_amid_large_transactions);
     CU_add_test(suite, "a transaction that is arriving", test_a_transaction_that_is_arriving);
     CU_add_test(suite, "probes in quick succession", test_probes_in_quick_succession);
+    CU_add_test(suite, "a burst of slow ones that a probe cuts in two",
+                test_a_burst_of_slow_ones_that_a_probe_cuts_in_two);
     CU_add_test(suite, "a new kind of load", test_a_new_kind_of_load);
     CU_add_test(suite, "a stopped applier keeps its speed", test_a_stopped_applier_keeps_its_speed);
     CU_add_test(suite, "a transaction that takes long", test_a_transaction_that_takes_long);
