@@ -19,9 +19,15 @@ static bool is_known(const struct backlog *backlog, uint64_t place)
     return file_of(place) >= backlog->first_file && file_of(place) <= backlog->last_file;
 }
 
+/* Of a place in a known file, even beyond what is believed to be its end. */
+static uint64_t unclamped_at(const struct backlog *backlog, uint64_t place)
+{
+    return backlog->begins[file_of(place) % BACKLOG_FILES] + offset_of(place);
+}
+
 uint64_t backlog_bytes_at(const struct backlog *backlog, uint64_t place)
 {
-    uint64_t file = file_of(place), bytes = backlog->begins[file % BACKLOG_FILES] + offset_of(place);
+    uint64_t file = file_of(place), bytes = unclamped_at(backlog, place);
     uint64_t end = file < backlog->last_file ? backlog->begins[(file + 1) % BACKLOG_FILES] : bytes;
     return bytes < end ? bytes : end;
 }
@@ -34,16 +40,11 @@ static uint64_t unread_relay_log(const struct probe_result *probed)
                : 0;
 }
 
-/* Of a file that is known, whatever is believed about its end. */
-static uint64_t applier_at(const struct backlog *backlog, const struct probe_result *probed)
-{
-    return backlog->begins[file_of(probed->applied_log) % BACKLOG_FILES] + offset_of(probed->applied_log);
-}
-
 /* Where the receiver's file begins, if the relay logs before the applier's have been deleted. */
 static uint64_t begin_by_unread(const struct backlog *backlog, const struct probe_result *probed)
 {
-    return applier_at(backlog, probed) + unread_relay_log(probed) - offset_of(probed->received_log);
+    return unclamped_at(backlog, probed->applied_log) + unread_relay_log(probed) -
+           offset_of(probed->received_log);
 }
 
 /* No server tells where a file of its source ended, and it is often a large transaction that ends one. So the
@@ -68,7 +69,7 @@ static void correct_begin(struct backlog *backlog, const struct probe_result *pr
     if (!probed->relay_log_bytes || !is_known(backlog, probed->applied_log) ||
         file_of(probed->applied_log) + 1 != backlog->last_file ||
         probed->applied_log != backlog->applied_log || backlog->busy_us < STILL_US ||
-        applier_at(backlog, probed) + HEAD_BYTES < backlog->seen_end)
+        unclamped_at(backlog, probed->applied_log) + HEAD_BYTES < backlog->seen_end)
         return;
     found = begin_by_unread(backlog, probed);
     if (found > *begin + BACKLOG_BULK_BYTES) {

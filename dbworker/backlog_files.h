@@ -1,4 +1,4 @@
-/* backlog_files.h - counts bytes through the files of a source's log, whose sizes a replica is not told. Pure.
+/* backlog_files.h - counts bytes through the files of a source's log, whose sizes a replica does not know. Pure.
  *
  * For backlog_update, which calls these before it stores the new probe: `backlog` still has the last one. */
 #ifndef MHA_DBWORKER_BACKLOG_FILES_H
