@@ -255,7 +255,7 @@ void server_boot(struct cluster *cluster, unsigned host, bool to_follow)
     struct server *server = cluster->hosts[host].server;
 
     server->incarnation = cluster->next_incarnation += INCARNATION_STEP;
-    server->anew = 0;
+    server->relay_log_resets = 0;
     server->begun_us = cluster->world->now_us;
     to_follow = to_follow && server->kind != SERVER_NAMED_WAIT; /* it has one way to start */
     server->started_to_follow = to_follow;

@@ -92,7 +92,7 @@ struct server {
     unsigned source;
     bool receiver_on, applier_on, acknowledging;
     uint64_t receiver_thread, applier_thread, last_thread; /* as numbered by the server */
-    uint64_t anew;      /* times that it has discarded its relay log since it started */
+    uint64_t relay_log_resets;                             /* since it started */
     bool standing_by;   /* it connects by the account of those whose acknowledgements never count */
     bool unsynced;      /* k-wait: sync_relay_log is not 1; each start says 1 again */
     bool relay_at_risk; /* its relay log was written so: a power cut leaves any beginning of it */

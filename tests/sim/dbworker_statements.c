@@ -152,7 +152,7 @@ static enum worker_outcome follow(struct cluster *cluster, unsigned host)
         counts_add(&cluster->world->counts, COUNT_STANDING_BY,
                    worker->running.standing_by && !server->standing_by);
         if (worker->running.may_be_torn && server->relay.count > 0)
-            server->anew++; /* the agent may see its position go back */
+            server->relay_log_resets++; /* the agent may see its position go back */
         server->unsynced = server->relay_at_risk = worker->running.unsynced;
         server_follow(cluster, host, worker->running.source, worker->running.standing_by);
         return OUTCOME_DONE;

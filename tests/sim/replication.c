@@ -63,7 +63,7 @@ static void thread_ended(struct cluster *cluster, struct server *server)
     if (server->kind != SERVER_ONE_WAIT || server->receiver_on || server->applier_on)
         return;
     counts_add(&cluster->world->counts, COUNT_RECEIVED_DROPPED, server->relay.count > 0);
-    server->anew++;
+    server->relay_log_resets++;
 }
 
 static void thread_begins(struct server *server)
@@ -159,8 +159,8 @@ void server_apply_relay_log(struct cluster *cluster, unsigned host)
 {
     struct server *server = cluster->hosts[host].server;
 
-    if (server->anew > 0)
-        server->anew--; /* nothing was dropped after all */
+    if (server->relay_log_resets > 0)
+        server->relay_log_resets--; /* nothing was dropped after all */
     server->applier_thread = ++server->last_thread;
     server->applier_on = true;
     server->applier_failed = false;
@@ -477,7 +477,7 @@ void server_restart_replication(struct cluster *cluster, unsigned host)
 
 uint64_t server_member_start(const struct server *server)
 {
-    return server->incarnation + server->anew;
+    return server->incarnation + server->relay_log_resets;
 }
 
 void server_forget_source(struct cluster *cluster, unsigned host)
