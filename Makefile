@@ -165,9 +165,9 @@ link = @echo "  LINK  $@"; $(if $(V),set -x;) $(CC) $(ALL_LDFLAGS) $(filter %.o,
 $(BUILD)/mha4rdb-agent: $(BUILD)/agent/main.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(BUILD)/mha4rdb-dbworker: $(BUILD)/dbworker/mysql/main.o $(DBWORKER_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -pthread
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lm -pthread
 $(BUILD)/mha4rdb-dbworker-postgresql: $(BUILD)/dbworker/postgres/main.o $(DBWORKER_LIB) $(POSTGRES_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -pthread
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -lm -pthread
 $(BUILD)/mha4rdb-rebuild-postgresql: $(BUILD)/rebuild/postgres/main.o $(POSTGRES_LIB) $(REBUILD_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -lz -pthread
 $(BUILD)/mariadb-trim-binlog: $(call objects,db/mysql/trim) $(patsubst %,$(BUILD)/common/base/%.o,log error hint secret)
@@ -240,7 +240,7 @@ $(LIBRARY_A): $(LIBRARY_O) $(BUILD)/libproto-pic.a
 
 # A unit test links the part that it names and what lies below; the archives give each what it uses.
 $(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(BACKUP_LIB) $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(LIBRARY_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) $(NL_LIBS) $(CONFINE_LIBS) -ljansson -lz -lzstd -pthread
+	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) $(NL_LIBS) $(CONFINE_LIBS) -ljansson -lz -lzstd -lm -pthread
 $(filter $(BUILD)/tests/unit/test_kube_%,$(UNIT_TESTS)): %: %.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lcurl -ljansson -pthread
 $(filter $(BUILD)/tests/unit/test_jobs_%,$(UNIT_TESTS)): %: %.o $(JOBS_LIB) $(COMMON_LIB)

@@ -118,6 +118,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     agent_pass_timeouts(agent);
     agent_pass_members(agent);
     agent_pass_brake(agent);
+    agent_pass_source_rows(agent);
     step_decide(&agent->step, &agent->tracer);
     agent_carry_out(agent);
     if (agent->vip)

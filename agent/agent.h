@@ -176,6 +176,8 @@ void agent_pass_members(struct agent *agent);
 void agent_probe_now(struct agent *agent);
 /* After agent_gather: the worker gets the delay that takeover_most_ms calls for. */
 void agent_pass_brake(struct agent *agent);
+/* Likewise: a replica's worker gets the size of the large transaction that it is about to receive. */
+void agent_pass_source_rows(struct agent *agent);
 
 /* ---- apply.c ---- */
 /* ERR_NOT_LEADER, ERR_BUSY. */

@@ -26,6 +26,7 @@ enum waiting_slot { WAITING_REQUEST, WAITING_FENCE, WAITING_CHECK, WAITING_COUNT
 
 struct dbworker {
     unsigned brake_us;                        /* as last sent */
+    uint64_t source_rows;                     /* likewise */
     char members[DBWORKER_REQUEST_BYTES_MAX]; /* as it was last told them, each with a line feed */
     struct dbworker_callbacks callbacks;
     void *context;
@@ -380,6 +381,17 @@ bool dbworker_brake(struct dbworker *worker, unsigned delay_us)
     if (delay_us != worker->brake_us && !send_notice(worker, &brake.base))
         return false;
     worker->brake_us = delay_us;
+    return true;
+}
+
+bool dbworker_source_rows(struct dbworker *worker, uint64_t open_rows)
+{
+    Mha__DbSourceRows rows = MHA__DB_SOURCE_ROWS__INIT;
+
+    rows.open_rows = open_rows;
+    if (open_rows != worker->source_rows && !send_notice(worker, &rows.base))
+        return false;
+    worker->source_rows = open_rows;
     return true;
 }
 

@@ -93,6 +93,8 @@ bool dbworker_probe(struct dbworker *worker);
 bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned standstill_ms);
 /* The delay of commits. Nothing is sent if the worker has the same. */
 bool dbworker_brake(struct dbworker *worker, unsigned delay_us);
+/* Of the primary's largest open transaction. Nothing is sent if the worker has the same. */
+bool dbworker_source_rows(struct dbworker *worker, uint64_t open_rows);
 /* The data nodes. Nothing is sent if the worker has the same list. */
 bool dbworker_members(struct dbworker *worker, const char *const *names, size_t count);
 /* Fence (unless paused) and exit; seen as `exited`. */

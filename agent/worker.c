@@ -146,6 +146,12 @@ void agent_pass_brake(struct agent *agent)
         dbworker_brake(agent->worker, delay_us);
 }
 
+void agent_pass_source_rows(struct agent *agent)
+{
+    if (agent->worker)
+        dbworker_source_rows(agent->worker, verdict_source_rows(&agent->step.input));
+}
+
 void agent_pass_timeouts(struct agent *agent)
 {
     const struct policy_settings *in_force = &agent->step.input.settings;

@@ -5,6 +5,8 @@
 /* Measurements fade, so that a new kind of load soon outweighs the old, and a hiccup is forgotten. */
 #define FADE_S 3.0
 #define MEASURED_S 0.4 /* less than this says nothing */
+/* An applier that is slow partly owes that to other work on its host, some of which ends with the primary. */
+#define RECOVERY (4.0 / 3)
 
 void apply_rate_restart(struct apply_rate *rate, uint64_t end)
 {
@@ -65,11 +67,18 @@ static double bytes_per_s(const struct apply_measured *measured, double assumed)
     return measured->took_s >= MEASURED_S ? measured->bytes / measured->took_s : assumed;
 }
 
+double apply_rate_expect(double measured, double assumed)
+{
+    if (measured >= assumed)
+        return measured;
+    return measured * RECOVERY < assumed ? measured * RECOVERY : assumed;
+}
+
 double apply_rate_needed_ms(const struct apply_rate *rate, struct apply_assumed assumed, uint64_t begin,
                             uint64_t end)
 {
     uint64_t bulk = bulk_within(rate, begin, end);
-    double bulk_per_s = bytes_per_s(&rate->bulk, assumed.bulk);
+    double bulk_per_s = apply_rate_expect(bytes_per_s(&rate->bulk, assumed.bulk), assumed.bulk);
     /* Small ones are not the faster kind. */
     double small_per_s = bytes_per_s(&rate->small, assumed.small < bulk_per_s ? assumed.small : bulk_per_s);
 

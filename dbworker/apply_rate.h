@@ -22,9 +22,11 @@ struct apply_rate {
     } bulks[APPLY_BULKS]; /* that are not applied yet, in order; when they are too many, the last one grows */
 };
 
-/* Bytes a second, for a kind of which there is no recent measurement. */
+/* For a kind of which there is no recent measurement. */
 struct apply_assumed {
-    double small, bulk;
+    double small, bulk; /* bytes a second */
+    double rows;        /* a second, of a large transaction */
+    double commit;      /* bytes a second, at which the replica then writes it to its own log */
 };
 
 /* Starts over. How the backlog up to `end` arrived is unknown, so it counts as bulk. */
@@ -36,6 +38,8 @@ void apply_rate_measure(struct apply_rate *rate, uint64_t begin, uint64_t end, u
 void apply_rate_pass_time(struct apply_rate *rate, uint64_t for_us);
 /* Nothing before `place` is asked about any more. */
 void apply_rate_forget(struct apply_rate *rate, uint64_t place);
+/* The speed to expect for bulk work after a failover, when that one was measured before it. */
+double apply_rate_expect(double measured, double assumed);
 double apply_rate_needed_ms(const struct apply_rate *rate, struct apply_assumed assumed, uint64_t begin,
                             uint64_t end);
 

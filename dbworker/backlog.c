@@ -1,5 +1,7 @@
 #include "dbworker/backlog.h"
 
+#include <math.h>
+
 #include "dbworker/backlog_files.h"
 
 /* MySQL updates its applier's position every 300 ms, so it may be late by about this much. */
@@ -8,12 +10,6 @@
 #define BULK_BYTES_PER_US 4
 #define ONSET 10               /* times the bytes of the interval before */
 #define WORKING_ROWS_PER_S 200 /* a few are changed by others, such as this worker */
-#define ALIKE 2.5              /* the factor by which the speed of similar rows varies */
-
-static double larger(double a, double b)
-{
-    return a > b ? a : b;
-}
 
 static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_us)
 {
@@ -50,40 +46,28 @@ static bool follow_arrival(struct backlog *backlog, uint64_t received, uint64_t 
 static struct apply_assumed assume(const struct probe_result *probed)
 {
     if (!probed->relay_log_bytes) /* PostgreSQL replays pages, and a commit costs it nothing */
-        return (struct apply_assumed){20e6, 20e6};
-    return probed->log_is_compressed ? (struct apply_assumed){0.2e6, 4e6} : (struct apply_assumed){1e6, 20e6};
-}
-
-/* What is left of the transaction that is being applied, for which its size suggests `first_ms`. No server reports
- * that. The changed rows show it if this one has as many per byte as the last long one, which is assumed while
- * their speed fits. */
-static double first_left_ms(const struct backlog *backlog, double first_ms)
-{
-    double rows = backlog->rows_per_byte * (double)(backlog->first_ends - backlog->applied);
-    double done = rows ? (double)backlog->worked_rows / rows : 0;
-    double worked_ms = (double)backlog->worked_us / 1000;
-
-    if (done < 1.1 && worked_ms > done * first_ms / ALIKE && worked_ms < done * first_ms * ALIKE)
-        return larger(first_ms * (1 - done), 0);
-    return larger(first_ms - worked_ms, first_ms / 3); /* it may well be slower than assumed */
+        return (struct apply_assumed){.small = 20e6, .bulk = 20e6};
+    if (probed->log_is_compressed)
+        return (struct apply_assumed){.small = 0.2e6, .bulk = 4e6, .rows = 50e3, .commit = 35e6};
+    return (struct apply_assumed){.small = 1e6, .bulk = 20e6, .rows = 80e3, .commit = 250e6};
 }
 
 static uint64_t estimate_ms(const struct backlog *backlog, struct apply_assumed assumed)
 {
-    double whole_ms = apply_rate_needed_ms(&backlog->rate, assumed, backlog->applied, backlog->received);
+    double left_ms = large_needed_ms(&backlog->large, &backlog->rate, assumed, backlog->applied,
+                                     backlog->received, backlog->work);
     double first_ms = apply_rate_needed_ms(&backlog->rate, assumed, backlog->applied, backlog->first_ends);
+    double worked_ms = (double)backlog->work.us / 1000;
+    uint64_t large_rows = large_rows_at(&backlog->large, backlog->applied);
     /* A transaction can take far longer than its size says, as ALTER TABLE does. */
     double overrun_ms = (double)backlog->busy_us / 1000 - first_ms;
 
-    return 1 + (uint64_t)larger(whole_ms - first_ms + first_left_ms(backlog, first_ms), overrun_ms / 2);
-}
-
-/* The rows before the first probe and after the last one were not counted: one interval's worth in all. */
-static void learn_rows(struct backlog *backlog, uint64_t bytes, uint64_t passed_us)
-{
-    if (bytes > BACKLOG_BULK_BYTES && backlog->worked_us > 3 * passed_us)
-        backlog->rows_per_byte = (double)backlog->worked_rows *
-                                 (1 + (double)passed_us / (double)backlog->worked_us) / (double)bytes;
+    /* Without its rows, it is counted down only to a third, for it may well be slower than assumed. */
+    if (!large_rows)
+        left_ms -= fmin(worked_ms, fmin(first_ms, left_ms) * 2 / 3);
+    else if (backlog->work.rows < 2 * large_rows)
+        overrun_ms -= worked_ms;
+    return 1 + (uint64_t)fmax(left_ms, overrun_ms / 2);
 }
 
 /* The applier's place stands still both within a large transaction and at a lock. Only the first shortens the
@@ -91,14 +75,15 @@ static void learn_rows(struct backlog *backlog, uint64_t bytes, uint64_t passed_
 static void follow_first(struct backlog *backlog, const struct probe_result *probed, bool goes_on,
                          uint64_t received, uint64_t applied, uint64_t passed_us)
 {
-    if (goes_on && applied > backlog->applied)
-        learn_rows(backlog, applied - backlog->applied, passed_us);
     if (!goes_on || applied != backlog->applied) {
-        backlog->worked_us = backlog->worked_rows = 0;
+        backlog->work = (struct apply_work){0};
     } else if (backlog->rows_changed &&
                probed->rows_changed > backlog->rows_changed + passed_us * WORKING_ROWS_PER_S / 1000000) {
-        backlog->worked_us += passed_us;
-        backlog->worked_rows += probed->rows_changed - backlog->rows_changed;
+        backlog->work.us += passed_us;
+        backlog->work.rows += probed->rows_changed - backlog->rows_changed;
+        backlog->work.still_us = 0;
+    } else {
+        backlog->work.still_us += passed_us;
     }
     if (!goes_on || applied != backlog->applied || backlog->none_whole || backlog->busy_us < LATE_US)
         backlog->first_ends = received;
@@ -122,7 +107,9 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     if (!goes_on) {
         apply_rate_restart(&backlog->rate, received);
         backlog->burst_begins = received;
+        backlog->large.count = 0;
     }
+    large_note_burst(&backlog->large, backlog->burst_begins, received);
     /* A server does not count a transaction that is still arriving, but it is there in a moment. */
     drained = probed->drained && !(in_bulk && probed->applied_log);
     applied = drained ? received : backlog_find_applier(backlog, probed, goes_on, received);
@@ -135,6 +122,7 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
         measure(backlog, applied, now_us - backlog->probed_us);
     else
         backlog->busy_us = 0;
+    large_note_applied(&backlog->large, assume(probed), applied, backlog->work);
     follow_first(backlog, probed, goes_on, received, applied, now_us - backlog->probed_us);
     apply_rate_forget(&backlog->rate, applied);
     backlog->probed_us = now_us;

@@ -2,12 +2,13 @@
  *
  * That is the bytes of its source's log between receiver and applier, divided by the rates at which it has lately
  * applied them. Transactions would not do as the unit, since one may change a million rows. The rate is measured
- * only while the applier cannot keep up; otherwise it would be that of the writers. */
+ * only while the applier cannot keep up; otherwise it would be that of the writers.
+ * A transaction of very many rows is estimated by those instead (large_transactions.h). */
 #ifndef MHA_DBWORKER_BACKLOG_H
 #define MHA_DBWORKER_BACKLOG_H
 
 #include "db/adapter.h"
-#include "dbworker/apply_rate.h"
+#include "dbworker/large_transactions.h"
 
 #define BACKLOG_FILES 64
 
@@ -23,11 +24,10 @@ struct backlog {
     uint64_t burst_begins;                               /* the one that is arriving, if any is */
     uint64_t applied_log, relay_log_bytes, rows_changed; /* as in the last probe */
     bool none_whole;                                     /* no whole transaction was waiting then */
-    uint64_t first_ends;  /* the transaction that is being applied, at the latest */
-    uint64_t busy_us;     /* since `applied` last grew */
-    uint64_t worked_us;   /* of that, while rows were changed */
-    uint64_t worked_rows; /* how many */
-    double rows_per_byte; /* of the last long transaction; 0: none was seen */
+    uint64_t first_ends; /* the transaction that is being applied, at the latest */
+    uint64_t busy_us;    /* since `applied` last grew */
+    struct apply_work work;
+    struct large_transactions large; /* the caller passes it what the source reports */
     struct apply_rate rate;
     uint64_t drain_ms; /* the result; 0: there is nothing to apply, or the server does not tell */
 };

@@ -55,6 +55,7 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
      */
     if (probed->receiver_stopped && !worker->view_is_old && worker->view_us >= worker->frozen_us)
         out->frozen_term = worker->frozen_term;
+    out->open_rows = probed->open_rows;
     out->drained = probed->drained;
     out->lag_ms = probed->lag_ms;
     out->drain_ms = worker->backlog.drain_ms;

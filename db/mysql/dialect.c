@@ -16,6 +16,8 @@ struct row {
 /* A number until 11.8, a word since 12.0: OFF, ON, and two that forbid more. */
 #define MARIADB_IS_READ_ONLY "(CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF'))"
 
+#define OPEN_ROWS "SELECT COALESCE(MAX(trx_rows_modified), 0) FROM information_schema.INNODB_TRX"
+
 #define LOADED_PLUGINS \
     "SELECT PLUGIN_NAME, PLUGIN_LIBRARY FROM information_schema.PLUGINS WHERE PLUGIN_LIBRARY IS NOT NULL"
 
@@ -120,6 +122,7 @@ static const struct row rows[] = {
        that a GRANT or CREATE USER holds while it waits for its acknowledgement (tried on 10.11). */
     {STATEMENT_SEMI_SYNC_STATUS, MARIADB, "SHOW GLOBAL STATUS LIKE 'Rpl_semi_sync%'"},
     {STATEMENT_ROWS_CHANGED, MARIADB, "SHOW GLOBAL STATUS LIKE 'Handler_%te'"}, /* write, update, delete */
+    {STATEMENT_OPEN_ROWS, MARIADB, OPEN_ROWS},
     /* of named connections, too */
     {STATEMENT_REPLICA_STATUS, MARIADB, "SHOW ALL SLAVES STATUS"},
     {STATEMENT_WRITTEN_BY, MARIADB, "SELECT node FROM mha4rdb.epoch ORDER BY epoch DESC LIMIT 1"},
@@ -446,11 +449,10 @@ static const struct row rows[] = {
      "SHOW GLOBAL STATUS WHERE Variable_name IN ('Rpl_semi_sync_source_status', "
      "'Rpl_semi_sync_source_wait_sessions', 'Rpl_semi_sync_source_yes_tx', 'Rpl_semi_sync_source_clients', "
      "'Rpl_semi_sync_replica_status', "
-     "'Innodb_redo_log_enabled', 'Com_reset')"},
-    /* Handler_write counts the rows of this very statement there. */
-    {STATEMENT_ROWS_CHANGED, MYSQL,
-     "SHOW GLOBAL STATUS WHERE Variable_name IN ('Innodb_rows_inserted', 'Innodb_rows_updated', "
-     "'Innodb_rows_deleted')"},
+     "'Innodb_redo_log_enabled', 'Com_reset', "
+     /* Handler_write counts the rows of this very statement there. */
+     "'Innodb_rows_inserted', 'Innodb_rows_updated', 'Innodb_rows_deleted')"},
+    {STATEMENT_OPEN_ROWS, MYSQL, OPEN_ROWS},
     {STATEMENT_REPLICA_STATUS, MYSQL, "SHOW REPLICA STATUS"},
     {STATEMENT_RELAY_LOG_EVENTS, MYSQL, "SHOW RELAYLOG EVENTS IN ?1 FROM $2 LIMIT $3"},
     {STATEMENT_SERVER_ID, MYSQL, "SELECT @@global.server_id"},

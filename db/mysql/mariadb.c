@@ -197,7 +197,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     if (code == ERR_OK)
         code = sql_replica_status(session, &probe.replica, err);
     if (code == ERR_OK)
-        code = sql_probe_rows_changed(session, &probe.replica, probed, err);
+        code = sql_probe_rows(adapter, write, &probe.status, &probe.replica, probed, err);
     if (code == ERR_OK) {
         const struct mariadb_own_probe own = {probed->read_only, probe.server_id, probe.place, &probe.applied,
                                               &probe.replica};

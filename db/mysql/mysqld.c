@@ -282,7 +282,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     if (code == ERR_OK)
         code = sql_replica_status(session, &probe.replica, err);
     if (code == ERR_OK)
-        code = sql_probe_rows_changed(session, &probe.replica, probed, err);
+        code = sql_probe_rows(adapter, write, &probe.status, &probe.replica, probed, err);
     if (code == ERR_OK && probe.executed.count == 0 && probe.owned.count == 0)
         code = sql_probe_for_schemas(session, probed, err);
     if (code == ERR_OK)

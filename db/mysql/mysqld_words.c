@@ -9,6 +9,7 @@ const struct sql_status_names mysqld_status_names = {
     .acknowledged = "Rpl_semi_sync_source_yes_tx",
     .redo_log = "Innodb_redo_log_enabled",
     .resets = "Com_reset",
+    .rows = "Innodb_rows_",
 };
 
 const struct sql_words mysqld_words = {

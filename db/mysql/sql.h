@@ -14,6 +14,7 @@
 #include "db/adapter.h"
 #include "db/mysql/session.h"
 #include "db/mysql/sql_brake.h"
+#include "db/mysql/sql_rows.h"
 #include "db/position/position.h"
 
 /* What a variable must be, and why. */
@@ -90,6 +91,7 @@ struct sql_status_names {
     const char *sent, *unacked_commits; /* may be NULL */
     const char *redo_log;               /* MySQL; NULL: it cannot be switched off */
     const char *resets;                 /* NULL: it takes a statement of its own */
+    const char *rows;                   /* how the counters of changed rows begin; NULL: likewise */
 };
 
 struct sql_kind {
@@ -211,6 +213,7 @@ struct adapter {
     uint64_t probe_locked_us;           /* since when its table is locked; 0: it is not */
     uint64_t accounts_locked_us;        /* likewise, for the table of accounts */
     struct sql_tables tables;           /* the probe's thread */
+    struct sql_open_rows open_rows;     /* the probe's thread */
     atomic_uint_fast64_t probe_rows_us; /* when the probe's table was last seen with rows */
     bool probe_reloads;                 /* the probe's thread: see sql_probe_may_be_written */
     struct mysqld_heartbeat_writes heartbeat_writes; /* the probe's thread */
@@ -332,13 +335,11 @@ struct semi_sync_status {
     uint64_t unacked_commits; /* commits that were not acknowledged; 0 if not reported */
     uint64_t acknowledged;    /* those that were */
     uint64_t resets;          /* RESET statements; 0 if not reported */
+    uint64_t rows_changed;    /* 0 if not reported */
     bool redo_off; /* InnoDB's redo log: after a crash the server never starts again (tried on 9.7) */
 };
 enum error_code sql_semi_sync_status(const struct sql_status_names *names, struct session *session,
                                      struct semi_sync_status *out, struct error *err);
-/* Sets probed->rows_changed, if that replica has enough to apply for a large transaction. */
-enum error_code sql_probe_rows_changed(struct session *session, const struct replica_status *replica,
-                                       struct probe_result *probed, struct error *err);
 /* For a probe of a server that has no GTID: whether it has no schema of its owner's either. */
 enum error_code sql_probe_for_schemas(struct session *session, struct probe_result *probed,
                                       struct error *err);

@@ -71,6 +71,8 @@ static void read_semi_sync(void *context, MYSQL_ROW row)
         status->redo_off = !sql_truth(row[1]);
     else if (names->resets && strcasecmp(row[0], names->resets) == 0)
         status->resets = strtoull(row[1], NULL, 10);
+    else if (names->rows && strncasecmp(row[0], names->rows, strlen(names->rows)) == 0)
+        status->rows_changed += strtoull(row[1], NULL, 10);
 }
 
 enum error_code sql_semi_sync_status(const struct sql_status_names *names, struct session *session,
@@ -80,26 +82,6 @@ enum error_code sql_semi_sync_status(const struct sql_status_names *names, struc
 
     *out = (struct semi_sync_status){0};
     return session_ask_rows(session, STATEMENT_SEMI_SYNC_STATUS, NO_ARGUMENTS, read_semi_sync, &reading, err);
-}
-
-/* MariaDB's pattern also matches the counters of internal temporary tables. */
-static void add_rows(void *context, MYSQL_ROW row)
-{
-    uint64_t *sum = context;
-
-    if (row[0] && row[1] && !strstr(row[0], "_tmp_"))
-        *sum += strtoull(row[1], NULL, 10);
-}
-
-enum error_code sql_probe_rows_changed(struct session *session, const struct replica_status *replica,
-                                       struct probe_result *probed, struct error *err)
-{
-    const uint64_t large_bytes = 1000000;
-
-    if (!replica->applying || sql_received_log(replica) < replica->applied_log + large_bytes)
-        return ERR_OK;
-    return session_ask_rows(session, STATEMENT_ROWS_CHANGED, NO_ARGUMENTS, add_rows, &probed->rows_changed,
-                            err);
 }
 
 enum error_code sql_probe_for_schemas(struct session *session, struct probe_result *probed, struct error *err)

@@ -100,6 +100,53 @@ def test_it_is_counted_down_only_while_the_applier_works(make_cluster, kind):
     assert not replica.same_as(primary.server)
 
 
+def begin_narrow(make_cluster, kind):
+    """Half a million rows of a few bytes each."""
+    cluster, primary = begin(make_cluster, kind)
+    primary.server.query("CREATE TABLE shop.narrow (k INT AUTO_INCREMENT PRIMARY KEY, n TINYINT)", "INSERT INTO shop.narrow VALUES (NULL, 0)",
+                         *["INSERT INTO shop.narrow SELECT NULL, 0 FROM shop.narrow"] * 19, timeout_s=120)
+    wait_for("the replica has them", lambda: cluster.other(primary).server.query("SELECT COUNT(*) AS n FROM shop.narrow")[0]["n"] == 1 << 19, 120)
+    time.sleep(RATE_FORGOTTEN_S)
+    return cluster, primary
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("after_s", (0, 1))
+def test_a_transaction_of_narrow_rows_is_predicted(make_cluster, kind, after_s):
+    cluster, primary = begin_narrow(make_cluster, kind)
+    primary.server.query("BEGIN", *["UPDATE shop.narrow SET n = n + 1"] * 3, "COMMIT", timeout_s=120)
+    time.sleep(after_s)
+    predicted_ms = cluster.status(primary)["takeover_ms"]
+    _old, _new, waited_ms = fail_over(cluster, lambda old: old.power_off(), 120)
+    assert waited_ms > 2500 and predicted_ms / 2 < waited_ms < predicted_ms * 2
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_primary_is_asked_for_its_transactions_only_while_one_is_large(make_cluster, kind):
+    cluster, primary = begin(make_cluster, kind)
+    server, replica = primary.server, cluster.other(primary).server
+
+    def asked():
+        return server.query("SELECT COUNT(*) AS n FROM mysql.general_log WHERE argument LIKE '%%MAX(trx_rows_modified)%%' "
+                            "AND thread_id <> CONNECTION_ID() AND argument NOT LIKE '%%general_log%%'")[0]["n"]
+
+    def is_left_alone():
+        before = asked()
+        time.sleep(1)
+        return asked() == before
+    server.query("SET GLOBAL log_output = 'TABLE'", "SET GLOBAL general_log = 1",
+                 "CREATE TABLE shop.narrow (k INT PRIMARY KEY)", "CREATE TABLE shop.digits (k INT PRIMARY KEY)",
+                 "INSERT INTO shop.digits VALUES " + ", ".join("(%d)" % k for k in range(600)))
+    wait_for("the replica has the tables", lambda: replica.has_table("digits"), 20)
+    assert is_left_alone() and asked() == 0
+    with replica.hold_table("shop.narrow"):
+        server.query("BEGIN", "INSERT INTO shop.narrow SELECT 600 * a.k + b.k FROM shop.digits a, shop.digits b", "DO SLEEP(0.5)", "COMMIT", timeout_s=60)
+        assert asked() > 0
+        wait_for("its rows count, for its bytes would take no time", lambda: cluster.status(primary)["takeover_ms"] > 1500, 1.5)
+        wait_for("the primary is left alone again", is_left_alone, 10)
+
+
 def begin_wide(make_cluster, **extra):
     cluster = make_cluster(kind="mysql", **extra)
     primary = cluster.begin(writer=False)

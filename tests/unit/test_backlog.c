@@ -9,7 +9,7 @@
 
 static struct backlog backlog;
 static struct probe_result probed;
-static uint64_t now_us, written, worked, row_bytes;
+static uint64_t now_us, written, worked;
 
 static uint64_t place_of(uint64_t bytes)
 {
@@ -23,7 +23,6 @@ static void begin(void)
     probed.log_is_compressed = false;
     probed.relay_log_bytes = probed.relay_log_applied = 0;
     probed.applier_delay_s = written = worked = 0;
-    row_bytes = 100;
     probed.rows_changed = 1;
 }
 
@@ -40,7 +39,7 @@ static uint64_t run_ms(unsigned seconds, uint64_t writes_per_s, uint64_t applies
         probed.received_log = place_of(written / size * size);
         probed.applied_log = place_of(worked / size * size);
         probed.drained = probed.received_log == probed.applied_log;
-        probed.rows_changed += (worked - before) / row_bytes;
+        probed.rows_changed += (worked - before) / 100;
         backlog_update(&backlog, &probed, now_us += PROBE_US);
     }
     return applies_per_s ? (written / size * size - worked) * 1000 / applies_per_s : 0;
@@ -244,28 +243,128 @@ static void test_a_large_transaction_that_is_slower_than_assumed(void)
     CU_ASSERT_TRUE(is_near(run_ms(5, 0, 14 * MB, 100 * MB)));
 }
 
-#define LONG_ONE (24 * MB) /* 6 s, as assumed for a compressed log */
+#define ROWS 200000ull
 
-static void begin_after_a_long_one(void)
+static void probe(void)
+{
+    probed.received_log = place_of(written);
+    probed.applied_log = place_of(worked);
+    probed.drained = worked == written;
+    backlog_update(&backlog, &probed, now_us += PROBE_US);
+}
+
+static void begin_compressed(void)
 {
     begin();
     probed.log_is_compressed = true;
     probed.relay_log_bytes = 1;
-    run_ms(1, LONG_ONE, 0, LONG_ONE);
-    run_ms(6, 0, 4 * MB, LONG_ONE);
+    probe();
 }
 
-static void test_the_rows_of_the_last_one_show_how_far_it_is(void)
+/* The source changes that many rows, while the applier stands still, and commits them as that many bytes. */
+static void commit_rows(uint64_t rows, uint64_t rows_per_s, uint64_t bytes)
 {
-    const uint64_t per_s[] = {3 * MB, 6 * MB, 4 * MB};
-
-    begin_after_a_long_one();
-    for (unsigned i = 0; i < 3; i++) {
-        run_ms(60, 0, 0, LONG_ONE);
-        run_ms(1, LONG_ONE, 0, LONG_ONE);
-        while (run_ms(1, 0, per_s[i], LONG_ONE))
-            CU_ASSERT_DOUBLE_EQUAL(backlog.drain_ms, 6000.0 * (double)(written - worked) / LONG_ONE, 300);
+    for (uint64_t open = PROBE_LARGE_ROWS; open < rows; open += rows_per_s / 4) {
+        large_note_open(&backlog.large, open, now_us);
+        probe();
     }
+    large_note_open(&backlog.large, rows, now_us);
+    large_note_open(&backlog.large, 0, now_us);
+    written += bytes;
+    probe();
+}
+
+static void change_rows(unsigned seconds, uint64_t rows_per_s)
+{
+    for (unsigned i = 0; i < 4 * seconds; i++) {
+        probed.rows_changed += rows_per_s / 4;
+        probe();
+    }
+}
+
+static void test_rows_count_whatever_their_bytes(void)
+{
+    const uint64_t bytes[] = {ROWS, 10 * ROWS, 100 * ROWS};
+
+    for (unsigned i = 0; i < 3; i++) {
+        begin_compressed();
+        commit_rows(ROWS, 50000, bytes[i]);
+        CU_ASSERT_TRUE(is_near(4000));
+    }
+}
+
+static void test_the_speed_of_the_source_counts(void)
+{
+    begin_compressed();
+    commit_rows(ROWS, 10000, ROWS);
+    CU_ASSERT_TRUE(is_near(14000));
+    begin_compressed();
+    commit_rows(ROWS, 1000, ROWS); /* a client that sends row after row */
+    CU_ASSERT_TRUE(is_near(14000));
+}
+
+static void test_its_rows_show_its_progress_and_speed(void)
+{
+    const uint64_t per_s[] = {5000, 20000, 50000, 200000};
+
+    for (unsigned i = 0; i < 4; i++) {
+        begin_compressed();
+        commit_rows(40 * per_s[i], 50000, 20 * MB);
+        for (uint64_t left_s = 35; left_s > 0; left_s -= 5) {
+            change_rows(5, per_s[i]);
+            CU_ASSERT(left_s > 25 || (backlog.drain_ms > 500 * left_s && backlog.drain_ms < 1250 * left_s));
+        }
+    }
+}
+
+static void test_its_commit_is_counted_down_but_no_lock(void)
+{
+    begin_compressed();
+    commit_rows(ROWS, 50000, 105 * MB);
+    change_rows(1, 50000);
+    change_rows(5, 0);
+    CU_ASSERT_TRUE(is_near(6000));
+    change_rows(3, 50000);
+    CU_ASSERT_TRUE(is_near(3000));
+    change_rows(1, 0);
+    CU_ASSERT_TRUE(is_near(1900));
+}
+
+static void test_the_next_ones_are_as_slow_as_the_last(void)
+{
+    begin_compressed();
+    commit_rows(ROWS, 50000, 20 * MB);
+    commit_rows(ROWS, 50000, 20 * MB);
+    commit_rows(ROWS, 10000, 20 * MB); /* the source has become as slow as the replica is */
+    change_rows(20, 10000);
+    worked = 20 * MB;
+    probe();
+    CU_ASSERT_TRUE(is_near(40000));
+}
+
+static void test_a_rollback_adds_nothing(void)
+{
+    begin_compressed();
+    commit_rows(ROWS, 50000, 0);
+    written += 200000;
+    probe();
+    CU_ASSERT(backlog.drain_ms < 1100);
+}
+
+static void test_other_transactions_beside_an_open_one(void)
+{
+    begin();
+    probed.relay_log_bytes = 1;
+    large_note_open(&backlog.large, ROWS, now_us);
+    CU_ASSERT_TRUE(is_near(run_ms(15, 40 * MB, 20 * MB, MB)));
+}
+
+static void test_more_work_than_its_rows(void)
+{
+    begin_compressed();
+    commit_rows(ROWS, 50000, ROWS);
+    change_rows(60, 50000);
+    CU_ASSERT(backlog.drain_ms > 20000);
 }
 
 static void test_a_late_position_does_not_hide_its_progress(void)
@@ -281,14 +380,6 @@ static void test_a_late_position_does_not_hide_its_progress(void)
         backlog_update(&backlog, &probed, now_us += PROBE_US);
     }
     CU_ASSERT_TRUE(is_near(2000));
-}
-
-static void test_other_rows_do_not(void)
-{
-    begin_after_a_long_one();
-    row_bytes = 5000;
-    run_ms(1, LONG_ONE, 0, LONG_ONE);
-    CU_ASSERT_TRUE(is_near(run_ms(2, 0, 4 * MB, LONG_ONE)));
 }
 
 static void test_a_wait_is_forgotten_amid_large_transactions(void)
@@ -401,11 +492,16 @@ int main(void)
     CU_add_test(suite, "a large transaction is counted down", test_a_large_transaction_is_counted_down);
     CU_add_test(suite, "a large transaction that is slower than assumed",
                 test_a_large_transaction_that_is_slower_than_assumed);
-    CU_add_test(suite, "the rows of the last one show how far it is",
-                test_the_rows_of_the_last_one_show_how_far_it_is);
+    CU_add_test(suite, "rows count whatever their bytes", test_rows_count_whatever_their_bytes);
+    CU_add_test(suite, "the speed of the source counts", test_the_speed_of_the_source_counts);
+    CU_add_test(suite, "its rows show its progress and speed", test_its_rows_show_its_progress_and_speed);
+    CU_add_test(suite, "its commit is counted down but no lock", test_its_commit_is_counted_down_but_no_lock);
+    CU_add_test(suite, "the next ones are as slow as the last", test_the_next_ones_are_as_slow_as_the_last);
+    CU_add_test(suite, "a rollback adds nothing", test_a_rollback_adds_nothing);
+    CU_add_test(suite, "other transactions beside an open one", test_other_transactions_beside_an_open_one);
+    CU_add_test(suite, "more work than its rows", test_more_work_than_its_rows);
     CU_add_test(suite, "a late position does not hide its progress",
                 test_a_late_position_does_not_hide_its_progress);
-    CU_add_test(suite, "other rows do not", test_other_rows_do_not);
     CU_add_test(suite, "a wait is forgotten amid large transactions",
                 test_a_wait_is_forgotten_amid_large_transactions);
     CU_add_test(suite, "a transaction that is arriving", test_a_transaction_that_is_arriving);

@@ -1,0 +1,133 @@
+#include "dbworker/large_transactions.h"
+
+#include <math.h>
+#include <string.h>
+
+/* Outside these, the burst is another transaction, or its bytes matter more than its rows. */
+#define ROW_BYTES_LEAST 0.5
+#define ROW_BYTES_MOST 4000.0
+#define NEAR_BYTES 1000000 /* a burst may begin with small transactions, and MySQL's place is late */
+#define SOURCE_SLOWEST 5   /* times slower than assumed */
+#define EXPECTED_S 0.5     /* the weight of the expected speed, as an applier's first second is erratic */
+
+void large_note_open(struct large_transactions *large, uint64_t rows, uint64_t now_us)
+{
+    bool grows = large->open.rows && rows > large->open.rows && now_us > large->first_us;
+
+    large->open = (struct large_size){.rows = rows};
+    if (grows) {
+        large->open.source_rows_per_s =
+            1e6 * (double)(rows - large->first_rows) / (double)(now_us - large->first_us);
+    } else {
+        large->first_rows = rows;
+        large->first_us = now_us;
+    }
+    if (rows > large->most.rows)
+        large->most = large->open;
+}
+
+void large_note_burst(struct large_transactions *large, uint64_t begin, uint64_t end)
+{
+    struct large_size size = large->most;
+    double bytes = (double)(end - begin);
+
+    large->most = large->open;
+    if (large->count && large->waiting[large->count - 1].begin == begin) {
+        large->count--;
+        if (large->waiting[large->count].size.rows > size.rows)
+            size = large->waiting[large->count].size;
+    }
+    if (size.rows && bytes >= (double)size.rows * ROW_BYTES_LEAST &&
+        bytes <= (double)size.rows * ROW_BYTES_MOST && large->count < LARGE_TRANSACTIONS)
+        large->waiting[large->count++] = (struct large_transaction){begin, end, size};
+}
+
+/* The source's speed reflects the table, its indexes and the hardware, but also work that a replica is spared, such
+ * as searching and waiting for the client. So it counts for two thirds, and within limits. */
+static double expected_rows_per_s(const struct large_transaction *one, struct apply_assumed assumed)
+{
+    double source = one->size.source_rows_per_s ? one->size.source_rows_per_s : assumed.rows;
+
+    source = fmax(source, assumed.rows / SOURCE_SLOWEST);
+    return cbrt(source * source * assumed.rows);
+}
+
+static void add_work(struct large_measured *measured, const struct large_transaction *one,
+                     struct apply_assumed assumed, struct apply_work work)
+{
+    measured->rows += (double)work.rows;
+    measured->took_s += (double)work.us / 1e6;
+    measured->expected_s += (double)work.rows / expected_rows_per_s(one, assumed);
+}
+
+/* What is expected, corrected by as much as the measured ones have differed from that, but not beyond their speed. */
+static double rows_per_s(const struct large_transaction *one, struct apply_assumed assumed,
+                         const struct large_measured *measured)
+{
+    double expected = expected_rows_per_s(one, assumed);
+    double corrected = expected * (EXPECTED_S + measured->expected_s) / (EXPECTED_S + measured->took_s);
+    double seen = measured->took_s ? measured->rows / measured->took_s : expected;
+
+    return apply_rate_expect(fmin(fmax(corrected, fmin(expected, seen)), fmax(expected, seen)), expected);
+}
+
+static double left_s(const struct large_transaction *one, struct apply_assumed assumed,
+                     const struct large_measured *measured, struct apply_work work)
+{
+    double rows = fmax((double)one->size.rows - (double)work.rows, 0);
+    double commit_s = (double)(one->end - one->begin) / assumed.commit;
+
+    /* With most of its rows done, it stands still for its commit rather than at a lock. */
+    if (work.rows > one->size.rows * 3 / 4)
+        commit_s = fmax(commit_s - (double)work.still_us / 1e6, 0);
+    return rows / rows_per_s(one, assumed, measured) + commit_s;
+}
+
+/* A place within a burst shows that it was not one transaction. */
+static bool is_passed(const struct large_transaction *one, uint64_t applied)
+{
+    return applied > one->begin + NEAR_BYTES || applied > one->begin + (one->end - one->begin) / 2;
+}
+
+void large_note_applied(struct large_transactions *large, struct apply_assumed assumed, uint64_t applied,
+                        struct apply_work work)
+{
+    struct large_measured *measured = &large->measured;
+
+    if (large->count && is_passed(large->waiting, applied)) {
+        *measured =
+            (struct large_measured){measured->rows / 2, measured->took_s / 2, measured->expected_s / 2};
+        add_work(measured, large->waiting, assumed, work);
+    }
+    while (large->count && is_passed(large->waiting, applied))
+        memmove(&large->waiting[0], &large->waiting[1], --large->count * sizeof large->waiting[0]);
+    if (!large->count)
+        *measured = (struct large_measured){0};
+}
+
+uint64_t large_rows_at(const struct large_transactions *large, uint64_t applied)
+{
+    return large->count && large->waiting[0].begin <= applied + NEAR_BYTES ? large->waiting[0].size.rows : 0;
+}
+
+double large_needed_ms(const struct large_transactions *large, const struct apply_rate *rate,
+                       struct apply_assumed assumed, uint64_t applied, uint64_t received,
+                       struct apply_work work)
+{
+    struct large_measured measured = large->measured;
+    uint64_t place = applied;
+    double needed_ms = 0;
+
+    if (large_rows_at(large, applied))
+        add_work(&measured, large->waiting, assumed, work);
+    else
+        work = (struct apply_work){0};
+    for (const struct large_transaction *one = large->waiting; one < large->waiting + large->count; one++) {
+        if (one->begin > place)
+            needed_ms += apply_rate_needed_ms(rate, assumed, place, one->begin);
+        needed_ms += 1000 * left_s(one, assumed, &measured, work);
+        place = one->end;
+        work = (struct apply_work){0};
+    }
+    return needed_ms + apply_rate_needed_ms(rate, assumed, place, received);
+}
