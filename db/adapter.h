@@ -144,9 +144,8 @@ struct probe_result {
     uint64_t applied_log;  /* likewise the applier */
     uint64_t relay_log_bytes;   /* what it keeps of all that it has received; 0: it has no such log */
     uint64_t relay_log_applied; /* the applier's offset in its current relay log */
-    uint64_t rows_changed; /* a counter; 0: not told, or too little waits to be applied for it to matter */
-    uint64_t
-        open_rows; /* a primary: of its largest open transaction; 0: fewer than PROBE_LARGE_ROWS, or not told */
+    uint64_t rows_changed;  /* a counter; 0: not told, or too little waits to be applied for it to matter */
+    uint64_t open_rows;     /* of a primary's largest open transaction; 0: none is large, or not told */
     bool log_is_compressed; /* its own, and so presumably its source's */
     bool acknowledging;
     /* What shows that the receiver has reconnected between two probes (MariaDB, tried on 10.11): its

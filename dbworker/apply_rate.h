@@ -38,7 +38,7 @@ void apply_rate_measure(struct apply_rate *rate, uint64_t begin, uint64_t end, u
 void apply_rate_pass_time(struct apply_rate *rate, uint64_t for_us);
 /* Nothing before `place` is asked about any more. */
 void apply_rate_forget(struct apply_rate *rate, uint64_t place);
-/* The speed to expect for bulk work after a failover, when that one was measured before it. */
+/* The speed to expect for bulk work after a failover, given the speed measured before it. */
 double apply_rate_expect(double measured, double assumed);
 double apply_rate_needed_ms(const struct apply_rate *rate, struct apply_assumed assumed, uint64_t begin,
                             uint64_t end);

@@ -46,7 +46,7 @@ static bool follow_arrival(struct backlog *backlog, uint64_t received, uint64_t 
 static struct apply_assumed assume(const struct probe_result *probed)
 {
     if (!probed->relay_log_bytes) /* PostgreSQL replays pages, and a commit costs it nothing */
-        return (struct apply_assumed){.small = 20e6, .bulk = 20e6};
+        return (struct apply_assumed){.small = 20e6, .bulk = 20e6, .rows = 80e3, .commit = 250e6};
     if (probed->log_is_compressed)
         return (struct apply_assumed){.small = 0.2e6, .bulk = 4e6, .rows = 50e3, .commit = 35e6};
     return (struct apply_assumed){.small = 1e6, .bulk = 20e6, .rows = 80e3, .commit = 250e6};
@@ -109,7 +109,7 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
         backlog->burst_begins = received;
         backlog->large.count = 0;
     }
-    large_note_burst(&backlog->large, backlog->burst_begins, received);
+    large_note_burst(&backlog->large, backlog->burst_begins, received, now_us);
     /* A server does not count a transaction that is still arriving, but it is there in a moment. */
     drained = probed->drained && !(in_bulk && probed->applied_log);
     applied = drained ? received : backlog_find_applier(backlog, probed, goes_on, received);

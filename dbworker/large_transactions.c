@@ -6,15 +6,16 @@
 /* Outside these, the burst is another transaction, or its bytes matter more than its rows. */
 #define ROW_BYTES_LEAST 0.5
 #define ROW_BYTES_MOST 4000.0
-#define NEAR_BYTES 1000000 /* a burst may begin with small transactions, and MySQL's place is late */
-#define SOURCE_SLOWEST 5   /* times slower than assumed */
-#define EXPECTED_S 0.5     /* the weight of the expected speed, as an applier's first second is erratic */
+#define NEAR_BYTES 1000000  /* a burst may begin with small transactions, and MySQL's place is late */
+#define REPORTED_US 2000000 /* by then the source has reported that a transaction has ended */
+#define SOURCE_SLOWEST 5    /* times slower than assumed */
+#define EXPECTED_S 0.5      /* the weight of the expected speed, as an applier's first second is erratic */
 
 void large_note_open(struct large_transactions *large, uint64_t rows, uint64_t now_us)
 {
     bool grows = large->open.rows && rows > large->open.rows && now_us > large->first_us;
 
-    large->open = (struct large_size){.rows = rows};
+    large->open = (struct large_size){.number = large->open.number + !grows, .rows = rows};
     if (grows) {
         large->open.source_rows_per_s =
             1e6 * (double)(rows - large->first_rows) / (double)(now_us - large->first_us);
@@ -26,20 +27,34 @@ void large_note_open(struct large_transactions *large, uint64_t rows, uint64_t n
         large->most = large->open;
 }
 
-void large_note_burst(struct large_transactions *large, uint64_t begin, uint64_t end)
+static bool fits(const struct large_transaction *one)
 {
-    struct large_size size = large->most;
-    double bytes = (double)(end - begin);
+    double bytes = (double)(one->end - one->begin), rows = (double)one->size.rows;
+
+    return rows && bytes >= rows * ROW_BYTES_LEAST && bytes <= rows * ROW_BYTES_MOST;
+}
+
+/* Other bursts can arrive while a large transaction is open. Its rows are given to one at a time, the largest, and
+ * taken back if it stays open. */
+void large_note_burst(struct large_transactions *large, uint64_t begin, uint64_t end, uint64_t now_us)
+{
+    struct large_transaction burst = {begin, end, now_us, large->most};
+    const struct large_transaction *last = large->count ? &large->waiting[large->count - 1] : NULL;
 
     large->most = large->open;
-    if (large->count && large->waiting[large->count - 1].begin == begin) {
+    if (last && last->begin == begin) {
+        if (last->size.rows > burst.size.rows)
+            burst.size = last->size;
         large->count--;
-        if (large->waiting[large->count].size.rows > size.rows)
-            size = large->waiting[large->count].size;
+    } else if (last && last->size.number == burst.size.number) {
+        bool stays_open = last->size.number == large->open.number && now_us > last->arrived_us + REPORTED_US;
+
+        if (!stays_open && end - begin <= last->end - last->begin)
+            return;
+        large->count--;
     }
-    if (size.rows && bytes >= (double)size.rows * ROW_BYTES_LEAST &&
-        bytes <= (double)size.rows * ROW_BYTES_MOST && large->count < LARGE_TRANSACTIONS)
-        large->waiting[large->count++] = (struct large_transaction){begin, end, size};
+    if (fits(&burst) && large->count < LARGE_TRANSACTIONS)
+        large->waiting[large->count++] = burst;
 }
 
 /* The source's speed reflects the table, its indexes and the hardware, but also work that a replica is spared, such

@@ -19,6 +19,7 @@ struct apply_work {
 };
 
 struct large_size {
+    uint64_t number; /* tells one of the source's transactions from the next */
     uint64_t rows;
     double source_rows_per_s; /* 0: not seen */
 };
@@ -33,7 +34,7 @@ struct large_transactions {
     } measured; /* of those that were applied since none was waiting, the older ones faded */
     unsigned count;
     struct large_transaction {
-        uint64_t begin, end;
+        uint64_t begin, end, arrived_us;
         struct large_size size;
     } waiting[LARGE_TRANSACTIONS]; /* in order; any more are estimated by their bytes */
 };
@@ -41,7 +42,7 @@ struct large_transactions {
 /* The rows of the source's largest open transaction have changed; 0: none is large. */
 void large_note_open(struct large_transactions *large, uint64_t rows, uint64_t now_us);
 /* At each probe, with the burst that is arriving. That may be empty, or an earlier one that has grown. */
-void large_note_burst(struct large_transactions *large, uint64_t begin, uint64_t end);
+void large_note_burst(struct large_transactions *large, uint64_t begin, uint64_t end, uint64_t now_us);
 /* After that, with the applier's place, and the work that it has done at its last place. */
 void large_note_applied(struct large_transactions *large, struct apply_assumed assumed, uint64_t applied,
                         struct apply_work work);

@@ -22,7 +22,7 @@ $(BUILD)/tests/fuzz/%.o: ALL_CFLAGS += $(MYSQL_CFLAGS)
 # static there; then the archive's object of that file stays out.
 $(BUILD)/tests/fuzz/fuzz_%: $(BUILD)/tests/fuzz/fuzz_%.o $(BUILD)/tests/fuzz/fuzz.o $(BUILD)/tests/fuzz/mutator.o \
 		$(MEMORY_DISK) $(JOBS_LIB) $(BACKUP_LIB) $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(MYSQL_LIBS) -ljansson -lz -lzstd -pthread
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(MYSQL_LIBS) -ljansson -lz -lzstd -lm -pthread
 $(BUILD)/tests/fuzz/fuzz_postgres: $(WAL_READER_O)
 
 fuzz-check: ## replay the fuzzers' corpus, then a fixed number of runs of each target

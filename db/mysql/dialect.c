@@ -16,7 +16,9 @@ struct row {
 /* A number until 11.8, a word since 12.0: OFF, ON, and two that forbid more. */
 #define MARIADB_IS_READ_ONLY "(CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF'))"
 
-#define OPEN_ROWS "SELECT COALESCE(MAX(trx_rows_modified), 0) FROM information_schema.INNODB_TRX"
+#define OPEN_ROWS                                                                                       \
+    "SELECT COALESCE(MAX(trx_rows_modified), 0) FROM information_schema.INNODB_TRX WHERE trx_state <> " \
+    "'ROLLING BACK'"
 
 #define LOADED_PLUGINS \
     "SELECT PLUGIN_NAME, PLUGIN_LIBRARY FROM information_schema.PLUGINS WHERE PLUGIN_LIBRARY IS NOT NULL"

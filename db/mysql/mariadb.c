@@ -244,9 +244,10 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         snprintf(probed->trouble, sizeof probed->trouble, "log_bin is off; see `mhactl check`");
     }
-    return write && !probed->read_only && !probed->foreign && !adapter->probe_reloads
-               ? mariadb_write_probe(adapter, session, probed, err)
-               : ERR_OK;
+    if (!write || probed->read_only || probed->foreign || adapter->probe_reloads)
+        return ERR_OK;
+    code = mariadb_write_probe(adapter, session, probed, err);
+    return code == ERR_OK ? sql_probe_open_rows(adapter, probed, err) : code;
 }
 
 /* Canonical text of a GTID or a position of the server's. */

@@ -305,9 +305,10 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     if (code != ERR_OK)
         return code;
     judge_trouble(adapter, &probe, probed);
-    return write && !probed->read_only && !probed->foreign && !adapter->probe_reloads
-               ? write_probe(adapter, session, probed, err)
-               : ERR_OK;
+    if (!write || probed->read_only || probed->foreign || adapter->probe_reloads)
+        return ERR_OK;
+    code = write_probe(adapter, session, probed, err);
+    return code == ERR_OK ? sql_probe_open_rows(adapter, probed, err) : code;
 }
 
 static enum error_code unlogged(struct session *session, bool off, struct error *err)

@@ -389,13 +389,23 @@ static enum error_code take_answer(struct session *session, enum statement state
     return ERR_OK;
 }
 
-enum error_code session_finish(struct session *session, enum statement statement, struct error *err)
+enum error_code session_finish_number(struct session *session, enum statement statement, uint64_t *out,
+                                      struct error *err)
 {
     MYSQL_RES *result;
     enum error_code code = take_answer(session, statement, false, &result, err);
+    MYSQL_ROW row = result ? mysql_fetch_row(result) : NULL;
 
+    *out = row && row[0] ? strtoull(row[0], NULL, 10) : 0;
     mysql_free_result(result);
     return code;
+}
+
+enum error_code session_finish(struct session *session, enum statement statement, struct error *err)
+{
+    uint64_t unused;
+
+    return session_finish_number(session, statement, &unused, err);
 }
 
 /* The last failure was that the server does not have the table of the sessions where it was. */

@@ -147,6 +147,9 @@ enum error_code session_send(struct session *session, enum statement statement, 
                              struct error *err);
 bool session_answered(struct session *session, uint64_t until_us);
 enum error_code session_finish(struct session *session, enum statement statement, struct error *err);
+/* The same, with the first column of the first row; 0 if there is none. */
+enum error_code session_finish_number(struct session *session, enum statement statement, uint64_t *out,
+                                      struct error *err);
 
 /* Whether a STATE of the process list is a wait for a lock. */
 bool session_state_is_lock_wait(const char *state);

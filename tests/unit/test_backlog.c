@@ -359,6 +359,23 @@ static void test_other_transactions_beside_an_open_one(void)
     CU_ASSERT_TRUE(is_near(run_ms(15, 40 * MB, 20 * MB, MB)));
 }
 
+static void test_an_open_one_counts_once_at_most(void)
+{
+    begin_compressed();
+    large_note_open(&backlog.large, 10 * ROWS, now_us);
+    for (unsigned i = 0; i < 4; i++) {
+        written += 2 * MB;
+        change_rows(1, 0);
+        CU_ASSERT(backlog.drain_ms < 45000);
+    }
+    change_rows(2, 0);
+    CU_ASSERT_TRUE(is_near(2000));
+    large_note_open(&backlog.large, 0, now_us);
+    written += 2 * MB;
+    change_rows(4, 0);
+    CU_ASSERT_TRUE(is_near(42000));
+}
+
 static void test_more_work_than_its_rows(void)
 {
     begin_compressed();
@@ -499,6 +516,7 @@ int main(void)
     CU_add_test(suite, "the next ones are as slow as the last", test_the_next_ones_are_as_slow_as_the_last);
     CU_add_test(suite, "a rollback adds nothing", test_a_rollback_adds_nothing);
     CU_add_test(suite, "other transactions beside an open one", test_other_transactions_beside_an_open_one);
+    CU_add_test(suite, "an open one counts once at most", test_an_open_one_counts_once_at_most);
     CU_add_test(suite, "more work than its rows", test_more_work_than_its_rows);
     CU_add_test(suite, "a late position does not hide its progress",
                 test_a_late_position_does_not_hide_its_progress);
