@@ -48,7 +48,7 @@ static struct apply_assumed assume(const struct probe_result *probed)
     if (!probed->relay_log_bytes) /* PostgreSQL replays pages, and a commit costs it nothing */
         return (struct apply_assumed){.small = 20e6, .bulk = 20e6, .rows = 80e3, .commit = 250e6};
     if (probed->log_is_compressed)
-        return (struct apply_assumed){.small = 0.2e6, .bulk = 4e6, .rows = 50e3, .commit = 35e6};
+        return (struct apply_assumed){.small = 0.2e6, .bulk = 4e6, .rows = 50e3, .commit = 50e6};
     return (struct apply_assumed){.small = 1e6, .bulk = 20e6, .rows = 80e3, .commit = 250e6};
 }
 

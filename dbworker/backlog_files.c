@@ -75,6 +75,8 @@ static void correct_begin(struct backlog *backlog, const struct probe_result *pr
     if (found > *begin + BACKLOG_BULK_BYTES) {
         backlog->first_ends = found;
         *begin = found;
+        if (backlog->large.count) /* it is the rest of that burst */
+            backlog->burst_begins = backlog->large.waiting[backlog->large.count - 1].begin;
     }
 }
 

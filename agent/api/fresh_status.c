@@ -19,7 +19,7 @@ struct fresh_status {
     unsigned count;
     struct {
         struct control_request *request;
-        uint64_t asked_us;
+        uint64_t asked_us, until_us;
     } waiting[WAITING_MAX]; /* the oldest first */
 };
 
@@ -42,11 +42,10 @@ static void answer_oldest(struct fresh_status *fresh)
 void fresh_status_step(struct fresh_status *fresh)
 {
     while (fresh->count) {
-        uint64_t asked_us = fresh->waiting[0].asked_us;
+        uint64_t asked_us = fresh->waiting[0].asked_us, until_us = fresh->waiting[0].until_us;
 
-        if (clock_now_us() < asked_us + FRESH_STATUS_WAIT_US &&
-            some_probe_is_older(&fresh->agent->step.input, asked_us)) {
-            timer_set(fresh->timer, asked_us + FRESH_STATUS_WAIT_US);
+        if (clock_now_us() < until_us && some_probe_is_older(&fresh->agent->step.input, asked_us)) {
+            timer_set(fresh->timer, until_us);
             return;
         }
         answer_oldest(fresh);
@@ -83,6 +82,8 @@ void fresh_status_ask(struct fresh_status *fresh, struct control_request *reques
         if (verdict_backlog_is_older(input, &input->nodes[i], input->now_us))
             ask_for_probe(fresh->agent, &input->nodes[i]);
     fresh->waiting[fresh->count].request = request;
+    fresh->waiting[fresh->count].until_us =
+        input->now_us + (verdict_source_rows(input) ? FRESH_STATUS_LARGE_WAIT_US : FRESH_STATUS_WAIT_US);
     fresh->waiting[fresh->count++].asked_us = input->now_us;
     fresh_status_step(fresh);
 }

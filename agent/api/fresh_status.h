@@ -9,6 +9,8 @@
 #include "agent/api/requester.h"
 
 #define FRESH_STATUS_WAIT_US 100000u
+/* While the primary reports a large transaction: MySQL does not answer a probe while it reads one. */
+#define FRESH_STATUS_LARGE_WAIT_US 750000u
 
 struct fresh_status;
 

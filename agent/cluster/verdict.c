@@ -324,7 +324,7 @@ static uint64_t predict_takeover_ms(const struct assessment *all)
 uint64_t verdict_source_rows(const struct policy_input *input)
 {
     const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
-    const Mha__DbObservation *source = primary && !primary->self ? policy_fresh_db(input, primary) : NULL;
+    const Mha__DbObservation *source = primary ? policy_fresh_db(input, primary) : NULL;
 
     return source ? source->open_rows : 0;
 }

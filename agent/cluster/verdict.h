@@ -40,7 +40,7 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
  * Its report's transit time is unknown and taken as zero. */
 bool verdict_backlog_is_older(const struct policy_input *input, const struct policy_node *node,
                               uint64_t at_us);
-/* The rows of the primary's largest open transaction; 0: none is large, it is not known, or this is the primary. */
+/* The rows of the primary's largest open transaction; 0: none is large, or it is not known. */
 uint64_t verdict_source_rows(const struct policy_input *input);
 
 /* Whether the next failure can involve this member. One that is not heard, has no running server, is joining,

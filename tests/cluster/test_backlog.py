@@ -200,6 +200,19 @@ def test_the_status_does_not_wait_long_for_a_replica(make_cluster):
 
 
 @pytest.mark.full
+def test_the_status_waits_longer_for_a_replica_that_may_be_receiving_much(make_cluster):
+    cluster, primary = begin_narrow(make_cluster, "mariadb")
+    with primary.server.connect(timeout_s=60) as session:
+        session.cursor().execute("BEGIN")
+        session.cursor().execute("UPDATE shop.narrow SET n = 1")
+        for pid in cluster.other(primary).host.processes("mha4rdb-dbworker"):
+            os.kill(pid, signal.SIGSTOP)
+        began = time.monotonic()
+        assert cluster.status(primary)["serving"]
+        assert 0.5 < time.monotonic() - began < 1.5
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_restarted_primary_goes_first(make_cluster, kind):
     cluster, primary = begin(make_cluster, kind)

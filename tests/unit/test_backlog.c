@@ -320,14 +320,14 @@ static void test_its_rows_show_its_progress_and_speed(void)
 static void test_its_commit_is_counted_down_but_no_lock(void)
 {
     begin_compressed();
-    commit_rows(ROWS, 50000, 105 * MB);
+    commit_rows(ROWS, 50000, 100 * MB);
     change_rows(1, 50000);
     change_rows(5, 0);
-    CU_ASSERT_TRUE(is_near(6000));
+    CU_ASSERT_TRUE(is_near(5000));
     change_rows(3, 50000);
-    CU_ASSERT_TRUE(is_near(3000));
+    CU_ASSERT_TRUE(is_near(2000));
     change_rows(1, 0);
-    CU_ASSERT_TRUE(is_near(1900));
+    CU_ASSERT_DOUBLE_EQUAL(backlog.drain_ms, 1000, 100);
 }
 
 static void test_the_next_ones_are_as_slow_as_the_last(void)
@@ -374,6 +374,21 @@ static void test_an_open_one_counts_once_at_most(void)
     written += 2 * MB;
     change_rows(4, 0);
     CU_ASSERT_TRUE(is_near(42000));
+}
+
+static void test_what_a_purge_hid_of_it_counts_once(void)
+{
+    begin_compressed();
+    probed.relay_log_applied = 10 * MB;
+    probed.relay_log_bytes = 48 * MB;
+    probe();
+    large_note_open(&backlog.large, ROWS, now_us);
+    large_note_open(&backlog.large, 0, now_us);
+    written = FILE_BYTES + 500;
+    probed.relay_log_bytes = 50 * MB;
+    probe();
+    change_rows(1, 50000);
+    CU_ASSERT_TRUE(is_near(3800));
 }
 
 static void test_more_work_than_its_rows(void)
@@ -517,6 +532,7 @@ int main(void)
     CU_add_test(suite, "a rollback adds nothing", test_a_rollback_adds_nothing);
     CU_add_test(suite, "other transactions beside an open one", test_other_transactions_beside_an_open_one);
     CU_add_test(suite, "an open one counts once at most", test_an_open_one_counts_once_at_most);
+    CU_add_test(suite, "what a purge hid of it counts once", test_what_a_purge_hid_of_it_counts_once);
     CU_add_test(suite, "more work than its rows", test_more_work_than_its_rows);
     CU_add_test(suite, "a late position does not hide its progress",
                 test_a_late_position_does_not_hide_its_progress);
