@@ -141,7 +141,8 @@ def test_the_primary_is_asked_for_its_transactions_only_while_one_is_large(make_
     wait_for("the replica has the tables", lambda: replica.has_table("digits"), 20)
     assert is_left_alone() and asked() == 0
     with replica.hold_table("shop.narrow"):
-        server.query("BEGIN", "INSERT INTO shop.narrow SELECT 600 * a.k + b.k FROM shop.digits a, shop.digits b", "DO SLEEP(0.5)", "COMMIT", timeout_s=60)
+        server.query("BEGIN", "INSERT INTO shop.narrow SELECT 600 * a.k + b.k FROM shop.digits a, shop.digits b", "DO SLEEP(0.5)", "COMMIT",
+                     timeout_s=60)
         assert asked() > 0
         wait_for("its rows count, for its bytes would take no time", lambda: cluster.status(primary)["takeover_ms"] > 1500, 1.5)
         wait_for("the primary is left alone again", is_left_alone, 10)
