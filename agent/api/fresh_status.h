@@ -8,7 +8,7 @@
 
 #include "agent/api/requester.h"
 
-#define FRESH_STATUS_WAIT_US 100000u
+#define FRESH_STATUS_WAIT_US 250000u
 /* While the primary reports a large transaction: MySQL does not answer a probe while it reads one. */
 #define FRESH_STATUS_LARGE_WAIT_US 750000u
 

@@ -197,7 +197,7 @@ def test_the_status_does_not_wait_long_for_a_replica(make_cluster):
         os.kill(pid, signal.SIGSTOP)
     began = time.monotonic()
     assert cluster.status(primary)["serving"]
-    assert 0.1 < time.monotonic() - began < 0.5
+    assert 0.25 < time.monotonic() - began < 0.5
 
 
 @pytest.mark.full
