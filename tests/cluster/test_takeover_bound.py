@@ -151,6 +151,7 @@ def test_the_backlog_and_a_failover_stay_near_the_bound(make_cluster, kind):
     print("caught up in %.0f ms; failover in %.0f ms" % (took_ms, gap))
     assert gap < 1.5 * BOUND_MS + 1000
     cluster.wait_in_sync(120)
+    wait_own(new)  # its writers are slowed while the old one catches up
     assert values(old) == values(new) == OWN
     assert cluster.judge() == []
 
