@@ -116,6 +116,9 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     applied = applied < received ? applied : received;
     if (goes_on && applied < backlog->applied && backlog->applied - applied < LATE_BYTES)
         applied = backlog->applied;
+    /* A late place may still move up to a large transaction, whose time is not that of the small ones before it. */
+    if (large_is_under_way(&backlog->large, applied, backlog->work))
+        applied = backlog->applied;
     drained = drained || (probed->drained && applied == received);
     /* An applier that is stopped, or waits on purpose, says nothing of its speed. */
     if (goes_on && probed->applying && !probed->applier_delay_s && !backlog_applier_jumps(backlog, probed))

@@ -125,6 +125,13 @@ uint64_t large_rows_at(const struct large_transactions *large, uint64_t applied)
     return large->count && large->waiting[0].begin <= applied + NEAR_BYTES ? large->waiting[0].size.rows : 0;
 }
 
+bool large_is_under_way(const struct large_transactions *large, uint64_t applied, struct apply_work work)
+{
+    uint64_t rows = large_rows_at(large, applied);
+
+    return rows && work.rows > rows / 10 && !is_passed(large->waiting, applied);
+}
+
 double large_needed_ms(const struct large_transactions *large, const struct apply_rate *rate,
                        struct apply_assumed assumed, uint64_t applied, uint64_t received,
                        struct apply_work work)

@@ -48,6 +48,8 @@ void large_note_applied(struct large_transactions *large, struct apply_assumed a
                         struct apply_work work);
 /* The rows of the one that the applier is at; 0: it is at none. */
 uint64_t large_rows_at(const struct large_transactions *large, uint64_t applied);
+/* Whether that work was on a large one which `applied` has not passed. */
+bool large_is_under_way(const struct large_transactions *large, uint64_t applied, struct apply_work work);
 /* For all that is waiting between those two places, whether it is large or not. */
 double large_needed_ms(const struct large_transactions *large, const struct apply_rate *rate,
                        struct apply_assumed assumed, uint64_t applied, uint64_t received,

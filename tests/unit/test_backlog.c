@@ -391,6 +391,26 @@ static void test_what_a_purge_hid_of_it_counts_once(void)
     CU_ASSERT_TRUE(is_near(3800));
 }
 
+static void test_a_place_that_catches_up_after_its_rows(void)
+{
+    begin_compressed();
+    written += 30000;
+    probe();
+    large_note_open(&backlog.large, ROWS, now_us);
+    large_note_open(&backlog.large, 0, now_us);
+    written += 20 * MB;
+    probe();
+    change_rows(4, 50000);
+    worked = 30000;
+    probe();
+    CU_ASSERT(backlog.drain_ms < 1000);
+    worked = written;
+    probe();
+    written += 150000;
+    probe();
+    CU_ASSERT(backlog.drain_ms < 1000);
+}
+
 static void test_more_work_than_its_rows(void)
 {
     begin_compressed();
@@ -533,6 +553,7 @@ int main(void)
     CU_add_test(suite, "other transactions beside an open one", test_other_transactions_beside_an_open_one);
     CU_add_test(suite, "an open one counts once at most", test_an_open_one_counts_once_at_most);
     CU_add_test(suite, "what a purge hid of it counts once", test_what_a_purge_hid_of_it_counts_once);
+    CU_add_test(suite, "a place that catches up after its rows", test_a_place_that_catches_up_after_its_rows);
     CU_add_test(suite, "more work than its rows", test_more_work_than_its_rows);
     CU_add_test(suite, "a late position does not hide its progress",
                 test_a_late_position_does_not_hide_its_progress);
