@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "agent/agent.h"
+#include "agent/cluster/takeover_time.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
@@ -149,7 +150,7 @@ void agent_pass_brake(struct agent *agent)
 void agent_pass_source_rows(struct agent *agent)
 {
     if (agent->worker)
-        dbworker_source_rows(agent->worker, verdict_source_rows(&agent->step.input));
+        dbworker_source_rows(agent->worker, takeover_time_source_rows(&agent->step.input));
 }
 
 void agent_pass_timeouts(struct agent *agent)

@@ -144,9 +144,11 @@ struct probe_result {
     uint64_t applied_log;  /* likewise the applier */
     uint64_t relay_log_bytes;   /* what it keeps of all that it has received; 0: it has no such log */
     uint64_t relay_log_applied; /* the applier's offset in its current relay log */
-    uint64_t rows_changed;  /* a counter; 0: not told, or too little waits to be applied for it to matter */
-    uint64_t open_rows;     /* of a primary's largest open transaction; 0: none is large, or not told */
-    bool log_is_compressed; /* its own, and so presumably its source's */
+    uint64_t rows_changed; /* a counter; 0: not told, or too little waits to be applied for it to matter */
+    uint64_t open_rows;    /* of a primary's largest open transaction; 0: none is large, or not told */
+    char open_rows_trouble[ERROR_TEXT_BYTES]; /* why they could not be counted; "": nothing */
+    bool counts_rows;                         /* the adapter fills these in */
+    bool log_is_compressed;                   /* its own, and so presumably its source's */
     bool acknowledging;
     /* What shows that the receiver has reconnected between two probes (MariaDB, tried on 10.11): its
      * acknowledgements are counted from 0 again, and it begins another relay log; the name of that is known

@@ -52,7 +52,7 @@ static struct apply_assumed assume(const struct probe_result *probed)
     return (struct apply_assumed){.small = 1e6, .bulk = 20e6, .rows = 80e3, .commit = 250e6};
 }
 
-static uint64_t estimate_ms(const struct backlog *backlog, struct apply_assumed assumed)
+static void estimate(struct backlog *backlog, struct apply_assumed assumed)
 {
     double left_ms = large_needed_ms(&backlog->large, &backlog->rate, assumed, backlog->applied,
                                      backlog->received, backlog->work);
@@ -67,7 +67,10 @@ static uint64_t estimate_ms(const struct backlog *backlog, struct apply_assumed 
         left_ms -= fmin(worked_ms, fmin(first_ms, left_ms) * 2 / 3);
     else if (backlog->work.rows < 2 * large_rows)
         overrun_ms -= worked_ms;
-    return 1 + (uint64_t)fmax(left_ms, overrun_ms / 2);
+    backlog->drain_ms = 1 + (uint64_t)fmax(left_ms, overrun_ms / 2);
+    backlog->overrun_ms = (uint64_t)fmax(overrun_ms, 0);
+    backlog->unmeasured =
+        large_is_unmeasured(&backlog->large, backlog->applied, backlog->work, backlog->probed_us);
 }
 
 /* The applier's place stands still both within a large transaction and at a lock. Only the first shortens the
@@ -79,7 +82,7 @@ static void follow_first(struct backlog *backlog, const struct probe_result *pro
         backlog->work = (struct apply_work){0};
     } else if (backlog->rows_changed &&
                probed->rows_changed > backlog->rows_changed + passed_us * WORKING_ROWS_PER_S / 1000000) {
-        backlog->work.us += passed_us;
+        backlog->work.us += backlog->work.rows ? passed_us : passed_us / 2; /* it began in between */
         backlog->work.rows += probed->rows_changed - backlog->rows_changed;
         backlog->work.still_us = 0;
     } else {
@@ -96,7 +99,8 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     bool goes_on, in_bulk, drained;
     uint64_t received, applied;
 
-    backlog->drain_ms = 0;
+    backlog->drain_ms = backlog->overrun_ms = 0;
+    backlog->unmeasured = false;
     if (!probed->received_log || (!probed->applied_log && !probed->drained)) {
         backlog->probed_us = 0;
         return;
@@ -136,5 +140,5 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     if (drained)
         backlog->busy_us = 0;
     else
-        backlog->drain_ms = estimate_ms(backlog, assume(probed));
+        estimate(backlog, assume(probed));
 }

@@ -29,7 +29,9 @@ struct backlog {
     struct apply_work work;
     struct large_transactions large; /* the caller passes it what the source reports */
     struct apply_rate rate;
-    uint64_t drain_ms; /* the result; 0: there is nothing to apply, or the server does not tell */
+    uint64_t drain_ms;   /* the result; 0: there is nothing to apply, or the server does not tell */
+    uint64_t overrun_ms; /* by which the current transaction has taken longer than its size explains */
+    bool unmeasured;     /* see large_is_unmeasured */
 };
 
 void backlog_update(struct backlog *backlog, const struct probe_result *probed, uint64_t now_us);

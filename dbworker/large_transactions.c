@@ -83,7 +83,7 @@ static double rows_per_s(const struct large_transaction *one, struct apply_assum
     double corrected = expected * (EXPECTED_S + measured->expected_s) / (EXPECTED_S + measured->took_s);
     double seen = measured->took_s ? measured->rows / measured->took_s : expected;
 
-    return apply_rate_expect(fmin(fmax(corrected, fmin(expected, seen)), fmax(expected, seen)), expected);
+    return fmax(fmin(corrected, fmax(expected, seen)), fmin(apply_rate_expect(seen, expected), expected));
 }
 
 static double left_s(const struct large_transaction *one, struct apply_assumed assumed,
@@ -123,6 +123,18 @@ void large_note_applied(struct large_transactions *large, struct apply_assumed a
 uint64_t large_rows_at(const struct large_transactions *large, uint64_t applied)
 {
     return large->count && large->waiting[0].begin <= applied + NEAR_BYTES ? large->waiting[0].size.rows : 0;
+}
+
+/* Once the measurement outweighs the expectation, the time cannot be more than twice too long. MariaDB begins to apply
+ * while it is still receiving, but is slower then. */
+bool large_is_unmeasured(const struct large_transactions *large, uint64_t applied, struct apply_work work,
+                         uint64_t now_us)
+{
+    double worked_us = large_rows_at(large, applied)
+                           ? fmin((double)work.us, (double)(now_us - large->waiting[0].arrived_us))
+                           : 0;
+
+    return large->count && large->measured.took_s + worked_us / 1e6 < EXPECTED_S;
 }
 
 bool large_is_under_way(const struct large_transactions *large, uint64_t applied, struct apply_work work)

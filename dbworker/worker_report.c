@@ -56,9 +56,13 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     if (probed->receiver_stopped && !worker->view_is_old && worker->view_us >= worker->frozen_us)
         out->frozen_term = worker->frozen_term;
     out->open_rows = probed->open_rows;
+    out->open_rows_trouble = probed->open_rows_trouble;
+    out->counts_rows = probed->counts_rows;
     out->drained = probed->drained;
     out->lag_ms = probed->lag_ms;
     out->drain_ms = worker->backlog.drain_ms;
+    out->drain_overrun_ms = worker->backlog.overrun_ms;
+    out->drain_unmeasured = worker->backlog.unmeasured;
     out->applier_delay_s = probed->applier_delay_s;
     out->received_log = probed->received_log;
     out->standby_account = probed->standby_account;

@@ -196,6 +196,8 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
         gauge(writer, "takeover_seconds",
               "How long writes would stop if the primary's host were lost now; absent if unknown.");
         sample_us(writer, NULL, NULL, status->verdict->takeover_ms * 1000);
+        simple(writer, "takeover_uncertain", status->verdict->takeover_doubt[0] != '\0',
+               "Whether something was seen that makes that time unreliable.");
     }
     simple(writer, "sync_members", sync ? (int64_t)sync->n_members : 0,
            "Members of the sync set, the primary included.");

@@ -443,12 +443,12 @@ static void on_agent_message(void *context, uint64_t from, const Mha__AgentMessa
 
 /* ---- the control socket ---- */
 
-static void answer_status(struct api *api, struct control_request *request, bool confirmed)
+static void answer_status(struct api *api, struct control_request *request, bool confirmed, uint64_t asked_us)
 {
     struct agent *agent = api->agent;
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
 
-    reply.status = api_status_make(agent);
+    reply.status = api_status_make(agent, asked_us);
     if (!reply.status) {
         answer_text(api, request, "the agent is out of memory", "");
         return;
@@ -458,9 +458,9 @@ static void answer_status(struct api *api, struct control_request *request, bool
     api_status_free(reply.status);
 }
 
-static void on_status_fresh(void *context, struct control_request *request)
+static void on_status_fresh(void *context, struct control_request *request, uint64_t asked_us)
 {
-    answer_status(context, request, false);
+    answer_status(context, request, false, asked_us);
 }
 
 static void answer_keys(struct api *api, struct control_request *request, const Mha__KeyRequest *asked)
@@ -533,7 +533,7 @@ static void on_read_done(void *context, uint64_t read, bool done)
             continue;
         pending->kind = PENDING_NONE;
         if (done)
-            answer_status(api, request, true);
+            answer_status(api, request, true, 0);
         else
             answer_text(api, request,
                         "this node has just lost the leadership, so nothing is confirmed; try again", "");
@@ -553,10 +553,10 @@ static void on_request(void *context, struct control_request *request, enum role
             confirm_status(api, request, role, asked);
         else if (role == ROLE_OBSERVER)
             watch_answer(api->watch, request);
-        else if (asked->status->fresh)
-            fresh_status_ask(api->fresh, request);
+        else if (asked->status->fresh_ms)
+            fresh_status_ask(api->fresh, request, asked->status->fresh_ms * (uint64_t)1000);
         else
-            answer_status(api, request, false);
+            answer_status(api, request, false, 0);
         break;
     case MHA__CONTROL_REQUEST__BODY_CHECK:
         if (role == ROLE_OBSERVER)

@@ -32,8 +32,9 @@ void api_free(struct api *api);
 
 /* ---- status.c ---- */
 
-/* A StatusReply of what this agent knows; free with api_status_free. NULL: no memory. */
-Mha__StatusReply *api_status_make(struct agent *agent);
+/* A StatusReply of what this agent knows; free with api_status_free. NULL: no memory.
+ * `asked_us`: when the replicas were asked to probe for it (fresh_status.h); 0: they were not. */
+Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us);
 void api_status_free(Mha__StatusReply *status);
 
 #endif

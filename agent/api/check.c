@@ -278,7 +278,7 @@ static void take_backup_fault(void *context, const struct backup_fault *fault)
 /* Always warnings, and no part of the regular check or a switchover's: the service does not depend on backups. */
 static void check_backups(struct agent *agent, struct findings *out)
 {
-    Mha__StatusReply *status = api_status_make(agent);
+    Mha__StatusReply *status = api_status_make(agent, 0);
 
     if (!status) {
         out->incomplete = true;

@@ -1,15 +1,21 @@
 #include "agent/api/fresh_status.h"
 
 #include <stdlib.h>
-#include <string.h>
+#include <sys/param.h>
 
 #include "agent/api/forward.h"
-#include "agent/cluster/verdict.h"
+#include "agent/cluster/takeover_time.h"
 #include "common/base/clock.h"
 #include "common/base/message.h"
 #include "common/base/timer.h"
 
 #define WAITING_MAX 8
+
+struct waiting {
+    struct control_request *request;
+    uint64_t asked_us;
+    uint64_t probed_by_us, measured_by_us; /* how long it waits for each */
+};
 
 struct fresh_status {
     struct agent *agent;
@@ -17,39 +23,45 @@ struct fresh_status {
     void *context;
     struct timer *timer;
     unsigned count;
-    struct {
-        struct control_request *request;
-        uint64_t asked_us, until_us;
-    } waiting[WAITING_MAX]; /* the oldest first */
+    struct waiting waiting[WAITING_MAX];
 };
 
-static bool some_probe_is_older(const struct policy_input *input, uint64_t asked_us)
+/* 0: there is nothing to wait for. */
+static uint64_t waits_until_us(const struct policy_input *input, const struct waiting *one)
 {
-    for (unsigned i = 0; i < input->node_count; i++)
-        if (verdict_backlog_is_older(input, &input->nodes[i], asked_us))
-            return true;
-    return false;
+    uint64_t until_us = 0;
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        if (takeover_time_is_being_measured(input, &input->nodes[i]))
+            return one->measured_by_us;
+        if (takeover_time_probe_is_older(input, &input->nodes[i], one->asked_us))
+            until_us = one->probed_by_us;
+    }
+    return until_us;
 }
 
-static void answer_oldest(struct fresh_status *fresh)
+static void answer(struct fresh_status *fresh, unsigned index)
 {
-    struct control_request *request = fresh->waiting[0].request;
+    struct waiting one = fresh->waiting[index];
 
-    memmove(fresh->waiting, fresh->waiting + 1, --fresh->count * sizeof fresh->waiting[0]);
-    fresh->ready(fresh->context, request);
+    fresh->waiting[index] = fresh->waiting[--fresh->count];
+    fresh->ready(fresh->context, one.request, one.asked_us);
 }
 
 void fresh_status_step(struct fresh_status *fresh)
 {
-    while (fresh->count) {
-        uint64_t asked_us = fresh->waiting[0].asked_us, until_us = fresh->waiting[0].until_us;
+    uint64_t next_us = UINT64_MAX;
 
-        if (clock_now_us() < until_us && some_probe_is_older(&fresh->agent->step.input, asked_us)) {
-            timer_set(fresh->timer, until_us);
-            return;
-        }
-        answer_oldest(fresh);
+    for (unsigned i = fresh->count; i-- > 0;) {
+        uint64_t until_us = waits_until_us(&fresh->agent->step.input, &fresh->waiting[i]);
+
+        if (clock_now_us() < until_us)
+            next_us = MIN(next_us, until_us);
+        else
+            answer(fresh, i);
     }
+    if (fresh->count)
+        timer_set(fresh->timer, next_us);
 }
 
 static void on_timer(void *context)
@@ -69,22 +81,23 @@ static void ask_for_probe(struct agent *agent, const struct policy_node *node)
         forward_message(agent, node->id, &message);
 }
 
-void fresh_status_ask(struct fresh_status *fresh, struct control_request *request)
+void fresh_status_ask(struct fresh_status *fresh, struct control_request *request, uint64_t most_us)
 {
     const struct policy_input *input = &fresh->agent->step.input;
+    uint64_t probe_us;
 
     if (fresh->count == WAITING_MAX) {
-        fresh->ready(fresh->context, request);
+        fresh->ready(fresh->context, request, clock_now_us());
         return;
     }
     agent_gather(fresh->agent);
     for (unsigned i = 0; i < input->node_count; i++)
-        if (verdict_backlog_is_older(input, &input->nodes[i], input->now_us))
+        if (takeover_time_probe_is_older(input, &input->nodes[i], input->now_us))
             ask_for_probe(fresh->agent, &input->nodes[i]);
-    fresh->waiting[fresh->count].request = request;
-    fresh->waiting[fresh->count].until_us =
-        input->now_us + (verdict_source_rows(input) ? FRESH_STATUS_LARGE_WAIT_US : FRESH_STATUS_WAIT_US);
-    fresh->waiting[fresh->count++].asked_us = input->now_us;
+    probe_us = takeover_time_source_rows(input) ? FRESH_STATUS_LARGE_WAIT_US : FRESH_STATUS_WAIT_US;
+    fresh->waiting[fresh->count++] =
+        (struct waiting){request, input->now_us, input->now_us + MIN(most_us, probe_us),
+                         input->now_us + MIN(most_us, FRESH_STATUS_LARGE_WAIT_US)};
     fresh_status_step(fresh);
 }
 
@@ -107,7 +120,7 @@ void fresh_status_free(struct fresh_status *fresh)
     if (!fresh)
         return;
     while (fresh->count)
-        answer_oldest(fresh);
+        answer(fresh, 0);
     timer_free(fresh->timer);
     free(fresh);
 }

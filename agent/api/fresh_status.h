@@ -9,20 +9,22 @@
 #include "agent/api/requester.h"
 
 #define FRESH_STATUS_WAIT_US 250000u
-/* While the primary reports a large transaction: MySQL does not answer a probe while it reads one. */
-#define FRESH_STATUS_LARGE_WAIT_US 750000u
+/* While the primary reports a large transaction, because MySQL does not answer a probe while it reads one; and while
+ * a replica measures its speed with one. */
+#define FRESH_STATUS_LARGE_WAIT_US 1000000u
 
 struct fresh_status;
 
-/* Replies to `request` with the status as it is now. */
-typedef void (*fresh_status_ready)(void *context, struct control_request *request);
+/* Replies to `request` with the status as it is now. It was asked for at `asked_us`. */
+typedef void (*fresh_status_ready)(void *context, struct control_request *request, uint64_t asked_us);
 
 /* NULL: no memory. */
 struct fresh_status *fresh_status_new(struct agent *agent, fresh_status_ready ready, void *context);
 /* `ready` comes for all that still wait. */
 void fresh_status_free(struct fresh_status *fresh);
-/* `ready` comes once: before this returns if there is nothing to wait for, or too many wait already. */
-void fresh_status_ask(struct fresh_status *fresh, struct control_request *request);
+/* `ready` comes once: before this returns if there is nothing to wait for, or too many wait already, and else
+ * within `most_us`. */
+void fresh_status_ask(struct fresh_status *fresh, struct control_request *request, uint64_t most_us);
 /* After each step of the agent. */
 void fresh_status_step(struct fresh_status *fresh);
 

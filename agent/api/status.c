@@ -61,15 +61,16 @@ static void fill_node(const struct policy_input *input, const struct policy_node
         out->failing = report->failing;
 }
 
-static void fill_verdict(const struct agent *agent, struct status_storage *storage)
+static void fill_verdict(const struct agent *agent, uint64_t asked_us, struct status_storage *storage)
 {
     const struct policy_input *input = &agent->step.input;
     size_t used = 0;
 
-    verdict_make(input, &agent->findings, &storage->verdict);
+    verdict_make(input, &agent->findings, asked_us, &storage->verdict);
     mha__verdict__init(&storage->verdict_message);
     storage->verdict_message.successors = storage->verdict.successors;
-    storage->verdict_message.takeover_ms = storage->verdict.takeover_ms;
+    storage->verdict_message.takeover_ms = storage->verdict.takeover.ms;
+    storage->verdict_message.takeover_doubt = storage->verdict.takeover.doubt;
     storage->verdict_message.redundancy_lost = storage->verdict.redundancy_lost;
     storage->reply.verdict = &storage->verdict_message;
     storage->reply.if_one_fails = storage->verdict.if_one_fails;
@@ -122,7 +123,7 @@ static void fill_host(struct agent *agent, Mha__StatusReply *out)
     out->jobs = agent->jobs ? jobs_link_summary(agent->jobs) : NULL;
 }
 
-Mha__StatusReply *api_status_make(struct agent *agent)
+Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
 {
     struct status_storage *storage = calloc(1, sizeof *storage);
     const struct policy_input *input = &agent->step.input;
@@ -166,7 +167,7 @@ Mha__StatusReply *api_status_make(struct agent *agent)
             storage->reply.leader = (char *)node->name;
     }
     storage->reply.has_quorum = reachable > voters / 2;
-    fill_verdict(agent, storage);
+    fill_verdict(agent, asked_us, storage);
     fill_members(agent, storage);
     fill_backups(agent, storage);
     fill_host(agent, &storage->reply);

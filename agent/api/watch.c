@@ -64,7 +64,7 @@ static bool make_snapshot(struct watch *watch)
 
     if (watch->snapshot && watch->made_number == watch->number && now_us - watch->made_us < WATCH_FRESH_US)
         return true;
-    reply.status = api_status_make(watch->agent);
+    reply.status = api_status_make(watch->agent, 0);
     if (!reply.status)
         return false;
     reply.status->snapshot = watch->number;

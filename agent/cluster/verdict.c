@@ -9,16 +9,13 @@
 #include "agent/cluster/vip.h"
 #include "db/finding.h"
 
-/* From the election to the opening, without a backlog: docs/figures.md. */
-#define PROMOTION_MS 100
-
 /* What the sentences are made of. Arrays are as the input's nodes. */
 struct assessment {
     const struct policy_mode *mode;
     const struct policy_input *input;
     const struct policy_node *primary; /* NULL: none */
     unsigned voters, heard, successors;
-    uint64_t takeover_ms;                                   /* as in the verdict */
+    bool successor[POLICY_NODES_MAX];
     char fault[POLICY_NODES_MAX][VERDICT_HEALTH_BYTES / 2]; /* "": none that counts */
     bool endangers[POLICY_NODES_MAX];       /* the fault may cost a takeover, and not only a rebuild */
     const char *obstacle[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
@@ -297,52 +294,6 @@ static struct outcome without(const struct assessment *all, const struct policy_
         holds_readers(node) ? "nothing changes for writers" : "nothing changes for clients", true};
 }
 
-/* The successor goes on applying while the others wait for the election timeout. Which one it will be is not
- * known, so the slowest counts. */
-static uint64_t predict_takeover_ms(const struct assessment *all)
-{
-    const struct policy_input *input = all->input;
-    uint64_t longest_ms = input->settings.election_us / 1000;
-
-    if (!all->primary || !all->successors || input->settings.kind->galera || !has_spare_vote(all) ||
-        input->state->pause.id)
-        return 0;
-    for (unsigned i = 0; i < input->node_count; i++) {
-        const struct policy_node *node = &input->nodes[i];
-        const Mha__DbObservation *db = policy_fresh_db(input, node);
-
-        if (node == all->primary || node->arbiter || all->obstacle[i])
-            continue;
-        if (!db || (!db->drained && !db->drain_ms)) /* an older agent, or a server that does not tell */
-            return 0;
-        if (db->drain_ms > longest_ms)
-            longest_ms = db->drain_ms;
-    }
-    return longest_ms + PROMOTION_MS;
-}
-
-uint64_t verdict_source_rows(const struct policy_input *input)
-{
-    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
-    const Mha__DbObservation *source = primary ? policy_fresh_db(input, primary) : NULL;
-
-    return source ? source->open_rows : 0;
-}
-
-bool verdict_backlog_is_older(const struct policy_input *input, const struct policy_node *node,
-                              uint64_t at_us)
-{
-    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
-    const Mha__DbObservation *source = primary ? policy_fresh_db(input, primary) : NULL;
-    const Mha__DbObservation *db = policy_fresh_db(input, node);
-
-    if (input->settings.kind->galera || !source || !source->open || !db ||
-        db->state != MHA__DB_STATE__DB_UP || db->view_is_old || !db->receiving)
-        return false;
-    return node->self ? db->observed_us < at_us
-                      : node->reported_us < at_us + node->report->observed_ms * 1000;
-}
-
 /* "; db2: ..." for each member with a fault, and, where nobody could take over, for each that should. */
 static void append_causes(const struct assessment *all, char *text, size_t size)
 {
@@ -353,8 +304,16 @@ static void append_causes(const struct assessment *all, char *text, size_t size)
     }
 }
 
+static void describe_outage(const struct takeover_time *takeover, char *text, size_t size)
+{
+    append(text, size, "; writes stop for about %.*f s", takeover->ms < 9950, (double)takeover->ms / 1000);
+    if (takeover->doubt[0])
+        append(text, size, " (uncertain: %s)", takeover->doubt);
+}
+
 /* The causes are given once: in the line of the primary, or of this node while the primary is not heard. */
-static void describe_failures(const struct assessment *all, char *text, size_t size)
+static void describe_failures(const struct assessment *all, const struct takeover_time *takeover, char *text,
+                              size_t size)
 {
     const struct policy_input *input = all->input;
     char causes[2048] = "";
@@ -371,16 +330,14 @@ static void describe_failures(const struct assessment *all, char *text, size_t s
         bool explained =
             all->primary && policy_node_reachable(input, all->primary) ? node == all->primary : node->self;
         struct outcome outcome = without(all, node);
-        char outage[64] = "";
         if (!policy_node_reachable(input, node))
             continue;
         if (text[0] && strlen(text) + 1 < size)
             strcat(text, "\n");
-        if (node == all->primary && all->takeover_ms)
-            snprintf(outage, sizeof outage, "; writes stop for about %.*f s", all->takeover_ms < 9950,
-                     (double)all->takeover_ms / 1000);
-        append(text, size, "If %s fails: %s%s%s%s.", node->name, outcome.then, outage,
-               holds_readers(node) ? "; its readers are disconnected" : "",
+        append(text, size, "If %s fails: %s", node->name, outcome.then);
+        if (node == all->primary && takeover->ms)
+            describe_outage(takeover, text, size);
+        append(text, size, "%s%s.", holds_readers(node) ? "; its readers are disconnected" : "",
                explained && (has_fault(all) || (node == all->primary && !outcome.harmless)) ? causes : "");
     }
 }
@@ -409,7 +366,7 @@ static void describe_redundancy(const struct assessment *all, char *text, size_t
 }
 
 void verdict_make(const struct policy_input *input, const struct verdict_findings *findings,
-                  struct verdict *out)
+                  uint64_t asked_us, struct verdict *out)
 {
     struct assessment all = {.mode = policy_mode(input),
                              .input = input,
@@ -430,7 +387,8 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
         if (node == all.primary || node->arbiter)
             continue;
         all.obstacle[i] = obstacle_of(input, node, well, out->health[i]);
-        all.successors += !all.obstacle[i];
+        all.successor[i] = !all.obstacle[i];
+        all.successors += all.successor[i];
     }
     if (input->cannot_apply) {
         append(out->redundancy_lost, sizeof out->redundancy_lost,
@@ -438,7 +396,9 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
         return;
     }
     out->successors = all.successors;
-    out->takeover_ms = all.takeover_ms = predict_takeover_ms(&all);
-    describe_failures(&all, out->if_one_fails, sizeof out->if_one_fails);
+    if (all.primary && all.successors && has_spare_vote(&all) && !input->state->pause.id &&
+        !input->settings.kind->galera)
+        takeover_time_predict(input, all.successor, asked_us, &out->takeover);
+    describe_failures(&all, &out->takeover, out->if_one_fails, sizeof out->if_one_fails);
     describe_redundancy(&all, out->redundancy_lost, sizeof out->redundancy_lost);
 }

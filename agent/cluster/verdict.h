@@ -11,7 +11,7 @@
 #ifndef MHA_CLUSTER_VERDICT_H
 #define MHA_CLUSTER_VERDICT_H
 
-#include "agent/cluster/policy.h"
+#include "agent/cluster/takeover_time.h"
 
 #define VERDICT_HEALTH_BYTES 1024
 #define VERDICT_HELPER_LOST                                                                              \
@@ -27,21 +27,14 @@ struct verdict_findings {
 struct verdict {
     char health[POLICY_NODES_MAX][VERDICT_HEALTH_BYTES]; /* as the input's nodes: "ok", or what is wrong */
     unsigned successors;                                 /* members that could take over now */
-    uint64_t takeover_ms; /* how long writes would stop if the primary's host were lost now; 0: not known */
+    struct takeover_time takeover;
     char redundancy_lost[2048]; /* why one more failure could stop the service; "": it could not */
     char if_one_fails[8192];    /* a line for each member that is heard */
 };
 
-/* `findings` may be NULL. Whether clients can write now is not part of it. */
+/* `findings` may be NULL. `asked_us`: as for takeover_time_predict. Whether clients can write now is not part of it. */
 void verdict_make(const struct policy_input *input, const struct verdict_findings *findings,
-                  struct verdict *out);
-
-/* Whether `takeover_ms` may depend on this member's backlog, and the probe that showed it began before `at_us`.
- * Its report's transit time is unknown and taken as zero. */
-bool verdict_backlog_is_older(const struct policy_input *input, const struct policy_node *node,
-                              uint64_t at_us);
-/* The rows of the primary's largest open transaction; 0: none is large, or it is not known. */
-uint64_t verdict_source_rows(const struct policy_input *input);
+                  uint64_t asked_us, struct verdict *out);
 
 /* Whether the next failure can involve this member. One that is not heard, has no running server, is joining,
  * being rebuilt or in maintenance is counted out already, and what is found there says nothing new. */

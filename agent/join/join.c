@@ -276,7 +276,7 @@ static void take_over(const struct invited *invited, struct net_conn *conn,
                       const struct admission_cluster *cluster, const Mha__JoinRequest *asked)
 {
     struct agent *agent = invited->join->agent;
-    Mha__StatusReply *status = api_status_make(agent);
+    Mha__StatusReply *status = api_status_make(agent, 0);
     struct join_next next = {.what = JOIN_NEXT_WAIT, .text = "the members are being changed"};
 
     if (!status) {

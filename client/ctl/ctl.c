@@ -340,7 +340,8 @@ enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, enum ctl_stat
 
     status.cluster = (char *)cluster;
     status.confirmed = kind == STATUS_CONFIRMED;
-    status.fresh = kind == STATUS_FRESH;
+    if (kind == STATUS_FRESH) /* the rest is for the answer */
+        status.fresh_ms = (ctl->timeout_ms ? ctl->timeout_ms : CTL_TIMEOUT_MS) / 4 * 3;
     if (cluster[0] && !ctl->endpoints && strcmp(ctl->socket, CONTROL_SOCKET) == 0 &&
         access(SETUP_AGENT_FILE, F_OK) == 0 && arbiter_host_lists(cluster))
         ctl->socket = arbiter_host_socket();

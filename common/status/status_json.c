@@ -438,6 +438,8 @@ json_t *status_to_json(const Mha__StatusReply *status)
     json_object_set_new(json, "takeover_ms",
                         status->verdict && status->verdict->takeover_ms ? number(status->verdict->takeover_ms)
                                                                         : json_null());
+    json_object_set_new(json, "takeover_doubt",
+                        text_or_null(status->verdict ? status->verdict->takeover_doubt : ""));
     if (status->state && status->state->galera)
         json_object_set_new(json, "galera", galera_record_to_json(status));
     return json;

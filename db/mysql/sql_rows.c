@@ -1,5 +1,6 @@
 #include "db/mysql/sql_rows.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,9 +13,11 @@
 #define LEAST_PAUSE_US 150000 /* so that InnoDB makes a new list */
 #define PAUSE_PER_ANSWER 20   /* times as long as the last answer took */
 
-static uint64_t large_or_none(uint64_t rows)
+static void report_open_rows(const struct sql_open_rows *open, struct probe_result *probed)
 {
-    return rows >= PROBE_LARGE_ROWS ? rows : 0;
+    probed->counts_rows = true;
+    probed->open_rows = open->rows >= PROBE_LARGE_ROWS ? open->rows : 0;
+    snprintf(probed->open_rows_trouble, sizeof probed->open_rows_trouble, "%s", open->refusal);
 }
 
 /* MariaDB's pattern also matches the counters of internal temporary tables. */
@@ -35,7 +38,7 @@ enum error_code sql_probe_rows(struct adapter *adapter, bool write, const struct
 
     if (!is_source)
         adapter->open_rows.rows = 0;
-    probed->open_rows = large_or_none(adapter->open_rows.rows);
+    report_open_rows(&adapter->open_rows, probed);
     probed->rows_changed = status->rows_changed;
     if (adapter->sql->status->rows || !(is_behind || (is_source && write)))
         return ERR_OK;
@@ -45,7 +48,8 @@ enum error_code sql_probe_rows(struct adapter *adapter, bool write, const struct
 
 /* Nobody can take a lock while InnoDB lists its transactions, which takes longer the more locks there are. So it is
  * asked only while one is large, or after far more rows were changed than ordinary commits account for, and less
- * often when it is slow. The query is sent by itself, since a round would repeat it. */
+ * often when it is slow. The query is sent by itself, since a round would repeat it.
+ * A refusal, as on a full disk, does not fail the probe: it is reported until the query works again. */
 enum error_code sql_probe_open_rows(struct adapter *adapter, struct probe_result *probed, struct error *err)
 {
     struct sql_open_rows *open = &adapter->open_rows;
@@ -58,15 +62,17 @@ enum error_code sql_probe_open_rows(struct adapter *adapter, struct probe_result
         return ERR_OK;
     if (surplus < open->least_surplus)
         open->least_surplus = surplus;
-    if (open->rows < GROWING_ROWS && surplus - open->least_surplus < GROWING_ROWS)
+    if (!open->refusal[0] && open->rows < GROWING_ROWS && surplus - open->least_surplus < GROWING_ROWS)
         return ERR_OK;
-    *open = (struct sql_open_rows){.least_surplus = surplus};
+    open->least_surplus = surplus;
     code = session_send(session, STATEMENT_OPEN_ROWS, NO_ARGUMENTS, err);
     if (code == ERR_OK)
         code = session_finish_number(session, STATEMENT_OPEN_ROWS, &open->rows, err);
     pause_us = PAUSE_PER_ANSWER * (clock_now_us() - began_us);
     open->again_us = began_us + (pause_us > LEAST_PAUSE_US ? pause_us : LEAST_PAUSE_US);
-    probed->open_rows = large_or_none(open->rows);
-    return code == ERR_IO ? code
-                          : ERR_OK; /* a refusal, as on a full disk, must not hide the rest of the probe */
+    if (code == ERR_IO)
+        return code;
+    snprintf(open->refusal, sizeof open->refusal, "%s", code == ERR_OK ? "" : err->text);
+    report_open_rows(open, probed);
+    return ERR_OK;
 }

@@ -52,6 +52,13 @@ groups:
     annotations:
       summary: A failover of {{ $labels.scope }} would stop writes for {{ $value | humanizeDuration }}
       description: The replica has that much to apply. "mhactl status" shows it; slow the writers down, or give the replica more appliers.
+  - alert: Mha4rdbTakeoverUncertain
+    expr: max by (scope) (mha4rdb_takeover_uncertain) == 1
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: The predicted outage of {{ $labels.scope }} is unreliable
+      description: '"mhactl status" says why.'
   - alert: Mha4rdbArchiveStalled
     expr: >-
       max by (scope) (mha4rdb_backup_fault{cause=~"backup-behind|backup-missing"}

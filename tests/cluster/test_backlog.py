@@ -1,8 +1,11 @@
 """A replica with a backlog: the status predicts the outage, and a primary whose server alone died does not wait for it."""
 
+import json
 import os
+import re
 import signal
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -122,6 +125,35 @@ def test_a_transaction_of_narrow_rows_is_predicted(make_cluster, kind, after_s):
     assert waited_ms > 2500 and predicted_ms / 2 < waited_ms < predicted_ms * 2
 
 
+HASH = "LEFT(SHA2(%s, 256), 32)"
+# the columns of a table of 200,000 rows, what they are filled with, and the transaction
+SHAPES = {
+    "indexed": ("x CHAR(32), y CHAR(32), z CHAR(32), KEY (x), KEY (y), KEY (z)", ", ".join([HASH % "RAND()"] * 3),
+                ["UPDATE shop.shaped SET " + ", ".join("%s = %s" % (column, HASH % column) for column in "xyz")]),
+    "wide": ("x VARCHAR(1000)", "''", ["UPDATE shop.shaped SET x = CONCAT(%s)" % ", ".join("SHA2(k + %d.5, 512)" % i for i in range(5))]),
+    "costly-on-the-primary": ("x INT", "0", ["UPDATE shop.shaped SET x = CRC32(SHA2(REPEAT(k, 3000), 512)) MOD 1000"]),
+    "row-by-row": ("x INT", "0", ["UPDATE shop.shaped SET x = 1 WHERE k = %d" % k for k in range(200000)]),
+}
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("shape", SHAPES)
+def test_a_transaction_is_predicted_whatever_its_speed_on_the_primary(make_cluster, kind, shape):
+    columns, values, statements = SHAPES[shape]
+    cluster, primary = begin(make_cluster, kind)
+    primary.server.query("CREATE TABLE shop.shaped (k INT PRIMARY KEY, %s)" % columns, "CREATE TABLE shop.digits (k INT PRIMARY KEY)",
+                         "INSERT INTO shop.digits VALUES " + ", ".join("(%d)" % k for k in range(500)),
+                         "INSERT INTO shop.shaped SELECT 500 * a.k + b.k, %s FROM shop.digits a, shop.digits b WHERE a.k < 400" % values,
+                         timeout_s=120)
+    settle(cluster.other(primary).server, primary.server, 120)
+    time.sleep(RATE_FORGOTTEN_S)
+    primary.server.query("BEGIN", *statements, "COMMIT", timeout_s=120)
+    predicted_ms = json.loads(cluster.mhactl("-o", "json", "status", node=primary).stdout)["takeover_ms"]
+    _old, _new, waited_ms = fail_over(cluster, lambda old: old.power_off(), 120)
+    assert predicted_ms / 2 < waited_ms < predicted_ms * 2
+
+
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_primary_is_asked_for_its_transactions_only_while_one_is_large(make_cluster, kind):
     cluster, primary = begin(make_cluster, kind)
@@ -145,7 +177,48 @@ def test_the_primary_is_asked_for_its_transactions_only_while_one_is_large(make_
                      timeout_s=60)
         assert asked() > 0
         wait_for("its rows count, for its bytes would take no time", lambda: cluster.status(primary)["takeover_ms"] > 1500, 1.5)
+        assert doubt(cluster, primary).startswith(cluster.other(primary).name + " has ")
         wait_for("the primary is left alone again", is_left_alone, 10)
+
+
+def doubt(cluster, node):
+    """Which the sentence must give as well."""
+    status = cluster.status(node)
+    assert not status["takeover_doubt"] or "(uncertain: %s)" % status["takeover_doubt"] in " ".join(status["if_one_fails"])
+    return status["takeover_doubt"] or ""
+
+
+@pytest.mark.parametrize("kind", ("mariadb", pytest.param("mysql", marks=pytest.mark.full)))
+def test_a_primary_that_cannot_count_rows_says_so(make_cluster, kind):
+    cluster, primary = begin(make_cluster, kind)
+    server = primary.server
+
+    def change_privilege(statement):
+        server.unlogged(statement + " 'mha4rdb'@'localhost'")
+        server.query(*["KILL %d" % session["ID"] for session in server.sessions() if session["USER"] == "mha4rdb"])
+    server.query("CREATE TABLE shop.narrow (k INT PRIMARY KEY)", "CREATE TABLE shop.digits (k INT PRIMARY KEY)",
+                 "INSERT INTO shop.digits VALUES " + ", ".join("(%d)" % k for k in range(300)))
+    change_privilege("REVOKE PROCESS ON *.* FROM")
+    server.query("BEGIN", "INSERT INTO shop.narrow SELECT 300 * a.k + b.k FROM shop.digits a, shop.digits b", "DO SLEEP(1)", "COMMIT", timeout_s=60)
+    settle(cluster.other(primary).server, server, 60)
+    for node in cluster.data:
+        assert re.match(primary.name + " cannot count the rows of large transactions: .*PROCESS", doubt(cluster, node))
+    change_privilege("GRANT PROCESS ON *.* TO")
+    wait_for("it counts them again", lambda: not doubt(cluster, primary), 10)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("kind", KINDS)
+def test_a_replica_that_missed_the_rows_says_so(make_cluster, kind):
+    cluster, primary = begin_narrow(make_cluster, kind)
+    replica = cluster.other(primary)
+    primary.server.query("BEGIN", *["UPDATE shop.narrow SET n = n + 1"] * 6, "COMMIT", timeout_s=120)
+    wait_for("it is measured", lambda: not doubt(cluster, primary), 5)
+    for pid in replica.host.processes("mha4rdb-dbworker"):
+        os.kill(pid, signal.SIGKILL)
+    wait_for("the status doubts", lambda: re.match(replica.name + " has spent .* longer on one transaction", doubt(cluster, primary)), 20)
+    settle(replica.server, primary.server, 120)
+    wait_for("the doubt ends", lambda: not doubt(cluster, primary), 10)
 
 
 def begin_wide(make_cluster, **extra):
@@ -196,8 +269,10 @@ def test_the_status_does_not_wait_long_for_a_replica(make_cluster):
     for pid in cluster.other(primary).host.processes("mha4rdb-dbworker"):
         os.kill(pid, signal.SIGSTOP)
     began = time.monotonic()
-    assert cluster.status(primary)["serving"]
+    status = cluster.status(primary)
     assert 0.25 < time.monotonic() - began < 0.5
+    assert status["serving"] and status["takeover_doubt"].startswith(cluster.other(primary).name + " did not report its current backlog")
+    assert cluster.mhactl("--timeout", "200", "status", node=primary).returncode == 0
 
 
 @pytest.mark.full
@@ -211,6 +286,17 @@ def test_the_status_waits_longer_for_a_replica_that_may_be_receiving_much(make_c
         began = time.monotonic()
         assert cluster.status(primary)["serving"]
         assert 0.5 < time.monotonic() - began < 1.5
+
+
+@pytest.mark.full
+def test_a_status_with_a_short_timeout_does_not_wait_behind_another(make_cluster):
+    cluster, primary = begin_narrow(make_cluster, "mariadb")
+    with cluster.other(primary).server.hold_table("shop.narrow"), ThreadPoolExecutor() as pool:
+        primary.server.query("UPDATE shop.narrow SET n = 1", timeout_s=60)
+        patient = pool.submit(cluster.mhactl, "status", node=primary)
+        while not patient.done():
+            assert cluster.mhactl("--timeout", "400", "status", node=primary).returncode == 0
+        assert "(uncertain: " in patient.result().stdout
 
 
 @pytest.mark.full

@@ -207,7 +207,7 @@ static void look(void)
 
     memset(summary, 'x', sizeof summary);
     mode->summary(&w.input, summary, sizeof summary);
-    verdict_make(&w.input, NULL, &verdict);
+    verdict_make(&w.input, NULL, 0, &verdict);
     FUZZ_CHECK(memchr(summary, 0, sizeof summary) &&
                    memchr(verdict.if_one_fails, 0, sizeof verdict.if_one_fails),
                "the summary ends");

@@ -77,6 +77,17 @@ tests:
     eval_time: 4m
     exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbTakeoverSlow",alertstate="firing",scope="shop",severity="warning"}', value: 1}]
 
+- name: a doubt about that prediction, if it lasts
+  interval: 1m
+  input_series:
+  - {series: 'mha4rdb_primary{scope="shop",name="db1"}', values: '1x20'}
+  - {series: 'mha4rdb_takeover_uncertain{scope="shop",name="db1"}', values: '0 1 1 0 1x10'}
+  promql_expr_test:
+  - {expr: 'ALERTS{alertstate="firing"}', eval_time: 8m, exp_samples: []}
+  - expr: ALERTS{alertstate="firing"}
+    eval_time: 10m
+    exp_samples: [{labels: 'ALERTS{alertname="Mha4rdbTakeoverUncertain",alertstate="firing",scope="shop",severity="warning"}', value: 1}]
+
 - name: a backup fault that lasts is a warning, and critical once the primary's log is not archived
   interval: 15s
   input_series:

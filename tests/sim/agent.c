@@ -57,7 +57,7 @@ void agent_summary(struct cluster *cluster, unsigned host, char *summary, size_t
 
     agent_gather(cluster, host);
     policy_mode(input)->summary(input, summary, summary_size);
-    verdict_make(input, NULL, &verdict);
+    verdict_make(input, NULL, 0, &verdict);
     snprintf(if_one_fails, if_one_fails_size, "%.*s", (int)if_one_fails_size - 1, verdict.if_one_fails);
 }
 

@@ -303,6 +303,21 @@ static void test_the_speed_of_the_source_counts(void)
     CU_ASSERT_TRUE(is_near(14000));
 }
 
+static void test_it_is_unmeasured_until_it_is_within_a_factor_of_two(void)
+{
+    const uint64_t per_s[] = {8000, 50000, 300000};
+
+    for (unsigned i = 0; i < 3; i++) {
+        begin_compressed();
+        commit_rows(20 * per_s[i], 15000, 4 * MB);
+        change_rows(2, 0);
+        CU_ASSERT_TRUE(backlog.unmeasured);
+        change_rows(1, per_s[i]);
+        CU_ASSERT_FALSE(backlog.unmeasured);
+        CU_ASSERT(backlog.drain_ms > 19000 / 2 && backlog.drain_ms < 19000 * 2);
+    }
+}
+
 static void test_its_rows_show_its_progress_and_speed(void)
 {
     const uint64_t per_s[] = {5000, 20000, 50000, 200000};
@@ -409,6 +424,21 @@ static void test_a_place_that_catches_up_after_its_rows(void)
     written += 150000;
     probe();
     CU_ASSERT(backlog.drain_ms < 1000);
+}
+
+static void test_rows_that_were_not_reported_are_an_overrun(void)
+{
+    begin_compressed();
+    commit_rows(ROWS, 50000, ROWS);
+    change_rows(4, 50000);
+    CU_ASSERT_EQUAL(backlog.overrun_ms, 0);
+    begin_compressed();
+    written += ROWS;
+    change_rows(4, 50000);
+    CU_ASSERT(backlog.overrun_ms > 2000);
+    worked = written;
+    probe();
+    CU_ASSERT_EQUAL(backlog.overrun_ms, 0);
 }
 
 static void test_more_work_than_its_rows(void)
@@ -546,6 +576,8 @@ int main(void)
                 test_a_large_transaction_that_is_slower_than_assumed);
     CU_add_test(suite, "rows count whatever their bytes", test_rows_count_whatever_their_bytes);
     CU_add_test(suite, "the speed of the source counts", test_the_speed_of_the_source_counts);
+    CU_add_test(suite, "it is unmeasured until it is within a factor of two",
+                test_it_is_unmeasured_until_it_is_within_a_factor_of_two);
     CU_add_test(suite, "its rows show its progress and speed", test_its_rows_show_its_progress_and_speed);
     CU_add_test(suite, "its commit is counted down but no lock", test_its_commit_is_counted_down_but_no_lock);
     CU_add_test(suite, "the next ones are as slow as the last", test_the_next_ones_are_as_slow_as_the_last);
@@ -554,6 +586,8 @@ int main(void)
     CU_add_test(suite, "an open one counts once at most", test_an_open_one_counts_once_at_most);
     CU_add_test(suite, "what a purge hid of it counts once", test_what_a_purge_hid_of_it_counts_once);
     CU_add_test(suite, "a place that catches up after its rows", test_a_place_that_catches_up_after_its_rows);
+    CU_add_test(suite, "rows that were not reported are an overrun",
+                test_rows_that_were_not_reported_are_an_overrun);
     CU_add_test(suite, "more work than its rows", test_more_work_than_its_rows);
     CU_add_test(suite, "a late position does not hide its progress",
                 test_a_late_position_does_not_hide_its_progress);

@@ -233,7 +233,7 @@ static void test_too_old_to_tell(void)
     all_well();
     w.input.cannot_apply = "entry 8 is newer";
     policy_summary(&w.input, summary, sizeof summary);
-    verdict_make(&w.input, NULL, &verdict);
+    verdict_make(&w.input, NULL, 0, &verdict);
     CU_ASSERT_PTR_NOT_NULL(strstr(summary, "Ask another node"));
     CU_ASSERT_PTR_NOT_NULL(strstr(summary, "entry 8 is newer"));
     CU_ASSERT_STRING_EQUAL(verdict.if_one_fails, "");

@@ -93,10 +93,10 @@ static void test_not_redundant_until_it_has_left_the_sync_set(void)
 
     group_is_well(3, DB_WAITS_COUNT);
     CU_ASSERT_TRUE(set_priority("c", PRIORITY_NEVER));
-    verdict_make(&w.input, NULL, &verdict);
+    verdict_make(&w.input, NULL, 0, &verdict);
     CU_ASSERT_STRING_NOT_EQUAL(verdict.redundancy_lost, "");
     sync_is(2, 1);
-    verdict_make(&w.input, NULL, &verdict);
+    verdict_make(&w.input, NULL, 0, &verdict);
     CU_ASSERT_STRING_EQUAL(verdict.redundancy_lost, "");
     CU_ASSERT_EQUAL(verdict.successors, 1);
 }

@@ -8,7 +8,7 @@ static struct verdict verdict;
 static void describe(void)
 {
     policy_summary(&w.input, summary, sizeof summary);
-    verdict_make(&w.input, NULL, &verdict);
+    verdict_make(&w.input, NULL, 0, &verdict);
 }
 
 static void test_summary(void)
@@ -22,13 +22,13 @@ static void test_summary(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "If arb fails: nothing changes for clients."));
     w.db[B].drained = false;
     describe();
-    CU_ASSERT_EQUAL(verdict.takeover_ms, 0); /* an older agent does not say how much */
+    CU_ASSERT_EQUAL(verdict.takeover.ms, 0); /* an older agent does not say how much */
     w.db[B].drain_ms = 700;
     describe();
-    CU_ASSERT_EQUAL(verdict.takeover_ms, 1100);
+    CU_ASSERT_EQUAL(verdict.takeover.ms, 1100);
     w.db[B].drain_ms = 42000;
     describe();
-    CU_ASSERT_EQUAL(verdict.takeover_ms, 42100);
+    CU_ASSERT_EQUAL(verdict.takeover.ms, 42100);
     CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "writes stop for about 42 s."));
     w.db[B].applier_failed = true;
     w.db[B].drained = false;
@@ -42,6 +42,38 @@ static void test_summary(void)
     w.nodes[1].heard_us = 0;
     describe();
     CU_ASSERT_PTR_NOT_NULL(strstr(summary, "Missing: b arb"));
+}
+
+static bool doubts(uint64_t asked_us, const char *cause)
+{
+    char line[600];
+
+    verdict_make(&w.input, NULL, asked_us, &verdict);
+    snprintf(line, sizeof line, "writes stop for about 1.1 s%s%s%s.", cause[0] ? " (uncertain: " : "", cause,
+             cause[0] ? ")" : "");
+    return strcmp(verdict.takeover.doubt, cause) == 0 && strstr(verdict.if_one_fails, line);
+}
+
+static void test_a_doubtful_prediction_gives_its_cause(void)
+{
+    all_well();
+    w.db[A].counts_rows = w.db[B].counts_rows = true;
+    CU_ASSERT(doubts(0, ""));
+    w.nodes[1].reported_us = w.input.now_us - 300000;
+    CU_ASSERT(doubts(0, ""));
+    CU_ASSERT(doubts(w.input.now_us - 400000, ""));
+    CU_ASSERT(doubts(w.input.now_us - 250000, "b did not report its current backlog within 250 ms"));
+    w.db[B].drain_overrun_ms = 300;
+    CU_ASSERT(doubts(0, ""));
+    w.db[B].drain_unmeasured = true;
+    CU_ASSERT(doubts(0, "b has not yet measured how fast it applies a large transaction"));
+    w.db[B].drain_overrun_ms = 1500;
+    CU_ASSERT(doubts(0, "b has spent 1.5 s longer on one transaction than its size explains"));
+    w.db[A].counts_rows = false;
+    CU_ASSERT(doubts(0, "the agent of a is too old to report large transactions"));
+    w.db[A].counts_rows = true;
+    w.db[A].open_rows_trouble = (char *)"it is refused";
+    CU_ASSERT(doubts(0, "a cannot count the rows of large transactions: it is refused"));
 }
 
 static void test_summary_of_several(void)
@@ -98,6 +130,7 @@ int main(void)
 {
     static const struct policy_test tests[] = {
         {"summary", test_summary},
+        {"a doubtful prediction gives its cause", test_a_doubtful_prediction_gives_its_cause},
         {"the state of several in words", test_summary_of_several},
         {"writes wait", test_writes_wait},
     };

@@ -18,7 +18,7 @@ static const char *const causes[NODES] = {"", "cause-a", "cause-b", "cause-c", "
 
 static void judge(void)
 {
-    verdict_make(&w.input, &(struct verdict_findings){found.count, found.items}, &verdict);
+    verdict_make(&w.input, &(struct verdict_findings){found.count, found.items}, 0, &verdict);
 }
 
 static void cause(uint64_t id, enum trouble trouble)

@@ -71,3 +71,14 @@ def test_nothing_else_has_to_change(cluster_of, release, kind):
     cluster.primary().power_off()
     cluster.wait_primary(60)
     assert cluster.judge(rejoined=False) == []
+
+
+@pytest.mark.full
+def test_the_prediction_is_in_doubt_while_the_primary_is_of_the_last_release(cluster_of):
+    cluster = cluster_of(RELEASES[-1])
+    primary = cluster.begin()
+    replica = cluster.other(primary)
+    replica.host.install(TODAY)
+    Running(cluster).restart(replica)
+    doubt = "the agent of %s is too old to report large transactions" % primary.name
+    wait_for("the status says so", lambda: cluster.status(replica)["takeover_doubt"] == doubt, 20)
