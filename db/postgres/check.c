@@ -213,7 +213,8 @@ static const char not_receiving[] =
 /* The age of the last commit alone says nothing where the primary was idle: there must be much to replay, or
  * a reader that holds replay up. */
 static const char lagging[] =
-    "SELECT format('it has %s of WAL to replay, and is %s s behind: writes would be held up meanwhile',"
+    "SELECT format('it has %s of WAL to replay, and the last commit it replayed is %s s old: "
+    "writes would be held up meanwhile',"
     "   pg_size_pretty(bytes), round(extract(epoch FROM age))), 'wait until it has caught up'"
     " FROM (SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn(), now() - "
     "pg_last_xact_replay_timestamp())"
