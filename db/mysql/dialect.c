@@ -204,13 +204,14 @@ static const struct row rows[] = {
     {STATEMENT_LOCK_TIMEOUT, MARIADB,
      "SET SESSION lock_wait_timeout = $1, innodb_lock_wait_timeout = LEAST($1, 5)"},
     /* Threads of the applier's that wait for a client's lock: of a whole table or more, or of a row. For rows
-       they also wait for one another. */
+       they also wait for one another. In a trigger they have the definer's name. */
     {STATEMENT_APPLIER_HELD, MARIADB,
-     "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER = 'system user' AND (STATE LIKE "
+     "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE (USER = 'system user' OR COMMAND LIKE "
+     "'Slave%') AND (STATE LIKE "
      "'Waiting for %lock' OR STATE = 'Waiting for table flush' OR (ID IN (SELECT trx_mysql_thread_id FROM "
      "information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT') AND EXISTS (SELECT 1 FROM "
      "information_schema.INNODB_TRX t JOIN information_schema.PROCESSLIST c ON c.ID = t.trx_mysql_thread_id "
-     "WHERE c.USER <> 'system user' AND t.trx_rows_locked > 0)))"},
+     "WHERE c.USER <> 'system user' AND c.COMMAND NOT LIKE 'Slave%' AND t.trx_rows_locked > 0)))"},
     /* No such table is there: it is refused, or waits for a lock first. So nothing is changed or logged. */
     {STATEMENT_TRY_DDL, MARIADB,
      "SET STATEMENT lock_wait_timeout = 0, sql_log_bin = 0 FOR ALTER TABLE mha4rdb.no_such_table COMMENT = "
