@@ -231,6 +231,10 @@ static void judge_trouble(struct worker *worker, uint64_t now_us, const struct h
         kind = probed;
         text = worker->probed.trouble;
     }
+    /* The server still shows the error from the old primary's end. */
+    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS && worker->frozen_term &&
+        worker->probed.applying && !worker->probed.drained)
+        text = "the agent stopped its receiver for a change of primary, and it is still applying its backlog";
     change = trouble_probe(&worker->trouble, now_us, kind, text);
     log_trouble(worker, change, &before, now_us);
 }

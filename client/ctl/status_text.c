@@ -460,6 +460,11 @@ static void note_receiver(const struct ctl *ctl, bool *any, const Mha__StatusRep
 {
     const Mha__DbObservation *database = node->database;
 
+    if (database->frozen_term && database->applying && database->drain_ms >= 1000 &&
+        (node->self || node->reachable) && status_has_open_primary(status))
+        show_note(ctl, any, node->name,
+                  "it needs about %llu s to apply its backlog before it can follow the primary",
+                  (unsigned long long)(database->drain_ms / 1000));
     if (!database->receiver_stopped || database->frozen_term || database->state != MHA__DB_STATE__DB_UP ||
         !(node->self || node->reachable) || strcmp(node->role, "replica") != 0 ||
         !status_has_open_primary(status) || is_excluded(status, node))

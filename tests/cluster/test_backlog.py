@@ -12,7 +12,7 @@ import pytest
 from bed import wire
 from bed.host import wait_for
 from bed.server import settle
-from steps import fail_over, gap_ms, kill_database, last_change, stop_agent
+from steps import fail_over, gap_ms, kill_database, last_change, stop_agent, words
 
 KINDS = ("mariadb", "mysql")
 EACH_S = 0.25
@@ -303,11 +303,16 @@ def test_a_status_with_a_short_timeout_does_not_wait_behind_another(make_cluster
 @pytest.mark.parametrize("kind", KINDS)
 def test_the_restarted_primary_goes_first(make_cluster, kind):
     cluster, primary = begin(make_cluster, kind)
+    replica = cluster.other(primary)
     fall_behind(cluster, primary, 20)
     killed = wire.now_ns()
     kill_database(primary)
     cluster.wait_acknowledged(wire.now_ns(), 60)
     assert cluster.wait_primary() is primary and last_change(cluster)["kind"] == "restart"
     assert gap_ms(cluster, killed) < 10000  # without a prediction its server is not even started before that
+    wait_for("the status says what the replica does", lambda: "needs about" in cluster.mhactl("status", node=primary).stdout, 5)
+    wait_applied(replica.server, applied(replica.server) + 4)
+    assert "receiver fails" not in words(cluster)
     cluster.wait_in_sync(90)
+    assert "killing all client sessions" not in replica.host.log("agent"), "appliers that wait for each other are no clients"
     assert cluster.judge() == []
