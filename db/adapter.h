@@ -147,7 +147,7 @@ struct probe_result {
     uint64_t rows_changed; /* a counter; 0: not told, or too little waits to be applied for it to matter */
     uint64_t open_rows;    /* of a primary's largest open transaction; 0: none is large, or not told */
     char open_rows_trouble[ERROR_TEXT_BYTES]; /* why they could not be counted; "": nothing */
-    bool counts_rows;                         /* the adapter fills these in */
+    bool counts_rows;                         /* this kind of server has the three above */
     bool log_is_compressed;                   /* its own, and so presumably its source's */
     bool acknowledging;
     /* What shows that the receiver has reconnected between two probes (MariaDB, tried on 10.11): its

@@ -65,12 +65,12 @@ static void estimate(struct backlog *backlog, struct apply_assumed assumed)
     /* Without its rows, it is counted down only to a third, for it may well be slower than assumed. */
     if (!large_rows)
         left_ms -= fmin(worked_ms, fmin(first_ms, left_ms) * 2 / 3);
-    else if (backlog->work.rows < 2 * large_rows)
-        overrun_ms -= worked_ms;
+    else /* the time for any more rows than were reported is an overrun too */
+        overrun_ms -= worked_ms * (double)large_rows / fmax((double)large_rows, (double)backlog->work.rows);
     backlog->drain_ms = 1 + (uint64_t)fmax(left_ms, overrun_ms / 2);
     backlog->overrun_ms = (uint64_t)fmax(overrun_ms, 0);
     backlog->unmeasured =
-        large_is_unmeasured(&backlog->large, backlog->applied, backlog->work, backlog->probed_us);
+        large_is_unmeasured(&backlog->large, assumed, backlog->applied, backlog->work, backlog->probed_us);
 }
 
 /* The applier's place stands still both within a large transaction and at a lock. Only the first shortens the

@@ -10,6 +10,7 @@
 #define REPORTED_US 2000000 /* by then the source has reported that a transaction has ended */
 #define SOURCE_SLOWEST 5    /* times slower than assumed */
 #define EXPECTED_S 0.5      /* the weight of the expected speed, as an applier's first second is erratic */
+#define NEAR_MEASURED 1.6   /* times the measured speed */
 
 void large_note_open(struct large_transactions *large, uint64_t rows, uint64_t now_us)
 {
@@ -125,16 +126,23 @@ uint64_t large_rows_at(const struct large_transactions *large, uint64_t applied)
     return large->count && large->waiting[0].begin <= applied + NEAR_BYTES ? large->waiting[0].size.rows : 0;
 }
 
-/* Once the measurement outweighs the expectation, the time cannot be more than twice too long. MariaDB begins to apply
- * while it is still receiving, but is slower then. */
-bool large_is_unmeasured(const struct large_transactions *large, uint64_t applied, struct apply_work work,
-                         uint64_t now_us)
+/* Once the measurement outweighs the expectation, the time cannot be more than twice too long. It can still be too
+ * short, until the speed has come down to near the measured one. MariaDB begins to apply while it is still receiving,
+ * but is slower then. */
+bool large_is_unmeasured(const struct large_transactions *large, struct apply_assumed assumed,
+                         uint64_t applied, struct apply_work work, uint64_t now_us)
 {
-    double worked_us = large_rows_at(large, applied)
-                           ? fmin((double)work.us, (double)(now_us - large->waiting[0].arrived_us))
-                           : 0;
+    struct large_measured measured = large->measured;
+    double worked_us = 0;
 
-    return large->count && large->measured.took_s + worked_us / 1e6 < EXPECTED_S;
+    if (!large->count)
+        return false;
+    if (large_rows_at(large, applied)) {
+        add_work(&measured, large->waiting, assumed, work);
+        worked_us = fmin((double)work.us, (double)(now_us - large->waiting[0].arrived_us));
+    }
+    return large->measured.took_s + worked_us / 1e6 < EXPECTED_S ||
+           rows_per_s(large->waiting, assumed, &measured) > NEAR_MEASURED * measured.rows / measured.took_s;
 }
 
 bool large_is_under_way(const struct large_transactions *large, uint64_t applied, struct apply_work work)

@@ -49,8 +49,8 @@ void large_note_applied(struct large_transactions *large, struct apply_assumed a
 /* The rows of the one that the applier is at; 0: it is at none. */
 uint64_t large_rows_at(const struct large_transactions *large, uint64_t applied);
 /* Whether one is waiting whose time rests mainly on the source's speed, which can be far from the replica's. */
-bool large_is_unmeasured(const struct large_transactions *large, uint64_t applied, struct apply_work work,
-                         uint64_t now_us);
+bool large_is_unmeasured(const struct large_transactions *large, struct apply_assumed assumed,
+                         uint64_t applied, struct apply_work work, uint64_t now_us);
 /* Whether that work was on a large one which `applied` has not passed. */
 bool large_is_under_way(const struct large_transactions *large, uint64_t applied, struct apply_work work);
 /* For all that is waiting between those two places, whether it is large or not. */

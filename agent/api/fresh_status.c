@@ -14,7 +14,7 @@
 struct waiting {
     struct control_request *request;
     uint64_t asked_us;
-    uint64_t probed_by_us, measured_by_us; /* how long it waits for each */
+    uint64_t probed_by_us, measured_by_us; /* deadlines */
 };
 
 struct fresh_status {
@@ -87,7 +87,7 @@ void fresh_status_ask(struct fresh_status *fresh, struct control_request *reques
     uint64_t probe_us;
 
     if (fresh->count == WAITING_MAX) {
-        fresh->ready(fresh->context, request, clock_now_us());
+        fresh->ready(fresh->context, request, 0);
         return;
     }
     agent_gather(fresh->agent);

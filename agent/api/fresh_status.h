@@ -15,7 +15,7 @@
 
 struct fresh_status;
 
-/* Replies to `request` with the status as it is now. It was asked for at `asked_us`. */
+/* Replies to `request` with the status as it is now. `asked_us`: as for api_status_make. */
 typedef void (*fresh_status_ready)(void *context, struct control_request *request, uint64_t asked_us);
 
 /* NULL: no memory. */

@@ -42,7 +42,8 @@ bool takeover_time_is_being_measured(const struct policy_input *input, const str
 {
     const Mha__DbObservation *db = policy_fresh_db(input, node);
 
-    return open_source(input) && db && db->drain_unmeasured && db->applying && !db->applier_delay_s;
+    return open_source(input) && db && db->drain_unmeasured && db->applying && !db->applier_delay_s &&
+           db->drain_overrun_ms < OVERRUN_MS && !policy_never_promoted(input, node);
 }
 
 /* Of one successor. The primary's troubles come first, because they can cause an overrun. */

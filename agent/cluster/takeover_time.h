@@ -18,7 +18,7 @@ void takeover_time_predict(const struct policy_input *input, const bool *success
  * Its report's transit time is unknown and taken as zero. */
 bool takeover_time_probe_is_older(const struct policy_input *input, const struct policy_node *node,
                                   uint64_t at_us);
-/* Whether this member's next probes should improve its estimate. */
+/* Whether this member's next probes may improve its estimate. */
 bool takeover_time_is_being_measured(const struct policy_input *input, const struct policy_node *node);
 /* The rows of the primary's largest open transaction; 0: none is large, or it is not known. */
 uint64_t takeover_time_source_rows(const struct policy_input *input);

@@ -19,7 +19,7 @@ struct sql_open_rows {
 enum error_code sql_probe_rows(struct adapter *adapter, bool write, const struct semi_sync_status *status,
                                const struct replica_status *replica, struct probe_result *probed,
                                struct error *err);
-/* Updates the latter. After the probe's write: InnoDB keeps its list of transactions for 100 ms after anybody
+/* Updates probed->open_rows and its trouble. After the probe's write: InnoDB keeps its list of transactions for 100 ms after anybody
  * has read it, and an old list would hide a lock that holds that write up. */
 enum error_code sql_probe_open_rows(struct adapter *adapter, struct probe_result *probed, struct error *err);
 

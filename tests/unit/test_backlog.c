@@ -305,16 +305,20 @@ static void test_the_speed_of_the_source_counts(void)
 
 static void test_it_is_unmeasured_until_it_is_within_a_factor_of_two(void)
 {
-    const uint64_t per_s[] = {8000, 50000, 300000};
+    const uint64_t per_s[] = {3000, 8000, 50000, 300000};
 
-    for (unsigned i = 0; i < 3; i++) {
+    for (unsigned i = 0; i < 4; i++) {
         begin_compressed();
-        commit_rows(20 * per_s[i], 15000, 4 * MB);
+        commit_rows(30 * per_s[i], 15000, 8 * MB);
         change_rows(2, 0);
         CU_ASSERT_TRUE(backlog.unmeasured);
-        change_rows(1, per_s[i]);
+        for (uint64_t left_ms = 29750; left_ms > 20000; left_ms -= 250) {
+            probed.rows_changed += per_s[i] / 4;
+            probe();
+            CU_ASSERT(backlog.unmeasured ||
+                      (backlog.drain_ms > left_ms / 2 && backlog.drain_ms < left_ms * 2));
+        }
         CU_ASSERT_FALSE(backlog.unmeasured);
-        CU_ASSERT(backlog.drain_ms > 19000 / 2 && backlog.drain_ms < 19000 * 2);
     }
 }
 
@@ -432,6 +436,8 @@ static void test_rows_that_were_not_reported_are_an_overrun(void)
     commit_rows(ROWS, 50000, ROWS);
     change_rows(4, 50000);
     CU_ASSERT_EQUAL(backlog.overrun_ms, 0);
+    change_rows(3, 50000);
+    CU_ASSERT(backlog.overrun_ms > 1000);
     begin_compressed();
     written += ROWS;
     change_rows(4, 50000);
