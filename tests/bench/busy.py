@@ -136,7 +136,8 @@ def one_round(cluster, load, name):
     with light.LightClient(cluster.client, lambda: light.to_vip(cluster)) as client, LOADS[load](cluster, old):
         if not cluster.has_vip(old):
             raise BedError("the load alone made the primary change\n" + cluster.describe())
-        predicted_ms = (cluster.status(old) or {}).get("takeover_ms")
+        # the status can take a moment, in which the backlog shrinks
+        predicted_ms = (cluster.status(old) or {}).get("takeover_ms") if name == PREDICTED_EVENT else None
         waited_ms = client.wait_through(lambda: event.begin(cluster, old, cluster.other(old)))
     lost = client.lost(cluster.wait_primary(120).server)
     event.end(cluster, old)
@@ -148,8 +149,10 @@ def ratio(found):
 
 
 def words(name, found):
-    text = "waited_ms=%.0f lost=%d predicted_ms=%s" % (found.waited_ms, found.lost, "unknown" if found.predicted_ms is None else found.predicted_ms)
-    return text + (" ratio=%.2f" % ratio(found) if name == PREDICTED_EVENT and found.predicted_ms is not None else "")
+    text = "waited_ms=%.0f lost=%d" % (found.waited_ms, found.lost)
+    if name != PREDICTED_EVENT:
+        return text
+    return text + (" predicted_ms=unknown" if found.predicted_ms is None else " predicted_ms=%d ratio=%.2f" % (found.predicted_ms, ratio(found)))
 
 
 def prediction_cells(rounds):
