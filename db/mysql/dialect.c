@@ -206,8 +206,8 @@ static const struct row rows[] = {
     /* Threads of the applier's that wait for a client's lock: of a whole table or more, or of a row. For rows
        they also wait for one another. In a trigger they have the definer's name. */
     {STATEMENT_APPLIER_HELD, MARIADB,
-     "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE (USER = 'system user' OR COMMAND LIKE "
-     "'Slave%') AND (STATE LIKE "
+     "SELECT COUNT(*) FROM information_schema.PROCESSLIST "
+     "WHERE (USER = 'system user' OR COMMAND LIKE 'Slave%') AND (STATE LIKE "
      "'Waiting for %lock' OR STATE = 'Waiting for table flush' OR (ID IN (SELECT trx_mysql_thread_id FROM "
      "information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT') AND EXISTS (SELECT 1 FROM "
      "information_schema.INNODB_TRX t JOIN information_schema.PROCESSLIST c ON c.ID = t.trx_mysql_thread_id "
