@@ -554,7 +554,7 @@ static void on_request(void *context, struct control_request *request, enum role
         else if (role == ROLE_OBSERVER)
             watch_answer(api->watch, request);
         else if (asked->status->fresh_ms)
-            fresh_status_ask(api->fresh, request, asked->status->fresh_ms * (uint64_t)1000);
+            fresh_status_ask(api->fresh, request, MS_TO_US(asked->status->fresh_ms));
         else
             answer_status(api, request, false, 0);
         break;

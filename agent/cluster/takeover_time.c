@@ -16,14 +16,17 @@ static const struct policy_node *primary_of(const struct policy_input *input)
 /* NULL: no primary is known to be open. */
 static const Mha__DbObservation *open_source(const struct policy_input *input)
 {
-    const Mha__DbObservation *db = primary_of(input) ? policy_fresh_db(input, primary_of(input)) : NULL;
+    const struct policy_node *primary = primary_of(input);
+    const Mha__DbObservation *db = primary ? policy_fresh_db(input, primary) : NULL;
 
     return db && db->open ? db : NULL;
 }
 
 uint64_t takeover_time_source_rows(const struct policy_input *input)
 {
-    return open_source(input) ? open_source(input)->open_rows : 0;
+    const Mha__DbObservation *source = open_source(input);
+
+    return source ? source->open_rows : 0;
 }
 
 bool takeover_time_probe_is_older(const struct policy_input *input, const struct policy_node *node,

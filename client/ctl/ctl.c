@@ -276,11 +276,16 @@ static bool asks_others(const struct ctl *ctl)
     return ctl->endpoints && strcmp(ctl->socket, CONTROL_SOCKET) == 0;
 }
 
+static uint32_t timeout_or(const struct ctl *ctl, uint32_t default_ms)
+{
+    return ctl->timeout_ms ? ctl->timeout_ms : default_ms;
+}
+
 enum ctl_exit ctl_ask_whole(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms,
                             Mha__ControlReply **reply)
 {
     Mha__ControlRequest request = request_with(body);
-    uint32_t timeout_ms = ctl->timeout_ms ? ctl->timeout_ms : default_ms;
+    uint32_t timeout_ms = timeout_or(ctl, default_ms);
     struct error err;
     enum error_code code;
 
@@ -318,7 +323,7 @@ Mha__ControlReply *ctl_try_status(const struct ctl *ctl, const char *cluster)
 {
     Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
     Mha__ControlRequest request = request_with(&status.base);
-    uint32_t timeout_ms = ctl->timeout_ms ? ctl->timeout_ms : CTL_TIMEOUT_MS;
+    uint32_t timeout_ms = timeout_or(ctl, CTL_TIMEOUT_MS);
     Mha__ControlReply *reply = NULL;
 
     status.cluster = (char *)cluster;
@@ -341,7 +346,7 @@ enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, enum ctl_stat
     status.cluster = (char *)cluster;
     status.confirmed = kind == STATUS_CONFIRMED;
     if (kind == STATUS_FRESH) /* the rest is for the answer */
-        status.fresh_ms = (ctl->timeout_ms ? ctl->timeout_ms : CTL_TIMEOUT_MS) / 4 * 3;
+        status.fresh_ms = timeout_or(ctl, CTL_TIMEOUT_MS) / 4 * 3;
     if (cluster[0] && !ctl->endpoints && strcmp(ctl->socket, CONTROL_SOCKET) == 0 &&
         access(SETUP_AGENT_FILE, F_OK) == 0 && arbiter_host_lists(cluster))
         ctl->socket = arbiter_host_socket();

@@ -125,6 +125,11 @@ def test_a_transaction_of_narrow_rows_is_predicted(make_cluster, kind, after_s):
     assert waited_ms > 2500 and predicted_ms / 2 < waited_ms < predicted_ms * 2
 
 
+def make_digits(server, count):
+    """shop.digits, whose join with itself gives many rows."""
+    server.query("CREATE TABLE shop.digits (k INT PRIMARY KEY)", "INSERT INTO shop.digits VALUES " + ", ".join("(%d)" % k for k in range(count)))
+
+
 HASH = "LEFT(SHA2(%s, 256), 32)"
 # the columns of a table of 200,000 rows, what they are filled with, and the transaction
 SHAPES = {
@@ -142,8 +147,8 @@ SHAPES = {
 def test_a_transaction_is_predicted_whatever_its_speed_on_the_primary(make_cluster, kind, shape):
     columns, values, statements = SHAPES[shape]
     cluster, primary = begin(make_cluster, kind)
-    primary.server.query("CREATE TABLE shop.shaped (k INT PRIMARY KEY, %s)" % columns, "CREATE TABLE shop.digits (k INT PRIMARY KEY)",
-                         "INSERT INTO shop.digits VALUES " + ", ".join("(%d)" % k for k in range(500)),
+    make_digits(primary.server, 500)
+    primary.server.query("CREATE TABLE shop.shaped (k INT PRIMARY KEY, %s)" % columns,
                          "INSERT INTO shop.shaped SELECT 500 * a.k + b.k, %s FROM shop.digits a, shop.digits b WHERE a.k < 400" % values,
                          timeout_s=120)
     settle(cluster.other(primary).server, primary.server, 120)
@@ -168,8 +173,8 @@ def test_the_primary_is_asked_for_its_transactions_only_while_one_is_large(make_
         time.sleep(1)
         return asked() == before
     server.query("SET GLOBAL log_output = 'TABLE'", "SET GLOBAL general_log = 1",
-                 "CREATE TABLE shop.narrow (k INT PRIMARY KEY)", "CREATE TABLE shop.digits (k INT PRIMARY KEY)",
-                 "INSERT INTO shop.digits VALUES " + ", ".join("(%d)" % k for k in range(600)))
+                 "CREATE TABLE shop.narrow (k INT PRIMARY KEY)")
+    make_digits(server, 600)
     wait_for("the replica has the tables", lambda: replica.has_table("digits"), 20)
     assert is_left_alone() and asked() == 0
     with replica.hold_table("shop.narrow"):
@@ -196,8 +201,8 @@ def test_a_primary_that_cannot_count_rows_says_so(make_cluster, kind):
     def change_privilege(statement):
         server.unlogged(statement + " 'mha4rdb'@'localhost'")
         server.query(*["KILL %d" % session["ID"] for session in server.sessions() if session["USER"] == "mha4rdb"])
-    server.query("CREATE TABLE shop.narrow (k INT PRIMARY KEY)", "CREATE TABLE shop.digits (k INT PRIMARY KEY)",
-                 "INSERT INTO shop.digits VALUES " + ", ".join("(%d)" % k for k in range(300)))
+    server.query("CREATE TABLE shop.narrow (k INT PRIMARY KEY)")
+    make_digits(server, 300)
     change_privilege("REVOKE PROCESS ON *.* FROM")
     server.query("BEGIN", "INSERT INTO shop.narrow SELECT 300 * a.k + b.k FROM shop.digits a, shop.digits b", "DO SLEEP(1)", "COMMIT", timeout_s=60)
     settle(cluster.other(primary).server, server, 60)
