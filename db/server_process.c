@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -259,6 +260,37 @@ bool server_process_has_child(pid_t pid, bool (*matches)(pid_t child, const void
         }
     closedir(all);
     return found;
+}
+
+pid_t server_process_signal_children(pid_t parent, int number)
+{
+    DIR *all = opendir("/proc");
+    const struct dirent *entry;
+    pid_t found = 0;
+
+    if (!all)
+        return 0;
+    while ((entry = readdir(all))) {
+        pid_t pid = atoi(entry->d_name);
+
+        if (pid > 0 && server_process_parent(pid) == parent && kill(pid, number) == 0)
+            found = pid;
+    }
+    closedir(all);
+    return found;
+}
+
+static bool send_signal(const struct server_process *process, int number)
+{
+    return process->pidfd >= 0 && syscall(SYS_pidfd_send_signal, process->pidfd, number, NULL, 0) == 0;
+}
+
+void server_process_kill(const struct server_process *process, bool has_children)
+{
+    /* Stopped, it starts no new child, and frees no pid for another process to take. */
+    if (has_children && send_signal(process, SIGSTOP))
+        server_process_signal_children(process->pid, SIGKILL);
+    send_signal(process, SIGKILL);
 }
 
 void server_process_command(pid_t pid, char *out, size_t size)

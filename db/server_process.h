@@ -53,6 +53,11 @@ pid_t server_process_parent(pid_t pid);
 /* Among the first thousand processes of its owner. PostgreSQL works in its first process's children. */
 bool server_process_has_child(pid_t pid, bool (*matches)(pid_t child, const void *wanted),
                               const void *wanted);
+/* Returns one of those that were signalled; 0: none. */
+pid_t server_process_signal_children(pid_t parent, int number);
+/* SIGKILL, where we may send it; otherwise nothing happens. `has_children`: they get it first, so its end
+ * means theirs. */
+void server_process_kill(const struct server_process *process, bool has_children);
 /* Its arguments, or the title that ps shows: strings one behind the other, then an empty one. Cut to fit. */
 void server_process_command(pid_t pid, char *out, size_t size);
 /* By a signal or a debugger. false with pid 0. */

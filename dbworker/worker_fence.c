@@ -86,14 +86,14 @@ static struct permit_step kill_server(struct worker *worker)
         log_error("the database is being killed now, and the agent will restart it: %s",
                   worker->fence_code == ERR_OK ? "read-only was not confirmed in time"
                                                : worker->fence_error.text);
+        /* Permitted only where the worker and the server share a user; the command is the regular way. This
+         * comes first, as the command may end the first process before its children are found. */
+        server_process_kill(&worker->server, worker->settings.kind->has_children);
         if (worker->kill_pid > 0) {
             kill(-worker->kill_pid, SIGKILL); /* the command of the last try hangs */
         } else {
             run_kill_command(worker);
         }
-        /* Permitted only where the worker and the server share a user; the command is the regular way. */
-        if (worker->server.pidfd >= 0)
-            syscall(SYS_pidfd_send_signal, worker->server.pidfd, SIGKILL, NULL, 0);
         worker_expect_death(worker);
     }
     timer_set(worker->fence_timer, step.at_us);

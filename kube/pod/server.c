@@ -3,7 +3,6 @@
  * is left once the keeper has gone. */
 #include "kube/pod/server.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -60,25 +59,6 @@ void pod_server_login(const char *user, const char *password, struct text *out)
     text_add(out, "[client]\nsocket = " POD_MYSQL_SOCKET "\ndefault-character-set = utf8mb4\n");
     configure_option("user", user, out);
     configure_option("password", password, out);
-}
-
-/* Returns one of them; 0: there is none. */
-static pid_t signal_children(pid_t parent, int number)
-{
-    DIR *processes = opendir("/proc");
-    const struct dirent *entry;
-    pid_t found = 0;
-
-    if (!processes)
-        return 0;
-    while ((entry = readdir(processes))) {
-        pid_t pid = atoi(entry->d_name);
-
-        if (pid > 0 && server_process_parent(pid) == parent && kill(pid, number) == 0)
-            found = pid;
-    }
-    closedir(processes);
-    return found;
 }
 
 /* ---- the keeper ---- */
@@ -143,7 +123,7 @@ static int keep(const struct engine *engine, bool follow, int lock)
     dup2(STDOUT_FILENO, STDERR_FILENO);
     code = run_server(engine, follow, &err);
     /* A backend that outlives its postmaster could still tell a client "committed". */
-    while (signal_children(getpid(), SIGKILL))
+    while (server_process_signal_children(getpid(), SIGKILL))
         for (int flags = 0; waitpid(-1, NULL, flags) > 0;)
             flags = WNOHANG;
     note_write(POD_SERVER_FAILURE, code == ERR_OK ? "" : err.text);
@@ -191,7 +171,7 @@ static enum error_code start(const struct engine *engine, bool follow, int lock,
 /* A MySQL server that shuts down while it is open tells waiting clients "committed". */
 static bool close_mysql(pid_t keeper)
 {
-    pid_t server = signal_children(keeper, 0);
+    pid_t server = server_process_signal_children(keeper, 0);
     char number[16];
 
     snprintf(number, sizeof number, "%d", (int)server);
@@ -209,7 +189,7 @@ static void end(const struct engine *engine, int number, int lock)
     if (number != SIGKILL && engine->id == CATALOGUE_MYSQL && !close_mysql(keeper.pid))
         number = SIGKILL;
     do
-        signal_children(keeper.pid, number);
+        server_process_signal_children(keeper.pid, number);
     while (poll(&(struct pollfd){.fd = keeper.pidfd, .events = POLLIN}, 1,
                 number == SIGKILL ? KILL_AGAIN_MS : STOP_AGAIN_MS) <= 0);
     server_process_detach(&keeper);

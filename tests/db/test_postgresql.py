@@ -122,6 +122,22 @@ def test_a_postmaster_that_stands_still_is_killed_with_all_its_processes(primary
     assert writer.error and len(writer.told) <= told + 1 and primary.server.process.wait(10) == -signal.SIGKILL
 
 
+def test_the_workers_own_signal_reaches_the_sessions_too(make_server, make_worker):
+    """It may come before the kill command, which then finds no postmaster. A session that computes does not notice that it is an orphan."""
+    worker = make_worker(make_server(1), kill="true", replication_user=REPLICATION_USER)
+    worker.open(3)
+    worker.server.query("CREATE TABLE orders (v int PRIMARY KEY)", "app")
+    worker.server.query("CREATE FUNCTION compute() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN "
+                        "WHILE clock_timestamp() < now() + interval '3 s' LOOP END LOOP; RETURN NEW; END $$; "
+                        "CREATE TRIGGER compute BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION compute()")
+    writer = Writer(worker.server, [1])
+    wait_for(lambda: worker.server.value(f"(SELECT state = 'active' FROM pg_stat_activity WHERE pid = {writer.pid})"))
+    worker.server.process.send_signal(signal.SIGSTOP)
+    worker.ask("fence", reason="test")
+    writer.join(10)
+    assert writer.error and not writer.told
+
+
 def test_a_frozen_standby_acknowledges_nothing_though_its_replay_stands_still(pair):
     first, second = pair
     second.server.alter("recovery_min_apply_delay", "1h")
