@@ -26,7 +26,7 @@ class Template(sql_server.Template):
     def initialize(self):
         with open(os.path.join(self.root, "initialize.log"), "ab") as log:
             subprocess.run(as_server_user() + PROGRAM + ["--initialize-insecure", f"--datadir={self.data}", *SMALL, "--loose-skip-plugin-load",
-                                                         "--log-error-verbosity=1"],
+                                                         "--log-error-verbosity=1", f"--tmpdir={self.tmp}"],
                            check=True, stdout=log, stderr=log)
     def finish(self):
         """Each copy is a server of its own."""

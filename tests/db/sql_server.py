@@ -127,8 +127,11 @@ class Server:
         self.template, self.server_id, self.options, self.netns, self.host = template, server_id, list(options), netns, host
         self.port = free_port()
         self.dir = os.path.join(template.root, f"s{server_id}-{self.port}")
-        os.mkdir(self.dir)
-        give(self.dir, SERVER_UID)
+        # its own: a server that starts empties it, and MariaDB crashes if a temporary table goes while it is being opened
+        self.tmp = os.path.join(self.dir, "tmp")
+        for path in (self.dir, self.tmp):
+            os.mkdir(path)
+            give(path, SERVER_UID)
         self.data = data or os.path.join(self.dir, "data")
         if data is None:
             subprocess.run(["cp", "-a", "--sparse=always", template.data, self.data], check=True)
@@ -142,7 +145,7 @@ class Server:
 
     def start(self, *extra):
         command = as_server_user() + self.program() + [
-            f"--datadir={self.data}", f"--tmpdir={self.template.tmp}", f"--socket={self.socket}", f"--port={self.port}",
+            f"--datadir={self.data}", f"--tmpdir={self.tmp}", f"--socket={self.socket}", f"--port={self.port}",
             f"--bind-address={self.host}", f"--server-id={self.server_id or 1}", f"--pid-file={self.dir}/pid", f"--log-bin={self.data}/bin",
             "--performance-schema=OFF", "--skip-name-resolve", *self.OPTIONS, *self.options, *extra]
         if self.netns:
