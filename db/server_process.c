@@ -287,7 +287,7 @@ static bool send_signal(const struct server_process *process, int number)
 
 void server_process_kill(const struct server_process *process, bool has_children)
 {
-    /* Stopped, it starts no new child, and frees no pid for another process to take. */
+    /* Stopped, it takes no new clients, and frees no pid for another process to take. */
     if (has_children && send_signal(process, SIGSTOP))
         server_process_signal_children(process->pid, SIGKILL);
     send_signal(process, SIGKILL);

@@ -123,8 +123,8 @@ def test_a_postmaster_that_stands_still_is_killed_with_all_its_processes(primary
 
 
 def test_the_workers_own_signal_reaches_the_sessions_too(make_server, make_worker):
-    """It may come before the kill command, which then finds no postmaster. A session that computes does not notice that it is an orphan."""
-    worker = make_worker(make_server(1), kill="true", replication_user=REPLICATION_USER)
+    """The kill command here ends the postmaster alone. A session that computes does not notice that it is an orphan."""
+    worker = make_worker(make_server(1), replication_user=REPLICATION_USER)
     worker.open(3)
     worker.server.query("CREATE TABLE orders (v int PRIMARY KEY)", "app")
     worker.server.query("CREATE FUNCTION compute() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN "
