@@ -25,10 +25,11 @@
 #define LEVEL_HISTORY 3u          /* when a change of primary was, who asked for it, how long nobody served */
 #define LEVEL_SETTINGS 4u         /* settings that are changed while the cluster runs (dynamic.h) */
 #define LEVEL_OPERATIONS 5u /* priorities, the reason for maintenance, the virtual IP, restores, Galera */
+#define LEVEL_DOUBT 6u      /* doubts about a copy of the data (doubt.h) */
 
 /* What this program understands. The tests build one from the future. */
 #ifndef LEVEL_NEWEST
-#define LEVEL_NEWEST 5u
+#define LEVEL_NEWEST 6u
 #endif
 
 #define LEVEL_CALM_US 10000000u
