@@ -1,6 +1,6 @@
 # mha4rdb. `make help` lists the targets; CONTRIBUTING.md says more.
 
-VERSION := 0.3.0
+VERSION := 0.4.0
 # Texts for people are cut to fit by design (error.h): no warning for that.
 # release: what is packaged. san: AddressSanitizer and UBSan, what the tests run.
 VARIANT ?= release

@@ -944,12 +944,12 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: operator
-          image: "localhost/mha4rdb:0.3.0"
+          image: "localhost/mha4rdb:0.4.0"
           imagePullPolicy: IfNotPresent
           command: [/mha4rdb/bin/mha4rdb-kube, operator]
           env:
             - name: MHA4RDB_IMAGE
-              value: "localhost/mha4rdb:0.3.0"
+              value: "localhost/mha4rdb:0.4.0"
             - name: MHA4RDB_WATCH_NAMESPACE
               value: ""
           resources:

@@ -33,5 +33,5 @@ make install-guard PG_CONFIGS=%{pg_config} DESTDIR=%{buildroot} PREFIX=/usr
 /usr/share/doc/%{name}
 
 %changelog
-* Sun Dec 27 2026 mha4rdb developers - %{version}-%{release}
+* Wed Dec 30 2026 mha4rdb developers - %{version}-%{release}
 - See docs/upgrades.md in the package mha4rdb.

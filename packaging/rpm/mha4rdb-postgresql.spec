@@ -61,5 +61,5 @@ fi
 /usr/share/polkit-1/rules.d/50-mha4rdb-postgresql.rules
 
 %changelog
-* Sun Dec 27 2026 mha4rdb developers - %{version}-%{release}
+* Wed Dec 30 2026 mha4rdb developers - %{version}-%{release}
 - See docs/upgrades.md in the package mha4rdb.

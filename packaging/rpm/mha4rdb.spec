@@ -1,5 +1,5 @@
 # Built by `make rpm` in the source tree itself (--build-in-place), of the programs that make has built.
-%{!?mha_version: %define mha_version 0.3.0}
+%{!?mha_version: %define mha_version 0.4.0}
 %define debug_package %{nil}
 %define _build_id_links none
 # make install strips and compresses.
@@ -265,5 +265,5 @@ fi
 %{_mandir}/man3/*.3.gz
 
 %changelog
-* Sun Dec 27 2026 mha4rdb developers - %{version}-%{release}
+* Wed Dec 30 2026 mha4rdb developers - %{version}-%{release}
 - See docs/upgrades.md in the package mha4rdb.

@@ -175,7 +175,7 @@ def test_releases_and_today_read_each_others_stores(crowd, release):
         crowd.stop()
         crowd.start(build=build)
         crowd.wait_led(["live"], ["db1"])
-        assert ("too old" in crowd.arbiter("-r").stderr) == bool(build)
+        assert ("too old" in crowd.arbiter("-r").stderr) == (bool(build) and release in ("e9840e4", "3af9eec"))
     assert crowd.disk_kb() < 90
 
 

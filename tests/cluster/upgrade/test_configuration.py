@@ -108,7 +108,48 @@ hooks_socket = "/run/mha4rdb-hooks/hooks.sock";
 hooks_state = "/var/lib/mha4rdb-hooks/state";
 log_level = "[error debug]";
 """}
-FILES_OF = {"e9840e4": FILES, "3af9eec": SECOND}
+# And for 0.3.0. The last two programs also read the agent's file.
+THIRD = {
+    **SECOND,
+    "agent": SECOND["agent"].replace("vip = {", """vip = {
+    additional = ["192.0.2.30", "2001:db8::30"]; readers = ["192.0.2.20"]; reader_lag_most_ms = [1000 3600000];
+    readers_fall_back = [false true]; bgp = [false true]; change_socket = "/run/mha4rdb-vip.sock";""") + "takeover_most_ms = [0 60000];",
+    "gate": SECOND["gate"].replace("listeners = (", 'listeners = ( { listen = ":9200"; route = "/[primary replica]"; },'),
+    "hooks": SECOND["hooks"].replace("hooks = (", 'hooks = ( { on = "before_switchover"; run = "/usr/bin/true"; style = "mha-stop"; },'),
+    "backup": """
+repository = "rclone:s3:bucket";
+identity = "0123456789abcdef0123456789abcdef";
+key_file = "/etc/mha4rdb/backup.key";
+rclone_config = "/etc/mha4rdb/rclone.conf";
+ca_file = "/etc/mha4rdb/gate.crt";
+interval_s = [1 3600];
+copy_at = "0 3 * * [sun 6]";
+keep_days = [1 3660];
+keep_monthly = [0 12];
+verify_days = [0 7];
+verify_dir = "/srv/verify";
+timeout_s = [10 3600];
+state_dir = "/var/lib/mha4rdb/backup";
+clone_dir = "/var/lib/mha4rdb-clone";
+donate = "mha4rdb-rebuild connect /run/mha4rdb-copy.sock";
+server_programs = "/usr/sbin";
+server_user = "root";
+""",
+    "jobs": """
+port = [1 65535];
+listen = "0.0.0.0:7424";
+data_dir = "/var/lib/mha4rdb/jobs";
+max_jobs = [1 3000000];
+max_mb = [1 512];
+script_socket = "/run/mha4rdb-script.sock";
+log_level = "[error debug]";
+beanstalk = { listen = "*:11300"; allow = ["192.0.2.0/24", "2001:db8::/32"]; max_connections = [1 65536];
+              certificate = "/etc/mha4rdb/gate.crt"; key = "/etc/mha4rdb/gate.key"; client_ca = "/etc/mha4rdb/gate.crt"; };
+"""}
+FILES_OF = {"e9840e4": FILES, "3af9eec": SECOND, "b7a7920d": THIRD}
+# Keys that only one kind of server takes, and that no sample sets: (kind, group, key).
+OF_ONE_KIND = {"b7a7920d": [("mysql", "database", "sync_received = false;"), ("mysql", "rebuild", 'binlog_dir = "/var/lib/mysql";'),
+                            ("galera", "database", "several_writers = true;")]}
 
 
 def documented(release):
@@ -169,11 +210,16 @@ def test_every_key_is_read(check, release):
             check(release, program, text)
         if program == "agent":
             text = re.sub(r"(?m)^ +(donate|receive|start_to_follow) = .*\n", "", text)
-            check(release, program, text.replace('"mariadb"', '"mysql"'))
+            texts = {"mysql": text.replace('"mariadb"', '"mysql"')}
+            texts["galera"] = next((sample for _program, sample in samples(release) if 'kind = "galera"' in sample), None)
+            for kind, group, key in OF_ONE_KIND.get(release, []):
+                check(release, program, re.sub(r"(?m)^%s = {" % group, r"\g<0>" + key, texts[kind]))
+            check(release, program, texts["mysql"])
 
 
 @pytest.mark.parametrize("release", EACH_RELEASE)
 def test_every_key_is_tried(release):
     """By the files above, or by a sample where only one kind of server takes it."""
-    tried = "".join([*FILES_OF[release].values(), *(re.sub("#.*", "", text) for _program, text in samples(release))])
+    tried = "".join([*FILES_OF[release].values(), *(key for _kind, _group, key in OF_ONE_KIND.get(release, [])),
+                     *(re.sub("#.*", "", text) for _program, text in samples(release))])
     assert documented(release) - set(re.findall(r"(\w+) =", tried)) == set()

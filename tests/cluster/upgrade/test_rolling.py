@@ -74,8 +74,8 @@ def test_nothing_else_has_to_change(cluster_of, release, kind):
 
 
 @pytest.mark.full
-def test_the_prediction_is_in_doubt_while_the_primary_is_of_the_last_release(cluster_of):
-    cluster = cluster_of(RELEASES[-1])
+def test_the_prediction_is_in_doubt_while_the_primary_is_of_0_2_0(cluster_of):
+    cluster = cluster_of("3af9eec")
     primary = cluster.begin()
     replica = cluster.other(primary)
     replica.host.install(TODAY)
