@@ -11,7 +11,7 @@
 
 #define SECOND_US 1000000u
 #define GONE_S 6 /* the program reports every 5 s */
-#define TEXTS 8
+#define TEXTS 10
 #define TEXT_BYTES 512
 
 struct kept {
@@ -34,7 +34,8 @@ static void keep(struct kept *kept, const Mha__BackupState *given)
     Mha__BackupState *state = &kept->state;
     char **texts[TEXTS] = {&state->repository,    &state->identity,   &state->position,
                            &state->archive_error, &state->copy_error, &state->verify_error,
-                           &state->prune_error,   &state->phase};
+                           &state->prune_error,   &state->phase,      &state->gap,
+                           &state->uncovered};
 
     *state = *given;
     state->base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&mha__backup_state__descriptor);
