@@ -73,31 +73,65 @@ static const struct policy_node *awaited_node(const struct policy_input *input)
     return NULL;
 }
 
-/* Why none is chosen: what only each node has. */
-static void explain_divergence(const struct policy_input *input, struct policy_output *output)
+#define CHOOSE "mhactl init --primary NODE --discard-others"
+
+/* `node` lacks something of `other`. It either accepts writes, or has something that the other lacks. */
+static void explain_pair(const struct policy_input *input, struct policy_output *output,
+                         const struct policy_node *node, const struct policy_node *other)
 {
+    const Mha__DbObservation *db = ready_db(input, node), *theirs = ready_db(input, other);
+    struct position_missing missing, back;
+    bool mutual = !contains(theirs, db, &back);
+
+    contains(db, theirs, &missing);
+    if (cannot_be_compared(db) || cannot_be_compared(theirs))
+        policy_set_reason(output,
+                          "first start refused: the data on %s cannot be compared (no GTIDs). Data "
+                          "without GTIDs is not saved from the servers that you do not choose: dump them "
+                          "first, then run: " CHOOSE,
+                          cannot_be_compared(db) ? node->name : other->name);
+    else if (policy_is_other_history(db, theirs))
+        policy_set_reason(output,
+                          "first start refused: the data on %s and %s cannot be compared (%s). Dump what you "
+                          "need from the servers that you do not choose, then run: " CHOOSE,
+                          node->name, other->name,
+                          input->settings.kind->begins_as_copy ? "neither is a copy of the other"
+                                                               : "GTIDs were reset by hand");
+    else if (mutual)
+        policy_set_reason(output,
+                          "first start refused: only %s has %.44s, only %s has %.44s; choose with " CHOOSE,
+                          node->name, back.ranges, other->name, missing.ranges);
+    else if (theirs->receiving) /* its report may just be the newer one */
+        policy_set_reason(output,
+                          "first start: waiting until %s, which accepts writes, is seen to have %.44s of %s; "
+                          "if that lasts, choose with " CHOOSE,
+                          node->name, missing.ranges, other->name);
+    else
+        policy_set_reason(
+            output, "first start refused: %s accepts writes, but only %s has %.44s; choose with " CHOOSE,
+            node->name, other->name, missing.ranges);
+}
+
+/* Why none is chosen. `open`: the only one that could be; NULL: any. One that is merely behind is no reason. */
+static void explain_divergence(const struct policy_input *input, struct policy_output *output,
+                               const struct policy_node *open)
+{
+    struct position_missing missing;
+
+    if (open) {
+        explain_pair(input, output, open, not_contained(input, open, &missing));
+        return;
+    }
     for (unsigned i = 0; i < input->node_count; i++) {
-        const struct policy_node *node = &input->nodes[i], *other;
-        const Mha__DbObservation *db = node->arbiter || node->learner ? NULL : ready_db(input, node), *theirs;
-        struct position_missing missing, back;
-        if (!db || db->empty || !(other = not_contained(input, node, &missing)))
-            continue;
-        theirs = ready_db(input, other);
-        if (cannot_be_compared(db) || cannot_be_compared(theirs)) {
-            policy_set_reason(output,
-                              "first start refused: the data on %s cannot be compared (no GTIDs). Data "
-                              "without GTIDs is not saved from the servers that you do not choose: dump them "
-                              "first, then run: mhactl init --primary NODE --discard-others",
-                              cannot_be_compared(db) ? node->name : other->name);
+        for (unsigned j = i + 1; j < input->node_count; j++) {
+            const struct policy_node *node = &input->nodes[i], *other = &input->nodes[j];
+            if (node->arbiter || node->learner || other->arbiter || other->learner ||
+                contains(ready_db(input, node), ready_db(input, other), &missing) ||
+                contains(ready_db(input, other), ready_db(input, node), &missing))
+                continue;
+            explain_pair(input, output, node, other);
             return;
         }
-        contains(theirs, db, &back);
-        policy_set_reason(
-            output,
-            "first start refused: only %s has %.44s, only %s has %.44s; choose with mhactl init "
-            "--primary NODE --discard-others",
-            node->name, back.ranges, other->name, missing.ranges);
-        return;
     }
 }
 
@@ -146,7 +180,7 @@ static const struct policy_node *choose(const struct policy_input *input, struct
             chosen = node; /* of several that hold the same, rather this one */
     }
     if (!chosen)
-        explain_divergence(input, output);
+        explain_divergence(input, output, open);
     return chosen;
 }
 
@@ -237,13 +271,14 @@ bool policy_request_init(const struct policy_input *input, uint64_t node, bool d
     }
     if (!discard_others && (other = not_contained(input, chosen, &missing)) != NULL) {
         bool copies = input->settings.kind->begins_as_copy;
+        bool unnumbered = !copies && cannot_be_compared(ready_db(input, other));
         snprintf(error, size,
                  "%s has data that %s lacks: %s; add --discard-others if that may be discarded (%s before "
                  "its server is rebuilt)",
                  other->name, chosen->name,
                  missing.ranges[0] ? missing.ranges
-                 : copies          ? "data of its own"
-                                   : "data without GTIDs",
+                 : unnumbered      ? "data without GTIDs"
+                                   : "data of its own",
                  copies ? "dump what you need of it"
                         : "only the part in its binary log is saved: dump the rest");
         return false;

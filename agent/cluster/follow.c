@@ -146,6 +146,15 @@ static bool receiver_has_failed(const Mha__DbObservation *db)
             db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS || policy_cannot_go_on(db));
 }
 
+/* Somebody has switched its acknowledgements off, say: it could never join the sync set. */
+static bool is_mute(const struct policy_input *input)
+{
+    const Mha__DbObservation *db = input->db;
+
+    return db->receiving && db->applying && !db->acknowledging && !db->standing_by &&
+           !input->settings.durability_available;
+}
+
 /* The pause before the next try, which grows with each. */
 static bool is_due_again(struct policy_tracker *tracker, const struct policy_input *input,
                          struct policy_output *output)
@@ -167,12 +176,14 @@ static void wait_longer(struct policy_tracker *tracker, const struct policy_inpu
     tracker->follow_again_us = input->now_us + tracker->follow_pause_us;
 }
 
-/* Whether it is to be told to follow once more: at growing intervals, until it receives and applies. So is
- * one whose applier stopped on a passing error: told to follow the same source, it starts only the applier,
- * and loses nothing. */
+/* Whether it is to be told to follow once more: at growing intervals, until it receives as it was told and
+ * applies. So is one whose applier stopped on a passing error: told to follow the same source, it starts only
+ * the applier, and loses nothing. */
 static bool follows_again(struct policy_tracker *tracker, const struct policy_input *input,
                           struct policy_output *output)
 {
+    if (is_mute(input))
+        return is_due_again(tracker, input, output);
     if (input->db->receiving && !input->db->applier_may_go_on && !policy_cannot_go_on(input->db))
         tracker->follow_again_us = tracker->follow_pause_us = 0;
     if (!receiver_has_failed(input->db) && !input->db->applier_may_go_on)
@@ -214,6 +225,20 @@ static void order_follow(const struct policy_input *input, struct policy_output 
         !input->raft->current || cluster_sync_find(&input->state->sync, input->self->id) != NULL;
 }
 
+/* Trying again seldom helps. Positions need not show why: on MariaDB the tail of a server that is the primary
+ * once more has lower numbers than what it writes now. */
+static void name_rebuild(const struct policy_input *input, struct policy_output *output,
+                         const struct policy_node *primary)
+{
+    if (policy_cannot_go_on(input->db) && !input->settings.rejoin_auto &&
+        !input->settings.kind->words.rebuild_by_hand &&
+        !cluster_exclusion_find(input->state, input->self->id))
+        policy_set_reason(output,
+                          "the log of %s does not continue from its position; if that lasts, run: mhactl "
+                          "rebuild --node %s",
+                          primary->name, input->self->name);
+}
+
 /* It follows the primary of this term, and only how is to be changed, or its receiver has failed: in both
  * ways it keeps what it has. */
 static void change_over(struct policy_tracker *tracker, const struct policy_input *input,
@@ -224,6 +249,7 @@ static void change_over(struct policy_tracker *tracker, const struct policy_inpu
     bool standing_by = stands_by(input, theirs);
     bool again = follows_again(tracker, input, output);
 
+    name_rebuild(input, output, primary);
     /* One that is not connected tells only by which account it is to be: the server itself retries a lost
      * connection. */
     if (!again && (!policy_distinguishes_nodes(input, theirs) ||
@@ -232,8 +258,10 @@ static void change_over(struct policy_tracker *tracker, const struct policy_inpu
     order_follow(input, output, primary, standing_by);
     if (again) {
         was_told_again(tracker, input, output);
-        policy_set_reason(output, "restarting replication from %s: the %s had stopped", primary->name,
-                          db->applier_may_go_on ? "applier" : "receiver");
+        policy_set_reason(output, "restarting replication from %s: %s", primary->name,
+                          is_mute(input)          ? "it sent no acknowledgements"
+                          : db->applier_may_go_on ? "the applier had stopped"
+                                                  : "the receiver had stopped");
         return;
     }
     policy_set_reason(output, "%s",

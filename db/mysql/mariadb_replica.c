@@ -316,6 +316,7 @@ static enum error_code receives_well(struct adapter *adapter, struct session *se
 {
     char user[DB_TEXT_BYTES];
     struct semi_sync_status semi_sync;
+    uint64_t enabled;
     enum error_code code;
 
     *out = false;
@@ -325,7 +326,10 @@ static enum error_code receives_well(struct adapter *adapter, struct session *se
         return ERR_OK;
     /* The receiver asks for acknowledgements only when it starts. */
     code = sql_semi_sync_status(adapter->sql->status, session, &semi_sync, err);
-    *out = code == ERR_OK && semi_sync.replica_on == !standing_by;
+    if (code == ERR_OK)
+        code = session_ask_number(session, STATEMENT_VARIABLE_ASK, ARGUMENTS("rpl_semi_sync_slave_enabled"),
+                                  &enabled, err);
+    *out = code == ERR_OK && semi_sync.replica_on == !standing_by && enabled == !standing_by;
     return code;
 }
 

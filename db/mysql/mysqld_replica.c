@@ -117,15 +117,18 @@ static enum error_code receives_well(struct session *session, const struct repli
                                      const struct target *target, bool *out, struct error *err)
 {
     struct semi_sync_status semi_sync;
-    uint64_t synced;
+    uint64_t synced, enabled;
     enum error_code code = sql_semi_sync_status(&mysqld_status_names, session, &semi_sync, err);
 
+    if (code == ERR_OK)
+        code = session_ask_number(session, STATEMENT_VARIABLE_ASK, ARGUMENTS("rpl_semi_sync_replica_enabled"),
+                                  &enabled, err);
     if (code == ERR_OK)
         code = session_ask_number(session, STATEMENT_SYNC_RECEIVED_ASK, NO_ARGUMENTS, &synced, err);
     *out = code == ERR_OK && status->receiving && ip_host_equal(status->host, target->host) &&
            status->port == target->port && strcmp(status->user, target->user) == 0 &&
            status->tls == target->tls && semi_sync.replica_on == !target->standing_by &&
-           ((synced == 1) != target->unsynced || target->standing_by);
+           enabled == !target->standing_by && ((synced == 1) != target->unsynced || target->standing_by);
     return code;
 }
 

@@ -135,6 +135,22 @@ bool cluster_check_redundancy(struct cluster *cluster, char *missing, size_t mis
     return true;
 }
 
+/* Two servers have data of which the same position means different things. */
+static bool histories_differ(const struct cluster *cluster)
+{
+    const struct server *first = NULL;
+
+    for (unsigned i = 0; i < cluster->data_count; i++) {
+        const struct server *server = cluster->hosts[i].server;
+        if (server->log.count == 0)
+            continue;
+        if (first && first->numbers_since_us != server->numbers_since_us)
+            return true;
+        first = server;
+    }
+    return false;
+}
+
 /* NULL: somebody must serve; otherwise why the rules forbid it. */
 static const char *forbidden(const struct cluster *cluster)
 {
@@ -146,6 +162,8 @@ static const char *forbidden(const struct cluster *cluster)
         data += is_there(cluster, i);
     if (!has_quorum(cluster))
         return "there is no quorum";
+    if (state->primary.node == 0 && histories_differ(cluster))
+        return "an operator must choose the first primary";
     if (state->primary.node == 0)
         return data < cluster->data_count ? "a first start needs all servers" : NULL;
     if (state->restore.id && member_is_there(cluster, state->restore.node))

@@ -130,6 +130,7 @@ static enum worker_outcome follow(struct cluster *cluster, unsigned host)
     case 1:
         if (server->configured && server->source == worker->running.source && server->connection.up &&
             server->applier_on && server->standing_by == worker->running.standing_by &&
+            server->acknowledging != worker->running.standing_by &&
             server->unsynced == worker->running.unsynced)
             return OUTCOME_DONE;
         server_set_rule(cluster, host, 0);

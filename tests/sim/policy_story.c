@@ -430,8 +430,10 @@ static bool do_replicates_anew(struct policy_story *story, unsigned count, char 
 {
     unsigned host;
 
-    if (count != 2 || !policy_story_host(story, words[1], &host))
+    if (count > 3 || !policy_story_host(story, words[1], &host))
         return false;
+    if (count == 3 && strcmp(words[2], "mute") == 0)
+        story->cluster->hosts[host].server->acknowledging = false;
     server_restart_replication(story->cluster, host);
     return true;
 }

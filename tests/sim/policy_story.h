@@ -32,7 +32,7 @@
  *   promotes-itself A 5           PostgreSQL ends its recovery so many transactions early, on a new timeline
  *   rule-removed A                by hand: its commits wait for nobody
  *   reset A                       its binary log and GTIDs, by hand
- *   replicates-anew A             STOP SLAVE; START SLAVE by hand
+ *   replicates-anew A [mute]      STOP SLAVE; START SLAVE by hand; mute: with its acknowledgements switched off
  *   replicates-no-more A          STOP SLAVE by hand
  *   reconnects A                  its receiver does, and its source does not notice that the connection broke
  *   checkpointer A busy 3s        PostgreSQL's: it reads no new settings for so long

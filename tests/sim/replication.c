@@ -401,8 +401,7 @@ static void dial(struct cluster *cluster, unsigned host, const void *data)
     }
     if (source->log_lost || !find_start(server, source)) {
         server->receiver_on = false;
-        server->receiver_failed = true;
-        server->not_in_log = source->log_lost;
+        server->receiver_failed = server->not_in_log = true;
         thread_ended(cluster, server);
         cluster_trace(cluster, host, "receiver: its newest is not in the log of %s",
                       cluster_host_name(cluster, server->source));

@@ -81,9 +81,28 @@ static void test_unclear(void)
     has(B, "0-2-3");
     expect_first(A);
     is_open(B); /* it serves, and lacks what A has */
-    expect_nobody("refused");
+    expect_nobody("refused: b accepts writes, but only a has 0-1-4 to 0-1-7");
+    w.db[A].receiving = true;
+    expect_nobody("waiting until b, which accepts writes, is seen to have 0-1-4 to 0-1-7 of a");
     is_open(A);
     expect_nobody("both a and b accept writes");
+}
+
+static void test_the_reason_names_who_differ(void)
+{
+    before_the_first_start(3);
+    has(A, "0-1-5"); /* merely behind */
+    has(B, "0-1-7,0-2-8");
+    has(C, "0-1-7,0-3-8");
+    expect_nobody("only b has 0-2-8 to 0-2-8, only c has 0-3-8");
+    has(C, "0-1-7,0-2-8");
+    w.db[C].numbers_since_us = 1;
+    expect_nobody("the data on a and c cannot be compared (GTIDs were reset by hand)");
+
+    before_the_first_start(2);
+    has(B, "0-2-9");
+    is_open(A); /* and empty */
+    expect_nobody("a accepts writes, but only b has 0-2-1 to 0-2-9");
 }
 
 /* A pair that serves is taken over without an outage: the writable one leads first, and stays open. */
@@ -249,6 +268,7 @@ int main(void)
     static const struct policy_test tests[] = {
         {"by itself, where it is clear", test_by_itself},
         {"unclear: nobody", test_unclear},
+        {"the reason names who differ", test_the_reason_names_who_differ},
         {"a pair that serves goes on", test_a_pair_that_serves},
         {"once there is a primary, all others without data are closed", test_others_are_closed_then},
         {"an operator chooses", test_an_operator_chooses},
