@@ -15,9 +15,9 @@ SIM_RELEASE = $(MAKE) --no-print-directory VARIANT=release
 
 sim: ## simulated clusters under random faults, and the stories (SIM_SEEDS=4000)
 	@$(SIM_RELEASE) stories
-	@$(SIM_RELEASE) sim-random SEEDS=$(SIM_SEEDS)
+	@$(SIM_RELEASE) sim-random SEEDS=$(SIM_SEEDS) FIRST=$(or $(FIRST),1)
 
-soak: ## the same faults for any number of seeds (SEEDS=20000 FIRST=1 JOBS=2)
+soak: ## the same faults for a new range of seeds each time (SEEDS=20000 JOBS=2; FIRST= repeats one)
 	@$(SIM_RELEASE) sim-random SEEDS=$(or $(SEEDS),20000)
 
 stories: $(SIM_STORIES) ## the simulated stories of this VARIANT
@@ -35,7 +35,7 @@ unit-slow: $(SLOW_TESTS)
 	@SEEDS=10 $(BUILD)/tests/sim/test_galera_random
 
 sim-random: $(SIM_RANDOM)
-	@$(SIM_PYTHON) tests/sim/run.py --build $(BUILD) --seeds $(SEEDS) --first $(or $(FIRST),1) --jobs $(or $(JOBS),2)
+	@$(SIM_PYTHON) tests/sim/run.py --build $(BUILD) --seeds $(SEEDS) $(if $(FIRST),--first $(FIRST)) --jobs $(or $(JOBS),2)
 
 again: ## one seed again, with its trace (SEED=7 SIM=cluster, galera or raft, KEEP=1,4,7-9 PAUSES=4)
 	@$(SIM_RELEASE) sim-again

@@ -4,10 +4,10 @@ cluster (test_policy_random), in as many processes as there are cores. A tenth a
 Some more of both have several addresses and reader addresses.
 
     make sim                          what `make check-full` runs
-    make soak SEEDS=20000 [FIRST=1] [JOBS=2]
+    make soak SEEDS=20000 [JOBS=2]    a new range each time, which it prints; FIRST=N repeats one
 
 Prints what took effect (the programs' counts, tests/sim/counts.h), every violation with the command that replays it, and ends
-with one line, `sim: seeds=N hours=H violations=V topologies=...`. The exit status is 1 after a violation, a crash or a hang, or if
+with one line, `sim: first=F seeds=N hours=H violations=V topologies=...`. The exit status is 1 after a violation, a crash or a hang, or if
 a kind of fault never took effect in a run of enough seeds."""
 
 import argparse
@@ -15,6 +15,7 @@ import collections
 import math
 import os
 import queue
+import random
 import re
 import resource
 import signal
@@ -29,6 +30,8 @@ PROGRAMS = {"raft": ("tests/sim/test_raft_random", 50, 1), "cluster": ("tests/si
             "cluster+vips": ("tests/sim/test_policy_random", 10, 10), "galera+vips": ("tests/sim/test_galera_random", 10, 100),
             "cluster+nosync": ("tests/sim/test_policy_random", 10, 20)}
 FIRST_SEEDS = {"": 0, "vips": 1000000, "nosync": 7000000}  # as in cluster_chaos.h
+PLAIN_SEEDS = FIRST_SEEDS["vips"]  # a range that ends below this gives each program its own kind of cluster
+USUAL_SEEDS = 20000  # those below have been run often
 ENOUGH_SEEDS = 1000  # with fewer a kind may be missing by chance
 HANG_S = 600
 SHOWN_MOST = 20
@@ -144,14 +147,25 @@ def hours(totals):
     return sum(counts.get("simulated_us", 0) for counts in totals.counts.values()) / 3.6e9
 
 
+def new_first(seeds):
+    return random.randint(USUAL_SEEDS, PLAIN_SEEDS - seeds) if USUAL_SEEDS + seeds <= PLAIN_SEEDS else 1
+
+
 def main():
     parser = argparse.ArgumentParser(description="Simulated clusters under random faults.")
     parser.add_argument("--build", default="build/release")
     parser.add_argument("--seeds", type=int, default=2000)
-    parser.add_argument("--first", type=int, default=1)
+    parser.add_argument("--first", type=int, help="default: drawn anew")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--program", choices=PROGRAMS, help="only this one")
     options = parser.parse_args()
+
+    if options.first is None:
+        options.first = new_first(options.seeds)
+    last = options.first + options.seeds - 1
+    print(f"sim: seeds {options.first} to {last} (again: make soak FIRST={options.first} SEEDS={options.seeds})", flush=True)
+    if last >= PLAIN_SEEDS:
+        print(f"sim: a range that goes beyond {PLAIN_SEEDS - 1} leaves out some kinds of cluster", flush=True)
 
     programs = [options.program] if options.program else list(PROGRAMS)
     ends = {program: options.first + math.ceil(options.seeds / PROGRAMS[program][2]) for program in programs}
@@ -196,7 +210,7 @@ def main():
     simulated_h = hours(totals)
     runs = sum(counts.get("seeds", 0) for counts in totals.counts.values())
     print(f"{runs} runs in {took_s:.0f} s; {simulated_h / (cpu_s / 60) if cpu_s else 0:.0f} simulated hours per core and minute")
-    print(f"sim: seeds={seeds} hours={simulated_h:.1f} violations={totals.violations} "
+    print(f"sim: first={options.first} seeds={seeds} hours={simulated_h:.1f} violations={totals.violations} "
           f"topologies={','.join(topologies(totals)) or 'none'}", flush=True)
     return 1 if totals.problems or totals.violations or seeds < options.seeds else 0
 
