@@ -1,6 +1,6 @@
 # Figures: see tests/bench/bench.py. For a quiet machine.
 
-.PHONY: bench
+.PHONY: bench kills
 
 $(BUILD)/tests/bench/commits: tests/bench/commits.c tests/cluster/drivers/sql.h
 	@mkdir -p $(@D)
@@ -60,3 +60,7 @@ bench: test-deps $(if $(filter-out log arbiter kubernetes jobs peers,$(BENCH_PAR
 	@$(MAKE) --no-print-directory VARIANT=release $(BENCH_NEEDS)
 	@exec $(AS_ROOT) $(PYTHON) tests/bench/bench.py --rounds $(or $(ROUNDS),10) $(if $(SERVERS),--servers $(SERVERS)) \
 		$(if $(PROFILES),--profiles $(PROFILES)) $(if $(EVENTS),--events $(EVENTS)) $(if $(DRIVERS),--drivers $(DRIVERS)) $(if $(PARTS),--parts $(PARTS)) $(if $(LOADS),--loads $(LOADS))
+
+kills: test-deps $(if $(shell command -v sysbench),,/usr/bin/sysbench) ## kill a busy MariaDB primary again and again, and check all indexes after each rejoin (ROUNDS=200)
+	@$(MAKE) --no-print-directory VARIANT=release programs bed
+	@exec $(AS_ROOT) $(PYTHON) tests/bench/kills.py --rounds $(or $(ROUNDS),200)

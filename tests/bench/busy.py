@@ -6,6 +6,9 @@ that has applied everything, and its event comes after LOAD_S of one of the load
 oltp   16 sessions of sysbench's oltp_write_only, or of pgbench, write through the virtual IP as fast as they can.
 batch  One session updates all rows of a table, again and again. The event follows the last commit.
 amid   The same, but the event comes at a random moment, and the session does not stop for it.
+
+In the end every server checks its tables and indexes. Killed data directories are not copied here, which would delay the restart and show in
+the figures; kills.py does that.
 """
 
 import collections
@@ -50,9 +53,9 @@ class Sysbench:
     UPDATE = "UPDATE %s.sbtest1 SET k = k + 1" % SCHEMA
 
     @staticmethod
-    def command(cluster):
+    def command(cluster, tables=4):
         return ["sysbench", "oltp_write_only", "--mysql-host=" + cluster.vip, "--mysql-user=" + APP_USER, "--mysql-db=" + SCHEMA,
-                "--mysql-password=" + cluster.app_password, "--tables=4", "--table-size=200000"]
+                "--mysql-password=" + cluster.app_password, "--tables=%d" % tables, "--table-size=200000"]
 
 
 class Pgbench:
@@ -70,10 +73,10 @@ def program_for(cluster):
     return Pgbench if cluster.kind == "postgresql" else Sysbench
 
 
-def fill(cluster):
+def fill(cluster, **size):
     program = program_for(cluster)
     cluster.wait_primary().server.query(program.GRANT)
-    result = cluster.client.run_command(*program.command(cluster), *program.FILL)
+    result = cluster.client.run_command(*program.command(cluster, **size), *program.FILL)
     if result.returncode != 0:
         raise BedError("the tables cannot be filled: " + result.stdout + result.stderr)
 
@@ -180,15 +183,23 @@ class Bench:
             cluster = Cluster(run, kind=kind, server_class=SERVERS[server], server_extra=SIZES[kind])
             cluster.begin(writer=False)
             fill(cluster)
-            for load, name in cases:
-                rounds = self.found[server, load, name] = []
-                for number in range(1, self.count + 1):
-                    rounds.append(one_round(cluster, load, name))
-                    print("bench: busy server=%s load=%s event=%s round=%d %s" % (server, load, name, number, words(name, rounds[-1])), flush=True)
-                self.note(server, ["%s, %s: %d acknowledged rows are lost" % (load, name, found.lost) for found in rounds if found.lost])
+            try:
+                for load, name in cases:
+                    self.measure_case(cluster, server, load, name)
+                wait_caught_up(cluster)
+            except (BedError, *ERRORS):
+                self.note(server, cluster.damage())  # a corrupt index stops an applier
+                raise
             cluster.end_writing()
             sights = cluster.sights()
-            self.note(server, sights.two_addresses()[:5] + sights.two_writers()[:5])
+            self.note(server, sights.two_addresses()[:5] + sights.two_writers()[:5] + cluster.damage())
+
+    def measure_case(self, cluster, server, load, name):
+        rounds = self.found[server, load, name] = []
+        for number in range(1, self.count + 1):
+            rounds.append(one_round(cluster, load, name))
+            print("bench: busy server=%s load=%s event=%s round=%d %s" % (server, load, name, number, words(name, rounds[-1])), flush=True)
+        self.note(server, ["%s, %s: %d acknowledged rows are lost" % (load, name, found.lost) for found in rounds if found.lost])
 
     def note(self, server, problems):
         for problem in problems:

@@ -9,7 +9,7 @@ import pymysql
 
 from . import binlog
 from . import host as hosts
-from .server import AGENT_PASSWORD, AGENT_USER, APP_USER, REPLICATION_PASSWORD, SCHEMA, SERVICE, Server, as_user, insist, sample
+from .server import AGENT_PASSWORD, AGENT_USER, APP_USER, CHECK_S, REPLICATION_PASSWORD, SCHEMA, SERVICE, Server, as_user, insist, sample
 
 REPLICATION_USER = "mha4rdb_%n"  # %n: the node's name
 
@@ -166,6 +166,15 @@ class BinlogServer(Server):
         """Of all who replicate; at the primary."""
         for name in [s.host.name for s in servers] + ["standby"]:
             self.query("ALTER USER '%s'@'%s%%' REQUIRE SSL" % (self.replication_user(name), self.run.network.prefix))
+
+    def damage(self):
+        """What the server says of those InnoDB tables that it does not call OK. Of sound ones MariaDB may warn too, also without any kill:
+        after UPDATEs of an indexed column it finds index entries without a row, which are marked as deleted (info_bits=32)."""
+        tables = self.query("SELECT table_schema AS s, table_name AS t FROM information_schema.tables WHERE engine = 'InnoDB'", timeout_s=60)
+        names = ", ".join("`%s`.`%s`" % (row["s"].replace("`", "``"), row["t"].replace("`", "``")) for row in tables)
+        said = self.query("CHECK TABLE %s EXTENDED" % names, timeout_s=CHECK_S)
+        verdicts = {row["Table"]: row["Msg_text"] for row in said}  # each table's last
+        return ["%s: %s" % (row["Table"], row["Msg_text"]) for row in said if verdicts[row["Table"]] != "OK"]
 
     # -- as a primary --
 

@@ -397,6 +397,21 @@ class Cluster:
                 reports.append("%s:\n%s" % (path, f.read()[:4000]))
         return reports
 
+    def damage(self):
+        """Corrupt tables and indexes, by each server's own check; one that cannot be checked counts too. If there are any, the run's
+        directory is kept."""
+        primary, found = self.primary(), []
+        for node in sorted(self.data, key=lambda n: n is not primary):
+            try:
+                texts = node.server.damage()
+            except (BedError, *ERRORS) as e:
+                texts = ["its tables cannot be checked: %s" % e]
+            found += ["%s: %s" % (node.name, text) for text in texts[:10]]
+            if texts:
+                self.run.keep = True
+                found.append("%s: kept: %s" % (node.name, ", ".join([node.server.datadir] + node.server.killed_copies())))
+        return found
+
     def end_writing(self):
         """Stops the writer, lets what it was told be noted, and gives the servers the time to agree."""
         if self.client.running("writer"):

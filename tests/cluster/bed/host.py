@@ -274,6 +274,16 @@ class Host:
         with open(path, "w") as f:
             f.write("\n".join(command + list(args)) + "\n")
 
+    def wrap_service(self, name, command):
+        """From its next start on `command` runs first, as root, with the service's own command as further arguments."""
+        path = os.path.join(self.dir, "services", name)
+        with open(path) as f:
+            lines = f.read().splitlines()
+        first = int(lines[0].startswith("#group"))
+        with open(path + ".new", "w") as f:
+            f.write("\n".join(lines[:first] + command + lines[first:]) + "\n")
+        os.rename(path + ".new", path)
+
     def start(self, name, mode=None):
         self.ask("start %s %s" % (name, mode or ""))
 

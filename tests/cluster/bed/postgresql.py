@@ -20,7 +20,7 @@ import psycopg2
 import psycopg2.extensions
 
 from . import host as hosts
-from .server import AGENT_PASSWORD, AGENT_USER, APP_USER, REPLICATION_PASSWORD, SCHEMA, SERVICE, Server, sample
+from .server import AGENT_PASSWORD, AGENT_USER, APP_USER, CHECK_S, REPLICATION_PASSWORD, SCHEMA, SERVICE, Server, sample
 from .wire import POSTGRESQL_PORT
 
 SUPERUSER = "postgres"
@@ -409,6 +409,15 @@ max_connections = 400
             hosts.wait_for("they agree", lambda: not differences(), 3, 0.2)
             return []
         return differences()
+
+    def damage(self):
+        """What amcheck finds wrong with the tables and their indexes. Ask the primary first: a standby gets the extension from it."""
+        if not self.standby():
+            self.query("SET synchronous_commit = local", "CREATE EXTENSION IF NOT EXISTS amcheck", timeout_s=60)
+        hosts.wait_for("%s has amcheck" % self.host.name, lambda: self.query("SELECT 1 FROM pg_extension WHERE extname = 'amcheck'"), 60)
+        done = subprocess.run([tool("pg_amcheck"), "--heapallindexed", "-h", self.sockets, "-p", str(self.PORT), "-U", SUPERUSER, "postgres"],
+                              text=True, capture_output=True, timeout=CHECK_S)
+        return [" ".join((done.stdout + done.stderr).split())[:1000]] if done.returncode != 0 else []
 
     # -- as a primary --
 

@@ -4,6 +4,7 @@ Nothing here knows mha4rdb: servers are asked as their administrator through the
 """
 
 import fcntl
+import glob
 import hashlib
 import os
 import shutil
@@ -19,6 +20,7 @@ REPLICATION_PASSWORD = "replication-password"
 APP_USER = "app"
 SCHEMA = "shop"
 SERVICE = "database"
+CHECK_S = 900  # for a check of all tables
 ERRORS = (pymysql.err.MySQLError, psycopg2.Error, OSError)
 
 SAMPLES = os.path.join(hosts.REPOSITORY, "packaging", "samples")
@@ -51,7 +53,7 @@ class Server:
 
     A kind gives: KIND, PORT, SAMPLE and ACCOUNTS (its sample files), CONFIGURATION (what comes behind the sample), OWN_FILES (see files),
     TABLES (the application's), set_up(), program(), version(), statements(nodes), build(run, path, tmpdir, nodes), connect(), query(),
-    position(), same_as(), writable(), replica(), quarrels(), and what is done by hand."""
+    position(), same_as(), writable(), replica(), quarrels(), damage(), and what is done by hand."""
 
     NAME = None  # for people
     COUNTER = None  # the type of a column that numbers its rows
@@ -166,6 +168,16 @@ class Server:
         for mode in self.MODES:
             path = os.path.join(self.host.dir, "services", SERVICE + mode)
             os.rename(path + ".kept", path)
+
+    def keep_killed(self, most):
+        """From now on a start after a kill first copies the data directory, and is later by that much. The newest `most` copies stay."""
+        script = self.run.copy(os.path.join(os.path.dirname(os.path.abspath(__file__)), "keep-killed"))
+        for mode in self.MODES:
+            self.host.wrap_service(SERVICE + mode, ["/bin/sh", script, self.datadir, self.host.directory("killed", 0), str(most)])
+
+    def killed_copies(self):
+        """Their paths, oldest first."""
+        return sorted(glob.glob(os.path.join(self.host.dir, "killed", "*")))
 
     def answers(self):
         try:
