@@ -97,6 +97,16 @@ static void on_report_timer(evutil_socket_t fd, short what, void *context)
 
 /* ---- a step ---- */
 
+static void read_evidence(struct agent *agent)
+{
+    char text[EVIDENCE_TEXT_BYTES];
+
+    snprintf(agent->evidence_path, sizeof agent->evidence_path, "%s/" EVIDENCE_FILE,
+             agent->settings->data_dir);
+    note_read(agent->evidence_path, text, sizeof text);
+    evidence_read(text, &agent->step.evidence);
+}
+
 static void name_former_members(struct agent *agent)
 {
     struct cluster_command command;
@@ -243,6 +253,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
     snprintf(agent->promotion_path, sizeof agent->promotion_path, "%s/" VERIFY_FILE, settings->data_dir);
     note_read(agent->promotion_path, text, sizeof text);
     verify_read(text, &agent->step.promotion);
+    read_evidence(agent);
     cluster_state_init(&agent->state);
     if (settings->trace.path[0] && (code = open_trace(agent, err)) != ERR_OK)
         return code;

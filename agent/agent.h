@@ -55,6 +55,8 @@ struct agent {
     char received_path[GROUP_PATH_BYTES + 32];
     char unsynced_path[GROUP_PATH_BYTES + 32];
     char promotion_path[GROUP_PATH_BYTES + 32];
+    char evidence_path[GROUP_PATH_BYTES + 32];
+    bool evidence_unwritable; /* that was logged */
 
     struct net *net;
     struct raft_group *group;

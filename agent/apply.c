@@ -144,6 +144,15 @@ static void log_command(const struct agent *agent, const struct cluster_command 
     case COMMAND_GALERA:
         log_galera(agent);
         break;
+    case COMMAND_DOUBT:
+        log_warning("the data on %s is in doubt: %s", name_of(agent, command->doubt.node),
+                    command->doubt.reason);
+        break;
+    case COMMAND_TRUST:
+        if (command->by[0])
+            log_notice("the data on %s is no longer in doubt: %s vouches for it",
+                       name_of(agent, command->node), command->by);
+        break;
     case COMMAND_FORMER:
     case COMMAND_WRITTEN:
         break;

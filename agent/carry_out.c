@@ -3,11 +3,14 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/agent.h"
+#include "agent/cluster/doubt.h"
 #include "agent/rebuild/restore_files.h"
 #include "agent/rebuild/set_aside.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/note.h"
 
 #define WAITING_PREFIX 48
@@ -206,6 +209,7 @@ static bool start_rebuild(struct agent *agent, const struct step_action *action)
                                   .discard = action->discard,
                                   .unsaved = output->rebuild_unsaved,
                                   .abandoned = output->rebuild_abandoned,
+                                  .whole = policy_doubt(&agent->step.input, agent->step.input.self) != NULL,
                                   .reason = output->waiting_for};
     struct error err;
 
@@ -242,6 +246,25 @@ static bool note_promotion(const struct agent *agent)
                 "nothing since its promotion",
                 agent->promotion_path, strerror(errno));
     return false;
+}
+
+static bool note_evidence(struct agent *agent)
+{
+    const char *path = agent->evidence_path;
+    char text[EVIDENCE_TEXT_BYTES];
+    bool written;
+
+    evidence_write(&agent->step.evidence, text);
+    if (text[0])
+        written = note_write_public(path, text);
+    else
+        written = unlink(path) == 0 ? io_sync_folder_of(path) : errno == ENOENT;
+    if (!written && !agent->evidence_unwritable)
+        log_warning("cannot update %s: %s; if the agent restarts now, it may forget a doubt about the data",
+                    path, strerror(errno));
+    agent->evidence_unwritable = !written;
+    agent->report_due = true;
+    return written;
 }
 
 static bool propose(struct agent *agent, const struct cluster_command *command)
@@ -311,6 +334,8 @@ static bool carry_out(struct agent *agent, const struct step_action *action)
         return true;
     case STEP_NOTE_PROMOTION:
         return note_promotion(agent);
+    case STEP_NOTE_EVIDENCE:
+        return note_evidence(agent);
     case STEP_PROPOSE:
         return propose(agent, action->command);
     case STEP_END_LEASE:

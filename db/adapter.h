@@ -161,6 +161,7 @@ struct probe_result {
     bool applier_may_go_on; /* it stopped over what may be over by now (sql_replica.c) */
     bool offline;           /* it refuses ordinary clients */
     bool filtered;          /* it drops a part of what it receives, and acknowledges it anyway */
+    char doubt[192];        /* see DbObservation */
     bool received_is_durable;
     bool foreign; /* no epoch record; or, by worker_records.c, only another cluster's */
     char record_author[DB_AUTHOR_BYTES]; /* of the newest record (db_record_author); "": not known */

@@ -69,6 +69,7 @@
     FINDING(ACCESS_RULES_DIFFER, "access-rules-differ", NULL) \
     FINDING(ACCESS_RULES_UNREADABLE, "access-rules-unreadable", NULL) \
     FINDING(NUMBERS_RESET, "numbers-reset", "GTIDs") \
+    FINDING(DATA_IN_DOUBT, "data-in-doubt", "data") \
     /* a server's settings */ \
     FINDING(SETTING, "setting", NULL) \
     FINDING(NET_TIMEOUT, "net-timeout", NULL) \
@@ -105,6 +106,7 @@
     FINDING(BINARY_REPLACED, "binary-replaced", "restart") \
     /* what is in a server */ \
     FINDING(RECORD_MISSING, "record-missing", "mha4rdb.epoch") \
+    FINDING(PAGES_DAMAGED, "pages-damaged", "checksums") \
     FINDING(SUBSCRIPTION_COMMITS, "subscription-commits", "subscriptions") \
     FINDING(SLOTS_FULL, "slots-full", "max_replication_slots") \
     FINDING(EVENT_WRITES, "event-writes", "event_scheduler") \

@@ -13,27 +13,17 @@ static const char *const verbs[] = {
 };
 
 static const struct field fields[] = {
-    FIELD(struct rebuild_line, donor, TEXT),
-    FIELD(struct rebuild_line, host, TEXT),
-    FIELD(struct rebuild_line, port, UNSIGNED),
-    FIELD(struct rebuild_line, known, TEXT),
-    FIELD(struct rebuild_line, rate_mb, UNSIGNED),
-    FIELD(struct rebuild_line, discard, BOOL),
-    FIELD(struct rebuild_line, unsaved, BOOL),
-    FIELD(struct rebuild_line, abandoned, BOOL),
-    FIELD(struct rebuild_line, reason, TEXT),
-    FIELD(struct rebuild_line, primary_host, TEXT),
-    FIELD(struct rebuild_line, primary_port, UNSIGNED),
-    FIELD(struct rebuild_line, address, TEXT),
-    FIELD(struct rebuild_line, token, TEXT),
-    FIELD(struct rebuild_line, why, TEXT),
-    FIELD(struct rebuild_line, name, TEXT),
-    FIELD(struct rebuild_line, path, TEXT),
-    FIELD(struct rebuild_line, done_bytes, U64),
-    FIELD(struct rebuild_line, total_bytes, U64),
-    FIELD(struct rebuild_line, transactions, U64),
-    FIELD(struct rebuild_line, mark, U64),
-    FIELD_END,
+    FIELD(struct rebuild_line, donor, TEXT),        FIELD(struct rebuild_line, host, TEXT),
+    FIELD(struct rebuild_line, port, UNSIGNED),     FIELD(struct rebuild_line, known, TEXT),
+    FIELD(struct rebuild_line, rate_mb, UNSIGNED),  FIELD(struct rebuild_line, discard, BOOL),
+    FIELD(struct rebuild_line, unsaved, BOOL),      FIELD(struct rebuild_line, abandoned, BOOL),
+    FIELD(struct rebuild_line, whole, BOOL),        FIELD(struct rebuild_line, reason, TEXT),
+    FIELD(struct rebuild_line, primary_host, TEXT), FIELD(struct rebuild_line, primary_port, UNSIGNED),
+    FIELD(struct rebuild_line, address, TEXT),      FIELD(struct rebuild_line, token, TEXT),
+    FIELD(struct rebuild_line, why, TEXT),          FIELD(struct rebuild_line, name, TEXT),
+    FIELD(struct rebuild_line, path, TEXT),         FIELD(struct rebuild_line, done_bytes, U64),
+    FIELD(struct rebuild_line, total_bytes, U64),   FIELD(struct rebuild_line, transactions, U64),
+    FIELD(struct rebuild_line, mark, U64),          FIELD_END,
 };
 
 void rebuild_line_read(struct rebuild_line *line, struct words *words, const char *text)

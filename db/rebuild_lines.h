@@ -56,6 +56,7 @@ struct rebuild_line {
     bool discard;   /* what stands in no log, too */
     bool unsaved;   /* rebuild_order.unsaved */
     bool abandoned; /* rebuild_order.abandoned */
+    bool whole;     /* rebuild_order.whole */
     uint64_t done_bytes, total_bytes, transactions;
     uint64_t mark; /* restore_socket.h */
 };

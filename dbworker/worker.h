@@ -495,6 +495,8 @@ bool worker_fence_start(struct worker *worker);
 void worker_judge(struct worker *worker);
 /* `id` of the request that is answered at the end, in place of one before it; 0: none. */
 void worker_fence(struct worker *worker, const char *reason, uint64_t id);
+/* A fence that begins with SIGKILL. */
+void worker_kill(struct worker *worker, const char *reason);
 /* Its process has ended, or nothing listens and none is known. */
 void worker_server_gone(struct worker *worker);
 /* It was stopped, and serves nobody any more: it counts as gone, and is killed unless it ends soon. */

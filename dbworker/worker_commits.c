@@ -77,9 +77,9 @@ void worker_report_commits(const struct worker *worker, Mha__DbObservation *out)
     const struct commit_watch *commits = &worker->commits;
     uint64_t now_us = clock_now_us();
 
+    out->unacknowledged_us = worker->unacked_commit_us;
     if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed || worker->probed.read_only)
         return;
-    out->unacknowledged_us = worker->unacked_commit_us;
     if (commits->waits_since_us && !worker->view_is_old && now_us > commits->waits_since_us)
         out->acknowledgement_wait_ms = (now_us - commits->waits_since_us) / 1000;
     out->commit_us = commits->commit_us;

@@ -236,7 +236,7 @@ static void fence_ended(struct worker *worker, const char *how)
         worker->probe_again = true;
 }
 
-static void begin_fence(struct worker *worker, const struct permit_step *step)
+static void begin_fence(struct worker *worker, const struct permit_step *step, bool gently)
 {
     snprintf(worker->fence_reason, sizeof worker->fence_reason, "%s", step->reason);
     log_notice("the database is fenced: %s", worker->fence_reason);
@@ -248,11 +248,14 @@ static void begin_fence(struct worker *worker, const struct permit_step *step)
         worker_server_gone(worker);
         return;
     }
+    if (!gently)
+        worker->fence_code = error_set(&worker->fence_error, ERR_REFUSED, "%s", step->reason);
     /* A shutdown begins with a write to the pid file, which would block where no signal can end it. */
-    if (worker->settings.kind->closes_by_stopping && worker->unanswered_us &&
-        worker->stands_still == STANDSTILL_DISK) {
+    else if (worker->settings.kind->closes_by_stopping && worker->unanswered_us &&
+             worker->stands_still == STANDSTILL_DISK)
         worker->fence_code =
             error_set(&worker->fence_error, ERR_IO, "it cannot shut down while its disk is stalled");
+    if (worker->fence_code != ERR_OK) {
         kill_server(worker);
         return;
     }
@@ -271,7 +274,7 @@ static void carry_out(struct worker *worker, const struct permit_step *step)
         timer_set(worker->lease_timer, step->at_us);
         break;
     case PERMIT_FENCES:
-        begin_fence(worker, step);
+        begin_fence(worker, step, true);
         break;
     case PERMIT_IS_FENCED:
         fence_ended(worker, "the server's process is gone");
@@ -313,6 +316,15 @@ void worker_fence(struct worker *worker, const char *reason, uint64_t id)
     }
     step = permit_fence(&worker->permit, &seen, clock_now_us(), reason && reason[0] ? reason : "on request");
     carry_out(worker, &step);
+}
+
+void worker_kill(struct worker *worker, const char *reason)
+{
+    struct permit_facts seen = worker_seen(worker);
+    struct permit_step step = permit_fence(&worker->permit, &seen, clock_now_us(), reason);
+
+    if (step.action == PERMIT_FENCES)
+        begin_fence(worker, &step, false);
 }
 
 /* An opening that an earlier worker made, or that goes on under another epoch. */

@@ -29,7 +29,7 @@
 
 #define UNACKED_COMMITS                                                                                     \
     "clients saw commits succeed that no replica had acknowledged (Rpl_semi_sync_master_no_tx has grown); " \
-    "do not KILL a waiting commit, as that has this effect"
+    "a KILL has that effect unless the guard is loaded; see `mhactl check`"
 
 static uint64_t timeout_us(const struct worker *worker)
 {
@@ -431,8 +431,8 @@ bool worker_see_intruder(struct worker *worker, const struct earlier_probe *befo
 }
 
 /* Tried on MariaDB 10.11: commits that came together wait in the session of the first of them. KILL of that
- * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Nothing in the
- * server prevents it; so it is said. */
+ * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Only the guard
+ * prevents it. Each further one could be lost too, and a gentle fence would take its time. */
 void worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before)
 {
     const struct probe_result *probed = &worker->probed;
@@ -444,6 +444,7 @@ void worker_see_unacked_commits(struct worker *worker, const struct earlier_prob
     log_error("%llu commits: %s", (unsigned long long)(probed->unacked_commits - before->unacked_commits),
               UNACKED_COMMITS);
     worker->unacked_commit_us = clock_now_us();
+    worker_kill(worker, "it reports commits as done that no replica has acknowledged");
 }
 
 /* ---- start, end of a server ---- */
@@ -453,7 +454,7 @@ void worker_forget_health(struct worker *worker)
     trouble_forget(&worker->trouble);
     worker->login.refused_in_a_row = 0;
     worker->login.text[0] = '\0';
-    worker->hung_us = worker->diagnosed_us = worker->intruded_us = worker->unacked_commit_us = 0;
+    worker->hung_us = worker->diagnosed_us = worker->intruded_us = 0;
     worker->ack_resent = false;
     worker->log_answer = LOG_HOLDS_ALL;
     worker->writes_refused_in_a_row = 0;

@@ -20,6 +20,9 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     out->standing_by = probed->standing_by;
     out->offline = probed->offline;
     out->filtered = probed->filtered;
+    out->holds_unsent = worker->log_answer == LOG_IS_OFF;
+    out->doubt =
+        out->holds_unsent ? (char *)"it accepted writes while its binary log was off" : probed->doubt;
     out->applier_may_go_on = probed->applier_may_go_on;
     out->received_is_durable = probed->received_is_durable;
     out->foreign = probed->foreign;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/mode.h"
 #include "agent/cluster/priority.h"
 #include "agent/cluster/restore.h"
@@ -284,6 +285,12 @@ void api_accept(struct agent *agent, const Mha__ControlRequest *asked, char *err
                                           .priority = asked->priority->value};
         sound = policy_request_priority(&agent->step.input, request.name, request.priority, &command, error,
                                         size);
+        break;
+    case MHA__CONTROL_REQUEST__BODY_TRUST:
+        if (!accept_to(agent, asked->trust->node, &to, error, size))
+            break;
+        request = (struct policy_request){.kind = POLICY_REQUEST_TRUST, .node = to};
+        sound = policy_request_trust(&agent->step.input, to, &command, error, size);
         break;
     case MHA__CONTROL_REQUEST__BODY_MAINTENANCE:
         if (!accept_to(agent, asked->maintenance->node, &to, error, size))

@@ -148,6 +148,9 @@ void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size)
                                           : "",
                  asked->restore->node, asked->restore->target);
         break;
+    case MHA__CONTROL_REQUEST__BODY_TRUST:
+        snprintf(text, size, "the end of the doubt about %s", asked->trust->node);
+        break;
     case MHA__CONTROL_REQUEST__BODY_PRIORITY:
         snprintf(text, size, "priority %u for %s", asked->priority->value, asked->priority->node);
         break;

@@ -14,6 +14,7 @@
 #include "agent/api/reach.h"
 #include "agent/api/rebuild_check.h"
 #include "agent/api/server_places.h"
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/vip.h"
 #include "agent/vip/place.h"
 #include "common/base/clock.h"
@@ -292,6 +293,16 @@ static void judge_gtid_reset(struct local_check *check)
                      "GTIDs name different transactions, so this node can neither replicate nor take over");
 }
 
+/* The status has it at once, so the regular check leaves it out. */
+static void explain_doubt(struct local_check *check)
+{
+    const struct policy_input *input = &check->agent->step.input;
+    struct doubt_words words;
+
+    if (input->self && !check->switchover && policy_describe_doubt(input, input->self, &words))
+        findings_add(&check->findings, "", true, FINDING_DATA_IN_DOUBT, words.remedy, "%s", words.problem);
+}
+
 /* Chosen on purpose, so the regular check, which raises alerts, leaves it out. */
 static void explain_unsynced(struct local_check *check)
 {
@@ -457,6 +468,7 @@ bool local_check_step(struct local_check *check)
         address_check_bgp(agent, &check->findings);
     judge_gtid_reset(check);
     explain_unsynced(check);
+    explain_doubt(check);
     report_services(&check->services);
     hooks_check(agent->config_path, &check->findings);
     if (!check->switchover)

@@ -35,6 +35,8 @@ void outcome_begin(const struct agent *agent, const Mha__ControlRequest *asked, 
         snprintf(out->priority.name, sizeof out->priority.name, "%s", asked->priority->node);
         out->priority.value = asked->priority->value;
     }
+    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_TRUST)
+        out->node = id_of(agent, asked->trust->node);
     if (asked->body_case == MHA__CONTROL_REQUEST__BODY_REBUILD) {
         out->node = id_of(agent, asked->rebuild->node);
         out->cancels = asked->rebuild->action == MHA__REBUILD_ACTION__REBUILD_CANCEL;
@@ -204,6 +206,10 @@ bool outcome_seen(const struct agent *agent, struct outcome *outcome, char *erro
         return priority_seen(agent, &outcome->priority, message, message_size);
     case MHA__CONTROL_REQUEST__BODY_MAINTENANCE:
         return maintenance_seen(agent, outcome, message, message_size);
+    case MHA__CONTROL_REQUEST__BODY_TRUST:
+        snprintf(message, message_size, "the data on %s is not in doubt now",
+                 agent_node_name(agent, outcome->node));
+        return !doubt_record_find(&agent->state.doubts, outcome->node);
     case MHA__CONTROL_REQUEST__BODY_CONFIG:
         return config_watch_done(agent, &outcome->config, message, message_size);
     case MHA__CONTROL_REQUEST__BODY_MEMBER:

@@ -18,7 +18,7 @@ struct outcome {
     struct member_watch member;
     struct cluster_priority priority;
     struct config_watch config;
-    uint64_t node; /* rebuild, maintenance: whose */
+    uint64_t node; /* rebuild, maintenance, trust: whose */
     bool cancels;  /* it */
 };
 

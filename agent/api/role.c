@@ -42,6 +42,7 @@ enum role role_needed(const Mha__ControlRequest *asked)
     case MHA__CONTROL_REQUEST__BODY_MAINTENANCE:
         return ROLE_OPERATOR;
     case MHA__CONTROL_REQUEST__BODY_FAILOVER:
+    case MHA__CONTROL_REQUEST__BODY_TRUST:
     case MHA__CONTROL_REQUEST__BODY_MEMBER:
     case MHA__CONTROL_REQUEST__BODY_CONFIG:
     case MHA__CONTROL_REQUEST__BODY_INIT:

@@ -5,9 +5,11 @@
 #include "agent/api/config.h"
 #include "agent/api/jobs.h"
 #include "agent/api/lasting.h"
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/mode.h"
 #include "agent/cluster/vip.h"
 #include "common/group/facts.h"
+#include "db/finding.h"
 
 /* Asked seldom: some file systems take their time over that, and heartbeats wait. */
 #define DISK_PROBE_US 60000000u
@@ -25,6 +27,8 @@ struct status_storage {
     Mha__Verdict verdict_message;
     Mha__Finding *findings[LASTING_MAX]; /* those of one node stand together */
     Mha__BackupState backups[POLICY_NODES_MAX];
+    struct doubt_words doubt_words[POLICY_NODES_MAX];
+    Mha__Finding doubts[POLICY_NODES_MAX];
     char settled[VERIFY_POSITION_BYTES];
 };
 
@@ -84,6 +88,23 @@ static void fill_verdict(const struct agent *agent, uint64_t asked_us, struct st
                 storage->findings[used++] = agent->findings.items[k];
                 node->n_findings++;
             }
+    }
+}
+
+static void fill_doubts(const struct policy_input *input, struct status_storage *storage)
+{
+    for (unsigned i = 0; i < input->node_count; i++) {
+        Mha__Finding *doubt = &storage->doubts[i];
+        if (!policy_describe_doubt(input, &input->nodes[i], &storage->doubt_words[i]))
+            continue;
+        mha__finding__init(doubt);
+        doubt->name = (char *)finding_name(FINDING_DATA_IN_DOUBT);
+        doubt->subject = (char *)finding_subject(FINDING_DATA_IN_DOUBT);
+        doubt->node = (char *)input->nodes[i].name;
+        doubt->problem = storage->doubt_words[i].problem;
+        doubt->remedy = storage->doubt_words[i].remedy;
+        doubt->fatal = true;
+        storage->nodes[i].doubt = doubt;
     }
 }
 
@@ -168,6 +189,7 @@ Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
     }
     storage->reply.has_quorum = reachable > voters / 2;
     fill_verdict(agent, asked_us, storage);
+    fill_doubts(input, storage);
     fill_members(agent, storage);
     fill_backups(agent, storage);
     fill_host(agent, &storage->reply);

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 
 void policy_track_marks(struct policy_marks *marks, const struct policy_input *input)
@@ -98,7 +99,10 @@ bool policy_lags_little(const struct policy_input *input, const struct policy_no
 bool policy_others_have_all(const struct policy_input *input, uint64_t node)
 {
     const struct cluster_state *state = input->state;
+    const struct policy_node *found = policy_find_node(input, node);
 
+    if (found && policy_may_hold_only_copy(input, found))
+        return false;
     for (unsigned i = state->history_count; i-- > 0 && !policy_may_lose(input);) {
         const struct cluster_change *change = &state->history[i];
         if (change->kind == MHA__CHANGE_KIND__CHANGE_FORCED ||

@@ -1,6 +1,7 @@
 /* breach.c - the primary was seen open under a weaker commit rule than the committed one: somebody ran ALTER
  * SYSTEM RESET ALL, say, or switched semi-synchronous replication off. Or it was seen to
- * answer a commit without an acknowledgement, as MariaDB does after a KILL.
+ * answer a commit without an acknowledgement, as MariaDB without its guard does after a KILL; the dbworker
+ * has killed it for that. If another node is promoted all the same, evidence.c finds out what is lost.
  *
  * Putting the rule back is not enough. What was acknowledged meanwhile may be only on the primary, so no
  * member may be promoted on the strength of its membership. k goes down to 0, which leaves only the primary
@@ -35,9 +36,9 @@ void policy_track_breach(struct policy_tracker *tracker, const struct policy_inp
 
     if (input->state->sync.acks == 0) {
         tracker->breached = false;
-    } else if (input->state->primary.opened && db && db->open &&
-               (is_weaker(input) || (db->unacknowledged_us > tracker->unacknowledged_us &&
-                                     db->unacknowledged_us > input->raft->leader_since_us))) {
+    } else if (input->state->primary.opened && db &&
+               ((db->open && is_weaker(input)) || (db->unacknowledged_us > tracker->unacknowledged_us &&
+                                                   db->unacknowledged_us > input->raft->leader_since_us))) {
         tracker->breached = true;
         tracker->unacknowledged_us = db->unacknowledged_us;
     }

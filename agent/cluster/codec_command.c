@@ -31,6 +31,8 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     Mha__RestoreCommand restore = MHA__RESTORE_COMMAND__INIT;
     Mha__RestoreStopCommand restore_stop = MHA__RESTORE_STOP_COMMAND__INIT;
     Mha__RestoreEndCommand restore_end = MHA__RESTORE_END_COMMAND__INIT;
+    Mha__Doubt doubt;
+    Mha__TrustCommand trust = MHA__TRUST_COMMAND__INIT;
     struct settings_message settings_storage;
     struct galera_record_message galera;
     uint32_t unset[DYNAMIC_COUNT];
@@ -172,6 +174,15 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         break;
     case COMMAND_GALERA:
         message_set_body(&message.base, &galera_record_to_message(&command->galera, &galera)->base);
+        break;
+    case COMMAND_DOUBT:
+        doubt_to_message(&command->doubt, &doubt);
+        message_set_body(&message.base, &doubt.base);
+        break;
+    case COMMAND_TRUST:
+        trust.node = command->node;
+        trust.by = by;
+        message_set_body(&message.base, &trust.base);
         break;
     case COMMAND_LEVEL:
         raise.level = command->level;
@@ -333,6 +344,13 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
     case MHA__COMMAND__BODY_GALERA:
         out->kind = COMMAND_GALERA;
         return galera_record_from_message(message->galera, &out->galera);
+    case MHA__COMMAND__BODY_DOUBT:
+        out->kind = COMMAND_DOUBT;
+        return doubt_from_message(message->doubt, &out->doubt);
+    case MHA__COMMAND__BODY_TRUST:
+        out->kind = COMMAND_TRUST;
+        out->node = message->trust->node;
+        return codec_copy_text(out->by, sizeof out->by, message->trust->by);
     case MHA__COMMAND__BODY_LEVEL:
         out->kind = COMMAND_LEVEL;
         out->level = message->level->level;

@@ -21,6 +21,8 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     Mha__Aside *exclusion_pointers[CLUSTER_EXCLUSIONS_MAX];
     Mha__Priority priorities[CLUSTER_PRIORITIES_MAX];
     Mha__Priority *priority_pointers[CLUSTER_PRIORITIES_MAX];
+    Mha__Doubt doubts[DOUBTS_MAX];
+    Mha__Doubt *doubt_pointers[DOUBTS_MAX];
     Mha__Change changes[CLUSTER_HISTORY_MAX];
     Mha__Change *change_pointers[CLUSTER_HISTORY_MAX];
     Mha__Phases phases[CLUSTER_HISTORY_MAX];
@@ -95,6 +97,12 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
         priorities[i].value = state->priorities[i].value;
         priority_pointers[i] = &priorities[i];
     }
+    message.n_doubts = state->doubts.count;
+    message.doubts = doubt_pointers;
+    for (unsigned i = 0; i < state->doubts.count; i++) {
+        doubt_to_message(&state->doubts.list[i], &doubts[i]);
+        doubt_pointers[i] = &doubts[i];
+    }
     message.n_history = state->history_count;
     message.history = change_pointers;
     for (unsigned i = 0; i < state->history_count; i++) {
@@ -113,6 +121,7 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
         changes[i].at_us = change->at_us;
         changes[i].by = (char *)change->by;
         changes[i].outage_us = change->outage_us;
+        changes[i].may_have_lost = (char *)change->may_have_lost;
         codec_phases_to_message(&change->phases, &phases[i]);
         changes[i].phases = &phases[i];
         change_pointers[i] = &changes[i];
@@ -142,6 +151,7 @@ static bool change_from_message(const Mha__Change *from, struct cluster_change *
         !codec_copy_text(out->position, sizeof out->position, from->position) ||
         !codec_copy_text(out->from_name, sizeof out->from_name, from->from_name) ||
         !codec_copy_text(out->to_name, sizeof out->to_name, from->to_name) ||
+        !codec_copy_text(out->may_have_lost, sizeof out->may_have_lost, from->may_have_lost) ||
         !codec_copy_text(out->by, sizeof out->by, from->by))
         return false;
     out->at_us = from->at_us;
@@ -250,7 +260,7 @@ bool cluster_state_from_message(const Mha__ClusterState *message, struct cluster
 
     cluster_state_init(&out);
     if (message->format != STATE_FORMAT || message->level > LEVEL_NEWEST || !codec_known(message) ||
-        message->n_history > CLUSTER_HISTORY_MAX || message->next_id == 0 ||
+        message->n_history > CLUSTER_HISTORY_MAX || message->n_doubts > DOUBTS_MAX || message->next_id == 0 ||
         !codec_copy_text(out.last_request_outcome, sizeof out.last_request_outcome,
                          message->last_request_outcome))
         return false;
@@ -266,6 +276,9 @@ bool cluster_state_from_message(const Mha__ClusterState *message, struct cluster
         if (!change_from_message(message->history[i], &out.history[i]))
             return false;
     out.history_count = (unsigned)message->n_history;
+    for (size_t i = 0; i < message->n_doubts; i++)
+        if (!doubt_from_message(message->doubts[i], &out.doubts.list[out.doubts.count++]))
+            return false;
     if (message->level)
         out.level = message->level;
     out.restored_id = message->restored_id;

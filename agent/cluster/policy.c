@@ -1,6 +1,7 @@
 /* policy.c - the decision: leader or not, and when to campaign. */
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/restore.h"
 #include "agent/cluster/vip.h"
@@ -63,6 +64,7 @@ void policy_decide(struct policy_tracker *tracker, const struct policy_input *in
     }
     policy_lead(tracker, input, output);
     policy_watch_restore(tracker, input, output);
+    policy_record_doubts(input, output);
     policy_raise_level(tracker, input, output);
     policy_keep_vip(input, output);
 }

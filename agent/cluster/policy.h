@@ -26,6 +26,7 @@
  *   breach.c         the leader: the server was seen under a weaker rule
  *   stuck_commits.c  the leader: commits wait, and no remedy has helped
  *   verify.c         servers that lack what a promotion counted on, or have left the cluster's history
+ *   doubt.c          nodes whose data may differ from what was acknowledged
  *   requests.c       the leader: switchover, pause, forced failover, settings, who may leave the group
  *   rebuild.c        rebuilding databases and draining nodes
  *   restore.c        a backup takes the place of the cluster's data

@@ -1,6 +1,7 @@
 /* predicates.c - what is: questions to an input, which every part of the policy answers alike. */
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 
 /* Recovery of a server that was started may take its time. */
@@ -175,7 +176,7 @@ const Mha__DbObservation *policy_eligible_replica(const struct policy_input *inp
         !db->applying || db->filtered || policy_disk_trouble(db) || !(db->acknowledging || db->standing_by) ||
         db->source_epoch != input->state->primary.epoch || db->incarnation == 0 ||
         policy_gtid_resets_differ(input, db) || policy_has_skipped(input, db) ||
-        policy_restore_obstacle(input, node))
+        policy_restore_obstacle(input, node) || policy_doubt(input, node))
         return NULL;
     return db;
 }

@@ -23,6 +23,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 
 /* In probe_timeouts: paths to a disk array are changed, and virtual machines moved, in less. */
@@ -239,6 +240,8 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
         return true;
     if (policy_is_suspect(input, node, seen, sizeof seen))
         return refuse_suspect(input, node, why, why_size, seen);
+    if (policy_doubt_forbids(input, node, why, why_size))
+        return false;
     if (input->settings.kind->begins_as_copy &&
         (db->empty || (node->id != state->primary.node && policy_gtid_resets_differ(input, db))) &&
         state->primary.opened)
@@ -479,7 +482,7 @@ void policy_sync_after_promotion(const struct policy_input *input, struct sync_s
         const struct policy_node *node = policy_find_node(input, member->node);
         const Mha__DbObservation *db = policy_frozen_db(input, node);
         if (!db || node->self || policy_is_leaving(node) || policy_is_too_old(node) ||
-            !counts_as(member, db) || is_suspect(input, node) ||
+            !counts_as(member, db) || is_suspect(input, node) || policy_doubt(input, node) ||
             (!db->drained && !db->applying) || /* told to follow it may drop what it cannot apply */
             policy_is_other_history(db, input->db) || !policy_holds(input->db->received, db->executed) ||
             !policy_holds(input->db->received, db->received))

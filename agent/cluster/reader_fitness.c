@@ -5,6 +5,7 @@
  * While no primary serves, nothing gets older. */
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/readers.h"
@@ -33,6 +34,8 @@ static const char *obstacle_of(const struct policy_input *input)
         return "it is being rebuilt";
     if (policy_restore_obstacle(input, input->self))
         return policy_restore_obstacle(input, input->self);
+    if (!is_primary(input) && policy_doubt(input, input->self))
+        return DOUBT_HEALTH;
     if (!db || db->state == MHA__DB_STATE__DB_UNKNOWN)
         return NULL;
     if (policy_dead(db) || db->shuts_down)

@@ -18,6 +18,7 @@
  * and never for less than the copy took, until one has helped. */
 #include <stdio.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 
 #define AGAIN_MIN_US 10000000u
@@ -118,16 +119,18 @@ static bool follows_primary(const struct policy_input *input, const struct polic
            db->receiving && db->applying && db->source_epoch == input->state->primary.epoch &&
            !policy_has_trouble(db) && db->lag_ms <= DONOR_LAG_MS && !policy_other_history(input, db) &&
            !policy_gtid_resets_differ(input, db) && !policy_has_skipped(input, db) &&
-           !cluster_exclusion_find(input->state, node->id) && !policy_restore_obstacle(input, node);
+           !cluster_exclusion_find(input->state, node->id) && !policy_restore_obstacle(input, node) &&
+           !policy_doubt(input, node);
 }
 
 /* The copy would lack the same row, and its position need not show that. */
-static bool donor_has_skipped(const struct policy_input *input)
+static bool donor_may_lack_rows(const struct policy_input *input)
 {
     const Mha__RebuildState *rebuild = input->self->report ? input->self->report->rebuild : NULL;
     const struct policy_node *donor = rebuild ? policy_find_named(input, rebuild->donor) : NULL;
 
-    return donor && policy_has_skipped(input, policy_fresh_db(input, donor));
+    return donor && (policy_has_skipped(input, policy_fresh_db(input, donor)) ||
+                     (donor->id != input->state->primary.node && policy_doubt(input, donor)));
 }
 
 /* "a replica when there is one": the primary has enough to do. NULL: there is none now. */
@@ -161,9 +164,11 @@ static bool is_over(const struct policy_input *input, const struct cluster_exclu
         return false;
     if (input->rebuild_id == exclusion->id && (input->rebuild_failed_us == 0 || exclusion->by_operator))
         return true;
-    /* An earlier agent has done it, or it has recovered: after a failed try, it receives again. */
-    return !exclusion->by_operator && open_primary(input) && policy_fresh_db(input, input->self) &&
-           input->db->state == MHA__DB_STATE__DB_UP && input->db->version[0] && !input->db->open &&
+    /* An earlier agent has done it, or it has recovered: after a failed try, it receives again. That
+     * would end a doubt without a copy. */
+    return !exclusion->by_operator && !policy_doubt(input, input->self) && open_primary(input) &&
+           policy_fresh_db(input, input->self) && input->db->state == MHA__DB_STATE__DB_UP &&
+           input->db->version[0] && !input->db->open &&
            (input->rebuild_id != exclusion->id || input->db->receiving) &&
            policy_holds(open_primary(input)->executed, input->db->received) &&
            policy_needs_rebuild(input, input->self) == NEED_NONE;
@@ -291,7 +296,7 @@ static bool keep_own(const struct policy_input *input, struct policy_output *out
     bool wanted = exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_REBUILD && !exclusion->cancelled;
 
     if (input->rebuilding) {
-        output->rebuild_cancel = !wanted || exclusion->id != input->rebuild_id || donor_has_skipped(input);
+        output->rebuild_cancel = !wanted || exclusion->id != input->rebuild_id || donor_may_lack_rows(input);
     } else if (exclusion && is_over(input, exclusion)) {
         output->aside_over = exclusion->id;
         return false;
@@ -422,6 +427,8 @@ static bool by_itself(const struct policy_input *input, const struct policy_node
         return true;
     if (need == NEED_ABANDONED || awaits_first_copy(input, node))
         return true;
+    if (need != NEED_UNFINISHED && !policy_doubts_allow_rebuild(input, node))
+        return false;
     if ((need == NEED_DIVERGED || need == NEED_OTHER_GTID_RESET) && db && db->foreign && !db->empty)
         return false;
     return input->settings.rejoin_auto;
@@ -561,8 +568,8 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
     if (donor && (!from || from->arbiter || donor == node))
         return fail(error, error_size, "the donor must be another data node%s%s", "", "");
     if (donor && donor != input->state->primary.node && !follows_primary(input, from))
-        return fail(error, error_size, "%s cannot be the donor: it is not caught up with the primary%s",
-                    from->name, "");
+        return fail(error, error_size, "%s cannot be the donor: %s", from->name,
+                    policy_doubt(input, from) ? DOUBT_HEALTH : "it is not caught up with the primary");
     *command = (struct cluster_command){.kind = COMMAND_EXCLUSION,
                                         .node = node,
                                         .aside = MHA__ASIDE_KIND__ASIDE_REBUILD,

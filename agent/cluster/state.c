@@ -125,6 +125,8 @@ static void end_exclusion(struct cluster_state *state, uint64_t id, const char *
 {
     unsigned i = (unsigned)(find_exclusion_id(state, id) - state->exclusions);
 
+    if (state->exclusions[i].kind == MHA__ASIDE_KIND__ASIDE_REBUILD && strncmp(outcome, "done", 4) == 0)
+        doubt_record_remove(&state->doubts, state->exclusions[i].node);
     if (state->exclusions[i].by_operator)
         end_request(state, id, outcome);
     memmove(&state->exclusions[i], &state->exclusions[i + 1],
@@ -172,6 +174,7 @@ static void complete_restore(struct cluster_state *state, uint64_t epoch)
         memset(state->history[i].position, 0, sizeof state->history[i].position);
     state->restored_id = state->restore.id;
     state->restored_epoch = epoch;
+    memset(&state->doubts, 0, sizeof state->doubts); /* all other nodes are rebuilt */
     galera_record_restored(&state->galera, state->restore.node, epoch);
     end_restore(state, "done");
 }
@@ -449,6 +452,20 @@ static const char *apply_init(struct cluster_state *state, const struct cluster_
     return NULL;
 }
 
+static const char *apply_doubt(struct cluster_state *state, const struct doubt *doubt)
+{
+    const char *void_because = doubt_record_add(&state->doubts, doubt);
+
+    for (unsigned i = 0; i < state->history_count && doubt->epoch && !void_because; i++) {
+        struct cluster_change *change = &state->history[i];
+        if (change->epoch > doubt->epoch && change->from == doubt->node && change->to != doubt->node) {
+            memcpy(change->may_have_lost, doubt->reason, sizeof change->may_have_lost);
+            break;
+        }
+    }
+    return void_because;
+}
+
 static void name_former(struct cluster_state *state, const struct cluster_command *command)
 {
     for (unsigned i = 0; i < state->history_count; i++) {
@@ -544,6 +561,10 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
             return "Galera's record changed meanwhile";
         state->galera = command->galera;
         return NULL;
+    case COMMAND_DOUBT:
+        return apply_doubt(state, &command->doubt);
+    case COMMAND_TRUST:
+        return doubt_record_remove(&state->doubts, command->node) ? NULL : "its data is not in doubt";
     case COMMAND_PRIORITY:
         return apply_priority(state, command);
     case COMMAND_SETTINGS:

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/cluster/doubt_record.h"
 #include "agent/cluster/dynamic.h"
 #include "agent/cluster/galera_record.h"
 #include "agent/cluster/level.h"
@@ -64,10 +65,11 @@ struct cluster_change {
     char reason[CLUSTER_TEXT_BYTES];
     struct cluster_phases phases;
     bool complete;
-    char position[CLUSTER_POSITION_BYTES]; /* of the record of its epoch, once that is open */
-    uint64_t at_us;                        /* since 1970, by the proposer's clock; 0: not known */
-    char by[CLUSTER_BY_BYTES];             /* or CLUSTER_BY_ITSELF; "": not known */
-    uint64_t outage_us;                    /* for so long nobody served; 0: not known */
+    char position[CLUSTER_POSITION_BYTES];  /* of the record of its epoch, once that is open */
+    uint64_t at_us;                         /* since 1970, by the proposer's clock; 0: not known */
+    char by[CLUSTER_BY_BYTES];              /* or CLUSTER_BY_ITSELF; "": not known */
+    uint64_t outage_us;                     /* for so long nobody served; 0: not known */
+    char may_have_lost[DOUBT_REASON_BYTES]; /* "": nothing is known to be lost */
 };
 
 struct cluster_switchover {
@@ -151,6 +153,7 @@ struct cluster_state {
     struct cluster_init init;
     struct cluster_restore restore;
     struct galera_record galera;
+    struct doubt_record doubts;
     uint64_t restored_id, restored_epoch; /* of the last one that succeeded; 0: none */
     struct dynamic_settings settings;
     unsigned priority_count;
@@ -190,13 +193,15 @@ enum cluster_command_kind {
     COMMAND_RESTORE_END,
     COMMAND_PRIORITY,
     COMMAND_GALERA,
+    COMMAND_DOUBT,
+    COMMAND_TRUST,
 };
-#define CLUSTER_COMMANDS (COMMAND_GALERA + 1)
+#define CLUSTER_COMMANDS (COMMAND_TRUST + 1)
 
 /* The fields mean what the messages of cluster.proto say; each kind uses those that its message has. */
 struct cluster_command {
     enum cluster_command_kind kind;
-    uint64_t node;  /* promote, force, aside, init; switchover: the target */
+    uint64_t node;  /* promote, force, aside, init, trust; switchover: the target */
     uint64_t epoch; /* promote, opened, sync, switchover, pause, phases, written */
     uint64_t replaces_epoch;
     uint64_t incarnation;
@@ -214,6 +219,7 @@ struct cluster_command {
     struct dynamic_change settings;
     struct cluster_priority priority;
     struct galera_record galera;
+    struct doubt doubt;
     Mha__ChangeKind change;
     struct sync_set sync;
     struct cluster_phases phases;

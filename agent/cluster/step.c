@@ -163,6 +163,9 @@ void step_decide(struct step *step, struct policy_tracer *tracer)
     if (policy_mode(&step->input)->compares_positions &&
         verify_update(&step->promotion, &step->input, proposed))
         step_add(step, STEP_NOTE_PROMOTION);
+    evidence_update(&step->evidence, &step->input, step->tracker.breached);
+    if (step->evidence.unwritten)
+        step_add(step, STEP_NOTE_EVIDENCE);
     if (proposed)
         step_add(step, STEP_PROPOSE)->command = proposed;
     move_leadership(step);
@@ -188,6 +191,9 @@ void step_took(struct step *step, const struct step_action *action, bool done)
     case STEP_WATCH:
         if (done)
             step->watched_until_us = now_us + action->length_us;
+        break;
+    case STEP_NOTE_EVIDENCE:
+        step->evidence.unwritten = !done;
         break;
     case STEP_START_SERVER:
         if (!done)
@@ -251,6 +257,7 @@ void step_rebuild_ended(struct step *step, uint64_t now_us, bool well)
     step->rebuild_failures = well ? 0 : step->rebuild_failures + 1;
     step->rebuild_failed_us = well ? 0 : now_us;
     if (well) {
+        evidence_forget(&step->evidence);
         step->rebuild_done_us = now_us;
         step->rebuild_took_us = now_us - step->rebuild_began_us;
     }

@@ -19,6 +19,7 @@
 
 #include <assert.h>
 
+#include "agent/cluster/evidence.h"
 #include "agent/cluster/readers.h"
 #include "agent/cluster/received.h"
 #include "agent/cluster/trace.h"
@@ -83,6 +84,7 @@ enum step_act {
     STEP_REBUILD,        /* from `donor`, known, discard; the rest stands in `output` */
     STEP_ADOPT_RESTORED, /* the own data is the cluster's now: remove the restore's note */
     STEP_NOTE_PROMOTION, /* step.promotion has changed: write it down */
+    STEP_NOTE_EVIDENCE,  /* likewise step.evidence */
     STEP_PROPOSE,        /* command */
     STEP_END_LEASE,
     STEP_RELEASED,
@@ -128,6 +130,7 @@ struct step {
     struct received_memory received;
     struct verify_note promotion;
     struct verify_skip skip;
+    struct evidence evidence;
     struct readers readers;
 
     uint64_t proposed_index; /* 0: none open */

@@ -67,6 +67,8 @@ void step_report(struct step *step)
     report->unserved_us = policy_unserved_us(&step->tracker, db, now_us);
     report->shortfall = (char *)verify_shortfall(&step->promotion, facts->state, facts->id, db);
     report->skipped = (char *)verify_skipped(&step->skip);
+    report->doubt = evidence_claim(&step->evidence, db);
+    report->breach_epoch = step->evidence.breach_epoch;
     report->vip = (Mha__VipState *)facts->vip;
     report->readers =
         readers_report(&step->readers, &facts->readers, facts->raft, settings.election_us, now_us);

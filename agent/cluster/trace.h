@@ -54,6 +54,7 @@ enum policy_request_kind {
     POLICY_REQUEST_INIT,
     POLICY_REQUEST_MAINTENANCE,
     POLICY_REQUEST_PRIORITY,
+    POLICY_REQUEST_TRUST,
 };
 
 struct policy_request {

@@ -36,6 +36,8 @@ const char *const policy_trace_commands[POLICY_TRACE_COMMANDS] = {[COMMAND_PROMO
                                                                   [COMMAND_RESTORE] = "restore",
                                                                   [COMMAND_RESTORE_STOP] = "restore-stop",
                                                                   [COMMAND_RESTORE_END] = "restore-end",
+                                                                  [COMMAND_DOUBT] = "doubt",
+                                                                  [COMMAND_TRUST] = "trust",
                                                                   [COMMAND_GALERA] = "galera",
                                                                   [COMMAND_PRIORITY] = "priority"};
 static const char *const exclusions[] = {"rebuild", "drain", "init"};
@@ -167,6 +169,8 @@ const struct field policy_trace_command_fields[] = {
     FIELD(struct cluster_command, galera.seqno, U64),
     FIELD(struct cluster_command, galera.keeper, U64),
     FIELD(struct cluster_command, galera.fork_count, UNSIGNED),
+    FIELD(struct cluster_command, doubt.node, U64),
+    FIELD(struct cluster_command, doubt.only_copy, BOOL),
     FIELD(struct cluster_command, level, UNSIGNED),
     FIELD(struct cluster_command, priority.value, UNSIGNED),
     FIELD_OF_ENUM(struct cluster_command, change, policy_trace_changes),
@@ -185,9 +189,9 @@ const struct field policy_trace_phases_fields[] = {FIELD(struct cluster_phases, 
                                                    FIELD(struct cluster_phases, announced_us, U64),
                                                    FIELD_END};
 
-static const char *const requests[] = {"none",   "switchover", "failover",    "pause",
-                                       "resume", "leave",      "rebuild",     "cancel",
-                                       "drain",  "init",       "maintenance", "priority"};
+static const char *const requests[] = {"none",        "switchover", "failover", "pause", "resume",
+                                       "leave",       "rebuild",    "cancel",   "drain", "init",
+                                       "maintenance", "priority",   "trust"};
 
 const struct field policy_trace_request_fields[] = {FIELD_OF_ENUM(struct policy_request, kind, requests),
                                                     FIELD(struct policy_request, node, U64),

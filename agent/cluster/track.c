@@ -2,6 +2,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 
 /* Whose trouble comes and goes is taken in again only after it was calm for so long, from the second time on.
@@ -46,6 +47,8 @@ static const char *member_trouble(const struct policy_input *input, const struct
         return "its database has restarted";
     if (db->state == MHA__DB_STATE__DB_UP && db->filtered)
         return "it filters what it replicates";
+    if (policy_doubt(input, node))
+        return DOUBT_HEALTH;
     if (policy_has_skipped(input, db))
         return "it has an errant transaction, and may have skipped one of the primary's";
     if (policy_serving_here(input) && policy_gtid_resets_differ(input, db))

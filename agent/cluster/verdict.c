@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/vip.h"
@@ -138,6 +139,8 @@ static bool describe_health(const struct policy_input *input, const struct polic
         seen = "ok";
     if (strcmp(seen, "ok") == 0 && policy_is_suspect(input, node, suspicion, sizeof suspicion))
         seen = suspicion;
+    if (strcmp(seen, "ok") == 0 && policy_doubt(input, node))
+        seen = DOUBT_HEALTH;
     if (strcmp(seen, "ok") != 0)
         append(text, size, "%.500s%s%s", seen, more[0] ? "; " : "", more);
     else if (more[0])
@@ -380,7 +383,8 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
         all.endangers[i] = describe_fault(input, findings, node, all.fault[i], sizeof all.fault[i]);
         bool well = describe_health(input, node, all.fault[i], all.endangers[i], out->health[i],
                                     sizeof out->health[i]);
-        if (node == all.primary && !all.endangers[i] && is_unsound(policy_fresh_db(input, node))) {
+        if (node == all.primary && !all.endangers[i] &&
+            (is_unsound(policy_fresh_db(input, node)) || policy_doubt(input, node))) {
             snprintf(all.fault[i], sizeof all.fault[i], "%s", out->health[i]);
             all.endangers[i] = true;
         }

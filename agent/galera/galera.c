@@ -1,5 +1,6 @@
 /* galera.c - the decision: leader or not, and with a Primary component or without. */
 #include "agent/galera/galera.h"
+#include "agent/cluster/doubt.h"
 
 #include <string.h>
 
@@ -79,6 +80,7 @@ static void decide(struct policy_tracker *tracker, const struct policy_input *in
         galera_keep_server(&tracker->galera, input, output);
     policy_watch_restore(tracker, input, output);
     if (leads) {
+        policy_record_doubts(input, output);
         policy_raise_level(tracker, input, output);
         policy_keep_vip(input, output);
     }

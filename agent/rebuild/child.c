@@ -339,6 +339,7 @@ enum error_code rebuild_child_start(struct rebuild_child *child, const struct re
                                 .discard = order->discard,
                                 .unsaved = order->unsaved,
                                 .abandoned = order->abandoned,
+                                .whole = order->whole,
                                 .reason = order->reason};
     enum error_code code;
 

@@ -65,6 +65,7 @@ struct rebuild_order {
     bool discard;       /* the operator does not want the node's own data: what stands in no log goes, too */
     bool unsaved;       /* its errant transactions were never acknowledged, and may go if unknown */
     bool abandoned;     /* a restore has abandoned its history: nothing is saved */
+    bool whole;         /* its data is in doubt: none of it is kept as a part of the copy */
     const char *reason; /* for the log and the notes in the set-aside folder */
 };
 

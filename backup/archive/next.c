@@ -50,7 +50,7 @@ static bool follows(const Mha__NodeStatus *node)
 
     return (node->self || node->reachable) && strcmp(node->role, "replica") == 0 && database &&
            database->state == MHA__DB_STATE__DB_UP && database->receiving && database->applying &&
-           !database->filtered;
+           !database->filtered && !node->doubt;
 }
 
 static bool any_follows(const Mha__StatusReply *status)

@@ -38,6 +38,7 @@ const struct ctl_verb ctl_verbs[] = {
      "--node NODE [--donor NODE] [--rate MB] [--watch] [--cancel] [--force] [--from-backup [--datadir "
      "DIRECTORY]]",
      "rebuild NODE's database", ctl_rebuild},
+    {"trust", "NODE", "end the doubt about NODE's data without rebuilding it", ctl_trust},
     {"reinit", "NODE", "the same as rebuild --node NODE", ctl_reinit},
     {"backup",
      "init REPOSITORY [--key FILE] [--rclone-config FILE] [--take-over] [--yes] | now | list | "

@@ -77,6 +77,7 @@ enum ctl_exit ctl_job(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_schedule(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_restart(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv);
+enum ctl_exit ctl_trust(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_priority(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv);
 enum ctl_exit ctl_config(struct ctl *ctl, int argc, char **argv);

@@ -45,7 +45,8 @@ static void print_cases(FILE *out, const char *files)
     fprintf(
         out,
         "case $before in\n"
-        "--to|--candidate|--node|--donor|--primary|--replace|reinit|maintenance|priority|remove|replace)\n"
+        "--to|--candidate|--node|--donor|--primary|--replace|reinit|maintenance|priority|trust|remove|"
+        "replace)\n"
         "\t[[ $verb = schedule && $before = remove ]] || found=$(" NODES ") ;;\n"
         "--output|-o) if [[ $verb = key ]]; then %s; return; fi; found='table json' ;;\n"
         "--role) found='observer operator admin' ;;\n"
@@ -136,7 +137,7 @@ static void print_fish(FILE *out)
     }
     fprintf(out, "function __mhactl_nodes; " NODES "; end\n"
                  "complete -c mhactl -n '__fish_prev_arg_in --to --candidate --node --donor --primary reinit "
-                 "maintenance priority remove replace --replace' -a '(__mhactl_nodes)'\n"
+                 "maintenance priority trust remove replace --replace' -a '(__mhactl_nodes)'\n"
                  "complete -c mhactl -n '__fish_prev_arg_in --role' -a 'observer operator admin'\n"
                  "complete -c mhactl -n '__fish_prev_arg_in --file --input' -F\n"
                  "complete -c mhactl -s o -l output -x -a 'table json'\n");

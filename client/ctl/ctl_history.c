@@ -51,6 +51,12 @@ void history_print(const struct ctl *ctl, const Mha__StatusReply *status)
     table_print(&table, ctl);
     fprintf(ctl->out, "\n"
                       "Durations are in milliseconds (\"-\": unknown); the newest change is last.\n");
+    for (size_t i = 0; i < count; i++) {
+        const Mha__Change *change = status->state->history[i];
+        if (change->may_have_lost[0])
+            fprintf(ctl->out, "Change %" PRIu64 " may have lost acknowledged writes: %s.\n", change->id,
+                    change->may_have_lost);
+    }
 }
 
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)

@@ -521,16 +521,21 @@ static void note_waiting(const struct ctl *ctl, bool *any, const Mha__NodeStatus
         show_note(ctl, any, node->name, "%.*s", (int)(end - node->waiting_for), node->waiting_for);
 }
 
+static void note_finding(const struct ctl *ctl, bool *any, const char *name, const Mha__Finding *finding)
+{
+    show_note(ctl, any, name, "%s: %s", finding->subject, finding->problem);
+    if (finding->remedy[0])
+        show_note(ctl, any, name, "  remedy: %s", finding->remedy);
+}
+
 static void note_faults(const struct ctl *ctl, bool *any, const Mha__NodeStatus *node)
 {
     if (node->failing[0])
         show_note(ctl, any, node->name, "%s", node->failing);
-    for (size_t i = 0; i < node->n_findings; i++) {
-        const Mha__Finding *finding = node->findings[i];
-        show_note(ctl, any, node->name, "%s: %s", finding->subject, finding->problem);
-        if (finding->remedy[0])
-            show_note(ctl, any, node->name, "  remedy: %s", finding->remedy);
-    }
+    for (size_t i = 0; i < node->n_findings; i++)
+        note_finding(ctl, any, node->name, node->findings[i]);
+    if (node->doubt)
+        note_finding(ctl, any, node->name, node->doubt);
 }
 
 struct notes {

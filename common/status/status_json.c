@@ -148,6 +148,8 @@ static json_t *findings_to_json(const Mha__NodeStatus *node)
 
     for (size_t i = 0; i < node->n_findings; i++)
         json_array_append_new(array, finding_to_json(node->findings[i]));
+    if (node->doubt)
+        json_array_append_new(array, finding_to_json(node->doubt));
     return array;
 }
 
@@ -362,14 +364,15 @@ json_t *history_to_json(const Mha__StatusReply *status)
         char at[STATUS_TIME_BYTES];
         status_wall_time(change->at_us, at);
         json_array_append_new(
-            array, json_pack("{s:o s:o s:o s:o s:s s:o s:o s:o s:o s:b s:o}", "id", number(change->id), "at",
-                             text_or_null(at), "by", text_or_null(change->by), "outage_us",
-                             change->outage_us ? number(change->outage_us) : json_null(), "kind",
-                             status_change_name(change->kind), "from",
-                             text_or_null(status_node_name(status, change->from)), "to",
-                             text_or_null(status_node_name(status, change->to)), "epoch",
-                             number(change->epoch), "reason", text_or_null(change->reason), "complete",
-                             change->complete, "phases_us", phases_to_json(change->phases)));
+            array,
+            json_pack("{s:o s:o s:o s:o s:s s:o s:o s:o s:o s:b s:o s:o}", "id", number(change->id), "at",
+                      text_or_null(at), "by", text_or_null(change->by), "outage_us",
+                      change->outage_us ? number(change->outage_us) : json_null(), "kind",
+                      status_change_name(change->kind), "from",
+                      text_or_null(status_node_name(status, change->from)), "to",
+                      text_or_null(status_node_name(status, change->to)), "epoch", number(change->epoch),
+                      "reason", text_or_null(change->reason), "complete", change->complete, "phases_us",
+                      phases_to_json(change->phases), "may_have_lost", text_or_null(change->may_have_lost)));
     }
     return array;
 }

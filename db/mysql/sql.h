@@ -262,6 +262,7 @@ struct replica_status {
     char receiver_error[256];
     char applier_error[256];
     uint64_t delay_s; /* the applier stays behind on purpose */
+    bool skips;       /* the applier is to skip the next transactions */
     char filter[128]; /* a filter by which it drops what it acknowledges, as "Replicate_Ignore_DB: shop" */
     char other[128];  /* another connection than the agent's, by its name; one that receives, if any does */
     bool other_runs;  /* its receiver, that is */

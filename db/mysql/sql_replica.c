@@ -137,6 +137,7 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
             continue;
         note_filter(result, row, out);
         out->delay_s = number_column(result, row, "SQL_Delay", NULL);
+        out->skips = number_column(result, row, "Skip_Counter", NULL) > 0;
         copy_column(result, row, "Master_Host", "Source_Host", out->host, sizeof out->host);
         out->configured = out->host[0] != '\0';
         out->port = (unsigned)number_column(result, row, "Master_Port", "Source_Port");
@@ -207,6 +208,37 @@ static bool may_go_on(unsigned number)
     return number == 1594 || number == 13121 || number == ER_LOCK_WAIT_TIMEOUT || number == ER_LOCK_DEADLOCK;
 }
 
+/* The primary's change does not fit what this server has, or its own table is damaged. */
+static bool shows_other_data(unsigned number)
+{
+    static const unsigned numbers[] = {
+        1032, 1062, 1022, 1586, 1451, 1452,                    /* a row is missing, or there already */
+        1007, 1008, 1049, 1050, 1051, 1146, 1932,              /* a database or table */
+        1054, 1060, 1061, 1091, 1535, 1677, 13146,             /* a column or index, or a column's type */
+        1304, 1305, 1359, 1360, 1537, 1539,                    /* a routine, trigger or event */
+        1133, 1141, 1147, 1396,                                /* an account or grant */
+        126,  127,  145,  1034, 1035, 1194, 1195,  1712, 1812, /* a damaged table or index */
+    };
+
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+        if (number == numbers[i])
+            return true;
+    return false;
+}
+
+/* Without the server's own text, which can quote rows. */
+static void judge_doubt(const struct replica_status *replica, struct probe_result *probed)
+{
+    if (probed->filtered)
+        snprintf(probed->doubt, sizeof probed->doubt, "it has replicated with a filter (%.*s)",
+                 (int)strcspn(replica->filter, ":"), replica->filter);
+    else if (!replica->applying && shows_other_data(replica->applier_errno))
+        snprintf(probed->doubt, sizeof probed->doubt,
+                 "a change from the primary did not fit its data (error %u)", replica->applier_errno);
+    else if (replica->skips)
+        snprintf(probed->doubt, sizeof probed->doubt, "its applier was set to skip transactions");
+}
+
 void sql_judge_replica(const struct replica_status *replica, const struct sql_words *words,
                        struct probe_result *probed)
 {
@@ -220,6 +252,7 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
     }
     if (!replica->configured)
         return;
+    judge_doubt(replica, probed);
     probed->applied_log = replica->applied_log;
     probed->relay_log_bytes = replica->relay_log_bytes;
     probed->relay_log_applied = replica->relay_log_position;

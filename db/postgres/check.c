@@ -284,6 +284,13 @@ static enum error_code check_switchover(struct pg_check *check)
     return check->standby ? check_target(check) : check_source(check);
 }
 
+/* The counter goes with a crash, a reset of the statistics, or a rebuild; the agent remembers it as a doubt. */
+static const char damaged_pages[] =
+    "SELECT format('a page has failed its checksum %s times on this server, last at %s; its log names the "
+    "files', sum(checksum_failures), date_trunc('second', max(checksum_last_failure))),"
+    " format('mhactl rebuild --node %s   (after mhactl switchover, if it is the primary)', $1::text)"
+    " FROM pg_stat_database HAVING sum(checksum_failures) > 0";
+
 /* ---- all of it ---- */
 
 /* It leaves the agent's own session for one of the replication account. */
@@ -312,6 +319,9 @@ static enum error_code check_all(struct pg_check *check)
         code = check_start(check);
     if (code == ERR_OK)
         code = pg_check_slots(check);
+    if (code == ERR_OK)
+        code = pg_find(check, true, FINDING_PAGES_DAMAGED, damaged_pages,
+                       PG_PARAMETERS(check->session->settings->node));
     if (code == ERR_OK)
         code = check->standby ? check_replay(check) : check_contents(check);
     return code == ERR_OK ? check_as_standby(check) : code;

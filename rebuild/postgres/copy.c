@@ -157,7 +157,8 @@ static enum error_code consider_rewind(struct copy *copy, struct error *err)
     struct errant errant;
     int64_t size;
 
-    if (receive->unfinished || receive->own->known.system_identifier != donor->known.system_identifier ||
+    if (receive->unfinished || receive->run->order.whole ||
+        receive->own->known.system_identifier != donor->known.system_identifier ||
         !errant_find(&receive->mine, &receive->theirs, &errant) || errant.count == 0 ||
         errant_is_all(&errant, &receive->mine))
         return ERR_OK;

@@ -92,12 +92,14 @@ def test_settings(make_cluster, kind):
         return {w for w in wrong if not any(key[0] == w[0] and w[1] in (None, key[2]) for key in found)}
 
     wait_for("all are found but %s" % missing(), lambda: not missing(), 30, 0.5)
+    wait_for("its data is in doubt", lambda: ("data-in-doubt", replica.name, "data") in look(cluster, primary), 30, 0.5)
     found = {key: f for key, f in look(cluster, primary).items() if key not in before}
     for finding in found.values():
         print("%(subject)s: %(problem)s\n    %(remedy)s" % finding)
         if finding["name"] in {name for name, _ in wrong}:  # others follow from these
             operator.carry_out(finding, restart=False)
-    operator.restart_servers()
+    operator.restart_servers(in_sync=False)
+    operator.carry_out(found["data-in-doubt", replica.name, "data"])
     expect_better(cluster, primary, before, found)
     for node in (replica, primary):
         hand_over(cluster, node, primary)

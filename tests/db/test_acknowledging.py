@@ -328,7 +328,7 @@ def test_one_account_for_all(make_server, make_worker):
 
 
 @pytest.mark.kinds("mariadb")
-def test_a_kill_that_lets_a_commit_go_is_told(server, worker):
+def test_a_kill_that_lets_a_commit_go_ends_the_server(server, worker):
     worker.open(3)
     create_orders(server)
     worker.ask("set_commit_rule", epoch=3, acks=1)
@@ -338,5 +338,5 @@ def test_a_kill_that_lets_a_commit_go_is_told(server, worker):
     server.query(f"KILL QUERY {waiting['ID']}")
     writer.join(10)
     assert writer.told == "ok"  # so it is
-    seen = worker.wait(lambda o: o["trouble_kind"] != "DB_TROUBLE_NONE")
-    assert "no replica had acknowledged" in seen["trouble"] and seen["unacknowledged_us"] > 0
+    seen = worker.wait(lambda o: o["state"] == "DB_DOWN")
+    assert seen["unacknowledged_us"] > 0

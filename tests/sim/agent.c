@@ -266,6 +266,7 @@ void agent_started(struct cluster *cluster, unsigned host)
     agent_tell_settings(cluster, host);
     received_read(cluster->hosts[host].received, &agent->step.received);
     note_unsynced(cluster, host);
+    evidence_read(cluster->hosts[host].evidence, &agent->step.evidence);
     verify_read(cluster->hosts[host].promotion, &agent->step.promotion);
     cluster_state_init(&agent->state);
     if (cluster->world->trace_file)

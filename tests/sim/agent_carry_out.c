@@ -218,6 +218,9 @@ static bool carry_out(struct cluster *cluster, unsigned host, const struct step_
     case STEP_NOTE_PROMOTION:
         verify_write(&cluster->hosts[host].agent->step.promotion, cluster->hosts[host].promotion);
         break;
+    case STEP_NOTE_EVIDENCE:
+        evidence_write(&cluster->hosts[host].agent->step.evidence, cluster->hosts[host].evidence);
+        break;
     case STEP_PROPOSE:
         return agent_propose(cluster, host, action->command) == RAFT_OK;
     case STEP_END_LEASE:

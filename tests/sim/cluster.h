@@ -28,6 +28,7 @@
 
 #include <stdio.h>
 
+#include "agent/cluster/evidence.h"
 #include "agent/cluster/policy.h"
 #include "agent/cluster/received.h"
 #include "agent/cluster/verify.h"
@@ -75,6 +76,7 @@ struct host {
     struct restore_model restore;
     char received[RECEIVED_TEXT_BYTES]; /* the agent's, on its disk */
     char promotion[VERIFY_TEXT_BYTES];  /* the same */
+    char evidence[EVIDENCE_TEXT_BYTES]; /* synced */
     bool unsynced, unsynced_noted;      /* sync_received = false in agent.conf; the agent's note of it */
 };
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/mode.h"
 #include "agent/cluster/priority.h"
 #include "agent/cluster/trace_fields.h"
@@ -309,6 +310,9 @@ static bool replay_request(const struct step *step)
         break;
     case POLICY_REQUEST_DRAIN:
         granted = policy_request_drain(&input, request.node, &command, error, sizeof error);
+        break;
+    case POLICY_REQUEST_TRUST:
+        granted = policy_request_trust(&input, request.node, &command, error, sizeof error);
         break;
     case POLICY_REQUEST_PRIORITY:
         granted =

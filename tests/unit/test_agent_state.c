@@ -37,6 +37,8 @@ static void random_command(const struct cluster_state *state, struct cluster_com
         command->settings = (struct dynamic_change){.unset = command->settings.to.set};
     snprintf(command->priority.name, sizeof command->priority.name, "db%d", rand() % 30);
     command->priority.value = (unsigned)rand() % 4;
+    command->doubt =
+        (struct doubt){.node = b, .only_copy = rand() % 2, .epoch = (uint64_t)rand() % 9, .reason = "filter"};
     command->galera = (struct galera_record){.version = state->galera.version + 1,
                                              .uuid = "new",
                                              .conf_id = 2,

@@ -1,0 +1,244 @@
+/* Doubts about a node's data: the evidence on the node, the record in the state, and what the policy makes of both. */
+#include "agent/cluster/doubt.h"
+#include "agent/cluster/evidence.h"
+#include "tests/unit/policy_fixture.h"
+
+static struct evidence evidence;
+static char error[POLICY_WHY_BYTES];
+
+static void begin(void)
+{
+    all_well();
+    w.state.level = w.report[A].feature_level = w.report[B].feature_level = LEVEL_DOUBT;
+    w.state.history[0].at_us = 1;
+    evidence_read("", &evidence);
+}
+
+/* A turn of node `id`'s agent, as far as its evidence goes; it restarts every time. */
+static void turn_of(uint64_t id, bool breached)
+{
+    static char text[EVIDENCE_TEXT_BYTES];
+    uint64_t before = w.input.self->id;
+
+    seen_from(id);
+    evidence_update(&evidence, &w.input, breached);
+    evidence_write(&evidence, text);
+    evidence_read(text, &evidence);
+    w.report[id].doubt = evidence_claim(&evidence, &w.db[id]);
+    w.report[id].breach_epoch = evidence.breach_epoch;
+    seen_from(before);
+    w.vip.held = before == A;
+}
+
+static void settle(void)
+{
+    for (unsigned i = 0; i < 10; i++) {
+        later(100000);
+        decide();
+        if (w.out.propose)
+            applied();
+        w.db[A].acks = w.state.sync.acks;
+    }
+}
+
+static void b_filters_for_a_moment(void)
+{
+    w.db[B].doubt = (char *)"it has replicated with a filter";
+    turn_of(B, false);
+    w.db[B].doubt = (char *)"";
+    turn_of(B, false);
+}
+
+static bool b_is_promotable(void)
+{
+    return policy_promotable(&w.input, &w.nodes[B - 1], error, sizeof error);
+}
+
+static bool trust(uint64_t node)
+{
+    struct cluster_command command;
+
+    return policy_request_trust(&w.input, node, &command, error, sizeof error) &&
+           !cluster_state_apply(&w.state, &command);
+}
+
+static void test_a_doubt_outlives_its_cause(void)
+{
+    begin();
+    b_filters_for_a_moment();
+    CU_ASSERT_FALSE(b_is_promotable());
+    settle();
+    turn_of(B, false);
+    CU_ASSERT_PTR_NULL(w.report[B].doubt); /* the state has it now */
+    settle();
+    CU_ASSERT_EQUAL(w.state.doubts.count, 1);
+    CU_ASSERT_EQUAL(w.state.sync.acks, 0);
+    CU_ASSERT_PTR_NULL(policy_eligible_replica(&w.input, &w.nodes[B - 1]));
+    CU_ASSERT_TRUE(trust(B));
+    CU_ASSERT_PTR_NOT_NULL(policy_eligible_replica(&w.input, &w.nodes[B - 1]));
+}
+
+static void test_before_the_level_the_node_keeps_it(void)
+{
+    begin();
+    w.state.level = w.report[A].feature_level = LEVEL_OPERATIONS;
+    b_filters_for_a_moment();
+    settle();
+    turn_of(B, false);
+    CU_ASSERT_EQUAL(w.state.doubts.count, 0);
+    CU_ASSERT_PTR_NOT_NULL(policy_doubt(&w.input, &w.nodes[B - 1]));
+    CU_ASSERT_FALSE(trust(B));
+}
+
+static void test_trust_needs_the_cause_gone(void)
+{
+    begin();
+    w.db[B].doubt = (char *)"it has replicated with a filter";
+    turn_of(B, false);
+    settle();
+    turn_of(B, false);
+    CU_ASSERT_FALSE(trust(B));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "with a filter"));
+}
+
+static void test_a_member_in_doubt_is_promoted_only_by_force(void)
+{
+    begin();
+    b_filters_for_a_moment();
+    b_leads_the_next_term();
+    w.db[B].frozen_term = TERM + 1;
+    decide();
+    CU_ASSERT_EQUAL(w.out.command.kind, COMMAND_DOUBT);
+    applied();
+    turn_of(B, false);
+    decide();
+    CU_ASSERT_FALSE(w.out.propose);
+    w.state.force = (struct cluster_force){.id = 9, .node = B, .old_primary_is_off = true};
+    decide();
+    CU_ASSERT_EQUAL(w.out.command.kind, COMMAND_PROMOTE);
+    applied();
+    CU_ASSERT_FALSE(policy_doubts_allow_rebuild(&w.input, &w.nodes[A - 1])); /* A has what B dropped */
+}
+
+static void rebuild_ends(Mha__AsideKind kind, const char *outcome)
+{
+    struct cluster_command command = {.kind = COMMAND_EXCLUSION, .node = B, .aside = kind};
+
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &command));
+    command = (struct cluster_command){.kind = COMMAND_EXCLUSION_END, .id = w.state.exclusions[0].id};
+    snprintf(command.text, sizeof command.text, "%s", outcome);
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &command));
+}
+
+static void test_only_a_finished_rebuild_ends_it(void)
+{
+    begin();
+    b_filters_for_a_moment();
+    settle();
+    rebuild_ends(MHA__ASIDE_KIND__ASIDE_REBUILD, "failed: cancelled");
+    rebuild_ends(MHA__ASIDE_KIND__ASIDE_DRAIN, "done: no longer drained");
+    CU_ASSERT_EQUAL(w.state.doubts.count, 1);
+    rebuild_ends(MHA__ASIDE_KIND__ASIDE_REBUILD, "done: rebuilt");
+    CU_ASSERT_EQUAL(w.state.doubts.count, 0);
+}
+
+static void take_finding(uint64_t id, const char *name, const char *subject)
+{
+    Mha__Finding finding = MHA__FINDING__INIT;
+
+    finding.name = (char *)name;
+    finding.subject = (char *)subject;
+    seen_from(id);
+    evidence_take_finding(&evidence, &w.input, &finding);
+    seen_from(A);
+    turn_of(id, false);
+}
+
+static void test_findings_count_by_role(void)
+{
+    begin();
+    take_finding(A, "setting", "slave_skip_errors");
+    take_finding(B, "binlog-filter", "binlog_ignore_db");
+    take_finding(B, "setting", "sync_binlog");
+    CU_ASSERT_EQUAL(evidence.scope, EVIDENCE_NONE);
+    take_finding(B, "setting", "slave_skip_errors");
+    CU_ASSERT_PTR_NOT_NULL(policy_doubt(&w.input, &w.nodes[B - 1]));
+
+    begin();
+    take_finding(A, "binlog-filter", "binlog_ignore_db");
+    settle();
+    turn_of(A, false);
+    CU_ASSERT_PTR_NULL(w.report[A].doubt);
+    CU_ASSERT_PTR_NULL(policy_doubt(&w.input, &w.nodes[A - 1]));
+    CU_ASSERT_PTR_NOT_NULL(policy_doubt(&w.input, &w.nodes[B - 1]));
+}
+
+/* A was cut off and killed at 0-1-12; B has opened the next epoch after `shared`. */
+static void b_took_over_after_a_breach(const char *shared)
+{
+    static char executed[32];
+
+    begin();
+    w.db[A].executed = (char *)"0-1-12";
+    turn_of(A, true);
+    mha__db_observation__init(&w.db[A]);
+    w.db[A].state = MHA__DB_STATE__DB_DOWN;
+    b_leads_the_next_term();
+    w.db[B].frozen_term = TERM + 1;
+    decide();
+    applied();
+    snprintf(executed, sizeof executed, "%s,0-2-13", shared);
+    w.db[B].executed = executed;
+    w.db[B].open = w.state.primary.opened = true;
+    later(1000);
+    CU_ASSERT_FALSE(policy_others_have_all(&w.input, A)); /* its tail is not cut off */
+    turn_of(A, false);
+}
+
+static void test_the_history_names_what_a_breach_lost(void)
+{
+    b_took_over_after_a_breach("0-1-10");
+    w.out = (struct policy_output){.propose = false};
+    policy_record_doubts(&w.input, &w.out);
+    applied();
+    turn_of(A, false);
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.state.history[1].may_have_lost, "b lacks 0-1-11 to 0-1-12"));
+    CU_ASSERT_FALSE(policy_doubts_allow_rebuild(&w.input, &w.nodes[A - 1]));
+    CU_ASSERT_TRUE(trust(A));
+    CU_ASSERT_TRUE(policy_doubts_allow_rebuild(&w.input, &w.nodes[A - 1]));
+    CU_ASSERT_NOT_EQUAL(w.state.history[1].may_have_lost[0], '\0');
+}
+
+static void test_a_breach_that_lost_nothing(void)
+{
+    b_took_over_after_a_breach("0-1-12");
+    CU_ASSERT_NOT_EQUAL(evidence.breach_epoch, 0); /* its server may have got further than was seen */
+    usable(&w.db[A], 7);
+    w.db[A].executed = (char *)"0-1-12";
+    turn_of(A, false);
+    CU_ASSERT_EQUAL(evidence.breach_epoch, 0);
+    CU_ASSERT_PTR_NULL(w.report[A].doubt);
+}
+
+static void test_a_damaged_note(void)
+{
+    evidence_read("1 0", &evidence);
+    CU_ASSERT_PTR_NOT_NULL(evidence_claim(&evidence, NULL));
+}
+
+int main(void)
+{
+    static const struct policy_test tests[] = {
+        {"a doubt outlives its cause", test_a_doubt_outlives_its_cause},
+        {"before the feature level, the node keeps it", test_before_the_level_the_node_keeps_it},
+        {"trust needs the cause to be gone", test_trust_needs_the_cause_gone},
+        {"a member in doubt is promoted only by force", test_a_member_in_doubt_is_promoted_only_by_force},
+        {"only a finished rebuild ends it", test_only_a_finished_rebuild_ends_it},
+        {"findings count by the server's role", test_findings_count_by_role},
+        {"the history names what a breach lost", test_the_history_names_what_a_breach_lost},
+        {"a breach that lost nothing", test_a_breach_that_lost_nothing},
+        {"a damaged note", test_a_damaged_note},
+    };
+
+    return run_policy_tests("policy: doubts", tests, sizeof tests / sizeof tests[0]);
+}
