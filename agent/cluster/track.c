@@ -47,7 +47,8 @@ static const char *member_trouble(const struct policy_input *input, const struct
         return "its database has restarted";
     if (db->state == MHA__DB_STATE__DB_UP && db->filtered)
         return "it filters what it replicates";
-    if (policy_doubt(input, node))
+    /* What a stopped applier has left in the relay log is still a second copy, and better than none. */
+    if (policy_doubt(input, node) && !db->applier_failed)
         return DOUBT_HEALTH;
     if (policy_has_skipped(input, db))
         return "it has an errant transaction, and may have skipped one of the primary's";

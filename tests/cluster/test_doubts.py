@@ -1,6 +1,5 @@
 """Whatever shows that a node's data may differ from what was acknowledged outlives its cause, the server and the agent."""
 
-import json
 import os
 import subprocess
 
@@ -32,13 +31,13 @@ def doubt(cluster, node):
 def wait_doubt(cluster, node, cause):
     found = wait_for("the data on %s is in doubt" % node.name, lambda: doubt(cluster, node), 60)
     assert cause in found["problem"], found
-    wait_for("it has left the sync set", lambda: not in_sync(cluster, node), 30)
 
 
 def stays_out(cluster, primary, replica):
     """It replicates and has caught up, which used to be enough."""
     wait_for("it replicates", lambda: replica.server.replicating_from(primary.server), 60)
-    newest = cluster.wait_acknowledged(wire.now_ns(), count=20) and max(rows.written(primary.server))
+    wait_for("it has left the sync set", lambda: not in_sync(cluster, replica), 30)
+    newest = max(rows.written(primary.server))
     wait_for("it has caught up", lambda: newest in rows.written(replica.server), 30)
     cluster.wait_acknowledged(wire.now_ns(), count=100)
     assert doubt(cluster, replica) and not in_sync(cluster, replica)
@@ -131,6 +130,7 @@ def test_a_filter_on_the_primarys_log(make_cluster, kind):
     def restart_in_place():
         assert cluster.mhactl("pause", node=primary).returncode == 0
         Operator.restart(primary)
+        cluster.wait_acknowledged(wire.now_ns(), 60)
         assert cluster.wait_primary(60) is primary and cluster.mhactl("resume", node=primary).returncode == 0
 
     primary.server.configure("binlog_ignore_db = local\n")
@@ -167,7 +167,7 @@ def test_a_damaged_page_on_a_postgresql_standby(make_cluster):
     wait_for("it is found", lambda: ("pages-damaged", standby.name, "checksums") in look(cluster, primary), 30, 0.5)
     wait_doubt(cluster, standby, "damaged pages")
     standby.server.query("SELECT pg_stat_reset()")
-    assert json.loads(cluster.mhactl("-o", "json", "check", node=primary).stdout)["fatal"]
+    assert ("pages-damaged", standby.name, "checksums") not in look(cluster, primary)
     stays_out(cluster, primary, standby)
     follow_remedy(cluster, primary, standby)
     assert standby.server.value("SELECT sum(k) FROM shop.t") == 5050
