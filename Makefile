@@ -82,7 +82,9 @@ SIM_TESTS := $(patsubst tests/sim/%.c,$(BUILD)/tests/sim/%,$(wildcard tests/sim/
 
 all: programs library ## build the programs and the library (VARIANT=release or san)
 
-programs: $(BINARIES)
+MARIADB_GUARD := $(BUILD)/mha4rdb_guard.so
+
+programs: $(BINARIES) $(MARIADB_GUARD)
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 12
@@ -195,6 +197,12 @@ $(BUILD)/mha4rdb-kube: $(BUILD)/kube/main.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -lcurl -lcrypto -ljansson -pthread
 $(BUILD)/mhactl: $(BUILD)/client/ctl/main.o $(CLIENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
+
+# Never sanitised: it is loaded into a server that is not. Nor ever unmapped: the server may still call it.
+$(MARIADB_GUARD): $(wildcard db/mysql/guard/*)
+	@mkdir -p $(@D)
+	@echo "  CC    $@"
+	$(Q)$(CC) $(GUARD_CFLAGS) -I. $(CFLAGS) -shared -pthread -Wl,--hash-style=both,-z,relro,-z,now,-z,nodelete $(LDFLAGS) $(filter %.c,$^) -o $@
 
 # ---- libmha4rdb ----
 

@@ -9,7 +9,7 @@ GUARD_MAJORS ?= 15 16 17 18
 .PHONY: image image-headers manifest
 
 image: PG_CONFIGS += $(wildcard build/headers/*/bin/pg_config)
-image: $(IMAGE_PROGRAMS) guard ## make the OCI image for Kubernetes (build/image/mha4rdb.tar; IMAGE=NAME:TAG)
+image: $(IMAGE_PROGRAMS) $(MARIADB_GUARD) guard ## make the OCI image for Kubernetes (build/image/mha4rdb.tar; IMAGE=NAME:TAG)
 	$(Q)bash packaging/image.sh '$(IMAGE)' $(VERSION) build/image $(IMAGE_PROGRAMS)
 	@for major in $(GUARD_MAJORS); do [ -e build/guard/$$major/mha4rdb_guard.so ] || missing="$$missing $$major"; done; \
 		[ -z "$$missing" ] || echo "The image has no mha4rdb_guard for PostgreSQL$$missing. To add it: make image-headers && make image"

@@ -61,6 +61,7 @@ fill_ours() {
 	install -D -t "$1/mha4rdb/libexec" packaging/libexec/{mariadb-*,mysql*,postgresql-before-start,postgresql-receive}
 	mv "$1"/mha4rdb/bin/{mariadb-trim-binlog,mha4rdb-galera} "$1/mha4rdb/libexec"
 	install -D -m 644 -t "$1/mha4rdb/samples" packaging/samples/*
+	install -D -s -t "$1/mha4rdb/lib/mariadb" "${programs[0]%/*}/mha4rdb_guard.so"
 	for guard in build/guard/*/mha4rdb_guard.so; do
 		install -D -s "$guard" "$1/mha4rdb/lib/postgresql/${guard#build/guard/}"
 	done

@@ -21,6 +21,8 @@ ZSHDIR ?= $(PREFIX)/share/zsh/vendor-completions
 FISHDIR ?= $(PREFIX)/share/fish/vendor_completions.d
 POLKITDIR ?= $(PREFIX)/share/polkit-1/rules.d
 SYSCONFDIR ?= /etc
+# MariaDB's plugin_dir, for the guard.
+PLUGINDIR ?= $(PREFIX)/lib/mysql/plugin
 # Debian strips static libraries; RPM packages keep their debugging information.
 STRIP_ARCHIVE ?= strip --strip-debug
 
@@ -66,6 +68,7 @@ install-mha4rdb: programs
 	$(call put_program,mha4rdb-gate,$(SBINDIR))
 	$(call put_program,mha4rdb-hooks,$(SBINDIR))
 	$(call put_program,mha4rdb-backup,$(SBINDIR))
+	$(Q)install -D -m 644 -s -t "$(DESTDIR)$(PLUGINDIR)" $(MARIADB_GUARD)
 	$(call put,755,packaging/systemd/mariadb-follow,$(LIBEXECDIR)/mariadb-follow)
 	$(call put,755,packaging/libexec/mariadb-donate,$(LIBEXECDIR)/mariadb-donate)
 	$(call put,755,packaging/libexec/mysql-donate,$(LIBEXECDIR)/mysql-donate)

@@ -188,8 +188,8 @@ library_dev_files() {
 }
 
 needrestart=/etc/needrestart/conf.d/mha4rdb.conf
-host_files | LC_ALL=C sort >"$work/host"
-(host_files && echo "$needrestart") | LC_ALL=C sort >"$work/host-deb"
+(host_files && printf '/usr/lib64/%s/plugin/mha4rdb_guard.so\n' mariadb mysql) | LC_ALL=C sort >"$work/host"
+(host_files && printf '%s\n' "$needrestart" /usr/lib/mysql/plugin/mha4rdb_guard.so) | LC_ALL=C sort >"$work/host-deb"
 arbiter_files | LC_ALL=C sort >"$work/arbiter"
 client_files vendor-completions | LC_ALL=C sort >"$work/client"
 client_files site-functions | LC_ALL=C sort >"$work/client-rpm"

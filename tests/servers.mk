@@ -101,7 +101,7 @@ client-libraries: servers ## build what talks to the server with MySQL's client 
 		MYSQL_CFLAGS="$(MYSQLCLIENT_CFLAGS)" \
 		MYSQL_LIBS="-L$(MYSQL_LIBDIR) -lmysqlclient -Wl,--allow-shlib-undefined -Wl,--disable-new-dtags,-rpath,$(MYSQL_LIBDIR) \
 			-Wl,--dynamic-linker=$(firstword $(wildcard $(MYSQL_USR)/lib64/ld-linux*.so*))" \
-		$(MYSQLCLIENT_BUILD)/mha4rdb-dbworker $(MYSQLCLIENT_BUILD)/mha4rdb-rebuild
+		$(MYSQLCLIENT_BUILD)/mha4rdb-dbworker $(MYSQLCLIENT_BUILD)/mha4rdb-rebuild $(MYSQLCLIENT_BUILD)/mha4rdb_guard.so
 	$(Q)$(AS_ROOT) env MHA_BUILD=$(MYSQLCLIENT_BUILD) LIBMYSQL_PLUGIN_DIR=$(MYSQL_USR)/lib/mysql/plugin \
 		$(PYTEST) -q -n $(JOBS) --timeout 180 tests/db -k "not postgresql and ($(CLIENT_LIBRARY_TESTS))"
 	$(Q)$(AS_ROOT) env MHA_BUILD=$(MYSQLCLIENT_BUILD) LIBMYSQL_PLUGIN_DIR=$(MYSQL_USR)/lib/mysql/plugin \

@@ -98,6 +98,8 @@ static const char *const source_questions[] = {
 
 static const char questions[] =
     "SELECT 'replica' FROM information_schema.PROCESSLIST WHERE COMMAND LIKE 'Binlog Dump%';\n"
+    "SELECT 'unguarded' FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'rpl_semi_sync_guard' "
+    "HAVING COUNT(*) = 0;\n"
     "SELECT 'account', User, Host FROM " SERVER_OUR_ACCOUNTS ";\n"
     "SELECT 'named', User, Host FROM mysql.user WHERE @@skip_name_resolve = 0 AND Host REGEXP '[a-zA-Z]' "
     "AND Host NOT LIKE '%:%' AND User NOT LIKE 'mha4rdb%' "
@@ -123,6 +125,8 @@ static void note(struct server_facts *facts, const char *line, size_t length)
         facts->databases++;
     else if (word == 7 && strncmp(line, "replica", word) == 0)
         facts->replicas++;
+    else if (word == 9 && strncmp(line, "unguarded", word) == 0)
+        facts->lacks_guard = true;
     if (list)
         text_add(list, "%.*s\n", (int)(length - word - 1), line + word + 1);
 }

@@ -20,6 +20,7 @@ struct server_facts {
     bool listens_everywhere; /* at its port, whatever its options say: systemd may have opened that */
     unsigned databases;      /* of users */
     unsigned replicas;       /* that are connected */
+    bool lacks_guard;        /* it has not loaded MariaDB's guard */
     bool replicates;         /* it is a replica itself */
 };
 

@@ -153,6 +153,20 @@ static void compare_plugins(const struct server_facts *facts, struct text *now, 
     text_free(&missing);
 }
 
+/* Likewise MariaDB's guard. A server that cannot load it is
+ * set up all the same, and `mhactl check` says why. mysql.plugin is not to name it after `mhactl leave`. */
+static void load_guard(struct text *now)
+{
+    text_add(now,
+             "DELIMITER //\n"
+             "BEGIN NOT ATOMIC\n"
+             "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN END;\n"
+             "INSTALL SONAME 'mha4rdb_guard.so';\n"
+             "SET STATEMENT sql_log_bin = 0 FOR DELETE FROM mysql.plugin WHERE dl = 'mha4rdb_guard.so';\n"
+             "END//\n"
+             "DELIMITER ;\n");
+}
+
 /* Many a replica is open, and its clients read only. In a cluster that would be a second writer. */
 static void close_replica(enum setup_server server, const struct server_facts *facts, struct text *now)
 {
@@ -202,5 +216,7 @@ void settings_compare(const char *options, enum setup_server server, const struc
     compare_address(facts, restart);
     if (server == SETUP_MYSQL)
         compare_plugins(facts, now, restart);
+    else if (facts->lacks_guard && strstr(options, "mha4rdb_guard"))
+        load_guard(now);
     close_replica(server, facts, now);
 }

@@ -26,7 +26,7 @@ struct row {
 #define PLUGIN_OPTIONS                                                                                  \
     "SELECT 'plugin_load_add', COALESCE(GROUP_CONCAT(DISTINCT PLUGIN_LIBRARY ORDER BY PLUGIN_LIBRARY "  \
     "SEPARATOR ';'), ''), COUNT(*) > 0 FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE' " \
-    "AND PLUGIN_LIBRARY NOT LIKE 'semisync%' AND PLUGIN_NAME <> 'clone'"
+    "AND PLUGIN_LIBRARY NOT LIKE 'semisync%' AND PLUGIN_NAME NOT IN ('clone', 'rpl_semi_sync_guard')"
 
 #define OTHER_TABLES                                                                                       \
     "COUNT(*), MIN(name), SUBSTRING_INDEX(GROUP_CONCAT(name ORDER BY name SEPARATOR ', '), ', ', 3) FROM " \
@@ -716,15 +716,23 @@ static const struct row rows[] = {
      "NOW() - INTERVAL $2 SECOND ORDER BY 7 DESC, t.trx_started LIMIT 5"},
 };
 
+/* `since`: the first version of each series that has a change, up to a 0. Series after 11.4 always had it. */
+static bool mariadb_is_before(struct dialect dialect, const unsigned long *since)
+{
+    while (*since && *since / 100 != dialect.version / 100)
+        since++;
+    return dialect.kind == DIALECT_MARIADB && dialect.version < (*since ?: 110400);
+}
+
 bool dialect_cuts_when_acknowledging(struct dialect dialect)
 {
-    /* the first version of each series that does not; later series never did */
-    static const unsigned long fixed_in[] = {100619, 101109, 110106, 110205, 110403};
+    return mariadb_is_before(dialect, (const unsigned long[]){100619, 101109, 110106, 110205, 110403, 0});
+}
 
-    for (size_t i = 0; i < sizeof fixed_in / sizeof fixed_in[0]; i++)
-        if (dialect.version / 100 == fixed_in[i] / 100)
-            return dialect.kind == DIALECT_MARIADB && dialect.version < fixed_in[i];
-    return dialect.kind == DIALECT_MARIADB && dialect.version < 110400;
+bool dialect_takes_guard(struct dialect dialect)
+{
+    return !mariadb_is_before(dialect,
+                              (const unsigned long[]){100618, 101108, 110006, 110105, 110204, 110402, 0});
 }
 
 const char *dialect_text(enum statement statement, struct dialect dialect)

@@ -19,6 +19,8 @@ struct dialect {
  * among it, whenever the server starts with rpl_semi_sync_slave_enabled on. Since MDEV-33465 that takes
  * --init-rpl-role=SLAVE. */
 bool dialect_cuts_when_acknowledging(struct dialect dialect);
+/* A MariaDB that has the wait which mha4rdb_guard calls (MDEV-33551). */
+bool dialect_takes_guard(struct dialect dialect);
 
 /* The oldest servers that are understood. */
 #define DIALECT_MARIADB_MIN 100600

@@ -1,10 +1,14 @@
 /* What the preflight looks at on MariaDB, beside what sql_check.c looks at everywhere. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "db/mysql/mariadb.h"
+
+#define GUARD_FILE "mha4rdb_guard.so"
 
 /* ---- variables and start ---- */
 
@@ -189,6 +193,50 @@ enum error_code mariadb_check_boot(struct session *session, bool booted_writable
     return code;
 }
 
+/* Where the DEB and the RPM put it; NULL: not on this host. */
+static const char *find_packaged_guard(void)
+{
+    static const char *const places[] = {"/usr/lib/mysql/plugin/" GUARD_FILE,
+                                         "/usr/lib64/mariadb/plugin/" GUARD_FILE, NULL};
+    const char *const *place = places;
+
+    while (*place && access(*place, F_OK) != 0)
+        place++;
+    return *place;
+}
+
+static enum error_code check_guard(struct session *session, struct db_findings *out, struct error *err)
+{
+    char folder[DB_PATH_BYTES], file[DB_PATH_BYTES + 32], remedy[2 * DB_PATH_BYTES + 256];
+    struct semi_sync_status status;
+    enum error_code code = sql_semi_sync_status(&mariadb_status_names, session, &status, err);
+    bool absent;
+
+    if (code == ERR_OK && !status.guarded)
+        code = session_ask_text(session, STATEMENT_VARIABLE_ASK, ARGUMENTS("plugin_dir"), folder,
+                                sizeof folder, err);
+    if (code != ERR_OK || status.guarded)
+        return code;
+    snprintf(file, sizeof file, "%s" GUARD_FILE, folder); /* plugin_dir ends with a slash */
+    absent = access(file, F_OK) != 0 && errno == ENOENT;
+    if (!dialect_takes_guard(session->dialect))
+        strcpy(remedy, "upgrade to 10.6.18, 10.11.8, 11.4.2 or later   (earlier versions cannot load it)");
+    else if (absent && find_packaged_guard())
+        snprintf(remedy, sizeof remedy, "mkdir -p '%s' && ln -sf %s '%s'   (then run mhactl check again)",
+                 folder, find_packaged_guard(), folder);
+    else if (absent)
+        snprintf(remedy, sizeof remedy,
+                 "copy " GUARD_FILE " from the package mha4rdb to %s   (then run mhactl check again)",
+                 folder);
+    else
+        strcpy(remedy, "INSTALL SONAME '" GUARD_FILE "';   and in my.cnf: plugin_load_add = " GUARD_FILE);
+    sql_finding_about(out, false, FINDING_GUARD_MISSING, "plugin_load_add", remedy,
+                      "mha4rdb_guard is %s: a KILL, which drivers send for a query timeout, makes a commit "
+                      "succeed that no replica has, and a failover can lose it",
+                      absent ? "not in the server's plugin_dir" : "not loaded");
+    return code;
+}
+
 /* What a start brings: boots it read-only, and does it keep what was acknowledged? */
 static enum error_code check_start(struct session *session, bool booted_writable, struct db_findings *out,
                                    struct error *err)
@@ -200,6 +248,8 @@ static enum error_code check_start(struct session *session, bool booted_writable
         code = ask_origin(session, "RPL_SEMI_SYNC_SLAVE_ENABLED", origin, sizeof origin, err);
     if (code == ERR_OK)
         check_recovery(session, origin, out);
+    if (code == ERR_OK)
+        code = check_guard(session, out, err);
     if (code == ERR_OK)
         code = session_ask_rows(session, STATEMENT_CHECK_EVENTS, NO_ARGUMENTS, name_event, out, err);
     if (code == ERR_OK)

@@ -8,6 +8,7 @@ const struct sql_status_names mariadb_status_names = {
     .clients = "Rpl_semi_sync_master_clients",
     .sent = "Rpl_semi_sync_slave_send_ack",
     .unacked_commits = "Rpl_semi_sync_master_no_tx",
+    .guard_unacked_commits = "Rpl_semi_sync_guard_no_tx",
     .acknowledged = "Rpl_semi_sync_master_yes_tx",
 };
 

@@ -110,7 +110,8 @@ static void note_libraries(struct trial *trial, char *list)
 {
     for (char *rest, *item = strtok_r(list, ";:,", &rest); item; item = strtok_r(NULL, ";:,", &rest)) {
         item = strchr(item, '=') ? strchr(item, '=') + 1 : item;
-        trial->loads_more |= !has_word(&trial->libraries, item, strcspn(item, "."));
+        trial->loads_more |= !has_word(&trial->libraries, item, strcspn(item, ".")) &&
+                             after(item, "mha4rdb_guard") == item; /* which has no options */
     }
 }
 

@@ -89,6 +89,7 @@ struct sql_status_names {
     const char *source_on, *replica_on, *waiting, *clients;
     const char *acknowledged;
     const char *sent, *unacked_commits; /* may be NULL */
+    const char *guard_unacked_commits;  /* MariaDB: replaces that count where the guard is loaded */
     const char *redo_log;               /* MySQL; NULL: it cannot be switched off */
     const char *resets;                 /* NULL: it takes a statement of its own */
     const char *rows;                   /* how the counters of changed rows begin; NULL: likewise */
@@ -330,6 +331,7 @@ enum error_code sql_write_notes(struct adapter *adapter, struct error *err);
 /* Semi-synchronous replication as it is, rather than as it is set; and what else that query returns. */
 struct semi_sync_status {
     bool source_on, replica_on;
+    bool guarded;             /* MariaDB has loaded mha4rdb_guard */
     unsigned waiting;         /* sessions that wait for an acknowledgement */
     unsigned clients;         /* replicas that may acknowledge */
     uint64_t sent;            /* acknowledgements, since the receiver has connected last; 0 if not reported */

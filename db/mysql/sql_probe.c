@@ -65,9 +65,12 @@ static void read_semi_sync(void *context, MYSQL_ROW row)
         status->sent = strtoull(row[1], NULL, 10);
     else if (strcasecmp(row[0], names->acknowledged) == 0)
         status->acknowledged = strtoull(row[1], NULL, 10);
-    else if (names->unacked_commits && strcasecmp(row[0], names->unacked_commits) == 0)
+    else if (names->unacked_commits && strcasecmp(row[0], names->unacked_commits) == 0 && !status->guarded)
         status->unacked_commits = strtoull(row[1], NULL, 10);
-    else if (names->redo_log && strcasecmp(row[0], names->redo_log) == 0)
+    else if (names->guard_unacked_commits && strcasecmp(row[0], names->guard_unacked_commits) == 0) {
+        status->unacked_commits = strtoull(row[1], NULL, 10);
+        status->guarded = true;
+    } else if (names->redo_log && strcasecmp(row[0], names->redo_log) == 0)
         status->redo_off = !sql_truth(row[1]);
     else if (names->resets && strcasecmp(row[0], names->resets) == 0)
         status->resets = strtoull(row[1], NULL, 10);

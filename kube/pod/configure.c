@@ -332,6 +332,8 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
                   "pid_file = " KUBE_RUN "/mysqld.pid\nrelay_log = relay\nskip_log_error\n");
     if (server->engine->id == CATALOGUE_MYSQL) /* the image's folder is read-only, if it exists */
         text_add(out, "secure_file_priv = NULL\n");
+    if (server->has_plugins)
+        text_add(out, "plugin_dir = " POD_PLUGINS "\n");
     /* Without this the application cannot create triggers or functions. Rows are logged, so replicas never run
      * them. It is loose because MySQL has deprecated it. */
     text_add(out, "loose_log_bin_trust_function_creators = 1\n");

@@ -16,6 +16,7 @@ struct pod_server {
     const struct engine *engine;
     unsigned version;   /* as engine_read_version */
     char guard[128];    /* the path of mha4rdb_guard for that version; "": we have none */
+    bool has_plugins;   /* MariaDB: POD_PLUGINS has the image's plugins and our guard */
     char provider[128]; /* the path of Galera's library */
     struct pod_passwords passwords;
 };

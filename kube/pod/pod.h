@@ -10,6 +10,7 @@
 #define POD_AGENT_DATA KUBE_DATA "/agent"
 #define POD_ARBITER_DATA KUBE_DATA "/arbiter"
 #define POD_MYSQL_OPTIONS KUBE_ETC "/my.cnf"
+#define POD_PLUGINS KUBE_ETC "/plugin"
 #define POD_MYSQL_SOCKET KUBE_RUN "/mysqld.sock"
 #define POD_COPY_USER "mha4rdb-copy" /* mariadb-backup's account; POD_MYSQL_OPTIONS has its password */
 #define POD_TERMINATION_LOG "/dev/termination-log"

@@ -1,6 +1,9 @@
 /* All that must happen in a new container before its agent or arbiter starts. */
+#include <errno.h>
 #include <glob.h>
+#include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/log.h"
@@ -74,6 +77,45 @@ static enum error_code find_version(struct pod_server *server, struct error *err
     return ERR_OK;
 }
 
+static bool link_plugin(const char *path)
+{
+    char link[PATH_MAX];
+
+    snprintf(link, sizeof link, POD_PLUGINS "%s", strrchr(path, '/'));
+    unlink(link);
+    return symlink(path, link) == 0;
+}
+
+/* MariaDB loads plugins from one folder, and the image's is read-only. So it gets one with links to all that
+ * the image has, and to the guard. If that fails it runs without the guard, and `mhactl check` says so. */
+static void gather_plugins(struct pod_server *server)
+{
+    static const char ask[] =
+        "\"$0\" --no-defaults --verbose --help 2>/dev/null | sed -n 's/^plugin-dir  *//p'";
+    struct pod_job job = {.output.quiet = true};
+    char pattern[OUTPUT_CAUSE_BYTES + 2];
+    struct error ignored;
+    glob_t found = {0};
+    bool linked;
+
+    if (server->engine->id != CATALOGUE_MARIADB || server->engine->galera)
+        return;
+    if (pod_job_run(&job, ARGV("/bin/sh", "-c", ask, server->engine->server), &ignored) != ERR_OK ||
+        job.output.last[0] != '/') {
+        log_warning("mha4rdb_guard is left out: %s does not name its plugin folder", server->engine->server);
+        return;
+    }
+    snprintf(pattern, sizeof pattern, "%s/*", job.output.last);
+    glob(pattern, 0, NULL, &found);
+    linked = mkdir(POD_PLUGINS, 0755) == 0 || errno == EEXIST;
+    for (size_t i = 0; linked && i < found.gl_pathc; i++)
+        linked = link_plugin(found.gl_pathv[i]);
+    server->has_plugins = linked && link_plugin(KUBE_PROGRAMS "/lib/mariadb/mha4rdb_guard.so");
+    if (!server->has_plugins)
+        log_warning("mha4rdb_guard is left out: cannot fill " POD_PLUGINS ": %s", strerror(errno));
+    globfree(&found);
+}
+
 static enum error_code read_passwords(struct pod_passwords *out, struct error *err)
 {
     return password_read(KUBE_SECRETS "/db.password", out->agent, sizeof out->agent, err)
@@ -101,6 +143,7 @@ static enum error_code prepare_server(const struct kube_pod *pod, struct error *
 {
     struct pod_server server = {.engine = engine_of(pod->spec)};
 
+    gather_plugins(&server);
     /* The agent's test comes before a password that it refuses gets into the accounts. */
     if (check_image(pod->spec, &server, err) != ERR_OK || find_version(&server, err) != ERR_OK ||
         read_passwords(&server.passwords, err) != ERR_OK || write_server_files(pod, &server, err) != ERR_OK ||

@@ -93,9 +93,12 @@ What programs that use libmha4rdb are compiled with.
 make install WITHOUT_POSTGRESQL=1 VERSION=%{mha_version} DESTDIR=%{buildroot} PREFIX=%{_prefix} BINDIR=%{_bindir} SBINDIR=%{_sbindir} LIBEXECDIR=%{_libexecdir}/mha4rdb \
     LIBDIR=%{_libdir} INCLUDEDIR=%{_includedir} LIBRARY_PACKAGE=mha4rdb-libs LIBRARY_DEV_PACKAGE=mha4rdb-devel \
     MANDIR=%{_mandir} DOCDIR=%{_docdir} UNITDIR=%{_unitdir} GENERATORDIR=%{_systemdgeneratordir} SYSUSERSDIR=%{_sysusersdir} TMPFILESDIR=%{_tmpfilesdir} \
-    POLKITDIR=%{polkit_rules} ZSHDIR=%{_datadir}/zsh/site-functions STRIP_ARCHIVE=:
+    POLKITDIR=%{polkit_rules} ZSHDIR=%{_datadir}/zsh/site-functions STRIP_ARCHIVE=: PLUGINDIR=%{_libdir}/mariadb/plugin
 # rpm finds what a library provides and needs only if it is executable.
-chmod 755 %{buildroot}%{_libdir}/libmha4rdb.so.*.*
+chmod 755 %{buildroot}%{_libdir}/libmha4rdb.so.*.* %{buildroot}%{_libdir}/mariadb/plugin/mha4rdb_guard.so
+# Where the server of MariaDB's own packages looks.
+install -d %{buildroot}%{_libdir}/mysql/plugin
+ln -s ../../mariadb/plugin/mha4rdb_guard.so %{buildroot}%{_libdir}/mysql/plugin
 
 # Nothing is enabled or started: there is no configuration yet, and a restart of a member in service is the
 # operator's to time (mhactl pause). /var/lib/mha4rdb is left behind by a removal: a vote that was forgotten is
@@ -164,6 +167,8 @@ fi
 %{_sbindir}/mha4rdb-backup
 %{_sbindir}/mha4rdb-rebuild
 %{_sbindir}/mha4rdb-vipd
+%{_libdir}/mariadb/plugin/mha4rdb_guard.so
+%{_libdir}/mysql/plugin/mha4rdb_guard.so
 %{_libexecdir}/mha4rdb
 %exclude %{_libexecdir}/mha4rdb/garbd-run
 %{_unitdir}/mha4rdb-agent.service

@@ -144,6 +144,13 @@ def table_of_myisam(_cluster, primary, _replica):
     return primary
 
 
+@harm("guard-missing", kinds=("mariadb",))
+def no_guard(_cluster, primary, _replica):
+    """As after an upgrade from 0.3.0. PostgreSQL's is tried in db/test_check_postgresql.py."""
+    primary.server.query("UNINSTALL SONAME 'mha4rdb_guard'")
+    return primary
+
+
 @harm("record-missing")
 def records_deleted(_cluster, _primary, replica):
     replica.server.unlogged("DELETE FROM mha4rdb.epoch")

@@ -1,7 +1,9 @@
 """MariaDB servers of the distribution, or from the folder that MHA_MARIADB names, such as build/servers/mariadb (`make mariadb-new`)."""
 
 import contextlib
+import glob
 import os
+import shutil
 import subprocess
 
 import sql_server
@@ -12,6 +14,8 @@ PREFIX = os.environ.get("MHA_MARIADB")
 PROGRAM = [os.path.join(PREFIX, "bin/mariadbd"), f"--defaults-file={PREFIX}/server.cnf"] if PREFIX else ["mariadbd", "--no-defaults"]
 SMALL = ("--innodb-log-file-size=8M", "--innodb-buffer-pool-size=16M")
 TABLES = ("mariadb_system_tables.sql", "mariadb_performance_tables.sql", "mariadb_system_tables_data.sql")
+GUARD = "mha4rdb_guard.so"
+WITHOUT_GUARD = "--loose-rpl-semi-sync-guard=OFF"
 
 
 class Template(sql_server.Template):
@@ -22,6 +26,12 @@ class Template(sql_server.Template):
     REPLICATION_GRANTS = "REPLICATION SLAVE"
 
     def initialize(self):
+        self.plugin_dir = os.path.join(self.root, "plugin")
+        os.mkdir(self.plugin_dir)
+        for path in glob.glob((PREFIX or "") + "/usr/lib/mysql/plugin/*"):
+            if os.path.basename(path) != GUARD:
+                os.symlink(path, os.path.join(self.plugin_dir, os.path.basename(path)))
+        shutil.copy(os.path.join(sql_server.BUILD, GUARD), self.plugin_dir)
         if PREFIX:
             self._bootstrap()
             return
@@ -57,7 +67,11 @@ class Server(sql_server.Server):
         "--innodb-flush-log-at-trx-commit=1", "--rpl-semi-sync-master-wait-point=AFTER_SYNC", "--innodb-buffer-pool-size=16M",
         "--innodb-log-file-size=8M", "--slave-net-timeout=4", "--log-warnings=2", "--binlog-expire-logs-seconds=864000",
         "--max-binlog-size=128M",
-        "--loose-slave-connections-needed-for-purge=0")
+        "--loose-slave-connections-needed-for-purge=0", "--plugin-load-add=" + GUARD)
+
+    def __init__(self, template, *arguments, **more):
+        super().__init__(template, *arguments, **more)
+        self.OPTIONS = ("--plugin-dir=" + template.plugin_dir, *self.OPTIONS)
 
     def program(self):
         return PROGRAM

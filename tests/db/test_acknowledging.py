@@ -329,6 +329,7 @@ def test_one_account_for_all(make_server, make_worker):
 
 @pytest.mark.kinds("mariadb")
 def test_a_kill_that_lets_a_commit_go_ends_the_server(server, worker):
+    server.query("UNINSTALL SONAME 'mha4rdb_guard'")
     worker.open(3)
     create_orders(server)
     worker.ask("set_commit_rule", epoch=3, acks=1)

@@ -171,6 +171,12 @@ static void test_settings_stay_text(void)
     HAS(out.data, "\na = \"x\\\"#\\\\\\nsync_binlog=0\"\nb = \"7\"\n");
     HAS(out.data, "\nserver_id = 13 ");
 
+    begin("mariadb");
+    server.has_plugins = true;
+    configure_server(&pod, &server, sample("mariadb.cnf"), &out);
+    HAS(out.data, "\nplugin_load_add = mha4rdb_guard.so\n");
+    HAS(out.data, "\nplugin_dir = /etc/mha4rdb/plugin\n");
+
     begin("postgresql");
     strcpy(server.guard, "/guard.so");
     object_put(

@@ -373,7 +373,11 @@ static void test_options_of_one_that_replicates(void)
     check_option(&text, "skip_name_resolve", "0");
     settings_compare(text.data, SETUP_MARIADB, &facts, &now, &restart);
     check_text(&now, "SET GLOBAL binlog_format = 'ROW';\n");
+    facts.lacks_guard = true;
+    settings_compare(text.data, SETUP_MARIADB, &facts, &now, &restart);
+    CU_ASSERT(now.data && strstr(now.data, "\nINSTALL SONAME 'mha4rdb_guard.so';\n"));
     CU_ASSERT_EQUAL(restart.size, 0);
+    text_free(&now);
     text_free(&text);
     text_free(&facts.variables);
     text_free(&facts.named);

@@ -1,11 +1,14 @@
 """MariaDB servers of the distribution, each on its own host."""
 
+import glob
+import os
 import subprocess
 
 from .binlog_server import BinlogServer, run_as_user
 from .server import REPLICATION_PASSWORD
 
 PROGRAM = "/usr/sbin/mariadbd"
+WITHOUT_GUARD = "loose_rpl_semi_sync_guard = OFF\n"  # for server_extra, or configure()
 
 
 class MariaDB(BinlogServer):
@@ -44,6 +47,16 @@ max-connections=400
     @staticmethod
     def version():
         return subprocess.run([PROGRAM, "--version"], capture_output=True, text=True, check=True).stdout
+
+    def configuration(self):
+        """The host has the server's own plugins, and the guard as its package installs it."""
+        self.plugin_dir = self.host.directory("plugin", self.run.users.database)
+        for source in glob.glob("/usr/lib/mysql/plugin/*") + [self.run.program("mha4rdb_guard.so")]:
+            path = os.path.join(self.plugin_dir, os.path.basename(source))
+            if os.path.lexists(path):
+                os.unlink(path)
+            os.symlink(source, path)
+        return super().configuration() + "plugin_dir=%s\n" % self.plugin_dir
 
     @classmethod
     def statements(cls, nodes):
