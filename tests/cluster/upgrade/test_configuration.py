@@ -115,7 +115,7 @@ THIRD = {
     additional = ["192.0.2.30", "2001:db8::30"]; readers = ["192.0.2.20"]; reader_lag_most_ms = [1000 3600000];
     readers_fall_back = [false true]; bgp = [false true]; change_socket = "/run/mha4rdb-vip.sock";""") + "takeover_most_ms = [0 60000];",
     "gate": SECOND["gate"].replace("listeners = (", 'listeners = ( { listen = ":9200"; route = "/[primary replica]"; },'),
-    "hooks": SECOND["hooks"].replace("hooks = (", 'hooks = ( { on = "before_switchover"; run = "/usr/bin/true"; style = "mha-stop"; },'),
+    "hooks": SECOND["hooks"].replace("hooks = (", 'hooks = ( { on = "promoted"; run = "/usr/bin/true"; style = "mha-stop"; },'),
     "backup": """
 repository = "rclone:s3:bucket";
 identity = "0123456789abcdef0123456789abcdef";
@@ -147,9 +147,8 @@ beanstalk = { listen = "*:11300"; allow = ["192.0.2.0/24", "2001:db8::/32"]; max
               certificate = "/etc/mha4rdb/gate.crt"; key = "/etc/mha4rdb/gate.key"; client_ca = "/etc/mha4rdb/gate.crt"; };
 """}
 FILES_OF = {"e9840e4": FILES, "3af9eec": SECOND, "b7a7920d": THIRD}
-# Keys that only one kind of server takes, and that no sample sets: (kind, group, key).
-OF_ONE_KIND = {"b7a7920d": [("mysql", "database", "sync_received = false;"), ("mysql", "rebuild", 'binlog_dir = "/var/lib/mysql";'),
-                            ("galera", "database", "several_writers = true;")]}
+# Keys that only MySQL takes, and that no sample sets, by their group.
+OF_MYSQL = {"b7a7920d": {"database": "sync_received = false;", "rebuild": 'binlog_dir = "/var/lib/mysql";'}}
 
 
 def documented(release):
@@ -210,16 +209,14 @@ def test_every_key_is_read(check, release):
             check(release, program, text)
         if program == "agent":
             text = re.sub(r"(?m)^ +(donate|receive|start_to_follow) = .*\n", "", text)
-            texts = {"mysql": text.replace('"mariadb"', '"mysql"')}
-            texts["galera"] = next((sample for _program, sample in samples(release) if 'kind = "galera"' in sample), None)
-            for kind, group, key in OF_ONE_KIND.get(release, []):
-                check(release, program, re.sub(r"(?m)^%s = {" % group, r"\g<0>" + key, texts[kind]))
-            check(release, program, texts["mysql"])
+            for group, key in OF_MYSQL.get(release, {}).items():
+                text = text.replace(group + " = {", group + " = { " + key)
+            check(release, program, text.replace('"mariadb"', '"mysql"'))
 
 
 @pytest.mark.parametrize("release", EACH_RELEASE)
 def test_every_key_is_tried(release):
     """By the files above, or by a sample where only one kind of server takes it."""
-    tried = "".join([*FILES_OF[release].values(), *(key for _kind, _group, key in OF_ONE_KIND.get(release, [])),
+    tried = "".join([*FILES_OF[release].values(), *OF_MYSQL.get(release, {}).values(),
                      *(re.sub("#.*", "", text) for _program, text in samples(release))])
     assert documented(release) - set(re.findall(r"(\w+) =", tried)) == set()
