@@ -46,7 +46,7 @@ SUITES = {
              "cluster/scenarios/*::test_08_", "cluster/scenarios/*::test_2[56]_", "cluster/scenarios/*::test_3[23]_"),
     "gate": ("cluster/test_gate", "cluster/test_haproxy.py", "cluster/test_page.py", "cluster/test_prometheus.py", "cluster/test_remote.py"),
     "backup": ("cluster/backup/",),
-    "jobs": ("cluster/jobs/",),
+    "jobs": ("cluster/jobs/", "cluster/upgrade/test_queue.py"),
     "galera": ("cluster/galera/", "db/test_galera_"),
     "hooks": ("cluster/test_hooks.py",),
     "client": ("cluster/test_operator.py", "cluster/test_remedies", "cluster/test_join.py", "cluster/test_config.py", "cluster/test_history.py",

@@ -101,7 +101,7 @@ class Queue:
         """As `mhactl job on` does, but nothing is started."""
         run, on_arbiter = self.run, os.path.exists(host.dir + "/etc/arbiter.conf")
         uid = run.users.arbiter if on_arbiter else run.users.agent
-        program = run.program("mha4rdb-jobs") if on_arbiter else host.program("mha4rdb-jobs")
+        program = host.program("mha4rdb-jobs")
         env = {"ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "print_stacktrace=1", **(clock.environment() if clock else {})}
         text = 'data_dir = "%s";\nbeanstalk = { %s };\n%s\n' % (host.directory(SERVICE, uid, 0o700), self.port, self.extra)
         text += 'cluster = "shop";\n' if on_arbiter else 'script_socket = "%s/script.sock";\n' % host.directory("script-run", run.users.client)

@@ -16,6 +16,7 @@ with open(os.path.join(HERE, "RELEASES")) as f:
     RELEASES = f.read().split()
 # `make check` builds the last one only.
 EACH_RELEASE = [pytest.param(release, marks=[] if release == RELEASES[-1] else [pytest.mark.full]) for release in RELEASES]
+SINCE_0_3_0 = EACH_RELEASE[2:]  # these have backups and jobs
 TODAY = Packages(REPOSITORY, os.environ.get("MHA_VARIANT", "san"))
 ROLES = {"2": ("primary", "replica", "arbiter"), "3": ("primary", "replica", "standby")}
 ORDERS = [(form, order) for form, roles in ROLES.items() for order in itertools.permutations(roles)]
