@@ -55,7 +55,7 @@ define put_man_of_functions
 		[ $$name = $(1) ] || ln -sf $(1).3.gz "$(DESTDIR)$(MANDIR)/man3/$$name.3.gz"; done
 endef
 
-.PHONY: install-mha4rdb install-arbiter install-client install-library install-library-dev packages-check deb-library repository
+.PHONY: install-mha4rdb install-arbiter install-client install-library install-library-dev packages-check packages-upgrades deb-library repository
 
 install: install-mha4rdb install-arbiter install-client install-library install-library-dev ## install everything below DESTDIR and PREFIX (/usr)
 
@@ -204,6 +204,12 @@ packages-check: deb rpm ## make the packages and check what they hold
 	sh tests/packaging-postgresql.sh
 	sh tests/packaging-repository.sh
 	sh tests/packaging-lint.sh
+	$(PACKAGES_UPGRADES) -m 'not full'
+
+PACKAGES_UPGRADES = $(PYTEST) -q -n $(JOBS) -o markers=full tests/packaging_upgrades.py
+
+packages-upgrades: deb ## upgrade each release's packages with apt, dpkg and rpm, also with files missing
+	$(PACKAGES_UPGRADES)
 
 DEB := build/deb
 DEB_TREES = $(DEB)/trees

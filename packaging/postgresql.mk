@@ -1,5 +1,5 @@
 # The packages for PostgreSQL: mha4rdb-postgresql, and mha4rdb_guard for each major version. They stand apart so that hosts of MariaDB and
-# MySQL need nothing of PostgreSQL's.
+# MySQL need nothing of PostgreSQL's. On Debian these get the first all the same: deb/mha4rdb.control says why.
 
 # The servers that the guard is built for: those from 15 on whose headers are installed.
 PG_CONFIGS ?= $(wildcard /usr/lib/postgresql/*/bin/pg_config /usr/pgsql-*/bin/pg_config /usr/bin/pg_server_config)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# What the packages for PostgreSQL hold, that the others need nothing of PostgreSQL's, and which unit is put under the agent. Unpacks into a
+# What the packages for PostgreSQL hold, that no other brings PostgreSQL along, and which unit is put under the agent. Unpacks into a
 # scratch folder and installs nothing. Run after `make deb rpm`, from the top folder.
 set -u
 
@@ -8,7 +8,7 @@ trap 'rm -rf "$work"' EXIT
 failures=0
 as_root=--user\ --map-root-user
 [ "$(id -u)" != 0 ] || as_root=
-version=$(dpkg-deb -f build/deb/mha4rdb_*.deb Version) || exit 1
+version=$(dpkg-deb -f build/deb/mha4rdb_[0-9]*.deb Version) || exit 1
 
 fail() {
 	echo "FAILED: $*" >&2
@@ -58,20 +58,18 @@ holds() {
 files | holds mha4rdb-postgresql || fail "mha4rdb-postgresql: its files (-: missing, +: unexpected)"
 guard_files 15 | holds mha4rdb-postgresql-15-guard || fail "mha4rdb-postgresql-15-guard: its files (-: missing, +: unexpected)"
 
-# ---- nobody gets another's server, or its client library ----
+# ---- only this package needs PostgreSQL's client library, and none its server ----
 
 dpkg-deb -f build/deb/mha4rdb-postgresql_*.deb Depends | grep -q libpq5 || fail "mha4rdb-postgresql: does not depend on libpq"
 for package in mha4rdb mha4rdb-arbiter mha4rdb-client; do
-	! dpkg-deb -f build/deb/"$package"_*.deb Depends Recommends | grep -E 'libpq|[ ,]postgresql' || fail "$package: brings PostgreSQL along"
+	! dpkg-deb -f build/deb/"$package"_[0-9]*.deb Depends Recommends | grep -E 'libpq|[ ,]postgresql' || fail "$package: brings PostgreSQL along"
 done
-dpkg-deb -f build/deb/mha4rdb_*.deb Recommends | grep -q '^mariadb-server .*| mha4rdb-postgresql,' ||
-	fail "mha4rdb: recommends MariaDB to hosts of PostgreSQL"
 
 # ---- the sample, and the unit that it names ----
 
 root=$work/root
 for package in mha4rdb mha4rdb-client mha4rdb-postgresql; do
-	dpkg-deb -x build/deb/"$package"_*.deb "$root" || fail "$package: cannot be unpacked"
+	dpkg-deb -x build/deb/"$package"_[0-9]*.deb "$root" || fail "$package: cannot be unpacked"
 done
 sample=$root/usr/share/mha4rdb/samples/agent-postgresql.conf
 "$root/usr/bin/mhactl" key generate -o "$work/shop.key" 2>/dev/null

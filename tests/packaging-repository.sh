@@ -31,7 +31,7 @@ download() {
 	rm -rf "$work/apt/var" "$work/got"
 	mkdir -p "$work/apt/var/lib/apt/lists" "$work/apt/var/cache/apt"
 	mkdir -m 777 "$work/got"
-	names=$(for file in build/deb/*.deb; do basename "${file%%_*}"; done)
+	names=$(for file in build/deb/*.deb; do dpkg-deb -f "$file" Package; done | sort -u)
 	# shellcheck disable=SC2086 # a list of words
 	(cd "$work/got" && apt-get update && apt-get download $names) >"$work/said" 2>&1
 }
@@ -40,7 +40,7 @@ accepted() {
 	download || fail "apt refuses $1"
 	! grep -q '^[WE]:' "$work/said" || fail "apt warns about $1"
 	for file in build/deb/*.deb; do
-		cmp "$file" "$work/got/${file##*/}" || fail "$file is not in $1"
+		cmp "$file" "$work/got/$(dpkg-deb -f "$file" Package)"_*.deb || fail "$file is not in $1"
 	done
 }
 

@@ -217,7 +217,7 @@ check_deb() {
 	done
 }
 
-file=$(only build/deb/mha4rdb_*.deb) || exit 1
+file=$(only build/deb/mha4rdb_[0-9]*.deb) || exit 1
 check_deb "$file" "$work/host-deb"
 host=$root
 
@@ -368,12 +368,12 @@ for page in "$host"/usr/share/man/man*/*.gz "$arbiter"/usr/share/man/man*/*.gz "
 done
 
 # An upgrade by dpkg -i or rpm -U cannot fetch anything, so the tools for backups are only recommended.
-! dpkg-deb -f build/deb/mha4rdb_*.deb Depends | grep -wE 'zstd|age|rclone' || fail "mha4rdb: depends on a tool that only backups need"
-dpkg-deb -f build/deb/mha4rdb_*.deb Recommends | grep -q 'zstd, age' || fail "mha4rdb: does not recommend zstd and age"
+! dpkg-deb -f build/deb/mha4rdb_[0-9]*.deb Depends | grep -wE 'zstd|age|rclone' || fail "mha4rdb: depends on a tool that only backups need"
+dpkg-deb -f build/deb/mha4rdb_[0-9]*.deb Recommends | grep -q 'zstd, age' || fail "mha4rdb: does not recommend zstd and age"
 
 # ---- the version ----
 
-version=$(dpkg-deb -f build/deb/mha4rdb_*.deb Version)
+version=$(dpkg-deb -f build/deb/mha4rdb_[0-9]*.deb Version)
 for program in "$host"/usr/sbin/mha4rdb-agent "$host"/usr/sbin/mha4rdb-rebuild "$host"/usr/sbin/mha4rdb-vipd "$host"/usr/sbin/mha4rdb-gate "$host"/usr/sbin/mha4rdb-hooks "$host"/usr/sbin/mha4rdb-backup "$arbiter"/usr/sbin/* "$client"/usr/*bin/*; do
 	[ "$("$program" -V)" = "$(basename "$program") $version" ] || fail "$program says \"$("$program" -V)\", its package is $version"
 done
@@ -451,19 +451,6 @@ for unit in 'mariadbd $MYSQLD_OPTS' mariadbd; do
 		;;
 	esac
 done
-
-# On a member of 0.1.0, which has mhactl in the package mha4rdb, that package stays: without it the node is out of the cluster.
-file=$(only build/deb/mha4rdb-client_*.deb) || exit 1
-if [ -r /var/lib/dpkg/status ] && command -v apt-get >/dev/null; then
-	{
-		cat /var/lib/dpkg/status
-		printf '\nPackage: mha4rdb\nStatus: install ok installed\nVersion: 0.1.0\nArchitecture: %s\n' "$(dpkg --print-architecture)"
-		printf 'Maintainer: mha4rdb\nDescription: an earlier release\n\n'
-	} >"$work/status"
-	apt-get -s -o "Dir::State::status=$work/status" install "./$file" >"$work/installs" 2>&1 ||
-		fail "$file: apt would not install it: $(tail -n 3 "$work/installs")"
-	! grep "^Remv" "$work/installs" || fail "$file: it removes an earlier release's package"
-fi
 
 # ---- the RPM packages ----
 

@@ -40,7 +40,7 @@ for package in "$@"; do
 	depends=$(shlibs "$package")
 	# The guard's packages, one for each major version of PostgreSQL, share a control file.
 	major=$(echo "$package" | sed -n 's/.*-\([0-9]*\)-guard$/\1/p')
-	sed -e "s/@MAJOR@/$major/g" -e "s/@VERSION@/$version/g; s/@ARCHITECTURE@/$architecture/; s/@SIZE@/$size/; s/@SHLIBS@/$depends/" \
+	sed -e '/^#/d' -e "s/@MAJOR@/$major/g" -e "s/@VERSION@/$version/g; s/@ARCHITECTURE@/$architecture/; s/@SIZE@/$size/; s/@SHLIBS@/$depends/" \
 		"$here/$(echo "$package" | sed "s/-$major-guard/-guard/").control" >"$root/DEBIAN/control"
 	if [ -f "$root/$needrestart" ]; then
 		echo "$needrestart" >"$root/DEBIAN/conffiles"
@@ -50,6 +50,9 @@ for package in "$@"; do
 		install -m 755 "$here/$package.prerm" "$root/DEBIAN/prerm"
 		install -m 755 "$here/postrm" "$root/DEBIAN/postrm"
 	fi
+	if [ "$package" = mha4rdb ] || [ "$package" = mha4rdb-postgresql ]; then
+		install -m 755 "$here/together.preinst" "$root/DEBIAN/preinst"
+	fi
 	# of a library: what its users are to depend on, and that ldconfig(8) is to look
 	for part in symbols shlibs triggers; do
 		if [ -f "$here/$package.$part" ]; then
@@ -58,4 +61,8 @@ for package in "$@"; do
 	done
 	(cd "$root" && find . -path ./DEBIAN -prune -o -type f -printf '%P\0' | xargs -0 md5sum) >"$root/DEBIAN/md5sums"
 	dpkg-deb --root-owner-group --build "$root" "$output/${package}_${version}_${architecture}.deb"
+	# mha4rdb depends on it (see its control file), and every release's manual installs that by the pattern ./mha4rdb_*.deb.
+	if [ "$package" = mha4rdb-postgresql ]; then
+		ln -f "$output/${package}_${version}_${architecture}.deb" "$output/mha4rdb_postgresql_${version}_${architecture}.deb"
+	fi
 done

@@ -33,6 +33,7 @@ key=$(gpg --quiet --with-colons --list-secret-keys -- "$key" | awk -F: '$1 == "f
 rm -rf "$new"
 install -d "$new"
 install -m 644 "$packages"/*.deb "$new"
+rm -f "$new"/mha4rdb_postgresql_*.deb # a second name: see build.sh
 (
 	cd "$new"
 	said=$(dpkg-scanpackages --multiversion . 2>&1 >Packages) || { echo "$said" >&2 && exit 1; }

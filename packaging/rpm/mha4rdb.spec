@@ -61,7 +61,7 @@ many clusters.
 Group: Applications/Databases
 Summary: Shows and moves the primary of a cluster of mha4rdb
 # Which had these files.
-Conflicts: mha4rdb < %{mha_version}
+Conflicts: mha4rdb < 0.2.0
 
 %description client
 This package holds mhactl, which shows the cluster's state and moves the

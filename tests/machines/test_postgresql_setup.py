@@ -198,6 +198,7 @@ def test_mariadb_beside_a_stopped_postgresql(hosts):
     db1 = hosts.add("db1", "mariadb")
     for folder in "/usr/lib/postgresql", "/etc/postgresql":
         shutil.copytree(base("postgresql") + folder, db1.root + folder)
+    db1.shell("dpkg --remove --force-depends mha4rdb-postgresql")  # as on Red Hat, where a host can be without it
     assert "install the package mha4rdb-postgresql first" in refusal(db1, SETUP + " --server postgresql@$(ls /etc/postgresql)-main")
     db1.shell("systemctl stop mariadb")
     assert "systemctl start mariadb.service" in db1.shell(SETUP + " --dry-run")
