@@ -8,6 +8,7 @@ kube-ready: test-deps
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release image
 
 kube: kube-ready seaweedfs ## the operator's scenarios on a real Kubernetes (as root; TESTS= picks some, as pytest's -k does; needs micromamba)
+	@$(MAKE) --no-print-directory $(PARALLEL) $(patsubst %,build/releases/%/imaged,$(wordlist 3,99,$(RELEASES)))
 	$(PYTEST) -v --timeout 1800 $(if $(TESTS),-k "$(TESTS)") tests/kube
 
 demo-kubernetes: kube-ready ## show the operator and a failover on a real Kubernetes (as root; SERVER=mariadb|mysql|postgresql; needs micromamba)

@@ -22,10 +22,9 @@ endif
 machines-units: machines-ready ## what the packages do to the units of a database server, on one such machine (FROM=RELEASE: upgraded from it)
 	@exec $(machines_python) tests/machines/units.py $(FROM)
 
-machines-ready: test-deps $(if $(FROM),build/releases/$(FROM)/built) $(if $(filter mysql,$(TESTS)),servers)
+machines-ready: test-deps $(if $(FROM),build/releases/$(FROM)/packaged) $(if $(filter mysql,$(TESTS)),servers)
 	@$(AS_ROOT) env DEBIAN_FRONTEND=noninteractive apt-get install -q -y --no-install-recommends $(MACHINES_PACKAGES) >/dev/null
 	@$(MAKE) --no-print-directory repository
-	$(if $(FROM),@$(MAKE) --no-print-directory -s -C build/releases/$(FROM) CFLAGS="-Wno-error -g0" deb >/dev/null)
 
-machines-operations: machines-ready servers build/releases/3af9eec/built ## the runbooks and other operator's tasks on such machines, with each server (TESTS= picks some, as pytest's -k does)
+machines-operations: machines-ready servers $(patsubst %,build/releases/%/packaged,$(wordlist 2,99,$(file <tests/cluster/upgrade/RELEASES))) ## the runbooks and other operator's tasks on such machines, with each server (TESTS= picks some, as pytest's -k does)
 	@$(AS_ROOT) $(PYTEST) -v --timeout 1200 $(if $(TESTS),-k "$(TESTS)") tests/machines

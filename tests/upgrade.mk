@@ -13,10 +13,21 @@ last-release: build/releases/$(lastword $(RELEASES))/built
 	@:
 
 # Warnings of a compiler that came later are no faults of a release.
+IN_RELEASE = --no-print-directory -s -C $(@D) VARIANT=release CFLAGS="-Wno-error -g0"
+
 build/releases/%/built: | tests/cluster/upgrade/extract.sh
 	@echo "  PAST  $*"
 	$(Q)sh tests/cluster/upgrade/extract.sh $* $(@D)
-	$(Q)$(MAKE) --no-print-directory -s -C $(@D) VARIANT=release CFLAGS="-Wno-error -g0" programs >/dev/null
+	$(Q)$(MAKE) $(IN_RELEASE) programs >/dev/null
+	$(Q)touch $@
+
+# Its Debian packages, and its image with the guards whose headers have been fetched here.
+build/releases/%/packaged: build/releases/%/built
+	$(Q)$(MAKE) $(IN_RELEASE) deb >/dev/null
+	$(Q)touch $@
+build/releases/%/imaged: build/releases/%/built
+	$(Q)ln -sfn $(CURDIR)/build/headers $(@D)/build/headers
+	$(Q)$(MAKE) $(IN_RELEASE) image >/dev/null
 	$(Q)touch $@
 
 # Today's programs, with one feature level more than they have.

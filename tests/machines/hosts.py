@@ -79,7 +79,7 @@ class Host(machines.Machine):
         with open(self.outside(path)) as f:
             return f.read()
 
-    def provide(self):
+    def provide(self, packages=True):
         self.make()
         if 6 in self.families:
             self.add_ipv6()
@@ -96,8 +96,9 @@ class Host(machines.Machine):
             self.shell("pg_createcluster --locale C.UTF-8 %s main -- --no-sync; systemctl start %s" % (self.major, self.unit))
         elif self.server == "mysql":
             MySQL.install_on(self)
-        self.add_repository()
-        self.shell("apt-get install -q -y --no-install-recommends " + SYSTEMS[self.server][2])
+        if packages:
+            self.add_repository()
+            self.shell("apt-get install -q -y --no-install-recommends " + SYSTEMS[self.server][2])
 
     def add_repository(self, folder=systems.REPOSITORY):
         shutil.copytree(folder, self.root + "/srv/mha4rdb")
@@ -146,11 +147,11 @@ class Hosts:
         """The newest host of that name."""
         return next(host for host in reversed(self.all) if host.name == name)
 
-    def add(self, name, server=None, number=None):
-        """A booted host at 192.0.2.NUMBER. Without a server it has the arbiter's package."""
+    def add(self, name, server=None, number=None, packages=True):
+        """A booted host at 192.0.2.NUMBER. Without a server it has the arbiter's package; with packages=False none of ours."""
         host = Host(name, server, number or NUMBERS[name], self.switch, self.families)
         self.all.append(host)
-        host.provide()
+        host.provide(packages)
         return host
 
     def destroy(self, host):

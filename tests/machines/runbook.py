@@ -13,9 +13,9 @@ SERVER_NAMES = {"MariaDB": "mariadb", "MySQL": "mysql", "PostgreSQL": "postgresq
 EXAMPLE_SESSION = "4711"
 
 
-def runbooks():
+def runbooks(page="docs/operations.md"):
     """Heading -> [(prompt, command)], of the sections that have commands."""
-    with open(os.path.join(ROOT, "docs/operations.md")) as f:
+    with open(os.path.join(ROOT, page)) as f:
         _, *parts = re.split(r"(?m)^##+ (.*)\n", f.read())
     found = {title: re.findall(r"(?m)^([\w,]+)# +(.*)$", text) for title, text in zip(parts[::2], parts[1::2])}
     return {title: lines for title, lines in found.items() if lines}
@@ -31,11 +31,11 @@ def fill_in(command, screen):
     return command
 
 
-def follow(hosts, title, before=None):
+def follow(hosts, title, before=None, page="docs/operations.md"):
     """Returns what the commands printed, once it is clear that no write was lost. before: {text: what to call before a command that has it}."""
     server = next(host.server for host in hosts.all if host.server)
     screen, begun, pending = "", wire.now_ns(), dict(before or {})
-    for prompt, command in runbooks()[title]:
+    for prompt, command in runbooks(page)[title]:
         if SERVER_NAMES.get(command.rpartition("# ")[2], server) != server:
             continue
         for text in [text for text in pending if text in command]:

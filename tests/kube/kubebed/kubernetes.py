@@ -148,10 +148,10 @@ class Kubernetes(Api):
         engine = "mariadb" if engine == "galera" else engine
         return self.load(images.server(engine), images.NAMES[engine], WORKERS)
 
-    def our_image(self):
-        if not os.path.exists(OUR_IMAGE):
-            raise BedError("%s is missing: run `make image`" % OUR_IMAGE)
-        return self.load(OUR_IMAGE, "localhost/mha4rdb:t" + images.fingerprint(OUR_IMAGE))
+    def our_image(self, archive=OUR_IMAGE):
+        if not os.path.exists(archive):
+            raise BedError("%s is missing: `make kube` builds it" % archive)
+        return self.load(archive, "localhost/mha4rdb:t" + images.fingerprint(archive))
 
     def alias(self, image, name):
         """Gives a loaded image a second name, which stands in for another version. Returns `name`."""
@@ -160,11 +160,11 @@ class Kubernetes(Api):
                 self.on_node(node, self.tools / "debian/usr/bin/ctr", "-n", "k8s.io", "images", "tag", "--force", image, name)
         return name
 
-    def define_resources(self):
+    def define_resources(self, chart=CHART):
         """Applies the chart's CustomResourceDefinitions, which all namespaces share."""
-        chart = hashlib.sha256(b"".join(path.read_bytes() for path in sorted(Path(CHART).rglob("*")) if path.is_file())).hexdigest()
-        with tools.once(self.dir / "definitions", chart) as needed:
-            for thing in yaml.safe_load_all(self.helm("template", "--include-crds", CHART) if needed else ""):
+        content = hashlib.sha256(b"".join(path.read_bytes() for path in sorted(Path(chart).rglob("*")) if path.is_file())).hexdigest()
+        with tools.once(self.dir / "definitions", content) as needed:
+            for thing in yaml.safe_load_all(self.helm("template", "--include-crds", chart) if needed else ""):
                 if thing and thing["kind"] == "CustomResourceDefinition":
                     name = self.apply("customresourcedefinitions", thing)["metadata"]["name"]
                     wait_for(name + " is established", lambda: holds(self.get("customresourcedefinitions", name), "Established"), 60, 0.2)

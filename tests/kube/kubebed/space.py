@@ -65,12 +65,12 @@ class Space(Api):
 
     # -- the operator --
 
-    def install_operator(self, image=None, **values):
+    def install_operator(self, image=None, chart=CHART, **values):
         """Installs or upgrades the chart, by default with the image of `make image`."""
-        self.kube.define_resources()
+        self.kube.define_resources(chart)
         self.image = image or self.kube.our_image()
         repository, tag = self.image.rsplit(":", 1)
-        self.helm("upgrade", "--install", "--skip-crds", "--disable-openapi-validation", "--values=-", "mha4rdb", CHART, input=json.dumps({
+        self.helm("upgrade", "--install", "--skip-crds", "--disable-openapi-validation", "--values=-", "mha4rdb", chart, input=json.dumps({
             "image": {"repository": repository, "tag": tag}, "watchNamespace": self.name, "crds": False,
             "nodeSelector": {"kubernetes.io/hostname": CLIENT}, "tolerations": [{"key": "clients", "operator": "Exists"}], **values}))
 
