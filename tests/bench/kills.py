@@ -2,8 +2,11 @@
 their tables and indexes. Nothing is measured.
 
 The servers, the table and the light client are those of busy.py. A round has two UPDATEs, so that the second meets the purge of the first. Odd
-rounds kill right after its commit, even ones at a random moment of it. The data directory is copied after the kill and before the restart.
-If a check fails, everything is kept, and the remaining rounds get a new cluster.
+rounds kill right after its commit, even ones at a random moment of it. The killed server often recovers before its replica has applied the
+backlog, and is the primary again; so in two rounds of four it cannot start until the replica serves.
+
+The data directory is copied after the kill and before the restart. If a check fails, everything is kept, and the remaining
+rounds get a new cluster.
 """
 
 import argparse
@@ -39,7 +42,7 @@ def update_until_killed(node):
             update(node)
 
 
-def kill_under_load(cluster, old, amid):
+def kill_under_load(cluster, old, amid, held):
     """Returns how many acknowledged rows are lost."""
     with light.LightClient(cluster.client, lambda: light.to_vip(cluster)) as client:
         begun = time.monotonic()
@@ -49,7 +52,11 @@ def kill_under_load(cluster, old, amid):
             time.sleep(random.uniform(0, 1.2 * (time.monotonic() - begun)))
         else:
             update(old)
+        if held:
+            old.server.forbid_start()
         client.wait_through(lambda: old.host.kill("database"))
+        if held:
+            old.server.allow_start()
     return client.lost(cluster.wait_primary(120).server)
 
 
@@ -70,7 +77,7 @@ class Kills:
         """Returns what is wrong."""
         begun, old = time.monotonic(), busy.wait_caught_up(cluster)
         amid, files, logged = self.done % 2 == 1, old.server.files(), len(old.host.log("database"))
-        lost = kill_under_load(cluster, old, amid)
+        lost = kill_under_load(cluster, old, amid, held=self.done % 4 < 2)
         self.done += 1
         new = busy.wait_caught_up(cluster)
         problems = cluster.damage() + ["%d acknowledged rows are lost" % lost] * bool(lost)

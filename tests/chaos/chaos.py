@@ -36,6 +36,7 @@ SLOW_S = 10          # then its state is written down: slow is no failure, but s
 GALERA_SLOW_S = 30
 GALERA_FAULT_MS = 2000  # in place of the election time, so that long faults can outlast evs.suspect_timeout
 IN_SYNC_S = 150
+KILLED_COPIES = 10   # of each server's data directory
 RESTART_S = 0.2       # as the units say
 KERNEL_NS = 1300 * MS  # how long the kernel may keep an address that nobody renews, and what it takes to be seen
 
@@ -129,6 +130,9 @@ class Chaos:
                                rejoin="auto", clocks=True, disk_folders=ONE_DISK,
                                disk_mb=0 if hosts.single_user() else 1500 + 2 * options.seconds)
         for node in self.cluster.data:
+            if options.server == "postgresql":  # without it a cancelled commit is reported as done
+                node.server.load_guard()
+            node.server.keep_killed(KILLED_COPIES)
             if node.disk:  # as every data directory once was: what is tested is the server's own care from here on
                 subprocess.run(["sync", "-f", node.disk.path], check=True)
         self.nft("table bridge chaos {}\n")
@@ -147,7 +151,7 @@ class Chaos:
         client, options = self.cluster.client, self.options
         self.notes_path = os.path.join(client.dir, "load.notes")
         client.service("load", [sys.executable, os.path.join(HERE, "load.py"), VIP, str(self.cluster.port), APP_USER, self.cluster.app_password,
-                                self.notes_path, *map(str, options.workers), str(options.pace_ms)],
+                                self.notes_path, *map(str, options.workers), str(options.pace_ms), str(options.timeout_ms)],
                        env={"PYTHONPATH": os.path.join(os.path.dirname(HERE), "cluster"), "PYTHONDONTWRITEBYTECODE": "1",
                             **self.cluster.server_class.CLIENT_ENVIRONMENT})
         client.start("load")
@@ -327,7 +331,10 @@ class Chaos:
             cluster.client.stop("load")
         cluster.end_writing()
         notes, sights = history.Notes(self.notes_path), cluster.sights()
-        settled = cluster.wait_settled(rejoined=not self.problems, timeout_s=IN_SYNC_S)
+        rejoined = not self.problems
+        for text in cluster.damage():
+            self.problem(text)
+        settled = cluster.wait_settled(rejoined=rejoined, timeout_s=IN_SYNC_S)
         held = {n.name: history.Rows(n.server) for n in settled}
         final = held[settled[0].name]
         windows = self.windows()
@@ -352,6 +359,7 @@ class Chaos:
         if cluster.trace:
             self.problems += cluster.differences()
         self.acknowledged = notes.acknowledged + sum(map(len, sights.tries.values()))
+        self.timeouts = len(notes.timeouts)
         self.tell(notes, sights)
         return found
 
@@ -389,6 +397,8 @@ class Chaos:
         print("%d steps; %d inserts and %d compare-and-sets acknowledged to the clients, the fate of %d told to nobody; %d reads; %d sessions"
               % (len(self.done), len(notes.inserts), len(notes.changes), len(notes.unknown_inserts) + len(notes.unknown_changes),
                  len(notes.reads), len(notes.server_of_session)))
+        print("%d query timeouts fired, and servers accepted %d cancels; %d of those statements were writes that were then acknowledged"
+              % (len(notes.timeouts), notes.cancels, notes.acknowledged_after_timeout))
         print("the watcher asked %d times who has %s and tried %d writes on the servers' own addresses; it was blind for %.0f ms at most"
               % (sights.signs[-1][1], VIP, sights.signs[-1][2], sights.blind_ms()))
         if self.supervisor.deaths:
@@ -421,7 +431,7 @@ def run_chaos(options, run):
     bed = Chaos(options, run)
     found = {what: [] for what in WHAT}
     judged = False
-    bed.acknowledged = 0
+    bed.acknowledged = bed.timeouts = 0
     try:
         print("chaos: the seed is %d (again: make chaos SEED=%d SERVER=%s NODES=%d PROFILE=%s); logs are in %s"
               % (options.seed, options.seed, options.server, options.nodes, options.profile, run.dir), flush=True)
@@ -454,8 +464,8 @@ def run_chaos(options, run):
     if not judged:
         print("chaos: the account could not be made")
         return 1
-    print("chaos: server=%s seconds=%d faults=%d acknowledged=%d %s"
-          % (options.server, options.seconds, sum(bed.seen.values()), bed.acknowledged,
+    print("chaos: server=%s seconds=%d faults=%d acknowledged=%d timeouts=%d %s"
+          % (options.server, options.seconds, sum(bed.seen.values()), bed.acknowledged, bed.timeouts,
              " ".join("%s=%d" % (what, len(found[what])) for what in WHAT)), flush=True)
     return 0 if good else 1
 
@@ -473,6 +483,7 @@ def main():
     arguments.add_argument("--without", type=lambda s: s.split(","), default=[], help="kinds of faults to leave out")
     arguments.add_argument("--workers", type=lambda s: list(map(int, s.split(","))), default=[6, 4, 3], help="inserters,setters,readers")
     arguments.add_argument("--pace-ms", type=float, default=0, help="between two statements of a session; 0: as the server can bear")
+    arguments.add_argument("--timeout-ms", type=int, help="the clients' longest query timeout; default: half the election time; 0: none")
     arguments.add_argument("--log-level", default="info")
     arguments.add_argument("--keep-logs", action="store_true", help="keep the logs of a run without a finding, too")
     arguments.add_argument("--keep", action="store_true", help="leave a cluster that failed up")
@@ -480,6 +491,8 @@ def main():
     # A MySQL replica that acknowledges syncs its relay log after every event, every Galera node syncs each commit, and all hosts share one disk.
     options.pace_ms = options.pace_ms or (100 if options.server in ("mysql", "galera") else 25)
     os.environ.setdefault("BED_TRY_EVERY_MS", "40" if options.server in ("mysql", "galera") else "10")
+    if options.timeout_ms is None:
+        options.timeout_ms = ELECTION_MS[options.profile] // 2
     options.seed = options.seed or int.from_bytes(os.urandom(3), "big") + 1
     hosts.end_on_signals()
     try:

@@ -25,6 +25,7 @@ class Notes:
         self.unknown_inserts, self.unknown_changes = {}, {}
         self.server_of_session = {}
         self.acked_times = []
+        self.timeouts, self.cancels = set(), 0  # (session, sent) of statements that met their timeout; cancels that a server accepted
         for line in _whole_lines(path):
             kind, *words = line.split()
             if kind == "A":
@@ -42,7 +43,15 @@ class Notes:
                 self.unknown_changes[int(words[0])] = words[5]
             elif kind == "S":
                 self.server_of_session[int(words[0])] = int(words[2])
+            elif kind == "T":
+                self.timeouts.add(tuple(map(int, words)))
+            elif kind == "K":
+                self.cancels += 1
         self.acked_times.sort()
+
+    @property
+    def acknowledged_after_timeout(self):
+        return sum((write.session, write.sent) in self.timeouts for write in self.inserts + self.changes)
 
     @property
     def acknowledged(self):

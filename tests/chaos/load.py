@@ -1,6 +1,6 @@
 """The clients of a chaos run, in one process: many sessions through the VIP that insert, compare and set, and read.
 
-    python3 load.py HOST PORT USER PASSWORD FILE INSERTERS SETTERS READERS PACE_MS
+    python3 load.py HOST PORT USER PASSWORD FILE INSERTERS SETTERS READERS PACE_MS TIMEOUT_MS
 
 Notes in FILE, one line each, times in CLOCK_BOOTTIME nanoseconds:
     S session time server              a session began, on the server with that number: a connection never moves
@@ -9,10 +9,15 @@ Notes in FILE, one line each, times in CLOCK_BOOTTIME nanoseconds:
     C op register old session sent acked   a compare-and-set was acknowledged: its COMMIT was sent and answered at these times
     X op register old session sent why     nobody told the fate of that one
     R session sent answered version:op ... what a reader saw, register by register
+    T session sent                     the statement that was sent then has met its query timeout
+    K session                          a server has accepted the cancel that followed
 
 A server's word that a statement failed is taken: what it refused must not be there in the end. Only a commit's fate can be unknown. Half of the
 workers wait long for an answer, so that a commit which waits through a whole failover is heard of when it is answered after all; the other half
 give up soon and try again. Every attempt has a number of its own, which is never used again.
+
+Two workers in three have a query timeout, of up to TIMEOUT_MS (0: none has). As drivers do, they then cancel the statement through another
+connection, and go on waiting for its answer. If that is "done", the write is acknowledged like any other.
 """
 
 import random
@@ -20,7 +25,7 @@ import signal
 import socket
 import sys
 
-from bed.wire import Loop, Notes, family_of, go_first, now_ns, session_to
+from bed.wire import Loop, Notes, cancel_of, family_of, go_first, now_ns, session_to
 
 MS = 1_000_000
 REGISTERS = 8
@@ -46,6 +51,8 @@ class Worker:
     def __init__(self, load, index):
         self.load = load
         self.limit = PATIENT if index % 2 else HASTY
+        self.has_timeout = load.timeout_ns > 0 and index % 3 != 2
+        self.cancel_ns = None  # when the statement under way is to be cancelled
         self.session = None
         self.number = 0
         self.stage = ""
@@ -68,6 +75,10 @@ class Worker:
             self.drop("login timed out")
         elif session.state == "busy" and now - session.sent_ns > self.limit:
             self.drop("no answer")
+        elif session.state == "busy" and self.cancel_ns and now >= self.cancel_ns:
+            self.cancel_ns = None
+            self.load.note("T", self.number, session.sent_ns)
+            self.load.cancels.append(Cancel(self.load, session, self.number))
         elif session.state == "ready" and self.stage == "idle" and now >= self.next_ns:
             self.next_ns = max(self.next_ns + self.load.pace_ns, now)
             self.begin()
@@ -94,6 +105,8 @@ class Worker:
     def say(self, stage, text):
         self.stage = stage
         self.session.statement(text.format(server=self.session.SERVER_ID))
+        if self.has_timeout:
+            self.cancel_ns = self.session.sent_ns + random.randint(self.load.timeout_ns // 5, self.load.timeout_ns)
         if self.session.state == "closed":  # it could not even be sent whole; some of it may have been
             self.drop(self.session.why)
 
@@ -193,9 +206,29 @@ class Reader(Worker):
         pass
 
 
+class Cancel:
+    """It goes to the address, whoever has that by now, and may arrive when its session is at a later statement."""
+
+    def __init__(self, load, target, number):
+        self.load, self.number = load, number
+        self.session = cancel_of(socket.socket(family_of(load.address[0])), load.address, target)
+        self.session.worker = self
+        load.loop.add(self.session)
+
+    def turn(self, now):
+        if now - self.session.begun_ns > (CONNECT_LIMIT if self.session.state == "connecting" else PATIENT):
+            self.load.loop.forget(self.session)
+            self.session.close("no answer")
+
+    def happened(self, session, _result):
+        if session.taken:
+            self.load.note("K", self.number)
+
+
 class Load:
-    def __init__(self, address, user, password, path, inserters, setters, readers, pace_ns):
-        self.address, self.user, self.password, self.pace_ns = address, user, password, pace_ns
+    def __init__(self, address, user, password, path, inserters, setters, readers, pace_ns, timeout_ns):
+        self.address, self.user, self.password, self.pace_ns, self.timeout_ns = address, user, password, pace_ns, timeout_ns
+        self.cancels = []
         self.notes = Notes(path)
         self.loop = Loop()
         self.ended = False
@@ -208,7 +241,8 @@ class Load:
     def run(self):
         while not self.ended:
             now = now_ns()
-            for worker in self.workers:
+            self.cancels = [cancel for cancel in self.cancels if cancel.session.state != "closed"]
+            for worker in self.workers + self.cancels:
                 worker.turn(now)
             for session, result in self.loop.wait(0.004):
                 session.worker.happened(session, result)
@@ -221,9 +255,9 @@ class Load:
 
 
 def main():
-    host, port, user, password, path, inserters, setters, readers, pace_ms = sys.argv[1:]
+    host, port, user, password, path, inserters, setters, readers, pace_ms, timeout_ms = sys.argv[1:]
     load = Load((host, int(port)), user, password, path, int(inserters), int(setters), int(readers),
-                int(float(pace_ms) * MS))
+                int(float(pace_ms) * MS), int(timeout_ms) * MS)
     signal.signal(signal.SIGTERM, load.stop)
     go_first()
     try:

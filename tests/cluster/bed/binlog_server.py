@@ -168,8 +168,8 @@ class BinlogServer(Server):
             self.query("ALTER USER '%s'@'%s%%' REQUIRE SSL" % (self.replication_user(name), self.run.network.prefix))
 
     def damage(self):
-        """What the server says of those InnoDB tables that it does not call OK. Of sound ones MariaDB may warn too, also without any kill:
-        after UPDATEs of an indexed column it finds index entries without a row, which are marked as deleted (info_bits=32)."""
+        """What the server says of those InnoDB tables that it does not call OK. MariaDB warns of sound ones too while it purges: of an
+        index entry without a row that is marked as deleted (info_bits=32). Tried on 10.11, alone and without any kill."""
         tables = self.query("SELECT table_schema AS s, table_name AS t FROM information_schema.tables WHERE engine = 'InnoDB'", timeout_s=60)
         names = ", ".join("`%s`.`%s`" % (row["s"].replace("`", "``"), row["t"].replace("`", "``")) for row in tables)
         said = self.query("CHECK TABLE %s EXTENDED" % names, timeout_s=CHECK_S)

@@ -80,6 +80,7 @@ class Session:
         self.sent_ns = 0
         self.heard_ns = 0  # when the server first said something
         self.tag = None  # the caller's note on the statement under way
+        self.name = None  # by which the server knows it, for a cancel
         self._buffer = b""
         self._salt = b""
         self._columns = 0
@@ -202,7 +203,7 @@ class Session:
 
     def _greeting(self, sequence, packet):
         end = packet.index(b"\0", 1)
-        rest = packet[end + 5:]  # behind the version and the thread's number
+        self.name, rest = struct.unpack_from("<I", packet, end + 1)[0], packet[end + 5:]
         self._salt = rest[:8] + rest[27:39]
         answer = struct.pack("<IIB23x", CAPABILITIES, 1 << 24, 45)
         plugin = rest[40:].split(b"\0")[0].decode() or NATIVE
@@ -263,6 +264,8 @@ class PostgreSQLSession(Session):
             self._send(b"p", self.password.encode() + b"\0")
         elif kind == b"R" and any(body[:4]):
             self.close("a login by another method")
+        elif kind == b"K":
+            self.name = body
         elif kind == b"T":
             self._rows = []
         elif kind == b"D":
@@ -279,6 +282,39 @@ class PostgreSQLSession(Session):
 def session_to(sock, address, user, password, database):
     """By the protocol that is spoken on that port."""
     return (PostgreSQLSession if address[1] == POSTGRESQL_PORT else Session)(sock, address, user, password, database)
+
+
+class KillQuery(Session):
+    """A connection that ends the statement of the session `target`, as drivers do at a query timeout. `taken`: the server has accepted that."""
+
+    taken = False
+
+    def __init__(self, sock, address, target):
+        super().__init__(sock, address, target.user, target.password, target.database)
+        self.target = target
+
+    def step(self):
+        result = super().step()
+        if result == ("ready",):
+            self.statement("KILL QUERY %d" % self.target.name)
+        elif result:
+            self.taken = result[0] == "ok"
+            self.close("answered")
+
+
+class CancelRequest(KillQuery):
+    """The same for PostgreSQL, which answers by closing the connection."""
+
+    def _connected(self):
+        self._write(struct.pack(">IHH", 8 + len(self.target.name), 1234, 5678) + self.target.name)
+
+    def step(self):
+        Session.step(self)
+        self.taken = self.why == "EOF"
+
+
+def cancel_of(sock, address, target):
+    return (CancelRequest if address[1] == POSTGRESQL_PORT else KillQuery)(sock, address, target)
 
 
 def data_row(body):
