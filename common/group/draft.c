@@ -1,54 +1,87 @@
-/* A large group's own snapshots. Packing and syncing one can take longer than an election, so a forked child
- * does both. The loop only gives the file its name, and raft sends it to other members from a mapping. */
-#include <errno.h>
+/* A large group's snapshots, of which no copy is ever in memory. Writing one's own can take longer than an
+ * election, so a forked child does it; the leader's is written as its chunks come. The loop only gives the file its
+ * name, and reads it from a mapping. */
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/stat.h>
+#include <sys/param.h>
 
+#include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/group/internal.h"
+#include "common/store/codec.h"
 
 #define WRITER "the process that writes it"
+#define PART_BYTES (256 * 1024)
+#define CHUNK_PAUSE_US MS_TO_US(10000) /* then the leader is taken to have given up */
+
+/* ---- in the child ---- */
+
+struct writer {
+    ProtobufCBuffer buffer;
+    const struct store *store;
+    struct store_filling filling;
+    enum error_code code;
+    struct error err;
+    size_t used;
+    uint8_t part[PART_BYTES];
+};
+
+static void count(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
+{
+    (void)data;
+    ((struct writer *)buffer)->filling.size += size;
+}
+
+static void append(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
+{
+    struct writer *writer = (struct writer *)buffer;
+
+    while (size > 0 && !writer->code) {
+        size_t taken = MIN(size, PART_BYTES - writer->used);
+
+        memcpy(writer->part + writer->used, data, taken);
+        writer->used += taken;
+        data += taken;
+        size -= taken;
+        if (writer->used < PART_BYTES && writer->filling.done + writer->used < writer->filling.size)
+            continue;
+        writer->code =
+            store_draft_write(writer->store, &writer->filling, writer->part, writer->used, &writer->err);
+        writer->used = 0;
+    }
+}
 
 static bool write_in_child(void *context)
 {
+    static struct writer writer;
     struct raft_group *group = context;
-    struct store_snapshot stored = {.last_index = group->applied_index, .last_term = group->applied_term};
+    struct wire_snapshot head = {.last_index = group->draft.index,
+                                 .last_term = group->draft.term,
+                                 .membership = group->draft.membership};
+    uint8_t prefix[CODEC_STATE_PREFIX_BYTES];
     struct wire_bytes bytes;
-    struct error err;
 
-    if (snapshots_pack(group, &bytes, &err) == ERR_OK) {
-        stored.data = bytes.data;
-        stored.size = bytes.size;
-        if (store_draft_write(group->store, &stored, &err) == ERR_OK)
-            return true;
+    writer.store = group->store;
+    writer.buffer.append = count;
+    group->callbacks.write_state(group->context, &writer.buffer);
+    writer.code = wire_pack_snapshot(&head, &bytes, &writer.err);
+    if (!writer.code) {
+        size_t prefix_size = codec_snapshot_state_prefix(writer.filling.size, prefix);
+
+        writer.filling.size += bytes.size + prefix_size;
+        writer.buffer.append = append;
+        append(&writer.buffer, bytes.size, bytes.data);
+        append(&writer.buffer, prefix_size, prefix);
+        group->callbacks.write_state(group->context, &writer.buffer);
+        free(bytes.data);
     }
-    log_warning("cluster \"%s\": %s", group->cluster, err.text);
-    return false;
+    if (writer.code)
+        log_warning("cluster \"%s\": %s", group->cluster, writer.err.text);
+    return !writer.code && writer.filling.done == writer.filling.size;
 }
 
-static void unmap(const void *data, size_t size)
-{
-    munmap((char *)data - STORE_DRAFT_OFFSET, STORE_DRAFT_OFFSET + size);
-}
-
-static bool map(const struct draft *draft, struct raft_snapshot *out)
-{
-    struct stat facts;
-    const char *file;
-
-    if (fstat(draft->handle, &facts) != 0 ||
-        (file = mmap(NULL, (size_t)facts.st_size, PROT_READ, MAP_SHARED, draft->handle, 0)) == MAP_FAILED)
-        return false;
-    *out = (struct raft_snapshot){.index = draft->index,
-                                  .term = draft->term,
-                                  .data = file + STORE_DRAFT_OFFSET,
-                                  .size = (size_t)facts.st_size - STORE_DRAFT_OFFSET,
-                                  .release = unmap};
-    return true;
-}
+/* ---- one's own ---- */
 
 /* Raft has no output left, so its log and the store's end alike. */
 static enum error_code commit(struct raft_group *group, struct error *err)
@@ -72,16 +105,16 @@ static enum error_code commit(struct raft_group *group, struct error *err)
 
 static enum error_code finish(struct raft_group *group, struct error *err)
 {
-    struct raft_snapshot snapshot;
-    enum error_code code;
+    struct raft_snapshot snapshot = {.index = group->draft.index, .term = group->draft.term};
+    enum error_code code = store_map_snapshot(group->store, true, &snapshot, err);
 
-    if (!store_has_draft(group->store))
-        return error_set(err, ERR_BUSY, "the log has restarted meanwhile");
-    if (!map(&group->draft, &snapshot))
-        return error_set(err, ERR_NO_MEMORY, "it cannot be mapped: %s", strerror(errno));
+    if (code)
+        return code;
     code = commit(group, err) ?: snapshots_adopt(group, &snapshot, &group->draft.membership, err);
     if (code)
-        unmap(snapshot.data, snapshot.size);
+        snapshot.release(snapshot.data, snapshot.size);
+    else
+        room_give_back(group);
     return code;
 }
 
@@ -95,8 +128,8 @@ static void on_ended(evutil_socket_t fd, short what, void *context)
 
     (void)fd;
     (void)what;
-    engine_take_output(group); /* a snapshot from the leader in it discards the draft */
-    if (!group->draft.ended || !child_reap(&group->draft.child, how, sizeof how, &well))
+    engine_take_output(group);
+    if (!child_reap(&group->draft.child, how, sizeof how, &well))
         return;
     loop_free_event(&group->draft.ended);
     child_leave(&group->draft.child);
@@ -114,7 +147,7 @@ static enum error_code start(struct raft_group *group, struct error *err)
 {
     struct draft *draft = &group->draft;
     enum error_code code =
-        store_draft_begin(group->store, &draft->handle, err)
+        store_draft_begin(group->store, group->callbacks.state_bytes(group->context), &draft->handle, err)
             ?: child_fork(&draft->child, WRITER, draft->handle, write_in_child, group, err);
 
     if (code)
@@ -131,8 +164,12 @@ void draft_begin(struct raft_group *group)
 {
     struct error err;
 
-    group->draft = (struct draft){
-        .index = group->applied_index, .term = group->applied_term, .membership = group->applied_membership};
+    draft_discard(group);
+    group->draft = (struct draft){.begun_us = clock_now_us(),
+                                  .log_bytes = store_log_bytes(group->store),
+                                  .index = group->applied_index,
+                                  .term = group->applied_term,
+                                  .membership = group->applied_membership};
     if (start(group, &err) == ERR_OK)
         return;
     store_draft_discard(group->store);
@@ -141,9 +178,43 @@ void draft_begin(struct raft_group *group)
 
 void draft_discard(struct raft_group *group)
 {
-    if (!group->draft.ended)
+    if (group->draft.ended) {
+        loop_free_event(&group->draft.ended);
+        child_discard(&group->draft.child);
+    } else if (!group->draft.chunk_us) {
         return;
-    loop_free_event(&group->draft.ended);
-    child_discard(&group->draft.child);
+    }
+    group->draft.chunk_us = 0;
     store_draft_discard(group->store);
+}
+
+bool draft_is_busy(const struct raft_group *group, uint64_t now_us)
+{
+    return group->draft.ended || (group->draft.chunk_us && now_us < group->draft.chunk_us + CHUNK_PAUSE_US);
+}
+
+/* ---- the leader's ---- */
+
+bool draft_spool(void *context, const struct raft_message *chunk, struct raft_snapshot *whole)
+{
+    struct raft_group *group = context;
+    struct draft *draft = &group->draft;
+    enum error_code code = ERR_OK;
+    struct error err;
+
+    if (chunk->offset == 0) {
+        draft_discard(group);
+        draft->filling = (struct store_filling){.size = chunk->total_bytes};
+        code = store_draft_begin(group->store, chunk->total_bytes, &draft->handle, &err);
+    } else if (!draft->chunk_us) {
+        return false;
+    }
+    draft->chunk_us = clock_now_us();
+    if (!code)
+        code = store_draft_write(group->store, &draft->filling, chunk->data, chunk->size, &err);
+    if (!code && draft->filling.done == draft->filling.size)
+        code = store_map_snapshot(group->store, true, whole, &err);
+    if (code)
+        draft_discard(group);
+    return engine_note_room(group, code ? ERR_BUSY : ERR_OK, &err) == ERR_OK;
 }

@@ -400,7 +400,7 @@ static void on_timer(void *context)
 
 /* ---- inputs ---- */
 
-static enum error_code full_disk(struct raft_group *group, enum error_code failed, struct error *err)
+enum error_code engine_note_room(struct raft_group *group, enum error_code failed, struct error *err)
 {
     uint64_t now_us = clock_now_us();
 
@@ -421,10 +421,12 @@ enum error_code engine_reserve(struct raft_group *group, unsigned entry_count, s
 {
     enum error_code failed;
 
+    if (group->large && !room_log_may_grow(group))
+        return error_set(err, ERR_BUSY, "the log waits for a snapshot");
     if (group->due_bytes + bytes > DUE_BYTES_MAX || group->due_entries + entry_count > DUE_ENTRIES_MAX)
         engine_take_output(group);
     /* One more: a leader's first entry asks for no room, and may be written with these. */
-    failed = full_disk(
+    failed = engine_note_room(
         group,
         store_reserve(group->store, group->due_entries + entry_count + 1, group->due_bytes + bytes, err),
         err);
@@ -440,10 +442,10 @@ static size_t snapshot_bytes_max(const struct raft_group *group)
     return group->large ? RAFT_SNAPSHOT_BYTES_MAX : RAFT_SNAPSHOT_BYTES_DEFAULT;
 }
 
-/* A large snapshot has thousands of chunks, and only the last one is followed by a write. */
+/* Only the last chunk is followed by a write. A large group sees to its room as it spools them. */
 static bool needs_room(const struct raft_group *group, const struct raft_message *chunk)
 {
-    return chunk->total_bytes <= snapshot_bytes_max(group) &&
+    return !group->large && chunk->total_bytes <= snapshot_bytes_max(group) &&
            (chunk->offset == 0 || chunk->offset + chunk->size == chunk->total_bytes);
 }
 
@@ -460,7 +462,7 @@ void engine_receive(struct raft_group *group, const struct raft_message *message
         return;
     if (message->kind == RAFT_SNAPSHOT && needs_room(group, message)) {
         engine_take_output(group); /* what has its room in the log that the snapshot may end */
-        if (full_disk(group, store_reserve_snapshot(group->store, message->total_bytes, &err), &err) !=
+        if (engine_note_room(group, store_reserve_snapshot(group->store, message->total_bytes, &err), &err) !=
             ERR_OK)
             return; /* the leader asks again */
     }
@@ -490,12 +492,6 @@ static void on_trace_line(void *context, uint64_t now_us, const char *text)
     trace_line(group->trace, now_us, group->trace_name, text);
 }
 
-static void free_snapshot(const void *data, size_t size)
-{
-    (void)size;
-    free((void *)data);
-}
-
 enum error_code engine_start(struct raft_group *group, struct error *err)
 {
     const struct store_recovered *recovered = store_recovered(group->store);
@@ -504,7 +500,9 @@ enum error_code engine_start(struct raft_group *group, struct error *err)
                                  .election_us = group->election_us,
                                  .snapshot_bytes_max = snapshot_bytes_max(group),
                                  .decode_membership = snapshots_decode_membership,
-                                 .decode_snapshot = snapshots_decode};
+                                 .decode_snapshot = snapshots_decode,
+                                 .spool = group->large ? draft_spool : NULL,
+                                 .spool_context = group};
     struct raft_restored restored = {.hard_state = recovered->hard_state,
                                      .entries = recovered->entries,
                                      .entry_count = recovered->entry_count,
@@ -518,13 +516,13 @@ enum error_code engine_start(struct raft_group *group, struct error *err)
                                                    .term = recovered->snapshot.last_term,
                                                    .data = recovered->snapshot.data,
                                                    .size = recovered->snapshot.size};
-    if (group->large && restored.snapshot.index) {
-        restored.snapshot.release = free_snapshot;
-        store_give_up_snapshot(group->store);
-    }
+    if (group->large && restored.snapshot.index && snapshots_map(group, &restored.snapshot, err) != ERR_OK)
+        return err->code;
     group_membership_to_raft(&group->snapshot_membership, &restored.membership);
     failed = raft_trace_new(&group->tracer, &config, &restored, clock_now_us(), &group->raft);
     store_release_recovered(group->store);
+    if (failed == RAFT_INVALID && restored.snapshot.release)
+        restored.snapshot.release(restored.snapshot.data, restored.snapshot.size);
     if (failed == RAFT_NO_MEMORY)
         return error_set(err, ERR_NO_MEMORY, "no memory for the log");
     if (failed)

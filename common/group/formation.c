@@ -200,7 +200,7 @@ enum error_code formation_restore(struct raft_group *group, struct error *err)
         failed = found(group, &alone, err);
         return failed ? failed : become_formed(group, &alone, err);
     }
-    /* A large one is not copied: raft takes the store's bytes, and keeps them until another replaces this one. */
+    /* A large one is not copied: see snapshots_map. */
     failed = group->large
                  ? wire_view_snapshot(recovered->snapshot.data, recovered->snapshot.size, &snapshot, err)
                  : wire_unpack_snapshot(recovered->snapshot.data, recovered->snapshot.size, &snapshot, err);

@@ -29,11 +29,12 @@ static enum error_code take_configuration(struct raft_group *group, const struct
 static enum error_code open_store(struct raft_group *group, const struct group_config *config,
                                   struct error *err)
 {
+    const struct files *files = config->files ? config->files : files_posix();
     enum error_code failed =
-        (group->small   ? store_open_small
-         : group->large ? store_open_large
-                        : store_open)(config->files ? config->files : files_posix(), config->data_dir,
-                                      group->cluster, group->name, &group->store, err);
+        group->large ? store_open_large(files, config->data_dir, group->cluster, group->name,
+                                        config->floor_bytes, &group->store, err)
+                     : (group->small ? store_open_small : store_open)(files, config->data_dir, group->cluster,
+                                                                      group->name, &group->store, err);
     const struct store_recovered *recovered;
 
     if (failed)

@@ -12,6 +12,7 @@
 #define MHA_GROUP_GROUP_H
 
 #include <event2/event.h>
+#include <protobuf-c/protobuf-c.h>
 
 #include "common/base/error.h"
 #include "common/base/trace.h"
@@ -48,6 +49,7 @@ struct group_config {
     bool small;                /* an arbiter's, which has thousands: store_open_small, timer_new_light */
     bool
         large; /* a state of up to GROUP_LARGE_STATE_BYTES_MAX; needs the real files and a process with one thread */
+    uint64_t floor_bytes; /* of a large one: store_open_large */
 };
 
 struct group_callbacks {
@@ -67,6 +69,10 @@ struct group_callbacks {
      * ask again later. NULL: this owner has no state (an arbiter): its log gets shorter by the snapshots that
      * a leader sends. */
     bool (*pack_state)(void *context, uint8_t **state, size_t *size);
+    /* A `large` group's, in place of that. write_state is called in a forked process, twice. state_bytes is quick,
+     * and no less than what write_state would append. */
+    void (*write_state)(void *context, ProtobufCBuffer *out);
+    size_t (*state_bytes)(void *context);
     /* Take this state instead of the one that was applied so far: of the snapshot on disk, right after a
      * start, or of one that the leader sent. ERR_*: as for `apply`. NULL: no state. */
     enum error_code (*restore_state)(void *context, uint64_t index, const void *state, size_t size,
@@ -82,10 +88,7 @@ struct group_callbacks {
 #define GROUP_COMPACT_ENTRIES 256
 #define GROUP_COMPACT_BYTES (96 * 1024)
 #define GROUP_COMPACT_QUIET_US 1000000u /* nothing was applied for so long */
-/* A `large` group waits until the log is as large as its last snapshot, so that each byte is written about
- * twice. In a quiet moment an eighth of that will do, which keeps the next start short. pack_state is called in
- * a forked process, which writes the snapshot while the log goes on. */
-#define GROUP_LARGE_COMPACT_BYTES (16 * 1024 * 1024) /* at least */
+/* room.c has the limits of a `large` group. */
 #define GROUP_LARGE_STATE_BYTES_MAX (RAFT_SNAPSHOT_BYTES_MAX - 65536)
 
 struct raft_group;
@@ -142,6 +145,14 @@ const char *group_cannot_apply(const struct raft_group *group);
 /* Why the last entry or snapshot could not be stored, for a person; "" once one could. */
 const char *group_cannot_store(const struct raft_group *group);
 const char *group_cannot_compact(const struct raft_group *group);
+/* How a `large` group stands on this member's disk (room.c). Only the owner can keep its state within it. */
+struct group_room {
+    uint64_t disk_bytes, free_bytes, floor_bytes, least_bytes, reserved_bytes; /* as in struct store_room */
+    uint64_t state_bytes_max; /* of a state whose peak leaves the floor free */
+    bool crowded; /* the log outruns the snapshot that is being written: large entries are to wait */
+    bool stuck;   /* the log is that long, and waiting will not help */
+};
+struct group_room group_room(const struct raft_group *group);
 /* This node, which the group may not have, and its members: GROUP_TOLD_MAX at most. */
 #define GROUP_TOLD_MAX (RAFT_MEMBERS_MAX + 1)
 unsigned group_member_count(const struct raft_group *group);

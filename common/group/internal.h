@@ -3,7 +3,8 @@
  *   group.c      the owner's interface: open, close, ask, command
  *   engine.c     raft and store: an input, its output, one sync for all that waits
  *   snapshots.c  snapshots: the owner's, the leader's, the one on disk
- *   draft.c      a large group's own snapshots, written beside the loop
+ *   draft.c      a large group's snapshots, written in parts
+ *   room.c       a large group's budget on the disk
  *   members.c    the membership that counts, its peers, and removed members
  *   change.c     the membership changed: by an operator, and what the leader does of itself
  *   greeting.c   admission: what a greeting says, and the peers that were refused
@@ -81,11 +82,14 @@ struct held_message {
 };
 STAILQ_HEAD(held_messages, held_message);
 
-/* A snapshot that a child is writing. */
+/* A snapshot that a child is writing, or that the leader is sending. */
 struct draft {
     struct child child;
-    struct event *ended; /* NULL: there is no draft */
-    int handle;          /* the store's */
+    struct event *ended;          /* NULL: there is no child */
+    int handle;                   /* the store's */
+    uint64_t begun_us, log_bytes; /* when the child began, and the log's size then */
+    uint64_t chunk_us;            /* when the leader's last chunk came; 0: none is expected */
+    struct store_filling filling; /* of the leader's */
     uint64_t index, term;
     struct group_membership membership;
 };
@@ -156,6 +160,7 @@ struct raft_group {
     size_t snapshot_bytes;
     struct group_membership snapshot_membership;
     struct draft draft;
+    uint64_t hold_again_us;    /* after the disk had too little room to set aside: not before this */
     uint64_t membership_index; /* of the entry that `membership` comes from, or of the snapshot */
     struct group_membership membership_before; /* the one before it, committed as all but the newest are */
     bool membership_dirty;                     /* the log has changed in a way that may have changed it */
@@ -193,6 +198,8 @@ void engine_receive(struct raft_group *group, const struct raft_message *message
  * that brings them. */
 enum error_code engine_reserve(struct raft_group *group, unsigned entry_count, size_t bytes,
                                struct error *err);
+/* Takes the result of asking the store for room, and returns it. Any error but ERR_BUSY ends the member. */
+enum error_code engine_note_room(struct raft_group *group, enum error_code failed, struct error *err);
 /* The owner will be notified of a change, or of the group's end, before this loop turn or the next one
  * ends. */
 void engine_note_change(struct raft_group *group);
@@ -206,6 +213,8 @@ bool snapshots_decode_membership(const void *data, size_t size, struct raft_memb
 bool snapshots_decode(const void *data, size_t size, struct raft_membership *out);
 /* What a start finds on disk (already unpacked), before raft begins; takes its memory. */
 void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot);
+/* A large group's is then used from a mapping of its file, in place of the copy that the store has read. */
+enum error_code snapshots_map(struct raft_group *group, struct raft_snapshot *snapshot, struct error *err);
 void snapshots_drop_restore(struct raft_group *group);
 /* One from the leader, durably. */
 enum error_code snapshots_save(struct raft_group *group, const struct raft_snapshot *snapshot,
@@ -215,8 +224,6 @@ void snapshots_restore(struct raft_group *group);
 /* After something was applied: makes one and shortens the log, if it is time. */
 void snapshots_compact(struct raft_group *group);
 
-/* Of what is applied now. */
-enum error_code snapshots_pack(struct raft_group *group, struct wire_bytes *out, struct error *err);
 /* For one of its own that is on disk: shortens raft's log. ERR_NO_MEMORY, ERR_INTERNAL. */
 enum error_code snapshots_adopt(struct raft_group *group, const struct raft_snapshot *snapshot,
                                 const struct group_membership *membership, struct error *err);
@@ -228,6 +235,19 @@ void snapshots_postpone(struct raft_group *group, const char *why);
 void draft_begin(struct raft_group *group);
 /* Without a draft it does nothing. */
 void draft_discard(struct raft_group *group);
+/* For raft_config. */
+bool draft_spool(void *context, const struct raft_message *chunk, struct raft_snapshot *whole);
+/* Is one under way that another must not replace? */
+bool draft_is_busy(const struct raft_group *group, uint64_t now_us);
+
+/* ---- room.c ---- */
+/* After something was applied: sets room aside for the state as it is now. */
+void room_follow(struct raft_group *group);
+/* After a new snapshot, and once raft has let go of the old one. */
+void room_give_back(struct raft_group *group);
+bool room_wants_snapshot(const struct raft_group *group, bool quiet);
+/* false: no entry is taken until the snapshot that is being written is done. */
+bool room_log_may_grow(struct raft_group *group);
 
 /* ---- members.c ---- */
 /* The membership that counts, if it has changed: the newest in the log, or the snapshot's. */

@@ -3,7 +3,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -51,6 +52,29 @@ void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot)
     group->applied_membership = group->snapshot_membership;
 }
 
+enum error_code snapshots_map(struct raft_group *group, struct raft_snapshot *snapshot, struct error *err)
+{
+    enum error_code code = store_map_snapshot(group->store, false, snapshot, err);
+
+    if (code)
+        return code;
+    snapshots_drop_restore(group);
+    code = wire_view_snapshot(snapshot->data, snapshot->size, &group->restore, err);
+    if (code)
+        snapshot->release(snapshot->data, snapshot->size);
+    return code;
+}
+
+/* The pages of a mapped state would count as this process's until the next snapshot. */
+static void let_go_of_pages(const struct wire_snapshot *snapshot)
+{
+    size_t page = (size_t)getpagesize(), skipped = page - (uintptr_t)snapshot->state % page;
+
+    if (snapshot->state_size > skipped)
+        madvise((void *)(snapshot->state + skipped), (snapshot->state_size - skipped) / page * page,
+                MADV_DONTNEED);
+}
+
 enum error_code snapshots_save(struct raft_group *group, const struct raft_snapshot *snapshot,
                                struct error *err)
 {
@@ -59,14 +83,17 @@ enum error_code snapshots_save(struct raft_group *group, const struct raft_snaps
                                     .data = snapshot->data,
                                     .size = snapshot->size};
     struct wire_snapshot unpacked;
-    enum error_code code = wire_unpack_snapshot(snapshot->data, snapshot->size, &unpacked, err);
+    enum error_code code = group->large
+                               ? wire_view_snapshot(snapshot->data, snapshot->size, &unpacked, err)
+                               : wire_unpack_snapshot(snapshot->data, snapshot->size, &unpacked, err);
 
     free(group->cannot_compact);
     group->cannot_compact = NULL;
     if (code)
         return code;
-    draft_discard(group);
-    code = store_save_snapshot(group->store, &stored, err);
+    code = group->large ? store_draft_save(group->store, snapshot->index, snapshot->term, err)
+                        : store_save_snapshot(group->store, &stored, err);
+    group->draft.chunk_us = 0;
     if (code) {
         wire_free_snapshot(&unpacked);
         return code;
@@ -97,6 +124,10 @@ void snapshots_restore(struct raft_group *group)
             snapshots_drop_restore(group);
             return;
         }
+        if (group->large && group->applied_index) /* not at a start: the log may bring many more */
+            room_give_back(group);
+        if (group->large)
+            let_go_of_pages(snapshot);
         group->applied_index = snapshot->last_index;
         group->applied_term = snapshot->last_term;
         group->applied_membership = snapshot->membership;
@@ -116,17 +147,18 @@ static bool is_due(const struct raft_group *group, uint64_t now_us)
     uint64_t bytes = store_log_bytes(group->store);
     bool quiet = now_us >= group->applied_us + GROUP_COMPACT_QUIET_US;
 
-    if (!group->callbacks.pack_state || group->applied_index <= group->snapshot_index ||
-        now_us < group->compact_again_us || group->draft.ended)
+    if (group->applied_index <= group->snapshot_index || now_us < group->compact_again_us)
         return false;
     if (group->large)
-        return bytes >= MAX(group->snapshot_bytes, GROUP_LARGE_COMPACT_BYTES) / (quiet ? 8 : 1);
+        return !draft_is_busy(group, now_us) && room_wants_snapshot(group, quiet);
+    if (!group->callbacks.pack_state)
+        return false;
     if (entries >= 2 * GROUP_COMPACT_ENTRIES || bytes >= 2 * GROUP_COMPACT_BYTES)
         return true;
     return (entries >= GROUP_COMPACT_ENTRIES || bytes >= GROUP_COMPACT_BYTES) && quiet;
 }
 
-enum error_code snapshots_pack(struct raft_group *group, struct wire_bytes *out, struct error *err)
+static enum error_code pack(struct raft_group *group, struct wire_bytes *out, struct error *err)
 {
     struct wire_snapshot snapshot = {.last_index = group->applied_index,
                                      .last_term = group->applied_term,
@@ -196,6 +228,8 @@ void snapshots_compact(struct raft_group *group)
     struct error err;
     enum error_code code;
 
+    if (group->large)
+        room_follow(group);
     if (!is_due(group, clock_now_us()))
         return;
     if (group->large) {
@@ -203,7 +237,7 @@ void snapshots_compact(struct raft_group *group)
         return;
     }
     engine_take_output(group); /* what has its room in the log that ends here */
-    code = snapshots_pack(group, &bytes, &err);
+    code = pack(group, &bytes, &err);
     if (!code) {
         code = take(group, &bytes, &err);
         free(bytes.data);

@@ -43,14 +43,14 @@ struct raft_chunks {
     bool due;         /* that chunk leaves with the next output */
 };
 
-/* A snapshot that is being put together; `data` is NULL: none. It ends with the term, as the bytes of another
+/* A snapshot that is being put together; `index` is 0: none. It ends with the term, as the bytes of another
  * leader's may differ. */
 struct raft_incoming {
     uint64_t index;
     uint64_t snapshot_term;
     size_t total;
     size_t received;
-    unsigned char *data;
+    unsigned char *data; /* NULL with raft_config.spool */
 };
 
 /* A read that no quorum has confirmed yet. */

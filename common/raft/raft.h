@@ -251,6 +251,10 @@ struct raft_config {
     /* Pure; false: not a membership. NULL: no MEMBERSHIP entry and no snapshot from a leader is taken. */
     bool (*decode_membership)(const void *data, size_t size, struct raft_membership *out);
     bool (*decode_snapshot)(const void *data, size_t size, struct raft_membership *out);
+    /* NULL: a leader's snapshot is put together in memory. Otherwise its chunks go here, each once and in order,
+     * and the last one sets `data` and `release` of `whole`. false: it must begin again. */
+    bool (*spool)(void *context, const struct raft_message *chunk, struct raft_snapshot *whole);
+    void *spool_context;
 };
 
 /* What the disk held. `entries` (ascending, without gaps, the first follows snapshot_index) are copied. */

@@ -129,22 +129,20 @@ static bool is_needed(struct raft *raft, const struct raft_message *message)
     return raft_membership_is_self_arbiter(raft); /* so its log gets shorter; others compact by themselves */
 }
 
-/* All bytes are there. false: nothing that can be used. */
-static bool install(struct raft *raft)
+/* All bytes are there; it takes them. false: nothing that can be used. */
+static bool install(struct raft *raft, struct raft_snapshot snapshot)
 {
-    struct raft_incoming *in = &raft->incoming;
-    struct raft_snapshot snapshot = {
-        .index = in->index, .term = in->snapshot_term, .data = in->data, .size = in->total};
     struct raft_membership membership;
-    if (!raft->config.decode_snapshot(in->data, in->total, &membership) ||
-        !raft_membership_valid(&membership))
+    if (!raft->config.decode_snapshot(snapshot.data, snapshot.size, &membership) ||
+        !raft_membership_valid(&membership)) {
+        release(&snapshot);
         return false;
+    }
     if (meets(raft, snapshot.index, snapshot.term))
         raft_log_compact(&raft->log, snapshot.index);
     else
         raft_log_reset(&raft->log, snapshot.index, snapshot.term);
-    own(raft, &snapshot, in->data);
-    in->data = NULL;
+    own(raft, &snapshot, snapshot.data);
     raft->snapshot_pending = true;
     if (snapshot.index > raft->commit_index)
         raft->commit_index = snapshot.index;
@@ -156,8 +154,9 @@ static bool install(struct raft *raft)
 static bool begin(struct raft *raft, const struct raft_message *message)
 {
     raft_snapshot_forget_incoming(raft);
-    unsigned char *data = malloc(message->total_bytes > 0 ? message->total_bytes : 1);
-    if (data == NULL)
+    unsigned char *data = NULL;
+    if (raft->config.spool == NULL &&
+        (data = malloc(message->total_bytes > 0 ? message->total_bytes : 1)) == NULL)
         return false;
     raft->incoming = (struct raft_incoming){.index = message->log_index,
                                             .snapshot_term = message->log_term,
@@ -170,7 +169,7 @@ static bool begin(struct raft *raft, const struct raft_message *message)
 static bool take_chunk(struct raft *raft, const struct raft_message *message, struct raft_message *reply)
 {
     struct raft_incoming *in = &raft->incoming;
-    bool under_way = in->data != NULL;
+    bool under_way = in->index != 0;
     if (under_way && in->index == message->log_index &&
         (in->snapshot_term != message->log_term || in->total != message->total_bytes))
         return false; /* one leader speaks of two snapshots */
@@ -182,15 +181,22 @@ static bool take_chunk(struct raft *raft, const struct raft_message *message, st
     } else if (in->index > message->log_index) {
         return true; /* overtaken by a newer one */
     }
+    struct raft_snapshot whole = {
+        .index = in->index, .term = in->snapshot_term, .data = in->data, .size = in->total};
     if (message->offset == in->received) { /* else repeated, or one before it is missing */
-        if (message->size > 0)
+        if (in->data != NULL && message->size > 0)
             memcpy(in->data + in->received, message->data, message->size);
+        if (in->data == NULL && !raft->config.spool(raft->config.spool_context, message, &whole)) {
+            raft_snapshot_forget_incoming(raft);
+            return false;
+        }
         in->received += message->size;
     }
     reply->offset = in->received;
     if (in->received < in->total)
         return true;
-    reply->granted = install(raft);
+    in->data = NULL;
+    reply->granted = install(raft, whole);
     raft_snapshot_forget_incoming(raft);
     return reply->granted;
 }

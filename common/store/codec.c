@@ -6,6 +6,7 @@
 /* Memory allowed per packed byte, and its minimum: protobuf-c keeps a slab of field positions while it parses. */
 #define BUDGET_FACTOR 4
 #define BUDGET_BYTES_MIN (64 * 1024)
+#define STATE_TAG (4 << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED) /* in a Snapshot */
 
 _Static_assert((int)RAFT_ENTRY_NOOP == MHA__ENTRY_KIND__ENTRY_NOOP &&
                    (int)RAFT_ENTRY_COMMAND == MHA__ENTRY_KIND__ENTRY_COMMAND &&
@@ -70,7 +71,6 @@ static bool take_varint(const uint8_t *data, size_t size, size_t *at, uint64_t *
 /* Each of its fields is a tag and then a number, or a length and so many bytes. */
 size_t codec_snapshot_head_bytes(const uint8_t *data, size_t size)
 {
-    enum { STATE_TAG = 4 << 3 | PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED };
     uint64_t tag, value;
 
     for (size_t at = 0, field = 0; take_varint(data, size, &at, &tag) && take_varint(data, size, &at, &value);
@@ -83,6 +83,17 @@ size_t codec_snapshot_head_bytes(const uint8_t *data, size_t size)
             break;
     }
     return size;
+}
+
+size_t codec_snapshot_state_prefix(size_t size, uint8_t out[CODEC_STATE_PREFIX_BYTES])
+{
+    size_t length = 0;
+
+    out[length++] = STATE_TAG;
+    for (; size >= 0x80; size >>= 7)
+        out[length++] = (uint8_t)(size | 0x80);
+    out[length++] = (uint8_t)size;
+    return length;
 }
 
 static void *budget_alloc(void *context, size_t size)

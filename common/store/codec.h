@@ -24,6 +24,10 @@ void codec_hard_state_from_proto(const Mha__HardState *hard_state, struct raft_h
  * `size` itself unless the state is its last field. */
 size_t codec_snapshot_head_bytes(const uint8_t *data, size_t size);
 
+/* What stands between that head and a state of `size` bytes. Returns its length. */
+#define CODEC_STATE_PREFIX_BYTES 11
+size_t codec_snapshot_state_prefix(size_t size, uint8_t out[CODEC_STATE_PREFIX_BYTES]);
+
 /* malloc with a budget, for protobuf-c's unpack functions: a message is a few times as large as its packed
  * form, and what wants more is hostile. Give the same allocator's `protobuf` to the message's free_unpacked
  * function, or NULL: its memory is malloc's. */

@@ -6,12 +6,37 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/crc32c.h"
+
+#define FLOOR_BYTES_MAX ((uint64_t)1 << 30) /* by default */
+#define LEAST_BYTES_MAX ((uint64_t)64 << 20)
 
 void folder_join(const struct folder *folder, const char *name, char path[FILEIO_PATH_BYTES])
 {
     snprintf(path, FILEIO_PATH_BYTES, "%s/%s", folder->path, name);
+}
+
+struct fileio_space fileio_space(const struct folder *folder)
+{
+    const struct files *files = folder->files;
+    struct fileio_space space = {0};
+
+    if (!folder->large ||
+        files->space(files->context, folder->path, &space.disk_bytes, &space.free_bytes) != 0 ||
+        space.disk_bytes == 0)
+        return (struct fileio_space){.disk_bytes = INT64_MAX, .free_bytes = INT64_MAX};
+    space.floor_bytes = folder->floor_bytes ?: MIN(space.disk_bytes / 5, FLOOR_BYTES_MAX);
+    space.least_bytes = MIN(space.floor_bytes / 2, LEAST_BYTES_MAX);
+    return space;
+}
+
+bool fileio_may_take(const struct folder *folder, uint64_t bytes)
+{
+    struct fileio_space space = fileio_space(folder);
+
+    return space.free_bytes >= space.least_bytes + bytes;
 }
 
 bool fileio_is_full(int result)
@@ -138,20 +163,39 @@ static uint32_t sealed_crc(const uint8_t *header, const void *payload, size_t si
     return crc32c(crc32c(0, header, SEALED_CRC_OFFSET), payload, size);
 }
 
-enum error_code sealed_fill(const struct folder *folder, const char *name, int handle,
-                            const char magic[SEALED_MAGIC_BYTES], const void *payload, size_t size,
-                            struct error *err)
+uint32_t sealed_begin(uint8_t header[SEALED_HEADER_BYTES], const char magic[SEALED_MAGIC_BYTES], size_t size)
+{
+    uint32_t length = htole32((uint32_t)size);
+
+    memcpy(header, magic, SEALED_MAGIC_BYTES);
+    memcpy(header + SEALED_MAGIC_BYTES, &length, sizeof length);
+    return crc32c(0, header, SEALED_CRC_OFFSET);
+}
+
+void sealed_end(uint8_t header[SEALED_HEADER_BYTES], uint32_t crc)
+{
+    crc = htole32(crc);
+    memcpy(header + SEALED_CRC_OFFSET, &crc, sizeof crc);
+}
+
+uint32_t sealed_length(const uint8_t header[SEALED_HEADER_BYTES])
+{
+    uint32_t length;
+
+    memcpy(&length, header + SEALED_MAGIC_BYTES, sizeof length);
+    return le32toh(length);
+}
+
+static enum error_code sealed_fill(const struct folder *folder, const char *name, int handle,
+                                   const char magic[SEALED_MAGIC_BYTES], const void *payload, size_t size,
+                                   struct error *err)
 {
     const struct files *files = folder->files;
     char path[FILEIO_PATH_BYTES];
     uint8_t header[SEALED_HEADER_BYTES];
-    uint32_t length = htole32((uint32_t)size), crc;
     int result;
 
-    memcpy(header, magic, SEALED_MAGIC_BYTES);
-    memcpy(header + SEALED_MAGIC_BYTES, &length, sizeof length);
-    crc = htole32(sealed_crc(header, payload, size));
-    memcpy(header + SEALED_CRC_OFFSET, &crc, sizeof crc);
+    sealed_end(header, crc32c(sealed_begin(header, magic, size), payload, size));
     result = fileio_write(files, handle, header, sizeof header, 0)
                  ?: fileio_write(files, handle, payload, size, sizeof header)
                  ?: files->sync_data(files->context, handle);
@@ -188,6 +232,7 @@ enum error_code sealed_read(const struct folder *folder, const char *name,
 {
     uint8_t *bytes;
     uint32_t length, crc;
+    bool padded;
     size_t whole, offset = 0;
     const char *what;
     enum error_code code = fileio_read_whole(folder, name, most + SEALED_HEADER_BYTES, &bytes, &whole, err);
@@ -201,13 +246,16 @@ enum error_code sealed_read(const struct folder *folder, const char *name,
         what = "ends within its header";
         goto damaged;
     }
-    memcpy(&length, bytes + SEALED_MAGIC_BYTES, sizeof length);
+    length = sealed_length(bytes);
+    padded = bytes[SEALED_MAGIC_BYTES - 1] == SEALED_PADDED;
     memcpy(&crc, bytes + SEALED_CRC_OFFSET, sizeof crc);
-    if (memcmp(bytes, magic, SEALED_MAGIC_BYTES) != 0) {
+    if (memcmp(bytes, magic, SEALED_MAGIC_BYTES - padded) != 0) {
         what = "has an unknown header; is it from a newer version?";
         goto damaged;
     }
-    if (le32toh(length) != whole - SEALED_HEADER_BYTES) {
+    if (padded && length < whole - SEALED_HEADER_BYTES)
+        whole = SEALED_HEADER_BYTES + length;
+    if (length != whole - SEALED_HEADER_BYTES) {
         offset = SEALED_MAGIC_BYTES;
         what = "the stored length does not match the file";
         goto damaged;

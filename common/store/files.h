@@ -30,6 +30,14 @@ struct files {
      * failed. Both calls may be left out. */
     void *(*pin)(void *context, int handle);
     void (*unpin)(void *context, void *pinned);
+
+    /* For a large store only. */
+    int (*space)(void *context, const char *path, uint64_t *disk_bytes, uint64_t *free_bytes);
+    /* Room up to `size`, also behind the file's end, which stays. 0 where the file system cannot do that. */
+    int (*hold)(void *context, int handle, uint64_t size);
+    int64_t (*held)(void *context, int handle); /* on the disk, with that room */
+    int (*resize)(void *context, int handle, uint64_t size);
+    int (*exchange)(void *context, const char *a, const char *b); /* -EINVAL: not on this file system */
 };
 
 const struct files *files_posix(void);

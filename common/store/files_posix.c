@@ -12,6 +12,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 static int posix_sync_dir(void *context, const char *path)
@@ -185,6 +186,49 @@ static void posix_unpin(void *context, void *pinned)
     munmap(pinned, 1);
 }
 
+static int posix_space(void *context, const char *path, uint64_t *disk_bytes, uint64_t *free_bytes)
+{
+    struct statvfs found;
+
+    (void)context;
+    if (statvfs(path, &found) != 0)
+        return -errno;
+    *disk_bytes = (uint64_t)found.f_blocks * found.f_frsize;
+    *free_bytes = (uint64_t)found.f_bavail * found.f_frsize;
+    return 0;
+}
+
+static int posix_hold(void *context, int handle, uint64_t size)
+{
+    int result;
+
+    (void)context;
+    do
+        result = fallocate(handle, FALLOC_FL_KEEP_SIZE, 0, (off_t)size);
+    while (result != 0 && errno == EINTR);
+    return result != 0 && errno != EOPNOTSUPP ? -errno : 0;
+}
+
+static int64_t posix_held(void *context, int handle)
+{
+    struct stat status;
+
+    (void)context;
+    return fstat(handle, &status) != 0 ? -errno : status.st_blocks * 512;
+}
+
+static int posix_resize(void *context, int handle, uint64_t size)
+{
+    (void)context;
+    return ftruncate(handle, (off_t)size) != 0 ? -errno : 0;
+}
+
+static int posix_exchange(void *context, const char *a, const char *b)
+{
+    (void)context;
+    return renameat2(AT_FDCWD, a, AT_FDCWD, b, RENAME_EXCHANGE) != 0 ? -errno : 0;
+}
+
 const struct files *files_posix(void)
 {
     static const struct files posix = {
@@ -203,6 +247,11 @@ const struct files *files_posix(void)
         .lock = posix_lock,
         .pin = posix_pin,
         .unpin = posix_unpin,
+        .space = posix_space,
+        .hold = posix_hold,
+        .held = posix_held,
+        .resize = posix_resize,
+        .exchange = posix_exchange,
     };
 
     return &posix;

@@ -8,7 +8,6 @@
 
 #define IDENTITY_FILE "identity"
 #define SNAPSHOT_FILE "snapshot"
-#define DRAFT_FILE "draft" FILEIO_NEW_SUFFIX
 #define LOCK_FILE "lock"
 
 #define IDENTITY_NAME_BYTES 256
@@ -31,9 +30,7 @@ enum error_code snapshot_read(const struct folder *folder, struct store_snapshot
 /* ERR_INVALID: too large, or its data says another index or term. ERR_BUSY, and ERR_IO, which is final. */
 enum error_code snapshot_write(const struct folder *folder, const struct store_snapshot *snapshot,
                                struct error *err);
-/* Into the empty DRAFT_FILE. The same errors. */
-enum error_code snapshot_write_draft(const struct folder *folder, int handle,
-                                     const struct store_snapshot *snapshot, struct error *err);
+const char *snapshot_magic(bool padded);
 
 /* ERR_BUSY: there is no room for one of this size. ERR_IO. */
 enum error_code snapshot_reserve(const struct folder *folder, size_t size, struct error *err);
@@ -42,5 +39,9 @@ enum error_code snapshot_reserve(const struct folder *folder, size_t size, struc
 enum error_code store_open_sized(const struct files *files, const char *dir, const char *cluster,
                                  const char *name, uint64_t segment_bytes, struct store **out,
                                  struct error *err);
+/* The same for store_open_large. */
+enum error_code store_open_large_sized(const struct files *files, const char *dir, const char *cluster,
+                                       const char *name, uint64_t segment_bytes, uint64_t floor_bytes,
+                                       struct store **out, struct error *err);
 
 #endif

@@ -5,7 +5,13 @@
 #include "common/store/codec.h"
 #include "common/store/parts.h"
 
-static const char snapshot_magic[SEALED_MAGIC_BYTES] = {'m', 'h', 'a', '4', 's', 'n', 'p', 1};
+const char *snapshot_magic(bool padded)
+{
+    static const char magics[][SEALED_MAGIC_BYTES] = {{'m', 'h', 'a', '4', 's', 'n', 'p', 1},
+                                                      {'m', 'h', 'a', '4', 's', 'n', 'p', SEALED_PADDED}};
+
+    return magics[padded];
+}
 
 /* What the packed message says of itself. */
 static enum error_code read_position(const uint8_t *data, size_t size, uint64_t *last_index,
@@ -31,8 +37,8 @@ enum error_code snapshot_read(const struct folder *folder, struct store_snapshot
     enum error_code code;
 
     *out = (struct store_snapshot){0};
-    code = sealed_read(folder, SNAPSHOT_FILE, snapshot_magic, STORE_SNAPSHOT_BYTES_MAX, &payload, &out->size,
-                       err);
+    code = sealed_read(folder, SNAPSHOT_FILE, snapshot_magic(false), STORE_SNAPSHOT_BYTES_MAX, &payload,
+                       &out->size, err);
     if (code || !payload)
         return code;
     if (read_position(payload, out->size, &out->last_index, &out->last_term) != ERR_OK) {
@@ -61,17 +67,8 @@ enum error_code snapshot_write(const struct folder *folder, const struct store_s
                                struct error *err)
 {
     return check(snapshot, err)
-               ?: sealed_write(folder, SNAPSHOT_FILE, snapshot_magic, snapshot->data, snapshot->size, err);
-}
-
-_Static_assert(STORE_DRAFT_OFFSET == SEALED_HEADER_BYTES, "a draft is a sealed file");
-
-enum error_code snapshot_write_draft(const struct folder *folder, int handle,
-                                     const struct store_snapshot *snapshot, struct error *err)
-{
-    return check(snapshot, err)
-               ?: sealed_fill(folder, DRAFT_FILE, handle, snapshot_magic, snapshot->data, snapshot->size,
-                              err);
+               ?: sealed_write(folder, SNAPSHOT_FILE, snapshot_magic(false), snapshot->data, snapshot->size,
+                               err);
 }
 
 /* A file of that size is made and removed: what comes next on this thread is the snapshot itself. */

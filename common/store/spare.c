@@ -2,8 +2,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 
 #include "common/store/recover.h"
+
+#define NAME_BYTES 32
 
 /* -errno: there is none. */
 static int64_t size_of(const struct folder *folder, const char *name)
@@ -39,12 +42,24 @@ static int find_leftover(void *context, const char *name)
     return 1;
 }
 
-static void make(const struct folder *folder, const char *path, uint64_t size)
+static unsigned count_of(const struct folder *folder)
+{
+    return folder->large ? SPARES_LARGE : 1;
+}
+
+static void name_of(unsigned i, char name[NAME_BYTES])
+{
+    snprintf(name, NAME_BYTES, i ? SPARE_FILE "-%u" : SPARE_FILE, i);
+}
+
+static void make(const struct folder *folder, const char *name, const char *path, uint64_t size)
 {
     const struct files *files = folder->files;
-    int handle = files->open(files->context, path, O_RDWR | O_CREAT | O_TRUNC, 0600);
-    int result;
+    int handle, result;
 
+    if (!fileio_may_take(folder, size) && size_of(folder, name) < (int64_t)size)
+        return;
+    handle = files->open(files->context, path, O_RDWR | O_CREAT | O_TRUNC, 0600);
     if (handle < 0)
         return;
     result = files->allocate(files->context, handle, size);
@@ -52,22 +67,25 @@ static void make(const struct folder *folder, const char *path, uint64_t size)
         result = files->sync_data(files->context, handle);
     files->close(files->context, handle);
     if (result != 0)
-        fileio_remove(folder, SPARE_FILE, NULL);
+        fileio_remove(folder, name, NULL);
 }
 
 void spare_provide(const struct folder *folder, uint64_t number, uint64_t size)
 {
     const struct files *files = folder->files;
     struct search search = {.folder = folder, .number = number, .size = size};
-    char path[FILEIO_PATH_BYTES];
+    char name[NAME_BYTES], path[FILEIO_PATH_BYTES];
 
-    if (size_of(folder, SPARE_FILE) == (int64_t)size)
-        return;
-    folder_join(folder, SPARE_FILE, path);
-    if (files->list(files->context, folder->path, find_leftover, &search) <= 0)
-        make(folder, path, size);
-    else if (fileio_sync_dir(folder, NULL) == ERR_OK) /* the log that took its place keeps its name */
-        files->rename(files->context, search.path, path);
+    for (unsigned i = 0; i < count_of(folder); i++) {
+        name_of(i, name);
+        if (size_of(folder, name) == (int64_t)size)
+            continue;
+        folder_join(folder, name, path);
+        if (files->list(files->context, folder->path, find_leftover, &search) <= 0)
+            make(folder, name, path, size);
+        else if (fileio_sync_dir(folder, NULL) == ERR_OK) /* the log that took its place keeps its name */
+            files->rename(files->context, search.path, path);
+    }
 }
 
 static int fill_with_zeros(const struct files *files, int handle, uint64_t size)
@@ -82,15 +100,20 @@ static int fill_with_zeros(const struct files *files, int handle, uint64_t size)
     return result;
 }
 
-int spare_take(const struct folder *folder, const char *path, uint64_t size)
+int spare_take(const struct folder *folder, const char *path, uint64_t size, unsigned keep)
 {
     const struct files *files = folder->files;
-    char spare[FILEIO_PATH_BYTES];
+    char name[NAME_BYTES], spare[FILEIO_PATH_BYTES];
+    unsigned found = 0;
     int handle, result;
 
-    if (size_of(folder, SPARE_FILE) != (int64_t)size)
+    for (unsigned i = 0; i < count_of(folder) && found <= keep; i++) {
+        name_of(i, name);
+        found += size_of(folder, name) == (int64_t)size;
+    }
+    if (found <= keep)
         return -ENOSPC;
-    folder_join(folder, SPARE_FILE, spare);
+    folder_join(folder, name, spare);
     result = files->rename(files->context, spare, path);
     if (result != 0)
         return result;

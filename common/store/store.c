@@ -7,31 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/store/contents.h"
+#include "common/store/internal.h"
+#include "common/store/reserve.h"
 #include "common/store/spare.h"
-#include "common/store/wal.h"
 
 #define COPIED_ENTRY_BYTES 32 /* at most, around the data of an entry that shares its record */
-#define LARGE_SEGMENT_BYTES (4 * 1024 * 1024)
-
-struct store {
-    struct folder folder;
-    int lock;
-    void *pinned_lock; /* NULL: none */
-    struct wal wal;
-    struct recover_snapshot snapshot; /* the one on disk */
-    bool has_entries;                 /* in the log on disk */
-    bool must_compact; /* the log on disk has not been restarted since the snapshot was saved */
-    bool failed;
-    int draft; /* its handle; -1: none */
-
-    struct contents contents; /* as opened, until released */
-    struct store_recovered recovered;
-
-    /* What was appended, for checking the caller. */
-    struct raft_hard_state hard_state;
-    uint64_t last_index;
-};
 
 static enum error_code lock_folder(struct store *store, struct error *err)
 {
@@ -119,6 +99,18 @@ static enum error_code fit_segment(struct store *store, const struct recovered_l
     return code == ERR_BUSY && !why.optional ? ERR_OK : code;
 }
 
+static enum error_code resume_log(struct store *store, struct error *err)
+{
+    const struct recovered_log *log = &store->contents.log;
+    enum error_code code = wal_resume(&store->wal, log->last_number, log->last_sequence, log->end_offset,
+                                      log->segment_bytes, err);
+
+    if (code)
+        return code;
+    spare_provide(&store->folder, log->first_number, store->wal.segment_bytes);
+    return recover_remove_old(&store->folder, log->first_number, err);
+}
+
 /* All that recovery read is made durable under this process's own eyes before it is told to anybody. */
 static enum error_code restart_log(struct store *store, struct error *err)
 {
@@ -126,6 +118,8 @@ static enum error_code restart_log(struct store *store, struct error *err)
     enum error_code code;
 
     store->wal.snapshot_next = store->snapshot.exists ? store->snapshot.last_index + 1 : 0;
+    if (store->folder.large && log->entry_count > 0) /* they follow the snapshot, so it is of their history */
+        return resume_log(store, err);
     if (store->wal.fitted && log->segment_count > 0) /* the size of the spare that is there */
         store->wal.segment_bytes =
             log->segment_bytes < WAL_SEGMENT_BYTES ? log->segment_bytes : WAL_SEGMENT_BYTES;
@@ -183,7 +177,7 @@ static enum error_code open_contents(struct store *store, const char *cluster, c
     return ERR_OK;
 }
 
-static enum error_code open_store(const struct files *files, const char *dir, const char *cluster,
+static enum error_code open_store(struct folder folder, const char *dir, const char *cluster,
                                   const char *name, uint64_t segment_bytes, bool small, struct store **out,
                                   struct error *err)
 {
@@ -193,10 +187,11 @@ static enum error_code open_store(const struct files *files, const char *dir, co
     *out = NULL;
     if (!store)
         return error_set(err, ERR_NO_MEMORY, "no memory for a store");
-    store->folder.files = files;
+    store->folder = folder;
     store->lock = store->draft = -1;
     wal_init(&store->wal, &store->folder, segment_bytes);
     store->wal.fitted = small;
+    store->wal.spares_kept = SPARES_KEPT;
     code = open_folder(store, dir, err);
     if (!code) {
         code = open_contents(store, cluster, name, err);
@@ -218,19 +213,30 @@ enum error_code store_open_sized(const struct files *files, const char *dir, con
                                  const char *name, uint64_t segment_bytes, struct store **out,
                                  struct error *err)
 {
-    return open_store(files, dir, cluster, name, segment_bytes, false, out, err);
+    return open_store((struct folder){.files = files}, dir, cluster, name, segment_bytes, false, out, err);
 }
 
 enum error_code store_open_small(const struct files *files, const char *dir, const char *cluster,
                                  const char *name, struct store **out, struct error *err)
 {
-    return open_store(files, dir, cluster, name, wal_fitting_bytes(0, 0), true, out, err);
+    return open_store((struct folder){.files = files}, dir, cluster, name, wal_fitting_bytes(0, 0), true, out,
+                      err);
+}
+
+enum error_code store_open_large_sized(const struct files *files, const char *dir, const char *cluster,
+                                       const char *name, uint64_t segment_bytes, uint64_t floor_bytes,
+                                       struct store **out, struct error *err)
+{
+    return open_store((struct folder){.files = files, .large = true, .floor_bytes = floor_bytes}, dir,
+                      cluster, name, segment_bytes, false, out, err);
 }
 
 enum error_code store_open_large(const struct files *files, const char *dir, const char *cluster,
-                                 const char *name, struct store **out, struct error *err)
+                                 const char *name, uint64_t floor_bytes, struct store **out,
+                                 struct error *err)
 {
-    return store_open_sized(files, dir, cluster, name, LARGE_SEGMENT_BYTES, out, err);
+    return store_open_large_sized(files, dir, cluster, name, STORE_LARGE_SEGMENT_BYTES, floor_bytes, out,
+                                  err);
 }
 
 enum error_code store_open(const struct files *files, const char *dir, const char *cluster, const char *name,
@@ -242,11 +248,6 @@ enum error_code store_open(const struct files *files, const char *dir, const cha
 const struct store_recovered *store_recovered(const struct store *store)
 {
     return &store->recovered;
-}
-
-void store_give_up_snapshot(struct store *store)
-{
-    store->contents.snapshot.data = NULL;
 }
 
 void store_release_recovered(struct store *store)
@@ -300,7 +301,6 @@ static enum error_code restart_with(struct store *store, const struct recovered_
         store->wal.segment_bytes = old_bytes;
         return code;
     }
-    store_draft_discard(store); /* it would be taken for a leftover */
     spare_provide(&store->folder, store->wal.number, store->wal.segment_bytes);
     store->must_compact = false;
     store->has_entries = log->entry_count > 0;
@@ -434,29 +434,23 @@ enum error_code store_save_snapshot(struct store *store, const struct store_snap
     return after_snapshot(before_entries(store, err));
 }
 
-enum error_code store_draft_begin(struct store *store, int *handle, struct error *err)
-{
-    const struct files *files = store->folder.files;
-    char path[FILEIO_PATH_BYTES];
-
-    assert(store->draft < 0);
-    folder_join(&store->folder, DRAFT_FILE, path);
-    *handle = files->open(files->context, path, O_RDWR | O_CREAT | O_TRUNC, 0600);
-    if (*handle < 0)
-        return fileio_error(err, "cannot be created", path, *handle);
-    store->draft = *handle;
-    return ERR_OK;
-}
-
-enum error_code store_draft_write(const struct store *store, const struct store_snapshot *snapshot,
+static enum error_code name_draft(struct store *store, uint64_t last_index, uint64_t last_term,
                                   struct error *err)
 {
-    return snapshot_write_draft(&store->folder, store->draft, snapshot, err);
+    enum error_code code;
+
+    assert(store->draft >= 0 && last_index > store->snapshot.last_index);
+    store_draft_discard(store);
+    code = store_sync(store, err) ?: final(store, reserve_exchange(&store->folder, err));
+    if (!code)
+        note_snapshot(store, last_index, last_term);
+    return code;
 }
 
-bool store_has_draft(const struct store *store)
+enum error_code store_draft_save(struct store *store, uint64_t last_index, uint64_t last_term,
+                                 struct error *err)
 {
-    return store->draft >= 0;
+    return name_draft(store, last_index, last_term, err) ?: after_snapshot(before_entries(store, err));
 }
 
 enum error_code store_draft_commit(struct store *store, uint64_t last_index, uint64_t last_term,
@@ -466,15 +460,11 @@ enum error_code store_draft_commit(struct store *store, uint64_t last_index, uin
         .hard_state = store->hard_state, .entries = (struct raft_entry *)entries, .entry_count = entry_count};
     enum error_code code;
 
-    assert(store->draft >= 0);
-    assert(last_index > store->snapshot.last_index && last_index + entry_count == store->last_index);
-    store->folder.files->close(store->folder.files->context, store->draft);
-    store->draft = -1;
-    code =
-        store_sync(store, err) ?: final(store, fileio_rename(&store->folder, DRAFT_FILE, SNAPSHOT_FILE, err));
+    assert(last_index + entry_count == store->last_index);
+    code = name_draft(store, last_index, last_term, err);
     if (code)
         return code;
-    note_snapshot(store, last_index, last_term);
+    store->must_compact = false;
     log.last_number = store->wal.number;
     log.last_sequence = store->wal.sequence;
     return after_snapshot(final(store, restart_with(store, &log, (struct restart){0}, err)));
@@ -486,7 +476,7 @@ void store_draft_discard(struct store *store)
         return;
     store->folder.files->close(store->folder.files->context, store->draft);
     store->draft = -1;
-    fileio_remove(&store->folder, DRAFT_FILE, NULL); /* if not now, then at the next start */
+    store->reserved_bytes = 0;
 }
 
 enum error_code store_reserve_snapshot(struct store *store, size_t bytes, struct error *err)

@@ -5,6 +5,7 @@
  * - snapshot: the newest snapshot, replaced the same way
  * - wal-<number>: segments of the log, preallocated; record.h describes their bytes
  * - spare: room of a segment's size for a start on a full disk; spare.h
+ * - reserve: a large store's room for its next snapshot; reserve.h
  * - lock: flock(2), one process per directory
  * - *.new: unfinished; the next start removes it
  *
@@ -16,9 +17,10 @@
  * next store_open copies what it can read to a new segment, syncs that and the directory, and only then
  * removes the old ones and reports what it read: the kernel may have dropped the dirty pages of a file whose
  * fdatasync failed while it still shows them to readers (Rebello et al., "Can Applications Recover from fsync
- * Failures?", USENIX ATC 2020). Every open does so.
+ * Failures?", USENIX ATC 2020). Every open does so, but that of a large store writes its last
+ * segment again instead.
  *
- * A full disk is not final. Segments are preallocated, and each keeps a quarter of its size for records
+ * A full disk is not final. Segments are preallocated, and each keeps a quarter of its size, at most 128 KiB, for records
  * without entries, and for no-ops (a vote, a promise, a new leader's first entry). Other entries that find no
  * room and no disk for a further segment get ERR_BUSY and nothing of them is written: ask with store_reserve
  * before Raft is given what it will want written. ERR_BUSY without entries means that this quarter too is
@@ -78,13 +80,14 @@ enum error_code store_open(const struct files *files, const char *dir, const cha
  * at least 8 KiB for entries, and any number of votes: the log restarts in the spare when they fill it. */
 enum error_code store_open_small(const struct files *files, const char *dir, const char *cluster,
                                  const char *name, struct store **out, struct error *err);
-/* The same, for a log that grows by megabytes a second: its segments are larger. */
+/* The same, for a log that grows by megabytes a second, on a disk that others need too. On a full disk it starts
+ * with a log of any length, and goes on for ever if its snapshots fit into what store_hold has set aside.
+ * `floor_bytes`: see struct store_room; 0: a fifth of the disk, and at most 1 GiB. */
 enum error_code store_open_large(const struct files *files, const char *dir, const char *cluster,
-                                 const char *name, struct store **out, struct error *err);
+                                 const char *name, uint64_t floor_bytes, struct store **out,
+                                 struct error *err);
 const struct store_recovered *store_recovered(const struct store *store);
 void store_release_recovered(struct store *store);
-/* The recovered snapshot's data is the caller's from now on, to be freed with free. */
-void store_give_up_snapshot(struct store *store);
 
 /* One batch: the hard state (NULL: unchanged), then entries, buffered in the file. Not durable before
  * store_sync. The first entry supersedes all at and after its index: recovery never brings those back. After
@@ -109,25 +112,56 @@ enum error_code store_save_snapshot(struct store *store, const struct store_snap
  * entries, not even a leader's first one. ERR_IO: final. */
 enum error_code store_reserve_snapshot(struct store *store, size_t bytes, struct error *err);
 
-/* A snapshot that takes too long for the caller's loop is written as a *draft*, by a forked process, while
- * the log goes on. There is one draft at a time. It counts for nothing until it is committed.
+/* ---- a large store ---- */
+
+#define STORE_LARGE_SEGMENT_BYTES (2 * 1024 * 1024)
+#define STORE_SLACK_BYTES (6 * 1024 * 1024) /* the room that a snapshot's file keeps for a larger one */
+
+struct store_room {
+    uint64_t disk_bytes, free_bytes;
+    uint64_t floor_bytes;    /* the owner is to leave so much free; with less, the disk is *tight* */
+    uint64_t least_bytes;    /* the store takes nothing that would leave less: half of that, at most 64 MiB */
+    uint64_t taken_bytes;    /* by the log and the two snapshots' files */
+    uint64_t reserved_bytes; /* snapshots of this size need no more room; 0 after a draft, until store_hold */
+};
+struct store_room store_room(const struct store *store);
+/* Sets room aside for snapshots of `bytes`, and replaces missing spares, as far as it can. */
+void store_hold(struct store *store, size_t bytes);
+/* Gives back the room for larger ones. Not during a draft. */
+void store_give_back(struct store *store, size_t bytes);
+/* While the owner can make no snapshot before more entries are committed, the log may use one more spare. */
+void store_set_last_resort(struct store *store, bool on);
+
+/* Its snapshots are too large to be held in memory or written in the caller's loop. They are written in parts, as
+ * a *draft*, while the log goes on. There is one draft at a time. It counts for nothing until it is committed.
  *
- * Creates the empty draft. `handle` stays the store's. ERR_BUSY, ERR_IO: neither is final. */
-enum error_code store_draft_begin(struct store *store, int *handle, struct error *err);
-/* Writes and syncs it. Changes nothing in `store` and uses no other handle. The snapshot's bytes begin at
- * STORE_DRAFT_OFFSET. ERR_INVALID as for store_save_snapshot; ERR_BUSY, ERR_IO: neither is final. */
-enum error_code store_draft_write(const struct store *store, const struct store_snapshot *snapshot,
-                                  struct error *err);
-#define STORE_DRAFT_OFFSET 16
-/* Saving another snapshot discards the draft, and so does a restart of the log. */
-bool store_has_draft(const struct store *store);
-/* After store_draft_write succeeded: like store_save_snapshot, for a snapshot of this store's own log.
- * `entries` are all that were appended after `last_index`, so that the log need not be read back. Ends the
- * draft. ERR_IO: final. */
+ * Begins one of about `bytes`. `handle` stays the store's. ERR_BUSY, ERR_IO: neither is final. */
+enum error_code store_draft_begin(struct store *store, size_t bytes, int *handle, struct error *err);
+/* The caller sets `size`, of the packed Snapshot, and zeroes the rest. */
+struct store_filling {
+    size_t size, done;
+    uint32_t crc;
+    bool padded;
+};
+/* Writes the next part, and syncs after the last. Changes nothing in `store` and uses no other handle, so a forked
+ * process can do it. ERR_INVALID: too large. ERR_BUSY, ERR_IO: neither is final. */
+enum error_code store_draft_write(const struct store *store, struct store_filling *filling, const void *data,
+                                  size_t size, struct error *err);
+/* Sets `data`, `size` and `release` to a mapping of the snapshot, or of the whole draft. It stays valid until the
+ * snapshot after that one is committed. Needs the real files. ERR_NO_MEMORY. */
+enum error_code store_map_snapshot(const struct store *store, bool draft, struct raft_snapshot *out,
+                                   struct error *err);
+/* Once it is whole: like store_save_snapshot. Ends the draft. ERR_IO: final. */
+enum error_code store_draft_save(struct store *store, uint64_t last_index, uint64_t last_term,
+                                 struct error *err);
+/* The same for a snapshot of this store's own log. `entries` are all that were appended after `last_index`, so
+ * that the log need not be read back. If there is no room to copy them, the log stays as long as it is. */
 enum error_code store_draft_commit(struct store *store, uint64_t last_index, uint64_t last_term,
                                    const struct raft_entry *entries, unsigned entry_count, struct error *err);
 /* Without a draft it does nothing. */
 void store_draft_discard(struct store *store);
+
+/* ---- any store ---- */
 
 /* The log's size since it was last restarted: the caller bounds it by taking snapshots. */
 uint64_t store_log_bytes(const struct store *store);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 
 #include "common/store/codec.h"
@@ -21,10 +22,11 @@
 #define ENTRY_OVERHEAD_BYTES 48
 #define HARD_STATE_BYTES_MAX 64
 /* The part of a segment kept for hard states and no-ops. */
-#define RESERVE_OF(segment_bytes) ((segment_bytes) / 4)
+#define RESERVE_OF(segment_bytes) MIN((segment_bytes) / 4, 128 * 1024)
 /* What a single segment keeps free for entries while the disk has room: enough for several failovers. */
 #define HEADROOM_BYTES (8 * 1024)
 #define FITTING_STEP_BYTES (16 * 1024)
+#define BATCH_KEPT_BYTES (1024 * 1024) /* of the buffer, after a restart of the log */
 
 _Static_assert(RECORD_PAYLOAD_TARGET + RAFT_ENTRY_BYTES_MAX + ENTRY_OVERHEAD_BYTES + HARD_STATE_BYTES_MAX <=
                    RECORD_PAYLOAD_MAX,
@@ -209,14 +211,14 @@ static int allocate(const struct files *files, const char *path, uint64_t size)
 }
 
 /* On a full disk a start uses the spare, or the space freed by a spare of another size. */
-static int segment_make(const struct wal *wal, const char *path, uint64_t size)
+static int segment_make(const struct wal *wal, const char *path, uint64_t size, bool rolls)
 {
     const struct files *files = wal->folder->files;
     bool starts = wal->handle < 0;
-    int handle = allocate(files, path, size);
+    int handle = fileio_may_take(wal->folder, size) ? allocate(files, path, size) : -ENOSPC;
 
-    if ((starts || wal_is_single(wal)) && fileio_is_full(handle))
-        handle = spare_take(wal->folder, path, size);
+    if ((starts || wal_is_single(wal) || wal->folder->large) && fileio_is_full(handle))
+        handle = spare_take(wal->folder, path, size, rolls ? wal->spares_kept : 0);
     if (starts && fileio_is_full(handle) && fileio_remove(wal->folder, SPARE_FILE, NULL) == ERR_OK)
         handle = allocate(files, path, size);
     return handle;
@@ -242,7 +244,7 @@ static enum error_code segment_write(struct wal *wal, struct segment_header *hea
     wal_segment_name(header->number, name);
     snprintf(new_name, sizeof new_name, "%s" FILEIO_NEW_SUFFIX, name);
     folder_join(wal->folder, new_name, path);
-    handle = segment_make(wal, path, size);
+    handle = segment_make(wal, path, size, bytes == 0);
     if (handle < 0) {
         fileio_remove(wal->folder, new_name, NULL); /* if not now, then at the next start */
         return fileio_error(err, "cannot be created", path, handle);
@@ -316,7 +318,47 @@ enum error_code wal_start(struct wal *wal, uint64_t number, uint64_t first_seque
     wal->sequence = wal->synced = header.copied;
     wal->unsynced = false;
     wal->total_bytes = size;
+    if (wal->batch_room > BATCH_KEPT_BYTES) {
+        free(wal->batch);
+        wal->batch = NULL;
+        wal->batch_room = 0;
+    }
     return code;
+}
+
+enum error_code wal_resume(struct wal *wal, uint64_t number, uint64_t last_sequence, size_t used,
+                           uint64_t total_bytes, struct error *err)
+{
+    const struct files *files = wal->folder->files;
+    char name[WAL_NAME_BYTES], path[FILEIO_PATH_BYTES];
+    struct segment_header header;
+    uint8_t *bytes;
+    size_t size;
+    enum error_code code;
+    int result = -EIO;
+
+    wal_segment_name(number, name);
+    folder_join(wal->folder, name, path);
+    code = fileio_read_whole(wal->folder, name, SIZE_MAX, &bytes, &size, err);
+    if (code)
+        return code;
+    if (bytes && size >= used && segment_header_decode(bytes, &header)) {
+        memset(bytes + used, 0, size - used);
+        result = wal->handle = files->open(files->context, path, O_RDWR, 0);
+        wal->salt = header.salt;
+    }
+    if (result >= 0)
+        result =
+            fileio_write(files, wal->handle, bytes, size, 0) ?: files->sync_data(files->context, wal->handle);
+    free(bytes);
+    if (result != 0)
+        return fileio_error(err, "cannot be written", path, result);
+    wal->number = number;
+    wal->size = size;
+    wal->used = used;
+    wal->sequence = wal->synced = last_sequence;
+    wal->total_bytes = total_bytes;
+    return fileio_sync_dir(wal->folder, err);
 }
 
 /* The segment that was written until now is synced before the next one gets its name, which claims just that.

@@ -19,6 +19,7 @@ struct wal {
     uint64_t id;
     uint64_t segment_bytes;
     bool fitted;            /* of a small store: see wal_is_single */
+    unsigned spares_kept;   /* of a large store: a roll on a full disk leaves so many */
     uint64_t snapshot_next; /* 1 + last_index of the snapshot, 0: none; for the headers of further segments */
 
     int handle;      /* of the current segment; -1: none */
@@ -47,6 +48,11 @@ void wal_close(struct wal *wal);
 enum error_code wal_start(struct wal *wal, uint64_t number, uint64_t first_sequence,
                           const struct raft_hard_state *hard_state, const struct raft_entry *entries,
                           unsigned entry_count, struct error *err);
+/* In place of wal_start: goes on in segment `number`, whose last whole record is `last_sequence` and ends at
+ * `used`. It is the only one that may not be durable, so it is written again, with zeros behind that record.
+ * `total_bytes` is of all segments that count. Needs no room. */
+enum error_code wal_resume(struct wal *wal, uint64_t number, uint64_t last_sequence, size_t used,
+                           uint64_t total_bytes, struct error *err);
 /* The rules of store_append. */
 enum error_code wal_append(struct wal *wal, const struct raft_hard_state *hard_state,
                            const struct raft_entry *entries, unsigned entry_count, struct error *err);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "memory_internal.h"
@@ -70,6 +71,9 @@ void names_apply(struct memory_disk *disk, struct name *names, const struct chan
     } else if (change->kind == CHANGE_REMOVE) {
         if (at)
             at->name[0] = '\0';
+    } else if (change->kind == CHANGE_EXCHANGE) {
+        memcpy(find_name(disk, names, change->to)->name, change->from, sizeof at->name);
+        memcpy(at->name, change->to, sizeof at->name);
     } else if (at) {
         struct name *old = find_name(disk, names, change->to);
         if (old)
@@ -125,14 +129,26 @@ static int operate(struct memory_disk *disk, enum memory_fail_kind kind)
     return number == disk->fail_at ? disk->fail_error : error;
 }
 
+static size_t room_of(const struct node *node)
+{
+    return MAX(node->cache.size, node->held);
+}
+
 uint64_t memory_used(const struct memory_disk *disk)
 {
     uint64_t used = 0;
 
     for (unsigned i = 0; i < disk->name_count; i++)
         if (disk->names[i].name[0])
-            used += disk->nodes[disk->names[i].node].cache.size;
+            used += room_of(&disk->nodes[disk->names[i].node]);
     return used;
+}
+
+static bool may_grow(const struct memory_disk *disk, int node, uint64_t size)
+{
+    size_t room = room_of(&disk->nodes[node]);
+
+    return size <= room || memory_used(disk) + size - room <= disk->capacity;
 }
 
 /* ---- struct files ---- */
@@ -200,6 +216,7 @@ static int new_node(struct memory_disk *disk)
     if ((unsigned)node == disk->node_count)
         disk->node_count++;
     disk->nodes[node].used = true;
+    disk->nodes[node].held = 0;
     forget_syncs(&disk->nodes[node]);
     return node;
 }
@@ -279,7 +296,7 @@ static ssize_t memory_write_at(void *context, int handle, const void *bytes, siz
         return error;
     if (size > 1500)
         size = 1500; /* short writes happen */
-    if (offset + size > content->size && memory_used(disk) + offset + size - content->size > disk->capacity)
+    if (!may_grow(disk, node, offset + size))
         return -ENOSPC;
     put(content, offset, bytes, size);
     if (offset < disk->nodes[node].written_from)
@@ -303,7 +320,7 @@ static int memory_allocate(void *context, int handle, uint64_t size)
     if (error)
         return error;
     if (size > content->size) {
-        if (memory_used(disk) + size - content->size > disk->capacity)
+        if (!may_grow(disk, node, size))
             return -ENOSPC;
         content_resize(content, size);
         add_change(disk, CHANGE_SIZE, node)->offset = size;
@@ -362,20 +379,73 @@ static int memory_sync_dir(void *context, const char *path)
     return error;
 }
 
-static int memory_rename(void *context, const char *from, const char *to)
+static int change_names(struct memory_disk *disk, enum change_kind kind, const char *from, const char *to)
 {
-    struct memory_disk *disk = context;
     struct change *change;
     int error = operate(disk, MEMORY_FAIL_OTHER);
 
     if (error)
         return error;
-    if (!find_name(disk, disk->names, base_name(from)))
+    if (!find_name(disk, disk->names, base_name(from)) ||
+        (kind == CHANGE_EXCHANGE && !find_name(disk, disk->names, base_name(to))))
         return -ENOENT;
-    change = add_change(disk, CHANGE_RENAME, -1);
+    change = add_change(disk, kind, -1);
     set_name(change->from, base_name(from));
     set_name(change->to, base_name(to));
     names_apply(disk, disk->names, change);
+    return 0;
+}
+
+static int memory_rename(void *context, const char *from, const char *to)
+{
+    return change_names(context, CHANGE_RENAME, from, to);
+}
+
+static int memory_exchange(void *context, const char *a, const char *b)
+{
+    return change_names(context, CHANGE_EXCHANGE, a, b);
+}
+
+static int memory_space(void *context, const char *path, uint64_t *disk_bytes, uint64_t *free_bytes)
+{
+    const struct memory_disk *disk = context;
+
+    (void)path;
+    *disk_bytes = INT64_MAX;
+    *free_bytes = MIN(disk->capacity - MIN(disk->capacity, memory_used(disk)), INT64_MAX);
+    return 0;
+}
+
+static int memory_hold(void *context, int handle, uint64_t size)
+{
+    struct memory_disk *disk = context;
+    int node = node_of(disk, handle), error = operate(disk, MEMORY_FAIL_WRITE);
+
+    if (error || !may_grow(disk, node, size))
+        return error ?: -ENOSPC;
+    disk->nodes[node].held = MAX(disk->nodes[node].held, size);
+    return 0;
+}
+
+static int64_t memory_held(void *context, int handle)
+{
+    const struct memory_disk *disk = context;
+
+    return (int64_t)room_of(&disk->nodes[node_of(disk, handle)]);
+}
+
+static int memory_resize(void *context, int handle, uint64_t size)
+{
+    struct memory_disk *disk = context;
+    int at = node_of(disk, handle), error = operate(disk, MEMORY_FAIL_WRITE);
+    struct node *node = &disk->nodes[at];
+
+    if (error)
+        return error;
+    if (size <= node->cache.size)
+        node->held = 0;
+    content_resize(&node->cache, size);
+    add_change(disk, CHANGE_SIZE, at)->offset = size;
     return 0;
 }
 
@@ -435,7 +505,12 @@ void memory_set_up(struct memory_disk *disk)
                                  memory_list,
                                  memory_lock,
                                  NULL,
-                                 NULL};
+                                 NULL,
+                                 memory_space,
+                                 memory_hold,
+                                 memory_held,
+                                 memory_resize,
+                                 memory_exchange};
     memset(disk->handles, 0, sizeof disk->handles);
     disk->operations = 0;
     disk->stop_at = disk->fail_at = (unsigned)-1;

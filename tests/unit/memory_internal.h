@@ -20,6 +20,7 @@ struct node {
     bool used;
     struct content cache;
     struct content durable;
+    size_t held;          /* room behind its end counts too */
     bool was_synced;      /* since it was made or emptied */
     size_t written_from;  /* the lowest byte written since the last sync; SIZE_MAX: none */
     size_t evident_bytes; /* durable, and something else that is durable says so: see memory_rot */
@@ -30,7 +31,7 @@ struct name {
     int node;
 };
 
-enum change_kind { CHANGE_SECTOR, CHANGE_SIZE, CHANGE_LINK, CHANGE_RENAME, CHANGE_REMOVE };
+enum change_kind { CHANGE_SECTOR, CHANGE_SIZE, CHANGE_LINK, CHANGE_RENAME, CHANGE_EXCHANGE, CHANGE_REMOVE };
 
 /* A pending change, in the order of its making. */
 struct change {

@@ -11,6 +11,8 @@
 #define BATCH_MAX 8
 #define DATA_BYTES_MAX 400
 
+bool model_large;
+
 /* Size and bytes depend on the tag and the index alone. */
 static size_t make_data(unsigned tag, uint64_t index, uint8_t *out)
 {
@@ -75,18 +77,27 @@ enum error_code model_sync(struct model *model, struct store *store)
 
 /* `state` is what is left of the log after it. */
 static enum error_code save_draft(const struct model_state *state, struct store *store,
-                                  const struct store_snapshot *snapshot, struct error *err)
+                                  const struct store_snapshot *snapshot, bool own, struct error *err)
 {
     static uint8_t data[MODEL_ENTRIES_MAX][DATA_BYTES_MAX];
     struct raft_entry entries[MODEL_ENTRIES_MAX];
+    struct store_filling filling = {.size = snapshot->size};
+    enum error_code code;
     int handle;
 
     for (unsigned i = 0; i < state->entry_count; i++)
         entries[i] =
             (struct raft_entry){state->first_index + i, state->entries[i].term, RAFT_ENTRY_COMMAND, data[i],
                                 make_data(state->entries[i].tag, state->first_index + i, data[i])};
-    return store_draft_begin(store, &handle, err) ?: store_draft_write(store, snapshot, err)
-           ?: store_draft_commit(store, snapshot->last_index, snapshot->last_term, entries, state->entry_count, err);
+    code = store_draft_begin(store, snapshot->size, &handle, err)
+               ?: store_draft_write(store, &filling, snapshot->data, 3, err)
+               ?: store_draft_write(store, &filling, snapshot->data + 3, snapshot->size - 3, err);
+    if (!code)
+        code = own ? store_draft_commit(store, snapshot->last_index, snapshot->last_term, entries,
+                                        state->entry_count, err)
+                   : store_draft_save(store, snapshot->last_index, snapshot->last_term, err);
+    store_draft_discard(store);
+    return code;
 }
 
 static enum error_code take_snapshot(struct model *model, struct store *store, uint64_t index, uint64_t term,
@@ -116,8 +127,9 @@ static enum error_code take_snapshot(struct model *model, struct store *store, u
     message.state.data = data;
     message.state.len = make_data(7, index, data);
     snapshot.size = mha__snapshot__pack(&message, bytes);
-    code = stop(model, as_draft ? save_draft(state, store, &snapshot, &model->error)
-                                : store_save_snapshot(store, &snapshot, &model->error));
+    code = stop(model, as_draft || (model_large && index)
+                           ? save_draft(state, store, &snapshot, as_draft, &model->error)
+                           : store_save_snapshot(store, &snapshot, &model->error));
     if (!code)
         model->acknowledged = model->tried;
     else if (code == ERR_BUSY)
@@ -130,8 +142,16 @@ enum error_code model_snapshot(struct model *model, struct store *store, uint64_
     return take_snapshot(model, store, index, term, false);
 }
 
+enum error_code model_draft(struct model *model, struct store *store, uint64_t index, uint64_t term)
+{
+    return take_snapshot(model, store, index, term, true);
+}
+
 enum error_code model_open(struct memory_disk *disk, struct store **out, struct error *err)
 {
+    if (model_large)
+        return store_open_large_sized(memory_files(disk), "/disk", "shop", "db1", MODEL_SEGMENT_BYTES,
+                                      MODEL_FLOOR_BYTES, out, err);
     return store_open_sized(memory_files(disk), "/disk", "shop", "db1", MODEL_SEGMENT_BYTES, out, err);
 }
 
@@ -267,7 +287,7 @@ static void third_life(struct model *model, struct memory_disk *disk)
         !model_snapshot(model, store, index + 4, 22) && !model_append(model, store, 23, 0, index + 5, 2) &&
         !model_append(model, store, 24, 2, 0, 0) && /* not synced but for the snapshot's sake */
         !model_snapshot(model, store, index + 30, 24) && !model_append(model, store, 25, 2, index + 31, 4) &&
-        !take_snapshot(model, store, index + 32, 25, true))
+        !model_draft(model, store, index + 32, 25))
         model_append(model, store, 25, 2, index + 35, 1);
     if (!model->stopped_by)
         model_sync(model, store);

@@ -14,6 +14,11 @@
 #define MODEL_STATES_MAX 160
 #define MODEL_SEGMENT_BYTES 2048 /* small: a run goes through many */
 
+#define MODEL_FLOOR_BYTES 4096
+
+/* The store is a large one, and all its snapshots but the first are drafts. */
+extern bool model_large;
+
 struct model_state {
     struct raft_hard_state hard_state;
     bool has_snapshot;
@@ -51,5 +56,7 @@ enum error_code model_append(struct model *model, struct store *store, uint64_t 
                              uint64_t first_index, unsigned entry_count);
 enum error_code model_sync(struct model *model, struct store *store);
 enum error_code model_snapshot(struct model *model, struct store *store, uint64_t index, uint64_t term);
+/* Of the store's own log. */
+enum error_code model_draft(struct model *model, struct store *store, uint64_t index, uint64_t term);
 
 #endif

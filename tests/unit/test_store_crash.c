@@ -135,6 +135,13 @@ static void test_every_crash(void)
     CU_ASSERT(operation > 200);
 }
 
+static void test_every_crash_of_a_large_store(void)
+{
+    model_large = true;
+    test_every_crash();
+    model_large = false;
+}
+
 /* The run is what it claims to be: it rolls segments, supersedes, and its oracle can tell states apart. */
 static void test_the_run(void)
 {
@@ -168,6 +175,7 @@ int main(void)
     suite = CU_add_suite("store under power failures", NULL, NULL);
     CU_add_test(suite, "the run and its oracle", test_the_run);
     CU_add_test(suite, "a crash after every operation", test_every_crash);
+    CU_add_test(suite, "the same for a large store", test_every_crash_of_a_large_store);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

@@ -239,6 +239,79 @@ static void test_every_crash(void)
     memory_free(before);
 }
 
+/* Appends until the log has no more room, and returns the next index. */
+static uint64_t use_up(struct model *model, struct store *store, uint64_t index)
+{
+    while (model_append(model, store, 1, 3, index, 1) == ERR_OK)
+        index++;
+    CU_ASSERT_EQUAL(model->stopped_by, ERR_BUSY);
+    CU_ASSERT_EQUAL(model_sync(model, store), ERR_OK);
+    model->stopped_by = ERR_OK;
+    model->states[0] = model->states[model->tried];
+    model->tried = model->acknowledged = 0;
+    return index;
+}
+
+static void test_a_large_store_goes_on_for_ever(void)
+{
+    static struct model model;
+    struct memory_disk *disk;
+    struct store *store;
+    struct error err = {0};
+    uint64_t index = 3, used;
+    unsigned k;
+
+    model_large = true;
+    store = open_again(disk = make_member(&model));
+    CU_ASSERT_EQUAL(model_draft(&model, store, 1, 1), ERR_OK);
+    store_hold(store, 1000);
+    used = memory_used(disk);
+    fill(disk);
+    for (unsigned round = 0; round < 12; round++) {
+        uint64_t first = index;
+
+        index = use_up(&model, store, index);
+        CU_ASSERT(index > first + 5);
+        if (round % 2) { /* after a start nothing is known to be committed */
+            store_close(store);
+            store = open_again(disk);
+            store_set_last_resort(store, true);
+            first = index;
+            index = use_up(&model, store, index);
+            CU_ASSERT(index > first);
+            store_set_last_resort(store, false);
+        }
+        if (round % 3 == 0) /* with more behind it than a spare holds */
+            CU_ASSERT_EQUAL(model_draft(&model, store, model.states[0].first_index, 1), ERR_OK);
+        CU_ASSERT_EQUAL_FATAL(model_draft(&model, store, index - 2, 1), ERR_OK);
+        CU_ASSERT_EQUAL(memory_used(disk), used);
+    }
+    store_close(store);
+    CU_ASSERT_EQUAL(model_check(&model, disk, &k, &err), ERR_OK);
+    memory_free(disk);
+    model_large = false;
+}
+
+static void test_a_large_store_leaves_room(void)
+{
+    static struct model model;
+    struct memory_disk *disk;
+    struct store *store;
+
+    model_large = true;
+    store = open_again(disk = make_member(&model));
+    CU_ASSERT_EQUAL(model_draft(&model, store, 1, 1), ERR_OK);
+    memory_set_capacity(disk, memory_used(disk) + 2 * MODEL_FLOOR_BYTES);
+    store_hold(store, 2 * MODEL_FLOOR_BYTES - 100);
+    CU_ASSERT(store_room(store).reserved_bytes < 1000);
+    use_up(&model, store, 3);
+    CU_ASSERT(store_room(store).free_bytes >= MODEL_FLOOR_BYTES / 2 &&
+              store_room(store).free_bytes < MODEL_FLOOR_BYTES);
+    store_close(store);
+    memory_free(disk);
+    model_large = false;
+}
+
 int main(void)
 {
     unsigned failures;
@@ -252,6 +325,8 @@ int main(void)
     CU_add_test(suite, "a first start", test_first_start);
     CU_add_test(suite, "room that is found later", test_provides_while_running);
     CU_add_test(suite, "a crash after every operation of a start", test_every_crash);
+    CU_add_test(suite, "a large store goes on for ever", test_a_large_store_goes_on_for_ever);
+    CU_add_test(suite, "a large store leaves room for others", test_a_large_store_leaves_room);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
