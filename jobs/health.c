@@ -60,6 +60,7 @@ void health_tell(struct health *health, bool knows_cluster)
         if (troubles[i][1][0])
             snprintf(health->own.trouble, sizeof health->own.trouble, "%s%s", troubles[i][0], troubles[i][1]);
     message.trouble = health->own.trouble;
+    message.sends_gauges = true;
     message.knows_cluster = knows_cluster;
     message.port_open = health->own.port_open;
     health->own.heard_us = clock_now_us();
@@ -72,18 +73,20 @@ bool health_take(struct health *health, uint64_t from, const void *data, size_t 
     struct health_report *report = &health->others[0];
     const uint8_t *bytes = data;
     Mha__JobHealth *message;
+    bool older;
 
     if (size == 0 || bytes[0] != 0)
         return false;
     if (!(message = mha__job_health__unpack(NULL, size - 1, bytes + 1)))
-        return true;
+        return false;
+    older = !message->sends_gauges;
     for (unsigned i = 1; i < GROUP_TOLD_MAX && report->id != from; i++)
         if (health->others[i].id == from || health->others[i].heard_us < report->heard_us)
             report = &health->others[i];
     *report = (struct health_report){from, clock_now_us(), message->knows_cluster, message->port_open, ""};
     snprintf(report->trouble, sizeof report->trouble, "%s", message->trouble);
     mha__job_health__free_unpacked(message, NULL);
-    return true;
+    return older;
 }
 
 const struct health_report *health_report_of(const struct health *health, const struct group_member *member)

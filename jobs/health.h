@@ -31,7 +31,7 @@ const char *health_why_stopped(const struct health *health);
 
 /* Every second. `knows_cluster`: this host's agent knows who the cluster's members are. */
 void health_tell(struct health *health, bool knows_cluster);
-/* false: that is another kind of message. */
+/* What is not for member_receive. true: it is from a member that sends no gauges. */
 bool health_take(struct health *health, uint64_t from, const void *data, size_t size);
 /* Words that can follow the member's name; "": none, or it has said nothing lately. */
 const char *health_trouble_of(const struct health *health, const struct group_member *member);

@@ -11,7 +11,11 @@
 /* The steady clock stands still from a leader's last entry until its successor's first. While something counts
  * on that clock, no entry is older than this, so a failover prolongs a reservation by little. */
 #define STEADY_ENTRY_MS 1000
-#define STAMP_BYTES 56 /* five numbers and their tags */
+#define IDLE_ENTRY_MS \
+    60000 /* nor any other time: the log then shows which clock cannot be right (agreement.h) */
+#define CLOCKS_AGREE_US 1000000u /* or an election timeout, if that is longer */
+#define GAUGE_VALID_US 3000000u  /* at least */
+#define STAMP_BYTES 56           /* five numbers and their tags */
 
 struct member {
     struct member_config config;
@@ -19,6 +23,14 @@ struct member {
     void *context;
     struct queue *queue;
     uint64_t applied_index;
+
+    struct gauges gauges;
+    struct gauge own;
+    struct agreement agreement;
+    uint64_t gauge_us, gauge_leader; /* when the next gauges are due; the leader when the last ones left */
+    uint64_t asked_doubt_us;         /* the doubt for which new readings were asked */
+    uint64_t older_us;               /* when a member last said that it sends no gauges */
+    bool knows_members, leads_alone;
 
     /* As a host. */
     uint64_t nonce;
@@ -43,6 +55,85 @@ static uint64_t patience_us(const struct member *member)
     return MEMBER_PATIENCE * member->config.election_us;
 }
 
+/* ---- gauges ---- */
+
+static void follow_members(struct member *member, const struct raft_status *raft, uint64_t now_us)
+{
+    uint64_t heard_us = raft->leader_since_us;
+
+    gauges_follow(&member->gauges, raft);
+    for (unsigned i = 0; i < raft->peer_count; i++)
+        heard_us = MAX(heard_us, raft->peers[i].heard_us);
+    member->leads_alone = raft->ready && now_us > heard_us + 2 * member->config.election_us;
+    member->knows_members = raft->peer_count > 0 || raft->voter;
+}
+
+struct member_time member_read_clock(struct member *member, struct member_time time)
+{
+    struct agreement_input input = {
+        .time = time,
+        .logged_us = MS_TO_US(MIN(member->queue->wall_ms, UINT64_MAX / 1000)),
+        .wait_us = member->config.election_us / 2,
+        .alone = member->leads_alone || gauges_are_valid(&member->gauges, member->older_us, time.now_us)};
+
+    if (member->knows_members)
+        agreement_follow(&member->agreement, &member->gauges, input);
+    return (struct member_time){time.now_us, member->agreement.doubt_us ? 0 : member->agreement.at.wall_us};
+}
+
+static void send_gauges(struct member *member, const struct raft_status *raft, struct member_time time)
+{
+    const struct agreement *agreement = &member->agreement;
+    bool urgent = agreement->doubt_us && agreement->doubt_us != member->asked_doubt_us;
+    bool to_all = urgent || time.now_us >= member->gauge_us || raft->leader != member->gauge_leader;
+    uint8_t bytes[GAUGE_BYTES_MAX];
+
+    member->own.wall_us = time.wall_us;
+    member->own.agreed_us = agreement->anchored ? agreement->at.wall_us : 0;
+    for (struct gauge *to = member->gauges.others; to < member->gauges.others + member->gauges.count; to++) {
+        if (to_all || to->wants_one)
+            member->callbacks.send(
+                member->context, to->id, bytes,
+                gauges_pack(&member->gauges, to, &member->own, urgent, time.now_us, bytes));
+        to->wants_one = false;
+    }
+    if (!to_all)
+        return;
+    member->asked_doubt_us = agreement->doubt_us;
+    member->gauge_leader = raft->leader;
+    member->gauge_us = time.now_us + member->config.election_us / STEPS_PER_ELECTION;
+}
+
+void member_set_room(struct member *member, struct gauge_room room)
+{
+    const struct gauge_room *old = &member->own.room;
+
+    if (room.crowded != old->crowded || room.stuck != old->stuck || !room.bytes_max != !old->bytes_max)
+        member->gauge_us = 0;
+    member->own.room = room;
+}
+
+void member_note_older(struct member *member, uint64_t now_us)
+{
+    member->older_us = now_us;
+}
+
+struct budget member_budget(const struct member *member, uint64_t now_us)
+{
+    return budget_make(&member->gauges, &member->own, queue_bytes(member->queue), member->outbox.bytes,
+                       2 * member->config.election_us, now_us);
+}
+
+const struct agreement *member_agreement(const struct member *member)
+{
+    return &member->agreement;
+}
+
+int64_t member_clock_error_us(const struct member *member, uint64_t id)
+{
+    return agreement_error_us(&member->agreement, &member->gauges, id);
+}
+
 /* ---- as the leader ---- */
 
 /* A new leader continues from the last entry. That was stamped no later than now, so the clock cannot gain. */
@@ -62,12 +153,14 @@ static uint64_t steady_ms(const struct member *member, uint64_t now_us)
     return member->clock_began_ms + (now_us - member->clock_began_us) / 1000;
 }
 
-/* The first `size` bytes of member->entry are a host's part of it. Returns its index; 0: refused. */
+/* The first `size` bytes of member->entry are a host's part of it. `time` is the queue's. Returns its index; 0: refused. */
 static uint64_t stamp_and_propose(struct member *member, size_t size, struct member_time time,
                                   uint64_t ended_session)
 {
     Mha__JobEntry stamp = MHA__JOB_ENTRY__INIT;
 
+    if (!time.wall_us)
+        return 0;
     stamp.steady_ms = steady_ms(member, time.now_us);
     stamp.wall_ms = time.wall_us / 1000;
     stamp.jobs_max = member->config.jobs_max;
@@ -77,13 +170,19 @@ static uint64_t stamp_and_propose(struct member *member, size_t size, struct mem
     return member->callbacks.propose(member->context, member->entry, size);
 }
 
-void member_receive(struct member *member, const struct raft_status *raft, struct member_time time,
+bool member_receive(struct member *member, const struct raft_status *raft, struct member_time time,
                     const void *data, size_t size)
 {
-    if (size == 0 || size > sizeof member->entry - STAMP_BYTES || !leads(member, raft, time.now_us))
-        return;
-    memcpy(member->entry, data, size);
-    stamp_and_propose(member, size, time, 0);
+    follow_members(member, raft, time.now_us);
+    if (gauges_take(&member->gauges, data, size, time.now_us))
+        return true;
+    if (size == 0 || *(const uint8_t *)data == 0)
+        return false;
+    if (size <= sizeof member->entry - STAMP_BYTES && leads(member, raft, time.now_us)) {
+        memcpy(member->entry, data, size);
+        stamp_and_propose(member, size, member_read_clock(member, time), 0);
+    }
+    return true;
 }
 
 static bool is_silent(const struct member *member, const struct raft_status *raft, uint64_t host,
@@ -107,7 +206,7 @@ static uint64_t lead(struct member *member, const struct raft_status *raft, stru
 
     while (silent && !is_silent(member, raft, silent->host, time.now_us))
         silent = TAILQ_NEXT(silent, entry);
-    if (queue->client_timers.count && now_ms >= queue->steady_ms + STEADY_ENTRY_MS)
+    if (now_ms >= queue->steady_ms + (queue->client_timers.count ? STEADY_ENTRY_MS : IDLE_ENTRY_MS))
         due_in_ms = 0;
     if (!silent && due_in_ms > 0)
         return due_in_ms;
@@ -191,7 +290,7 @@ static void host(struct member *member, const struct raft_status *raft, struct m
     if (time.now_us >= member->advanced_us + patience_us(member))
         lose_session(member,
                      has_leader ? "the leader commits nothing from this host" : "the queue has no leader");
-    if (!has_leader)
+    if (!has_leader || (raft->leader == member->config.id && !time.wall_us))
         return;
     if (member->sent_term != raft->term || time.now_us >= member->resend_us) {
         member->sent_term = raft->term;
@@ -208,21 +307,25 @@ static void host(struct member *member, const struct raft_status *raft, struct m
 
 /* ---- inputs ---- */
 
-uint64_t member_step(struct member *member, const struct raft_status *raft, struct member_time time)
+uint64_t member_step(struct member *member, const struct raft_status *raft, struct member_time hosts_time)
 {
+    struct member_time time = hosts_time;
     uint64_t next_us = member->config.election_us / STEPS_PER_ELECTION;
     bool is_leader = leads(member, raft, time.now_us);
 
+    follow_members(member, raft, time.now_us);
+    time = member_read_clock(member, hosts_time);
+    send_gauges(member, raft, hosts_time);
     /* A follower is `current` once its leader is ready; before that, the leader would drop what it is sent. */
     host(member, raft, time,
          is_leader || (raft->current && raft->leader && raft->leader != member->config.id));
-    if (is_leader) {
+    if (is_leader && time.wall_us) {
         uint64_t due_in_ms = lead(member, raft, time);
 
         if (due_in_ms < next_us / 1000)
             next_us = MS_TO_US(due_in_ms);
     }
-    return time.now_us + next_us;
+    return MIN(time.now_us + next_us, member->gauge_us);
 }
 
 void member_submit(struct member *member, const Mha__JobCommand *command)
@@ -245,13 +348,14 @@ enum error_code member_apply(struct member *member, uint64_t index, const void *
 enum error_code member_restore(struct member *member, uint64_t index, const void *state, size_t size,
                                struct error *err)
 {
-    struct queue *queue;
-    enum error_code code = queue_unpack(state, size, on_reply, member, &queue, err);
+    enum error_code code;
 
-    if (code)
+    queue_free(member->queue); /* first, or there would be two in memory */
+    code = queue_unpack(state, size, on_reply, member, &member->queue, err);
+    if (code) {
+        member->queue = queue_new(on_reply, member);
         return code;
-    queue_free(member->queue);
-    member->queue = queue;
+    }
     member->applied_index = index;
     if (member->session) /* its clients' replies were in the entries that the snapshot replaces */
         lose_session(member, "this host has fallen too far behind the leader");
@@ -270,6 +374,10 @@ struct member *member_new(const struct member_config *config, const struct membe
     member->context = context;
     member->queue = queue_new(on_reply, member);
     member->nonce = config->seed;
+    member->gauges.id = member->own.id = config->id;
+    member->gauges.valid_us = MAX(patience_us(member), GAUGE_VALID_US);
+    member->gauges.prompt_us = MAX(config->election_us, CLOCKS_AGREE_US);
+    member->own.room.bytes_max = UINT64_MAX;
     outbox_init(&member->outbox);
     begin_session(member);
     return member;

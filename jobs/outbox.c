@@ -38,6 +38,7 @@ void outbox_add(struct outbox *outbox, const Mha__JobCommand *command)
         batch->room = 2 * batch->size + size;
         batch->bytes = memory_or_exit(realloc(batch->bytes, batch->room));
     }
+    outbox->bytes += size;
     batch->size += mha__job_entry__pack(&entry, batch->bytes + batch->size);
 }
 
@@ -68,6 +69,7 @@ bool outbox_applied(struct outbox *outbox, uint64_t sequence)
         STAILQ_REMOVE_HEAD(&outbox->batches, entry);
         if (batch == outbox->last)
             outbox->last = NULL;
+        outbox->bytes -= batch->size;
         free(batch->bytes);
         free(batch);
         any = true;

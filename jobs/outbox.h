@@ -24,6 +24,7 @@ struct outbox {
     struct batch_list batches;
     struct batch *last;
     uint64_t last_sequence;
+    size_t bytes;  /* of all batches */
     uint64_t sent; /* the last sequence that is on its way, or applied */
 };
 

@@ -1,6 +1,7 @@
 #include "jobs/service.h"
 
 #include <inttypes.h>
+#include <malloc.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/param.h>
@@ -41,6 +42,7 @@ struct service {
     struct program_signals signals;
     uint64_t stop_by_us; /* 0: it is not stopping */
     uint64_t logged_leader;
+    uint64_t snapshot_index, most_bytes; /* the queue's largest size since memory was last given back */
     struct repeat trouble;
     int exit_status;
 };
@@ -137,9 +139,14 @@ static enum error_code apply(void *context, uint64_t index, uint64_t term, const
     return member_apply(((struct service *)context)->member, index, data, size, err);
 }
 
-static bool pack_state(void *context, uint8_t **state, size_t *size)
+static void write_state(void *context, ProtobufCBuffer *out)
 {
-    return queue_pack(member_queue(((struct service *)context)->member), state, size);
+    queue_write(member_queue(((struct service *)context)->member), out);
+}
+
+static size_t state_bytes(void *context)
+{
+    return queue_bytes(member_queue(((struct service *)context)->member));
 }
 
 static enum error_code restore_state(void *context, uint64_t index, const void *state, size_t size,
@@ -153,10 +160,11 @@ static void on_message(void *context, uint64_t from, const void *data, size_t si
     struct service *service = context;
     struct raft_status raft;
 
-    if (health_take(&service->cluster.health, from, data, size))
-        return;
     group_status(service->group, &raft);
-    member_receive(service->member, &raft, now(), data, size);
+    if (!member_receive(service->member, &raft, now(), data, size) &&
+        health_take(&service->cluster.health, from, data, size))
+        member_note_older(service->member, clock_now_us());
+    wake(service);
 }
 
 static void on_fatal(void *context, const char *why)
@@ -177,7 +185,8 @@ static enum error_code open_group(struct service *service, const struct group_se
                                                      .changed = wake,
                                                      .message = on_message,
                                                      .fatal = on_fatal,
-                                                     .pack_state = pack_state,
+                                                     .write_state = write_state,
+                                                     .state_bytes = state_bytes,
                                                      .restore_state = restore_state};
     struct group_config config = {.cluster = group->cluster,
                                   .name = group->node,
@@ -187,7 +196,8 @@ static enum error_code open_group(struct service *service, const struct group_se
                                   .heartbeat_us = group->heartbeat_us,
                                   .election_us = group->election_us,
                                   .nodes = memset(service->nodes, 0, sizeof service->nodes),
-                                  .large = true};
+                                  .large = true,
+                                  .floor_bytes = service->settings->floor_bytes};
 
     config.node_count = jobs_cluster_founders(&service->cluster, group, service->nodes);
     if (group_open(service->base, service->net, &config, &callbacks, service, &service->group, err) != ERR_OK)
@@ -225,7 +235,10 @@ static bool follow_founders(struct service *service)
 
 static void note_state(struct service *service, const struct raft_status *raft)
 {
-    uint64_t leader = member_is_serving(service->member) && raft->current ? raft->leader : 0;
+    uint64_t leader =
+        member_is_serving(service->member) && member_agreement(service->member)->at.wall_us && raft->current
+            ? raft->leader
+            : 0;
     const char *leader_name = "";
     struct group_member member;
     char trouble[ERROR_TEXT_BYTES] = "";
@@ -247,6 +260,24 @@ static void note_state(struct service *service, const struct raft_status *raft)
         repeat_forget(&service->trouble);
     else if (repeat_is_due(&service->trouble, clock_now_us(), trouble) && service->trouble.count > 1)
         log_warning("not connected to %s", trouble);
+}
+
+static void follow_room(struct service *service, const struct raft_status *raft)
+{
+    struct group_room room = group_room(service->group);
+    uint64_t bytes = state_bytes(service);
+
+    member_set_room(service->member,
+                    (struct gauge_room){room.state_bytes_max, room.reserved_bytes, room.free_bytes,
+                                        room.floor_bytes, room.crowded, room.stuck});
+    service->most_bytes = MAX(service->most_bytes, bytes);
+    /* Freed jobs and entries lie between others, so malloc would keep their pages. */
+    if (raft->snapshot_index != service->snapshot_index &&
+        bytes < service->most_bytes - service->most_bytes / 8) {
+        malloc_trim(0);
+        service->most_bytes = bytes;
+    }
+    service->snapshot_index = raft->snapshot_index;
 }
 
 /* First its tasks end and are reported. Then it hands over, so that the others' clients need not wait for an
@@ -278,11 +309,15 @@ static void on_work(evutil_socket_t fd, short what, void *context)
         group_end_lease(service->group);
         group_released(service->group);
     }
+    follow_room(service, &raft);
     if (service->port)
         port_step(service->port);
     if (service->runner) {
+        struct member_time time = member_read_clock(service->member, now());
+
+        desk_step(service->desk);
         jobs_cluster_facts(&service->cluster, &facts);
-        runner_step(service->runner, member_queue(service->member), &facts, raft.ready, now());
+        runner_step(service->runner, member_queue(service->member), &facts, raft.ready && time.wall_us, time);
     }
     jobs_cluster_follow(&service->cluster, &raft);
     timer_set(service->timer, member_step(service->member, &raft, now()));

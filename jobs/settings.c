@@ -11,6 +11,7 @@
 /* With these, and 88 bytes for each job's record, a snapshot stays below GROUP_LARGE_STATE_BYTES_MAX. */
 #define JOBS_MOST 3000000
 #define MB_MOST 512
+#define FREE_MB_MOST 10000000
 
 static void read_networks(struct config_file *file, const config_setting_t *group, struct port_settings *out)
 {
@@ -136,8 +137,9 @@ static enum error_code read_members_file(unsigned port, struct jobs_settings *ou
 
 static void read_root(struct config_file *file, struct jobs_settings *out, unsigned *port)
 {
-    static const char *const keys[] = {"cluster",  "port",   "listen",        "data_dir",  "log_level",
-                                       "max_jobs", "max_mb", "script_socket", "beanstalk", NULL};
+    static const char *const keys[] = {"cluster",       "port",      "listen", "data_dir",
+                                       "log_level",     "max_jobs",  "max_mb", "min_free_mb",
+                                       "script_socket", "beanstalk", NULL};
     const config_setting_t *root = config_root_setting(&file->config), *group;
     char data_dir[GROUP_PATH_BYTES];
 
@@ -151,6 +153,8 @@ static void read_root(struct config_file *file, struct jobs_settings *out, unsig
     config_get_log_level(file, root, &out->log_level);
     out->jobs_max = config_get_unsigned(file, root, "max_jobs", 1000000, 1, JOBS_MOST);
     out->bytes_max = (uint64_t)config_get_unsigned(file, root, "max_mb", 256, 1, MB_MOST) * 1024 * 1024;
+    out->floor_bytes =
+        (uint64_t)config_get_unsigned(file, root, "min_free_mb", 0, 0, FREE_MB_MOST) * 1024 * 1024;
     config_get_string(file, root, "script_socket", "/run/mha4rdb-script.sock", out->script_socket,
                       sizeof out->script_socket);
     if ((group = config_get_group(file, root, "beanstalk", false)))

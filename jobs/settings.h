@@ -36,6 +36,7 @@ struct jobs_settings {
     char data_dir[GROUP_PATH_BYTES];
     enum log_level log_level;
     uint64_t jobs_max, bytes_max;
+    uint64_t floor_bytes; /* 0: by the size of the disk */
     struct port_settings beanstalk;
 
     /* On a database host. */

@@ -57,6 +57,22 @@ static enum ctl_exit upload(struct ctl *ctl, const char *name, const struct job_
     return result;
 }
 
+/* Only a file with times in it needs the queue's clock. */
+static enum error_code parse(const struct ctl *ctl, const struct text *bytes, const char *tube,
+                             struct job_file *file, struct error *err)
+{
+    enum error_code code = job_file_parse(bytes->data, bytes->size, tube, clock_wall_us(), file, err);
+    size_t i = 0;
+
+    while (!code && i < file->count && !file->orders[i]->at_ms)
+        i++;
+    if (code || i == file->count)
+        return code;
+    job_file_free(file);
+    *file = (struct job_file){0};
+    return job_file_parse(bytes->data, bytes->size, tube, job_ask_time_us(ctl), file, err);
+}
+
 enum ctl_exit ctl_job_enqueue(struct ctl *ctl, int argc, char **argv)
 {
     const char *path = NULL, *tube = "", *name;
@@ -74,7 +90,7 @@ enum ctl_exit ctl_job_enqueue(struct ctl *ctl, int argc, char **argv)
                         "mhactl job enqueue: give --file FILE, or --file - for standard input\n");
     name = strcmp(path, "-") == 0 ? "standard input" : path;
     if (job_read_file(ctl, path, JOB_FILE_BYTES_MAX, &bytes)) {
-        if (job_file_parse(bytes.data, bytes.size, tube, clock_wall_us(), &file, &err) == ERR_OK) {
+        if (parse(ctl, &bytes, tube, &file, &err) == ERR_OK) {
             result = upload(ctl, name, &file);
         } else {
             fprintf(ctl->err, "mhactl: nothing was enqueued: %s", name);

@@ -23,7 +23,7 @@ bool job_read_time(const struct ctl *ctl, const char *command, const char *text,
 {
     struct error err;
     uint64_t us = 0;
-    bool ok = !text || moment_parse_future(text, clock_wall_us(), &us, &err) == ERR_OK;
+    bool ok = !text || moment_parse_future(text, job_ask_time_us(ctl), &us, &err) == ERR_OK;
 
     if (!ok)
         fprintf(ctl->err, "mhactl %s: --at: %s\n", command, err.text);

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "client/ctl/jobs.h"
+#include "common/base/clock.h"
 
 enum ctl_exit job_dispatch(struct ctl *ctl, const struct job_command *commands, int argc, char **argv)
 {
@@ -63,6 +64,24 @@ enum ctl_exit job_ask_add(struct ctl *ctl, Mha__JobOrder *order, Mha__ControlRep
     request.n_orders = 1;
     request.last = true;
     return job_ask(ctl, &request, reply);
+}
+
+uint64_t job_ask_time_us(const struct ctl *ctl)
+{
+    const Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
+    struct ctl quiet = *ctl;
+    Mha__ControlReply *reply = NULL;
+    uint64_t queues_us = 0, own_us;
+
+    quiet.err = fopen("/dev/null", "we"); /* the request that follows will say what is wrong */
+    if (quiet.err && job_ask_whole(&quiet, &request, &reply) == CTL_OK && reply->jobs->summary)
+        queues_us = MS_TO_US(reply->jobs->summary->now_ms);
+    control_client_reply_free(reply);
+    if (quiet.err)
+        fclose(quiet.err);
+    own_us = clock_wall_us();
+    /* The answer is a moment old. */
+    return !queues_us || (own_us >= queues_us && own_us - queues_us < MS_TO_US(1000)) ? own_us : queues_us;
 }
 
 enum ctl_exit job_command(struct ctl *ctl, const Mha__JobsRequest *request)

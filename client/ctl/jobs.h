@@ -22,6 +22,8 @@ enum ctl_exit job_ask_whole(struct ctl *ctl, const Mha__JobsRequest *request, Mh
 /* As ctl_ask; it also prints the reply's warning. */
 enum ctl_exit job_ask(struct ctl *ctl, const Mha__JobsRequest *request, Mha__ControlReply **reply);
 enum ctl_exit job_ask_add(struct ctl *ctl, Mha__JobOrder *order, Mha__ControlReply **reply);
+/* The time by the queue's clock, since this host's may be wrong; by this host's if the queue does not answer. */
+uint64_t job_ask_time_us(const struct ctl *ctl);
 /* Asks, and prints the reply's message. */
 enum ctl_exit job_command(struct ctl *ctl, const Mha__JobsRequest *request);
 

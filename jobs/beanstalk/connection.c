@@ -27,6 +27,13 @@ static void make_due(struct connection *connection)
     event_active(connection->port->work, EV_TIMEOUT, 0);
 }
 
+void connection_release(struct connection *connection)
+{
+    TAILQ_REMOVE(&connection->port->held, connection, held_entry);
+    connection->held = false;
+    make_due(connection);
+}
+
 static void on_data(struct bufferevent *socket, void *context)
 {
     (void)socket;
@@ -72,6 +79,8 @@ void connection_free(struct connection *connection)
 
     if (connection->socket)
         bufferevent_free(connection->socket);
+    if (connection->held)
+        TAILQ_REMOVE(&port->held, connection, held_entry);
     if (connection->due)
         TAILQ_REMOVE(&port->due, connection, entry);
     port->connections[connection->number] = NULL;
@@ -170,6 +179,27 @@ static void submit(struct connection *connection, Mha__JobCommand *command)
                            command->verb == MHA__JOB_VERB__JOB_RESERVE_WITH_TIMEOUT;
 }
 
+/* May turn it into a refusal. false: it must wait. */
+static bool admit_put(struct connection *connection, struct beanstalk_request *request)
+{
+    struct port *port = connection->port;
+    struct budget budget = member_budget(port->member, clock_now_us());
+    bool fits = budget.bytes + request->command.body.len < budget.bytes_max;
+
+    if (!port->draining && fits && port_holds_puts(budget)) {
+        connection->held = true;
+        TAILQ_INSERT_TAIL(&port->held, connection, held_entry);
+        return false;
+    }
+    if (!port->draining && fits)
+        return true;
+    request->kind = BEANSTALK_REFUSED;
+    request->refusal = port->draining ? "DRAINING\r\n" : "OUT_OF_MEMORY\r\n";
+    if (!port->draining && repeat_is_due(&port->limit, clock_now_us(), "room"))
+        log_warning("a job was refused: a member has no room for more; see mhactl status");
+    return true;
+}
+
 /* false: there is none, or its turn has not come. */
 static bool take_request(struct connection *connection)
 {
@@ -179,10 +209,8 @@ static bool take_request(struct connection *connection)
     size_t used = beanstalk_parse(&parser, evbuffer_pullup(input, -1), evbuffer_get_length(input), &request);
 
     if (request.kind == BEANSTALK_COMMAND && request.command.verb == MHA__JOB_VERB__JOB_PUT &&
-        connection->port->draining) {
-        request.kind = BEANSTALK_REFUSED;
-        request.refusal = "DRAINING\r\n";
-    }
+        !admit_put(connection, &request))
+        return false;
     if (request.kind == BEANSTALK_REFUSED && connection->open) /* replies keep their order */
         return false;
     if (request.kind == BEANSTALK_COMMAND) {
@@ -201,8 +229,9 @@ static bool take_request(struct connection *connection)
 
 static bool may_take_more(const struct connection *connection)
 {
-    return !connection->failed && !connection->barred && connection->open < OPEN_MAX_COMMANDS &&
-           connection->open_bytes < BUFFERED_BYTES_MAX && unwritten_bytes(connection) < BUFFERED_BYTES_MAX;
+    return !connection->failed && !connection->barred && !connection->held &&
+           connection->open < OPEN_MAX_COMMANDS && connection->open_bytes < BUFFERED_BYTES_MAX &&
+           unwritten_bytes(connection) < BUFFERED_BYTES_MAX;
 }
 
 /* With a full buffer, libevent would call on_data again and again. */
@@ -231,7 +260,8 @@ void connection_step(struct connection *connection)
         submit_verb(connection, MHA__JOB_VERB__JOB_STOP_WAITING);
         connection->may_wait = false;
     }
-    if (!connection->failed && (!connection->input_ended || connection->open || unwritten_bytes(connection)))
+    if (!connection->failed &&
+        (!connection->input_ended || connection->open || connection->held || unwritten_bytes(connection)))
         return;
     if (!connection->known) {
         connection_free(connection);
@@ -239,5 +269,8 @@ void connection_step(struct connection *connection)
     }
     bufferevent_free(connection->socket);
     connection->socket = NULL;
+    if (connection->held)
+        TAILQ_REMOVE(&connection->port->held, connection, held_entry);
+    connection->held = false;
     submit_verb(connection, MHA__JOB_VERB__JOB_CLOSE);
 }

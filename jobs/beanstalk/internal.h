@@ -23,8 +23,9 @@ struct connection {
     bool may_wait;       /* that one is a reserve that may wait for a job */
     bool known;          /* to the queue: it has submitted a command */
     bool input_ended, failed;
-    bool due; /* in port->due */
-    TAILQ_ENTRY(connection) entry;
+    bool due;  /* in port->due */
+    bool held; /* in port->held */
+    TAILQ_ENTRY(connection) entry, held_entry;
 };
 
 TAILQ_HEAD(connection_list, connection);
@@ -38,10 +39,17 @@ struct port {
     struct connection **connections; /* by number */
     uint32_t *free_numbers, free_count;
     struct connection_list due;
+    struct connection_list held; /* their next command is a put, which the budget holds back */
     bool draining;
     uint64_t opened_us, id;
     struct repeat turned_away, full, limit, handshake; /* as last logged */
 };
+
+/* Not if they are to be refused anyway. */
+static inline bool port_holds_puts(struct budget budget)
+{
+    return budget.waits && budget.bytes < budget.bytes_max;
+}
 
 /* ---- port.c ---- */
 void port_describe_host(const struct port *port, char text[PORT_HOST_STATS_BYTES]);
@@ -52,6 +60,7 @@ void connection_open(struct port *port, struct bufferevent *socket);
 /* Without telling the queue. */
 void connection_free(struct connection *connection);
 void connection_replied(struct connection *connection, const struct reply *reply);
+void connection_release(struct connection *connection); /* from port->held */
 /* Takes it out of port->due. May free it. */
 void connection_step(struct connection *connection);
 

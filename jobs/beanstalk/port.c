@@ -116,6 +116,7 @@ enum error_code port_open(struct event_base *base, const struct port_settings *s
 
     *port = (struct port){.settings = settings, .member = member, .work = work, .opened_us = clock_now_us()};
     TAILQ_INIT(&port->due);
+    TAILQ_INIT(&port->held);
     evutil_secure_rng_get_bytes(&port->id, sizeof port->id);
     port->connections = memory_or_exit(calloc(settings->connections_max, sizeof *port->connections));
     port->free_numbers = memory_or_exit(calloc(settings->connections_max, sizeof *port->free_numbers));
@@ -147,8 +148,13 @@ void port_close(struct port *port)
 
 void port_step(struct port *port)
 {
-    while (!TAILQ_EMPTY(&port->due))
-        connection_step(TAILQ_FIRST(&port->due));
+    for (;;) {
+        while (!TAILQ_EMPTY(&port->due))
+            connection_step(TAILQ_FIRST(&port->due));
+        if (TAILQ_EMPTY(&port->held) || port_holds_puts(member_budget(port->member, clock_now_us())))
+            return;
+        connection_release(TAILQ_FIRST(&port->held));
+    }
 }
 
 void port_replied(struct port *port, const struct reply *reply)

@@ -92,7 +92,7 @@ static json_t *to_json(const Mha__JobInfo *result)
 }
 
 /* Opened for each line, so that it can be moved away at any time. Returns an errno. */
-static int append(const struct audit_file *file, const char *line, size_t size)
+static int append(const struct audit_file *file, const char *line, size_t size, uint64_t bytes_max)
 {
     int fd = open(file->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0640), cause = errno;
     off_t end = lseek(fd, 0, SEEK_END);
@@ -107,12 +107,12 @@ static int append(const struct audit_file *file, const char *line, size_t size)
         cause = errno;
     close(fd);
     name_old(file, old);
-    if (end >= AUDIT_BYTES_MAX)
+    if ((uint64_t)end >= bytes_max)
         rename(file->path, old);
     return cause;
 }
 
-void audit_file_add(struct audit_file *file, const Mha__JobInfo *result)
+void audit_file_add(struct audit_file *file, const Mha__JobInfo *result, struct group_room room)
 {
     json_auto_t *json = result->number > file->last_number ? memory_or_exit(to_json(result)) : NULL;
     char *line = json ? memory_or_exit(json_dumps(json, JSON_COMPACT)) : NULL;
@@ -123,7 +123,9 @@ void audit_file_add(struct audit_file *file, const Mha__JobInfo *result)
         return;
     size = strlen(line);
     line[size] = '\n';
-    cause = append(file, line, size + 1);
+    cause = room.free_bytes < room.least_bytes
+                ? ENOSPC
+                : append(file, line, size + 1, MIN(AUDIT_BYTES_MAX, room.disk_bytes / 40));
     free(line);
     if (!cause) {
         file->trouble[0] = '\0';

@@ -17,20 +17,28 @@ struct desk {
     struct event *work;
     struct control *control;
     struct control_request *waiting[CONTROL_SHARED_CLIENTS_MAX]; /* by ticket */
+    struct {
+        struct control_request *asker;
+        Mha__JobsRequest *request;
+    } parked[CONTROL_SHARED_CLIENTS_MAX]; /* while the time is in doubt */
+    unsigned parked_count;
     struct audit_file audit;
     struct summary_search search;
 };
 
-static struct member_time now(void)
+/* By the queue's clock, or by this host's while that is not known. */
+static struct member_time now(const struct desk *desk)
 {
-    return (struct member_time){clock_now_us(), clock_wall_us()};
+    return (struct member_time){clock_now_us(),
+                                member_agreement(desk->member)->at.wall_us ?: clock_wall_us()};
 }
 
 static void read_state(struct desk *desk, const struct runner_facts *facts, const Mha__JobsRequest *request,
                        Mha__JobsReply *answer)
 {
     const struct queue *queue = member_queue(desk->member);
-    const struct summary_input input = {queue, desk->cluster, &desk->search, desk->audit.trouble, now()};
+    const struct summary_input input = {queue,         desk->member,        desk->cluster,
+                                        &desk->search, desk->audit.trouble, now(desk)};
     const struct health *health = &desk->cluster->health;
     const char *stopped = health_why_stopped(health);
 
@@ -60,9 +68,31 @@ static enum error_code find_next_instant(const struct desk *desk, Mha__JobsReque
                                         : NULL;
 
     request->next_ms = 0;
-    return schedule
-               ? calendar_next(schedule->cron, schedule->zone, clock_wall_us() / 1000, &request->next_ms, err)
-               : ERR_OK;
+    if (!schedule)
+        return ERR_OK;
+    if (!member_agreement(desk->member)->at.wall_us)
+        return error_set(err, ERR_BUSY,
+                         "nothing was changed, as this host has not yet compared its clock with another "
+                         "member's; try again");
+    return calendar_next(schedule->cron, schedule->zone, now(desk).wall_us / 1000, &request->next_ms, err);
+}
+
+static enum error_code check_room(const struct desk *desk, const Mha__JobsRequest *request, struct error *err)
+{
+    struct budget budget = member_budget(desk->member, clock_now_us());
+    uint64_t bytes =
+        budget.bytes + mha__jobs_request__get_packed_size(request) + request->n_orders * QUEUE_ORDER_BYTES;
+    bool for_workers = false;
+    struct summary_room room;
+
+    for (size_t i = 0; i < request->n_orders; i++)
+        for_workers |= !request->orders[i]->verb[0];
+    if ((request->action != MHA__JOBS_ACTION__JOBS_ADD && request->action != MHA__JOBS_ACTION__JOBS_SET) ||
+        bytes < (for_workers ? budget.bytes_max : budget.operators_bytes_max))
+        return ERR_OK;
+    summary_explain_room(desk->cluster, &budget, &room);
+    return error_set(err, ERR_BUSY, "nothing was %s: %s; %s", request->n_orders ? "enqueued" : "changed",
+                     room.problem, room.remedy);
 }
 
 static enum error_code submit(struct desk *desk, const struct runner_facts *facts, Mha__JobsRequest request,
@@ -86,21 +116,19 @@ static enum error_code submit(struct desk *desk, const struct runner_facts *fact
     if (queue_command_is_newer(&command))
         return error_set(err, ERR_NEWER,
                          "this version of mha4rdb-jobs does not know that request; upgrade all members");
-    if (find_next_instant(desk, &request, err) != ERR_OK)
+    if (check_room(desk, &request, err) != ERR_OK || find_next_instant(desk, &request, err) != ERR_OK)
         return err->code;
     if (mha__job_command__get_packed_size(&command) > RAFT_ENTRY_BYTES_MAX - 2 * OUTBOX_SPARE_BYTES)
         return error_set(err, ERR_INVALID, "the request is too large; a payload can have at most %d bytes",
                          JOBS_PAYLOAD_BYTES_MAX);
     desk->waiting[place] = asker;
     member_submit(desk->member, &command);
-    event_active(desk->work, EV_TIMEOUT, 0);
     return ERR_OK;
 }
 
-static void on_request(void *context, struct control_request *asker, const uint8_t *data, size_t size)
+/* Takes `request`; NULL: it cannot be read. */
+static void serve(struct desk *desk, struct control_request *asker, Mha__JobsRequest *request)
 {
-    struct desk *desk = context;
-    Mha__JobsRequest *request = mha__jobs_request__unpack(NULL, size, data);
     Mha__JobsReply *answer = owned_new(&mha__jobs_reply__descriptor);
     struct error err = {.text = "the request cannot be read; is the agent the same version?"};
     struct runner_facts facts;
@@ -119,6 +147,30 @@ static void on_request(void *context, struct control_request *asker, const uint8
     owned_free(request);
 }
 
+static void serve_parked(struct desk *desk)
+{
+    for (unsigned i = 0; i < desk->parked_count; i++)
+        serve(desk, desk->parked[i].asker, desk->parked[i].request);
+    desk->parked_count = 0;
+}
+
+void desk_step(struct desk *desk)
+{
+    if (!member_agreement(desk->member)->doubt_us || desk->parked_count == CONTROL_SHARED_CLIENTS_MAX)
+        serve_parked(desk);
+}
+
+static void on_request(void *context, struct control_request *asker, const uint8_t *data, size_t size)
+{
+    struct desk *desk = context;
+
+    desk->parked[desk->parked_count].asker = asker;
+    desk->parked[desk->parked_count++].request = mha__jobs_request__unpack(NULL, size, data);
+    member_read_clock(desk->member, (struct member_time){clock_now_us(), clock_wall_us()});
+    desk_step(desk);
+    event_active(desk->work, EV_TIMEOUT, 0);
+}
+
 static void finish(struct desk *desk, size_t place, Mha__JobsReply answer)
 {
     struct control_request *asker = desk->waiting[place];
@@ -132,7 +184,7 @@ static void finish(struct desk *desk, size_t place, Mha__JobsReply answer)
 void desk_replied(struct desk *desk, const struct reply *reply)
 {
     if (reply->kind == REPLY_RESULT)
-        audit_file_add(&desk->audit, reply->result);
+        audit_file_add(&desk->audit, reply->result, group_room(desk->cluster->group));
     else
         finish(desk, reply->ticket - DESK_FIRST_TICKET, *reply->answer);
 }
@@ -171,6 +223,7 @@ void desk_close(struct desk *desk)
 {
     if (!desk)
         return;
+    serve_parked(desk);
     desk_session_lost(desk, "mha4rdb-jobs is being stopped");
     control_free(desk->control);
     free(desk);

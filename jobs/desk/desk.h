@@ -15,6 +15,9 @@ enum error_code desk_open(struct event_base *base, struct jobs_cluster *cluster,
                           struct event *work, struct desk **out, struct error *err);
 void desk_close(struct desk *desk); /* NULL is allowed */
 
+/* In each turn, before member_step. */
+void desk_step(struct desk *desk);
+
 /* The member's callbacks, for an ANSWER with one of its tickets and for a RESULT. */
 void desk_replied(struct desk *desk, const struct reply *reply);
 void desk_session_lost(struct desk *desk, const char *why);

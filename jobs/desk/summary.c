@@ -1,8 +1,10 @@
 #include "jobs/desk/summary.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <sys/param.h>
 
+#include "common/status/span.h"
 #include "common/status/status.h"
 #include "jobs/queue/owned.h"
 #include "jobs/run/calendar.h"
@@ -58,6 +60,7 @@ static void judge_member(Mha__JobsSummary *summary, const struct summary_input *
     const struct health_report *report = health_report_of(health, member);
     const Mha__StatusReply *status = jobs_cluster_status(input->cluster);
     const Mha__NodeStatus *node = status ? status_find_name(status, member->name) : NULL;
+    int64_t clock_error_us = member_clock_error_us(input->member, member->id);
     Mha__JobsFault *fault;
 
     if (!member->self && !member->connected) {
@@ -75,6 +78,13 @@ static void judge_member(Mha__JobsSummary *summary, const struct summary_input *
             add_fault(summary, "jobs-member", member->name, "journalctl -u 'mha4rdb-jobs*'   (on that host)");
         owned_print(&fault->problem, "mha4rdb-jobs on %s %s", member->name,
                     health_trouble_of(health, member));
+    } else if (member_agreement(input->member)->disputed && clock_error_us) {
+        fault = add_fault(summary, "jobs-member", member->name, "timedatectl set-ntp true   (on that host)");
+        owned_print(
+            &fault->problem,
+            "the clock of %s is %s %s the job queue's, and no third member is there to decide which is right",
+            member->name, span((uint64_t)llabs(clock_error_us) / 1000000).text,
+            clock_error_us > 0 ? "ahead of" : "behind");
     } else if (report->heard_us && !report->port_open && is_database_host(status, member->name) &&
                serves_applications(input->cluster, status)) {
         fault = add_fault(summary, "jobs-member", member->name,
@@ -108,6 +118,49 @@ static void add_members(Mha__JobsSummary *summary, const struct summary_input *i
                 &add_fault(summary, "jobs-member", status->nodes[i]->name, "mhactl job on   (on that host)")
                      ->problem,
                 "%s has not joined the job queue", status->nodes[i]->name);
+}
+
+/* ---- room ---- */
+
+void summary_explain_room(const struct jobs_cluster *cluster, const struct budget *budget,
+                          struct summary_room *out)
+{
+    const struct gauge_room *room = &budget->tightest->room;
+    struct group_member member;
+
+    out->member = cluster->settings->group.node;
+    for (unsigned i = 0; i < group_member_count(cluster->group); i++) {
+        group_member_at(cluster->group, i, &member);
+        if (member.id == budget->tightest->id)
+            out->member = member.name;
+    }
+    if (room->stuck) {
+        snprintf(out->problem, sizeof out->problem, "%s cannot save a snapshot, and its log is at its limit",
+                 out->member);
+        snprintf(out->remedy, sizeof out->remedy, "journalctl -u 'mha4rdb-jobs*'   (on %s)", out->member);
+        return;
+    }
+    snprintf(out->problem, sizeof out->problem,
+             "the disk of %s has room for %" PRIu64 " MB of jobs, and there are %" PRIu64 " MB; %" PRIu64
+             " MB of it are free, and min_free_mb leaves %" PRIu64 " MB to others",
+             out->member, room->bytes_max >> 20, budget->bytes >> 20, room->free_bytes >> 20,
+             room->floor_bytes >> 20);
+    snprintf(out->remedy, sizeof out->remedy, "%sfree some disk space on %s",
+             room->bytes_max > QUEUE_BODY_BYTES_MAX ? "let the workers catch up, or " : "", out->member);
+}
+
+static void add_room(Mha__JobsSummary *summary, const struct summary_input *input)
+{
+    struct budget budget = member_budget(input->member, input->time.now_us);
+    struct summary_room room;
+
+    if (budget.bytes + QUEUE_BODY_BYTES_MAX < budget.bytes_max - budget.bytes_max / 10)
+        return;
+    summary_explain_room(input->cluster, &budget, &room);
+    owned_print(&add_fault(summary, "jobs-full", room.member, room.remedy)->problem, "%s: %s",
+                budget.bytes + QUEUE_BODY_BYTES_MAX < budget.bytes_max ? "the job queue is nearly full"
+                                                                       : "new jobs are refused",
+                room.problem);
 }
 
 /* ---- jobs ---- */
@@ -300,12 +353,16 @@ Mha__JobsSummary *summary_make(const struct summary_input *input)
     owned_set(&summary->leader, health->leader);
     owned_set(&summary->listen, input->cluster->settings->beanstalk.listen);
     if (health_why_stopped(health)[0])
-        owned_print(&add_fault(summary, "jobs-stopped", "",
-                               "mhactl job on   (on each member that is not connected; it also starts a "
-                               "service that has stopped)")
-                         ->problem,
-                    "no jobs run: %s", health_why_stopped(health));
+        owned_print(
+            &add_fault(summary, "jobs-stopped", "",
+                       group_cannot_store(health->group)[0]
+                           ? "free some disk space on this host"
+                           : "mhactl job on   (on each member that is not connected; it also starts a "
+                             "service that has stopped)")
+                 ->problem,
+            "no jobs run: %s", health_why_stopped(health));
     add_members(summary, input);
+    add_room(summary, input);
     add_figures(summary, input);
     if (!add_dead_letters(summary, input->queue))
         add_untaken(summary, input->queue);

@@ -75,6 +75,7 @@ void client_watch(struct client *client, struct tube *tube)
     *watch = (struct watch){.tube = tube, .client = client};
     TAILQ_INSERT_TAIL(&client->watches, watch, entry);
     client->watch_count++;
+    client->session->watch_count++;
     tube->watchers++;
 }
 
@@ -82,6 +83,7 @@ void client_ignore(struct queue *queue, struct watch *watch)
 {
     TAILQ_REMOVE(&watch->client->watches, watch, entry);
     watch->client->watch_count--;
+    watch->client->session->watch_count--;
     watch->tube->watchers--;
     tube_touch(queue, watch->tube);
     free(watch);

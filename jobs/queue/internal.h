@@ -71,6 +71,8 @@ void lease_step(struct queue *queue, const Mha__JobStep *step);
 void leases_expire(struct queue *queue);
 
 /* ---- schedules.c ---- */
+#define SCHEDULE_QUEUED_MAX 10 /* runs that wait behind one another */
+#define SCHEDULE_RESULTS 20
 Mha__Schedule *schedule_find(const struct queue *queue, const char *name); /* NULL: none */
 void schedule_set(struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer);
 /* Pauses, resumes or removes it. */

@@ -24,7 +24,7 @@ void jobs_make_room(struct queue *queue, uint64_t count)
     struct job **old = queue->buckets;
     uint64_t old_count = queue->bucket_count;
 
-    if (old && count <= old_count)
+    if (old && count <= old_count && (count >= old_count / 8 || old_count == BUCKETS_MIN))
         return;
     for (queue->bucket_count = BUCKETS_MIN; queue->bucket_count < count;)
         queue->bucket_count *= 2;
@@ -53,7 +53,8 @@ struct job *job_new(struct queue *queue, uint64_t id, struct tube *tube, const v
     *job = (struct job){.id = id, .tube = tube, .size = size};
     if (size)
         memcpy(job->body, body, size);
-    jobs_make_room(queue, ++queue->job_count);
+    if (++queue->job_count > queue->bucket_count)
+        jobs_make_room(queue, queue->job_count);
     index_job(queue, job);
     queue->body_bytes += size;
     return job;
@@ -154,7 +155,7 @@ void job_free(struct queue *queue, struct job *job)
     while (*link != job)
         link = &(*link)->next;
     *link = job->next;
-    queue->job_count--;
+    jobs_make_room(queue, --queue->job_count);
     queue->body_bytes -= job->size + (job->info ? job_info_bytes(job->info->order) : 0);
     release_memory(queue, job);
 }

@@ -10,7 +10,8 @@
  * their jobs are ready again.
  *
  * TIME comes from the leader, in each entry. Reservations and timeouts count on the steady clock, which
- * nobody can set. Delays and pauses count on the wall clock, which also runs while all members are down.
+ * nobody can set. Delays and pauses count on the wall clock, which also runs while all members are down,
+ * and on which the members agree (agreement.h).
  *
  * A TASK is a job with a verb, which a host's runner carries out under a lease. Tasks are in a tube of their
  * own, which no application can name.
@@ -33,6 +34,8 @@
 #define QUEUE_TUBES_MAX 10000
 #define QUEUE_WATCHED_MAX 1000  /* by one client */
 #define QUEUE_CLIENTS_MAX 65536 /* in one session */
+
+#define QUEUE_ORDER_BYTES 408 /* what the job of an order adds to queue_bytes, beside its payload and key */
 
 #define QUEUE_LATE_MS 600000  /* a disruptive task that has been due for longer is never started */
 #define QUEUE_MISSED_MS 60000 /* an instant of a schedule counts as missed after this */
@@ -113,6 +116,7 @@ struct session {
     uint64_t sequence;       /* of its last entry that took effect */
     struct client **clients; /* by number; NULL: none */
     uint32_t client_room;
+    uint64_t watch_count; /* of all its clients */
     TAILQ_ENTRY(session) entry;
 };
 
@@ -241,7 +245,12 @@ static inline uint64_t queue_count(const struct job_counts *counts)
            counts->by_state[JOB_RESERVED];
 }
 
-/* The whole state, from malloc. Jobs that were deleted leave nothing but counts. false: no memory. */
+/* The size of the state, for the budget: no less than it is packed, and with room for what its tasks and schedules
+ * will add by themselves. Quick. */
+uint64_t queue_bytes(const struct queue *queue);
+/* The whole state. Jobs that were deleted leave nothing but counts. */
+void queue_write(const struct queue *queue, ProtobufCBuffer *out);
+/* The same, from malloc, for a small one. false: no memory. */
 bool queue_pack(const struct queue *queue, uint8_t **state, size_t *size);
 /* ERR_CORRUPT; ERR_NEWER. */
 enum error_code queue_unpack(const void *state, size_t size, queue_replied replied, void *context,

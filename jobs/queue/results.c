@@ -3,7 +3,6 @@
 
 #include "jobs/queue/internal.h"
 
-#define SCHEDULE_RESULTS 20
 #define OTHER_RESULTS 200
 #define BACKOFF_FIRST_MS 10000
 #define BACKOFF_MAX_MS 3600000

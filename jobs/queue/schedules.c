@@ -6,7 +6,6 @@
 #include "jobs/queue/internal.h"
 
 #define TEXT_BYTES_MAX 200
-#define QUEUED_MAX 10 /* runs that wait behind one another */
 /* If a schedule is resumed or changed while the clock is behind by up to this much, what has fired does not
  * fire again. A clock that was further ahead was simply wrong. */
 #define SET_BACK_MS (24 * 3600000ull)
@@ -164,7 +163,7 @@ static const char *judge(const struct queue *queue, const Mha__Schedule *schedul
                 running |= state == JOB_RESERVED || task->info->n_hosts_done;
                 oldest = oldest && oldest->id < task->id ? oldest : task;
             }
-    if (oldest && (open > QUEUED_MAX || strcmp(schedule->overlap, "skip") == 0)) {
+    if (oldest && (open > SCHEDULE_QUEUED_MAX || strcmp(schedule->overlap, "skip") == 0)) {
         owned_print(&info->outcome, "job %" PRIu64 " was still %s", oldest->id,
                     running                      ? "running"
                     : oldest->state == JOB_READY ? "waiting for a host"

@@ -6,6 +6,7 @@
 #include "jobs/queue/internal.h"
 
 #define FORMAT 1
+#define HEAD_BYTES 4096 /* of an empty queue, at most */
 
 enum { ID, KEY, CREATED_MS, TUBE, HOST, WIDE_FIELDS };
 enum {
@@ -100,7 +101,7 @@ static Mha__JobQueueState *describe(const struct queue *queue)
     out->timeouts = queue->timeouts;
     out->total_clients = queue->total_clients;
     out->job_count = queue->job_count;
-    out->board = owned_copy(queue->board);
+    out->board = queue->board; /* borrowed */
     out->n_commands = QUEUE_VERBS;
     out->commands =
         memcpy(owned_array(QUEUE_VERBS, sizeof *out->commands), queue->commands, sizeof queue->commands);
@@ -120,17 +121,7 @@ static uint32_t info_size(const struct job *job)
     return job->info ? (uint32_t)mha__job_info__get_packed_size(job->info) : 0;
 }
 
-static size_t size_of_jobs(const struct queue *queue)
-{
-    size_t size = queue->job_count * RECORD_BYTES;
-
-    for (uint64_t i = 0; i < queue->bucket_count; i++)
-        for (const struct job *job = queue->buckets[i]; job; job = job->next)
-            size += job->size + info_size(job);
-    return size;
-}
-
-static uint8_t *pack_job(uint8_t *at, const struct job *job)
+static void write_job(ProtobufCBuffer *out, const struct job *job)
 {
     struct record record = {.wide = {[ID] = job->id,
                                      [KEY] = job->key,
@@ -151,28 +142,72 @@ static uint8_t *pack_job(uint8_t *at, const struct job *job)
                                        [INFO_SIZE] = info_size(job)}};
 
     swap_to_or_from_disk(&record);
-    at = mempcpy(mempcpy(at, &record, RECORD_BYTES), job->body, job->size);
-    return job->info ? at + mha__job_info__pack(job->info, at) : at;
+    out->append(out, RECORD_BYTES, (const uint8_t *)&record);
+    out->append(out, job->size, job->body);
+    if (job->info)
+        mha__job_info__pack_to_buffer(job->info, out);
+}
+
+void queue_write(const struct queue *queue, ProtobufCBuffer *out)
+{
+    Mha__JobQueueState *head = describe(queue);
+    uint32_t length = htole32((uint32_t)mha__job_queue_state__get_packed_size(head));
+
+    out->append(out, sizeof length, (const uint8_t *)&length);
+    mha__job_queue_state__pack_to_buffer(head, out);
+    head->board = NULL;
+    mha__job_queue_state__free_unpacked(head, NULL);
+    for (uint64_t i = 0; i < queue->bucket_count; i++)
+        for (const struct job *job = queue->buckets[i]; job; job = job->next)
+            write_job(out, job);
 }
 
 bool queue_pack(const struct queue *queue, uint8_t **state, size_t *size)
 {
-    Mha__JobQueueState *head = describe(queue);
-    size_t head_size = mha__job_queue_state__get_packed_size(head);
-    uint32_t length = htole32((uint32_t)head_size);
-    uint8_t *at;
+    ProtobufCBufferSimple buffer = {.base.append = protobuf_c_buffer_simple_append,
+                                    .alloced = HEAD_BYTES,
+                                    .data = malloc(HEAD_BYTES),
+                                    .must_free_data = true};
 
-    *size = sizeof length + head_size + size_of_jobs(queue);
-    at = *state = malloc(*size);
-    if (at) {
-        at = mempcpy(at, &length, sizeof length);
-        at += mha__job_queue_state__pack(head, at);
-        for (uint64_t i = 0; i < queue->bucket_count; i++)
-            for (const struct job *job = queue->buckets[i]; job; job = job->next)
-                at = pack_job(at, job);
-    }
-    mha__job_queue_state__free_unpacked(head, NULL);
-    return *state != NULL;
+    if (!buffer.data)
+        return false;
+    queue_write(queue, &buffer.base);
+    *state = buffer.data;
+    *size = buffer.len;
+    return true;
+}
+
+/* ---- its size ---- */
+
+#define TASK_BYTES (JOBS_OUTPUT_BYTES + JOBS_ARGS_BYTES_MAX + 2000) /* open, or as a result */
+#define WORKER_RESULT_BYTES 1024
+#define TUBE_BYTES (QUEUE_NAME_BYTES_MAX + 80)
+#define WATCH_BYTES 64 /* with its client */
+#define HOSTS_MAX 7
+
+static uint64_t schedule_bytes(const Mha__Schedule *schedule)
+{
+    uint64_t runs = (strcmp(schedule->overlap, "skip") == 0 ? 1 : SCHEDULE_QUEUED_MAX + 1) *
+                    (order_is_for_each_host(schedule->order) ? HOSTS_MAX : 1);
+
+    return (1 + runs) * (TASK_BYTES + schedule->order->payload.len) + SCHEDULE_RESULTS * TASK_BYTES;
+}
+
+uint64_t queue_bytes(const struct queue *queue)
+{
+    const Mha__JobBoard *board = queue->board;
+    uint64_t bytes = HEAD_BYTES + queue->body_bytes + queue->job_count * RECORD_BYTES +
+                     (queue_count(&queue->tasks->counts) + board->n_results) * TASK_BYTES +
+                     board->n_worker_results * WORKER_RESULT_BYTES + (uint64_t)queue->tube_count * TUBE_BYTES;
+
+    for (size_t i = 0; i < board->n_schedules; i++)
+        bytes += schedule_bytes(board->schedules[i]);
+    for (size_t i = 0; i < board->n_uploads; i++)
+        bytes += board->uploads[i]->bytes + board->uploads[i]->n_orders * QUEUE_ORDER_BYTES;
+    for (const struct session *session = TAILQ_FIRST(&queue->sessions); session;
+         session = TAILQ_NEXT(session, entry))
+        bytes += (1 + session->watch_count) * WATCH_BYTES;
+    return bytes;
 }
 
 /* ---- unpacking; false: the bytes contradict themselves ---- */

@@ -41,7 +41,8 @@ struct runner *runner_new(uint64_t id, uint32_t lease_ms, const struct runner_ca
                           void *context);
 void runner_free(struct runner *runner); /* NULL is allowed */
 
-/* After any change, and several times a second. `leads`: this member is the leader. */
+/* After any change, and several times a second. `leads`: this member is the leader, and `time` has the
+ * queue's wall clock. */
 void runner_step(struct runner *runner, const struct queue *queue, const struct runner_facts *facts,
                  bool leads, struct member_time time);
 void runner_answered(struct runner *runner);

@@ -174,6 +174,8 @@ static void ask(const struct host *host, uint64_t wall_ms)
     }
     if (request.action == ACTION(ADD))
         order.key = (char *)(one_of(2) ? "key" : "");
+    if (request.action == ACTION(ADD) && !one_of(4))
+        order.at_ms = tasks_true_ms(run.world->now_us) + 600000;
     request.name = schedule.name = (char *)schedule_names[one_of(2)];
     schedule.order = &order;
     schedule.cron = (char *)(one_of(2) ? "one" : "another");
@@ -211,7 +213,7 @@ bool tasks_turn(unsigned node, bool leads, struct member_time time, bool closing
         host->slots[slot] = NULL;
         runner_ended(host->runner, slot, world_chance(run.world, 30) ? NULL : &ending);
     }
-    if (!closing && world_chance(run.world, 8))
+    if (!closing && time.wall_us && world_chance(run.world, 8))
         ask(host, time.wall_us / 1000);
     runner_step(host->runner, member_queue(host->member), &facts, leads, time);
     return run.submitted;
@@ -285,7 +287,25 @@ uint64_t tasks_digest(const struct queue *queue)
     return sum;
 }
 
-void tasks_check_entry(const struct queue *queue)
+/* A reading may take a second. And a member that hears no right clock has only its own steady one, which may be 5 %
+ * off. */
+uint64_t tasks_leeway_ms(void)
+{
+    return 2000 + run.world->now_us / 1000 * 6 / 100;
+}
+
+/* `due_ms` is that of its order, or of its next try. */
+static void check_time(const struct job *task)
+{
+    uint64_t latest_ms = tasks_true_ms(run.world->now_us) + tasks_leeway_ms();
+
+    if (task->info->instant_ms > latest_ms)
+        world_violate(run.world, "I21: schedule %s has fired early", task->info->schedule);
+    if (task->state != JOB_DELAYED && task->info->due_ms > latest_ms)
+        world_violate(run.world, "I21: job %" PRIu64 " is ready before its time", task->id);
+}
+
+void tasks_check_entry(const struct queue *queue, bool timely)
 {
     const struct job *task;
     unsigned with_key = 0;
@@ -293,6 +313,8 @@ void tasks_check_entry(const struct queue *queue)
     for (enum job_state state = 0; state < JOB_STATES; state++)
         for (uint32_t i = 0; (task = queue_task_at(queue, state, i)); i++) {
             note_job(task->info);
+            if (timely)
+                check_time(task);
             with_key += strcmp(task->info->order->key, "key") == 0;
         }
     if (with_key > 1)

@@ -1,5 +1,5 @@
 /* The job queue on simulated groups of 1, 3 and 5, under crashes, cuts, pauses, lost messages and wall clocks that
- * are set. Each host runs the product's member (jobs/member.h), with clients that send random commands, and its
+ * are set: one at a time, which must run nothing early, or in every third run any number. Each host runs the product's member (jobs/member.h), with clients that send random commands, and its
  * runner (jobs_tasks.h).
  *
  *   SEEDS=5000 FIRST=1000 test_jobs_random   more seeds, from that one on; TRACE=1 shows the faults */
@@ -22,6 +22,7 @@
 #define LETTERS_MAX 256
 #define STRIKES 30
 #define HOUR_US 3600000000
+#define LONG_DELAY_S 600 /* longer than the faults last */
 #define VERB(name) MHA__JOB_VERB__JOB_##name
 
 struct letter {
@@ -56,8 +57,9 @@ static struct {
     struct world *world;
     struct host hosts[WORLD_NODES_MAX];
     bool closing_time;
+    bool one_wrong_clock; /* at most */
     struct {
-        bool acknowledged, may_be_deleted, deleted;
+        bool acknowledged, may_be_deleted, deleted, long_delay;
         uint64_t id;
     } puts[PUTS_MAX];
     uint32_t put_count;
@@ -66,10 +68,15 @@ static struct {
 } run;
 
 static struct {
-    uint64_t acknowledged, deleted, timeouts, sessions_lost, snapshots;
+    uint64_t acknowledged, deleted, timeouts, sessions_lost, snapshots, stamped_by_wrong;
 } totals;
 
 /* ---- checkers ---- */
+
+static bool clocks_are_checked(void)
+{
+    return run.one_wrong_clock && !run.closing_time;
+}
 
 static uint32_t put_of(const struct job *job)
 {
@@ -87,6 +94,8 @@ static uint64_t digest_job(const struct job *job)
         world_violate(run.world, "I14: one put has made the jobs %" PRIu64 " and %" PRIu64,
                       run.puts[put_of(job)].id, job->id);
     run.puts[put_of(job)].id = job->id;
+    if (clocks_are_checked() && run.puts[put_of(job)].long_delay && job->state != JOB_DELAYED && !job->kicks)
+        world_violate(run.world, "I21: the delay of job %" PRIu64 " has ended early", job->id);
     return DIGEST(job->id, job->state, job->key, job->created_ms, job->tube->number, job->priority,
                   job->delay_s, job->ttr_s, job->reserves, job->timeouts, job->releases, job->buries,
                   job->kicks, put_of(job),
@@ -137,6 +146,11 @@ static void check_clock(const struct queue *queue, const struct raft_entry *entr
                           "I15: the queue's clock has gone from %" PRIu64 " to %" PRIu64 " ms in %" PRIu64
                           " us",
                           run.stamped_ms, queue->steady_ms, at_us - run.stamped_us);
+        if (clocks_are_checked() &&
+            llabs((int64_t)(queue->wall_ms - tasks_true_ms(at_us))) > (int64_t)tasks_leeway_ms())
+            world_violate(run.world, "I21: the queue's wall clock is wrong by %" PRId64 " ms",
+                          (int64_t)(queue->wall_ms - tasks_true_ms(at_us)));
+        totals.stamped_by_wrong += clocks_are_checked() && host->wall_offset_us;
         run.stamped_us = at_us;
         run.stamped_ms = queue->steady_ms;
     }
@@ -148,7 +162,7 @@ static void check_entry(const struct host *host, const struct raft_entry *entry)
 
     if (!run.digests[entry->index]) {
         check_clock(member_queue(host->member), entry);
-        tasks_check_entry(member_queue(host->member));
+        tasks_check_entry(member_queue(host->member), clocks_are_checked());
     } else if (run.digests[entry->index] != digest)
         world_violate(run.world, "I1: %s has another queue after entry %" PRIu64,
                       run.world->nodes[host->node].name, entry->index);
@@ -270,6 +284,8 @@ static void act(struct host *host, struct user *user)
         command.tube = (char *)tubes[one_of(TUBES)];
         if (command.verb == VERB(PUT)) {
             user->put = run.put_count++;
+            if ((run.puts[user->put].long_delay = world_chance(run.world, 100)))
+                command.seconds = LONG_DELAY_S;
             command.body = (ProtobufCBinaryData){sizeof user->put, (uint8_t *)&user->put};
         }
         if (command.verb == VERB(DELETE) && user->held)
@@ -337,7 +353,8 @@ static void turn(struct world *world, void *context)
     struct host *host = context;
     struct raft_status raft = world->nodes[host->node].status;
     struct member_time time = {world_clock_us(world, host->node),
-                               (uint64_t)((int64_t)world->now_us + 100 * HOUR_US + host->wall_offset_us)};
+                               (uint64_t)((int64_t)(world->now_us + TASKS_EPOCH_US) + host->wall_offset_us)};
+    struct member_time agreed;
 
     world_at(world, world->now_us + world_between(world, 1, world->config.heartbeat_us / 2), turn, host);
     if (!host->member || !world_is_running(world, host->node))
@@ -347,12 +364,15 @@ static void turn(struct world *world, void *context)
     for (unsigned i = host->inbox_count; i-- > 0;)
         if (host->inbox[i].at_us <= world->now_us) {
             member_receive(host->member, &raft, time, host->inbox[i].data, host->inbox[i].size);
+            host->dirty = true;
             free(host->inbox[i].data);
             host->inbox[i] = host->inbox[--host->inbox_count];
         }
     if (world_chance(world, 500))
         act(host, &host->users[one_of(CLIENTS)]);
-    host->dirty |= tasks_turn(host->node, raft.ready, time, run.closing_time);
+    agreed = member_read_clock(host->member, time);
+    host->dirty |=
+        tasks_turn(host->node, raft.ready && agreed.wall_us, agreed, run.closing_time) || !agreed.wall_us;
     if (host->dirty || time.now_us >= host->next_us)
         host->next_us = member_step(host->member, &raft, time);
     host->dirty = false;
@@ -405,6 +425,7 @@ static void *on_save(struct world *world, unsigned node, size_t *size, void *con
     (void)world;
     (void)node;
     CU_ASSERT_FATAL(queue_pack(member_queue(((struct host *)context)->member), &state, size));
+    CU_ASSERT(*size <= queue_bytes(member_queue(((struct host *)context)->member)));
     return state;
 }
 
@@ -423,6 +444,19 @@ static void on_restored(struct world *world, unsigned node, uint64_t index, cons
 
 /* ---- a run ---- */
 
+/* Not before the first entry, without which no clock can be told from a right one. */
+static void set_clock(struct world *world, unsigned node)
+{
+    static const int hours[] = {-15, -1, 0, 1, 15};
+
+    if (run.one_wrong_clock && !run.stamped_us)
+        return;
+    for (unsigned i = 0; run.one_wrong_clock && i < world->node_count; i++)
+        run.hosts[i].wall_offset_us = 0;
+    run.hosts[node].wall_offset_us = (run.one_wrong_clock ? hours[one_of(5)] : (int)one_of(3) - 1) * HOUR_US;
+    world_trace(world, node, "sets its clock to %+" PRId64 " h", run.hosts[node].wall_offset_us / HOUR_US);
+}
+
 static void strike(struct world *world)
 {
     uint64_t election_us = world->config.election_us;
@@ -430,7 +464,7 @@ static void strike(struct world *world)
                         ? world_leader(world)
                         : one_of(world->node_count);
 
-    switch (one_of(9)) {
+    switch (one_of(10)) {
     case 0:
         world_crash(world, node, one_of(1001));
         break;
@@ -449,7 +483,8 @@ static void strike(struct world *world)
             world_pause(world, node, world_between(world, 1, 8 * election_us));
         break;
     case 4:
-        run.hosts[node].wall_offset_us = ((int64_t)one_of(3) - 1) * HOUR_US;
+    case 5:
+        set_clock(world, node);
         break;
     default:
         world_heal(world);
@@ -494,6 +529,7 @@ static bool run_seed(uint64_t seed)
     config.chunk_bytes *= 20;
     config.compact_every *= 4;
     memset(&run, 0, sizeof run);
+    run.one_wrong_clock = config.data_nodes > 1 && seed % 3;
     world = run.world = world_new(&config);
     tasks_begin(world);
     world->trace = getenv("TRACE") != NULL;
@@ -534,6 +570,9 @@ static void test_seeds(void)
     printf("  %" PRIu64 " processes launched, %" PRIu64 " tasks done, %" PRIu64 " unclear, %" PRIu64
            " instants fired\n",
            tasks_totals.launched, tasks_totals.done, tasks_totals.unclear, tasks_totals.fired);
+    printf("  %" PRIu64 " entries stamped by a leader whose own clock was the wrong one\n",
+           totals.stamped_by_wrong);
+    CU_ASSERT(seeds < 20 || totals.stamped_by_wrong);
     CU_ASSERT(seeds < 20 || (tasks_totals.done && tasks_totals.unclear && tasks_totals.fired));
     CU_ASSERT(seeds < 20 || (totals.acknowledged && totals.deleted && totals.timeouts &&
                              totals.sessions_lost && totals.snapshots));

@@ -137,6 +137,16 @@ static bool is_mistake(enum ctl_exit result, const char *says)
     return result == CTL_USAGE && strstr(agent.err, says) && !agent.out[0];
 }
 
+static void answer_time(uint64_t now_ms)
+{
+    Mha__JobsSummary summary = MHA__JOBS_SUMMARY__INIT;
+    Mha__JobsReply reply = MHA__JOBS_REPLY__INIT;
+
+    summary.now_ms = now_ms;
+    reply.summary = &summary;
+    answer(&reply, NULL);
+}
+
 static void test_mistakes_are_not_sent(void)
 {
     CU_ASSERT(is_mistake(RUN(ctl_job, "job"), "run, enqueue"));
@@ -147,6 +157,7 @@ static void test_mistakes_are_not_sent(void)
     CU_ASSERT(is_mistake(RUN(ctl_job, "job", "run", "script", "tidy", "--input", "/dev/zero"), "too large"));
     CU_ASSERT(is_mistake(RUN(ctl_job, "job", "enqueue", "--file", "."), "Is a directory"));
     CU_ASSERT(is_mistake(RUN(ctl_job, "job", "cancel", "7", "8"), "one job's ID"));
+    answer_time(NOON_MS);
     CU_ASSERT(is_mistake(RUN(ctl_restart, "restart", "--at", "2020-01-01 02:00"), "in the past"));
     CU_ASSERT(is_mistake(RUN(ctl_schedule, "schedule", "set", "n", "30", "2", "*", "*", "*", "backup"),
                          "in quotes"));
@@ -247,9 +258,11 @@ static void test_when_a_restart_is_refused(void)
     CU_ASSERT(RUN(ctl_restart, "restart") == CTL_REFUSED &&
               strstr(agent.err, "`mhactl job retry 7` continues it"));
 
+    answer_time(NOON_MS);
     answer_job(&job, "waiting", 1);
     CU_ASSERT_EQUAL_FATAL(RUN(ctl_restart, "restart", "--at", "+1h"), CTL_OK);
-    CU_ASSERT(agent.requests[0]->jobs->orders[0]->at_ms && !agent.requests[0]->jobs->orders[0]->key[0]);
+    CU_ASSERT(agent.requests[1]->jobs->orders[0]->at_ms == NOON_MS + 3600000 &&
+              !agent.requests[1]->jobs->orders[0]->key[0]);
 }
 
 static void test_a_schedule_has_this_hosts_zone(void)

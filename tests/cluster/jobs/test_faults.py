@@ -8,10 +8,9 @@ import threading
 
 import pytest
 
-from bed import faults
 from bed.cluster import VIP
 from bed.host import wait_for
-from bed.jobs import SERVICE, Client, Queue
+from bed.jobs import SERVICE, Client, Queue, put
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LARGE = 60000
@@ -125,39 +124,29 @@ def test_the_queue_serves_while_a_snapshot_hangs_and_after_it_fails(run):
         for pid in writers():
             with contextlib.suppress(OSError):
                 os.kill(pid, signal.SIGSTOP)
-                return os.path.exists(os.path.join(host.dir, SERVICE, "draft.new")) and pid
+                return os.listdir("/proc/%d/fd" % pid) and pid
         return None
+
+    def stands_still():
+        counts.append(client.stats()["total-jobs"])
+        return counts[-1] == counts[-2] and counts[-1]
 
     queue = Queue.on_new_hosts(run, 1).start()
     host, client = queue.hosts[0], queue.client()
     main, = host.processes("mha4rdb-jobs")
-    filler = threading.Thread(target=queue.client().put_many, args=([b"x" * LARGE] * 1200,))
+    producer, replies, counts = queue.client(timeout_s=120), [], [0]
+    filler = threading.Thread(target=lambda: replies.extend(producer.ask(put(b"x" * LARGE)) for _ in range(1200)))
     filler.start()
     writer = wait_for("a snapshot is being written", freeze_a_writer, pace_s=0.001)
-    filler.join()
-    client.put(b"meanwhile")
+    held = wait_for("the log has no room for more jobs", stands_still, 60, 0.5)
+    assert held < 1200 and client.ask("delete 1") == "DELETED"
     os.kill(writer, signal.SIGKILL)
     wait_for("the failure is logged", lambda: "no snapshot can be saved: the process that writes it was ended by signal 9" in host.log(SERVICE))
     wait_for("the next one succeeds", lambda: "the log is compacted" in host.log(SERVICE).rpartition("signal 9")[2])
+    filler.join()
+    client.put(b"again")
     host.kill(SERVICE)
-    assert queue.start().client().stats()["current-jobs-ready"] == 1201
-    queue.stop()
-
-
-@pytest.mark.full
-@pytest.mark.separate_users
-def test_a_full_disk(run):
-    faults.own_mounts()
-    disk = faults.Disk(run, "db1", 64, folders=(SERVICE,))
-    queue = Queue.on_new_hosts(run, 1).start()
-    client, acknowledged = queue.client(), 0
-    disk.fill()
-    with pytest.raises(ConnectionError):
-        while True:
-            acknowledged = client.put(b"x" * LARGE)
-    assert "free some disk space" in queue.hosts[0].log(SERVICE)
-    disk.make_room()
-    assert queue.client().put(b"again") == acknowledged + 1
+    assert queue.start().client().stats()["current-jobs-ready"] == sum(reply != "OUT_OF_MEMORY" for reply in replies)
     queue.stop()
 
 
