@@ -23,6 +23,8 @@ work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'clean_up || :; rm -rf "$work"' EXIT
 tr -cd '!-~\n' <"$1" | grep '^AGE-SECRET-KEY-' >"$work/key" || fail "$1 holds no key"
 cd "$repository"
+odd=$(find owner line-* ! -type f ! -type d -print -quit) || :
+[[ -z $odd ]] || fail "$repository/$odd is not a regular file; remove it"
 
 # field FILE KEY: a value at the top level of a JSON file
 field() { sed -n "s/^  \"$2\": //p" "$repository/$1" | sed -e 's/,$//' -e 's/^"\(.*\)"$/\1/' -e 's/\\\(.\)/\1/g'; }

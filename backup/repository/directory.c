@@ -1,13 +1,14 @@
-/* A repository in a directory, which may be a share. */
+/* A repository in a directory, which may be a share. Whoever else writes there must not be able to lead us to this
+ * host's own files, so paths are walked name by name, no link is followed, and only regular files count. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,6 +23,8 @@ static enum error_code failed(const char *action, struct error *err)
     int cause = errno;
     const struct passwd *user = cause == EACCES ? getpwuid(geteuid()) : NULL;
 
+    if (cause == ELOOP)
+        return error_set(err, ERR_IO, "cannot %s: its path has a symbolic link, and backups follow none", action);
     if (user)
         return error_set(err, ERR_IO, "user %s (uid %u) cannot %s: %s", user->pw_name, user->pw_uid, action,
                          strerror(cause));
@@ -30,11 +33,11 @@ static enum error_code failed(const char *action, struct error *err)
 
 /* The hosts' users may have different ids, so whoever may use a folder may use what is made in it, whatever the
  * umask. Some shares have neither owners nor modes, so errors do not count. */
-static void inherit_access(int fd, struct path path, mode_t mask)
+static void inherit_access(int fd, int folder, mode_t mask)
 {
     struct stat parent;
 
-    if (stat(dirname(path.text), &parent) != 0)
+    if (fstat(folder, &parent) != 0)
         return;
     if (fchown(fd, geteuid() == 0 ? parent.st_uid : (uid_t)-1, parent.st_gid) != 0 &&
         !(parent.st_mode & S_IWOTH))
@@ -42,26 +45,113 @@ static void inherit_access(int fd, struct path path, mode_t mask)
     fchmod(fd, parent.st_mode & mask & (parent.st_mode & S_ISVTX ? 0755 : 02777));
 }
 
-static bool make_folder(struct path path)
+static void close_keeping_errno(int *fd)
+{
+    int cause = errno;
+
+    io_close(fd);
+    errno = cause;
+}
+
+static bool sync_folder(int folder)
+{
+    int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool synced = fd >= 0 && (fsync(fd) == 0 || errno == EINVAL);
+
+    close_keeping_errno(&fd);
+    return synced;
+}
+
+/* -1: errno says why, and is ELOOP for a link. */
+static int enter(int folder, const char *name, int mode)
+{
+    int fd = openat(folder, name, mode | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct stat about;
+
+    if (fd < 0 && errno == ENOTDIR && fstatat(folder, name, &about, AT_SYMLINK_NOFOLLOW) == 0)
+        errno = S_ISLNK(about.st_mode) ? ELOOP : ENOTDIR;
+    return fd;
+}
+
+static bool make_folder(int folder, const char *name)
 {
     int fd;
 
-    if (mkdir(path.text, 0700) != 0)
+    if (mkdirat(folder, name, 0700) != 0)
         return errno == EEXIST;
-    fd = open(path.text, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    inherit_access(fd, path, 02777);
+    fd = enter(folder, name, O_RDONLY);
+    inherit_access(fd, folder, 02777);
     io_close(&fd);
-    return io_sync_folder_of(path.text) || errno == EINVAL;
+    return sync_folder(folder);
+}
+
+/* Gives up `folder` for the one at `path` below it. -1: errno says why. */
+static int descend(int folder, struct path path, bool create)
+{
+    char *rest = path.text;
+
+    for (const char *name; folder >= 0 && (name = strsep(&rest, "/"));)
+        if (*name) {
+            int next = !create || make_folder(folder, name) ? enter(folder, name, O_PATH) : -1;
+
+            close_keeping_errno(&folder);
+            folder = next;
+        }
+    return folder;
+}
+
+/* Only the part of the path that the operator has named may have links. */
+static int open_root(const struct storage *storage, bool create)
+{
+    struct path named = path_format("%.*s", (int)storage->named_length, storage->root.text);
+
+    return descend(open(named.text, O_PATH | O_DIRECTORY | O_CLOEXEC),
+                   path_format("%s", storage->root.text + storage->named_length), create);
+}
+
+static int open_folder(const struct storage *storage, struct path path, bool create)
+{
+    return descend(open_root(storage, false), path, create);
+}
+
+static struct path folder_of(const char *path)
+{
+    return path_format("%.*s", (int)(basename(path) - path), path);
+}
+
+/* As unlinkat. */
+static bool remove_entry(const struct storage *storage, const char *path, int flags)
+{
+    int folder = open_folder(storage, folder_of(path), false);
+    bool removed = folder >= 0 && unlinkat(folder, basename(path), flags) == 0;
+
+    close_keeping_errno(&folder);
+    return removed;
+}
+
+/* Also removes the folders that become empty. false: errno says why. */
+static bool remove_file(const struct storage *storage, struct path path)
+{
+    if (!remove_entry(storage, path.text, 0) && errno != ENOENT)
+        return false;
+    for (char *slash; (slash = strrchr(path.text, '/'));) {
+        *slash = '\0';
+        if (!remove_entry(storage, path.text, AT_REMOVEDIR))
+            break;
+    }
+    return true;
 }
 
 static enum error_code prepare(const struct storage *storage, bool create, struct error *err)
 {
     const char *root = storage->root.text;
+    int folder = open_root(storage, create);
     struct stat about;
     bool denied;
 
-    if (create && !make_folder(storage->root))
-        return failed("create it", err);
+    if (folder < 0)
+        return failed(create ? "create it" : "write there", err);
+    close(folder);
     if (access(root, W_OK | X_OK) == 0)
         return ERR_OK;
     denied = errno == EACCES;
@@ -74,10 +164,10 @@ static enum error_code prepare(const struct storage *storage, bool create, struc
     return ERR_IO;
 }
 
-static enum error_code list_below(const char *top, const char *below, unsigned depth, int out,
-                                  struct error *err)
+/* Closes `fd`, which is a result of enter. */
+static enum error_code list_below(int fd, const char *below, unsigned depth, int out, struct error *err)
 {
-    DIR *folder = opendir(path_join(top, below).text);
+    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
     enum error_code code = ERR_OK;
     const struct dirent *entry;
 
@@ -92,11 +182,13 @@ static enum error_code list_below(const char *top, const char *below, unsigned d
             continue;
         if (fstatat(dirfd(folder), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) != 0)
             code = errno == ENOENT ? ERR_OK : failed("list it", err);
+        else if (!S_ISREG(about.st_mode) && !S_ISDIR(about.st_mode))
+            continue;
         else if (dprintf(out, "%lld;%s%s\n", (long long)about.st_size, name.text,
                          S_ISDIR(about.st_mode) ? "/" : "") < 0)
             code = failed("list it", err);
         else if (S_ISDIR(about.st_mode) && depth > 1)
-            code = list_below(top, name.text, depth - 1, out, err);
+            code = list_below(enter(fd, entry->d_name, O_RDONLY), name.text, depth - 1, out, err);
     }
     if (!code && errno)
         code = failed("list it", err);
@@ -107,7 +199,11 @@ static enum error_code list_below(const char *top, const char *below, unsigned d
 static enum error_code list(const struct storage *storage, const char *folder, unsigned depth, int out,
                             struct error *err)
 {
-    return list_below(path_join(storage->root.text, folder).text, "", depth, out, err);
+    int top = open_folder(storage, path_format("%s", folder), false);
+    int fd = top < 0 ? -1 : enter(top, ".", O_RDONLY);
+
+    close_keeping_errno(&top);
+    return list_below(fd, "", depth, out, err);
 }
 
 /* Flushes as it goes: one long sync at the end would look like a hang, and hold up the server's own. */
@@ -130,33 +226,60 @@ static enum error_code fill(const struct storage *storage, int file, int in, uin
 static enum error_code put(const struct storage *storage, const char *path, int in, uint64_t limit,
                            struct error *err)
 {
-    struct path final = path_join(storage->root.text, path),
-                draft = path_format("%s" DRAFT_SUFFIX, final.text);
+    int folder = open_folder(storage, folder_of(path), true), file = -1;
     enum error_code code;
-    int file;
+    struct path draft;
+    uint32_t random;
 
-    for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/'))
-        if (!make_folder(path_format("%s/%.*s", storage->root.text, (int)(slash - path), path)))
-            return failed("create its folder", err);
-    file = mkostemp(draft.text, O_CLOEXEC);
-    if (file < 0)
+    if (folder < 0)
+        return failed("create its folder", err);
+    while (file < 0 && getrandom(&random, sizeof random, 0) == sizeof random) {
+        draft = path_format("%s" DRAFT_MARK "%08x", path, random);
+        file = openat(folder, basename(draft.text), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        if (file < 0 && errno != EEXIST)
+            break;
+    }
+    if (file < 0) {
+        close_keeping_errno(&folder);
         return failed("create it", err);
-    inherit_access(file, draft, 0644);
+    }
+    inherit_access(file, folder, 0644);
     code = fill(storage, file, in, limit, err);
     if (close(file) != 0 && !code)
         code = failed("write it", err);
-    if (!code && (rename(draft.text, final.text) != 0 || (!io_sync_folder_of(final.text) && errno != EINVAL)))
+    if (!code && (renameat(folder, basename(draft.text), folder, basename(path)) != 0 || !sync_folder(folder)))
         code = failed("put it in place", err);
-    if (code && unlink(draft.text) == 0 && strchr(path, '/'))
-        rmdir(dirname(draft.text)); /* if it is empty */
+    close(folder);
+    if (code)
+        remove_file(storage, draft);
     return code;
+}
+
+/* -1: errno says why, and is ENOENT for anything but a regular file. Merely opening a device can do harm. */
+static int open_file(int folder, const char *name)
+{
+    struct stat about;
+    int file = -1;
+
+    if (fstatat(folder, name, &about, AT_SYMLINK_NOFOLLOW) != 0)
+        return -1;
+    if (S_ISREG(about.st_mode)) {
+        file = openat(folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+        if (file < 0 || (fstat(file, &about) == 0 && S_ISREG(about.st_mode)))
+            return file;
+    }
+    io_close(&file);
+    errno = ENOENT;
+    return -1;
 }
 
 static enum error_code get(const struct storage *storage, const char *path, int out, struct error *err)
 {
-    int file = open(path_join(storage->root.text, path).text, O_RDONLY | O_CLOEXEC);
+    int folder = open_folder(storage, folder_of(path), false);
+    int file = folder < 0 ? -1 : open_file(folder, basename(path));
     enum error_code code;
 
+    close_keeping_errno(&folder);
     if (file < 0) /* a share that has gone is not damage */
         return errno == ENOENT && access(storage->root.text, F_OK) == 0 ? ERR_OK : failed("read it", err);
     code = job_copy(file, out, JOB_ALL, err);
@@ -174,13 +297,9 @@ static enum error_code remove_files(const struct storage *storage, const char *f
     if (!file)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     while (!code && fgets(name.text, sizeof name.text, file)) {
-        struct path path =
-            path_format("%s/%s/%.*s", storage->root.text, folder, (int)strcspn(name.text, "\n"), name.text);
-
-        if (unlink(path.text) != 0 && errno != ENOENT)
+        name.text[strcspn(name.text, "\n")] = '\0';
+        if (!remove_file(storage, path_join(folder, name.text)))
             code = failed("remove its files", err);
-        while (strlen(dirname(path.text)) > strlen(storage->root.text) && rmdir(path.text) == 0)
-            continue;
         job_advance(0);
     }
     fclose(file);

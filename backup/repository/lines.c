@@ -259,7 +259,7 @@ static bool pick_piece(void *context, const char *name, uint64_t bytes)
     struct path final = path_format("%s", name);
     struct piece_name piece;
 
-    *strchrnul(final.text, DRAFT_SUFFIX[0]) = '\0';
+    *strchrnul(final.text, DRAFT_MARK[0]) = '\0';
     if (!name_parse_piece(final.text, &piece))
         return false;
     piece.stored_bytes = bytes;

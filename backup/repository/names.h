@@ -7,7 +7,7 @@
 
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 #define MANIFEST_FILE "manifest.json"
-#define DRAFT_SUFFIX "~XXXXXX" /* while a file is being written */
+#define DRAFT_MARK "~" /* follows the name while a file is being written */
 
 struct path {
     char text[1024];

@@ -73,7 +73,7 @@ static enum error_code make_cache(struct piece_reader *reader, struct error *err
     const char *folder = pack_scratch_folder(settings);
 
     sweep_caches(folder);
-    reader->cache = (struct storage){&storage_directory, settings, path_join(folder, CACHE_PREFIX "XXXXXX")};
+    reader->cache = (struct storage){&storage_directory, settings, path_join(folder, CACHE_PREFIX "XXXXXX"), strlen(folder)};
     if (!mkdtemp(reader->cache.root.text) ||
         (reader->cache_lock = open(reader->cache.root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
         return error_set(err, ERR_IO, "cannot create a folder in %s: %s", folder, strerror(errno));

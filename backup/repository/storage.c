@@ -24,7 +24,7 @@ struct storage storage_of(const struct backup_settings *settings, const char *cl
     bool remote = strncmp(settings->repository, STORAGE_RCLONE, strlen(STORAGE_RCLONE)) == 0;
 
     return (struct storage){remote ? &storage_rclone : &storage_directory, settings,
-                            path_join(settings->repository, cluster)};
+                            path_join(settings->repository, cluster), strlen(settings->repository)};
 }
 
 enum error_code storage_start(const struct storage *storage, const char *path, struct job_order order,

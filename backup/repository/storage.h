@@ -19,7 +19,7 @@ struct storage_kind {
     /* Stores the next `limit` bytes of a pipe, or JOB_ALL of a file. */
     enum error_code (*put)(const struct storage *storage, const char *path, int in, uint64_t limit,
                            struct error *err);
-    /* A missing file is empty. */
+    /* A file that is missing, or is not a regular one, is empty. */
     enum error_code (*get)(const struct storage *storage, const char *path, int out, struct error *err);
     /* Optional. Copies those that exist to the same paths under the local `directory`. */
     enum error_code (*get_many)(const struct storage *storage, int names, const char *directory,
@@ -36,7 +36,8 @@ extern const struct storage_kind storage_directory, storage_rclone;
 struct storage {
     const struct storage_kind *kind;
     const struct backup_settings *settings;
-    struct path root; /* as people name it */
+    struct path root;    /* as people name it */
+    size_t named_length; /* of the part of it that the operator has chosen; no link is followed below that */
 };
 
 /* With an empty `cluster` its root is the folder of all clusters. */

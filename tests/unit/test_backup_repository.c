@@ -149,14 +149,60 @@ static void test_copies(void)
     SHELL("cd copies/*/copy/* && echo damage | dd of=base.0000 seek=9 conv=notrunc status=none");
     FAILS(get(&again, "out"), ERR_CORRUPT, "base.*: damaged");
     SHELL("cd copies/*/copy/* && rm base.0000 && mkfifo base.0000");
-    settings.timeout_s = 1;
-    FAILS(get(&again, "out"), ERR_TIMEOUT, "base.0000: no progress");
-    settings.timeout_s = 60;
+    FAILS(get(&again, "out"), ERR_CORRUPT, "base.0000: the file is missing");
+    SHELL("rm copies/*/copy/*/base.0000");
     SHELL("sed -i 's/\"format\": 1/\"format\": 2/' copies/*/copy/*/manifest.json");
     FAILS(repository_read_manifest(repository, first, manifest.name, &again, &err), ERR_NEWER, "upgrade");
     FAILS(repository_remove_copy(repository, first, "", &err), ERR_INVALID, "");
     OK(repository_remove_copy(repository, first, manifest.name, &err));
     SHELL("test ! -e copies/line-*");
+}
+
+static enum error_code remove_unlisted(const void *path, int file, struct error *error)
+{
+    (void)file;
+    return storage_directory.remove(&repository->storage, "", io_memory_file("names", path), error);
+}
+
+static void test_no_link_is_followed(void)
+{
+    static const char *const folders[] = {"links/line-*/copy/*", "links/line-*/copy", "links/line-*", "links"};
+    const char *copy = "20260101T020000Z-db2";
+    struct copy_entry entry = {0};
+    char cause[ERROR_TEXT_BYTES];
+    struct path verdict;
+    char *text = NULL;
+
+    begin("links");
+    strcpy(entry.name, copy);
+    verdict = path_in_copy(first, copy, name_of_verdict(VERDICT_FAILED, SECOND_US).text);
+    OK(storage_put_text(&repository->storage, verdict.text, "cause\n", &err));
+    SHELL("echo private >secret && ln -sf $PWD/secret links/%s", verdict.text);
+    OK(repository_read_failure(repository, first, &entry, cause, &err));
+    CU_ASSERT_STRING_EQUAL(cause, "");
+    FAILS(storage_get_text(&repository->storage, verdict.text, &text, &err), ERR_CORRUPT, "missing");
+    OK(storage_put_text(&repository->storage, verdict.text, "cause\n", &err));
+    SHELL("grep -qx private secret");
+
+    for (unsigned i = 0; i < sizeof folders / sizeof *folders; i++) {
+        SHELL("f=$(echo %s) && mv $f outside && ln -s $PWD/outside $f && cp -a outside before", folders[i]);
+        FAILS(storage_get_text(&repository->storage, verdict.text, &text, &err), ERR_IO, "symbolic link");
+        FAILS(repository_read_failure(repository, first, &entry, cause, &err), ERR_IO, "symbolic link");
+        FAILS(storage_put_text(&repository->storage, verdict.text, "other\n", &err), ERR_IO, "symbolic link");
+        FAILS(repository_remove_copy(repository, first, copy, &err), ERR_IO, "symbolic link");
+        /* The link may also appear after the listing. */
+        FAILS(storage_run(&repository->storage, "", (struct job_order){.work = remove_unlisted, .context = verdict.text}, &err), ERR_IO, "symbolic link");
+        SHELL("f=$(echo %s) && diff -r before outside && rm -r before $f && mv outside $f", folders[i]);
+    }
+
+    /* The operator's own path may have one. */
+    SHELL("ln -s . named");
+    strcat(settings.repository, "/named");
+    begin("links");
+    OK(repository_read_failure(repository, first, &entry, cause, &err));
+    CU_ASSERT_STRING_EQUAL(cause, "cause");
+    *strrchr(settings.repository, '/') = '\0';
+    free(text);
 }
 
 /* Its number; 0: there is none. */
@@ -296,6 +342,7 @@ int main(void)
     suite = CU_add_suite("backup: repository", NULL, NULL);
     CU_ADD_TEST(suite, test_pieces);
     CU_ADD_TEST(suite, test_copies);
+    CU_ADD_TEST(suite, test_no_link_is_followed);
     CU_ADD_TEST(suite, test_a_copy_is_found_by_position_whatever_its_clock);
     CU_ADD_TEST(suite, test_a_time_is_found_after_a_wrong_date);
     CU_ADD_TEST(suite, test_lines_and_owners);
