@@ -129,7 +129,7 @@ $(BUILD)/gate/page_text.h: $(addprefix gate/page/page.,html css js)
 
 # Each backup repository gets a README, and a script that ends with its server's part.
 c_string = echo 'static const char $(1)[] ='; sed -e 's/[\\"?]/\\&/g' -e 's/.*/"&\\n"/' $(2); echo ';'
-$(BUILD)/backup/repository/repository.o: $(BUILD)/backup/repository/texts.h
+$(BUILD)/backup/repository/owner.o: $(BUILD)/backup/repository/texts.h
 $(BUILD)/backup/repository/texts.h: backup/repository/README.in $(wildcard backup/*/by-hand.sh)
 	@mkdir -p $(@D)
 	$(Q){ $(call c_string,readme_text,$<); $(foreach server,mysql postgres, \

@@ -17,6 +17,8 @@ enum error_code pod_print_owner(struct command *command, struct error *err)
     enum error_code code = repository_open(&command->settings, &repository, err)
                                ?: repository_read_owner(repository, &owner, err);
 
+    if (repository_owner_is_lost(&owner) && !command->options.from) /* the primary claims it */
+        owner = (struct repository_owner){0};
     if (code == ERR_OK)
         printf("%s %s\n", owner.identity, owner.kind);
     repository_close(repository);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "backup/archive/rival.h"
 #include "backup/repository/keep.h"
 #include "common/base/clock.h"
 
@@ -59,6 +60,16 @@ static enum error_code prune_line(struct pruning *pruning, const struct line *li
     return ERR_OK;
 }
 
+static enum error_code check_right(const struct backup_settings *settings, struct repository *repository,
+                                   struct error *err)
+{
+    enum error_code code = repository_check_owner(repository, err);
+
+    if (!code && rival_is_alive(settings, repository_claims(repository), clock_wall_us()))
+        return error_set(err, ERR_REFUSED, "%s", rival_warning);
+    return code;
+}
+
 enum error_code backup_prune(struct command *command, struct error *err)
 {
     const struct backup_settings *settings = &command->settings;
@@ -67,14 +78,14 @@ enum error_code backup_prune(struct command *command, struct error *err)
     enum error_code code = command_become_service(command, err);
 
     code = code ?: repository_open(settings, &pruning.repository, err);
-    code = code ?: repository_check_owner(pruning.repository, err);
+    code = code ?: check_right(settings, pruning.repository, err);
     code = code ?: inventory_read(pruning.repository, &inventory, err);
     if (!code && !keep_decide(&inventory, clock_wall_us(), settings->keep_days, settings->keep_monthly,
                               &pruning.retention))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
     for (size_t i = 0; !code && i < inventory.line_count; i++)
         code =
-            repository_check_owner(pruning.repository, err) ?: prune_line(&pruning, &inventory.lines[i], err);
+            check_right(settings, pruning.repository, err) ?: prune_line(&pruning, &inventory.lines[i], err);
     if (!code && pruning.refusal.code)
         code = error_set(err, pruning.refusal.code, "%s", pruning.refusal.text);
     if (!code && !pruning.found)

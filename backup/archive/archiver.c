@@ -3,10 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
+#include "backup/archive/writer.h"
 #include "backup/base/task.h"
 #include "backup/kind.h"
 #include "common/base/clock.h"
@@ -40,6 +42,13 @@ struct archiver {
     struct piece_head end;
     char why_new[ERROR_TEXT_BYTES]; /* "": it goes on */
     uint64_t stored_us;
+    bool ownerless; /* the owner's record is lost */
+
+    /* The last piece that this process has tried to store; token 0: none. */
+    struct {
+        unsigned line;
+        uint64_t number, token;
+    } tried;
 };
 
 static enum error_code ask_agent(struct archiver *archiver, struct error *err)
@@ -59,6 +68,22 @@ static const Mha__DbObservation *database(const struct archiver *archiver)
 static void end_line(struct archiver *archiver, const char *why)
 {
     snprintf(archiver->why_new, sizeof archiver->why_new, "%s", why ? why : "");
+}
+
+static enum error_code check_writer(struct archiver *archiver, bool claims, struct error *err)
+{
+    return writer_check(archiver->command, archiver->repository, archiver->view.status, claims, err);
+}
+
+/* A machine that was cloned while it ran shares even our epoch. */
+static bool is_from_twin(const struct archiver *archiver)
+{
+    unsigned line = archiver->line.number;
+
+    return archiver->tried.token && archiver->last.epoch == archiver->epoch &&
+           archiver->end.token != archiver->tried.token &&
+           (line == archiver->tried.line ? archiver->last.number >= archiver->tried.number
+                                         : line > archiver->tried.line);
 }
 
 static enum error_code read_end(struct archiver *archiver, const struct line *line, struct error *err)
@@ -86,6 +111,8 @@ static enum error_code read_end(struct archiver *archiver, const struct line *li
         end_line(archiver, err->text);
     else if (code != ERR_OK)
         return code;
+    else if (is_from_twin(archiver))
+        return writer_withdraw(archiver->command, archiver->repository, archiver->view.status, err);
     else if (line->name.number == archiver->broken_line)
         end_line(archiver, "the log after the newest copy is damaged, and a new copy has failed");
     else
@@ -97,6 +124,7 @@ static enum error_code read_end(struct archiver *archiver, const struct line *li
 static enum error_code load(struct archiver *archiver, struct error *err)
 {
     const struct backup_settings *settings = &archiver->command->settings;
+    struct repository_owner owner;
     struct line line = {0};
     enum error_code code;
 
@@ -104,12 +132,17 @@ static enum error_code load(struct archiver *archiver, struct error *err)
         return ERR_OK;
     repository_close(archiver->repository);
     archiver->repository = NULL;
+    task_phase("reading the repository", 0);
     if (repository_open(settings, &archiver->repository, err) != ERR_OK ||
         ask_agent(archiver, err) != ERR_OK ||
-        spool_send(settings, archiver->repository, archiver->epoch, err) != ERR_OK)
+        repository_read_owner(archiver->repository, &owner, err) != ERR_OK)
+        return err->code;
+    archiver->ownerless = repository_owner_is_lost(&owner);
+    if (!archiver->ownerless && (check_writer(archiver, false, err) != ERR_OK ||
+                                 spool_send(settings, archiver->repository, archiver->epoch, err) != ERR_OK))
         return err->code;
     task_phase("reading the repository", 0);
-    code = survey_newest_line(archiver->repository, &line, err);
+    code = repository_read_newest(archiver->repository, &line, err);
     if (code == ERR_OK)
         code = read_end(archiver, &line, err);
     line_free(&line);
@@ -163,6 +196,30 @@ static enum error_code set_goal(struct archiver *archiver, struct error *err)
     return ERR_OK;
 }
 
+/* A clone must not continue the line, nor end it. Whoever can continue it is the owner that was lost. */
+static enum error_code check_descent(struct archiver *archiver, struct error *err)
+{
+    const Mha__StatusReply *status = archiver->view.status;
+    bool forked =
+        !archiver->why_new[0] && archiver->last.epoch != archiver->epoch &&
+        rival_has_forked(status, database(archiver)->executed, archiver->last.epoch, &archiver->end.to);
+    struct position ignored;
+    uint64_t mark;
+
+    if (archiver->why_new[0] || (!forked && !archiver->ownerless))
+        return ERR_OK;
+    if (archiver->command->kind->log->begin(archiver->source, &archiver->goal, &ignored, &mark, err) !=
+        ERR_OK)
+        return err->code;
+    if (mark != archiver->end.mark)
+        return ERR_OK;
+    if (forked)
+        return writer_withdraw(archiver->command, archiver->repository, status, err);
+    archiver->ownerless = false;
+    log_notice("the record of the repository's owner was removed; writing it again");
+    return repository_renew(archiver->repository, err);
+}
+
 /* The next piece, or the first of a new line. *plain is replaced. */
 static enum error_code fetch(struct archiver *archiver, struct piece_head *head, int *plain,
                              struct error *err)
@@ -207,6 +264,9 @@ static enum error_code store(struct archiver *archiver, struct piece_head *head,
         return err->code;
     if (database(archiver)->incarnation != archiver->incarnation)
         return error_set(err, ERR_BUSY, "the server restarted while its log was being read");
+    task_phase("reading the repository", 0);
+    if (check_writer(archiver, true, err) != ERR_OK)
+        return err->code;
     if (!begins) {
         name.number = archiver->last.number + 1;
         name.previous_epoch = archiver->last.epoch;
@@ -216,6 +276,12 @@ static enum error_code store(struct archiver *archiver, struct piece_head *head,
     head->time_us = next_piece_time(begins ? 0 : archiver->end.time_us, head->latest_us, archiver->goal_us,
                                     !archiver->behind);
     name.time_us = head->time_us - head->time_us % SECONDS(1);
+    head->follows = begins ? 0 : archiver->end.token;
+    if (getrandom(&head->token, sizeof head->token, 0) != sizeof head->token)
+        return error_set(err, ERR_IO, "the kernel gives no random numbers");
+    archiver->tried.line = line.number;
+    archiver->tried.number = name.number;
+    archiver->tried.token = head->token;
     if (spool_fill(settings, archiver->repository, line, &name, head, plain, err) != ERR_OK)
         return err->code;
     if (begins)
@@ -228,7 +294,8 @@ static enum error_code store(struct archiver *archiver, struct piece_head *head,
     archiver->why_new[0] = '\0';
     archiver->stored_us = clock_now_us();
     release_log(archiver);
-    return ERR_OK;
+    task_phase("renewing the repository's records", 0);
+    return repository_renew(archiver->repository, err);
 }
 
 /* Even an empty one: an epoch's first piece keeps an old primary's late upload off the chain. */
@@ -305,6 +372,8 @@ enum error_code archiver_round(const struct command *command, uint64_t epoch, un
     if (code == ERR_OK) {
         if (!archiver.behind)
             code = set_goal(&archiver, err);
+        if (code == ERR_OK)
+            code = check_descent(&archiver, err);
         if (code == ERR_OK)
             code = extend(&archiver, err);
         describe(&archiver, code == ERR_OK && !archiver.behind, out);

@@ -345,6 +345,7 @@ void next_observe(struct next *next, const struct status_view *view)
 
     if (epoch != next->epoch) {
         next->epoch = epoch;
+        next->epoch_us = view->now_us;
         forget_failures(&jobs[JOB_ARCHIVE]);
         forget_failures(&jobs[JOB_PRUNE]);
         jobs[JOB_ARCHIVE].prompted = jobs[JOB_PRUNE].prompted = true;
@@ -415,8 +416,10 @@ bool next_is_due(const struct next *next, const struct status_view *view, enum j
     if (survey->running || survey->prompted || survey->failures || !status_view_is_fresh(view) ||
         !status_view_self(view) || !may_retry(state, now_us, MIN(2 * interval_us, SECONDS(20)), HOURS(1)))
         return false;
-    if (job == JOB_PRUNE)
-        return next->epoch && next->survey.line && is_time(state, now_us, HOURS(24));
+    if (job == JOB_PRUNE) /* if this is a clone, the original gets time to object */
+        return next->epoch && next->survey.line && !next->survey.contested &&
+               now_us >= next->epoch_us + 3 * next_survey_period_us(next->settings) &&
+               is_time(state, now_us, HOURS(24));
     if (!state->wanted_us || next->jobs[JOB_COPY].running || next->jobs[JOB_VERIFY].running ||
         next->copying_by_hand)
         return false;

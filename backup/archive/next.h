@@ -25,6 +25,7 @@ struct survey {
     unsigned damaged;               /* copies with damaged files or log, since the last that passed */
     uint64_t damaged_us;            /* when the newest of those began */
     bool log_damaged;               /* after the newest copy */
+    bool contested;                 /* a second writer has just been refused (rival.h) */
     uint64_t counted_us;            /* when missing files were last looked for; not wall clock */
     char failure[ERROR_TEXT_BYTES]; /* why the last verification failed; "": it did not */
 };
@@ -44,6 +45,7 @@ struct next {
     struct job_state jobs[JOB_COUNT];
     struct survey survey;
     uint64_t epoch;       /* in which this host archives; 0: it does not */
+    uint64_t epoch_us;    /* since when */
     uint64_t reports;     /* a digest of what the hosts say about the repository */
     uint64_t copy_at_us;  /* the caller's: the last scheduled time, wall clock */
     uint64_t overdue_us;  /* the caller's: the one before that */

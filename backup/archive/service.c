@@ -7,6 +7,7 @@
 #include "backup/archive/archiver.h"
 #include "backup/archive/copier.h"
 #include "backup/archive/report.h"
+#include "backup/archive/rival.h"
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
 #include "backup/prune.h"
@@ -206,7 +207,8 @@ static void tell_agent(struct service *service, uint64_t now_us)
     state.archive_error = (char *)next_archive_error(next);
     state.copy_error = next->jobs[JOB_COPY].error;
     state.verify_error = next->jobs[JOB_VERIFY].error;
-    state.prune_error = next->jobs[JOB_PRUNE].error;
+    state.prune_error =
+        next->epoch && next->survey.contested ? (char *)rival_warning : next->jobs[JOB_PRUNE].error;
     if (!state.verify_error[0])
         state.verify_error = next->survey.failure;
     describe_progress(service, &state);

@@ -163,9 +163,7 @@ enum error_code spool_send(const struct backup_settings *settings, struct reposi
             return ERR_IO;
         }
         task_phase("storing a piece in the repository", 0);
-        code = repository_check_owner(repository, err);
-        if (code == ERR_OK)
-            code = repository_put_piece(repository, label.line, &label.piece, packed, err);
+        code = repository_put_piece(repository, label.line, &label.piece, packed, err);
         close(packed);
     }
     if (code == ERR_OK)

@@ -23,7 +23,8 @@ enum error_code state_dir_scratch(const struct backup_settings *settings, int *f
 enum error_code spool_fill(const struct backup_settings *settings, struct repository *repository,
                            struct line_name line, const struct piece_name *name,
                            const struct piece_head *head, int plain, struct error *err);
-/* Stores the piece, if there is one of this epoch and owner; the spool is empty after ERR_OK. */
+/* Stores the piece, if there is one of this epoch and owner; the spool is empty after ERR_OK.
+ * Call writer_check first. */
 enum error_code spool_send(const struct backup_settings *settings, struct repository *repository,
                            uint64_t epoch, struct error *err);
 

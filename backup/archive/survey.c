@@ -1,8 +1,8 @@
 #include "backup/archive/survey.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
+#include "backup/archive/rival.h"
 #include "backup/archive/state_dir.h"
 #include "backup/base/task.h"
 #include "backup/repository/inventory.h"
@@ -15,17 +15,8 @@
 
 enum error_code survey_newest_line(struct repository *repository, struct line *out, struct error *err)
 {
-    struct line_name *names = NULL;
-    size_t count = 0;
-    enum error_code code = repository_check_owner(repository, err);
-
     *out = (struct line){0};
-    if (code == ERR_OK)
-        code = repository_list_lines(repository, &names, &count, err);
-    if (code == ERR_OK && count)
-        code = repository_read_line(repository, names[count - 1], true, out, err);
-    free(names);
-    return code;
+    return repository_check_owner(repository, err) ?: repository_read_newest(repository, out, err);
 }
 
 static enum error_code check_packing(const struct backup_settings *settings, struct repository *repository,
@@ -100,6 +91,7 @@ enum error_code survey_repository(const struct backup_settings *settings, struct
         code = survey_newest_line(repository, &line, err);
     if (code == ERR_OK) {
         summarise(settings, repository, &line, out);
+        out->contested = rival_is_alive(settings, repository_claims(repository), clock_wall_us());
         code = check_packing(settings, repository, err);
     }
     line_free(&line);

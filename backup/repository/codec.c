@@ -48,9 +48,10 @@ char *codec_format_head(const struct piece_head *head)
         strchr(head->detail, '\n') ||
         asprintf(&text,
                  "format %d\nfrom %s\nto %s\ntime_us %" PRIu64 "\nlatest_us %" PRIu64 "\nmark %" PRIu64
-                 "\nbytes %" PRIu64 "\ntransactions %" PRIu64 "\ndetail %s\n",
+                 "\nbytes %" PRIu64 "\ntransactions %" PRIu64 "\ntoken %" PRIu64 "\nfollows %" PRIu64
+                 "\ndetail %s\n",
                  REPOSITORY_FORMAT, from, to, head->time_us, head->latest_us, head->mark, head->bytes,
-                 head->transactions, head->detail) < 0)
+                 head->transactions, head->token, head->follows, head->detail) < 0)
         return NULL;
     return text;
 }
@@ -75,6 +76,9 @@ enum error_code codec_parse_head(char *text, struct piece_head *out, struct erro
     for (char *rest = text; rest;)
         strsep(&rest, "\n");
     parse_number(value_of(text, end, "format"), &format);
+    out->token = out->follows = 0;
+    parse_number(value_of(text, end, "token"), &out->token);
+    parse_number(value_of(text, end, "follows"), &out->follows);
     from = value_of(text, end, "from");
     to = value_of(text, end, "to");
     sound = from && to && position_parse(from, &out->from) && position_parse(to, &out->to) &&

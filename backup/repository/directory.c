@@ -24,7 +24,8 @@ static enum error_code failed(const char *action, struct error *err)
     const struct passwd *user = cause == EACCES ? getpwuid(geteuid()) : NULL;
 
     if (cause == ELOOP)
-        return error_set(err, ERR_IO, "cannot %s: its path has a symbolic link, and backups follow none", action);
+        return error_set(err, ERR_IO, "cannot %s: its path has a symbolic link, and backups follow none",
+                         action);
     if (user)
         return error_set(err, ERR_IO, "user %s (uid %u) cannot %s: %s", user->pw_name, user->pw_uid, action,
                          strerror(cause));
@@ -247,7 +248,8 @@ static enum error_code put(const struct storage *storage, const char *path, int 
     code = fill(storage, file, in, limit, err);
     if (close(file) != 0 && !code)
         code = failed("write it", err);
-    if (!code && (renameat(folder, basename(draft.text), folder, basename(path)) != 0 || !sync_folder(folder)))
+    if (!code &&
+        (renameat(folder, basename(draft.text), folder, basename(path)) != 0 || !sync_folder(folder)))
         code = failed("put it in place", err);
     close(folder);
     if (code)

@@ -14,6 +14,8 @@ struct repository {
     struct path owner_file;
     unsigned owner_number;
     struct repository_owner owner;
+    uint64_t renewed_us; /* 0: never */
+    struct claims claims;
 };
 
 /* Frees `text`, which is a result of codec.h. */

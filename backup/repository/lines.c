@@ -230,6 +230,19 @@ enum error_code repository_list_lines(struct repository *repository, struct line
     return code;
 }
 
+enum error_code repository_read_newest(struct repository *repository, struct line *out, struct error *err)
+{
+    struct line_name *names;
+    size_t count;
+    enum error_code code = repository_list_lines(repository, &names, &count, err);
+
+    *out = (struct line){0};
+    if (!code && count)
+        code = repository_read_line(repository, names[count - 1], true, out, err);
+    free(names);
+    return code;
+}
+
 static void see_number(void *context, const char *name, uint64_t bytes)
 {
     struct line_name *next = context, line;

@@ -94,9 +94,42 @@ struct path name_of_verdict(enum verdict verdict, uint64_t time_us)
                        (unsigned)(time_us % SECOND_US));
 }
 
+struct path name_of_owner(unsigned number, const char *identity, uint64_t renewed_us)
+{
+    return renewed_us ? path_format("%04u-%s_%s.json", number, identity, stamp(renewed_us).text)
+                      : path_format("%04u-%s.json", number, identity);
+}
+
+struct path name_of_claim(const struct claim *claim)
+{
+    return path_format("%04u.e%" PRIu64 ".%" PRIu64 ".%s.%s", claim->owner, claim->epoch, claim->promoted_us,
+                       stamp(claim->time_us).text, claim->refused ? "refused" : "writes");
+}
+
 void manifest_set_name(struct manifest *manifest)
 {
     snprintf(manifest->name, sizeof manifest->name, "%s-%s", stamp(manifest->began_us).text, manifest->node);
+}
+
+bool name_parse_owner(const char *name, uint64_t *renewed_us)
+{
+    const char *renewal = strrchr(name, '_');
+    int length = 0;
+
+    sscanf(name, "%*[0-9]-%*[^./].json%n", &length);
+    if (!renewal || !parse_stamp(renewal + 1, renewed_us))
+        *renewed_us = 0;
+    return length > 0 && !name[length];
+}
+
+bool name_parse_claim(const char *name, struct claim *out)
+{
+    char time[STAMP_LENGTH + 1];
+
+    *out = (struct claim){.refused = strstr(name, ".refused")};
+    return sscanf(name, "%9u.e%19" SCNu64 ".%19" SCNu64 ".%16s", &out->owner, &out->epoch, &out->promoted_us,
+                  time) == 4 &&
+           parse_stamp(time, &out->time_us) && strcmp(name, name_of_claim(out).text) == 0;
 }
 
 bool name_parse_line(const char *folder, struct line_name *out)

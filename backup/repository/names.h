@@ -27,7 +27,13 @@ struct path
 name_of_piece(const struct piece_name *name); /* "0042/000042017.e13.e12.20261226T131500Z.zst.age" */
 struct path name_of_part(const char *stream, unsigned part);
 struct path name_of_verdict(enum verdict verdict, uint64_t time_us);
+/* `renewed_us` 0: the first record. Its renewals sort after it. */
+struct path name_of_owner(unsigned number, const char *identity, uint64_t renewed_us);
+struct path
+name_of_claim(const struct claim *claim); /* "0001.e12.1798290900123456.20261226T131500Z.writes" */
 
+bool name_parse_owner(const char *name, uint64_t *renewed_us);
+bool name_parse_claim(const char *name, struct claim *out);
 bool name_parse_line(const char *folder, struct line_name *out); /* with its slash */
 bool name_parse_piece(const char *name, struct piece_name *out);
 bool name_parse_copy(const char *name, uint64_t *began_us);

@@ -28,6 +28,7 @@ struct piece_reader {
     size_t first, next, started, fetched, requested, end; /* ascending indices */
     struct unpacking ahead[AHEAD];
     struct position reached;
+    uint64_t token;       /* of the piece that reached it */
     struct error failure; /* it is final */
 
     struct storage cache;
@@ -73,7 +74,8 @@ static enum error_code make_cache(struct piece_reader *reader, struct error *err
     const char *folder = pack_scratch_folder(settings);
 
     sweep_caches(folder);
-    reader->cache = (struct storage){&storage_directory, settings, path_join(folder, CACHE_PREFIX "XXXXXX"), strlen(folder)};
+    reader->cache = (struct storage){&storage_directory, settings, path_join(folder, CACHE_PREFIX "XXXXXX"),
+                                     strlen(folder)};
     if (!mkdtemp(reader->cache.root.text) ||
         (reader->cache_lock = open(reader->cache.root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
         return error_set(err, ERR_IO, "cannot create a folder in %s: %s", folder, strerror(errno));
@@ -165,7 +167,11 @@ static enum error_code take_next(struct piece_reader *reader, struct piece_head 
     if (follows && position_compare(&head->from, &reader->reached) != POSITION_EQUAL)
         return error_set(err, ERR_CORRUPT, "%s/%s does not begin where the piece before it ends",
                          storage->root.text, path.text);
+    if (reader->token && head->follows && head->follows != reader->token)
+        return error_set(err, ERR_CORRUPT, "%s/%s is from a different writer than the piece before it",
+                         storage->root.text, path.text);
     reader->reached = head->to;
+    reader->token = head->token;
     reader->next++;
     return ERR_OK;
 }

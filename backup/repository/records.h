@@ -9,6 +9,7 @@
 #define RECORD_DETAIL_BYTES 32768
 #define COPY_STREAMS_MAX 128
 #define COPY_NAME_BYTES 96
+#define CLAIMS_MAX 128
 
 /* What a piece's file name says. */
 struct piece_name {
@@ -23,10 +24,11 @@ struct piece_name {
  */
 struct piece_head {
     struct position from, to;
-    uint64_t time_us;   /* the chain up to here has all that was settled by then */
-    uint64_t latest_us; /* the latest stamp of its transactions; 0: it has none */
-    uint64_t mark;      /* tells histories with the same numbers apart */
-    uint64_t bytes;     /* unpacked */
+    uint64_t time_us;        /* the chain up to here has all that was settled by then */
+    uint64_t latest_us;      /* the latest stamp of its transactions; 0: it has none */
+    uint64_t mark;           /* tells histories with the same numbers apart */
+    uint64_t token, follows; /* random, and that of the piece before; 0: not known */
+    uint64_t bytes;          /* unpacked */
     uint64_t transactions;
     char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words (text.h) */
 };
@@ -49,6 +51,20 @@ struct manifest {
     struct copy_stream streams[COPY_STREAMS_MAX];
     unsigned stream_count;
     char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words; not encrypted */
+};
+
+/* A primary's word that it archives here, or that it may not. */
+struct claim {
+    unsigned owner; /* the number of the owner under which it counts */
+    uint64_t epoch;
+    uint64_t promoted_us; /* Change.at_us, which tells clones in the same epoch apart; 0: not known */
+    uint64_t time_us;     /* when it was last renewed, in whole seconds */
+    bool refused;
+};
+
+struct claims {
+    struct claim items[CLAIMS_MAX]; /* of more, those with the highest epochs */
+    unsigned count;
 };
 
 enum verdict {

@@ -26,9 +26,11 @@ struct repository_owner {
 /* Also checks that the key is the repository's. */
 enum error_code repository_read_owner(struct repository *repository, struct repository_owner *out,
                                       struct error *err);
+/* Its record is gone, as after a lifecycle rule, so only its kind is known. The backups can be read. */
+bool repository_owner_is_lost(const struct repository_owner *owner);
 /* Reads the owner. ERR_REFUSED: there is none. */
 enum error_code repository_check_present(struct repository *repository, struct error *err);
-/* Whether the owner that was last read is settings->identity. */
+/* Whether the owner that was last read is settings->identity, or is lost. */
 bool repository_is_ours(const struct repository *repository);
 /* Creates the repository, with its README and script, or takes it over. */
 enum error_code repository_claim(struct repository *repository, const struct repository_owner *owner,
@@ -36,6 +38,18 @@ enum error_code repository_claim(struct repository *repository, const struct rep
 /* ERR_REFUSED: it is missing (not mounted?), or its owner is not settings->identity. ERR_IO also for a
  * directory in which this user cannot write. */
 enum error_code repository_check_owner(struct repository *repository, struct error *err);
+/* Once a day, writes the owner's record, the README and the script again, so that no rule by age removes them.
+ * A lost owner becomes settings->identity. Read the owner first. */
+enum error_code repository_renew(struct repository *repository, struct error *err);
+
+/* ---- claims: which of the owner's clones may write (archive/writer.h) ---- */
+
+/* Those that were read with the owner. */
+const struct claims *repository_claims(const struct repository *repository);
+/* Stores or renews it, with the present owner and time. */
+enum error_code repository_put_claim(struct repository *repository, struct claim claim, struct error *err);
+/* Refuses it, and takes the repository over with the same identity, which ends every line that it may have added to. */
+enum error_code repository_lock_out(struct repository *repository, struct claim rival, struct error *err);
 
 /* ---- lines: histories without a fork or a gap ---- */
 
@@ -69,6 +83,8 @@ enum error_code repository_list_lines(struct repository *repository, struct line
 /* From names alone. `end_only`: the chain may lack all but its last piece, which is quick. */
 enum error_code repository_read_line(struct repository *repository, struct line_name name, bool end_only,
                                      struct line *out, struct error *err);
+/* The end of the newest line; its number is 0 if there is none. Free it in every case. */
+enum error_code repository_read_newest(struct repository *repository, struct line *out, struct error *err);
 void line_free(struct line *line);
 /* Checks the owner, and names a new line. It exists once it has a piece. */
 enum error_code repository_next_line(struct repository *repository, uint64_t epoch, struct line_name *out,

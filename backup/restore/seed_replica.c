@@ -96,7 +96,7 @@ static enum error_code check_history(const struct seed *seed, struct error *err)
     const char *identity =
         backup && backup->identity[0] ? backup->identity : seed->command->settings.identity;
 
-    if (identity[0] && strcmp(identity, seed->owner.identity) != 0)
+    if (identity[0] && !repository_owner_is_lost(&seed->owner) && strcmp(identity, seed->owner.identity) != 0)
         return error_set(
             err, ERR_REFUSED,
             "%s belongs to another cluster of this name; see mhactl status for this cluster's repository",

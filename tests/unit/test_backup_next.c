@@ -114,7 +114,7 @@ static void test_the_primary_archives(void)
 static void test_a_stop_has_a_last_round(void)
 {
     begin(DB1);
-    CU_ASSERT(due(JOB_ARCHIVE, 0) && due(JOB_PRUNE, 0));
+    CU_ASSERT(due(JOB_ARCHIVE, 0) && due(JOB_PRUNE, 900));
     run(JOB_ARCHIVE, "full");
     next.stop_us = view.now_us;
     CU_ASSERT(!due(JOB_ARCHIVE, 0.5) && next_delays_stop(&next, &view, view.wall_us));
@@ -294,7 +294,10 @@ static void test_missing_files(void)
 static void test_pruning_is_daily_and_follows_a_copy(void)
 {
     begin(DB1);
-    CU_ASSERT(due(JOB_PRUNE, 0));
+    CU_ASSERT(!due(JOB_PRUNE, 899) && due(JOB_PRUNE, 1));
+    survey.contested = true;
+    CU_ASSERT(!due(JOB_PRUNE, 0));
+    survey.contested = false;
     run(JOB_PRUNE, "");
     CU_ASSERT(!due(JOB_PRUNE, 86399) && due(JOB_PRUNE, 1));
     run(JOB_PRUNE, "");

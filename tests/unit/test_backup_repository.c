@@ -18,6 +18,7 @@ static struct backup_settings settings = {.key_file = "key", .timeout_s = 60};
 static struct repository *repository;
 static struct line_name first;
 static struct error err;
+static uint64_t token; /* of the writer of the next pieces; all write the same first one */
 
 static bool is(enum error_code code, enum error_code expected, const char *words)
 {
@@ -50,8 +51,11 @@ static enum error_code put_at(uint64_t second, struct line_name line, uint64_t n
                               .detail = "a=\"b c\""};
     struct piece_name name = {number, epoch, 5, head.time_us, 0};
     int plain = io_memory_file("plain", content), packed = io_memory_file("packed", "");
-    enum error_code code = repository_pack_piece(repository, &head, plain, packed, &err);
+    enum error_code code;
 
+    head.token = token * 100 * number;
+    head.follows = number == 2 && token ? 100 : token * 100 * (number - 1);
+    code = repository_pack_piece(repository, &head, plain, packed, &err);
     code = code ?: repository_put_piece(repository, line, &name, packed, &err);
     close(plain);
     close(packed);
@@ -166,7 +170,8 @@ static enum error_code remove_unlisted(const void *path, int file, struct error 
 
 static void test_no_link_is_followed(void)
 {
-    static const char *const folders[] = {"links/line-*/copy/*", "links/line-*/copy", "links/line-*", "links"};
+    static const char *const folders[] = {"links/line-*/copy/*", "links/line-*/copy", "links/line-*",
+                                          "links"};
     const char *copy = "20260101T020000Z-db2";
     struct copy_entry entry = {0};
     char cause[ERROR_TEXT_BYTES];
@@ -191,7 +196,9 @@ static void test_no_link_is_followed(void)
         FAILS(storage_put_text(&repository->storage, verdict.text, "other\n", &err), ERR_IO, "symbolic link");
         FAILS(repository_remove_copy(repository, first, copy, &err), ERR_IO, "symbolic link");
         /* The link may also appear after the listing. */
-        FAILS(storage_run(&repository->storage, "", (struct job_order){.work = remove_unlisted, .context = verdict.text}, &err), ERR_IO, "symbolic link");
+        FAILS(storage_run(&repository->storage, "",
+                          (struct job_order){.work = remove_unlisted, .context = verdict.text}, &err),
+              ERR_IO, "symbolic link");
         SHELL("f=$(echo %s) && diff -r before outside && rm -r before $f && mv outside $f", folders[i]);
     }
 
@@ -199,8 +206,8 @@ static void test_no_link_is_followed(void)
     SHELL("ln -s . named");
     strcat(settings.repository, "/named");
     begin("links");
-    OK(repository_read_failure(repository, first, &entry, cause, &err));
-    CU_ASSERT_STRING_EQUAL(cause, "cause");
+    OK(storage_get_text(&repository->storage, verdict.text, &text, &err));
+    CU_ASSERT_STRING_EQUAL(text, "cause\n");
     *strrchr(settings.repository, '/') = '\0';
     free(text);
 }
@@ -304,6 +311,49 @@ static void test_lines_and_owners(void)
     FAILS(repository_find_cluster(&settings, &err), ERR_REFUSED, "several clusters");
 }
 
+static void test_pieces_of_two_writers_are_not_mixed(void)
+{
+    begin("twins");
+    token = 1;
+    OK(put(first, 1, 5, "a"));
+    OK(put(first, 2, 5, "b"));
+    OK(put(first, 3, 5, "c"));
+    OK(read_log("abc"));
+    token = 2;
+    OK(put_at(21, first, 2, 5, "x"));
+    FAILS(read_log("ax"), ERR_CORRUPT, "from a different writer");
+    token = 0; /* as 0.3.0 writes them */
+    OK(put_at(22, first, 2, 5, "b"));
+    OK(read_log("abc"));
+}
+
+static void test_a_lost_owner(void)
+{
+    struct repository_owner owner;
+
+    begin("lost");
+    OK(put(first, 1, 5, "a"));
+    OK(put(first, 2, 5, "b"));
+    SHELL("rm -r lost/owner lost/README lost/*.sh && truncate -s -1 lost/*/log/*/*01.e*");
+    OK(repository_read_owner(repository, &owner, &err));
+    CU_ASSERT(repository_owner_is_lost(&owner) && strcmp(owner.kind, "mariadb") == 0);
+    FAILS(repository_check_owner(repository, &err), ERR_REFUSED, "has been removed");
+    OK(repository_renew(repository, &err));
+    OK(repository_check_owner(repository, &err));
+    CU_ASSERT(repository_owns_line(repository, first));
+    SHELL("test -s lost/README -a -s lost/restore-by-hand.sh && rm lost/README");
+    OK(repository_renew(repository, &err));
+    SHELL("test ! -e lost/README");
+
+    /* A renewal with a wrong date neither ends the renewals nor causes one for each piece. */
+    SHELL("mv lost/owner/*.json lost/owner/0001-aa_20990101T000000Z.json");
+    OK(repository_check_owner(repository, &err));
+    OK(repository_renew(repository, &err));
+    SHELL("rm lost/README");
+    OK(repository_renew(repository, &err));
+    SHELL("test ! -e lost/README");
+}
+
 static enum error_code try_key(const char *command)
 {
     struct backup_settings other = settings;
@@ -346,6 +396,8 @@ int main(void)
     CU_ADD_TEST(suite, test_a_copy_is_found_by_position_whatever_its_clock);
     CU_ADD_TEST(suite, test_a_time_is_found_after_a_wrong_date);
     CU_ADD_TEST(suite, test_lines_and_owners);
+    CU_ADD_TEST(suite, test_pieces_of_two_writers_are_not_mixed);
+    CU_ADD_TEST(suite, test_a_lost_owner);
     CU_ADD_TEST(suite, test_keys);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();

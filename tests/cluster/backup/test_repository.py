@@ -190,6 +190,41 @@ def test_what_retention_keeps_can_be_restored(make_cluster, kind):
             assert [row["i"] for row in server.query("SELECT i FROM shop.item ORDER BY i")] == list(range(newest + 1))
 
 
+@pytest.mark.parametrize("kind", SERVERS)
+def test_a_rule_that_removes_old_files(make_cluster, kind):
+    cluster = make_cluster(kind=kind, clocks=True, profile="wan", data=("db1",), arbiter=None)
+    backups = Backups(cluster, verify_days=0)
+    node = begin(cluster)
+    backups.begin()
+
+    def small_files():
+        return backups.files("owner/*") + backups.files("README") + backups.files("*.sh")
+
+    first = {path: os.stat(path).st_ino for path in small_files()}
+    ahead_s = 20 * 86400
+    node.clock.jump(ahead_s)
+    write_until(backups, "a new copy and new records", lambda: len(backups.copies()) == 2 and all(
+        not os.path.exists(path) or os.stat(path).st_ino != inode for path, inode in first.items() if "_" in path or "owner" not in path))
+    os.unlink(backups.files("owner/*.json")[0])  # the only one that is as old as the repository
+    assert [os.path.splitext(path)[1] for path in small_files()].count(".json") == 1
+    backups.mhactl("backup", "verify")
+
+    # As a repository of 0.3.0 looks once the rule has struck.
+    stop_services(backups)
+    for path in small_files():
+        os.unlink(path)
+    os.rmdir(backups.folder + "/owner")
+    other = cluster.client.file("other.key", subprocess.check_output(["age-keygen"], text=True))
+    assert "wrong key" in refused(backups, "list", "--from", backups.repository, "--key", other)
+    assert "--take-over" in refused(backups, "prune")
+    with backups.restored("latest", "--from", backups.repository, "--key", backups.key) as server:
+        assert server.query("SELECT i FROM shop.tick")
+    backups.start(node)
+    then = time.time() + ahead_s + 2
+    write_until(backups, "the archive goes on", lambda: backups.time_of("archived") > then and backups.state()["ok"])
+    assert len(backups.files("line-*")) == 1 and len(small_files()) == len(backups.files("owner/*")) + 2
+
+
 @pytest.mark.separate_users
 def test_storage_that_is_full_hung_or_gone(make_cluster, run):
     faults.own_mounts()

@@ -1,0 +1,76 @@
+#include "backup/archive/writer.h"
+
+#include "backup/archive/next.h"
+#include "common/base/clock.h"
+#include "common/net/control_client.h"
+#include "common/status/status.h"
+
+#define CONFIRM_MS 5000
+
+static bool is_within(uint64_t time_us, uint64_t span_us)
+{
+    return time_us && clock_wall_us() < time_us + span_us;
+}
+
+enum error_code writer_withdraw(const struct command *command, struct repository *repository,
+                                const Mha__StatusReply *status, struct error *err)
+{
+    struct standing standing = rival_judge(repository_claims(repository), status);
+
+    standing.own.refused = true;
+    if (!is_within(standing.refused_us, next_survey_period_us(&command->settings)) &&
+        repository_put_claim(repository, standing.own, err) != ERR_OK)
+        return err->code;
+    return error_set(
+        err, ERR_REFUSED,
+        "the repository has a second writer, with this cluster's identity but another history, so "
+        "nothing is stored from here. If this is a clone, run: mhactl backup off. If the other is "
+        "the clone, or is gone, run: mhactl backup init %s --take-over",
+        command->settings.repository);
+}
+
+/* A primary that has been replaced, and does not know it yet, would take its successor for a rival. */
+static enum error_code confirm(const struct command *command, uint64_t epoch, struct error *err)
+{
+    Mha__StatusRequest request = MHA__STATUS_REQUEST__INIT;
+    Mha__ControlReply *reply = NULL;
+    enum error_code code;
+
+    request.confirmed = true;
+    code = command_ask_agent(command, &request.base, CONFIRM_MS, &reply, err);
+    if (code == ERR_OK &&
+        (!reply->status || !reply->status->confirmed || status_epoch(reply->status) != epoch))
+        code = error_set(err, ERR_NOT_LEADER, "this node is no longer the primary");
+    control_client_reply_free(reply);
+    return code;
+}
+
+static enum error_code look(const struct command *command, struct repository *repository,
+                            const Mha__StatusReply *status, struct standing *standing, struct error *err)
+{
+    if (repository_check_owner(repository, err) != ERR_OK)
+        return err->code;
+    *standing = rival_judge(repository_claims(repository), status);
+    if (!standing->refused && !standing->rival.epoch)
+        return ERR_OK;
+    if (!standing->refused && confirm(command, standing->own.epoch, err) != ERR_OK)
+        return err->code;
+    if (standing->refused || !standing->own.time_us)
+        return writer_withdraw(command, repository, status, err);
+    return repository_lock_out(repository, standing->rival, err)
+               ?: error_set(err, ERR_BUSY,
+                            "a clone of this cluster began to write to the repository, and was locked out");
+}
+
+enum error_code writer_check(const struct command *command, struct repository *repository,
+                             const Mha__StatusReply *status, bool claims, struct error *err)
+{
+    struct standing standing = {0};
+    enum error_code code = look(command, repository, status, &standing, err);
+
+    if (code != ERR_OK || !claims || is_within(standing.own.time_us, DAY_US))
+        return code;
+    /* Of two that claim at the same moment, at least one then sees the other. */
+    return repository_put_claim(repository, standing.own, err)
+               ?: look(command, repository, status, &standing, err);
+}
