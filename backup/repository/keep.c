@@ -47,11 +47,17 @@ static int month_of(const struct listed_copy *copy)
     return parts.tm_year * 12 + parts.tm_mon;
 }
 
+/* Only such a copy makes up for an older one. */
+static bool is_sound(const struct listed_copy *copy)
+{
+    return copy->state == COPY_USABLE && !copy->entry->failed_us;
+}
+
 static void keep_recent(struct retention *retention, uint64_t now_us)
 {
     const struct inventory *inventory = retention->inventory;
     const struct line *covered = NULL; /* it has a copy from before the horizon */
-    bool superseded = false, verified = false;
+    bool superseded = false, verified = false, doubted = false;
 
     for (size_t i = inventory->copy_count; i-- > 0;) {
         const struct listed_copy *copy = &inventory->copies[i];
@@ -59,15 +65,21 @@ static void keep_recent(struct retention *retention, uint64_t now_us)
 
         if (copy->state == COPY_UNFINISHED) /* it may be under way */
             stays = copy->entry->began_us > before(now_us, superseded ? DAY_US : LONGEST_COPY_US);
-        if (copy->state == COPY_USABLE) {
+        if (copy->state == COPY_USABLE)
             stays |= covered != copy->line && end_of(copy->line) >= retention->horizon_us;
+        if (is_sound(copy)) {
             covered = recent ? covered : copy->line;
             superseded = true;
-            if (!verified && copy->entry->verified_us && !copy->entry->failed_us) {
+            if (!verified && copy->entry->verified_us) {
                 verified = true;
                 retention->copies[i] = KEEP_ALONE;
+                stays |= doubted ||
+                         copy->line !=
+                             &inventory->lines[inventory->line_count -
+                                               1]; /* no later copy is known to restore what its log holds */
             }
         }
+        doubted |= copy->entry->failed_us != 0;
         if (stays)
             retention->copies[i] = KEEP_WITH_LOG;
     }
@@ -76,7 +88,7 @@ static void keep_recent(struct retention *retention, uint64_t now_us)
 static bool is_first_of_month(const struct inventory *inventory, size_t index)
 {
     for (size_t i = 0; i < index; i++)
-        if (inventory->copies[i].state == COPY_USABLE &&
+        if (is_sound(&inventory->copies[i]) &&
             month_of(&inventory->copies[i]) == month_of(&inventory->copies[index]))
             return false;
     return inventory->copies[index].state == COPY_USABLE;

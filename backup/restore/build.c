@@ -61,11 +61,22 @@ enum error_code restore_as_server(const struct command *command, command_work *w
     return code == ERR_OK ? command_work_as(user, work, context, err) : code;
 }
 
+/* What fsck has found is not ours. `level` counts the names below the directory that is being emptied. */
+static bool is_in_leftover(const char *path, int level)
+{
+    const char *top = path + strlen(path);
+
+    while (level > 0 && top > path)
+        level -= *--top == '/';
+    return strcspn(top + 1, "/") == strlen(MOUNT_LEFTOVER) &&
+           strncmp(top + 1, MOUNT_LEFTOVER, strlen(MOUNT_LEFTOVER)) == 0;
+}
+
 static int remove_entry(const char *path, const struct stat *facts, int type, struct FTW *place)
 {
     (void)facts;
     (void)type;
-    return place->level == 0 || strcmp(path + place->base, MOUNT_LEFTOVER) == 0 ? 0 : remove(path);
+    return place->level == 0 || is_in_leftover(path, place->level) ? 0 : remove(path);
 }
 
 static enum error_code empty_directory(void *directory, struct error *err)

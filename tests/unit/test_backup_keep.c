@@ -139,6 +139,31 @@ static void test_old_lines(void)
     expect(100, 1, "40 52 | 40-40 52-100");
 }
 
+static void test_a_copy_that_failed_replaces_no_other(void)
+{
+    begin();
+    add_line(0, 100);
+    for (unsigned day = 60; day <= 100; day += 10) {
+        add_copy(day, COPY_USABLE);
+        entries[inventory.copy_count - 1].failed_us = day > 70 ? DAY(day) : 0;
+    }
+    expect(100, 0, "70 80 90 100 | 70-100");
+    entries[0].verified_us = DAY(60);
+    expect(100, 0, "60 70 80 90 100 | 60-100");
+    entries[4] = (struct copy_entry){.began_us = DAY(100), .verified_us = DAY(100)};
+    expect(100, 0, "70 80 90 100 | 70-100");
+
+    begin();
+    add_line(0, 50);
+    add_copy(40, COPY_USABLE);
+    entries[0].verified_us = DAY(40);
+    add_line(51, 100);
+    add_copy(100, COPY_USABLE);
+    expect(100, 0, "40 100 | 40-50 86-100");
+    entries[1].verified_us = DAY(100);
+    expect(100, 0, "100 | 86-100");
+}
+
 static void test_unfinished_and_damaged_copies(void)
 {
     begin();
@@ -162,6 +187,7 @@ int main(void)
     CU_ADD_TEST(suite, test_chain);
     CU_ADD_TEST(suite, test_days_and_months);
     CU_ADD_TEST(suite, test_old_lines);
+    CU_ADD_TEST(suite, test_a_copy_that_failed_replaces_no_other);
     CU_ADD_TEST(suite, test_unfinished_and_damaged_copies);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();

@@ -200,13 +200,16 @@ def test_a_rule_that_removes_old_files(make_cluster, kind):
     def small_files():
         return backups.files("owner/*") + backups.files("README") + backups.files("*.sh")
 
+    backups.wait("the first renewal", lambda: len(backups.files("owner/*.json")) == 2)
     first = {path: os.stat(path).st_ino for path in small_files()}
     ahead_s = 20 * 86400
     node.clock.jump(ahead_s)
-    write_until(backups, "a new copy and new records", lambda: len(backups.copies()) == 2 and all(
-        not os.path.exists(path) or os.stat(path).st_ino != inode for path, inode in first.items() if "_" in path or "owner" not in path))
-    os.unlink(backups.files("owner/*.json")[0])  # the only one that is as old as the repository
-    assert [os.path.splitext(path)[1] for path in small_files()].count(".json") == 1
+    write_until(backups, "a new copy and a new record", lambda: len(backups.copies()) == 2 and set(backups.files("owner/*.json")) - set(first))
+    backups.wait("the old claim is removed", lambda: len(backups.files("owner/*.writes")) == 1)
+    for path in small_files():
+        if first.get(path) == os.stat(path).st_ino:
+            os.unlink(path)
+    assert sorted(os.path.splitext(path)[1] for path in small_files()) == ["", ".json", ".sh", ".writes"]
     backups.mhactl("backup", "verify")
 
     # As a repository of 0.3.0 looks once the rule has struck.
@@ -223,6 +226,29 @@ def test_a_rule_that_removes_old_files(make_cluster, kind):
     then = time.time() + ahead_s + 2
     write_until(backups, "the archive goes on", lambda: backups.time_of("archived") > then and backups.state()["ok"])
     assert len(backups.files("line-*")) == 1 and len(small_files()) == len(backups.files("owner/*")) + 2
+
+
+def test_what_is_not_ours_to_remove(make_cluster):
+    cluster = make_cluster(kind="postgresql", profile="wan", data=("db1",), arbiter=None)
+    backups = Backups(cluster, verify_days=0)
+    begin(cluster)
+    backups.begin()
+    stop_services(backups)
+
+    # Another repository with another key: this host had the only key to the first.
+    other = cluster.client.file("other.key", subprocess.check_output(["age-keygen"], text=True))
+    backups.mhactl("backup", "init", cluster.client.directory("second", 0), "--key", other)
+    kept, = pathlib.Path(backups.key).parent.glob("backup.key.2*")
+    source = "--from", backups.repository, "--key", str(kept)
+    backups.mhactl("backup", "verify", *source)
+
+    # A restore that fails empties its directory, which is a file system's top.
+    directory = cluster.client.directory("disk", cluster.run.users.database)
+    cluster.client.directory("disk/lost+found", cluster.run.users.database)
+    found = cluster.client.file("disk/lost+found/#12", "recovered")
+    flip(max(backups.files("line-*/copy/*/*.0000"), key=os.path.getsize))
+    assert "damaged" in backups.mhactl("restore", "--to", "latest", "--into", directory, *source, check=False).stderr
+    assert os.listdir(directory) == ["lost+found"] and os.path.exists(found)
 
 
 @pytest.mark.separate_users
