@@ -102,9 +102,9 @@ struct galera_probe {
     struct galera_view view; /* the Primary view that it is in now, if this probe could read it */
     char id[GALERA_UUID_BYTES];
     char name[DB_NODE_BYTES];
-    bool primary, ready, lazy_commits;
+    bool primary, ready, lazy_commits, inconsistent;
     unsigned local_state, cluster_size;
-    uint64_t receive_queue;
+    uint64_t receive_queue, cached_from;
 };
 
 /* What one probe of the database shows. Everything is measured. */
@@ -240,7 +240,7 @@ struct db_finding {
     const char *name; /* of finding.h */
     char subject[64];
     char problem[320];
-    char remedy[512];
+    char remedy[1024];
     bool fatal;
 };
 

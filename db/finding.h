@@ -144,6 +144,7 @@
     FINDING(GALERA_OPTION, "galera-option", NULL) \
     FINDING(GALERA_CACHE, "galera-cache", "gcache.size") \
     FINDING(GALERA_PROGRAM, "galera-program", "wsrep_sst_method") \
+    FINDING(GALERA_OWN_ROWS, "galera-own-rows", "tables") \
     FINDING(GALERA_NOT_READY, "galera-not-ready", "Galera") \
     /* before a switchover */ \
     FINDING(APPLIER_STOPPED, "applier-stopped", "replication") \

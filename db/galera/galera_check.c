@@ -1,4 +1,7 @@
 /* The preflight of a Galera server, and what stands in the way of a switchover. */
+#include <stdio.h>
+#include <string.h>
+
 #include "db/galera/galera.h"
 
 static const struct sql_privilege rights[] = {
@@ -66,6 +69,34 @@ static enum error_code check_cluster(struct adapter *adapter, struct session *se
     return code;
 }
 
+static void name_kept_table(void *context, MYSQL_ROW row)
+{
+    char schema[SQL_TABLE_BYTES], kept[SQL_TABLE_BYTES], name[SQL_TABLE_BYTES];
+    char remedy[3 * SQL_TABLE_BYTES + 256];
+
+    if (!row[0] || !row[1] || strlen(row[0]) < strlen(DIALECT_KEPT))
+        return;
+    snprintf(schema, sizeof schema, "%.*s", (int)(strlen(row[0]) - strlen(DIALECT_KEPT)), row[0]);
+    sql_name_table(kept, row[0], "", row[1]);
+    sql_name_table(name, schema, "", row[1]);
+    snprintf(
+        remedy, sizeof remedy,
+        "SELECT * FROM %s EXCEPT SELECT * FROM %s;   (on that server; insert the rows that you want on the "
+        "primary. Once you have done so for every node, drop the old table, which removes it from all)",
+        kept, name);
+    sql_finding(context, false, FINDING_GALERA_OWN_ROWS, remedy,
+                "it has rows in %.140s, from before that table was converted to InnoDB", kept);
+}
+
+/* A table that Galera does not replicate has other rows on each node that has been the writer. */
+static enum error_code check_kept_tables(struct session *session, struct db_findings *out, struct error *err)
+{
+    enum error_code code =
+        session_ask_rows(session, STATEMENT_GALERA_KEPT_TABLES, NO_ARGUMENTS, name_kept_table, out, err);
+
+    return code == ERR_TIMEOUT ? ERR_OK : code;
+}
+
 static enum error_code check_node(struct adapter *adapter, struct session *session,
                                   const struct check_request *request, struct db_findings *out,
                                   struct error *err)
@@ -97,7 +128,10 @@ static enum error_code run(struct adapter *adapter, struct session *session,
     if (request->switchover)
         return check_target(adapter, session, out, err);
     code = check_node(adapter, session, request, out, err);
-    return code == ERR_OK && writer ? check_cluster(adapter, session, request->regular, out, err) : code;
+    if (code != ERR_OK || writer)
+        return code == ERR_OK ? check_cluster(adapter, session, request->regular, out, err) : code;
+    return request->regular ? ERR_OK
+                            : sql_if_allowed(adapter, session, check_kept_tables(session, out, err), out);
 }
 
 const struct sql_check galera_preflight = {
@@ -106,6 +140,7 @@ const struct sql_check galera_preflight = {
     .log_expiry_remedy = "SET GLOBAL binlog_expire_logs_seconds = 864000;   and in my.cnf: "
                          "binlog_expire_logs_seconds = 864000",
     .other_engines = "Galera replicates only InnoDB's rows reliably, so these can differ from node to node",
+    .only_innodb_replicates = true,
     .for_accounts = "SET wsrep_on = ON;", /* accounts are the same on all nodes */
     .rights = rights,
     .writers_privileges = {"SUPER", "READ_ONLY ADMIN", "READ ONLY ADMIN"},

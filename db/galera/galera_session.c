@@ -54,6 +54,11 @@ static const char *const texts[] = {
 
     [STATEMENT_GALERA_DATA_BYTES] = "SET STATEMENT max_statement_time = 3 FOR SELECT SUM(FILE_SIZE) FROM "
                                     "information_schema.INNODB_SYS_TABLESPACES WHERE NAME LIKE '%/%'",
+    /* CSV never admits to fewer than two rows. */
+    [STATEMENT_GALERA_KEPT_TABLES] =
+        "SET STATEMENT max_statement_time = 3 FOR SELECT TABLE_SCHEMA, TABLE_NAME FROM "
+        "information_schema.TABLES WHERE " DIALECT_IS_KEPT
+        " AND ENGINE <> 'InnoDB' AND TABLE_ROWS > IF(ENGINE = 'CSV', 2, 0) LIMIT 3",
 };
 
 static const char *text_of(enum statement statement)

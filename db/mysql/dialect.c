@@ -28,10 +28,8 @@ struct row {
     "SEPARATOR ';'), ''), COUNT(*) > 0 FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE' " \
     "AND PLUGIN_LIBRARY NOT LIKE 'semisync%' AND PLUGIN_NAME NOT IN ('clone', 'rpl_semi_sync_guard')"
 
-#define OTHER_TABLES                                                                                       \
-    "COUNT(*), MIN(name), SUBSTRING_INDEX(GROUP_CONCAT(name ORDER BY name SEPARATOR ', '), ', ', 3) FROM " \
-    "(SELECT CONCAT('`', TABLE_SCHEMA, '`.`', TABLE_NAME, '`') AS name FROM " DIALECT_TABLES_AT_RISK       \
-    ") t HAVING COUNT(*) > 0"
+#define OTHER_TABLES \
+    "TABLE_SCHEMA, TABLE_NAME, ENGINE FROM " DIALECT_TABLES_AT_RISK " ORDER BY ENGINE <> 'MEMORY', 1, 2"
 
 /* By InnoDB's own books, which hold one row for each index: those of the servers would read a file of each
  * table. */

@@ -195,8 +195,8 @@ enum statement {
     STATEMENT_CHECK_FILTERS,    /* MySQL only: replication filters, set before there is a source */
     STATEMENT_CHECK_OLD_PLUGIN, /* a row if the plugin ?1 is loaded, or is to be at each start */
     STATEMENT_CHECK_OWN_EVENTS,
-    STATEMENT_CHECK_TABLES, /* those whose rows a crash can take: how many, the first, the first few */
-    STATEMENT_CHECK_KEYS,   /* tables that have none by which InnoDB could order them: the same columns */
+    STATEMENT_CHECK_TABLES, /* those whose rows a crash can take: database, name, engine; MEMORY first */
+    STATEMENT_CHECK_KEYS, /* tables that have none by which InnoDB could order them: how many, the first, the first few */
     STATEMENT_CHECK_TRANSACTIONS,
     STATEMENT_CHECK_GRANTS,
     STATEMENT_CHECK_ACCOUNTS,
@@ -214,13 +214,18 @@ enum statement {
     STATEMENT_GALERA_REJECT_END,
     STATEMENT_GALERA_COPIERS, /* the ids of sessions that may be a state transfer's, each between commas */
     STATEMENT_GALERA_DATA_BYTES,
+    STATEMENT_GALERA_KEPT_TABLES, /* those with rows, in a database of DIALECT_KEPT: that, and the name */
 };
 
 /* To follow FROM: the users' tables of which a crash can take rows. Others hold none themselves, or keep them
  * as InnoDB does. */
 #define DIALECT_TABLES_AT_RISK                                                                      \
     "information_schema.TABLES WHERE ENGINE IN ('MyISAM', 'Aria', 'CSV', 'ARCHIVE', 'MEMORY') AND " \
-    "TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+    "TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND "         \
+    "NOT " DIALECT_IS_KEPT
+/* A conversion by copying keeps the old table in a database with this after its name. */
+#define DIALECT_KEPT "_unconverted"
+#define DIALECT_IS_KEPT "(TABLE_SCHEMA RLIKE '" DIALECT_KEPT "$')"
 
 /* Where a statement asks for the sessions. MySQL means to remove that table, and has the other one, with the
  * same columns, since 8.0.22; that one is empty where performance_schema is off. */

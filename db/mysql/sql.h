@@ -63,6 +63,7 @@ struct sql_check {
     enum error_code (*start)(struct session *session, bool booted_writable, struct db_findings *out,
                              struct error *err);
     const char *other_engines; /* what happens to rows that are not InnoDB's */
+    bool only_innodb_replicates;
     /* What a rebuild of this node, or from it, needs on its host. NULL: nothing. */
     enum error_code (*copies)(struct session *session, struct db_findings *out, struct error *err);
     /* Before a statement about accounts, as none is for the log; SQL_LOGGED_AGAIN comes after it. */
@@ -504,6 +505,9 @@ enum error_code sql_login_as_replica(struct adapter *adapter, const char *host, 
 /* Tables whose rows a crash can take; and, on an open server, those that slow down a replica's applier. */
 enum error_code sql_check_tables(struct adapter *adapter, struct session *session, struct db_findings *out,
                                  struct error *err);
+#define SQL_TABLE_BYTES 416
+/* Quoted for a statement; `suffix` is added to the database's name. `table` NULL: only that. */
+void sql_name_table(char out[SQL_TABLE_BYTES], const char *schema, const char *suffix, const char *table);
 
 /* sql_check_accounts.c */
 

@@ -4,43 +4,99 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "db/mysql/sql.h"
 
 /* ---- what does not outlive a crash ---- */
 
+#define NAMED_TABLES 3
+#define BY_COPYING "\"Tables that are not InnoDB\" in limits.md"
+
 struct other_tables {
     const struct sql_check *kind;
-    struct db_findings *out;
+    unsigned long count;
+    char names[128];
+    char remedy[sizeof((struct db_finding *)NULL)->remedy];
 };
 
-static void name_tables(void *context, MYSQL_ROW row)
+void sql_name_table(char out[SQL_TABLE_BYTES], const char *schema, const char *suffix, const char *table)
 {
-    const struct other_tables *tables = context;
-    unsigned long count = row[0] ? strtoul(row[0], NULL, 10) : 0;
-    char remedy[512], more[32] = "";
+    const char *const parts[] = {schema, table};
 
-    if (!row[1] || !row[2])
+    out[0] = '\0';
+    for (unsigned i = 0; i < 2 && parts[i]; i++) {
+        text_append(out, SQL_TABLE_BYTES, i ? ".`" : "`");
+        for (const char *c = parts[i]; *c; c++)
+            text_append(out, SQL_TABLE_BYTES, *c == '`' ? "`%c" : "%c", *c);
+        text_append(out, SQL_TABLE_BYTES, "%s`", i ? "" : suffix);
+    }
+}
+
+/* An ALTER TABLE is repeated by each server, on whatever rows that has; an INSERT into InnoDB sends the primary's.
+ * The old table is moved away first, so that a client gets an error rather than write to it meanwhile. Moving it to
+ * another database fails if it has triggers, which the new one would lack. */
+static void convert_by_copying(struct other_tables *tables, const char *schema, const char *table)
+{
+    char name[SQL_TABLE_BYTES], folder[SQL_TABLE_BYTES], kept[SQL_TABLE_BYTES], copy[SQL_TABLE_BYTES];
+    size_t length;
+
+    sql_name_table(name, schema, "", table);
+    sql_name_table(folder, schema, DIALECT_KEPT, NULL);
+    sql_name_table(kept, schema, DIALECT_KEPT, table);
+    sql_name_table(copy, schema, DIALECT_KEPT, "mha4rdb_new");
+    length = (size_t)snprintf(tables->remedy, sizeof tables->remedy,
+                              "CREATE DATABASE IF NOT EXISTS %s; DROP TABLE IF EXISTS %s; CREATE TABLE %s "
+                              "LIKE %s; ALTER TABLE %s ENGINE=InnoDB; RENAME TABLE %s TO %s; "
+                              "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO'; INSERT INTO %s SELECT * FROM %s; "
+                              "RENAME TABLE %s TO %s;   (on the "
+                              "primary, stopping at any error; then check again for the next table. It is "
+                              "missing meanwhile. ALTER TABLE "
+                              "alone would leave the other servers without its rows; see " BY_COPYING ")",
+                              folder, copy, copy, name, copy, name, kept, copy, kept, copy, name);
+    if (length >= sizeof tables->remedy)
+        snprintf(tables->remedy, sizeof tables->remedy, "convert it by copying   (see " BY_COPYING ")");
+}
+
+static void see_table(void *context, MYSQL_ROW row)
+{
+    struct other_tables *tables = context;
+    char name[SQL_TABLE_BYTES];
+
+    if (!row[0] || !row[1] || !row[2] || ++tables->count > NAMED_TABLES)
         return;
-    if (count > 3)
-        snprintf(more, sizeof more, " and %lu more", count - 3);
-    snprintf(remedy, sizeof remedy,
-             "ALTER TABLE %.400s ENGINE = InnoDB;   (on the primary, and likewise for each table)", row[1]);
-    sql_finding(tables->out, false, FINDING_TABLES_NOT_INNODB, remedy, "not InnoDB: %.120s%s; %s", row[2],
-                more, tables->kind->other_engines);
+    sql_name_table(name, row[0], "", row[1]);
+    text_append(tables->names, sizeof tables->names, "%s%s", tables->count > 1 ? ", " : "", name);
+    if (tables->count > 1)
+        return;
+    /* A replica that has restarted has lost the rows of its MEMORY tables. */
+    if (tables->kind->only_innodb_replicates || strcmp(row[2], "MEMORY") == 0)
+        convert_by_copying(tables, row[0], row[1]);
+    else
+        snprintf(
+            tables->remedy, sizeof tables->remedy,
+            "ALTER TABLE %s ENGINE = InnoDB;   (on the primary, and likewise for each table; rebuild any "
+            "replica that has lost power while they were written to)",
+            name);
 }
 
 static enum error_code check_engines(struct adapter *adapter, struct session *session,
                                      struct db_findings *out, struct error *err)
 {
-    struct other_tables tables = {.kind = adapter->sql->check, .out = out};
+    struct other_tables tables = {.kind = adapter->sql->check};
     enum error_code code =
-        session_ask_rows(session, STATEMENT_CHECK_TABLES, NO_ARGUMENTS, name_tables, &tables, err);
+        session_ask_rows(session, STATEMENT_CHECK_TABLES, NO_ARGUMENTS, see_table, &tables, err);
+    char more[32] = "";
 
+    if (tables.count > NAMED_TABLES)
+        snprintf(more, sizeof more, " and %lu more", tables.count - NAMED_TABLES);
+    if (code == ERR_OK && tables.count)
+        sql_finding(out, false, FINDING_TABLES_NOT_INNODB, tables.remedy, "not InnoDB: %s%s; %s",
+                    tables.names, more, tables.kind->other_engines);
     if (code != ERR_TIMEOUT)
         return code;
     sql_finding(out, false, FINDING_TABLES_NOT_SEEN,
                 "SELECT TABLE_SCHEMA, TABLE_NAME, ENGINE FROM " DIALECT_TABLES_AT_RISK
-                ";   (then, on the primary, ALTER TABLE ... ENGINE = InnoDB for each)",
+                ";   (then convert each: see " BY_COPYING ")",
                 "there are too many tables to find those that are not InnoDB in time; %s",
                 tables.kind->other_engines);
     return ERR_OK;

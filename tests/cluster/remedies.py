@@ -340,6 +340,7 @@ ELSEWHERE.update({name: "db/test_check_postgresql.py::test_" + test for name, te
 ELSEWHERE["data-in-doubt"] = "cluster/test_doubts.py::test_a_filter_that_is_removed_again"
 ELSEWHERE["pages-damaged"] = "cluster/test_doubts.py::test_a_damaged_page_on_a_postgresql_standby"
 ELSEWHERE["received-unsynced"] = "cluster/test_unsynced_mysql.py::test_switching_back"
+ELSEWHERE["galera-own-rows"] = "cluster/test_remedies_rows.py::test_rows_of_a_former_galera_writer"
 ELSEWHERE["tls-file-missing"] = "db/test_next_start.py::test_files_that_have_gone"
 ELSEWHERE["slots-full"] = "db/test_check_postgresql.py::test_slots_that_are_all_taken"
 ELSEWHERE["subscription-commits"] = "db/test_subscriptions.py::test_without_the_guard"
