@@ -194,6 +194,7 @@ struct watch {
     off_t read;
     uint64_t replayed;
     bool reached;
+    bool in_line;    /* within one that was too long, whose rest can be a user's text */
     bool explaining; /* the last line was part of `cause` */
     char cause[ERROR_TEXT_BYTES];
 };
@@ -235,10 +236,13 @@ static void read_log(struct pg_restore *restore, struct watch *watch, int log)
 
         if (!end && got < (ssize_t)sizeof line)
             break;
+        bool begins = !watch->in_line;
+        watch->in_line = !end;
         end = end ?: line + got - 1;
         *end = '\0';
         watch->read += end + 1 - line;
-        take_line(restore, watch, line);
+        if (begins)
+            take_line(restore, watch, line);
     }
     task_advance(0);
 }
