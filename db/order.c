@@ -71,6 +71,7 @@ void db_order_pack(const struct db_order *order, struct db_order_request *out)
         out->body.galera.uuid = (char *)order->galera.uuid;
         out->body.galera.seqno = order->galera.seqno;
         out->body.galera.afresh = order->galera.afresh;
+        out->body.galera.keep_data = order->galera.keep_data;
         out->body.galera.peers = (char *)order->galera.peers;
         out->body.galera.donors = (char *)order->galera.donors;
         break;
@@ -103,8 +104,10 @@ static bool take_names(char **names, size_t count, struct db_order *out)
 
 bool galera_order_unpack(const Mha__GaleraOrder *message, struct galera_order *out)
 {
-    *out =
-        (struct galera_order){.action = message->action, .seqno = message->seqno, .afresh = message->afresh};
+    *out = (struct galera_order){.action = message->action,
+                                 .seqno = message->seqno,
+                                 .afresh = message->afresh,
+                                 .keep_data = message->keep_data};
     return (unsigned)out->action <= MHA__GALERA_ACTION__GALERA_STOP &&
            take_text(out->uuid, sizeof out->uuid, message->uuid) &&
            take_text(out->peers, sizeof out->peers, message->peers) &&

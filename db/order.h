@@ -38,7 +38,7 @@ struct galera_order {
     Mha__GaleraAction action;
     char uuid[GALERA_UUID_BYTES];
     uint64_t seqno;
-    bool afresh;
+    bool afresh, keep_data;
     char peers[GALERA_LIST_BYTES], donors[GALERA_LIST_BYTES];
 };
 

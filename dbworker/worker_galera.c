@@ -9,6 +9,7 @@
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
+#include "common/status/galera.h"
 #include "db/launcher_socket.h"
 #include "dbworker/timeouts.h"
 #include "dbworker/worker.h"
@@ -104,6 +105,18 @@ static void close_for_shutdown(struct worker *worker)
         worker_fence(worker, "its service is being stopped", 0);
 }
 
+void worker_tell_galera_synced(struct worker *worker)
+{
+    const Mha__LauncherReport *report = worker->galera.report;
+    const struct galera_probe *probed = &worker->probed.galera;
+    Mha__LauncherRequest request = MHA__LAUNCHER_REQUEST__INIT;
+
+    request.synced = true;
+    if (report && report->awaits_synced && worker->has_probed && probed->primary &&
+        (probed->local_state == WSREP_SYNCED || (probed->local_state == WSREP_DONOR && probed->ready)))
+        send_request(worker, &request);
+}
+
 static void on_launcher(evutil_socket_t fd, short what, void *arg)
 {
     struct worker *worker = arg;
@@ -124,6 +137,7 @@ static void on_launcher(evutil_socket_t fd, short what, void *arg)
         if (worker->answering.id)
             report_news(worker); /* with the phase that came with the answer */
     }
+    worker_tell_galera_synced(worker);
     close_for_shutdown(worker);
     report_news(worker);
 }
@@ -181,6 +195,7 @@ static void order_start(struct worker *worker)
     db_order_pack(&worker->running.order, &order);
     galera->ordered_us = clock_now_us();
     request.order = &order.body.galera;
+    request.tells_synced = true;
     request.node = worker->node;
     request.host = worker->settings.host;
     request.deadline_us = galera->ordered_us + ORDER_VALID_US;

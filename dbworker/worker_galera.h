@@ -68,6 +68,8 @@ void worker_see_galera_stop(struct worker *worker);
 
 /* Once the start note is read, and before the first probe. */
 bool worker_galera_start(struct worker *worker);
+/* Tells a launcher that waits for it what the last probe has shown. */
+void worker_tell_galera_synced(struct worker *worker);
 /* Carries out worker->running. A stop is answered as soon as it has begun. */
 void worker_order_galera(struct worker *worker);
 

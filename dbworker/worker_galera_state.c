@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/base/note.h"
+#include "common/status/galera.h"
 #include "dbworker/worker.h"
 
 bool worker_galera_is_starting(const struct worker *worker)
@@ -136,6 +137,8 @@ static void fill_running(struct galera_probe *probed, Mha__GaleraState *state)
     state->receive_queue = probed->receive_queue;
     state->cluster_size = probed->cluster_size;
     state->lazy_commits = probed->lazy_commits;
+    state->inconsistent = probed->inconsistent;
+    state->cached_from = probed->cached_from;
 }
 
 static const char *why_down(const Mha__GaleraState *state, const char *otherwise)
@@ -177,6 +180,11 @@ void worker_report_galera(struct worker *worker, Mha__DbObservation *out)
     if (worker->has_probed)
         fill_running(&worker->probed.galera, state);
     out->galera = state;
+    /* The binary log has no part in what Galera sends. */
+    out->doubt = state->inconsistent  ? (char *)GALERA_INCONSISTENT
+                 : worker->has_probed ? worker->probed.doubt
+                                      : (char *)"";
+    out->holds_unsent = out->doubt[0] != '\0';
     if (worker->state == MHA__DB_STATE__DB_DOWN)
         out->trouble = (char *)why_down(state, out->trouble);
 }

@@ -182,6 +182,7 @@ static void seen_up(struct worker *worker)
     backlog_update(&worker->backlog, &worker->probed, worker->probe_began_us);
     worker_see_records(worker, first);
     worker_see_galera(worker);
+    worker_tell_galera_synced(worker);
     /* a probe that began before a freeze was done may come back after it */
     if (!worker->probed.receiver_stopped && worker->probe_began_us > worker->operation_us)
         worker->frozen_term = 0;

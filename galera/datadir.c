@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
+#include <ftw.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,6 +18,8 @@
 #include "galera/gcache.h"
 
 #define GRASTATE "grastate.dat"
+#define VIEW_STATE "gvwstate.dat"
+#define SST_FOLDER ".sst"
 #define NO_HISTORY "mha4rdb.no-history"
 #define RUN_NOTE "mha4rdb.sst" /* the SST scripts neither copy nor remove a file with this ending */
 
@@ -111,7 +114,7 @@ uint64_t datadir_fingerprint(const struct server_options *options)
     if (!folder)
         return digest;
     while ((entry = readdir(folder)))
-        if ((entry->d_name[0] != '.' || strcmp(entry->d_name, ".sst") == 0) && is_folder(folder, entry))
+        if ((entry->d_name[0] != '.' || strcmp(entry->d_name, SST_FOLDER) == 0) && is_folder(folder, entry))
             digest += digest_bytes(DIGEST_BEGIN, entry->d_name, strlen(entry->d_name)); /* in any order */
     closedir(folder);
     return digest;
@@ -132,26 +135,54 @@ static bool may_hold(const char *path, const char *extension)
     return found;
 }
 
+static void find_own_table(const char *path, char out[OWN_TABLE_BYTES])
+{
+    DIR *folder = opendir(path);
+    const struct dirent *entry;
+    struct stat status;
+
+    if (!folder)
+        return;
+    while (!out[0] && (entry = readdir(folder)))
+        if (datadir_is_own_table(entry->d_name, 1) &&
+            fstatat(dirfd(folder), entry->d_name, &status, 0) == 0 &&
+            datadir_is_own_table(entry->d_name, (uint64_t)status.st_size))
+            snprintf(out, OWN_TABLE_BYTES, "%.70s/%.80s", basename(path), entry->d_name);
+    closedir(folder);
+    for (; *out; out++)
+        if (*out < ' ' || *out > '~') /* it goes into JSON and onto terminals */
+            *out = '?';
+}
+
+static void examine_database(const char *path, struct datadir_facts *out)
+{
+    out->user_databases = out->user_databases || may_hold(path, ".frm") || may_hold(path, ".ibd") ||
+                          (strcmp(basename(path), "test") != 0 && may_hold(path, "db.opt"));
+    if (!out->own_table[0])
+        find_own_table(path, out->own_table);
+}
+
 static void examine_folder(const char *datadir, const char *name, struct datadir_facts *out)
 {
     struct path path = path_in(datadir, name);
 
-    if (strcmp(name, ".sst") == 0)
+    if (strcmp(name, SST_FOLDER) == 0)
         out->sst_folder = true;
     else if (strcmp(name, "mysql") == 0)
         out->system_tables = may_hold(path.text, ".frm");
     else if (name[0] != '.' && strcmp(name, "sys") != 0 && strcmp(name, "performance_schema") != 0 &&
-             strcmp(name, "lost+found") != 0 && strcmp(name, "mha4rdb") != 0 && !out->user_databases)
-        out->user_databases = may_hold(path.text, ".frm") || may_hold(path.text, ".ibd") ||
-                              (strcmp(name, "test") != 0 && may_hold(path.text, "db.opt"));
+             strcmp(name, "lost+found") != 0 && strcmp(name, "mha4rdb") != 0)
+        examine_database(path.text, out);
 }
 
-static struct wsrep_position read_grastate(const struct server_options *options)
+static void read_grastate(const struct server_options *options, struct datadir_facts *out)
 {
     char text[1024];
 
     note_read(path_in(options->galera_dir, GRASTATE).text, text, sizeof text);
-    return wsrep_position_saved(text);
+    out->saved = wsrep_position_saved(text);
+    out->has_grastate = strstr(text, WSREP_ZERO_UUID) || out->saved.uuid[0];
+    out->left_group = options->saves_view && access(path_in(options->galera_dir, VIEW_STATE).text, F_OK) != 0;
 }
 
 enum error_code datadir_examine(const struct server_options *options, struct datadir_facts *out,
@@ -162,7 +193,7 @@ enum error_code datadir_examine(const struct server_options *options, struct dat
     char text[1024];
     uint64_t fingerprint;
     int64_t seqno;
-    unsigned stage;
+    unsigned stage, standing = STANDING_UNKNOWN;
 
     *out = (struct datadir_facts){.saved = WSREP_NO_POSITION};
     if (!folder)
@@ -174,13 +205,18 @@ enum error_code datadir_examine(const struct server_options *options, struct dat
             out->disowned = true;
         else if (is_folder(folder, entry))
             examine_folder(options->datadir, entry->d_name, out);
+        else if (strcmp(entry->d_name, SST_FOLDER) == 0)
+            out->barred = true;
     }
     closedir(folder);
-    out->saved = read_grastate(options);
+    read_grastate(options, out);
     note_read(path_in(options->datadir, RUN_NOTE).text, text, sizeof text);
-    if (sscanf(text, "v1 %u %" SCNx64 " %" SCNd64, &stage, &fingerprint, &seqno) == 3 &&
-        stage <= RUN_FLUSHING) {
+    if (sscanf(text, "v1 %u %" SCNx64 " %" SCNd64 " %u", &stage, &fingerprint, &seqno, &standing) >= 3 &&
+        stage <= RUN_FLUSHING && standing <= STANDING_INCONSISTENT) {
         out->stage = (enum run_stage)stage;
+        out->noted = (enum datadir_standing)standing;
+        if (!out->noted && stage != RUN_STARTED) /* a join under an older launcher */
+            out->noted = STANDING_UNSAFE;
         out->changed = fingerprint != datadir_fingerprint(options);
         if (out->stage == RUN_JOINING_CLEAN && !out->changed && out->saved.uuid[0])
             out->saved.seqno = seqno; /* Galera removes it as soon as it is loaded */
@@ -214,23 +250,46 @@ static enum error_code remove_file(const char *path, struct error *err)
 }
 
 enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,
-                             struct error *err)
+                             enum datadir_standing standing, struct error *err)
 {
     struct path path = path_in(options->datadir, RUN_NOTE);
     char text[64];
 
     if (stage == RUN_NONE)
         return remove_file(path.text, err);
-    snprintf(text, sizeof text, "v1 %u %" PRIx64 " %" PRId64 "\n", (unsigned)stage,
-             datadir_fingerprint(options), seqno);
+    snprintf(text, sizeof text, "v1 %u %" PRIx64 " %" PRId64 " %u\n", (unsigned)stage,
+             datadir_fingerprint(options), seqno, (unsigned)standing);
     return note_write_public(path.text, text) ? ERR_OK : cannot("write", path.text, err);
+}
+
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *walk)
+{
+    (void)status;
+    (void)kind;
+    (void)walk;
+    return remove(path);
+}
+
+/* The script creates its folder before it removes the old data, and ends if it cannot. */
+enum error_code datadir_bar_copies(const struct server_options *options, bool barred, struct error *err)
+{
+    struct path path = path_in(options->datadir, SST_FOLDER);
+    struct stat status;
+    bool folder = lstat(path.text, &status) == 0 && !S_ISREG(status.st_mode);
+
+    if (!barred || strcmp(options->sst_method, "mariabackup") != 0)
+        return folder ? ERR_OK : remove_file(path.text, err);
+    /* What an earlier copy left there, the script would remove as well. */
+    if (folder && nftw(path.text, remove_entry, 16, FTW_DEPTH | FTW_PHYS) != 0)
+        return cannot("remove", path.text, err);
+    return note_write_public(path.text, "") ? ERR_OK : cannot("write", path.text, err);
 }
 
 enum error_code datadir_flush(const struct server_options *options, struct error *err)
 {
     const char *const folders[] = {options->datadir, options->innodb_data_dir, options->innodb_log_dir,
                                    options->innodb_undo_dir, options->aria_log_dir};
-    enum error_code code = datadir_note(options, RUN_FLUSHING, -1, err);
+    enum error_code code = datadir_note(options, RUN_FLUSHING, -1, STANDING_UNSAFE, err);
 
     for (size_t i = 0; code == ERR_OK && i < sizeof folders / sizeof folders[0]; i++) {
         int fd;
@@ -261,7 +320,7 @@ enum error_code datadir_prepare(const struct server_options *options, const stru
     for (size_t i = 0; i < sizeof stale / sizeof stale[0]; i++)
         if (remove_file(path_in(options->datadir, stale[i]).text, err) != ERR_OK)
             return ERR_IO;
-    if (remove_file(path_in(options->galera_dir, "gvwstate.dat").text, err) != ERR_OK)
+    if (remove_file(path_in(options->galera_dir, VIEW_STATE).text, err) != ERR_OK)
         return ERR_IO;
     /* The cache may hold a fork's transactions, which it would pass on under the cluster's numbers. */
     if (!position->uuid[0] && remove_file(options->gcache, err) != ERR_OK)

@@ -21,7 +21,10 @@ uint64_t datadir_bytes(const struct server_options *options, time_t since);
 
 /* These are durable. ERR_IO. `seqno` matters only with RUN_JOINING_CLEAN. */
 enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,
-                             struct error *err);
+                             enum datadir_standing standing, struct error *err);
+/* While it is barred, an SST by mariabackup fails before it removes anything, and an IST works. The other methods
+ * have no such point, so nothing is done for them. */
+enum error_code datadir_bar_copies(const struct server_options *options, bool barred, struct error *err);
 /* Syncs the file systems that an SST has written to, which its scripts do not. */
 enum error_code datadir_flush(const struct server_options *options, struct error *err);
 /* Ends datadir_facts.disowned. */

@@ -102,24 +102,48 @@ static enum run_stage stage_of_join(enum datadir_verdict verdict)
     return verdict == DATADIR_CLEAN ? RUN_JOINING_CLEAN : RUN_JOINING;
 }
 
+/* Only an agent of an older release orders a join that needs a whole copy without saying so. */
+static enum error_code check_data(const struct launcher *launcher, const Mha__LauncherRequest *request,
+                                  struct error *err)
+{
+    const Mha__GaleraOrder *order = request->order;
+
+    if (order->action == MHA__GALERA_ACTION__GALERA_BOOTSTRAP)
+        return launcher->verdict != DATADIR_EMPTY && launcher->verdict != DATADIR_REMAINS
+                   ? ERR_OK
+                   : error_set(err, ERR_REFUSED, "%s holds no complete database, so this node can only join",
+                               launcher->options.datadir);
+    if (order->afresh || launcher->standing == STANDING_SOUND)
+        return ERR_OK;
+    if (launcher->standing == STANDING_UNSAFE && !order->keep_data && !launcher->facts.own_table[0])
+        return ERR_OK;
+    return error_set(
+        err, ERR_REFUSED,
+        "%s, and a whole copy could destroy rows that only it has; save what you need, then run: "
+        "mhactl rebuild --node %s",
+        launcher->standing == STANDING_UNSAFE ? "it cannot rejoin incrementally"
+                                              : "Galera found its data inconsistent",
+        request->node);
+}
+
 static enum error_code start_server(struct launcher *launcher, const Mha__LauncherRequest *request,
                                     struct error *err)
 {
     const struct server_options *options = &launcher->options;
     bool bootstrap = request->order->action == MHA__GALERA_ACTION__GALERA_BOOTSTRAP;
-    /* Galera removes the uuid while the data may not match their position, as during DDL. */
-    bool unsafe = strcmp(launcher->facts.saved.uuid, launcher->position.uuid) != 0;
-    struct wsrep_position position =
-        request->order->afresh || (unsafe && !bootstrap) ? WSREP_NO_POSITION : launcher->position;
+    bool afresh = request->order->afresh || (!bootstrap && launcher->standing != STANDING_SOUND);
+    bool barred = !bootstrap && !afresh && (request->order->keep_data || launcher->facts.own_table[0]);
+    struct wsrep_position position = afresh ? WSREP_NO_POSITION : launcher->position;
+    /* For a start that ends before it has changed anything. Without its position it has lost its cache. */
+    enum datadir_standing standing =
+        afresh && launcher->standing == STANDING_SOUND ? STANDING_UNSAFE : launcher->standing;
     struct extra_options extra = {0};
 
-    if (bootstrap && (launcher->verdict == DATADIR_EMPTY || launcher->verdict == DATADIR_REMAINS))
-        return error_set(err, ERR_REFUSED, "%s holds no complete database, so this node can only join",
-                         options->datadir);
-    if (launcher_renew_options(launcher, err) != ERR_OK ||
+    if (check_data(launcher, request, err) != ERR_OK || launcher_renew_options(launcher, err) != ERR_OK ||
         choose_options(options, request, &position, &extra, err) != ERR_OK ||
+        datadir_bar_copies(options, barred, err) != ERR_OK ||
         datadir_note(options, bootstrap ? RUN_STARTED : stage_of_join(launcher->verdict), position.seqno,
-                     err) != ERR_OK ||
+                     standing, err) != ERR_OK ||
         datadir_prepare(options, &position, bootstrap, err) != ERR_OK)
         return err->code;
     log_notice("starting the server to %s, %s its position", bootstrap ? "bootstrap" : "join",
@@ -128,6 +152,8 @@ static enum error_code start_server(struct launcher *launcher, const Mha__Launch
     launcher->awaits_transfer = !bootstrap;
     launcher->full_transfer = !bootstrap && !position.uuid[0];
     launcher->measure_us = launcher->aborting_us = 0;
+    launcher->synced = launcher->copy_refused = false;
+    launcher->told_when_synced = request->tells_synced;
     return server_run_start(&launcher->run, launcher->command, &extra,
                             options->logs_to_file ? options->log_error : "", request->node, err);
 }
@@ -155,7 +181,7 @@ static void note_stage(const struct launcher *launcher, enum run_stage stage)
 {
     struct error err;
 
-    if (datadir_note(&launcher->options, stage, -1, &err) != ERR_OK)
+    if (datadir_note(&launcher->options, stage, -1, STANDING_UNKNOWN, &err) != ERR_OK)
         log_warning("%s", err.text);
 }
 
@@ -199,7 +225,8 @@ static void end_transfer(struct launcher *launcher)
     launcher->awaits_transfer = false;
     launcher->measure_us = 0;
     if ((!launcher->full_transfer || datadir_flush(&launcher->options, &err) == ERR_OK) &&
-        datadir_note(&launcher->options, RUN_STARTED, -1, &err) == ERR_OK)
+        datadir_note(&launcher->options, RUN_STARTED, -1, STANDING_UNSAFE, &err) == ERR_OK &&
+        datadir_bar_copies(&launcher->options, false, &err) == ERR_OK)
         return;
     snprintf(log->error, sizeof log->error, "%s", err.text);
     log->aborts = true;
@@ -216,10 +243,13 @@ static void see_transfer(struct launcher *launcher, bool files_changed)
     }
 }
 
-static void see_synced(struct launcher *launcher)
+void launcher_see_synced(struct launcher *launcher)
 {
     struct error err;
 
+    if (launcher->phase != MHA__GALERA_PHASE__GALERA_RUNNING)
+        return;
+    launcher->synced = true;
     launcher->failed_starts = 0;
     launcher->start_error[0] = '\0';
     if (launcher->facts.disowned && datadir_own_history(&launcher->options, &err) != ERR_OK)
@@ -243,9 +273,11 @@ static void server_ended(struct launcher *launcher, const char *how, bool well)
 
     io_close(&launcher->greeting_fd);
     snprintf(text, sizeof text, "the server %s", how);
-    if (!launcher->told_to_stop && (!log->synced || launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING) &&
-        !(well && log->shuts_down && !log->error[0])) {
-        start_failed(launcher, log->error[0] ? log->error : text);
+    if (!launcher->told_to_stop && !launcher->synced && !(well && log->shuts_down && !log->error[0])) {
+        launcher->copy_refused = log->copy_barred;
+        start_failed(launcher, log->copy_barred ? "the donor could not send what it lacks incrementally"
+                               : log->error[0]  ? log->error
+                                                : text);
         return;
     }
     log_notice("%s", text);
@@ -253,6 +285,21 @@ static void server_ended(struct launcher *launcher, const char *how, bool well)
         note_stage(launcher, RUN_NONE);
     launcher->exit_status = !well && !launcher->told_to_stop;
     launcher->phase = MHA__GALERA_PHASE__GALERA_STOPPING;
+}
+
+/* From now on, only Galera's own files say what the data are worth. */
+static void begin_running(struct launcher *launcher)
+{
+    note_stage(launcher, RUN_STARTED);
+    launcher->phase = MHA__GALERA_PHASE__GALERA_RUNNING;
+    if (launcher->run.log.synced_early)
+        launcher_see_synced(launcher);
+}
+
+/* A client can put that line into the log, but cannot make the server remove its socket. */
+static bool is_shutting_down(const struct launcher *launcher)
+{
+    return launcher->run.log.shuts_down && access(launcher->options.socket, F_OK) != 0;
 }
 
 static void see_server(struct launcher *launcher)
@@ -269,19 +316,19 @@ static void see_server(struct launcher *launcher)
     memcpy(launcher->donor, log->donor, sizeof launcher->donor);
     if (launcher->awaits_transfer)
         see_transfer(launcher, changed);
-    if (log->synced && launcher->phase != MHA__GALERA_PHASE__GALERA_STARTING)
-        see_synced(launcher);
+    if (log->synced && !launcher->told_when_synced)
+        launcher_see_synced(launcher);
     if (ended)
         server_ended(launcher, how, well);
     else if (log->aborts && launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING)
         see_abort(launcher);
-    else if (log->shuts_down)
+    else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING && is_shutting_down(launcher))
         launcher->phase = MHA__GALERA_PHASE__GALERA_STOPPING;
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING)
         measure(launcher, false);
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING && !launcher->awaits_transfer &&
              server_greets(launcher))
-        launcher->phase = MHA__GALERA_PHASE__GALERA_RUNNING;
+        begin_running(launcher);
 }
 
 static bool before_start(const struct launcher *launcher)
@@ -337,8 +384,14 @@ void launcher_state(struct launcher *launcher, Mha__GaleraState *out)
         out->uuid = launcher->position.uuid;
         out->seqno = reported_seqno(launcher);
         out->unreadable = launcher->unreadable;
-        out->has_data = launcher->facts.user_databases && launcher->verdict != DATADIR_REMAINS;
+        out->has_data = datadir_has_data(&launcher->facts);
         out->clean = launcher->verdict == DATADIR_CLEAN;
+    }
+    if (out->phase == MHA__GALERA_PHASE__GALERA_WAITING) {
+        out->unsafe = launcher->standing != STANDING_SOUND;
+        out->inconsistent = launcher->standing == STANDING_INCONSISTENT;
+        out->own_table = launcher->facts.own_table;
+        out->copy_refused = launcher->copy_refused;
     }
     out->full_transfer = launcher->full_transfer;
     out->transfer_bytes = launcher->transfer_bytes;

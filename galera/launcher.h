@@ -27,6 +27,7 @@ struct launcher {
     struct datadir_facts facts;
     enum datadir_verdict verdict;
     struct wsrep_position position;
+    enum datadir_standing standing;
     uint64_t fingerprint;
     bool unreadable;
     unsigned failed_recoveries;
@@ -38,7 +39,8 @@ struct launcher {
     uint64_t aborting_us; /* when it gave up; 0: it has not */
     int greeting_fd;      /* a connection on which the starting server will speak first */
     bool awaits_transfer; /* it joins, and its engines have not started */
-    bool full_transfer;
+    bool full_transfer, copy_refused;
+    bool synced, told_when_synced; /* the second: by the dbworker, unless that is of an older release */
     uint64_t transfer_bytes, data_bytes, measure_us;
     unsigned failed_starts;
     char start_error[ERROR_TEXT_BYTES], donor[DB_NODE_BYTES];
@@ -55,6 +57,8 @@ enum error_code launcher_order(struct launcher *launcher, const Mha__LauncherReq
  * launcher_begin_shutdown, or for a few seconds. */
 void launcher_stop(struct launcher *launcher);
 void launcher_begin_shutdown(struct launcher *launcher);
+/* The dbworker has seen the server synced. */
+void launcher_see_synced(struct launcher *launcher);
 /* `out` points into `launcher`. */
 void launcher_state(struct launcher *launcher, Mha__GaleraState *out);
 

@@ -38,6 +38,7 @@ static char *text_option(struct server_options *options, const char *name)
         {"wsrep-provider-options", options->provider_options},
         {"wsrep-cluster-address", options->cluster_address},
         {"wsrep-node-address", options->node_address},
+        {"wsrep-sst-method", options->sst_method},
     };
 
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
@@ -156,7 +157,7 @@ static void complete_log(struct server_options *options, const char *host_name)
 enum error_code server_options_complete(struct server_options *options, const char *host_name,
                                         struct error *err)
 {
-    char gcache_dir[OPTION_BYTES] = "";
+    char gcache_dir[OPTION_BYTES] = "", recovery[OPTION_BYTES] = "on";
 
     trim_end(options->datadir, "/");
     if (options->datadir[0] != '/' || !options->socket[0])
@@ -175,6 +176,8 @@ enum error_code server_options_complete(struct server_options *options, const ch
     strcpy(options->gcache, "galera.cache");
     provider_option(options, "gcache.name", options->gcache);
     make_absolute(options->gcache, gcache_dir);
+    provider_option(options, "pc.recovery", recovery);
+    options->saves_view = strchr("1yYtT", recovery[0]) || strcasecmp(recovery, "on") == 0;
     if (options->logs_to_file)
         complete_log(options, host_name);
     return ERR_OK;

@@ -17,8 +17,9 @@ struct server_options {
     char innodb_undo_dir[OPTION_BYTES], aria_log_dir[OPTION_BYTES];
     char galera_dir[OPTION_BYTES], gcache[OPTION_BYTES];
     char provider[OPTION_BYTES], provider_options[OPTION_BYTES];
-    char cluster_address[OPTION_BYTES], node_address[OPTION_BYTES];
+    char cluster_address[OPTION_BYTES], node_address[OPTION_BYTES], sst_method[OPTION_BYTES];
     bool wsrep_on, logs_to_file;
+    bool saves_view; /* pc.recovery */
 };
 
 /* One argument, such as "--loose-log_error=x". The last one counts. */

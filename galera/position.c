@@ -78,7 +78,7 @@ static bool transfer_was_cut(const struct datadir_facts *facts)
         return facts->sst_folder || facts->sst_flag;
     case RUN_JOINING:
     case RUN_JOINING_CLEAN:
-        return facts->changed;
+        return facts->changed && !facts->barred;
     default:
         return facts->stage == RUN_INCOMPLETE;
     }
@@ -95,4 +95,38 @@ enum datadir_verdict datadir_judge(const struct datadir_facts *facts)
     if (facts->disowned)
         return DATADIR_DISOWNED;
     return untouched && facts->saved.seqno >= 0 ? DATADIR_CLEAN : DATADIR_NEEDS_RECOVERY;
+}
+
+enum datadir_standing datadir_standing(const struct datadir_facts *facts,
+                                       const struct wsrep_position *position)
+{
+    if (strcmp(facts->saved.uuid, position->uuid) == 0)
+        return STANDING_SOUND;
+    if (facts->saved.uuid[0] || !facts->has_grastate)
+        return STANDING_UNSAFE;
+    if (facts->noted)
+        return facts->noted;
+    return facts->left_group ? STANDING_INCONSISTENT : STANDING_UNSAFE;
+}
+
+bool datadir_has_data(const struct datadir_facts *facts)
+{
+    /* Without the launcher's note, the flag may be that of an IST. */
+    return facts->user_databases &&
+           (!transfer_was_cut(facts) || (facts->stage == RUN_NONE && !facts->sst_folder));
+}
+
+bool datadir_is_own_table(const char *name, uint64_t bytes)
+{
+    /* An empty ARCHIVE table has no fixed size. */
+    static const struct {
+        const char *extension;
+        uint64_t empty_bytes;
+    } engines[] = {{".MYD", 0}, {".MAD", 8192}, {".CSV", 0}, {".ARZ", 0}};
+    const char *extension = strrchr(name, '.');
+
+    for (size_t i = 0; extension && name[0] != '#' && i < sizeof engines / sizeof engines[0]; i++)
+        if (strcmp(extension, engines[i].extension) == 0)
+            return bytes && bytes != engines[i].empty_bytes;
+    return false;
 }

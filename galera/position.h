@@ -34,14 +34,29 @@ enum run_stage {
     RUN_FLUSHING, /* an SST has arrived, but is not on the disk yet */
 };
 
+/* Whether the data can be taken to match their position. The values are stored. */
+enum datadir_standing {
+    STANDING_UNKNOWN,
+    STANDING_SOUND,
+    STANDING_UNSAFE,       /* grastate.dat lacks the uuid: Galera removes it during DDL and state transfers */
+    STANDING_INCONSISTENT, /* ... and for good, when the node's data turn out to differ from the group's */
+};
+
+#define OWN_TABLE_BYTES 160
+
 struct datadir_facts {
     struct wsrep_position saved;
+    bool has_grastate;
+    bool left_group; /* gvwstate.dat is gone: Galera removes it when it disconnects, and a crash does not */
     enum run_stage stage;
-    bool changed; /* the engines' files, since the note was written */
+    enum datadir_standing noted; /* what the launcher knew when it wrote `stage` */
+    bool changed;                /* the engines' files, since the note was written */
     bool system_tables, user_databases;
     bool disowned;   /* mha4rdb.no-history: it has run without Galera, so its stored position is false */
     bool sst_folder; /* mariabackup's, made just before it removes the old data */
     bool sst_flag;   /* sst_in_progress, which an IST makes too */
+    bool barred;     /* a file has the place of that folder, so no SST has begun */
+    char own_table[OWN_TABLE_BYTES]; /* as in GaleraState */
 };
 
 enum datadir_verdict {
@@ -54,5 +69,12 @@ enum datadir_verdict {
 };
 
 enum datadir_verdict datadir_judge(const struct datadir_facts *facts);
+/* Of data that are at `position`. Never STANDING_UNKNOWN. */
+enum datadir_standing datadir_standing(const struct datadir_facts *facts,
+                                       const struct wsrep_position *position);
+/* There may be something of a user's in it that no state transfer has put there, or begun to replace. */
+bool datadir_has_data(const struct datadir_facts *facts);
+/* A file of that name and size holds rows that Galera does not replicate. */
+bool datadir_is_own_table(const char *name, uint64_t bytes);
 
 #endif

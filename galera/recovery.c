@@ -17,6 +17,7 @@ void launcher_recover(struct launcher *launcher)
     launcher->phase = MHA__GALERA_PHASE__GALERA_RECOVERING;
     launcher->position = WSREP_NO_POSITION;
     launcher->verdict = DATADIR_NEEDS_RECOVERY;
+    launcher->standing = STANDING_SOUND;
     launcher->unreadable = launcher->full_transfer = false;
     launcher->retry_us = launcher->transfer_bytes = 0;
 }
@@ -53,7 +54,12 @@ static void begin_waiting(struct launcher *launcher)
 
 static void found(struct launcher *launcher, struct wsrep_position position)
 {
+    struct error err;
+
+    if (launcher->facts.barred && datadir_bar_copies(&launcher->options, false, &err) != ERR_OK)
+        log_warning("%s", err.text);
     launcher->position = position;
+    launcher->standing = position.uuid[0] ? datadir_standing(&launcher->facts, &position) : STANDING_SOUND;
     launcher->failed_recoveries = 0;
     set_obstacle(launcher, "");
     begin_waiting(launcher);
@@ -81,7 +87,7 @@ static enum error_code start_recovery(struct launcher *launcher, struct error *e
 
     /* The recovery changes the files, which must not look like an SST's work afterwards. */
     if (launcher->facts.stage != RUN_NONE && launcher->facts.stage != RUN_STARTED &&
-        datadir_note(&launcher->options, RUN_STARTED, -1, err) != ERR_OK)
+        datadir_note(&launcher->options, RUN_STARTED, -1, launcher->facts.noted, err) != ERR_OK)
         return err->code;
     extra_options_add(&extra, "--wsrep-recover");
     extra_options_add(&extra, "--disable-log-error");

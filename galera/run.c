@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -270,7 +271,8 @@ static void look_up_cause(char text[SERVER_LOG_TEXT_BYTES])
     if (!hint)
         return;
     snprintf(path, sizeof path, "%.*s", (int)strcspn(hint + strlen(mark), "'"), hint + strlen(mark));
-    if (strncmp(basename(path), "maria", 5) == 0)
+    /* A client can have put the line there. */
+    if (fnmatch("maria*backup.*.log", basename(path), 0) == 0)
         fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     child_last_words(fd, cause, sizeof cause);
     io_close(&fd);

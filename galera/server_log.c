@@ -46,58 +46,87 @@ static void keep_first(char kept[SERVER_LOG_TEXT_BYTES], const char *text)
         snprintf(kept, SERVER_LOG_TEXT_BYTES, "%.*s", (int)size, text);
 }
 
+static const char *behind(const char *text, const char *beginning)
+{
+    return text && strncmp(text, beginning, strlen(beginning)) == 0 ? text + strlen(beginning) : NULL;
+}
+
+/* What follows the time, the thread and `level`; NULL: the line has another level, or none. */
+static const char *message_of(const char *line, const char *level)
+{
+    return behind(behind(line, "WSREP_SST: ") ?: line + strspn(line, "0123456789-: "), level);
+}
+
 static void see_error(struct server_log *log, const char *line)
 {
-    const char *text = after(line, "[ERROR] ");
+    const char *text = message_of(line, "[ERROR] ");
 
-    if (!text &&
+    /* The shell's own messages have no level. */
+    if (!text && !message_of(line, "[") &&
         (strstr(line, "cannot be executed: ") || (strstr(line, "wsrep_sst_") && strstr(line, "not found"))))
         text = line;
     if (!text)
         return;
-    if (strcmp(text, "Aborting") == 0 || strstr(text, "Need to abort"))
+    if (!log->has_clients &&
+        (strcmp(text, "Aborting") == 0 || (behind(text, "WSREP: ") && strstr(text, "Need to abort"))))
         log->aborts = true;
     keep_first(log->error, text);
     if (strcasestr(line, "wsrep_sst"))
         keep_first(log->script_error, text);
 }
 
-static void see_transfer(struct server_log *log, const char *line)
+/* `text`: a message of Galera's. */
+static void see_transfer(struct server_log *log, const char *text)
 {
-    const char *asked = own_event(log, line, " requested state transfer");
-    const char *sent = own_event(log, line, ": State transfer to ");
-    const char *failure = strstr(line, "State transfer to ") ? after(line, ") failed: ") : NULL;
+    const char *asked = own_event(log, text, " requested state transfer");
+    const char *sent = own_event(log, text, ": State transfer to ");
+    const char *failure = strstr(text, "State transfer to ") ? after(text, ") failed: ") : NULL;
 
-    if (asked && strstr(asked, "Selected "))
+    if (asked && strstr(asked, "Selected ") && !log->has_clients)
         take_member(strstr(asked, "Selected "), log->donor);
-    if (strstr(line, "-> DONOR/DESYNCED"))
+    if (behind(text, "Shifting ") && strstr(text, "-> DONOR/DESYNCED"))
         log->script_error[0] = '\0';
     if (sent && failure)
         snprintf(log->donor_error, sizeof log->donor_error, "%s",
                  log->script_error[0] ? log->script_error : failure);
     else if (sent)
         log->donor_error[0] = '\0';
-    else if (failure && own_event(log, line, " failed: ") && !log->error[0])
+    else if (failure && own_event(log, text, " failed: ") && !log->error[0])
         snprintf(log->error, sizeof log->error, "the state transfer from %s failed: %s", log->donor, failure);
+}
+
+/* `note` and `galera`: the line's message if it is a note, and if that is Galera's; else NULL. */
+static void see_start(struct server_log *log, const char *line, const char *note, const char *galera)
+{
+    const char *position = behind(galera, "Recovered position: ");
+
+    if (position)
+        log->recovered = wsrep_position_parse(position, &log->position);
+    if (behind(galera, "Server status change") && strstr(galera, "-> initializing") && !log->script_error[0])
+        log->engines_started = true;
+    if (!log->engines_started && behind(line, "mkdir: ") && strstr(line, "/.sst"))
+        log->copy_barred = true;
+    log->synced_early = log->synced;
+    if (note && strstr(note, ": ready for connections")) {
+        log->has_clients = true;
+        log->error[0] = '\0';
+    }
 }
 
 static void see_line(struct server_log *log, const char *line)
 {
-    const char *position = after(line, "[Note] WSREP: Recovered position: ");
+    const char *note = message_of(line, "[Note] ");
+    const char *galera = behind(note, "WSREP: "), *warning = message_of(line, "[Warning] WSREP: ");
 
-    if (position)
-        log->recovered = wsrep_position_parse(position, &log->position);
-    if (strstr(line, "[Note] WSREP: Server status change") && strstr(line, "-> initializing") &&
-        !log->script_error[0])
-        log->engines_started = true;
-    if (strstr(line, "[Note] WSREP: Synchronized with group"))
+    if (behind(galera, "Synchronized with group"))
         log->synced = true;
-    if (strstr(line, "[Note] ") && strstr(line, "): Normal shutdown"))
+    if (note && strstr(note, "): Normal shutdown"))
         log->shuts_down = true;
-    if (strstr(line, ": ready for connections"))
-        log->error[0] = '\0';
+    if (!log->has_clients)
+        see_start(log, line, note, galera);
     see_error(log, line);
-    see_transfer(log, line);
+    if (galera || warning)
+        see_transfer(log, galera ?: warning);
 }
 
 void server_log_feed(struct server_log *log, struct server_log_line *line, const char *bytes, size_t size)

@@ -76,6 +76,7 @@ static void report_to(struct service *service, struct client *client, const char
     report.server_pid = (uint32_t)service->launcher->run.child.pid;
     report.datadir = service->launcher->options.datadir;
     report.awaits_close = service->launcher->shutdown_us != 0;
+    report.awaits_synced = state.phase == MHA__GALERA_PHASE__GALERA_RUNNING && !service->launcher->synced;
     report.answers = refusal != NULL;
     if (refusal)
         report.refusal = (char *)refusal;
@@ -109,6 +110,8 @@ static void take_request(struct service *service, struct client *client)
         report_to(service, client, err.text);
     else if (request->closed)
         launcher_begin_shutdown(service->launcher);
+    else if (request->synced)
+        launcher_see_synced(service->launcher);
     else
         report_to(service, client,
                   launcher_order(service->launcher, request, &err) == ERR_OK ? "" : err.text);

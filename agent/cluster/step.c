@@ -163,6 +163,9 @@ void step_decide(struct step *step, struct policy_tracer *tracer)
     if (policy_mode(&step->input)->compares_positions &&
         verify_update(&step->promotion, &step->input, proposed))
         step_add(step, STEP_NOTE_PROMOTION);
+    if (step->input.settings.kind->galera &&
+        step->output.rebuilt) /* no child does that, to say that it has ended */
+        evidence_forget(&step->evidence);
     evidence_update(&step->evidence, &step->input, step->tracker.breached);
     if (step->evidence.unwritten)
         step_add(step, STEP_NOTE_EVIDENCE);

@@ -91,7 +91,7 @@ static const struct policy_node *highest(const struct policy_input *input)
         const struct policy_node *node = &input->nodes[i];
         const Mha__GaleraState *state = galera_waiting(input, node);
         if (!state || galera_data_of(input, node) != GALERA_DATA_OURS || !galera_can_lead(input, node) ||
-            (galera_rebuild_of(input, node) && !has_acknowledged(input, node)))
+            ((galera_rebuild_of(input, node) || policy_doubt(input, node)) && !has_acknowledged(input, node)))
             continue;
         if (!best || state->seqno > seqno ||
             (state->seqno == seqno && preference(input, node) > preference(input, best))) {

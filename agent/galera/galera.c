@@ -1,6 +1,5 @@
 /* galera.c - the decision: leader or not, and with a Primary component or without. */
 #include "agent/galera/galera.h"
-#include "agent/cluster/doubt.h"
 
 #include <string.h>
 

@@ -4,6 +4,7 @@
  * Each file uses only those above it:
  *   nodes.c       what a node's report means, and who may be the writer
  *   view.c        Primary views, and recording them
+ *   copy.c        whole copies: who needs one, and whose data one may replace
  *   choice.c      the bootstrap rule: who must be heard, and who is chosen
  *   bootstrap.c   the leader, when there is no Primary component
  *   server.c      every node's own server: start, join, stop
@@ -15,6 +16,7 @@
 #ifndef MHA_AGENT_GALERA_H
 #define MHA_AGENT_GALERA_H
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 #include "common/status/galera.h"
 
@@ -47,6 +49,8 @@ enum galera_data {
     GALERA_DATA_FOREIGN,   /* of another history, or of none */
     GALERA_DATA_ABANDONED, /* from before a restore, or from one that was given up */
     GALERA_DATA_DIVERGED,  /* beyond its fork */
+    GALERA_DATA_INCONSISTENT,
+    GALERA_DATA_IN_DOUBT, /* it may have acknowledged writes that no other node has */
 };
 enum galera_data galera_data_of(const struct policy_input *input, const struct policy_node *node);
 const char *galera_data_words(enum galera_data data);
@@ -55,6 +59,8 @@ const char *galera_data_words(enum galera_data data);
 bool galera_is_current(const struct policy_input *input, const struct policy_node *node, char *why,
                        size_t size);
 /* Whatever its server does: it could lead, and the operator has not kept it from being the writer. */
+policy_promotion_rule galera_may_be_forced;
+/* ... and its data is not in doubt. */
 policy_promotion_rule galera_is_eligible;
 policy_promotion_rule galera_promotable;
 /* Larger for a better writer. */
@@ -81,6 +87,28 @@ void galera_propose(const struct policy_input *input, struct policy_output *outp
                     const struct galera_record *record);
 /* On a leader whose server is synced and current. true: the record is not up to date yet. */
 bool galera_record_view(const struct policy_input *input, struct policy_output *output);
+
+/* ---- copy.c: `node` and `joiner` are waiting, except in the first ---- */
+
+bool galera_can_donate(const struct policy_input *input, const struct policy_node *node);
+bool galera_has_donor(const struct policy_input *input);
+/* That donor can send it all that it lacks incrementally, as far as is known. */
+bool galera_can_catch_up(const struct policy_input *input, const struct policy_node *joiner,
+                         const struct policy_node *donor);
+/* Why it cannot rejoin incrementally, though its data is the cluster's: static text. NULL: it may be able to. */
+const char *galera_why_copy(const struct policy_input *input, const struct policy_node *node);
+/* `rejoin` allows a whole copy, and nothing shows that it has rows which no other node has. */
+bool galera_may_overwrite(const struct policy_input *input, const struct policy_node *node);
+/* Its data is not the cluster's, and is to be replaced without an operator's word. */
+bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct policy_node *node);
+
+enum galera_join {
+    GALERA_JOIN_NONE,        /* it stays stopped until a rebuild is ordered */
+    GALERA_JOIN_INCREMENTAL, /* or not at all */
+    GALERA_JOIN_EITHER_WAY,  /* Galera may fall back on a whole copy */
+    GALERA_JOIN_AFRESH,
+};
+enum galera_join galera_join_of(const struct policy_input *input, const struct policy_node *node);
 
 /* ---- choice.c ---- */
 
@@ -113,8 +141,6 @@ bool galera_request_switchover(const struct policy_input *input, uint64_t to, ui
 
 /* ---- writer.c ---- */
 
-/* A waiting node whose data may be replaced without an operator's word. */
-bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct policy_node *node);
 void galera_take_over(const struct policy_input *input, struct policy_output *output);
 void galera_serve(struct policy_tracker *tracker, const struct policy_input *input,
                   struct policy_output *output);

@@ -72,7 +72,7 @@ bool galera_in_component(const struct policy_input *input, const struct policy_n
     const Mha__GaleraState *state = galera_state(input, node);
 
     return state && state->phase == MHA__GALERA_PHASE__GALERA_RUNNING && state->primary &&
-           has_our_history(record, node, state) && !galera_fork_of(input, node) &&
+           !state->inconsistent && has_our_history(record, node, state) && !galera_fork_of(input, node) &&
            (!record->bootstrap_term || node->id == record->keeper);
 }
 
@@ -106,6 +106,10 @@ enum galera_data galera_data_of(const struct policy_input *input, const struct p
         return GALERA_DATA_UNREADABLE;
     if (!has_our_history(record, node, state))
         return state->has_data ? GALERA_DATA_FOREIGN : GALERA_DATA_NONE;
+    if (state->inconsistent && !begins_history)
+        return GALERA_DATA_INCONSISTENT;
+    if (policy_may_hold_only_copy(input, node) && !begins_history)
+        return GALERA_DATA_IN_DOUBT;
     return fork && state->seqno > fork->seqno ? GALERA_DATA_DIVERGED : GALERA_DATA_OURS;
 }
 
@@ -118,6 +122,8 @@ const char *galera_data_words(enum galera_data data)
         [GALERA_DATA_FOREIGN] = "its data is not from this Galera cluster",
         [GALERA_DATA_ABANDONED] = "a restore left it with data that is not the cluster's",
         [GALERA_DATA_DIVERGED] = "it went beyond the position from which the cluster was bootstrapped",
+        [GALERA_DATA_INCONSISTENT] = GALERA_INCONSISTENT,
+        [GALERA_DATA_IN_DOUBT] = DOUBT_HEALTH,
     };
 
     return words[data];
@@ -149,8 +155,8 @@ bool galera_can_lead(const struct policy_input *input, const struct policy_node 
            !policy_is_leaving(node) && !policy_is_too_old(node);
 }
 
-bool galera_is_eligible(const struct policy_input *input, const struct policy_node *node, char *why,
-                        size_t size)
+bool galera_may_be_forced(const struct policy_input *input, const struct policy_node *node, char *why,
+                          size_t size)
 {
     if (policy_kept_out(input, node, why, size) || policy_priority_forbids(input, node, why, size))
         return false;
@@ -164,6 +170,12 @@ bool galera_is_eligible(const struct policy_input *input, const struct policy_no
     if (input->state->restore.stopped || policy_is_being_restored(input, node))
         return galera_refuse(why, size, "a backup is being restored");
     return true;
+}
+
+bool galera_is_eligible(const struct policy_input *input, const struct policy_node *node, char *why,
+                        size_t size)
+{
+    return galera_may_be_forced(input, node, why, size) && !policy_doubt_forbids(input, node, why, size);
 }
 
 bool galera_promotable(const struct policy_input *input, const struct policy_node *node, char *why,

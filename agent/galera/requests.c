@@ -14,7 +14,7 @@ static bool may_bootstrap(const struct policy_input *input, const struct policy_
 
     if (!node || node->arbiter)
         return galera_refuse(error, size, "no data node of that name; see mhactl status");
-    if (!galera_is_eligible(input, node, why, sizeof why))
+    if (!galera_may_be_forced(input, node, why, sizeof why))
         return galera_refuse(error, size, "%s cannot become the primary: %s", node->name, why);
     if (!state || state->phase == MHA__GALERA_PHASE__GALERA_STOPPED || state->unreadable)
         return galera_refuse(error, size, "%s is not usable: its position is unknown; see mhactl status",

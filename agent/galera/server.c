@@ -173,7 +173,7 @@ static void bootstrap(const struct policy_galera *since, const struct policy_inp
 
 static bool needs_copy(const struct policy_input *input, const struct policy_node *node)
 {
-    return galera_rebuild_of(input, node) || galera_data_of(input, node) == GALERA_DATA_NONE;
+    return galera_join_of(input, node) == GALERA_JOIN_AFRESH;
 }
 
 /* Of waiting nodes, one that keeps failing goes last, and whole copies go after the others. */
@@ -199,8 +199,7 @@ static bool joins_first(const struct policy_input *input, const struct policy_no
     if (state->phase != MHA__GALERA_PHASE__GALERA_WAITING)
         return state->phase == MHA__GALERA_PHASE__GALERA_STARTING || (state->primary && !state->ready) ||
                galera_is_replaying(input, node);
-    if (policy_is_too_old(node) ||
-        !(needs_copy(input, node) || galera_data_of(input, node) == GALERA_DATA_OURS))
+    if (policy_is_too_old(node) || galera_join_of(input, node) == GALERA_JOIN_NONE)
         return false;
     return place_in_queue(input, node) < place ||
            (place_in_queue(input, node) == place && node->id < input->self->id);
@@ -238,6 +237,12 @@ static bool has_forked_member(const struct policy_input *input)
     return false;
 }
 
+static bool will_do_as_donor(const struct policy_input *input, const struct galera_order *order,
+                             const struct policy_node *node)
+{
+    return order->keep_data ? galera_can_catch_up(input, input->self, node) : galera_can_donate(input, node);
+}
+
 /* Donors take turns after a failure. The writer is asked when there is no other, or each has failed three times.
  * After a final comma Galera may choose any node. */
 static void name_peers(const struct policy_input *input, const struct cluster_exclusion *rebuild,
@@ -247,6 +252,7 @@ static void name_peers(const struct policy_input *input, const struct cluster_ex
         rebuild ? galera_state(input, policy_find_node(input, rebuild->donor)) : NULL;
     unsigned failed = input->db->galera->failed_starts, count = 0;
     const char *donors[POLICY_NODES_MAX];
+    bool any = !has_forked_member(input);
 
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
@@ -254,16 +260,18 @@ static void name_peers(const struct policy_input *input, const struct cluster_ex
             continue;
         text_append(order->peers, sizeof order->peers, "%s%s", order->peers[0] ? "," : "",
                     node->report->database_host);
-        if (node->id != input->raft->leader && !galera_rebuild_of(input, node))
+        if (!will_do_as_donor(input, order, node))
+            any = false;
+        else if (node->id != input->raft->leader && !galera_rebuild_of(input, node))
             donors[count++] = galera_state(input, node)->name;
     }
-    if (failed >= 3 * count)
+    if (!count || (failed >= 3 * count && will_do_as_donor(input, order, leader_of(input))))
         donors[count++] = galera_state(input, leader_of(input))->name;
     if (asked)
         snprintf(order->donors, sizeof order->donors, "%s", asked->name);
     for (unsigned i = 0; i < count && !asked; i++)
         text_append(order->donors, sizeof order->donors, "%s%s", donors[(i + failed) % count],
-                    i + 1 == count && has_forked_member(input) ? "" : ",");
+                    i + 1 == count && !any ? "" : ",");
 }
 
 /* Only the leader's component is joined, as that is the one whose views are recorded. */
@@ -287,10 +295,15 @@ static bool may_join(const struct policy_input *input, const struct policy_node 
     /* A state transfer may begin by deleting its files. */
     if (self->id == record->keeper && leader->report->promotable && !input->state->pause.id)
         return galera_refuse(why, size, "waiting until %s has taken over", leader->name);
+    if (needs_copy(input, self) && !galera_has_donor(input))
+        return galera_refuse(why, size, "it needs a whole copy, and the data of every donor is in doubt");
     if (galera_rebuild_of(input, self))
         return true;
-    if (data != GALERA_DATA_OURS && data != GALERA_DATA_NONE)
-        return galera_refuse(why, size, "%s", galera_data_words(data));
+    if (galera_is_rebuilt_unasked(input, self) && data == GALERA_DATA_NONE && leader->report->promotable)
+        return galera_refuse(why, size, "waiting until %s has ordered its rebuild", leader->name);
+    if (galera_join_of(input, self) == GALERA_JOIN_NONE)
+        return galera_refuse(why, size, "%s",
+                             data == GALERA_DATA_OURS ? "it needs a whole copy" : galera_data_words(data));
     if (galera_fork_of(input, self))
         return galera_refuse(why, size, "waiting until %s has checked its position", leader->name);
     if (data == GALERA_DATA_OURS && input->db->galera->seqno > theirs->seqno)
@@ -299,13 +312,21 @@ static bool may_join(const struct policy_input *input, const struct policy_node 
     return true;
 }
 
+static bool order_join(const struct policy_galera *since, const struct policy_input *input,
+                       struct policy_output *output)
+{
+    if (!order_start(since, input, output, MHA__GALERA_ACTION__GALERA_JOIN, needs_copy(input, input->self)))
+        return false;
+    output->order.galera.keep_data = galera_join_of(input, input->self) == GALERA_JOIN_INCREMENTAL;
+    return true;
+}
+
 static void join(struct policy_galera *since, const struct policy_input *input, struct policy_output *output)
 {
     const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
 
     if (!may_join(input, leader_of(input), output->waiting_for, sizeof output->waiting_for) ||
-        !has_turn(since, input, output) ||
-        !order_start(since, input, output, MHA__GALERA_ACTION__GALERA_JOIN, needs_copy(input, input->self)))
+        !has_turn(since, input, output) || !order_join(since, input, output))
         return;
     name_peers(input, rebuild, &output->order.galera);
     since->rebuild_id = rebuild ? rebuild->id : 0;
@@ -319,8 +340,10 @@ static void start(struct policy_galera *since, const struct policy_input *input,
         join(since, input, output);
     else if (galera_unmanaged(input) && !input->state->force.id && !galera_fork_of(input, input->self) &&
              galera_data_of(input, input->self) == GALERA_DATA_OURS &&
+             !galera_rebuild_of(input, input->self) &&
+             galera_join_of(input, input->self) != GALERA_JOIN_NONE &&
              has_lasted(input, since->waiting_us, UNMANAGED_US))
-        order_start(since, input, output, MHA__GALERA_ACTION__GALERA_JOIN, false);
+        order_join(since, input, output);
 }
 
 /* ---- stopping ---- */
@@ -346,7 +369,7 @@ static const char *reason_to_stop(const struct policy_galera *since, const struc
         has_lasted(input, since->gathered_us, GATHERED_US))
         return "no Primary component is left, and a bootstrap needs its position";
     if (has_lasted(input, since->outside_us, OUTSIDE_US))
-        return "it does not rejoin the Primary component";
+        return own->inconsistent ? GALERA_INCONSISTENT : "it does not rejoin the Primary component";
     if (record->bootstrap_term && !keeper)
         return "the cluster is being bootstrapped from another node";
     if (keeper || (rebuild && since->rebuild_id == rebuild->id))

@@ -50,18 +50,29 @@ static void describe_waiting(const struct policy_input *input, const struct poli
     text_append(text, size, "stopped");
     if (state->uuid[0])
         text_append(text, size, " at seqno %" PRIu64, state->seqno);
-    if (data == GALERA_DATA_OURS || (data == GALERA_DATA_FOREIGN && !input->state->galera.version))
+    if (data == GALERA_DATA_OURS
+            ? galera_join_of(input, node) != GALERA_JOIN_NONE || !galera_has_component(input)
+            : data == GALERA_DATA_FOREIGN && !input->state->galera.version)
         return;
-    text_append(text, size, ": %s", galera_data_words(data));
+    if (data == GALERA_DATA_OURS)
+        text_append(text, size, ": it needs a whole copy, because %s", galera_why_copy(input, node));
+    else
+        text_append(text, size, ": %s", galera_data_words(data));
     if (data == GALERA_DATA_DIVERGED)
         text_append(text, size, " (%" PRIu64 ")", galera_fork_of(input, node)->seqno);
+    if (data == GALERA_DATA_IN_DOUBT && policy_doubt(input, node))
+        text_append(text, size, " (%s)", policy_doubt(input, node));
     if (data == GALERA_DATA_UNREADABLE)
         text_append(text, size, " (%.250s)", state->error);
-    if (data != GALERA_DATA_NONE && galera_has_component(input) && !galera_rebuild_of(input, node) &&
-        !galera_is_rebuilt_unasked(input, node))
-        text_append(text, size,
-                    "; to replace its data, of which nothing is saved, run: mhactl rebuild --node %s",
-                    node->name);
+    if (data == GALERA_DATA_NONE || !galera_has_component(input) || galera_rebuild_of(input, node) ||
+        galera_is_rebuilt_unasked(input, node))
+        return;
+    if (state->own_table[0])
+        text_append(text, size, "; it has rows that Galera does not replicate, in %s", state->own_table);
+    else if (data == GALERA_DATA_INCONSISTENT || data == GALERA_DATA_IN_DOUBT)
+        text_append(text, size, "; it may have rows that no other node has");
+    text_append(text, size, "; to replace its data, of which nothing is saved, run: mhactl rebuild --node %s",
+                node->name);
 }
 
 /* The donor's error comes first: the joiner's own rarely names the cause. */
@@ -85,7 +96,13 @@ static void describe_running(const struct policy_input *input, const struct poli
 {
     const Mha__GaleraState *state = galera_state(input, node);
 
-    if (galera_is_replaying(input, node))
+    if (state->inconsistent)
+        text_append(text, size,
+                    GALERA_INCONSISTENT
+                    "; it may have rows that no other node has: save what you need, then run: "
+                    "mhactl rebuild --node %s",
+                    node->name);
+    else if (galera_is_replaying(input, node))
         text_append(text, size, "joining Galera's Primary component");
     else if (!state->primary)
         text_append(text, size, "outside Galera's Primary component");
@@ -119,7 +136,7 @@ const char *galera_health(const struct policy_input *input, const struct policy_
     else if (state->phase == MHA__GALERA_PHASE__GALERA_STOPPING)
         text_append(text, size, "stopping");
     else if (policy_fresh_db(input, node)->state == MHA__DB_STATE__DB_UP &&
-             !policy_has_trouble(policy_fresh_db(input, node)))
+             (state->inconsistent || !policy_has_trouble(policy_fresh_db(input, node))))
         describe_running(input, node, text, size);
     if (state->failed_starts && state->phase != MHA__GALERA_PHASE__GALERA_RUNNING) {
         text_append(text, size, "%s", text[0] ? "" : general);

@@ -74,6 +74,9 @@ static void promote(const struct policy_input *input, struct policy_output *outp
         state->primary.incarnation != input->db->incarnation)
         snprintf(command->text, sizeof command->text,
                  "Galera had no Primary component, and was bootstrapped from %s", input->self->name);
+    else if (theirs && theirs->inconsistent)
+        snprintf(command->text, sizeof command->text, "%s was the primary: %s", old->name,
+                 galera_data_words(GALERA_DATA_INCONSISTENT));
     else if (theirs && theirs->phase == MHA__GALERA_PHASE__GALERA_RUNNING && !theirs->primary)
         snprintf(command->text, sizeof command->text,
                  "%s was the primary: its server left Galera's Primary component", old->name);
@@ -119,6 +122,8 @@ static const char *trouble_of(struct policy_tracker *tracker, const struct polic
         return "its database is down";
     if (db && db->incarnation && state->primary.opened && db->incarnation != state->primary.incarnation)
         return "its database has restarted";
+    if (up && db->galera && db->galera->inconsistent)
+        return galera_data_words(GALERA_DATA_INCONSISTENT);
     if (up && !galera_is_synced(input, input->self))
         return db->galera && db->galera->primary ? "its server is not ready for queries"
                                                  : "its server has left Galera's Primary component";
@@ -166,18 +171,6 @@ static void write_epoch_record(const struct policy_input *input, struct policy_o
     output->command = (struct cluster_command){
         .kind = COMMAND_OPENED, .epoch = input->raft->term, .incarnation = db->incarnation};
     snprintf(output->command.position, sizeof output->command.position, "%s", db->written_epoch_position);
-}
-
-bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct policy_node *node)
-{
-    enum galera_data data = galera_data_of(input, node);
-
-    if (data == GALERA_DATA_OURS || data == GALERA_DATA_NONE || policy_is_being_restored(input, node))
-        return false;
-    if (data == GALERA_DATA_ABANDONED || input->state->init.discard_others)
-        return true;
-    return data == GALERA_DATA_DIVERGED && !galera_fork_of(input, node)->forced &&
-           input->settings.rejoin_auto;
 }
 
 static void order_rebuilds(const struct policy_input *input, struct policy_output *output)

@@ -57,6 +57,10 @@ void history_print(const struct ctl *ctl, const Mha__StatusReply *status)
             fprintf(ctl->out, "Change %" PRIu64 " may have lost acknowledged writes: %s.\n", change->id,
                     change->may_have_lost);
     }
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (status->nodes[i]->doubt)
+            fprintf(ctl->out, "The data on %s is in doubt; %s.\n", status->nodes[i]->name,
+                    status->nodes[i]->doubt->problem);
 }
 
 enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)

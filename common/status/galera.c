@@ -22,6 +22,8 @@ const char *galera_state_name(const Mha__GaleraState *state)
                                          "starting", "running",    "stopping"};
     static const char *const states[] = {"initialised", "joining", "donor", "joined", "synced"};
 
+    if (state->inconsistent && state->phase == MHA__GALERA_PHASE__GALERA_RUNNING)
+        return "inconsistent";
     if (state->phase != MHA__GALERA_PHASE__GALERA_RUNNING)
         return (unsigned)state->phase < sizeof phases / sizeof phases[0] ? phases[state->phase] : "unknown";
     if (!state->primary && state->local_state != WSREP_JOINING)

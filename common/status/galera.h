@@ -12,6 +12,8 @@ enum wsrep_state { WSREP_JOINING = 1, WSREP_DONOR, WSREP_JOINED, WSREP_SYNCED };
 /* Well above what flow control lets a healthy node queue by default (gcs.fc_limit, 16). */
 #define GALERA_SHORT_QUEUE 1000u
 
+#define GALERA_INCONSISTENT "Galera voted it out as inconsistent"
+
 /* Synced, no donor, and not far behind. */
 static inline bool galera_state_is_ready(const Mha__GaleraState *state)
 {

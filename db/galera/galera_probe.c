@@ -72,6 +72,8 @@ static void judge_variables(const struct adapter *adapter, const struct variable
              (probed->read_only || probed->foreign || adapter->settings->several_writers))
         set_trouble(probed, MHA__DB_TROUBLE__DB_TROUBLE_OTHER,
                     "it rejects queries; to end that: SET GLOBAL wsrep_reject_queries = NONE");
+    if (!variables->wsrep_on && !variables->rejects && !probed->read_only && !probed->foreign)
+        strcpy(probed->doubt, "it has been writable while wsrep_on was off");
     if (!variables->wsrep_on || variables->rejects)
         probed->galera.ready = false;
 }

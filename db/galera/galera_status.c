@@ -45,6 +45,8 @@ static void read_status(void *context, MYSQL_ROW row)
         node->local_state = (unsigned)number_of(value);
     else if (strcasecmp(name, "wsrep_local_state_comment") == 0)
         snprintf(status->state, sizeof status->state, "%s", value);
+    else if (strcasecmp(name, "wsrep_local_cached_downto") == 0)
+        node->cached_from = number_of(value);
     else if (strcasecmp(name, "wsrep_cluster_size") == 0)
         node->cluster_size = (unsigned)number_of(value);
     else if (strcasecmp(name, "wsrep_cluster_weight") == 0)
@@ -67,6 +69,7 @@ enum error_code galera_ask_status(struct session *session, struct galera_status 
     memset(out, 0, sizeof *out);
     code = session_ask_rows(session, STATEMENT_GALERA_STATUS, NO_ARGUMENTS, read_status, &reading, err);
     out->node.primary = out->node.primary && reading.connected;
+    out->node.inconsistent = strcmp(out->state, "Inconsistent") == 0;
     return code;
 }
 

@@ -218,8 +218,9 @@ static enum verdict server_is_back(struct restart *restart, char why[WHY_BYTES])
         return READY;
     snprintf(why, WHY_BYTES, "%s%s", up ? "the old server is still running" : restart->self->health,
              !up && restart->self->failing[0] ? "; see the server's own log there" : "");
-    if (node_galera(restart->self) && (node_galera(restart->self)->unreadable ||
-                                       node_galera(restart->self)->failed_starts >= GALERA_STARTS_MAX))
+    if (node_galera(restart->self) &&
+        (node_galera(restart->self)->unreadable || node_galera(restart->self)->inconsistent ||
+         node_galera(restart->self)->failed_starts >= GALERA_STARTS_MAX))
         return FAILED;
     return !up && restart->self->failing[0] ? FAILED : WAIT;
 }

@@ -226,7 +226,7 @@ static void add_agent(const struct kube_pod *pod, const struct engine *engine, s
              "    kill = \"" POD_SELF " server kill\";\n",
              engine->name, engine->socket, pod->address);
     if (engine->galera) {
-        text_add(out, "};\n");
+        text_add(out, "};\nrejoin = \"auto\";\n");
         return;
     }
     text_add(out,

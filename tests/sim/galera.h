@@ -56,11 +56,15 @@ struct galera_node {
     /* on its disk */
     unsigned history;
     bool clean;
+    bool unsafe, inconsistent; /* as in GaleraState */
+    bool own_rows;             /* in a table that Galera does not replicate */
+    unsigned cached_from;
     struct primary_view kept; /* by the dbworker */
 
     Mha__GaleraPhase phase;
     uint64_t due_us; /* the end of the phase or the transfer */
     unsigned failed_starts;
+    bool copy_refused;
     struct galera_order order;
     struct galera_run run;
 
@@ -71,6 +75,7 @@ struct galera_node {
     bool overtaken;        /* since its last order, by a forced bootstrap or a restore */
     bool outlived_a_disk;  /* since then */
     bool asked_to_discard; /* by an operator, when the last start was ordered */
+    bool may_discard;      /* the same, or by a restore or the first start */
 };
 
 enum galera_moment { MOMENT_VIEW, MOMENT_ORDER, MOMENT_BOOTSTRAP, MOMENT_SST, MOMENT_RECORD, MOMENTS };
@@ -87,13 +92,15 @@ struct galera {
     struct galera_group *groups;
     unsigned starts, histories;
 
-    unsigned transfer_fails_permille, cache_misses_permille;
-    cluster_call ambush[MOMENTS]; /* befalls the host soon after the next such moment */
+    unsigned transfer_fails_permille;
+    unsigned cache_misses_permille; /* that no report has foretold */
+    cluster_call ambush[MOMENTS];   /* befalls the host soon after the next such moment */
 
     struct galera_row *rows; /* all that were acknowledged */
     unsigned row_count;
     const struct galera_group *acknowledging;
-    bool forced; /* ever */
+    bool forced;   /* ever */
+    bool at_stake; /* a node has ever had data of its own */
 };
 
 static inline struct galera_node *galera_node_of(const struct cluster *cluster, unsigned host)

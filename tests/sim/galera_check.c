@@ -87,9 +87,12 @@ void galera_check_order(struct cluster *cluster, unsigned host)
         cluster_exclusion_find(agent_state(cluster, host), cluster->world->nodes[host].id);
 
     node->asked_to_discard = exclusion && exclusion->by_operator;
+    node->may_discard =
+        node->asked_to_discard || cluster->archiving || agent_state(cluster, host)->init.discard_others;
     node->overtaken = node->outlived_a_disk = false;
     if (node->order.action == MHA__GALERA_ACTION__GALERA_JOIN && node->order.afresh && !exclusion &&
-        !cluster->hosts[host].restore.note && galera_agrees(cluster, host, newest) && !newest->given_up)
+        !node->unsafe && !cluster->hosts[host].restore.note && galera_agrees(cluster, host, newest) &&
+        !newest->given_up)
         world_violate(cluster->world, "rule: %s takes a whole copy that it does not need",
                       cluster_host_name(cluster, host));
 }
@@ -99,6 +102,9 @@ void galera_check_bootstrap(struct cluster *cluster, unsigned host)
     const struct galera_node *node = galera_node_of(cluster, host);
 
     node->run.group->given_up = node->overtaken;
+    if (node->inconsistent && !cluster->galera->forced)
+        world_violate(cluster->world, "I18: %s bootstraps though it is inconsistent",
+                      cluster_host_name(cluster, host));
     demand_rows(cluster, host, "I18", "bootstraps");
     counts_add(&cluster->world->counts, COUNT_BOOTSTRAPS, 1);
 }
@@ -118,6 +124,12 @@ void galera_check_discarding(struct cluster *cluster, unsigned host)
     const struct galera *galera = cluster->galera;
     const struct galera_node *node = &galera->nodes[host];
 
+    if (!node->may_discard && (node->own_rows || node->inconsistent))
+        world_violate(cluster->world, "I19: %s discards rows that Galera has not replicated",
+                      cluster_host_name(cluster, host));
+    if (!node->may_discard && !cluster->config.rejoin_auto && server_epoch(cluster->hosts[host].server))
+        world_violate(cluster->world, "rule: %s is overwritten, though rejoin is manual",
+                      cluster_host_name(cluster, host));
     for (unsigned i = 0; i < galera->row_count; i++) {
         const struct galera_row *row = &galera->rows[i];
         bool allowed = row->fate == ROW_FORGOTTEN ||

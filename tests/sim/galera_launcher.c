@@ -38,14 +38,17 @@ void galera_launcher_gone(struct cluster *cluster, unsigned host)
         enter_phase(cluster, host, MHA__GALERA_PHASE__GALERA_STOPPED);
     }
     node->failed_starts = 0;
+    node->copy_refused = false;
     memset(&node->run, 0, sizeof node->run);
 }
 
 void galera_lose_data(struct cluster *cluster, unsigned host)
 {
+    struct galera_node *node = galera_node_of(cluster, host);
+
     log_cut(galera_log_of(cluster, host), 0);
-    galera_node_of(cluster, host)->history = 0;
-    galera_node_of(cluster, host)->clean = false;
+    node->history = node->cached_from = 0;
+    node->clean = node->unsafe = node->inconsistent = node->own_rows = false;
 }
 
 void galera_shut_down(struct cluster *cluster, unsigned host)
@@ -71,7 +74,8 @@ const char *galera_take_order(struct cluster *cluster, unsigned host, const stru
         order->seqno != (node->history ? galera_log_of(cluster, host)->count : 0))
         return "the launcher is not waiting at that position";
     node->order = *order;
-    node->clean = false;
+    node->clean = node->copy_refused = false;
+    node->order.afresh |= node->unsafe && order->action == MHA__GALERA_ACTION__GALERA_JOIN;
     node->run.start = ++cluster->galera->starts;
     enter_phase(cluster, host, MHA__GALERA_PHASE__GALERA_STARTING);
     galera_check_order(cluster, host);
@@ -107,6 +111,7 @@ static void bootstrap(struct cluster *cluster, unsigned host)
     node->failed_starts = 0;
     galera_found_group(cluster, host);
     galera_check_bootstrap(cluster, host);
+    node->unsafe = node->inconsistent = false;
     begin_answering(cluster, host);
     galera_moment(cluster, host, MOMENT_BOOTSTRAP);
 }
@@ -171,10 +176,14 @@ static void begin_transfer(struct cluster *cluster, unsigned host)
     }
     run->donor_start = galera_node_of(cluster, run->donor)->run.start;
     if (!node->order.afresh && node->history == run->view.history &&
+        galera_node_of(cluster, run->donor)->cached_from <= galera_log_of(cluster, host)->count + 1 &&
         !world_chance(cluster->world, cluster->galera->cache_misses_permille)) {
         run->transfer = TRANSFER_IST;
         begin_answering(cluster, host);
         take_a_while(cluster, host, SECOND_US);
+    } else if (node->phase == MHA__GALERA_PHASE__GALERA_STARTING && node->order.keep_data) {
+        abort_server(cluster, host, "a whole copy is barred");
+        node->copy_refused = true;
     } else if (node->phase == MHA__GALERA_PHASE__GALERA_STARTING) {
         cluster_trace(cluster, host, "server: SST from %s", cluster_host_name(cluster, run->donor));
         run->transfer = TRANSFER_SST;
@@ -205,6 +214,8 @@ static void end_transfer(struct cluster *cluster, unsigned host)
         return;
     for (unsigned i = 0; run->transfer == TRANSFER_SST && i < source->count; i++)
         log_append(galera_log_of(cluster, host), &source->txns[i]);
+    if (run->transfer == TRANSFER_SST)
+        node->cached_from = run->view.seqno;
     counts_add(&cluster->world->counts, run->transfer == TRANSFER_SST ? COUNT_SSTS : COUNT_ISTS, 1);
     node->history = run->view.history;
     node->failed_starts = 0;

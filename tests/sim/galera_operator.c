@@ -149,7 +149,9 @@ static bool may_have_lost_data(const struct cluster *cluster)
         return true;
     for (unsigned i = 0; i < cluster->data_count; i++) {
         bool has_data =
-            galera_node_of(cluster, i)->history == newest->view.history && !cluster->hosts[i].restore.note;
+            galera_node_of(cluster, i)->history == newest->view.history && !cluster->hosts[i].restore.note &&
+            !galera_node_of(cluster, i)->inconsistent &&
+            !doubt_record_find(&cluster_check_state(cluster)->doubts, cluster->world->nodes[i].id);
         if (!cluster->hosts[i].powered || (!has_data && (several || i == cluster_host_of(record->keeper))))
             return true;
         has_view = has_view || (has_data && galera_log_of(cluster, i)->count >= record->seqno);
@@ -177,7 +179,8 @@ static void help(struct cluster *cluster, const struct reading *status)
                       "I8: an operator is asked to accept a loss, though nothing is lost: %.300s",
                       status->summary);
     for (unsigned i = 0; i < cluster->data_count; i++)
-        if (may_have_lost_data(cluster) || cluster->galera->forced || !cluster->config.rejoin_auto) {
+        if (may_have_lost_data(cluster) || cluster->galera->forced || cluster->galera->at_stake ||
+            !cluster->config.rejoin_auto) {
             if (cluster_priority_of(cluster_check_state(cluster), cluster_host_name(cluster, i)) ==
                 PRIORITY_NEVER)
                 ask(cluster, REQUEST_PRIORITY, i, PRIORITY_DEFAULT);

@@ -169,6 +169,56 @@ static void spoil_transfers(struct cluster *cluster, struct dice *dice)
     cluster->galera->cache_misses_permille = (unsigned)dice_between(dice, 0, 1000);
 }
 
+static void wrap_caches(struct cluster *cluster, struct dice *dice)
+{
+    for (unsigned i = 0; i < cluster->data_count; i++)
+        if (galera_is_member(cluster, i) && dice_chance(dice, 800))
+            galera_node_of(cluster, i)->cached_from = galera_log_of(cluster, i)->count;
+}
+
+/* Its server is in the cluster's Primary component, and has data; NO_HOST: the one that was drawn is not. */
+static unsigned some_member(struct cluster *cluster, struct dice *dice)
+{
+    unsigned host = some_data(cluster, dice);
+
+    return galera_can_commit(cluster, host) && galera_node_of(cluster, host)->run.transfer == TRANSFER_NONE &&
+                   server_epoch(cluster->hosts[host].server)
+               ? host
+               : NO_HOST;
+}
+
+static void write_own_rows(struct cluster *cluster, struct dice *dice)
+{
+    unsigned host = some_member(cluster, dice);
+
+    if (host != NO_HOST)
+        galera_node_of(cluster, host)->own_rows = cluster->galera->at_stake = true;
+}
+
+static void crash_during_ddl(struct cluster *cluster, struct dice *dice)
+{
+    unsigned host = some_member(cluster, dice);
+
+    if (host == NO_HOST)
+        return;
+    galera_node_of(cluster, host)->unsafe = true;
+    cluster_kill(cluster, host, PROCESS_SERVER);
+}
+
+/* The model leaves out the time for which such a server runs on. */
+static void vote_out(struct cluster *cluster, struct dice *dice)
+{
+    unsigned host = some_member(cluster, dice);
+
+    if (host == NO_HOST || galera_component_size(cluster, host) < 3)
+        return;
+    cluster_trace(cluster, host, "galera: voted out");
+    galera_node_of(cluster, host)->unsafe = galera_node_of(cluster, host)->inconsistent = true;
+    cluster->galera->at_stake = true;
+    galera_leave(cluster, host);
+    cluster_kill(cluster, host, PROCESS_SERVER);
+}
+
 static void toggle_clients(struct cluster *cluster, struct dice *dice)
 {
     (void)dice;
@@ -192,6 +242,10 @@ static const struct cluster_strike strikes[] = {
     {"a server hangs", hang_server, 3, false},
     {"a data directory is lost", lose_disk, 4, false},
     {"transfers fail, and caches are too small", spoil_transfers, 5, false},
+    {"caches wrap", wrap_caches, 4, false},
+    {"a table is written that Galera does not replicate", write_own_rows, 3, false},
+    {"a server crashes during DDL", crash_during_ddl, 3, false},
+    {"a node is voted out", vote_out, 3, false},
     {"clients stop or resume", toggle_clients, 3, false},
     {"repair", repair, 16, false},
 };

@@ -87,6 +87,7 @@ void worker_galera_report(struct cluster *cluster, unsigned host, struct galera_
         state->uuid = uuid_text(worker->view.galera.history, room->uuid);
         state->seqno = worker->view.galera.seqno;
         state->primary = worker->view.galera.primary;
+        state->cached_from = node->cached_from;
         state->ready = out->receiving = out->applying = worker->view.galera.ready;
         state->local_state = worker->view.galera.local_state;
         state->cluster_size =
@@ -100,6 +101,14 @@ void worker_galera_report(struct cluster *cluster, unsigned host, struct galera_
         state->has_data = galera_log_of(cluster, host)->count > 0 &&
                           (server_epoch(cluster->hosts[host].server) || !node->history);
         state->clean = node->clean;
+    }
+    if (state->phase == MHA__GALERA_PHASE__GALERA_WAITING) {
+        state->unsafe = node->unsafe;
+        state->inconsistent = node->inconsistent;
+        out->doubt = (char *)(node->inconsistent ? GALERA_INCONSISTENT : "");
+        out->holds_unsent = node->inconsistent;
+        state->own_table = (char *)(node->own_rows ? "shop/legacy.MYD" : "");
+        state->copy_refused = node->copy_refused;
     }
 }
 

@@ -501,6 +501,114 @@ static void test_donors(void)
     CU_ASSERT_STRING_EQUAL(ORDER.donors, "a");
 }
 
+static bool health_has(unsigned id, const char *words)
+{
+    char text[1024];
+
+    return strstr(galera_health(&w.input, &w.nodes[id - 1], text, sizeof text), words) != NULL;
+}
+
+/* ... and a rebuild gives it a whole copy. */
+static bool waits_for_rebuild(unsigned id, const char *cause)
+{
+    bool waits = !proposes(A, COMMAND_EXCLUSION) && !joins(id) && health_has(id, cause) &&
+                 health_has(id, "mhactl rebuild --node");
+
+    is_to_be_rebuilt(id);
+    waits = waits && joins(id) && ORDER.afresh && !ORDER.keep_data;
+    w.state.exclusion_count = 0;
+    return waits;
+}
+
+static void test_rejoin_is_honoured(void)
+{
+    a_serves("ab");
+    servers[A].cached_from = servers[B].cached_from = SEQNO + 2;
+    CU_ASSERT(joins(C) && !ORDER.afresh && !ORDER.keep_data);
+    servers[C].unsafe = true;
+    CU_ASSERT(joins(C) && ORDER.afresh);
+    w.input.settings.rejoin_auto = false;
+    CU_ASSERT(waits_for_rebuild(C, "grastate.dat"));
+    servers[C].unsafe = false;
+    CU_ASSERT(waits_for_rebuild(C, "gcache"));
+    servers[A].cached_from = SEQNO + 1;
+    CU_ASSERT(joins(C) && !ORDER.afresh && ORDER.keep_data);
+    CU_ASSERT_STRING_EQUAL(ORDER.donors, "a");
+    servers[C].copy_refused = true;
+    CU_ASSERT(waits_for_rebuild(C, "gcache"));
+    waits_at(C, "", 0);
+    CU_ASSERT(joins(C) && ORDER.afresh);
+}
+
+static void test_rows_of_its_own(void)
+{
+    a_serves("ab");
+    servers[C].own_table = (char *)"shop/t.MYD";
+    CU_ASSERT(joins(C) && ORDER.keep_data);
+    servers[C].unsafe = true;
+    CU_ASSERT(waits_for_rebuild(C, "shop/t.MYD"));
+    servers[C].unsafe = false;
+    has_fork(C, SEQNO - 1, false);
+    CU_ASSERT(waits_for_rebuild(C, "shop/t.MYD"));
+}
+
+static void test_inconsistent(void)
+{
+    a_serves("ab");
+    servers[C].unsafe = servers[C].inconsistent = true;
+    CU_ASSERT(waits_for_rebuild(C, "inconsistent"));
+    a_serves("abc");
+    servers[C].inconsistent = true;
+    CU_ASSERT(!galera_is_synced(&w.input, &w.nodes[C - 1]) && health_has(C, "inconsistent"));
+    all_stopped("abc");
+    servers[C].inconsistent = true;
+    servers[C].seqno++;
+    CU_ASSERT_EQUAL(chosen(), A);
+    servers[A].inconsistent = true;
+    CU_ASSERT(none_is_chosen("inconsistent"));
+    CU_ASSERT_FATAL(may_force(A, true));
+    applied();
+    commits(A, COMMAND_GALERA);
+    CU_ASSERT(bootstraps(A) && ORDER.afresh);
+}
+
+static void is_in_doubt(unsigned id, bool only_copy)
+{
+    CU_ASSERT_PTR_NULL(doubt_record_add(
+        &w.state.doubts, &(struct doubt){.node = id, .reason = "odd", .only_copy = only_copy}));
+}
+
+static void test_doubt(void)
+{
+    a_serves("ab");
+    is_in_doubt(B, false);
+    CU_ASSERT_FALSE(galera_promotable(&w.input, &w.nodes[B - 1], why, sizeof why));
+    CU_ASSERT(joins(C));
+    CU_ASSERT_STRING_EQUAL(ORDER.donors, "a");
+    is_in_doubt(C, true);
+    CU_ASSERT(waits_for_rebuild(C, "odd"));
+    waits_at(C, "", 0);
+    CU_ASSERT(proposes(A, COMMAND_EXCLUSION));
+
+    a_serves("ab");
+    is_in_doubt(A, false);
+    CU_ASSERT(joins(C) && ORDER.keep_data);
+
+    all_stopped("abc");
+    is_in_doubt(B, false);
+    servers[B].seqno++;
+    CU_ASSERT_EQUAL(chosen(), A);
+    CU_ASSERT(may_force(B, true));
+}
+
+static void test_a_waiting_copy_holds_nobody_up(void)
+{
+    a_serves("a");
+    w.input.settings.rejoin_auto = false;
+    servers[B].unsafe = true;
+    CU_ASSERT(joins(C));
+}
+
 static void test_one_join(void)
 {
     a_serves("a");
@@ -629,6 +737,11 @@ int main(void)
         {"the keeper joins once it is evicted and replaced", test_keeper_joins},
         {"a node whose log may lack its fork does not join", test_lagging_log},
         {"the writer donates last, and a forked node never", test_donors},
+        {"with rejoin = manual no whole copy replaces data", test_rejoin_is_honoured},
+        {"nor does one replace rows that Galera does not replicate", test_rows_of_its_own},
+        {"an inconsistent node neither joins nor bootstraps unasked", test_inconsistent},
+        {"a node in doubt is neither writer, donor nor bootstrapped", test_doubt},
+        {"a node that waits for a rebuild holds nobody up", test_a_waiting_copy_holds_nobody_up},
         {"nodes join one at a time, but do not wait for ever", test_one_join},
         {"a whole copy goes last, and holds up only other copies", test_one_copy},
         {"a restarted agent lets a rebuild's copy go on", test_copy_goes_on},

@@ -235,7 +235,8 @@ static void test_galera_options(void)
     text_clear(&out);
     configure_member(&pod, false, &out);
     HAS(out.data, "kind = \"galera\"");
-    for (const char *const *key = ARGV("replication_", "start_to_follow", "rebuild", "rejoin"); *key; key++)
+    HAS(out.data, "rejoin = \"auto\"");
+    for (const char *const *key = ARGV("replication_", "start_to_follow", "rebuild"); *key; key++)
         LACKS(out.data, *key);
 }
 

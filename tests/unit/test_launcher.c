@@ -140,6 +140,32 @@ static void test_verdicts(void)
     CU_ASSERT_EQUAL(JUDGE(UNSAFE, .sst_flag = true), DATADIR_REMAINS);
 }
 
+#define FACTS(...) (&(struct datadir_facts){__VA_ARGS__})
+#define STANDING(...) datadir_standing(FACTS(__VA_ARGS__), &(struct wsrep_position){UUID, 5, ""})
+#define ZEROED UNSAFE, .has_grastate = true
+
+static void test_standing(void)
+{
+    CU_ASSERT_EQUAL(STANDING(SAVED, .left_group = true, .noted = STANDING_UNSAFE), STANDING_SOUND);
+    CU_ASSERT_EQUAL(STANDING(UNSAFE, .left_group = true), STANDING_UNSAFE);
+    CU_ASSERT_EQUAL(STANDING(ZEROED), STANDING_UNSAFE);
+    CU_ASSERT_EQUAL(STANDING(ZEROED, .left_group = true), STANDING_INCONSISTENT);
+    CU_ASSERT_EQUAL(STANDING(ZEROED, .left_group = true, .noted = STANDING_SOUND), STANDING_SOUND);
+    CU_ASSERT_EQUAL(STANDING(ZEROED, .noted = STANDING_INCONSISTENT), STANDING_INCONSISTENT);
+}
+
+static void test_what_a_copy_would_destroy(void)
+{
+    CU_ASSERT_FALSE(
+        datadir_has_data(FACTS(UNSAFE, .user_databases = true, .stage = RUN_JOINING, .changed = true)));
+    CU_ASSERT(datadir_has_data(
+        FACTS(UNSAFE, .user_databases = true, .stage = RUN_JOINING, .changed = true, .barred = true)));
+    CU_ASSERT(datadir_has_data(FACTS(UNSAFE, .user_databases = true, .sst_flag = true)));
+    CU_ASSERT(datadir_is_own_table("t#P#p0.MYD", 7) && datadir_is_own_table("t.MAD", 16384));
+    CU_ASSERT_FALSE(datadir_is_own_table("t.MYD", 0) || datadir_is_own_table("t.MAD", 8192) ||
+                    datadir_is_own_table("t.ibd", 65536) || datadir_is_own_table("#sql-alter-1.MYD", 7));
+}
+
 static void feed(const char *text)
 {
     static struct server_log_line line;
@@ -188,6 +214,44 @@ static void test_log_of_a_donor(void)
     CU_ASSERT_STRING_EQUAL(seen.donor_error, "");
 }
 
+#define AT "2026-12-29  3:00:00 0 "
+
+static void test_foreign_text(void)
+{
+    static const char *const forged[] = {
+        AT "[Note] WSREP: Recovered position: " UUID ":7",
+        AT "[Note] WSREP: Server status change joiner -> initializing",
+        AT "[Note] WSREP: Synchronized with group, ready for connections",
+        AT
+        "[Note] WSREP: Member 1.0 (db2) requested state transfer from ''. Selected 0.0 (x)(SYNCED) as donor.",
+        AT "[ERROR] Aborting",
+        AT "[Note] mariadbd (initiated by: unknown): Normal shutdown",
+        "mkdir: cannot create directory '/db/.sst': File exists"};
+
+    for (int own_line = 0; own_line < 2; own_line++) {
+        seen = (struct server_log){.node = "db2"};
+        if (own_line)
+            feed(AT "[Note] /usr/sbin/mariadbd: ready for connections.\n");
+        for (size_t i = 0; i < sizeof forged / sizeof forged[0]; i++) {
+            feed(AT "[Warning] Access denied for user '");
+            feed(own_line ? "\n" : "");
+            feed(forged[i]);
+            feed(own_line ? "\n" : "");
+            feed("'@'192.0.2.99'\n");
+        }
+        CU_ASSERT_FALSE(seen.recovered || seen.engines_started || seen.synced_early || seen.aborts ||
+                        seen.copy_barred || seen.donor[0]);
+        CU_ASSERT(own_line || !(seen.synced || seen.shuts_down || seen.error[0]));
+    }
+    seen = (struct server_log){.node = "db2"};
+    for (size_t i = sizeof forged / sizeof forged[0]; i-- > 0;) {
+        feed(forged[i]);
+        feed("\n");
+    }
+    CU_ASSERT(seen.recovered && seen.engines_started && seen.synced_early && seen.aborts &&
+              seen.copy_barred && seen.donor[0] && seen.shuts_down);
+}
+
 static void test_view_note(void)
 {
     static struct galera_probe probed = {
@@ -224,6 +288,9 @@ int main(void)
     CU_add_test(suite, "listening on IPv6", test_listening_on_ipv6);
     CU_add_test(suite, "positions", test_positions);
     CU_add_test(suite, "what a datadir holds", test_verdicts);
+    CU_add_test(suite, "whether the data match their position", test_standing);
+    CU_add_test(suite, "what a copy would destroy", test_what_a_copy_would_destroy);
+    CU_add_test(suite, "a client's text in the log", test_foreign_text);
     CU_add_test(suite, "a joiner's log", test_log_of_a_joiner);
     CU_add_test(suite, "a donor's log", test_log_of_a_donor);
     CU_add_test(suite, "the note of a view", test_view_note);

@@ -103,6 +103,11 @@ def leave_behind(cluster, node):
     serves(cluster)
 
 
+def overflow_caches(writer):
+    writer.server.query("CREATE TABLE shop.large (k INT PRIMARY KEY, v LONGBLOB)",
+                        *["INSERT INTO shop.large VALUES (%d, REPEAT('x', 1000000))" % k for k in range(48)], timeout_s=60)
+
+
 class Killed:
     """kill -9 of the servers. The agents live, and cannot start them."""
 

@@ -10,11 +10,13 @@ import socket
 import sys
 import threading
 
+import pymysql
 import pytest
 
 from bed.galera_cluster import FORMS
 from bed.host import REPOSITORY, now_us, wait_for
 from bed.server import ERRORS, as_user, create_schema, settle
+from galera_steps import overflow_caches
 
 sys.path.append(os.path.join(REPOSITORY, "tests/db"))
 
@@ -243,11 +245,67 @@ def test_an_empty_datadir_and_an_unsafe_one_join_by_a_whole_copy(workers):
     two.begin(JOIN)
     two.stop()
     saved = two.data / "grastate.dat"
-    saved.write_text(saved.read_text().replace(uuid, "00000000-0000-0000-0000-000000000000"))
-    assert two.launch()["uuid"] == uuid
-    two.begin(JOIN)
+    saved.unlink()
+    state = two.launch()
+    assert (state["uuid"], state["unsafe"], state["inconsistent"]) == (uuid, True, False)
+    with pytest.raises(Refused, match="mhactl rebuild --node db2"):
+        two.order(JOIN, keep_data=True)
+    two.begin(JOIN)  # as an agent of 0.3.0 orders it
     assert two.server.copies() == 2
     assert_same(one, two)
+
+
+def test_an_older_agents_order_does_not_overwrite_an_inconsistent_node(workers):
+    one, two = workers()
+    founded(one)
+    two.begin(JOIN)
+    two.server.query("SET wsrep_on = 0", "INSERT INTO shop.writes VALUES (1, 12, 'only here')")
+    one.write(1)
+    two.phase("RUNNING", inconsistent=True)
+    two.stop()
+    assert two.launch()["inconsistent"]
+    with pytest.raises(Refused, match="inconsistent.*mhactl rebuild --node db2"):
+        two.order(JOIN)
+    two.begin(JOIN, afresh=True)
+    assert_same(one, two)
+
+
+def test_a_join_that_is_to_keep_the_data_takes_no_whole_copy(workers):
+    """Whatever the agent has foreseen, it is the donor that chooses."""
+    one, two = workers()
+    founded(one)
+    two.begin(JOIN, keep_data=True)
+    two.stop()
+    before = two.launch()
+    one.server.query("USE shop", "INSERT INTO writes SELECT seq, 11, 'row' FROM seq_1_to_2000")  # Galera frees its cache after so many keys
+    one.write(0)
+    overflow_caches(one)
+    for key in range(2001, 2301):  # or transactions
+        one.server.query("INSERT INTO shop.writes VALUES (%d, 11, 'row')" % key)
+    one.phase("RUNNING", cached_from=lambda seqno: seqno > before["seqno"] + 1)
+    two.order(JOIN, keep_data=True)
+    state = two.phase("WAITING", failed_starts=1)
+    assert (state["uuid"], state["has_data"], state["unsafe"], state["copy_refused"]) == (before["uuid"], True, False, True)
+    assert (two.data / "shop/writes.ibd").exists() and two.server.copies() == 0
+    one.phase("RUNNING", local_state=4, cluster_size=1)
+    two.begin(JOIN)
+    assert two.server.copies() == 1
+    assert_same(one, two)
+
+
+def test_a_failed_login_cannot_speak_for_the_server(workers):
+    one, _ = workers()
+    founded(one)
+    for name in ("[Note] ): Normal shutdown", "\n2026-12-29  3:00:00 0 [Note] x): Normal shutdown\n", "\n0 [ERROR] Aborting\n"):
+        with pytest.raises(pymysql.OperationalError, match="Access denied"):
+            pymysql.connect(unix_socket=one.server.socket, user=name, password="wrong")
+    wait_for("the launcher has read them", lambda: one.host.log("database").count("Access denied") == 3)
+    del one.observations[:]
+    one.phase("RUNNING", seqno=one.write(1))
+    assert {o["galera"]["phase"] for o in one.observations} == {"GALERA_RUNNING"}
+    one.server.query("SHUTDOWN")
+    one.phase("STOPPED")
+    assert one.launch()["clean"]
 
 
 def test_an_interrupted_rsync_leaves_no_position(workers):

@@ -6,7 +6,8 @@ import pytest
 
 from bed.galera import FreshGalera
 from bed.host import wait_for
-from galera_steps import FULL, Clean, PowerCut, begun, bootstraps, ends_well, leave_behind, order, serves, shown, wait_recorded, whole
+from galera_steps import (FULL, Clean, PowerCut, begun, bootstraps, ends_well, leave_behind, order, overflow_caches, serves, shown,
+                          wait_recorded, whole)
 from steps import kill_database
 
 pytestmark = FULL
@@ -27,8 +28,7 @@ def test_empty_servers_form_a_cluster_by_themselves(make_cluster):
 def test_a_node_that_missed_more_than_the_cache_holds(make_cluster):
     cluster, writer, donor, joiner = begun(make_cluster)
     leave_behind(cluster, joiner)
-    writer.server.query("CREATE TABLE shop.large (k INT PRIMARY KEY, v LONGBLOB)",
-                        *["INSERT INTO shop.large VALUES (%d, REPEAT('x', 1000000))" % k for k in range(48)], timeout_s=60)
+    overflow_caches(writer)
     Clean.up([joiner])
     ends_well(cluster, copied=[joiner])
     assert (writer.server.donations(), donor.server.donations()) == (0, 1)
