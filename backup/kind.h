@@ -12,6 +12,7 @@ struct log_entry {
     const struct position *before, *after;
     uint64_t time_us;
     uint64_t bytes;
+    const char *obstacle; /* what keeps it from being replayed, as a literal; NULL: nothing */
     /* Only from a scan that describes. */
     bool destroys;       /* a DROP, a TRUNCATE, removed files */
     const char *summary; /* for people */
@@ -52,6 +53,10 @@ struct log_kind {
                             void *context, struct error *err);
     /* Whether `position` holds the entry `id`. ERR_INVALID, with an example: that is not an id of this kind. */
     enum error_code (*holds)(const struct position *position, const char *id, bool *held, struct error *err);
+    /* Only where a stamp is not the time of the commit (base/sightings.h): a number that grows along the log. */
+    uint64_t (*rank)(const struct position *position);
+    /* It records statements and rows, not pages. So it can have obstacles, and a replay can skip a transaction. */
+    bool logical;
 };
 
 /* ---- restoring ---- */
@@ -68,6 +73,7 @@ struct restore_order {
     const struct backup_settings *settings;
     const struct manifest *manifest;
     struct position until; /* the result holds exactly this */
+    const char *skip;      /* except for these transactions (base/ids.h), which the copy lacks */
     uint64_t log_bytes;    /* roughly, between the copy and `until` */
     const char *directory; /* absolute, empty, and this user's */
     /* It is DATADIR/.mha4rdb-new, and will replace the local server's files. PostgreSQL's tablespaces are
@@ -94,12 +100,14 @@ struct backup_kind {
 
     /* Optional. Whether the local server's settings allow backups. */
     enum error_code (*check_server)(const struct backup_settings *settings, struct error *err);
-    /* Stores the local server's streams, and fills the manifest's server_version, from, to, mark and detail. */
+    /* Stores the local server's streams, and fills the manifest's server_version, from, to, mark and detail,
+     * and what it does not cover. */
     enum error_code (*copy)(const struct backup_settings *settings, struct repository *repository,
                             struct line_name line, struct manifest *manifest, struct error *err);
     /* Runs as the server's user, and announces its phases. Leaves a synced data directory that dials nobody,
      * and no process. `advice` gets the commands that start it on a socket alone and connect to it, and
-     * anything else that the operator must know. The caller empties the directory after an error. */
+     * anything else that the operator must know. The caller empties the directory after an error.
+     * ERR_CORRUPT also if the replay stops; the text then names the last target that works. */
     enum error_code (*restore)(const struct restore_order *order, struct feed *feed, struct text *advice,
                                struct error *err);
 };

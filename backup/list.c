@@ -2,7 +2,10 @@
 #include "backup/list.h"
 
 #include <jansson.h>
+#include <stdlib.h>
+#include <sys/param.h>
 
+#include "backup/repository/gaps.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/names.h"
 #include "common/base/moment.h"
@@ -17,7 +20,8 @@ static json_t *moment(uint64_t time_us)
     return time_us ? json_string(moment_format(time_us - time_us % SECOND_US).text) : json_null();
 }
 
-static json_t *describe_copy(struct repository *repository, const struct listed_copy *copy)
+static json_t *describe_copy(struct repository *repository, const struct listed_copy *copy,
+                             const struct manifest *manifest)
 {
     const struct copy_entry *entry = copy->entry;
     const char *failure = NULL;
@@ -27,55 +31,108 @@ static json_t *describe_copy(struct repository *repository, const struct listed_
     if (entry->failed_us)
         failure =
             repository_read_failure(repository, copy->line->name, entry, cause, &error) ? error.text : cause;
-    return json_pack("{ss ss so so sI sI so so so?}", "name", entry->name, "state", states[copy->state],
-                     "began", moment(entry->began_us), "ended", moment(entry->whole ? copy->ended_us : 0),
-                     "bytes", (json_int_t)copy->bytes, "stored_bytes", (json_int_t)copy->stored_bytes,
-                     "verified", moment(entry->verified_us), "failed", moment(entry->failed_us), "failure",
-                     json_string(failure));
+    return json_pack("{ss ss so so sI sI so so so? ss? ss?}", "name", entry->name, "state",
+                     states[copy->state], "began", moment(entry->began_us), "ended",
+                     moment(entry->whole ? copy->ended_us : 0), "bytes", (json_int_t)copy->bytes,
+                     "stored_bytes", (json_int_t)copy->stored_bytes, "verified", moment(entry->verified_us),
+                     "failed", moment(entry->failed_us), "failure", json_string(failure), "server_version",
+                     manifest->server_version[0] ? manifest->server_version : NULL, "uncovered",
+                     manifest->uncovered[0] ? manifest->uncovered : NULL);
 }
 
-/* From the first whole second after the earliest copy in `run`. */
-static void add_range(json_t *ranges, const struct inventory *inventory, const struct line *line,
-                      struct piece_range run)
+/* What one usable copy can restore, or several that overlap. */
+struct range {
+    size_t run;              /* the first piece of its part of the chain */
+    uint64_t from_us, to_us; /* from the first whole second after the copy; that can lie after `to_us` */
+    const struct gap *gap;   /* at which it ends; NULL: where the pieces do */
+};
+
+static struct range range_of(const struct listed_copy *copy, const struct manifest *manifest,
+                             const struct gaps *gaps)
 {
-    uint64_t from_us = UINT64_MAX, to_us = line->pieces[run.last].time_us;
+    const struct line *line = copy->line;
+    struct piece_range run = chain_run(line->pieces, line->piece_count, copy->needs.first);
+    struct range range = {run.first, copy->ended_us + SECOND_US, line->pieces[run.last].time_us,
+                          gaps_first_for(gaps, manifest, NULL)};
 
-    for (size_t i = 0; i < inventory->copy_count; i++) {
-        const struct listed_copy *copy = &inventory->copies[i];
+    if (range.gap && range.gap->time_us >= range.to_us + SECOND_US && run.last + 1 < line->piece_count)
+        range.gap = NULL;
+    if (range.gap)
+        range.to_us = MIN(range.to_us, range.gap->time_us);
+    return range;
+}
 
-        if (copy->line == line && copy->state == COPY_USABLE && run.first <= copy->needs.first &&
-            copy->needs.first <= run.last && copy->ended_us + SECOND_US < from_us)
-            from_us = copy->ended_us + SECOND_US;
+/* Reports *last, unless `next` continues it. `next` is NULL after the last copy. */
+static void add_range(json_t *ranges, json_t *gaps, struct range *last, const struct range *next)
+{
+    if (last->from_us && next && next->run == last->run &&
+        (!last->gap || next->gap == last->gap || next->from_us <= last->to_us)) {
+        last->from_us = MIN(last->from_us, next->from_us);
+        if (last->gap && (!next->gap || next->gap > last->gap)) {
+            last->to_us = next->to_us;
+            last->gap = next->gap;
+        }
+        return;
     }
-    if (from_us != UINT64_MAX)
-        json_array_append_new(ranges, json_pack("{so so}", "from", moment(from_us < to_us ? from_us : to_us),
-                                                "to", moment(to_us)));
+    if (last->from_us && (!last->gap || last->from_us <= last->gap->time_us + 2 * SECOND_US))
+        json_array_append_new(ranges, json_pack("{so so}", "from", moment(MIN(last->from_us, last->to_us)),
+                                                "to", moment(last->to_us)));
+    if (last->gap)
+        json_array_append_new(gaps, json_pack("{so so si ss}", "from", moment(last->gap->time_us), "to",
+                                              moment(next ? next->from_us : 0), "pieces", 0, "cause",
+                                              last->gap->cause));
+    if (next)
+        *last = *next;
 }
 
-static json_t *describe_line(struct repository *repository, const struct inventory *inventory,
-                             const struct line *line)
+static enum error_code describe_copies(struct repository *repository, const struct inventory *inventory,
+                                       const struct line *line, json_t *out, struct error *err)
 {
-    json_t *copies = json_array(), *ranges = json_array(), *gaps = json_array();
+    json_t *ranges = json_object_get(out, "ranges"), *listed_gaps = json_object_get(out, "gaps");
+    struct range last = {0};
+    struct gaps gaps;
+    enum error_code code = gaps_read(repository, line->name, 0, UINT64_MAX, &gaps, err);
+
+    for (size_t i = 0; !code && i < inventory->copy_count; i++) {
+        const struct listed_copy *copy = &inventory->copies[i];
+        struct manifest manifest = {0};
+
+        if (copy->line != line)
+            continue;
+        if (copy->state >= COPY_WITHOUT_LOG)
+            code = repository_read_manifest(repository, line->name, copy->entry->name, &manifest, err);
+        json_array_append_new(json_object_get(out, "copies"), describe_copy(repository, copy, &manifest));
+        if (copy->state == COPY_USABLE) {
+            struct range range = range_of(copy, &manifest, &gaps);
+
+            add_range(ranges, listed_gaps, &last, &range);
+        }
+    }
+    add_range(ranges, listed_gaps, &last, NULL);
+    free(gaps.list);
+    return code;
+}
+
+/* Without its copies and ranges. */
+static json_t *describe_line(const struct inventory *inventory, const struct line *line)
+{
+    json_t *gaps = json_array();
     uint64_t bytes = 0;
 
-    for (size_t i = 0; i < inventory->copy_count; i++)
-        if (inventory->copies[i].line == line)
-            json_array_append_new(copies, describe_copy(repository, &inventory->copies[i]));
     for (size_t i = 0; i < line->piece_count; i++) {
         const struct piece_name *piece = &line->pieces[i];
         uint64_t missing = i ? piece->number - piece[-1].number - 1 : 0;
 
         bytes += piece->stored_bytes;
         if (missing)
-            json_array_append_new(gaps, json_pack("{so so sI}", "from", moment(piece[-1].time_us), "to",
-                                                  moment(piece->time_us), "pieces", (json_int_t)missing));
-        if (missing || i == 0)
-            add_range(ranges, inventory, line, chain_run(line->pieces, line->piece_count, i));
+            json_array_append_new(gaps,
+                                  json_pack("{so so sI sn}", "from", moment(piece[-1].time_us), "to",
+                                            moment(piece->time_us), "pieces", (json_int_t)missing, "cause"));
     }
-    return json_pack("{sI sb sI sI so so so}", "number", (json_int_t)line->name.number, "current",
+    return json_pack("{sI sb sI sI s[] so s[]}", "number", (json_int_t)line->name.number, "current",
                      line == &inventory->lines[inventory->line_count - 1], "pieces",
-                     (json_int_t)line->piece_count, "stored_bytes", (json_int_t)bytes, "ranges", ranges,
-                     "gaps", gaps, "copies", copies);
+                     (json_int_t)line->piece_count, "stored_bytes", (json_int_t)bytes, "ranges", "gaps", gaps,
+                     "copies");
 }
 
 static const char *text_of(const json_t *object, const char *key)
@@ -99,6 +156,8 @@ static void print_copy(const json_t *copy)
                text_of(copy, "failure"));
     else if (*text_of(copy, "verified"))
         printf(", verified %s", text_of(copy, "verified"));
+    if (*text_of(copy, "uncovered"))
+        printf("\n              does not cover %s", text_of(copy, "uncovered"));
     putchar('\n');
 }
 
@@ -114,7 +173,9 @@ static void print_line(const json_t *line)
     if (i == 0)
         printf("  restorable  nothing: there is no usable copy\n");
     for (i = 0; (item = json_array_get(json_object_get(line, "gaps"), i)); i++)
-        printf("  gap         %s to %s\n", text_of(item, "from"), text_of(item, "to"));
+        printf("  gap         %s to %s%s%s\n", text_of(item, "from"),
+               *text_of(item, "to") ? text_of(item, "to") : "the next copy",
+               *text_of(item, "cause") ? ": " : "", text_of(item, "cause"));
     for (i = 0; (item = json_array_get(json_object_get(line, "copies"), i)); i++)
         print_copy(item);
     printf("  log         %lld piece%s (%.1f MB stored)\n", number_of(line, "pieces"),
@@ -131,9 +192,14 @@ static enum error_code print(const struct command *command, struct repository *r
 
     if (!all)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    for (size_t i = 0; i < inventory->line_count; i++)
-        if (inventory->lines[i].piece_count || inventory->lines[i].copy_count)
-            json_array_append_new(lines, describe_line(repository, inventory, &inventory->lines[i]));
+    for (const struct line *line = inventory->lines; line < inventory->lines + inventory->line_count; line++)
+        if ((line->piece_count || line->copy_count) &&
+            json_array_append_new(lines, describe_line(inventory, line)) == 0 &&
+            describe_copies(repository, inventory, line, json_array_get(lines, json_array_size(lines) - 1),
+                            err)) {
+            json_decref(all);
+            return err->code;
+        }
     if (command->options.json) {
         json_dumpf(all, stdout, JSON_INDENT(2));
         putchar('\n');

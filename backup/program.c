@@ -63,7 +63,7 @@ static const struct verb verbs[] = {
     {"find", "--since 2h|TIME [--table DATABASE.TABLE] [--line NUMBER] [--output json] " ELSEWHERE,
      backup_find, false},
     {"restore",
-     "--to TARGET [--line NUMBER] --into DIRECTORY | --over [--yes] [--reason TEXT] "
+     "--to TARGET [--line NUMBER] [--skip TRANSACTION] --into DIRECTORY | --over [--yes] [--reason TEXT] "
      "[--datadir DIRECTORY] [--old-primary-is-off] " ELSEWHERE,
      restore, false},
     /* For other commands of mhactl; not listed. */
@@ -106,6 +106,7 @@ static enum error_code read_options(const struct verb *verb, int argc, char **ar
     } known[] = {
         {.name = "output", .value = &output},
         {.name = "to", .value = &out->to},
+        {.name = "skip", .value = &out->skip},
         {.name = "into", .value = &out->into},
         {.name = "datadir", .value = &out->datadir},
         {.name = "line", .value = &out->line},

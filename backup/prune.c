@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "backup/archive/rival.h"
+#include "backup/repository/gaps.h"
 #include "backup/repository/keep.h"
 #include "common/base/clock.h"
 
@@ -29,6 +30,20 @@ static bool pick(void *context, const struct piece_name *piece)
     return !pruning->check;
 }
 
+/* A gap's record is stored before its piece, and goes with it. */
+static bool pick_gap(void *context, uint64_t number)
+{
+    const struct pruning *pruning = context;
+    const struct line *line = pruning->line;
+    const struct inventory *inventory = pruning->retention.inventory;
+
+    for (size_t i = 0; i < line->piece_count; i++)
+        if (line->pieces[i].number >= number)
+            return line->pieces[i].number > number ||
+                   !keep_piece(&pruning->retention, line, &line->pieces[i]);
+    return line != &inventory->lines[inventory->line_count - 1];
+}
+
 /* Copies go first, so that an interruption leaves none without its log. */
 static enum error_code prune_line(struct pruning *pruning, const struct line *line, struct error *err)
 {
@@ -51,7 +66,8 @@ static enum error_code prune_line(struct pruning *pruning, const struct line *li
     }
     pruning->line = line;
     pruning->pieces = pruning->bytes = 0;
-    if (repository_remove_pieces(pruning->repository, line->name, pick, pruning, err))
+    if (repository_remove_pieces(pruning->repository, line->name, pick, pruning, err) ||
+        (!pruning->check && gaps_remove(pruning->repository, line->name, pick_gap, pruning, err)))
         return err->code;
     if (pruning->pieces)
         printf("%s %zu piece%s of line %u (%.1f MB).\n", verb, pruning->pieces,

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "backup/repository/gaps.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/names.h"
 #include "backup/restore/target.h"
@@ -27,6 +28,7 @@ struct verification {
     struct manifest manifest;
     enum verdict verdict;
     struct error cause;
+    bool in_gap; /* which is on record already */
 };
 
 static enum error_code choose_copy(struct verification *work, struct error *err)
@@ -176,7 +178,12 @@ static enum error_code judge(struct verification *work, struct error *err)
         work->verdict = VERDICT_DAMAGED;
     else if ((code = code ?: read_log(work, err)) == ERR_CORRUPT)
         work->verdict = VERDICT_LOG_DAMAGED;
-    else if (code || (*work->directory && (code = restore(work, err))))
+    else if (!code &&
+             (code = gaps_check_end(work->repository, work->line.name, &work->manifest, err)) == ERR_REFUSED)
+        work->in_gap = true;
+    else if (!code && *work->directory && (code = restore(work, err)) == ERR_CORRUPT)
+        work->verdict = VERDICT_LOG_DAMAGED; /* only a new copy gets past it */
+    else if (code)
         work->verdict = VERDICT_FAILED;
     return code;
 }
@@ -196,7 +203,7 @@ static enum error_code verify(struct verification *work, struct error *err)
     const struct command *command = work->command;
     enum error_code code = work->cause.code = judge(work, &work->cause), recorded = ERR_OK;
     /* An interruption, or too little room in a directory that someone typed, says nothing about the backups. */
-    bool counts = code != ERR_BUSY && !(code == ERR_REFUSED && command->options.into);
+    bool counts = code != ERR_BUSY && !work->in_gap && !(code == ERR_REFUSED && command->options.into);
 
     if (counts && !command->options.from && repository_is_ours(work->repository))
         recorded = command_work_as(command_service_user(command), record, work, err);

@@ -37,6 +37,8 @@
     FINDING(BACKUP_ARCHIVE, "backup-archive", "backups") \
     FINDING(BACKUP_BEHIND, "backup-behind", "backups") \
     FINDING(BACKUP_COPY, "backup-copy", "backups") \
+    FINDING(BACKUP_GAP, "backup-gap", "backups") \
+    FINDING(BACKUP_UNCOVERED, "backup-uncovered", "backups") \
     FINDING(BACKUP_VERIFY, "backup-verify", "backups") \
     FINDING(BACKUP_PRUNE, "backup-prune", "backups") \
     /* jobs: common/status/jobs_verdict.h */ \

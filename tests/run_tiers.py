@@ -33,7 +33,8 @@ def on_hosts(pick, *folders):
 # Slice -> part -> the arguments of make.
 SLICES = {
     **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in (*tiers.CASES, *tiers.SERVERS, "galera", *tiers.GALERA_SLICES)},
-    **{"backup-" + kind: {**BUILD, "s3": "seaweedfs", **on_hosts("--slice=backup-" + kind, "cluster")} for kind in tiers.SERVERS},
+    **{"backup-" + kind: {**BUILD, "s3": "seaweedfs", **({"others": "mariadb-new last-release"} if kind == "mariadb" else {}),
+                          **on_hosts("--slice=backup-" + kind, "cluster")} for kind in tiers.SERVERS},
     **{"kube-" + kind: {"kube": "kube 'TESTS=%s and not disruptive'" % kind} for kind in tiers.SERVERS},
     **{"kube-nodes-" + kind: {"kube": "kube 'TESTS=%s and disruptive and not test_upgrade.py'" % kind} for kind in tiers.SERVERS},
     "kube-galera": {"kube": "kube 'TESTS=galera and not test_upgrade.py'"},

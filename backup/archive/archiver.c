@@ -6,6 +6,7 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#include "backup/archive/annotate.h"
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
 #include "backup/archive/writer.h"
@@ -23,6 +24,7 @@ struct archiver {
     struct repository *repository;
     struct log_source *source;
     struct repeat complaint;
+    struct annotator annotator;
 
     Mha__ControlReply *reply;
     struct status_view view;
@@ -258,6 +260,8 @@ static enum error_code store(struct archiver *archiver, struct piece_head *head,
     struct piece_name name = {.number = 1, .epoch = archiver->epoch};
     struct line_name line = archiver->line;
     bool begins = archiver->why_new[0];
+    /* find_end looks at the log after the goal's time. */
+    uint64_t seen_us = archiver->command->kind->log->find_end ? clock_wall_us() : archiver->goal_us;
 
     /* What was read is this epoch's log only if the epoch and the server have lasted. */
     if (ask_agent(archiver, err) != ERR_OK)
@@ -273,6 +277,11 @@ static enum error_code store(struct archiver *archiver, struct piece_head *head,
     } else if (repository_next_line(archiver->repository, archiver->epoch, &line, err) != ERR_OK) {
         return err->code;
     }
+    if (annotate(&archiver->annotator, archiver->repository,
+                 &(struct annotated_piece){line, name.number, archiver->end.time_us, seen_us,
+                                           database(archiver)->version, head, plain},
+                 err) != ERR_OK)
+        return err->code;
     head->time_us = next_piece_time(begins ? 0 : archiver->end.time_us, head->latest_us, archiver->goal_us,
                                     !archiver->behind);
     name.time_us = head->time_us - head->time_us % SECONDS(1);
@@ -355,7 +364,7 @@ static void describe(const struct archiver *archiver, bool reached, struct archi
 }
 
 enum error_code archiver_round(const struct command *command, uint64_t epoch, unsigned broken_line,
-                               struct archived *out, struct error *err)
+                               const struct sightings *sightings, struct archived *out, struct error *err)
 {
     static struct archiver archiver;
     enum error_code code;
@@ -364,6 +373,7 @@ enum error_code archiver_round(const struct command *command, uint64_t epoch, un
         archiver.command = command;
         archiver.epoch = epoch;
         archiver.broken_line = broken_line;
+        archiver.annotator = (struct annotator){.log = command->kind->log, .sightings = sightings};
         if (!(archiver.source = command->kind->log->open(&command->settings)))
             return error_set(err, ERR_NO_MEMORY, "out of memory");
         release_log(&archiver); /* up to nothing: it keeps its log even if the repository is away */
@@ -385,5 +395,6 @@ enum error_code archiver_round(const struct command *command, uint64_t epoch, un
         out->archived_us = archiver.goal_us;
     }
     out->behind = archiver.behind;
+    out->gaps = archiver.annotator.gaps;
     return code;
 }

@@ -4,6 +4,7 @@
 #define MHA_BACKUP_ARCHIVE_ARCHIVER_H
 
 #include "backup/base/command.h"
+#include "backup/base/sightings.h"
 #include "db/adapter.h"
 
 /* As in BackupState. */
@@ -11,12 +12,13 @@ struct archived {
     unsigned line;
     uint64_t archived_us;
     char position[PROBE_POSITION_BYTES];
-    bool behind; /* the next round should follow at once */
+    unsigned gaps; /* that this worker has recorded */
+    bool behind;   /* the next round should follow at once */
 };
 
 /* Fills `out` with what it knows even after an error. What it keeps between rounds lasts as long as the process,
- * and includes `epoch` and `broken_line` (next_broken_line). */
+ * and includes `epoch` and `broken_line` (next_broken_line). `sightings` is shared with the service. */
 enum error_code archiver_round(const struct command *command, uint64_t epoch, unsigned broken_line,
-                               struct archived *out, struct error *err);
+                               const struct sightings *sightings, struct archived *out, struct error *err);
 
 #endif

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 #include <time.h>
 
+#include "backup/base/version.h"
 #include "backup/repository/chain.h"
 #include "common/base/digest.h"
 #include "common/status/status.h"
@@ -17,6 +18,7 @@
 #define STOP_US SECONDS(4)
 #define LAG_MAX_MS 60000u
 #define CLOCK_SKEW_US SECONDS(60)
+#define GAP_COPIES_A_DAY 6
 #define SURVEYS_PER_COUNT 12 /* a count takes one request for every thousand pieces */
 
 const char next_awaiting_log[] = "waiting for the log to be archived";
@@ -51,6 +53,18 @@ static bool follows(const Mha__NodeStatus *node)
     return (node->self || node->reachable) && strcmp(node->role, "replica") == 0 && database &&
            database->state == MHA__DB_STATE__DB_UP && database->receiving && database->applying &&
            !database->filtered && !node->doubt;
+}
+
+static const char *version_of(const Mha__NodeStatus *node)
+{
+    return node && node->database ? node->database->version : NULL;
+}
+
+/* Its copy could not replay the primary's log. */
+static bool is_of_earlier_series(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+{
+    return version_series(version_of(node)) &&
+           version_series(version_of(node)) < version_series(version_of(status_primary(status)));
 }
 
 static bool any_follows(const Mha__StatusReply *status)
@@ -170,6 +184,8 @@ const char *next_why_no_copy(const struct status_view *view)
         return why;
     if (status_view_not_primary(view) && !follows(self))
         return "this node is neither the open primary nor a working replica";
+    if (is_of_earlier_series(view->status, self))
+        return "this server is of an earlier series than the primary's, whose log its copy could not replay";
     primary = status_primary(view->status);
     if (!primary || !has_service(primary) || !primary->backup->archived_us)
         return "the primary is not archiving its log, which a copy needs";
@@ -190,6 +206,7 @@ const struct copy_entry *next_summarise(const struct line *line, uint64_t wall_u
         if (!copy->whole || copy->began_us > wall_us + HOURS(24))
             continue;
         out->log_damaged = copy->log_damaged;
+        out->recent += copy->began_us + HOURS(24) > wall_us;
         if (!copy->damaged)
             out->copied_us = copy->began_us;
         if (copy->damaged || copy->log_damaged) {
@@ -210,7 +227,7 @@ const struct copy_entry *next_summarise(const struct line *line, uint64_t wall_u
 
 static bool lacks_copy(const struct survey *survey)
 {
-    return survey->copied_us <= survey->damaged_us;
+    return survey->copied_us <= survey->damaged_us || survey->newest.gap[0];
 }
 
 struct copy_entry *next_copy_to_count(const struct backup_settings *settings, const struct line *line,
@@ -237,17 +254,31 @@ unsigned next_broken_line(const struct next *next, const struct status_view *vie
     return 0;
 }
 
-static bool wants_copy(const struct next *next, uint64_t wall_us)
+/* Once the primary and this node run a later version than made the newest copy. */
+static bool is_outdated(const struct survey *survey, const struct status_view *view)
+{
+    const Mha__NodeStatus *self = status_view_self(view);
+    unsigned long primary = self ? version_number(version_of(status_primary(view->status))) : 0;
+
+    return survey->newest.version && survey->newest.version < primary &&
+           primary <= version_number(version_of(self));
+}
+
+static bool wants_copy(const struct next *next, const struct status_view *view)
 {
     const struct survey *survey = &next->survey;
+    uint64_t wall_us = view->wall_us;
 
     if (!survey->line)
         return false;
     if (MAX(survey->copied_us, survey->damaged_us) < next->copy_at_us)
         return true;
-    /* If every copy fails, replacing each at once would fill the repository. */
-    return lacks_copy(survey) &&
-           (survey->damaged < 2 || wall_us >= survey->damaged_us + HOURS(6) * (survey->damaged - 1));
+    /* If every copy fails or is followed by a gap, replacing each at once would fill the repository. */
+    if (survey->copied_us > survey->damaged_us)
+        return (survey->newest.gap[0] || is_outdated(survey, view)) &&
+               (survey->recent < GAP_COPIES_A_DAY ||
+                wall_us >= survey->copied_us + HOURS(24) / GAP_COPIES_A_DAY);
+    return survey->damaged < 2 || wall_us >= survey->damaged_us + HOURS(6) * (survey->damaged - 1);
 }
 
 static bool wants_verification(const struct next *next, uint64_t wall_us)
@@ -263,8 +294,8 @@ static bool wants_verification(const struct next *next, uint64_t wall_us)
 
 static bool can_work(const struct next *next, const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
-    return follows(node) && !node->database->applier_delay_s && node->database->lag_ms <= LAG_MAX_MS &&
-           !is_aside(status, node, MHA__ASIDE_KIND__ASIDE_REBUILD) &&
+    return follows(node) && !is_of_earlier_series(status, node) && !node->database->applier_delay_s &&
+           node->database->lag_ms <= LAG_MAX_MS && !is_aside(status, node, MHA__ASIDE_KIND__ASIDE_REBUILD) &&
            !is_aside(status, node, MHA__ASIDE_KIND__ASIDE_DRAIN) && has_service(node) &&
            strcmp(node->backup->identity, next->settings->identity) == 0;
 }
@@ -330,7 +361,8 @@ static uint64_t digest_reports(const Mha__StatusReply *status)
 
         if (backup && !status->nodes[i]->self) {
             const uint64_t facts[] = {backup->line,      backup->copied_us,         backup->verified_us,
-                                      !backup->phase[0], !backup->archive_error[0], !backup->verify_error[0]};
+                                      !backup->phase[0], !backup->archive_error[0], !backup->verify_error[0],
+                                      !backup->gap[0]};
 
             digest = digest_bytes(digest, facts, sizeof facts);
         }
@@ -356,7 +388,7 @@ void next_observe(struct next *next, const struct status_view *view)
         jobs[JOB_SURVEY].prompted = true;
         jobs[JOB_COPY].wanted_us = jobs[JOB_VERIFY].wanted_us = 0;
     }
-    want(&jobs[JOB_COPY], wants_copy(next, view->wall_us), view->now_us);
+    want(&jobs[JOB_COPY], wants_copy(next, view), view->now_us);
     want(&jobs[JOB_VERIFY], wants_verification(next, view->wall_us), view->now_us);
 }
 

@@ -17,10 +17,20 @@ enum job { JOB_ARCHIVE, JOB_SURVEY, JOB_COPY, JOB_VERIFY, JOB_PRUNE, JOB_COUNT }
 /* The last phase of a copy. The primary hurries while a host reports it. */
 extern const char next_awaiting_log[];
 
+/* What is known of the newest copy that is not damaged. */
+struct newest_copy {
+    unsigned long version;      /* of its server (base/version.h) */
+    char gap[ERROR_TEXT_BYTES]; /* why it cannot reach the end of the log; "": it can */
+    char uncovered[ERROR_TEXT_BYTES];
+    bool incomplete;
+};
+
 /* The whole copies of the newest line. Times are wall clock; 0: never. */
 struct survey {
-    unsigned line;                  /* 0: there is none */
-    uint64_t copied_us;             /* the newest that is not damaged */
+    unsigned line;      /* 0: there is none */
+    uint64_t copied_us; /* the newest that is not damaged */
+    struct newest_copy newest;
+    unsigned recent;                /* how many began in the last 24 hours */
     uint64_t verified_us;           /* the last success */
     unsigned damaged;               /* copies with damaged files or log, since the last that passed */
     uint64_t damaged_us;            /* when the newest of those began */

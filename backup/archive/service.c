@@ -2,6 +2,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/param.h>
 
 #include "backup/archive/archiver.h"
@@ -10,6 +11,7 @@
 #include "backup/archive/rival.h"
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
+#include "backup/kind.h"
 #include "backup/prune.h"
 #include "backup/verify.h"
 #include "common/base/clock.h"
@@ -36,6 +38,9 @@ struct service {
     uint64_t epochs[JOB_COUNT]; /* next.epoch when each began */
     struct archived archived;
     struct survey surveyed;
+    struct sightings *sightings; /* shared with the archiver */
+    uint64_t sighted_epoch;
+    unsigned gaps; /* archived.gaps, when a survey was last prompted */
     uint64_t looked_us;
     unsigned broken_line;
     bool recount;    /* in the next survey */
@@ -64,7 +69,7 @@ static enum error_code archive(void *context, struct error *err)
     struct service *service = context;
 
     return archiver_round(with_current_passwords(service), service->next.epoch, service->broken_line,
-                          &service->archived, err);
+                          service->sightings, &service->archived, err);
 }
 
 static enum error_code survey(void *context, struct error *err)
@@ -134,7 +139,9 @@ static void on_done(struct worker *worker, const struct error *err)
             next_surveyed(next, &service->surveyed);
         if (job == JOB_ARCHIVE) {
             next->jobs[JOB_ARCHIVE].prompted |= service->archived.behind;
-            next->jobs[JOB_SURVEY].prompted |= service->archived.line != next->survey.line;
+            next->jobs[JOB_SURVEY].prompted |=
+                service->archived.line != next->survey.line || service->archived.gaps != service->gaps;
+            service->gaps = service->archived.gaps;
         }
     }
     next_ended(next, job, worker->cancelled ? NULL : err->text, now_us);
@@ -148,6 +155,7 @@ static void start(struct service *service, enum job job, uint64_t now_us)
     if (job == JOB_ARCHIVE && service->epochs[job] != service->next.epoch) {
         log_notice("archiving as the primary of epoch %llu", (unsigned long long)service->next.epoch);
         service->archived = (struct archived){0};
+        service->gaps = 0;
     }
     if (job == JOB_SURVEY && service->recount) {
         service->surveyed.counted_us = 0;
@@ -203,6 +211,9 @@ static void tell_agent(struct service *service, uint64_t now_us)
         state.copied_us = next->survey.copied_us;
         state.copy_every_s = next_scheduled_gap_s(&settings->copy_at, state.copied_us);
         state.verified_us = next->survey.verified_us;
+        state.gap = next->survey.newest.gap;
+        state.uncovered = next->survey.newest.uncovered;
+        state.incomplete = next->survey.newest.incomplete;
     }
     state.archive_error = (char *)next_archive_error(next);
     state.copy_error = next->jobs[JOB_COPY].error;
@@ -225,6 +236,23 @@ static void look_at_host(struct service *service, const struct status_view *view
     service->next.copy_at_us = next_last_scheduled_us(&settings->copy_at, view->wall_us);
     service->next.overdue_us =
         next_last_scheduled_us(&settings->copy_at, MAX(service->next.copy_at_us, 1) - 1);
+}
+
+static void note_settled(struct service *service, const struct status_view *view)
+{
+    const struct log_kind *log = service->command->kind->log;
+    const Mha__DbObservation *database = service->next.epoch ? status_view_self(view)->database : NULL;
+    struct position settled;
+
+    if (!log->rank || !database)
+        return;
+    if (service->sighted_epoch != service->next.epoch)
+        service->sightings->count = 0;
+    service->sighted_epoch = service->next.epoch;
+    if (database->galera)
+        sightings_add(service->sightings, (struct sighting){view->wall_us, database->galera->seqno});
+    else if (view->status->settled[0] && position_parse(view->status->settled, &settled))
+        sightings_add(service->sightings, (struct sighting){view->wall_us, log->rank(&settled)});
 }
 
 static void wind_up(struct service *service, const struct status_view *view)
@@ -259,6 +287,7 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
     if (view.now_us >= service->looked_us + TICK_US)
         look_at_host(service, &view);
     next_observe(&service->next, &view);
+    note_settled(service, &view);
     if (service->next.stop_us)
         wind_up(service, &view);
     if (service->leaving)
@@ -329,7 +358,9 @@ enum error_code backup_serve(struct command *command, struct error *err)
     log_never_wait();
     if (!(service.base = event_base_new()))
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    if (!(service.tick = evtimer_new(service.base, on_tick, &service)) ||
+    service.sightings =
+        mmap(NULL, sizeof *service.sightings, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (service.sightings == MAP_FAILED || !(service.tick = evtimer_new(service.base, on_tick, &service)) ||
         !(service.watch = status_watch_new(service.base, command->settings.observe_socket)) ||
         !(hangup = evsignal_new(service.base, SIGHUP, on_signal, &service)) || event_add(hangup, NULL) != 0 ||
         !program_watch_signals(&signals, service.base, on_signal, &service))
@@ -343,5 +374,7 @@ enum error_code backup_serve(struct command *command, struct error *err)
     loop_free_event(&service.tick);
     status_watch_free(service.watch);
     event_base_free(service.base);
+    if (service.sightings != MAP_FAILED)
+        munmap(service.sightings, sizeof *service.sightings);
     return code;
 }

@@ -5,7 +5,10 @@
 #include "backup/archive/rival.h"
 #include "backup/archive/state_dir.h"
 #include "backup/base/task.h"
+#include "backup/base/version.h"
+#include "backup/repository/gaps.h"
 #include "backup/repository/inventory.h"
+#include "backup/uncovered.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
@@ -59,6 +62,24 @@ static void count_files(struct repository *repository, const struct line *line, 
         snprintf(out->failure, sizeof out->failure, "%s", cause.text);
 }
 
+/* As above, an error does not fail the survey. `out` then stays as it is. */
+static void examine(struct repository *repository, struct line_name line, const char *copy,
+                    struct newest_copy *out)
+{
+    struct manifest manifest;
+    struct error err;
+    enum error_code code;
+
+    if (repository_read_manifest(repository, line, copy, &manifest, &err) != ERR_OK)
+        return;
+    out->version = version_number(manifest.server_version);
+    out->incomplete = manifest.incomplete;
+    uncovered_shorten(&manifest, out->uncovered, sizeof out->uncovered);
+    code = gaps_check_end(repository, line, &manifest, &err);
+    if (code == ERR_OK || code == ERR_REFUSED)
+        snprintf(out->gap, sizeof out->gap, "%s", code ? err.text : "");
+}
+
 static void summarise(const struct backup_settings *settings, struct repository *repository,
                       const struct line *line, struct survey *out)
 {
@@ -76,6 +97,11 @@ static void summarise(const struct backup_settings *settings, struct repository 
         out->counted_us = before.counted_us;
     if ((copy = next_copy_to_count(settings, line, out, clock_now_us())))
         count_files(repository, line, copy, out);
+    if (out->copied_us == before.copied_us)
+        out->newest = before.newest;
+    for (size_t i = 0; i < line->copy_count; i++)
+        if (line->copies[i].whole && !line->copies[i].damaged && line->copies[i].began_us == out->copied_us)
+            examine(repository, line->name, line->copies[i].name, &out->newest);
 }
 
 enum error_code survey_repository(const struct backup_settings *settings, struct survey *out,

@@ -12,7 +12,7 @@ struct backup_kind;
 /* The command line; program.c says which command takes which option. NULL: not given. */
 struct command_options {
     const char *argument, *datadir;
-    const char *to, *into, *line, *from, *key, *cluster, *rclone_config;
+    const char *to, *skip, *into, *line, *from, *key, *cluster, *rclone_config;
     const char *since, *table, *reason;
     bool over, old_primary_is_off, yes, check, take_over, json;
 };

@@ -10,6 +10,7 @@
 
 #include "backup/galera/node.h"
 #include "backup/mysql/gtid.h"
+#include "backup/mysql/plugins.h"
 #include "backup/mysql/scan.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
@@ -183,13 +184,14 @@ static enum error_code fetch_piece(struct log_source *source, const struct posit
     }
     sscanf(head->detail, "stamp=%" SCNu32, &fetch.from_stamp);
     code = connect_source(source, err) ?: read_piece(&fetch, err);
+    snprintf(head->detail, sizeof head->detail, "stamp=%" PRIu32, fetch.sieve.cursor.stamp);
+    code = code ?: plugins_note(&source->node.sql, head, err);
     query_close(&source->node.sql);
     if ((fclose(fetch.out) != 0 || ftruncate(out, (off_t)head->bytes) != 0) && code == ERR_OK)
         code = error_set(err, ERR_IO, "cannot write a piece of the log: %s", strerror(errno));
     if (code != ERR_OK)
         return code;
     source->fetched = fetch.sieve.cursor;
-    snprintf(head->detail, sizeof head->detail, "stamp=%" PRIu32, source->fetched.stamp);
     if (fetch.sieve.left_out)
         warn_of_local_rows(source);
     return ERR_OK;
@@ -204,6 +206,12 @@ static enum error_code holds(const struct position *position, const char *id, bo
         "\"%.100s\" is not a transaction as mhactl backup find shows it, such as 0-2556055554-84964000", id);
 }
 
+/* Galera's seqno. A transaction that logs none has used one all the same. */
+static uint64_t rank(const struct position *position)
+{
+    return position->items[0].sequence / SIEVE_STEP + position->items[0].sequence % SIEVE_STEP;
+}
+
 const struct log_kind log_galera = {
     .open = open_source,
     .close = close_source,
@@ -212,4 +220,6 @@ const struct log_kind log_galera = {
     .fetch = fetch_piece,
     .scan = scan_binlog,
     .holds = holds,
+    .rank = rank,
+    .logical = true,
 };

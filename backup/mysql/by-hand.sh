@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # MariaDB, Galera and MySQL. STOP is before:GTID, or a time such as "2026-12-26 13:15:00 UTC"; without it, all the log is replayed.
+# MariaDB logs no times of commits, so there a time stops at the end of the last piece that was archived by then.
 # Use the same release series of the server as made the copy.
 galera=false
 [[ $kind != galera ]] || galera=true kind=mariadb
@@ -17,18 +18,24 @@ for setting in $(manifest detail); do options+=("--loose-${setting//\"/}"); done
 series=$(manifest server_version | cut -d. -f1,2)
 [[ $("$server" --no-defaults --version) == *" Ver $series."* ]] || fail "the copy needs $server $series"
 
-stop_gtid='' stop_time=''
+stop_gtid='' stop_us=''
 if [[ $stop == before:* ]]; then
     stop_gtid=${stop#before:}
     ! holds "$(manifest to)" "$stop_gtid" || fail "$copy already has $stop_gtid; set COPY to an older one"
 elif [[ -n $stop ]]; then
-    stop_time=$(date -u -d "$stop" +%y%m%d%H%M%S) || fail "STOP must be before:GTID or a time"
-    (($(date -u -d "$stop" +%s) >= $(manifest ended_us) / 1000000)) || fail "$copy ends after $stop; set COPY to an older one"
+    stop_us=$(date -u -d "$stop" +%s%6N) || fail "STOP must be before:GTID or a time"
+    ((stop_us / 1000000 >= $(manifest ended_us) / 1000000)) || fail "$copy ends after $stop; set COPY to an older one"
 fi
 
+# An account for this run, since --skip-grant-tables would leave out events, loadable functions and plugins.
+account="'mha4rdb-restore'@localhost" password=Aa1-$(od -An -N16 -tx8 /dev/urandom | tr -d ' ')
+printf '%s;\n' "DROP USER IF EXISTS $account" "CREATE USER $account IDENTIFIED BY '$password'" \
+    "GRANT ALL ON *.* TO $account WITH GRANT OPTION" >init.sql
+printf '%s\n' '[client]' user=mha4rdb-restore "password=$password" >client.cnf
 start=("$server" --no-defaults "${options[@]}" "--user=$(id -u)" "--socket=$work/socket" "--pid-file=$work/pid" "--tmpdir=$work"
-    "--relay-log=$work/relay" --skip-grant-tables --innodb-flush-log-at-trx-commit=0)
-sql() { $client --no-defaults --user=root "--socket=$work/socket" --binary-mode --max-allowed-packet=1G "$@"; }
+    "--relay-log=$work/relay" "--init-file=$work/init.sql" --innodb-flush-log-at-trx-commit=0
+    --loose-{simple_password_check,cracklib_password_check,password_reuse_check,validate_password}"=OFF")
+sql() { $client "--defaults-file=$work/client.cnf" "--socket=$work/socket" --binary-mode --max-allowed-packet=1G "$@"; }
 
 if [[ $kind == mariadb ]]; then
     stream base | mbstream -x -C "$into"
@@ -56,19 +63,19 @@ SELECT DISTINCT BINARY CONCAT('ALTER TABLE `', CONVERT(CONVERT(BINARY REPLACE(RE
     FROM information_schema.INNODB_SYS_TABLES WHERE FLAG & 64 AND NAME NOT RLIKE '/(#|FTS_0)';
 SQL
 
-# Two offsets in the file "plain": the first transaction to apply, and the one to stop before; 0 for none.
+# bounds PIECE: two offsets in the file "plain": the first transaction to apply, and the one to stop before; 0 for none.
 # MySQL itself skips the transactions that it has.
 bounds() {
-    TZ=UTC $reader --no-defaults --base64-output=decode-rows plain |
-        awk -v copied="$(manifest from)" -v gtid="$stop_gtid" -v time="$stop_time" '
+    $reader --no-defaults --base64-output=decode-rows plain |
+        awk -v copied="$(manifest from)" -v gtid="$stop_gtid" -v time="$stop_us" -v stamp="$(piece_head "$1" time_us)" '
         function see(id, new) {
-            if (!end && (id == gtid || (time && stamp > time + 0))) end = at
+            if (!end && (id == gtid || (time && stamp + 0 >= time + 0))) end = at
             if (!end && !first && new) first = at
         }
         BEGIN { for (i = split(copied, item, ","); i; i--) { split(item[i], n, "-"); if (n[3] + 0 > last[n[1]]) last[n[1]] = n[3] + 0 } }
         /^# at [0-9]+$/ { at = $3 }
         /^#[0-9]+ +[0-9:]+ server id / {
-            gsub(/:/, "", $2); stamp = substr($1, 2) * 1000000 + $2
+            if (match($0, /original_committed_timestamp=[0-9]+/)) stamp = substr($0, RSTART + 29, RLENGTH - 29)
             for (i = 8; i <= 10; i++) if ($i == "GTID" && split($(i + 1), n, "-") == 3) see($(i + 1), n[3] + 0 > last[n[1]])
         }
         /^SET @@SESSION.GTID_NEXT= .*:/ { split($0, quoted, "\047"); see(quoted[2], 1) }
@@ -80,20 +87,23 @@ bounds() {
     # No copy has the rows of MEMORY tables, and the log may change them.
     echo "SET $exec_mode = (SELECT IF(COUNT(*), 'IDEMPOTENT', 'STRICT') FROM information_schema.TABLES
         WHERE ENGINE = 'MEMORY' AND TABLE_TYPE = 'BASE TABLE');"
-    echo 'FLUSH PRIVILEGES;' # lets the log change accounts; only this session keeps its privileges
     ! $galera || printf 'DELETE FROM mysql.wsrep_%s;\n' cluster cluster_members streaming_log
     end=0
     for path in $(pieces); do
         piece "$path" >plain
         size=$(stat -c %s plain)
         ((size > 4)) || continue
-        bounds >offsets
+        bounds "$path" >offsets
         read -r first end <offsets
         ((first == 0)) || $reader --no-defaults "--start-position=$first" "--stop-position=$((end ? end : size))" plain
         ((end == 0)) || break
     done
     [[ -z $stop ]] || ((end)) || fail "the log has nothing at or after $stop; leave STOP out to replay all of it"
 } | sql >/dev/null
+# ALTER EVENT makes whoever runs it the definer, and the reader does not show who that was.
+orphans=$(sql -Ne "SELECT CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) FROM information_schema.EVENTS WHERE DEFINER = 'mha4rdb-restore@localhost'")
+[[ -z $orphans ]] || echo "Warning: these events have lost their definer: ${orphans//$'\n'/, }. Set it with ALTER DEFINER = ... EVENT." >&2
+sql -e "DROP USER IF EXISTS $account"
 clean_up
 pid=''
 rm -f "$into/auto.cnf"

@@ -7,17 +7,14 @@
 
 #include "backup/mysql/cut.h"
 #include "backup/mysql/needs.h"
+#include "backup/mysql/plugins.h"
 #include "db/mysql/query.h"
 
-#define ACTIVE_PLUGINS " FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE' AND "
-
-/* Each gives names and values. Plugins that replicate, audit or check passwords would only be in the way. */
+/* Each gives names and values. */
 static const char *const needs[] = {
     "SHOW GLOBAL VARIABLES WHERE Variable_name IN (" NEEDS_VARIABLES ")",
-    "SELECT DISTINCT 'plugin_load_add', PLUGIN_LIBRARY" ACTIVE_PLUGINS "PLUGIN_LIBRARY IS NOT NULL AND "
-    "(PLUGIN_TYPE IN ('STORAGE ENGINE', 'FTPARSER', 'AUTHENTICATION', 'DATA TYPE', 'FUNCTION') OR "
-    "PLUGIN_NAME LIKE 'provider%')",
-    "SELECT PLUGIN_NAME, 'ON'" ACTIVE_PLUGINS "PLUGIN_NAME = 'mysql_native_password' AND LOAD_OPTION = 'ON'",
+    "SELECT DISTINCT 'plugin_load_add', PLUGIN_LIBRARY" PLUGINS_NEEDED,
+    "SELECT PLUGIN_NAME, 'ON'" PLUGINS_ACTIVE "PLUGIN_NAME = 'mysql_native_password' AND LOAD_OPTION = 'ON'",
 };
 
 static enum error_code note_needs(struct query *own, struct manifest *manifest, struct error *err)
@@ -51,7 +48,7 @@ static enum error_code refuse_encryption(struct query *own, struct error *err)
     enum error_code code = query_text(
         own, what, sizeof what, err, "%s",
         own->mariadb
-            ? "SELECT CONCAT('the plugin ', PLUGIN_NAME)" ACTIVE_PLUGINS "PLUGIN_TYPE = 'ENCRYPTION'"
+            ? "SELECT CONCAT('the plugin ', PLUGIN_NAME)" PLUGINS_ACTIVE "PLUGIN_TYPE = 'ENCRYPTION'"
             : "SELECT IF(@@innodb_redo_log_encrypt OR @@innodb_undo_log_encrypt, 'its redo or undo log', "
               "(SELECT MIN(NAME) FROM information_schema.INNODB_TABLESPACES WHERE ENCRYPTION = 'Y'))");
 

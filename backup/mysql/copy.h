@@ -7,6 +7,8 @@
 
 #define COPY_STREAM "base"
 #define COPY_READ_S 120u
+/* A condition on information_schema.TABLES. */
+#define COPY_OF_USERS "TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
 
 struct donor_request;
 struct query;
@@ -20,7 +22,7 @@ enum error_code copy_restore_mariadb(const struct restore_order *order, struct f
 enum error_code copy_restore_mysql(const struct restore_order *order, struct feed *feed, struct text *advice,
                                    struct error *err);
 
-/* Stores mariadb-backup's stream of about `bytes`. `request` gets its report. */
+/* Stores mariadb-backup's stream of about `bytes`, and names what it lacks. `request` gets its report. */
 enum error_code copy_stream_mariadb(const struct backup_settings *settings, struct repository *repository,
                                     struct line_name line, struct manifest *manifest, uint64_t bytes,
                                     struct donor_request *request, struct error *err);

@@ -83,15 +83,21 @@ enum error_code copy_stream_mariadb(const struct backup_settings *settings, stru
                                     struct line_name line, struct manifest *manifest, uint64_t bytes,
                                     struct donor_request *request, struct error *err)
 {
+    struct census census = {0};
     enum error_code code;
 
-    *request = (struct donor_request){.verb = "backup", .folder = "", .locks = true};
+    *request = (struct donor_request){.verb = "backup", .folder = "", .census = &census, .locks = true};
+    census_begin(&census, &settings->database);
     code = stream_writer_open(repository, line, manifest, COPY_STREAM, &request->writer, err);
     if (code == ERR_OK) {
         task_phase("copying", bytes);
         code = donor_run(settings, request, err);
     }
     stream_writer_free(request->writer);
+    if (code == ERR_OK)
+        census_finish(&census, &settings->database, manifest);
+    census_free(&census);
+    request->census = NULL;
     return code;
 }
 

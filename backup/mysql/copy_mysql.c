@@ -196,8 +196,10 @@ enum error_code copy_by_clone(const struct backup_settings *settings, struct rep
         code = make_clone(&cloning, err);
         if (code == ERR_OK)
             code = copy_end(settings, &own, manifest, err);
-        if (code == ERR_OK)
+        if (code == ERR_OK) {
+            census_finish(&(struct census){0}, &settings->database, manifest);
             code = store(&cloning, repository, line, manifest, err);
+        }
         code = clean_up(&cloning, code, err);
     }
     query_close(&own);

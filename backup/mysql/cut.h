@@ -6,15 +6,27 @@
 #define MHA_BACKUP_MYSQL_CUT_H
 
 #include "backup/repository/records.h"
+#include "common/base/text.h"
 
 struct query;
 
-/* Appends to the file `relay` those transactions of the unpacked piece `plain` that `until` holds and `from`
- * does not, and adds their number to *transactions. Before the first it writes the piece's format event and,
- * in an empty file, all else that a relay log begins with. Without any it writes nothing. ERR_CORRUPT, ERR_IO.
- */
-enum error_code cut_piece(const struct piece_head *head, int plain, const struct position *from,
-                          const struct position *until, int relay, uint64_t *transactions, struct error *err);
+/* Chooses the transactions that `until` holds and `from` does not, except those in `skip`. */
+struct cut {
+    struct position from;
+    const struct position *until;
+    const char *skip;
+
+    /* So far: */
+    uint64_t transactions;
+    struct text skipped;     /* a list like `skip`, for the caller to free */
+    struct position written; /* only on MariaDB, and with `skip` */
+};
+
+/* Appends those of the unpacked piece `plain` to the file `relay`. Before the first it writes the piece's format
+ * event and, in an empty file, all else that a relay log begins with. Without any it writes nothing. ERR_CORRUPT,
+ * ERR_IO. */
+enum error_code cut_piece(struct cut *cut, const struct piece_head *head, int plain, int relay,
+                          struct error *err);
 
 /* The server's mark (row 2 of mha4rdb.probe); 0 if it has none. */
 enum error_code cut_read_mark(struct query *own, uint64_t *mark, struct error *err);

@@ -126,6 +126,16 @@ bool describe_is_maintenance(const struct event *event)
     return statement_read(read_statement(event, &database, room), NULL, NULL) == EFFECT_MAINTAINS;
 }
 
+const char *describe_obstacle(const struct event *event)
+{
+    uint8_t room[STATEMENT_BYTES];
+    struct span database;
+
+    if (event->type != EVENT_QUERY && event->type != EVENT_COMPRESSED_QUERY)
+        return NULL;
+    return statement_obstacle(read_statement(event, &database, room));
+}
+
 static void note_map(struct description *description, struct span body)
 {
     uint64_t id = span_number(&body, 6);

@@ -34,6 +34,8 @@ static enum error_code pass_on(const struct donor_request *request, struct unsen
         request->writer ? stream_writer_add(request->writer, unsent->bytes, size, err) : ERR_OK;
 
     unsent->size -= size;
+    if (request->census)
+        census_see(request->census, unsent->bytes, size, unsent->size);
     memmove(unsent->bytes, unsent->bytes + size, unsent->size);
     return code;
 }

@@ -5,6 +5,7 @@
 #ifndef MHA_BACKUP_MYSQL_DONOR_H
 #define MHA_BACKUP_MYSQL_DONOR_H
 
+#include "backup/mysql/census.h"
 #include "backup/repository/repository.h"
 
 #define DONOR_REPORT_BYTES 8192
@@ -12,8 +13,9 @@
 struct donor_request {
     const char *verb, *folder; /* as mysql-donate takes them */
     struct stream_writer
-        *writer; /* gets the stream, and is finished if that is whole; NULL: none is expected */
-    bool locks;  /* the producer holds the server's locks: see pump.h */
+        *writer;           /* gets the stream, and is finished if that is whole; NULL: none is expected */
+    struct census *census; /* sees the stream too; may be NULL */
+    bool locks;            /* the producer holds the server's locks: see pump.h */
     char result[DONOR_REPORT_BYTES];
 };
 

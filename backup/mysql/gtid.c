@@ -64,6 +64,16 @@ enum gtid_place gtid_locate(const struct position *position, const struct positi
     return gtid->items[0].sequence <= last->sequence ? GTID_PASSED : GTID_AFTER_GAP;
 }
 
+uint64_t gtid_rank(const struct position *position)
+{
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; position->kind == POSITION_GTID_LIST && i < position->count; i++)
+        if (last_of(position, position->items[i].domain) == &position->items[i])
+            sum += position->items[i].sequence;
+    return sum;
+}
+
 static enum error_code holds(enum position_kind kind, const char *example, const struct position *position,
                              const char *id, bool *held, struct error *err)
 {

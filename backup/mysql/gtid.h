@@ -26,6 +26,8 @@ enum gtid_place { GTID_PASSED, GTID_NEXT, GTID_AFTER_GAP };
 enum gtid_place gtid_locate(const struct position *position, const struct position *logged,
                             const struct position *gtid);
 
+/* log_kind's `rank` for MariaDB: the sum of each domain's last number. */
+uint64_t gtid_rank(const struct position *position);
 /* log_kind's `holds`. */
 enum error_code gtid_holds_mariadb(const struct position *position, const char *id, bool *held,
                                    struct error *err);

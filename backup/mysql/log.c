@@ -12,6 +12,7 @@
 #include "backup/mysql/cut.h"
 #include "backup/mysql/dump.h"
 #include "backup/mysql/gtid.h"
+#include "backup/mysql/plugins.h"
 #include "backup/mysql/scan.h"
 #include "common/base/io.h"
 #include "common/base/text.h"
@@ -206,6 +207,8 @@ static enum error_code read_piece(struct fetch *fetch, struct error *err)
         if (code == ERR_OK)
             code = read_once(fetch, err);
     }
+    if (code == ERR_OK)
+        code = plugins_note(&fetch->own, fetch->head, err);
     query_close(&fetch->own);
     return code;
 }
@@ -246,6 +249,8 @@ const struct log_kind log_mariadb = {
     .fetch = fetch_piece,
     .scan = scan_binlog,
     .holds = gtid_holds_mariadb,
+    .rank = gtid_rank,
+    .logical = true,
 };
 
 const struct log_kind log_mysql = {
@@ -255,4 +260,5 @@ const struct log_kind log_mysql = {
     .fetch = fetch_piece,
     .scan = scan_binlog,
     .holds = gtid_holds_mysql,
+    .logical = true,
 };

@@ -17,7 +17,7 @@
     "'innodb_ft_max_token_size', 'innodb_ft_enable_stopword', 'ft_min_word_len', 'ft_max_word_len', "    \
     "'ngram_token_size', 'mysql56_temporal_format', 'explicit_defaults_for_timestamp', 'old_mode', "     \
     "'partial_revokes', 'restrict_fk_on_non_standard_key', 'innodb_native_foreign_keys', "               \
-    "'mysql_native_password', 'plugin_maturity'"
+    "'mysql_native_password', 'plugin_maturity', 'slave_type_conversions', 'replica_type_conversions'"
 
 /* Adds a word to a detail. Folders are left out of the value, for a copy has all its files in one. */
 void needs_note(struct text *detail, const char *name, const char *value);

@@ -12,7 +12,10 @@
 
 #include "backup/base/task.h"
 #include "backup/mysql/cut.h"
+#include "backup/mysql/gtid.h"
 #include "backup/mysql/numbers.h"
+#include "backup/mysql/plugins.h"
+#include "backup/mysql/stop.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 
@@ -54,13 +57,13 @@ static const struct dialect_words mysql_words = {
 struct replay {
     struct scratch *scratch;
     const struct dialect_words *words;
-    struct position from;
-    char until[POSITION_TEXT_BYTES];
-    int relay;        /* the file that is being written */
-    uint64_t *starts; /* for each file, the bytes of those before it */
+    struct cut cut;
+    struct position until; /* where the server ends */
+    int relay;             /* the file that is being written */
+    uint64_t *starts;      /* for each file, the bytes of those before it */
     unsigned files;
-    struct text index;
-    uint64_t transactions, bytes, done_bytes;
+    struct text index, plugins;
+    uint64_t bytes, done_bytes;
 };
 
 /* ---- writing the relay log ---- */
@@ -93,10 +96,10 @@ static enum error_code add_piece(struct replay *replay, const struct piece_head 
     if (!replay->files || replay->bytes - replay->starts[replay->files - 1] >= PIECE_BYTES)
         code = next_file(replay, err);
     if (code == ERR_OK)
-        code = cut_piece(head, plain, &replay->from, &replay->scratch->order->until, replay->relay,
-                         &replay->transactions, err);
+        code = cut_piece(&replay->cut, head, plain, replay->relay, err);
     if (code != ERR_OK)
         return code;
+    plugins_collect(&replay->plugins, head);
     start = replay->starts[replay->files - 1];
     size = (uint64_t)lseek(replay->relay, 0, SEEK_END);
     if (size && replay->bytes == start)
@@ -148,10 +151,11 @@ static enum error_code check_position(const struct replay *replay, struct error 
     if (code != ERR_OK)
         return code;
     if (position_parse(text, &now) &&
-        (scratch->mariadb ? numbers_level(&now, &scratch->order->until)
-                          : position_compare(&now, &scratch->order->until) == POSITION_EQUAL))
+        (scratch->mariadb ? numbers_level(&now, &replay->until)
+                          : position_compare(&now, &replay->until) == POSITION_EQUAL))
         return ERR_OK;
-    return error_set(err, ERR_CORRUPT, "the replay ended at %.200s instead of %.200s", text, replay->until);
+    return error_set(err, ERR_CORRUPT, "the replay ended at %.200s instead of %s", text,
+                     gtid_format(&replay->until).text);
 }
 
 static const char *column(MYSQL_RES *result, MYSQL_ROW row, const char *name)
@@ -185,16 +189,8 @@ static enum error_code check_applier(struct replay *replay, struct error *err)
         return code;
     row = mysql_fetch_row(result);
     if (strcmp(column(result, row, replay->scratch->mariadb ? "Slave_SQL_Running" : "Replica_SQL_Running"),
-               "Yes") != 0) {
-        /* The log names the transaction and the cause; MySQL's status only refers to it. */
-        char logged[ERROR_TEXT_BYTES] = "";
-
-        scratch_find_messages(&replay->scratch->server,
-                              replay->scratch->mariadb ? "Slave SQL: " : "failed executing", logged,
-                              sizeof logged);
-        code = error_set(err, ERR_IO, "the replay stopped: %s",
-                         logged[0] ? logged + 1 : column(result, row, "Last_SQL_Error"));
-    }
+               "Yes") != 0)
+        code = stop_explain(replay->scratch, column(result, row, "Last_SQL_Error"), err);
     show_progress(replay, column(result, row, "Relay_Log_File"), column(result, row, "Relay_Log_Pos"));
     mysql_free_result(result);
     return code;
@@ -278,10 +274,33 @@ static enum error_code adopt_outside_tables(struct scratch *scratch, struct erro
     return code;
 }
 
+/* MySQL's position must have no holes, so empty transactions take their place. */
+static enum error_code settle_skipped(struct replay *replay, struct error *err)
+{
+    struct scratch *scratch = replay->scratch;
+    char id[ID_BYTES];
+
+    for (const char *list = replay->cut.skip; ids_next(&list, id);) {
+        if (!ids_have(replay->cut.skipped.data, id))
+            return error_set(err, ERR_REFUSED, "the log between the copy and the target has no %s to skip",
+                             id);
+        if (!scratch->mariadb && (query_run(&scratch->sql, err, "SET gtid_next = '%s'", id) ||
+                                  query_run(&scratch->sql, err, "COMMIT") ||
+                                  query_run(&scratch->sql, err, "SET gtid_next = AUTOMATIC")))
+            return err->code;
+    }
+    if (replay->cut.skip && scratch->mariadb) {
+        replay->until = scratch->order->manifest->from;
+        position_merge(&replay->until, &replay->cut.written);
+    }
+    return ERR_OK;
+}
+
 static enum error_code apply(struct replay *replay, struct error *err)
 {
     struct query *sql = &replay->scratch->sql;
-    enum error_code code = allow_for_memory_tables(replay, err);
+    enum error_code code =
+        plugins_install(sql, &replay->plugins, err) ?: allow_for_memory_tables(replay, err);
 
     task_phase("replaying the log", replay->bytes);
     if (code == ERR_OK)
@@ -298,15 +317,16 @@ static enum error_code apply(struct replay *replay, struct error *err)
 enum error_code replay_log(struct scratch *scratch, struct feed *feed, struct error *err)
 {
     const struct restore_order *order = scratch->order;
-    struct replay replay = {.scratch = scratch,
-                            .words = scratch->mariadb ? &mariadb_words : &mysql_words,
-                            .from = order->manifest->from,
-                            .relay = -1};
+    struct replay replay = {
+        .scratch = scratch,
+        .words = scratch->mariadb ? &mariadb_words : &mysql_words,
+        .cut = {.from = order->manifest->from, .until = &order->until, .skip = order->skip},
+        .until = order->until,
+        .relay = -1};
     enum error_code code;
 
-    position_format(&order->until, replay.until, sizeof replay.until);
     if (scratch->mariadb) /* MySQL itself skips what it has */
-        numbers_held(&order->manifest->from, &order->until, &replay.from);
+        numbers_held(&order->manifest->from, &order->until, &replay.cut.from);
     code = write_relay_log(&replay, feed, err);
     if (code == ERR_OK) {
         task_phase("starting the server", 0);
@@ -317,7 +337,9 @@ enum error_code replay_log(struct scratch *scratch, struct feed *feed, struct er
                                 : query_run(&scratch->sql, err, "%s", mysql_words.forget);
     if (code == ERR_OK && scratch->mariadb)
         code = adopt_outside_tables(scratch, err);
-    if (code == ERR_OK && replay.transactions)
+    if (code == ERR_OK)
+        code = settle_skipped(&replay, err);
+    if (code == ERR_OK && replay.cut.transactions)
         code = apply(&replay, err);
     if (code == ERR_OK && scratch->mariadb) /* those that were locked */
         code = adopt_outside_tables(scratch, err);
@@ -331,5 +353,7 @@ enum error_code replay_log(struct scratch *scratch, struct feed *feed, struct er
     }
     free(replay.starts);
     text_free(&replay.index);
+    text_free(&replay.plugins);
+    text_free(&replay.cut.skipped);
     return code;
 }

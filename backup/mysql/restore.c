@@ -15,6 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "backup/base/printable.h"
 #include "backup/base/task.h"
 #include "backup/mysql/copy.h"
 #include "backup/mysql/numbers.h"
@@ -277,6 +278,33 @@ static enum error_code advise_on_xa(struct scratch *scratch, struct text *advice
     return code;
 }
 
+#define NAMES(schema, name) \
+    "SELECT GROUP_CONCAT(" schema ", '.', " name " SEPARATOR ', ') FROM information_schema."
+
+/* What the result has otherwise than the original had it at the target. */
+static enum error_code advise_on_differences(struct scratch *scratch, struct text *advice, struct error *err)
+{
+    static const struct {
+        const char *names, *words;
+    } differences[] = {
+        {NAMES("TABLE_SCHEMA", "TABLE_NAME") "TABLES WHERE " COPY_OF_USERS " AND ENGINE = 'MEMORY'",
+         "These MEMORY tables are empty"},
+        {NAMES("EVENT_SCHEMA", "EVENT_NAME") "EVENTS WHERE STATUS LIKE '%SIDE_DISABLED'",
+         "These events are disabled, as on a replica, until you run ALTER EVENT ... ENABLE"},
+    };
+    enum error_code code = query_run(&scratch->sql, err, "SET NAMES utf8mb4, group_concat_max_len = 8192");
+
+    for (size_t i = 0; code == ERR_OK && i < sizeof differences / sizeof differences[0]; i++) {
+        char names[4096] = "";
+
+        code = query_text(&scratch->sql, names, sizeof names, err, "%s", differences[i].names);
+        printable_make(names);
+        if (names[0])
+            text_add(advice, "%s: %s.\n", differences[i].words, names);
+    }
+    return code;
+}
+
 /* `word` is quoted for a shell. */
 static void add_word(struct text *text, const char *before, const char *word, const char *after)
 {
@@ -319,7 +347,7 @@ static enum error_code finish(struct scratch *scratch, struct text *advice, stru
     if (code == ERR_OK && scratch->mariadb)
         code = (scratch->order->settings->database.kind->galera ? forget_galera : set_numbers)(scratch, err);
     if (code == ERR_OK)
-        code = advise_on_xa(scratch, advice, err);
+        code = advise_on_xa(scratch, advice, err) ?: advise_on_differences(scratch, advice, err);
     if (code == ERR_OK)
         code = scratch_stop(scratch, err);
     if (code == ERR_OK)

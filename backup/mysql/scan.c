@@ -21,6 +21,7 @@ struct walk {
     uint64_t format_end;
     struct event_parser parser;
     struct position before, after;
+    const char *obstacle;
     struct description *description; /* may be NULL */
     uint64_t window_at, window_end;
     uint8_t window[4 * EVENT_KNOWN_BYTES];
@@ -83,6 +84,7 @@ static enum error_code step(struct walk *walk, enum event_role role, struct erro
     found = event_parse(&walk->parser, bytes.data, bytes.size, &event);
     if ((found == ROLE_ENDS ? ROLE_INSIDE : found) != role || event.size > walk->size - walk->at)
         return damaged(walk, err);
+    walk->obstacle = role == ROLE_INSIDE ? walk->obstacle ?: describe_obstacle(&event) : NULL;
     if (walk->description)
         code = describe_next(walk, &event, err);
     walk->at += event.size;
@@ -132,7 +134,8 @@ static bool visit_last(struct walk *walk, log_visit *visit, void *context)
                               .before = &walk->before,
                               .after = &walk->after,
                               .time_us = walk->parser.time_us,
-                              .bytes = walk->parser.bytes};
+                              .bytes = walk->parser.bytes,
+                              .obstacle = walk->obstacle};
 
     if (walk->description)
         describe_finish(walk->description, &entry);
@@ -198,8 +201,8 @@ static enum error_code put_head(struct walk *walk, int relay, struct error *err)
     return put(relay, previous, size, err);
 }
 
-enum error_code cut_piece(const struct piece_head *head, int plain, const struct position *from,
-                          const struct position *until, int relay, uint64_t *transactions, struct error *err)
+enum error_code cut_piece(struct cut *cut, const struct piece_head *head, int plain, int relay,
+                          struct error *err)
 {
     struct walk *walk = calloc(1, sizeof *walk);
     uint64_t run = 0, run_end = 0; /* neighbours that are yet to be written */
@@ -212,15 +215,21 @@ enum error_code cut_piece(const struct piece_head *head, int plain, const struct
         uint64_t start = walk->at;
 
         code = walk_next(walk, err);
-        if (code != ERR_OK || !position_contains(until, &walk->parser.gtid) ||
-            gtid_locate(from, &walk->before, &walk->parser.gtid) == GTID_PASSED)
+        if (code != ERR_OK || !position_contains(cut->until, &walk->parser.gtid) ||
+            gtid_locate(&cut->from, &walk->before, &walk->parser.gtid) == GTID_PASSED)
             continue;
+        if (cut->skip && ids_have(cut->skip, gtid_format(&walk->parser.gtid).text)) {
+            text_add(&cut->skipped, "%s,", gtid_format(&walk->parser.gtid).text);
+            continue;
+        }
         if (start != run_end) {
             code = run_end ? put_range(walk, run, run_end, relay, err) : put_head(walk, relay, err);
             run = start;
         }
         run_end = walk->at;
-        ++*transactions;
+        cut->transactions++;
+        if (cut->skip && walk->parser.mariadb)
+            position_merge(&cut->written, &walk->parser.gtid);
     }
     if (code == ERR_OK)
         code = put_range(walk, run, run_end, relay, err);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,6 +24,8 @@
 
 #define OPTIONS SCRATCH_FOLDER "/my.cnf"
 #define SOCKET SCRATCH_FOLDER "/socket"
+#define INIT SCRATCH_FOLDER "/init.sql"
+#define USER "mha4rdb-restore"
 #define CGROUP "/sys/fs/cgroup/"
 #define CONNECT_US 20000u
 #define ALIVE_US 500000u
@@ -38,20 +41,26 @@ static const char safe_mysql[] =
  * short, and tmpdir is split at colons.
  *
  * A DATA DIRECTORY in the log names the live server's files. MySQL's applier ignores it under NO_DIR_IN_CREATE, and
- * MariaDB's, which that mode would stop, under skip_symbolic_links. */
+ * MariaDB's, which that mode would stop, under skip_symbolic_links.
+ *
+ * It has an account instead of skip_grant_tables, which would leave out events, loadable functions and installed
+ * plugins. Of those, the ones that judge passwords lack their settings here, and the log is past their judgement.
+ * A server drops expired events as it starts, before the log does: that is error 1539. */
 static const char replay_both[] =
-    "skip_grant_tables\nsocket=" SOCKET "\npid_file=" SCRATCH_FOLDER "/pid\n"
+    "socket=" SOCKET "\npid_file=" SCRATCH_FOLDER "/pid\n"
     "relay_log=" SCRATCH_RELAY "\ntmpdir=./" SCRATCH_FOLDER "\n"
     "sql_mode=\nperformance_schema=OFF\nwait_timeout=31536000\nmax_heap_table_size=1024G\n"
     "innodb_flush_log_at_trx_commit=0\ninnodb_doublewrite=0\ninnodb_io_capacity=10000\ninnodb_io_capacity_"
     "max=20000\n"
     "innodb_buffer_pool_load_at_startup=OFF\ninnodb_buffer_pool_dump_at_shutdown=OFF\n";
 static const char replay_mariadb[] =
-    "slave_parallel_mode=optimistic\nslave_parallel_max_queued=4M\nlog_warnings=1\n"
+    "slave_parallel_mode=optimistic\nslave_parallel_max_queued=4M\nlog_warnings=1\nslave_skip_errors=1539\n"
+    "loose_simple_password_check=OFF\nloose_cracklib_password_check=OFF\nloose_password_reuse_check=OFF\n"
     "ignore_db_dirs=" SCRATCH_FOLDER "\n"
     "master_info_file=" SCRATCH_FOLDER "/master.info\nrelay_log_info_file=" SCRATCH_FOLDER "/relay.info\n";
 static const char replay_mysql[] =
     "sql_mode=NO_DIR_IN_CREATE\nreplica_preserve_commit_order=OFF\nreplica_checkpoint_group=8192\n"
+    "replica_skip_errors=1539\nloose_validate_password=OFF\nsecure_file_priv=" SCRATCH_FOLDER "\n"
     "replica_transaction_retries=100\ninnodb_log_writer_threads=OFF\nlog_error_verbosity=1\n"
     "auto_generate_certs=OFF\ntls_version=\nloose_sha256_password_auto_generate_rsa_keys=OFF\n"
     "caching_sha2_password_auto_generate_rsa_keys=OFF\n";
@@ -253,6 +262,27 @@ static enum error_code write_options(const struct scratch *scratch, struct error
     return code;
 }
 
+/* The password has all that a validating component asks for. */
+static enum error_code write_account(struct scratch *scratch, struct error *err)
+{
+    struct text text = {0};
+    uint64_t random[2];
+    enum error_code code;
+
+    if (getrandom(random, sizeof random, 0) != sizeof random)
+        return error_set(err, ERR_IO, "getrandom: %s", strerror(errno));
+    snprintf(scratch->password, sizeof scratch->password, "Aa1-%016" PRIx64 "%016" PRIx64, random[0],
+             random[1]);
+    text_add(&text,
+             "DROP USER IF EXISTS '" USER "'@localhost;\n"
+             "CREATE USER '" USER "'@localhost IDENTIFIED BY '%s';\n"
+             "GRANT ALL ON *.* TO '" USER "'@localhost WITH GRANT OPTION;\n",
+             scratch->password);
+    code = scratch_write(scratch, INIT, &text, err);
+    text_free(&text);
+    return code;
+}
+
 /* `option` and `another` may be NULL. */
 static enum error_code launch(struct scratch *scratch, const char *option, const char *another,
                               struct error *err)
@@ -285,15 +315,17 @@ static enum error_code roll_back_unlogged(struct scratch *scratch, struct error 
 
 enum error_code scratch_start(struct scratch *scratch, struct error *err)
 {
+    char init[PATH_MAX + 64];
     enum error_code code;
 
     /* Only now, because mariadb-backup removes empty folders. */
     if (mkdirat(scratch->directory, SCRATCH_FOLDER, 0700) != 0)
         return error_set(err, ERR_IO, "%s: %s", scratch->order->directory, strerror(errno));
-    code = write_options(scratch, err);
+    code = write_options(scratch, err) ?: write_account(scratch, err);
     if (code == ERR_OK && scratch->mariadb)
         code = roll_back_unlogged(scratch, err);
-    return code == ERR_OK ? launch(scratch, NULL, NULL, err) : code;
+    snprintf(init, sizeof init, "--init-file=%s/" INIT, scratch->order->directory);
+    return code == ERR_OK ? launch(scratch, init, NULL, err) : code;
 }
 
 enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error *err)
@@ -315,7 +347,7 @@ static enum error_code try_to_connect(struct scratch *scratch, struct error *err
 
     if (!mysql)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
-    if (mysql_real_connect(mysql, "localhost", "root", "", NULL, 0, SOCKET, 0)) {
+    if (mysql_real_connect(mysql, "localhost", USER, scratch->password, NULL, 0, SOCKET, 0)) {
         scratch->sql.mysql = mysql;
         return ERR_OK;
     }
@@ -337,12 +369,13 @@ enum error_code scratch_connect(struct scratch *scratch, struct error *err)
     /* Errors that it has survived, as about the donor's relay log, would hide a later cause. */
     if (code == ERR_OK && ftruncate(scratch->server.messages, 0) == 0)
         lseek(scratch->server.messages, 0, SEEK_SET);
-    /* Otherwise the log's CREATE USER and GRANT would be refused. This session keeps its privileges. */
-    return code == ERR_OK ? query_run(&scratch->sql, err, "FLUSH PRIVILEGES") : code;
+    return code;
 }
 
 enum error_code scratch_stop(struct scratch *scratch, struct error *err)
 {
+    if (query_run(&scratch->sql, err, "DROP USER IF EXISTS '" USER "'@localhost") != ERR_OK)
+        return err->code;
     query_close(&scratch->sql);
     child_terminate(&scratch->server.child);
     return scratch_finish_tool(scratch, &scratch->server, err);

@@ -1,7 +1,8 @@
 /* scratch.h - the server that a restore runs on its directory.
  *
- * It reads none of the host's option files, has no network, events, semi-sync or binary log, and writes only
- * inside the directory. It asks for no password, and its socket is in a folder that only this user can enter. */
+ * It reads none of the host's option files, has no network, semi-sync or binary log, runs no events, and writes only
+ * inside the directory. We log in with an account that it has only while it runs, and its socket is in a folder that
+ * only this user can enter. */
 #ifndef MHA_BACKUP_MYSQL_SCRATCH_H
 #define MHA_BACKUP_MYSQL_SCRATCH_H
 
@@ -21,6 +22,7 @@ struct scratch {
     char program[PATH_MAX];
     struct text options; /* an option file with which any server can safely run on this data */
     uint64_t memory_mb;  /* for InnoDB's pages */
+    char password[40];
     struct tool server;
     struct query sql; /* has all privileges */
 };
@@ -47,7 +49,7 @@ enum error_code scratch_start(struct scratch *scratch, struct error *err);
 enum error_code scratch_connect(struct scratch *scratch, struct error *err);
 /* Fails if the server has ended or the disk is full. */
 enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error *err);
-/* A clean shutdown, so that the next start is quick. */
+/* Drops our account. A clean shutdown, so that the next start is quick. */
 enum error_code scratch_stop(struct scratch *scratch, struct error *err);
 
 #endif

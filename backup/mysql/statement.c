@@ -189,3 +189,45 @@ enum statement_effect statement_read(struct span text, statement_table *found, v
     }
     return take(&reader, "FLUSH ANALYZE OPTIMIZE REPAIR") ? EFFECT_MAINTAINS : EFFECT_OTHER;
 }
+
+/* Passes the token and an equals sign. Whether a quoted value follows. */
+static bool take_option(struct reader *reader, const char *name)
+{
+    if (!take(reader, name))
+        return false;
+    take(reader, "=");
+    return reader->quoted;
+}
+
+const char *statement_obstacle(struct span text)
+{
+    struct reader reader = {.rest = text};
+
+    advance(&reader);
+    if (take(&reader, "SET") && !(take(&reader, "STATEMENT") && take_later(&reader, "FOR")))
+        return NULL;
+    if (!take(&reader, "ALTER CREATE"))
+        return NULL;
+    take_all(&reader, "ONLINE IGNORE OR REPLACE");
+    if (take(&reader, "INSTANCE"))
+        return take(&reader, "ROTATE") ? "ALTER INSTANCE ROTATE needs the server's encryption keys" : NULL;
+    if (!take(&reader, "TABLE TABLESPACE"))
+        return NULL;
+    take_all(&reader, "IF NOT EXISTS");
+    take_tables(&reader);
+    while (!reader.ended) {
+        if (take(&reader, "IMPORT")) { /* not a reserved word */
+            if (take(&reader, "PARTITION") ? take_later(&reader, "TABLESPACE") : take(&reader, "TABLESPACE"))
+                return "IMPORT TABLESPACE reads a file that is not in the log";
+        } else if (take_option(&reader, "ENCRYPTION")) {
+            if (strcasecmp(reader.token, "Y") == 0)
+                return "an encrypted table needs the server's keys";
+        } else if (take_option(&reader, "DATAFILE")) {
+            if (strchr(reader.token + (strncmp(reader.token, "./", 2) == 0 ? 2 : 0), '/'))
+                return "a tablespace's file is outside the data directory";
+        } else {
+            advance(&reader);
+        }
+    }
+    return NULL;
+}

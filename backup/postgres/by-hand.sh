@@ -51,7 +51,7 @@ if [[ $stop =~ ^(before:)?([0-9A-Fa-f]{1,8}/[0-9A-Fa-f]{1,8})$ ]]; then
     (($(lsn "${BASH_REMATCH[2]}") < $(lsn "$end"))) || fail "the log ends at $end"
     end=${BASH_REMATCH[2]} target=(-c "recovery_target_lsn=${BASH_REMATCH[2]}" -c recovery_target_inclusive=off)
 elif [[ -n $stop ]]; then
-    target=(-c "recovery_target_time=$stop")
+    target=(-c "recovery_target_time=$stop" -c recovery_target_inclusive=off)
 fi
 
 # What the log needs. A tablespace that it creates goes to its original location, which a live server may be using.

@@ -4,6 +4,7 @@
 
 #include "backup/base/task.h"
 #include "backup/postgres/history.h"
+#include "backup/postgres/omitted.h"
 #include "backup/postgres/parts.h"
 #include "backup/postgres/server.h"
 #include "db/postgres/timeline.h"
@@ -18,6 +19,7 @@ struct copy {
     struct manifest *manifest;
     struct stream_writer *writer;
     struct text detail;
+    struct pg_omitted omitted;
 };
 
 static enum error_code unexpected(struct error *err)
@@ -112,8 +114,10 @@ static enum error_code begin_stream(struct copy *copy, const char *file, const c
 /* libpq puts a NUL after each message. */
 static enum error_code take_message(struct copy *copy, const char *data, size_t size, struct error *err)
 {
-    if (data[0] == 'd' && copy->writer)
+    if (data[0] == 'd' && copy->writer) {
+        pg_omitted_see(&copy->omitted, data + 1, size - 1);
         return stream_writer_add(copy->writer, data + 1, size - 1, err);
+    }
     if (data[0] == 'n' && strlen(data) < size)
         return begin_stream(copy, data + 1, data + strlen(data) + 1, err);
     return data[0] == 'p' ? ERR_OK : unexpected(err);
@@ -191,9 +195,10 @@ static enum error_code make_copy(struct copy *copy, struct error *err)
     snprintf(manifest->server_version, sizeof manifest->server_version, "%.*s", (int)strcspn(version, " "),
              version);
     task_phase("waiting for a checkpoint", 0);
+    PQsetNoticeReceiver(server->sender.connection, pg_omitted_hear, &copy->omitted);
     if (pg_send(&server->sender, COMMAND, NULL, err) != ERR_OK || receive_lsn(copy, &redo, err) != ERR_OK ||
         receive_sizes(copy, err) != ERR_OK || receive_streams(copy, err) != ERR_OK ||
-        find_end(copy, &end, err) != ERR_OK)
+        find_end(copy, &end, err) != ERR_OK || pg_omitted_finish(&copy->omitted, server, err) != ERR_OK)
         return err->code;
     pg_server_disconnect(server);
     history_cut(&server->position, redo - redo % server->format.segment_bytes, &manifest->from);
@@ -210,7 +215,8 @@ static enum error_code make_copy(struct copy *copy, struct error *err)
 enum error_code pg_backup_copy(const struct backup_settings *settings, struct repository *repository,
                                struct line_name line, struct manifest *manifest, struct error *err)
 {
-    struct copy copy = {.repository = repository, .line = line, .manifest = manifest};
+    struct copy copy = {
+        .repository = repository, .line = line, .manifest = manifest, .omitted.manifest = manifest};
     enum error_code code = pg_server_init(&copy.server, settings)
                                ? make_copy(&copy, err)
                                : error_set(err, ERR_IO, "no descriptor for a session with the server");
@@ -218,5 +224,6 @@ enum error_code pg_backup_copy(const struct backup_settings *settings, struct re
     pg_server_end(&copy.server);
     stream_writer_free(copy.writer);
     text_free(&copy.detail);
+    pg_omitted_free(&copy.omitted);
     return code;
 }

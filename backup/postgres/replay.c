@@ -18,6 +18,7 @@
 #include "common/base/io.h"
 #include "common/base/program_path.h"
 #include "db/postgres/timeline.h"
+#include "db/space.h"
 
 #define PROGRAM_US 60000000
 #define QUIT_US 10000000
@@ -193,6 +194,7 @@ static enum error_code configure(const struct pg_restore *restore, struct error 
 struct watch {
     off_t read;
     uint64_t replayed;
+    uint64_t failed; /* the record that could not be replayed; 0: none */
     bool reached;
     bool in_line;    /* within one that was too long, whose rest can be a user's text */
     bool explaining; /* the last line was part of `cause` */
@@ -215,6 +217,8 @@ static void take_line(struct pg_restore *restore, struct watch *watch, const cha
     watch->explaining = failure ? !watch->cause[0] : more && watch->explaining;
     if (watch->explaining)
         text_append(watch->cause, sizeof watch->cause, "%s%s", failure ? "" : "; ", failure ?: more);
+    if (watch->explaining && more && after(more, "WAL redo at "))
+        lsn_parse(after(more, "WAL redo at "), &watch->failed);
     if (after(line, "LOG:  redo in progress") && lsn_parse(strrchr(line, ' '), &lsn) &&
         lsn > watch->replayed) {
         task_advance(lsn - watch->replayed);
@@ -313,6 +317,19 @@ static void quit_server(const struct pg_restore *restore, struct tool *server)
     tool_stop(server);
 }
 
+/* `lsn`: the first record that is not known to have been replayed. No target lies inside the copy. */
+static enum error_code name_last_target(const struct pg_restore *restore, uint64_t lsn, struct error *err)
+{
+    struct error cause = *err;
+
+    if (lsn < history_end(&restore->order->manifest->to).lsn || space_in(".") == SPACE_FULL)
+        return err->code;
+    return error_set(
+        err, ERR_CORRUPT,
+        "%.370s; the last target that works is --to before:%s, and PostgreSQL cannot skip what follows",
+        cause.text, lsn_text(lsn).text);
+}
+
 static enum error_code run_server(struct pg_restore *restore, struct error *err)
 {
     struct watch watch = {.replayed = restore->redo};
@@ -329,12 +346,16 @@ static enum error_code run_server(struct pg_restore *restore, struct error *err)
         quit_server(restore, &server);
         return code;
     }
-    if ((code = tool_finish(&server, TASK_FOR_EVER, err)) != ERR_OK)
-        return watch.cause[0] ? error_set(err, code, "the restored server failed: %s", watch.cause) : code;
-    if (!watch.reached)
-        return error_set(err, ERR_CORRUPT, "the replay ended at %s, before the target %s",
-                         lsn_text(watch.replayed).text, lsn_text(restore->until.lsn).text);
-    return ERR_OK;
+    if ((code = tool_finish(&server, TASK_FOR_EVER, err)) != ERR_OK) {
+        if (watch.cause[0])
+            error_set(err, code, "the restored server failed: %s", watch.cause);
+        return name_last_target(restore, watch.failed, err);
+    }
+    if (watch.reached)
+        return ERR_OK;
+    error_set(err, ERR_CORRUPT, "the replay ended at %s, before the target %s", lsn_text(watch.replayed).text,
+              lsn_text(restore->until.lsn).text);
+    return name_last_target(restore, watch.replayed, err);
 }
 
 enum error_code pg_replay(struct pg_restore *restore, struct error *err)

@@ -1,6 +1,7 @@
 #include "backup/postgres/restore.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <pwd.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -154,6 +155,15 @@ static void add_commands(const struct pg_restore *restore, struct text *advice)
     text_free(&start);
 }
 
+static bool has_unlogged(void)
+{
+    glob_t found;
+    bool any = glob("{base,pg_tblspc/*/*}/*/*_init", GLOB_BRACE | GLOB_NOSORT, NULL, &found) == 0;
+
+    globfree(&found);
+    return any;
+}
+
 static void advise(const struct pg_restore *restore, struct text *advice)
 {
     const char *libraries = words_find(&restore->detail, PG_COPY_LIBRARIES);
@@ -166,6 +176,8 @@ static void advise(const struct pg_restore *restore, struct text *advice)
                      "one, add it to postgresql.conf.\n",
                      libraries);
     }
+    if (has_unlogged())
+        text_add(advice, "The unlogged tables are empty. In pg_class, they have relpersistence = 'u'.\n");
     if (restore->prepared)
         text_add(advice,
                  "Prepared transactions that were undecided at the target: %u. They hold their locks until "

@@ -122,4 +122,5 @@ mkdir -p "$into"
 chmod 700 "$into"
 cd "$work"
 echo "Restoring $copy and $(pieces | wc -l) pieces of the log into $into" >&2
+[[ -z $(manifest uncovered) ]] || echo "The backup does not cover $(manifest uncovered)" >&2
 

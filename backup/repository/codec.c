@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/base/printable.h"
 #include "backup/repository/names.h"
 
 #define POSITION_BYTES (POSITION_ITEMS_MAX * 128)
@@ -153,11 +154,12 @@ char *codec_format_manifest(const struct manifest *manifest)
         }
     }
     /* The mark may need all 64 bits, which JSON's numbers lack. */
-    return dump(json_pack("{si ss ss sI sI ss ss ss ss si si so}", "format", REPOSITORY_FORMAT, "node",
+    return dump(json_pack("{si ss ss sI sI ss ss ss ss ss sb si si so}", "format", REPOSITORY_FORMAT, "node",
                           manifest->node, "server_version", manifest->server_version, "began_us",
                           (json_int_t)manifest->began_us, "ended_us", (json_int_t)manifest->ended_us, "from",
                           from, "to", to, "mark", path_format("%" PRIu64, manifest->mark).text, "detail",
-                          manifest->detail, "keep_days", (int)manifest->keep_days, "keep_monthly",
+                          manifest->detail, "uncovered", manifest->uncovered, "incomplete",
+                          manifest->incomplete, "keep_days", (int)manifest->keep_days, "keep_monthly",
                           (int)manifest->keep_monthly, "streams", streams));
 }
 
@@ -195,8 +197,38 @@ enum error_code codec_parse_manifest(const char *text, struct manifest *out, str
           get_text(object, "detail", out->detail, sizeof out->detail) &&
           get_streams(json_object_get(object, "streams"), out)))
         code = damaged(err);
+    get_text(object, "uncovered", out->uncovered, sizeof out->uncovered);
+    printable_make(out->uncovered);
+    out->incomplete = json_is_true(json_object_get(object, "incomplete"));
     out->keep_days = (unsigned)json_integer_value(json_object_get(object, "keep_days"));
     out->keep_monthly = (unsigned)json_integer_value(json_object_get(object, "keep_monthly"));
+    json_decref(object);
+    return code;
+}
+
+char *codec_format_gap(const struct gap *gap)
+{
+    char before[POSITION_BYTES];
+
+    if (!position_format(&gap->before, before, sizeof before))
+        return NULL;
+    return dump(json_pack("{si ss sI ss ss ss ss}", "format", REPOSITORY_FORMAT, "before", before, "time_us",
+                          (json_int_t)gap->time_us, "first", gap->first, "last", gap->last, "version",
+                          gap->version, "cause", gap->cause));
+}
+
+enum error_code codec_parse_gap(const char *text, struct gap *out, struct error *err)
+{
+    json_t *object;
+    enum error_code code = load(text, &object, err);
+
+    if (!code &&
+        !(get_position(object, "before", &out->before) && get_number(object, "time_us", &out->time_us) &&
+          get_text(object, "first", out->first, sizeof out->first) &&
+          get_text(object, "last", out->last, sizeof out->last) &&
+          get_text(object, "version", out->version, sizeof out->version) &&
+          get_text(object, "cause", out->cause, sizeof out->cause)))
+        code = damaged(err);
     json_decref(object);
     return code;
 }

@@ -18,6 +18,9 @@ enum error_code codec_parse_head(char *text, struct piece_head *out, struct erro
 char *codec_format_manifest(const struct manifest *manifest);
 enum error_code codec_parse_manifest(const char *text, struct manifest *out, struct error *err);
 
+char *codec_format_gap(const struct gap *gap);
+enum error_code codec_parse_gap(const char *text, struct gap *out, struct error *err);
+
 char *codec_format_owner(const struct repository_owner *owner, const char *public_key);
 enum error_code codec_parse_owner(const char *text, struct repository_owner *out, char public_key[KEY_BYTES],
                                   struct error *err);

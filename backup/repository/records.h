@@ -2,6 +2,7 @@
 #ifndef MHA_BACKUP_REPOSITORY_RECORDS_H
 #define MHA_BACKUP_REPOSITORY_RECORDS_H
 
+#include "backup/base/ids.h"
 #include "db/position/position.h"
 #include "db/settings.h"
 
@@ -51,6 +52,18 @@ struct manifest {
     struct copy_stream streams[COPY_STREAMS_MAX];
     unsigned stream_count;
     char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words; not encrypted */
+    char uncovered[4096];             /* the data that it does not cover, for people (uncovered.h) */
+    bool incomplete;                  /* some of that is ordinary data, which the server itself would keep */
+};
+
+/* A place where the log is whole, but not every copy can replay it (gaps.h). */
+struct gap {
+    struct position before; /* the last that can be reached */
+    uint64_t time_us;       /* about when that was */
+    /* The piece's first and last transaction that cannot be replayed; "": none. */
+    char first[ID_BYTES], last[ID_BYTES];
+    char version[64]; /* of the server from here on, if it is of a later series; else "" */
+    char cause[256];
 };
 
 /* A primary's word that it archives here, or that it may not. */

@@ -219,6 +219,7 @@ enum error_code restore_build(const struct command *command, struct repository *
     build.order = (struct restore_order){.settings = &command->settings,
                                          .manifest = &build.plan.manifest,
                                          .until = plan->until,
+                                         .skip = plan->skip,
                                          .directory = build.directory,
                                          .in_place = place->in_place,
                                          .as_replica = place->as_replica,
@@ -250,7 +251,7 @@ enum error_code restore_into(struct command *command, struct error *err)
     enum error_code code = repository_open(&command->settings, &repository, err);
 
     if (code == ERR_OK)
-        code = restore_make_plan(repository, command->kind->log, options->to, options->line, &plan, err);
+        code = restore_plan_command(command, repository, &plan, err);
     if (code == ERR_OK) {
         restore_print_plan(&plan);
         code = restore_build(command, repository, &plan, &(struct restore_place){.directory = options->into},

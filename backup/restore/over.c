@@ -117,8 +117,7 @@ static enum error_code agree(struct over *over, struct error *err)
     swap_close(&over->swap); /* a rebuild need not wait for an answer */
     if (repository_open(&command->settings, &over->repository, err) != ERR_OK ||
         check_repository(over, err) != ERR_OK ||
-        restore_make_plan(over->repository, command->kind->log, command->options.to, command->options.line,
-                          &over->plan, err) != ERR_OK)
+        restore_plan_command(command, over->repository, &over->plan, err) != ERR_OK)
         return err->code;
     restore_print_plan(&over->plan);
     if (over_print_loss(over, err) != ERR_OK)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "backup/repository/chain.h"
+#include "backup/restore/edges.h"
 #include "backup/restore/target.h"
 #include "common/base/moment.h"
 
@@ -12,6 +13,7 @@ struct nearest {
     struct repository *repository;
     const struct log_kind *log;
     uint64_t wanted_us, distance_us;
+    const struct restore_plan *refused;
     struct restore_plan trial;
     bool names_line;
     char options[256]; /* "": none so far */
@@ -72,6 +74,8 @@ static enum error_code name_nearest(struct nearest *nearest, const struct line_n
         nearest->names_line = i + 1 < count;
         if (repository_read_line(nearest->repository, names[i], false, &nearest->trial.line, err) != ERR_OK)
             return err->code;
+        if (names[i].number == nearest->refused->line.name.number && nearest->refused->instead[0])
+            suggest(nearest, nearest->refused->instead, nearest->refused->instead_us);
         if (strcasecmp(text, "latest") == 0 || !suggest(nearest, text, nearest->wanted_us))
             suggest_edges(nearest);
         line_free(&nearest->trial.line);
@@ -116,15 +120,14 @@ static enum error_code choose_line(const struct line_name *names, size_t count, 
     return error_set(err, ERR_REFUSED, "there is no line %s; `mhactl backup list` shows the numbers", typed);
 }
 
-enum error_code restore_make_plan(struct repository *repository, const struct log_kind *log, const char *text,
-                                  const char *line, struct restore_plan *out, struct error *err)
+static enum error_code make_plan(struct repository *repository, const struct log_kind *log, const char *text,
+                                 const char *line, struct restore_plan *out, struct error *err)
 {
     struct line_name *names = NULL;
     size_t count = 0, chosen = 0;
     struct target target;
     enum error_code code;
 
-    memset(out, 0, sizeof *out);
     if (target_parse(log, text, &target, err) != ERR_OK ||
         repository_check_present(repository, err) != ERR_OK ||
         repository_list_lines(repository, &names, &count, err) != ERR_OK)
@@ -136,8 +139,9 @@ enum error_code restore_make_plan(struct repository *repository, const struct lo
         code = target_reach(repository, log, &target, out, err);
         if (code == ERR_REFUSED || code == ERR_CORRUPT)
             code = name_nearest(
-                &(struct nearest){.repository = repository, .log = log, .wanted_us = out->until_us}, names,
-                count, text, err);
+                &(struct nearest){
+                    .repository = repository, .log = log, .wanted_us = out->until_us, .refused = out},
+                names, count, text, err);
     }
     if (code == ERR_OK && !(out->ends = calloc(count, sizeof *out->ends)))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
@@ -145,6 +149,53 @@ enum error_code restore_make_plan(struct repository *repository, const struct lo
         code = read_end(repository, names[i], out, err);
     free(names);
     return code;
+}
+
+enum error_code restore_make_plan(struct repository *repository, const struct log_kind *log, const char *text,
+                                  const char *line, struct restore_plan *out, struct error *err)
+{
+    memset(out, 0, sizeof *out);
+    return make_plan(repository, log, text, line, out, err);
+}
+
+/* With `until` NULL, only whether they are transactions. */
+static enum error_code check_skip(const struct log_kind *log, const char *list, const struct position *until,
+                                  struct error *err)
+{
+    static const struct position nothing;
+    char id[ID_BYTES];
+    bool held;
+
+    if (list && !log->logical)
+        return error_set(
+            err, ERR_REFUSED,
+            "PostgreSQL cannot skip a transaction: its log has changes to pages, on which all later "
+            "ones build; restore to before:%.30s instead",
+            list);
+    while (ids_next(&list, id)) {
+        if (log->holds(until ?: &nothing, id, &held, err) != ERR_OK)
+            return error_prefix(err, "--skip");
+        if (until && !held)
+            return error_set(err, ERR_REFUSED, "%s is not before the target, so there is nothing to skip",
+                             id);
+    }
+    return ERR_OK;
+}
+
+enum error_code restore_plan_command(const struct command *command, struct repository *repository,
+                                     struct restore_plan *out, struct error *err)
+{
+    const struct command_options *options = &command->options;
+    const struct log_kind *log = command->kind->log;
+
+    memset(out, 0, sizeof *out);
+    out->skip = options->skip;
+    if (check_skip(log, out->skip, NULL, err) != ERR_OK ||
+        make_plan(repository, log, options->to ?: "latest", options->line, out, err) != ERR_OK ||
+        check_skip(log, out->skip, &out->until, err) != ERR_OK)
+        return err->code;
+    edges_find(repository, out);
+    return ERR_OK;
 }
 
 void restore_free_plan(struct restore_plan *plan)
@@ -173,4 +224,12 @@ void restore_print_plan(const struct restore_plan *plan)
     printf("log       %zu piece%s, about %.1f MB\n", plan->piece_count, plan->piece_count == 1 ? "" : "s",
            plan->log_bytes / 1e6);
     printf("position  %s (%s)\n", position, moment_format(plan->until_us).text);
+    if (plan->skip)
+        printf("skipped   %s\n", plan->skip);
+    if (plan->kept[0])
+        printf("The last transaction kept is %s\n", plan->kept);
+    if (plan->removed[0])
+        printf("The first one removed is %s\n", plan->removed);
+    if (plan->manifest.uncovered[0])
+        printf("The backup does not cover %s\n", plan->manifest.uncovered);
 }

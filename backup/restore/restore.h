@@ -6,11 +6,17 @@
 #include "backup/kind.h"
 
 struct restore_plan {
+    const struct log_kind *log;
     struct line line;
     struct manifest manifest;
     size_t first_piece, piece_count; /* of line.pieces */
     struct position until;
     uint64_t until_us; /* about when that was */
+    const char *skip;  /* as in restore_order; borrowed */
+    /* For people: the transactions on either side of the target; "": none was found. */
+    char kept[512], removed[512];
+    char instead[128]; /* after a refusal, a target that may be the nearest; "": none */
+    uint64_t instead_us;
     uint64_t log_bytes;
     struct position *ends; /* of all lines */
     size_t end_count;
@@ -21,9 +27,12 @@ struct restore_plan {
 enum error_code restore_make_plan(struct repository *repository, const struct log_kind *log,
                                   const char *target, const char *line, struct restore_plan *out,
                                   struct error *err);
+/* That for the command's --to (by default `latest`), --line and --skip, with `kept` and `removed`. */
+enum error_code restore_plan_command(const struct command *command, struct repository *repository,
+                                     struct restore_plan *out, struct error *err);
 void restore_free_plan(struct restore_plan *plan);
 uint64_t restore_copy_bytes(const struct restore_plan *plan);
-/* The copy, the log and the position, for people. */
+/* The copy, the log, the position and what is not covered, for people. */
 void restore_print_plan(const struct restore_plan *plan);
 
 /* As in struct restore_order. */

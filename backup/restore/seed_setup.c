@@ -57,8 +57,7 @@ enum error_code seed_for_setup(struct command *command, struct error *err)
                          db_kind_find(command->kind->name)->words.product, kind->words.product);
     code = repository_open(&command->settings, &repository, err);
     if (code == ERR_OK)
-        code = restore_make_plan(repository, command->kind->log, options->to ? options->to : "latest",
-                                 options->line, &plan, err);
+        code = restore_plan_command(command, repository, &plan, err);
     if (code == ERR_OK) {
         restore_print_plan(&plan);
         print_needs(&plan.manifest);

@@ -1,14 +1,20 @@
 #include "backup/restore/target.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "backup/base/sightings.h"
+#include "backup/repository/gaps.h"
 #include "backup/repository/inventory.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
 
 /* A transaction is settled within this time of its stamp, if it was acknowledged promptly. */
 #define SETTLES_WITHIN_US 5000000u
+/* If nobody was watching for longer than this, a time would leave out too much to be what was meant. */
+#define UNWATCHED_MAX_US 60000000u
 #define SIZE_SAMPLES 8
 
 struct search {
@@ -18,6 +24,8 @@ struct search {
     struct restore_plan *plan;
     struct piece_head head; /* the one read last */
     bool passed_any, found, exact;
+    struct position copied; /* a copy shows that this had committed by the time */
+    bool unwatched;         /* so the time is refused, and the stamps only find the nearest target */
 };
 
 enum error_code target_parse(const struct log_kind *log, const char *text, struct target *out,
@@ -56,12 +64,47 @@ static bool holds_target(const struct search *search, const struct position *pos
     return search->log->holds(position, search->target->id, &held, &ignored) == ERR_OK && held;
 }
 
+/* By when a transaction of the piece at hand had committed, or all of them. A stamp that equals a time is after it, so
+ * that the time that `find` shows leads to before that transaction. */
+static uint64_t committed_us(const struct search *search, uint64_t stamp_us, const struct position *after)
+{
+    const struct piece_head *head = &search->head;
+    uint64_t seen_us;
+
+    if (!search->log->rank || search->unwatched || position_contains(&search->copied, after))
+        return stamp_us + 1;
+    seen_us = sightings_committed_us(head->detail, search->log->rank(after));
+    return MAX(stamp_us + 1, seen_us ?: MAX(head->time_us, stamp_us + SECOND_US));
+}
+
+/* 0: it has no transactions. */
+static uint64_t piece_committed_us(const struct search *search)
+{
+    return search->head.latest_us ? committed_us(search, search->head.latest_us, &search->head.to) : 0;
+}
+
+static bool is_too_late(struct search *search, const struct log_entry *entry)
+{
+    uint64_t time_us = search->target->time_us;
+
+    search->unwatched |= entry->time_us < time_us && sightings_watched_us(search->head.detail) > time_us &&
+                         committed_us(search, entry->time_us, entry->after) > time_us + UNWATCHED_MAX_US;
+    return committed_us(search, entry->time_us, entry->after) > time_us;
+}
+
+static void propose(struct restore_plan *plan, const char *id, uint64_t time_us)
+{
+    snprintf(plan->instead, sizeof plan->instead, "%s%s", id[0] ? "before:" : "",
+             id[0] ? id : moment_format(time_us).text);
+    plan->instead_us = time_us;
+}
+
 static bool visit(void *context, const struct log_entry *entry)
 {
     struct search *search = context;
     const struct target *target = search->target;
 
-    search->found = target->id ? holds_target(search, entry->after) : entry->time_us > target->time_us;
+    search->found = target->id ? holds_target(search, entry->after) : is_too_late(search, entry);
     if (!search->found) {
         search->passed_any = true;
         return true;
@@ -70,6 +113,8 @@ static bool visit(void *context, const struct log_entry *entry)
         search->exact = entry->after->kind == POSITION_TIMELINE ? !holds_target(search, entry->before)
                                                                 : strcasecmp(entry->id, target->id) == 0;
         search->plan->until_us = entry->time_us;
+    } else if (search->unwatched) {
+        propose(search->plan, entry->id, target->time_us);
     }
     search->plan->until = target->kind == TARGET_AFTER && search->exact ? *entry->after : *entry->before;
     return false;
@@ -139,8 +184,31 @@ static enum error_code first_candidate(struct search *search, size_t *at, struct
     for (; *at > 0; --*at) {
         enum error_code code = read_head(search, *at - 1, err);
 
-        if (code != ERR_OK || (search->head.latest_us <= time_us && search->head.time_us < time_us))
+        if (code != ERR_OK || (piece_committed_us(search) <= time_us && search->head.time_us < time_us))
             return code == ERR_CORRUPT ? ERR_OK : code;
+    }
+    return ERR_OK;
+}
+
+/* Without this, a time just after a copy could lead to before its end. */
+static enum error_code note_copied(struct search *search, struct error *err)
+{
+    struct restore_plan *plan = search->plan;
+
+    for (size_t i = plan->line.copy_count; search->log->rank && i-- > 0;) {
+        const struct copy_entry *copy = &plan->line.copies[i];
+        enum error_code code;
+
+        if (!copy->whole || copy->began_us > search->target->time_us)
+            continue;
+        code =
+            repository_read_manifest(search->repository, plan->line.name, copy->name, &plan->manifest, err);
+        if (code != ERR_OK && code != ERR_CORRUPT)
+            return code;
+        if (code == ERR_OK && plan->manifest.ended_us <= search->target->time_us) {
+            search->copied = plan->manifest.to;
+            break;
+        }
     }
     return ERR_OK;
 }
@@ -151,8 +219,8 @@ static enum error_code find_time(struct search *search, size_t *last, struct err
     const struct piece_head *head = &search->head;
     uint64_t time_us = search->target->time_us;
     bool covered = false; /* the pieces so far have all that was settled by then */
-    size_t at;
-    enum error_code code = first_candidate(search, &at, err);
+    size_t at = 0;
+    enum error_code code = note_copied(search, err) ?: first_candidate(search, &at, err);
 
     for (; code == ERR_OK && at < line->piece_count; at++) {
         code = read_head(search, at, err);
@@ -160,8 +228,8 @@ static enum error_code find_time(struct search *search, size_t *last, struct err
             return ERR_OK;
         *last = at;
         search->plan->until = head->to;
-        search->passed_any = head->latest_us && head->latest_us <= time_us;
-        if (code == ERR_OK && head->latest_us > time_us)
+        search->passed_any = head->latest_us && piece_committed_us(search) <= time_us;
+        if (code == ERR_OK && piece_committed_us(search) > time_us)
             code = scan(search, at, err);
         if (code == ERR_OK && chain_follows_gap(line->pieces, at) && head->time_us > time_us &&
             !search->passed_any)
@@ -170,6 +238,11 @@ static enum error_code find_time(struct search *search, size_t *last, struct err
         if (search->found || head->time_us >= time_us + SETTLES_WITHIN_US)
             break;
     }
+    if (code == ERR_OK && search->unwatched)
+        return error_set(
+            err, ERR_REFUSED,
+            "the server logs only when a statement began, and mha4rdb-backup was not there to see "
+            "which had committed by then");
     if (code != ERR_OK || covered)
         return code;
     return error_set(err, ERR_REFUSED, "the log of line %u ends earlier, at %s", line->name.number,
@@ -200,6 +273,25 @@ static enum error_code estimate_log(struct search *search, struct error *err)
     return ERR_OK;
 }
 
+static enum error_code check_gaps(struct search *search, size_t last, struct error *err)
+{
+    struct restore_plan *plan = search->plan;
+    const struct piece_name *pieces = plan->line.pieces;
+    struct gaps gaps;
+    enum error_code code = gaps_read(search->repository, plan->line.name, pieces[plan->first_piece].number,
+                                     pieces[last].number, &gaps, err);
+    const struct gap *gap = gaps_first_for(&gaps, &plan->manifest, plan->skip);
+
+    if (code == ERR_OK && gap && !position_contains(&gap->before, &plan->until)) {
+        code = gap_refuse(gap, err);
+        if (!gap->version[0])
+            text_append(err->text, sizeof err->text, " (--skip leaves it out)");
+        propose(plan, gap->version[0] ? "" : gap->first, gap->time_us);
+    }
+    free(gaps.list);
+    return code;
+}
+
 static enum error_code choose_pieces(struct search *search, size_t last, struct error *err)
 {
     struct restore_plan *plan = search->plan;
@@ -215,16 +307,28 @@ static enum error_code choose_pieces(struct search *search, size_t last, struct 
         return refuse_gap(line, first.index + 1, err);
     plan->first_piece = first.index;
     plan->piece_count = last + 1 - plan->first_piece;
-    return estimate_log(search, err);
+    return check_gaps(search, last, err) ?: estimate_log(search, err);
 }
 
-/* The newest of the line's first `count` copies that ends by the target. */
+static bool holds_skipped(const struct search *search, const struct position *position)
+{
+    struct error ignored;
+    char id[ID_BYTES];
+    bool held = false;
+
+    for (const char *list = search->plan->skip; !held && ids_next(&list, id);)
+        search->log->holds(position, id, &held, &ignored);
+    return held;
+}
+
+/* The newest of the line's first `count` copies that ends by the target, and before what is to be skipped. */
 static enum error_code choose_copy(struct search *search, size_t count, size_t last, struct error *err)
 {
     struct restore_plan *plan = search->plan;
     struct error none;
 
-    error_set(&none, ERR_REFUSED, "line %u has no full copy that ends by then", plan->line.name.number);
+    error_set(&none, ERR_REFUSED, "line %u has no full copy that ends %s", plan->line.name.number,
+              plan->skip ? "before the transaction to skip" : "by then");
     while (count-- > 0) {
         enum error_code code;
 
@@ -236,7 +340,8 @@ static enum error_code choose_copy(struct search *search, size_t count, size_t l
             none = *err;
         else if (code != ERR_OK)
             return code;
-        else if (position_contains(&plan->until, &plan->manifest.to))
+        else if (position_contains(&plan->until, &plan->manifest.to) &&
+                 !holds_skipped(search, &plan->manifest.to))
             return choose_pieces(search, last, err);
     }
     *err = none;
@@ -250,6 +355,8 @@ enum error_code target_reach(struct repository *repository, const struct log_kin
     size_t last = plan->line.piece_count - 1;
     enum error_code code;
 
+    plan->log = log;
+    plan->instead[0] = '\0';
     plan->until_us = target->kind == TARGET_TIME ? target->time_us : UINT64_MAX;
     if (plan->line.piece_count == 0)
         return error_set(err, ERR_REFUSED, "line %u has no log", plan->line.name.number);
@@ -266,7 +373,7 @@ enum error_code target_reach(struct repository *repository, const struct log_kin
 enum error_code target_use_earlier_copy(struct repository *repository, struct restore_plan *plan,
                                         struct error *err)
 {
-    struct search search = {.repository = repository, .plan = plan};
+    struct search search = {.repository = repository, .log = plan->log, .plan = plan};
     size_t count = 0;
 
     while (count < plan->line.copy_count && strcmp(plan->line.copies[count].name, plan->manifest.name) != 0)

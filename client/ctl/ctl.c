@@ -45,7 +45,8 @@ const struct ctl_verb ctl_verbs[] = {
      "find [--since SPAN] [--table NAME] [--line NUMBER] | verify [--into DIR] | prune [--check] | off",
      "set up, make, list and search backups", ctl_backup},
     {"restore",
-     "--to TARGET [--line NUMBER] [--into DIR] [--over] [--yes] [--from REPOSITORY] [--key FILE] "
+     "--to TARGET [--line NUMBER] [--skip TRANSACTION] [--into DIR] [--over] [--yes] [--from REPOSITORY] "
+     "[--key FILE] "
      "[--cluster NAME] [--rclone-config FILE]",
      "restore a backup into a directory, or over the cluster", ctl_restore},
     {"job",

@@ -263,6 +263,11 @@ static void show_backups(struct table *facts, const Mha__StatusReply *status)
         heading(facts, "repository");
         table_set(facts, 1, CTL_PLAIN, "%s", summary.reference->backup->repository);
     }
+    if (summary.reference->backup->uncovered[0] &&
+        !summary.reference->backup->incomplete) { /* or a note has it */
+        heading(facts, "not covered");
+        table_set(facts, 1, CTL_PLAIN, "%s", summary.reference->backup->uncovered);
+    }
     for (size_t i = 0; i < status->n_nodes; i++)
         if (backup_describe_task(status->nodes[i], text)) {
             heading(facts, "backup task");

@@ -262,6 +262,19 @@ static void judge_schedule(struct search *search)
                state->verify_days);
 }
 
+/* Every host reads the same in the repository. */
+static void judge_coverage(struct search *search)
+{
+    const Mha__BackupState *state = search->summary.reference->backup;
+
+    if (state->gap[0])
+        report(search, "backup-gap", "", COPY_NOW "   (unless mhactl status shows a copy under way)",
+               "the current data cannot be restored until there is a new full copy, because %s", state->gap);
+    if (state->incomplete)
+        report(search, "backup-uncovered", "", COPY_NOW AFTER_THE_CAUSE, "the backups do not cover %s",
+               state->uncovered);
+}
+
 unsigned backup_find_faults(const Mha__StatusReply *status, backup_fault_found found, void *context)
 {
     struct search search = {.status = status, .found = found, .context = context};
@@ -277,5 +290,6 @@ unsigned backup_find_faults(const Mha__StatusReply *status, backup_fault_found f
     }
     judge_archive(&search);
     judge_schedule(&search);
+    judge_coverage(&search);
     return search.count;
 }

@@ -44,20 +44,22 @@ json_t *backup_to_json(const Mha__StatusReply *status)
 {
     struct backup_summary summary;
     char ages[BACKUP_LINE_BYTES];
-    const char *repository;
+    const char *repository, *uncovered;
     json_t *faults;
     bool ok;
 
     if (!backup_summarise(status, &summary))
         return json_null();
     repository = summary.reference->backup->repository;
+    uncovered = summary.reference->backup->uncovered;
     faults = json_array();
     ok = backup_find_faults(status, add_fault, faults) == 0 && summary.archived.at_us && summary.copied.at_us;
     backup_describe_ages(&summary, ages);
-    return json_pack("{s:b s:s s:o s:o s:o s:o s:o s:o s:o s:o}", "ok", ok, "summary", ages, "repository",
+    return json_pack("{s:b s:s s:o s:o s:o s:o s:o s:o s:o s:o s:o}", "ok", ok, "summary", ages, "repository",
                      repository[0] ? text_to_json(repository) : json_null(), "line",
                      number_or_null(summary.line), "position",
                      summary.position[0] ? text_to_json(summary.position) : json_null(), "archived",
                      moment_to_json(summary.archived), "copied", moment_to_json(summary.copied), "verified",
-                     moment_to_json(summary.verified), "running", tasks_to_json(status), "faults", faults);
+                     moment_to_json(summary.verified), "running", tasks_to_json(status), "faults", faults,
+                     "uncovered", uncovered[0] ? text_to_json(uncovered) : json_null());
 }

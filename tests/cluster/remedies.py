@@ -319,6 +319,8 @@ ELSEWHERE = {
     **dict.fromkeys(("backup-missing", "backup-silent", "backup-differs"), "cluster/backup/test_visibility.py::test_hosts_that_make_no_backups"),
     **dict.fromkeys(("backup-archive", "backup-behind", "backup-copy", "backup-verify", "backup-prune"),
                     "cluster/backup/test_visibility.py::test_a_failing_repository"),
+    "backup-gap": "cluster/backup/test_replay.py::test_an_import_makes_a_gap_until_the_next_copy",
+    "backup-uncovered": "cluster/backup/test_replay.py::test_what_mariadb_backup_leaves_out_is_named",
     **dict.fromkeys(("jobs-silent", "jobs-member"), "cluster/jobs/test_status.py::test_a_stopped_process"),
     **dict.fromkeys(("jobs-stopped", "jobs-full", "jobs-failed", "jobs-audit"), "cluster/jobs/test_status.py::test_faults_of_the_queue"),
     "schedule-failing": "cluster/jobs/test_status.py::test_a_failing_schedule",

@@ -44,7 +44,7 @@ static void check_gathered(const uint8_t *data, size_t size, const struct positi
     struct tally tally = {0};
     struct event event;
     struct error err;
-    uint64_t cut = 0;
+    struct cut cut = {.until = &head.to};
     int relay = memfd_create("relay", 0);
 
     gather_begin(&gather, &(struct log_place){0}, settled, &head, file);
@@ -56,8 +56,7 @@ static void check_gathered(const uint8_t *data, size_t size, const struct positi
     FUZZ_CHECK(scan_binlog(&head, fileno(file), true, visit, &tally, &err) == ERR_OK, "a piece can be read");
     FUZZ_CHECK(tally.count == head.transactions && position_contains(&head.to, &tally.end),
                "its head is true");
-    FUZZ_CHECK(cut_piece(&head, fileno(file), &head.from, &head.to, relay, &cut, &err) == ERR_OK &&
-                   cut == tally.count,
+    FUZZ_CHECK(cut_piece(&cut, &head, fileno(file), relay, &err) == ERR_OK && cut.transactions == tally.count,
                "all of it is replayed");
     close(relay);
 }

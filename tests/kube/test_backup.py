@@ -68,9 +68,9 @@ def add(db, key):
 
 
 def moment():
-    """A time between what came before and what follows, even in a log with whole seconds."""
-    second = int(time.time()) + 1
-    wait_for("that second is over", lambda: time.time() > second + 1, 5, 0.1)
+    """A time between what came before and what follows, even in a log with whole seconds and no times of commits."""
+    second = int(time.time()) + 3
+    wait_for("that second is over", lambda: time.time() > second + 1, 7, 0.1)
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(second))
 
 

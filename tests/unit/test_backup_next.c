@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "backup/archive/next.h"
+#include "backup/base/version.h"
 
 #pragma GCC diagnostic ignored "-Wdiscarded-qualifiers" /* protobuf-c has no const */
 
@@ -179,6 +180,37 @@ static void test_the_first_replica_copies(void)
         CU_ASSERT_EQUAL(due(JOB_COPY, 600), self != DB1);
         backups[(self + 1) % NODES].phase = "copying";
         CU_ASSERT(!due(JOB_COPY, 6000));
+    }
+}
+
+static void test_a_gap_starts_a_copy(void)
+{
+    begin(DB2);
+    strcpy(survey.newest.gap, "IMPORT TABLESPACE");
+    survey.copied_us = NOON - HOURS(1);
+    survey.verified_us = 0;
+    CU_ASSERT(due(JOB_COPY, 0) && !due(JOB_VERIFY, 0));
+    survey.recent = 6;
+    CU_ASSERT(!due(JOB_COPY, 2 * 3600) && due(JOB_COPY, 3600));
+}
+
+static void test_an_upgrade_starts_a_copy(void)
+{
+    begin(DB2);
+    survey.newest.version = version_number("15.9");
+    databases[DB1].version = "PostgreSQL 15.9";
+    databases[DB2].version = "PostgreSQL 15.20";
+    CU_ASSERT(!due(JOB_COPY, 0));
+    databases[DB1].version = databases[DB2].version;
+    CU_ASSERT(due(JOB_COPY, 0));
+
+    for (unsigned self = 0; self < NODES; self++) {
+        begin(self);
+        strcpy(survey.newest.gap, "upgraded");
+        databases[DB1].version = "11.8.2-MariaDB";
+        databases[DB2].version = databases[DB3].version = "10.11.19-MariaDB-log";
+        CU_ASSERT_EQUAL(due(JOB_COPY, 60), self == DB1);
+        CU_ASSERT_EQUAL(next_why_no_copy(&view) == NULL, self == DB1);
     }
 }
 
@@ -395,7 +427,8 @@ int main(void)
         !CU_ADD_TEST(suite, test_a_replica_waits_for_the_last_round) ||
         !CU_ADD_TEST(suite, test_without_an_agent_only_the_survey_runs) ||
         !CU_ADD_TEST(suite, test_the_repository_is_read_seldom) ||
-        !CU_ADD_TEST(suite, test_the_first_replica_copies) ||
+        !CU_ADD_TEST(suite, test_the_first_replica_copies) || !CU_ADD_TEST(suite, test_a_gap_starts_a_copy) ||
+        !CU_ADD_TEST(suite, test_an_upgrade_starts_a_copy) ||
         !CU_ADD_TEST(suite, test_the_next_replica_stands_in) ||
         !CU_ADD_TEST(suite, test_a_lone_primary_copies_only_if_it_must) ||
         !CU_ADD_TEST(suite, test_failed_copies_back_off) || !CU_ADD_TEST(suite, test_verifications) ||

@@ -265,11 +265,12 @@ static void test_a_time_is_found_after_a_wrong_date(void)
     OK(repository_read_line(repository, first, false, &plan.line, &err));
     for (const unsigned *number = (const unsigned[]){2, 6, 9, 0}; *number; number++) {
         target.time_us = (seconds[*number - 1] - 5) * SECOND_US;
-        FAILS(target_reach(repository, NULL, &target, &plan, &err), ERR_REFUSED, "no full copy");
+        FAILS(target_reach(repository, &(struct log_kind){0}, &target, &plan, &err), ERR_REFUSED,
+              "no full copy");
         CU_ASSERT_EQUAL(plan.until.items[0].sequence, *number + 1);
     }
     target.time_us = 5100 * SECOND_US;
-    FAILS(target_reach(repository, NULL, &target, &plan, &err), ERR_REFUSED, "ends earlier");
+    FAILS(target_reach(repository, &(struct log_kind){0}, &target, &plan, &err), ERR_REFUSED, "ends earlier");
     line_free(&plan.line);
 }
 

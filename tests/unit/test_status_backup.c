@@ -59,6 +59,13 @@ static const char *faults(void)
 static void test_hosts(void)
 {
     begin();
+    db1.uncovered = s("the rows of shop.cart (MEMORY)");
+    FAULTS("");
+    expect_text("/status", 200, "the rows of shop.cart (MEMORY)");
+    db1.incomplete = true;
+    db1.gap = s("the log has a gap");
+    FAULTS("gap@ uncovered@");
+    begin();
     db2.repository = s("/mnt/backups/");
     FAULTS("");
     db1.keep_days = 90;

@@ -7,7 +7,6 @@ import os
 import pathlib
 import re
 import subprocess
-import time
 
 import pytest
 
@@ -222,8 +221,7 @@ def test_failures_name_their_cause_and_no_password_is_needed(make_cluster, kind)
     backups.begin()
     server.query("ALTER USER root@localhost IDENTIFIED BY '' ACCOUNT UNLOCK")
     server.query("INSERT INTO d.item VALUES (1, '')")
-    backups.wait_archived()
-    moment = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    moment = backups.moment().isoformat()
     backups.wait_archived()
     cluster.other(cluster.primary()).server.unlogged("CREATE TABLE d.unlogged (i INT PRIMARY KEY)")
     server.query("INSERT INTO d.unlogged VALUES (1)")

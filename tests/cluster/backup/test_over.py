@@ -1,7 +1,6 @@
 """mhactl restore --over, as a writer and the servers see it."""
 
 import contextlib
-import datetime
 import json
 import os
 import pathlib
@@ -32,9 +31,8 @@ class Story(Backups):
         self.cluster.begin(pace_ms=50)
         self.begin()
         self.cluster.stop_writer()
-        sleep_ms(1100)  # MariaDB's stamps are whole seconds
         self.kept = self.rows()
-        self.target = ["restore", "--to", datetime.datetime.now(datetime.timezone.utc).isoformat(), "--line", "1", "--over"]
+        self.target = ["restore", "--to", self.moment().isoformat(), "--line", "1", "--over"]
         sleep_ms(1100)
         self.cluster.start_writer(50, keys_above=max(self.kept) + 1000)
         self.writes_go_on()

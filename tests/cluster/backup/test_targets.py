@@ -50,7 +50,7 @@ def nearest(backups, target, reason):
 def insert(backups, primary, number):
     """Returns a time after it, and before whatever comes next."""
     primary.server.query("INSERT INTO shop.item VALUES (%d)" % number)
-    after = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=-5.5))).isoformat(" ")
+    after = backups.moment().astimezone(datetime.timezone(datetime.timedelta(hours=-5.5))).isoformat(" ")
     backups.wait_archived()
     return after
 

@@ -144,6 +144,12 @@ class Backups:
         then = time.time() + 1.5
         self.wait("the archive catches up", lambda: self.time_of("archived") > then, timeout_s)
 
+    def moment(self):
+        """A target that has all that is acknowledged by now. MariaDB logs no times of commits, so the service must see them first."""
+        if self.cluster.kind in ("mariadb", "galera"):
+            self.wait_archived()
+        return datetime.datetime.now(datetime.timezone.utc)
+
     # -- restoring --
 
     def new_directory(self):
