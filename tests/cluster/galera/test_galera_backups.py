@@ -6,6 +6,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import threading
 
 import pymysql
 import pytest
@@ -276,3 +277,26 @@ def test_init_names_the_settings_that_are_missing(make_cluster):
     result = backups.mhactl("backup", "init", backups.repository, check=False)
     assert result.returncode == 1 and "log_bin = mysql-bin, log_slave_updates = 1, wsrep_gtid_mode = ON, gtid_domain_id = 1" in result.stderr
     assert not os.listdir(backups.repository) and not os.path.exists(backups.key)
+
+
+def test_events_times_and_a_skipped_transaction(make_cluster):
+    story = Story(make_cluster, 2)
+    story.cluster.stop_writer()
+    story.sql("CREATE EVENT d.tidy ON SCHEDULE EVERY 1 DAY STARTS NOW() + INTERVAL 1 DAY DO DO 0", "INSERT INTO d.a (n) VALUES (1)",
+              "CREATE TABLE d.flat (n INT) ENGINE=MyISAM")
+    with contextlib.closing(story.writer().server.connect(timeout_s=120)) as holder:
+        for statement in "BEGIN", "SELECT * FROM d.a FOR UPDATE":
+            holder.cursor().execute(statement)
+        deleting = threading.Thread(target=story.sql, args=["DELETE FROM d.a"])
+        deleting.start()
+        target = story.moment().isoformat()
+    deleting.join()
+    story.sql("INSERT INTO d.a (n) VALUES (2)")
+    story.wait_archived()
+    with story.restored(target) as server:
+        assert server.query("SELECT n FROM d.a") == [{"n": 1}] and server.query("SELECT name FROM mysql.event") == [{"name": "tidy"}]
+    delete = re.findall(r"before:(\S+)", story.mhactl("backup", "find", "--since", "1h", "--table", "d.a").stdout)[-1]
+    story.mhactl("backup", "now")
+    assert "changes to d.flat (Galera does not replicate MyISAM)" in story.mhactl("backup", "list").stdout
+    with story.restored("latest", "--skip", delete) as server:
+        assert server.query("SELECT n FROM d.a ORDER BY n") == [{"n": 1}, {"n": 2}]
