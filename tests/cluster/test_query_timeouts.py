@@ -9,7 +9,9 @@ import pytest
 
 from bed import rows, wire
 from bed.host import wait_for
+from bed.mariadb import WITHOUT_GUARD
 from bed.server import APP_USER, ERRORS
+from steps import history, last_change, set_aside
 
 
 class Clients:
@@ -74,3 +76,48 @@ def test_timeouts_during_a_cut(make_cluster, kind):
     cluster.switch.unblock()
     cluster.wait_in_sync(120)
     assert cluster.judge() == []
+
+
+def begin_without_guard(make_cluster):
+    cluster = make_cluster(kind="mariadb", profile="wan", database_extra="    probe_timeout_ms = 4000;\n", server_extra=WITHOUT_GUARD)
+    old = cluster.begin(writer=False)
+    clients = Clients(cluster, 8, 0.5)
+    wait_for("they write", lambda: len(clients.told) > 50, 60)
+    return cluster, old, clients
+
+
+@pytest.mark.full
+def test_without_the_guard_the_history_names_the_loss(make_cluster):
+    cluster, old, clients = begin_without_guard(make_cluster)
+    try:
+        cluster.switch.block_all([way for n in cluster.nodes.values() if n is not old for way in ((old.host, n.host), (n.host, old.host))])
+        new = cluster.wait_primary(60, but=old)
+    finally:
+        clients.end()
+    lost = clients.told - rows.written(new.server).keys()
+    assert 0 < len(lost) <= 8, "the server is to end before any session has had a second timeout"
+    cluster.switch.unblock()
+    named = wait_for("the history names it", lambda: history(cluster, new)[-1]["may_have_lost"], 90, 0.5)
+    assert "%s lacks 0-%d-" % (new.name, old.server.server_id) in named and named in cluster.mhactl("history", node=new).stdout
+    wait_for("the old primary is back", old.server.answers, 60)
+    assert lost <= rows.written(old.server).keys()
+    assert "dump what you need" in cluster.mhactl("status", node=new).stdout
+    done = cluster.mhactl("rebuild", "--node", old.name, "--watch", node=new, timeout_s=180)
+    assert done.returncode == 0, done.stdout + done.stderr
+    cluster.wait_in_sync(120)
+    assert set_aside(old) and history(cluster, new)[-1]["may_have_lost"] == named
+
+
+@pytest.mark.full
+def test_without_the_guard_a_primary_with_a_quorum_loses_nothing(make_cluster):
+    """Only replication is cut, so the others learn of it, and the server restarts in place."""
+    cluster, primary, clients = begin_without_guard(make_cluster)
+    try:
+        cluster.switch.block_port(cluster.port, cluster.others(primary))
+        wait_for("it was killed and serves again", lambda: last_change(cluster)["kind"] == "restart" and cluster.primary() is primary, 60)
+    finally:
+        clients.end()
+    cluster.switch.unblock()
+    cluster.wait_in_sync(120)
+    wait_for("both have every row", lambda: all(clients.told <= rows.written(node.server).keys() for node in cluster.data), 30)
+    assert not any(change["may_have_lost"] for change in history(cluster))
