@@ -70,6 +70,8 @@ struct rebuild_kind {
     /* Checks a server that shares nothing with the cluster. ERR_REFUSED: it has data that its log may not have.
      */
     enum error_code (*check_foreign)(struct receive *receive, struct error *err);
+    /* ERR_REFUSED: this server has data that the donor lacks, whatever their logs say. NULL: it cannot have any. */
+    enum error_code (*check_unlogged)(struct receive *receive, struct error *err);
 
     /* ---- the errant transactions, saved (save.h) ---- */
 

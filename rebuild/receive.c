@@ -72,18 +72,22 @@ static void read_known(struct receive *receive, struct position *known)
 }
 
 /* What this server wrote as an earlier primary may come with the copy or never: a replica's receiver drops
- * it. One that does not even start cannot say who it is: then all counts. */
+ * it. One that does not even start cannot say who it is: then all counts. And what it shares with the primary is not
+ * saved, so the copy must bring that back: the primary may be lost meanwhile. */
 static enum error_code wait_for_donor(struct receive *receive, const struct position *known,
                                       struct error *err)
 {
-    struct position needed = *known;
+    struct position needed = *known, shared = receive->mine;
     bool told = false;
     enum error_code code =
         is_connected(receive) ? receive->kind->own_part(receive, known, &needed, err) : ERR_OK;
 
-    while (code == ERR_OK && !position_contains(&receive->theirs, &needed)) {
+    position_intersect(&shared, known);
+    while (code == ERR_OK &&
+           !(position_contains(&receive->theirs, &needed) && position_contains(&receive->theirs, &shared))) {
         if (!told)
-            log_notice("waiting for the donor: it lacks what this server wrote as the primary");
+            log_notice(
+                "waiting for the donor: it lacks some of the cluster's transactions that this server has");
         told = true;
         code = run_pause(receive->run, DONOR_POLL_US, err);
         if (code == ERR_OK)
@@ -91,7 +95,8 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
     }
     if (code == ERR_TIMEOUT)
         code = error_set(err, ERR_TIMEOUT,
-                         "the donor lacks what this server wrote as the primary, and is not receiving it; "
+                         "the donor lacks some of the cluster's transactions that this server has, and is "
+                         "not receiving them; "
                          "choose another donor");
     return code;
 }
@@ -132,6 +137,8 @@ static enum error_code save(struct receive *receive, struct error *err)
         return code;
     if (errant_is_all(&errant, &receive->mine))
         code = receive->kind->check_foreign(receive, err);
+    else if (run->order.automatic && !run->order.discard && receive->kind->check_unlogged)
+        code = receive->kind->check_unlogged(receive, err);
     if (code != ERR_OK)
         return code;
     if (errant.count > 0)

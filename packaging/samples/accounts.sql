@@ -23,7 +23,7 @@ GRANT REPLICATION SLAVE ON *.* TO 'mha4rdb_db1'@'192.0.2.%';
 CREATE USER IF NOT EXISTS 'mha4rdb_db2'@'192.0.2.%' IDENTIFIED BY 'password two' PASSWORD EXPIRE NEVER;
 GRANT REPLICATION SLAVE ON *.* TO 'mha4rdb_db2'@'192.0.2.%';
 CREATE USER IF NOT EXISTS 'mha4rdb_standby'@'192.0.2.%' IDENTIFIED BY 'password two' PASSWORD EXPIRE NEVER;
-GRANT REPLICATION SLAVE ON *.* TO 'mha4rdb_standby'@'192.0.2.%';
+GRANT REPLICATION SLAVE, SHOW DATABASES ON *.* TO 'mha4rdb_standby'@'192.0.2.%';
 
 SET SESSION sql_log_bin = 1;
 SET SESSION sql_log_off = 0, long_query_time = DEFAULT;

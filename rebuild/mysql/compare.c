@@ -150,3 +150,63 @@ enum error_code compare_foreign(struct receive *receive, struct error *err)
                          ? " (list a folder that is not a database in the server's ignore_db_dirs)"
                          : "");
 }
+
+static bool lists(MYSQL_RES *names, const char *name)
+{
+    MYSQL_ROW row;
+
+    mysql_data_seek(names, 0);
+    while ((row = mysql_fetch_row(names)))
+        if (row[0] && strcmp(row[0], name) == 0)
+            return true;
+    return false;
+}
+
+/* Adds `name` to the list if that database has tables. */
+static enum error_code add_if_used(struct query *own, const char *name, char *list, size_t size,
+                                   struct error *err)
+{
+    char quoted[1024], found[8];
+    enum error_code code;
+
+    if (!query_quote(own, name, quoted, sizeof quoted))
+        return error_set(err, ERR_INVALID, "the name of a database is too long");
+    code = query_text(own, found, sizeof found, err,
+                      "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s LIMIT 1", quoted);
+    if (code == ERR_OK && found[0])
+        text_append(list, size, "%s%s", list[0] ? ", " : "", name);
+    return code;
+}
+
+/* A database that was made with sql_log_bin = 0, or before the server became a replica, is in no log from which it
+ * could be saved. It cannot be told from one that the cluster has dropped meanwhile. */
+enum error_code compare_databases(struct receive *receive, struct error *err)
+{
+    static const char question[] = "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA";
+    MYSQL_RES *mine = NULL, *theirs = NULL;
+    char only_here[96] = "", user[DB_TEXT_BYTES];
+    MYSQL_ROW row;
+    enum error_code code = query_ask(receive->own, false, &mine, err, question);
+
+    code = code ?: query_ask(receive->donor, false, &theirs, err, question);
+    if (code == ERR_OK && !lists(theirs, "mysql")) {
+        query_other_user(&receive->run->settings->database, user, sizeof user);
+        log_warning(
+            "%s cannot see the donor's databases, so one that only this node has would be lost; run on "
+            "each node: SET sql_log_bin = 0; GRANT SHOW DATABASES ON *.* TO '%s'@'...'",
+            user, user);
+    } else {
+        while (code == ERR_OK && (row = mysql_fetch_row(mine)))
+            if (row[0] && !lists(theirs, row[0]) && strncmp(row[0], "#mysql50#.", 10) != 0)
+                code = add_if_used(receive->own, row[0], only_here, sizeof only_here, err);
+    }
+    mysql_free_result(mine);
+    mysql_free_result(theirs);
+    if (code != ERR_OK || !only_here[0])
+        return code;
+    return error_set(
+        err, ERR_REFUSED,
+        "this node has databases that the donor lacks: %s; dump what you need, then run here for "
+        "each: %sSET sql_log_bin = 0; DROP DATABASE ...",
+        only_here, receive->own->mariadb ? "" : "SET GLOBAL super_read_only = 0; ");
+}

@@ -27,6 +27,7 @@ enum error_code compare_own_part(struct receive *receive, const struct position 
 enum error_code compare_donor(struct receive *receive, struct error *err);
 enum error_code compare_branch(struct receive *receive, const struct errant *errant, struct error *err);
 enum error_code compare_foreign(struct receive *receive, struct error *err);
+enum error_code compare_databases(struct receive *receive, struct error *err);
 
 /* save_log.c */
 

@@ -13,7 +13,7 @@ from bed import wire
 from bed.host import REPOSITORY, wait_for
 from bed.server import REPLICATION_PASSWORD
 from bed.settings import VIP
-from steps import rewrite
+from steps import errant, kill_database, rewrite
 
 THREE = {"data": ("db1", "db2", "db3"), "arbiter": None}
 KINDS = [pytest.param({}, id="mariadb"), pytest.param({"kind": "mysql", **THREE}, id="mysql-three-nodes", marks=pytest.mark.full)]
@@ -412,3 +412,17 @@ def test_operator_chooses_the_first_primary(cluster):
     assert other.server.query("SHOW DATABASES LIKE 'of_%s'" % chosen.name)
     aside = [n["set_aside"] for n in cluster.status(chosen)["nodes"] if n["name"] == other.name][0]
     assert aside and "of_%s" % other.name in open(os.path.join(aside, "transactions.sql")).read()
+
+
+@pytest.mark.full
+@several
+def test_rebuild_of_a_node_with_a_database_of_its_own_waits_for_an_operator(cluster):
+    replica = cluster.other(cluster.begin(writer=False))
+    replica.server.unlogged("CREATE DATABASE reports", "CREATE TABLE reports.t (i INT PRIMARY KEY)", "INSERT INTO reports.t VALUES (1)")
+    errant(replica)
+    kill_database(replica)
+    wait_for("the status names it", lambda: "the donor lacks: reports" in cluster.mhactl("status", node=replica).stdout, 120)
+    assert replica.server.query("SELECT i FROM reports.t")
+    replica.server.unlogged("DROP DATABASE reports")
+    wait_for("it is rebuilt", lambda: "rebuild: done" in replica.host.log("agent"), 180)
+    cluster.wait_in_sync(120)

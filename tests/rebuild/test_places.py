@@ -44,6 +44,13 @@ def test_a_table_outside(make_node):
     server.stop()
     os.rename(outside, outside + "-donor")
     os.rename(place, outside)
+    # Without its link, the file that is there could be any other server's.
+    link, file = pathlib.Path(older, "shop/orders.isl"), pathlib.Path(outside, "shop/orders.ibd")
+    before = file.read_bytes()
+    link.rename(link.with_suffix(".away"))
+    said = as_server([f"{LIBEXEC}/mariadb-receive", f"--datadir={older}"], input=stream, capture_output=True)
+    assert b"is not this server's" in said.stdout and file.read_bytes() == before, said.stdout + said.stderr
+    link.with_suffix(".away").rename(link)
     said = as_server([f"{LIBEXEC}/mariadb-receive", f"--datadir={older}"], input=stream, capture_output=True)
     assert said.returncode == 0, said.stdout + said.stderr
     server.data = older

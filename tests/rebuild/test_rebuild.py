@@ -190,7 +190,7 @@ def test_nothing_alone(pair):
 
 
 def test_what_the_cluster_has_is_not_alone(make_node):
-    """The donor lags; what the primary has, by its position in the order, is no reason to set anything aside."""
+    """The donor lags. What the primary has, by its position in the order, is not set aside; so it stays here until the donor has it too."""
     primary, replica, donor = make_node(1), make_node(2), make_node(3)
     primary.open()
     fill(primary, 2)
@@ -202,11 +202,35 @@ def test_what_the_cluster_has_is_not_alone(make_node):
         cursor.execute("INSERT INTO shop.orders (v) VALUES (888)")
     replica.caught_up(primary)
     replica.stop_following()
-    job = replica.receive(donor, known=primary.position()).done()
-    assert job.saved() == {}
-    replica.follow(primary)
-    replica.caught_up(primary)
-    assert 888 in values(replica)
+    known = primary.position()
+    primary.server.stop()  # now the node has the only copy
+    assert "choose another donor" in replica.receive(donor, known=known, timeout_s=10).failed()
+    assert 888 in values(replica) and not replica.unfinished()
+
+    primary.start()
+    job = replica.receive(donor, known=known)
+    job.wait_logged("waiting for the donor")
+    donor.follow(primary)
+    assert job.done().saved() == {} and 888 in values(replica)
+
+
+def test_a_database_of_its_own_is_discarded_only_by_the_operator(pair):
+    """No log has it, so nothing could save it. One without tables is no loss."""
+    primary, replica = pair
+    if replica.kind == "mariadb":  # as in the sample
+        for row in primary.server.query("SELECT User u, Host h FROM mysql.user WHERE User = 'mha4rdb_standby'"):
+            with primary.server.unlocked() as c:
+                c.execute("SET sql_log_bin = 0")
+                c.execute(f"GRANT SHOW DATABASES ON *.* TO {row['u']}@'{row['h']}'")
+    diverge(replica)
+    with replica.server.unlocked() as c:
+        for statement in ("SET sql_log_bin = 0", "CREATE DATABASE bare", "CREATE DATABASE `bob's`", "CREATE TABLE `bob's`.t (v int)",
+                          "INSERT INTO `bob's`.t VALUES (1)"):
+            c.execute(statement)
+    assert "the donor lacks: bob's; dump what you need" in replica.receive(primary, automatic=True).failed()
+    assert replica.server.value("v FROM `bob's`.t") == 1 and not replica.unfinished()
+    replica.receive(primary).done()
+    assert values(replica) == values(primary)
 
 
 def test_cancel(pair):
