@@ -137,6 +137,7 @@ PATHS = {
     "tests/kube/*": "",
     "tests/machines/*": "",
     "tests/spin/*": "",
+    "tests/*deleting.*": "",
     "tests/*": ALL,
     "Makefile": ALL,
     ".ci/*": ALL,
