@@ -29,7 +29,8 @@ enum error_code writer_withdraw(const struct command *command, struct repository
         command->settings.repository);
 }
 
-/* A primary that has been replaced, and does not know it yet, would take its successor for a rival. */
+/* A primary that has been replaced, and does not know it yet, would take its successor for a rival. And a clone that
+ * has just started leads in a new term, but is still the primary of the epoch that it shares with the original. */
 static enum error_code confirm(const struct command *command, uint64_t epoch, struct error *err)
 {
     Mha__StatusRequest request = MHA__STATUS_REQUEST__INIT;
@@ -38,8 +39,8 @@ static enum error_code confirm(const struct command *command, uint64_t epoch, st
 
     request.confirmed = true;
     code = command_ask_agent(command, &request.base, CONFIRM_MS, &reply, err);
-    if (code == ERR_OK &&
-        (!reply->status || !reply->status->confirmed || status_epoch(reply->status) != epoch))
+    if (code == ERR_OK && (!reply->status || !reply->status->confirmed ||
+                           status_epoch(reply->status) != epoch || reply->status->term != epoch))
         code = error_set(err, ERR_NOT_LEADER, "this node is no longer the primary");
     control_client_reply_free(reply);
     return code;

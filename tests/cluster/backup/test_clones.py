@@ -66,11 +66,13 @@ def test_a_clone_stores_nothing(make_cluster, run, kind, since):
         if since == "restart":
             production.node.power_off()
             production.node.power_on()
+            clone.node.helpers.append(SERVICE)  # it runs before the clone has an epoch of its own
         production.write("production", 3)
         production.wait_archived()
         clone.node.start()
         clone.write("test", 10)  # more than production: by its numbers alone, its log would continue the archive
-        clone.start(clone.node)
+        if since == "writes":
+            clone.start(clone.node)
         clone.wait_told("nothing is stored from here")
         production.wait_told("has a second writer")
         for site in production, clone:
