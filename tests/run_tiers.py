@@ -46,7 +46,7 @@ SLICES = {
     "tools": {**BUILD, "self": "check-self", "lint": "check-lint", **on_hosts("--slice=tools", "vip", "vip-release", "cluster"),
               "packages": "packages-check"},
     "upgrades": {"build": "check-build check-build-releases", **on_hosts("--slice=upgrades", "cluster"), "packages": "packages-upgrades"},
-    "sim": {**BUILD, "unit": "VARIANT=san unit-quick unit-slow", "sim": "sim", "mutants": "mutants"},
+    "sim": {**BUILD, "unit": "VARIANT=san unit-quick unit-slow", "sim": "sim", "new-seeds": "soak SEEDS=2000", "mutants": "mutants"},
     "fuzz": {"fuzz": "fuzz-check", "planted": "fuzz-planted"},
     "models": {"spin": "spin", "chaos": "chaos-check"},
     "versions": {**BUILD, "mariadb": "other-mariadb", "postgresql": "other-postgresql", "old": "old-versions"},
@@ -64,7 +64,7 @@ SLICES = {
 def check_parts(suites, mutants):
     pick = "--suites=" + ",".join(["core", *suites])
     parts = {**BUILD, "self": "check-self", "lint": "check-lint", "unit": "VARIANT=san unit-quick",
-             "seeds": "soak SEEDS=%d" % (1500 if "sim" in suites else 300)}
+             "seeds": "soak FIRST=1 SEEDS=%d" % (1500 if "sim" in suites else 300)}
     if "sim" in suites:
         parts["unit-slow"] = "VARIANT=san unit-slow"
     if mutants:
