@@ -24,6 +24,7 @@
 #include "agent/command.h"
 #include "agent/dbworker.h"
 #include "agent/rebuild/child.h"
+#include "agent/rebuild/restore_files.h"
 #include "agent/settings.h"
 #include "agent/vip/change.h"
 #include "agent/vip/clients.h"
@@ -78,6 +79,7 @@ struct agent {
 
     struct rebuild_child *rebuild;
     char set_aside[GROUP_PATH_BYTES + 128]; /* where its errant transactions were last saved; "" */
+    struct restore_kept kept;
 
     struct step step;
     struct cluster_state state;

@@ -51,6 +51,9 @@ static void gather_local(struct agent *agent)
         rebuild_child_unfinished(agent->rebuild))
         restore_files_abandon(agent->settings->data_dir);
     facts->restored = restore_files_read_note(agent->settings->data_dir);
+    restore_files_read_kept(agent->settings->data_dir, facts->restored != 0, &agent->kept);
+    facts->kept = agent->kept.list;
+    facts->kept_count = agent->kept.count;
     facts->rebuilding = rebuild_child_running(agent->rebuild);
     facts->rebuild_unfinished = rebuild_child_unfinished(agent->rebuild);
     facts->rebuild = rebuild_child_state(agent->rebuild);

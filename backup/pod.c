@@ -71,7 +71,7 @@ enum error_code pod_check_command(const char *verb, const struct command_options
         why = "run this instead: " PROGRAMS "/bin/mha4rdb-kube backup --take-over";
     else if (strcmp(verb, "init") == 0 || strcmp(verb, "off") == 0)
         why = "backups are switched on and off with the resource's spec.backup";
-    else if (options->over)
+    else if (options->over || strcmp(verb, "release") == 0)
         why = "a backup cannot replace a running cluster's data; create a new cluster with spec.restore";
     else if (strcmp(verb, "for-rebuild") == 0)
         why = "a node is always rebuilt from another; leave out --from-backup";

@@ -42,6 +42,12 @@ static enum error_code restore(struct command *command, struct error *err)
     if (options->over == (options->into != NULL))
         return error_set(err, ERR_INVALID,
                          "give either --into DIRECTORY, or --over to replace the cluster's data");
+    if (!options->over && strstr(options->to, KEPT_PREFIX) == options->to)
+        return error_set(
+            err, ERR_INVALID,
+            "%s is a data directory already, and mhactl status shows where; to read it, copy it and start "
+            "a server on the copy",
+            options->to);
     return options->over ? restore_over(command, err) : restore_into(command, err);
 }
 
@@ -59,11 +65,13 @@ static const struct verb verbs[] = {
     {"off", "", backup_off, true},
     {"list", "[--output table|json] " ELSEWHERE, backup_list, false},
     {"prune", "[--check]", backup_prune, false},
+    {"release", "NUMBER [--yes] [--datadir DIRECTORY]", over_release, true},
     {"verify", "[--line NUMBER] [--into DIRECTORY] " ELSEWHERE, verify, false},
     {"find", "--since 2h|TIME [--table DATABASE.TABLE] [--line NUMBER] [--output json] " ELSEWHERE,
      backup_find, false},
     {"restore",
-     "--to TARGET [--line NUMBER] [--skip TRANSACTION] --into DIRECTORY | --over [--yes] [--reason TEXT] "
+     "--to TARGET [--line NUMBER] [--skip TRANSACTION] --into DIRECTORY | --over [--no-undo] "
+     "[--yes] [--reason TEXT] "
      "[--datadir DIRECTORY] [--old-primary-is-off] " ELSEWHERE,
      restore, false},
     /* For other commands of mhactl; not listed. */
@@ -118,6 +126,7 @@ static enum error_code read_options(const struct verb *verb, int argc, char **ar
         {.name = "table", .value = &out->table},
         {.name = "reason", .value = &out->reason},
         {.name = "over", .flag = &out->over},
+        {.name = "no-undo", .flag = &out->no_undo},
         {.name = "old-primary-is-off", .flag = &out->old_primary_is_off},
         {.name = "yes", .flag = &out->yes},
         {.name = "check", .flag = &out->check},

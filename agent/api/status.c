@@ -59,6 +59,8 @@ static void fill_node(const struct policy_input *input, const struct policy_node
     out->program_version = report->program_version;
     out->rebuild = report->rebuild;
     out->set_aside = report->set_aside;
+    out->kept = report->kept;
+    out->n_kept = report->n_kept;
     out->database_host = report->database_host;
     out->database_port = report->database_port;
     if (reachable)

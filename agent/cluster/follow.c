@@ -419,8 +419,9 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
     }
     if (policy_restore_obstacle(input, input->self) && !policy_is_being_restored(input, input->self)) {
         if (policy_freeze(input, output))
-            policy_set_reason(output, "%s, and will be replaced automatically",
-                              policy_restore_obstacle(input, input->self));
+            policy_set_reason(output, "%s%s", policy_restore_obstacle(input, input->self),
+                              policy_kept_in_place(input->self) ? ""
+                                                                : ", and will be replaced automatically");
         return;
     }
     if (has_other_gtid_reset(input, output, primary, theirs) ||

@@ -141,6 +141,9 @@ const char *policy_disk_trouble(const Mha__DbObservation *db);
 bool policy_restore_is_ready(const struct policy_input *input, const struct policy_node *node);
 /* Its files are being replaced by a restore, are about to be, or have been and await their promotion. */
 bool policy_is_being_restored(const struct policy_input *input, const struct policy_node *node);
+/* The number of the kept data that its server has from an undo that did not finish; 0: none. No other node has that
+ * data, so this one is not rebuilt. */
+uint64_t policy_kept_in_place(const struct policy_node *node);
 /* Why a restore, past or present, keeps it from following and from being counted: static text; NULL: none does.
  */
 const char *policy_restore_obstacle(const struct policy_input *input, const struct policy_node *node);

@@ -415,6 +415,14 @@ bool policy_is_being_restored(const struct policy_input *input, const struct pol
            (node->report && node->report->restoring);
 }
 
+uint64_t policy_kept_in_place(const struct policy_node *node)
+{
+    for (size_t i = 0; node->report && node->report->restored && i < node->report->n_kept; i++)
+        if (node->report->kept[i]->in_place)
+            return node->report->kept[i]->number;
+    return 0;
+}
+
 /* Every node of the new history began as a copy of its open primary, and so has at least that epoch's record.
  * Positions cannot tell: the new history may reuse the numbers of the old one. */
 const char *policy_restore_obstacle(const struct policy_input *input, const struct policy_node *node)
@@ -424,6 +432,8 @@ const char *policy_restore_obstacle(const struct policy_input *input, const stru
 
     if (policy_is_being_restored(input, node))
         return "it is being restored from a backup";
+    if (policy_kept_in_place(node))
+        return "it has the only copy of the kept data, from an undo that was given up";
     if (node->report && node->report->restored && node->report->restored != state->restored_id)
         return "its data is from a restore that was given up";
     if (db && db->state == MHA__DB_STATE__DB_UP && db->written_epoch &&

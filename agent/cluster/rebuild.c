@@ -80,7 +80,8 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
 
     if (!primary || node->arbiter || node->id == input->state->primary.node || !node->report ||
         !policy_node_reachable(input, node) || node->report->term != input->raft->term ||
-        cluster_sync_find(&input->state->sync, node->id) || policy_is_being_restored(input, node))
+        cluster_sync_find(&input->state->sync, node->id) || policy_is_being_restored(input, node) ||
+        policy_kept_in_place(node))
         return NEED_NONE;
     if (policy_restore_obstacle(input, node) && !(db && db->open))
         return NEED_ABANDONED;
@@ -555,6 +556,11 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
 
     if (!open_here(input, error, error_size) || !may_exclude(input, node, error, error_size))
         return false;
+    if (policy_kept_in_place(target))
+        return fail(error, error_size,
+                    "%s has the only copy of the kept data, from an undo that was given up; mhactl status "
+                    "has the remedy%s",
+                    target->name, "");
     if (input->settings.kind->words.rebuild_by_hand)
         return fail(error, error_size, "%s must be rebuilt by hand: %s", target->name,
                     input->settings.kind->words.rebuild_by_hand);

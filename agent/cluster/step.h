@@ -61,6 +61,8 @@ struct step_facts {
     const Mha__RebuildState *rebuild; /* what its program says: without `reason` and `done_ms_ago` */
     const char *set_aside;            /* NodeReport.set_aside */
 
+    Mha__KeptData **kept; /* NodeReport.kept */
+    size_t kept_count;
     bool restoring;                       /* db/restore_note.h: the lock is held */
     uint64_t restored;                    /* the note's id; 0: there is none */
     const char *archived, *archive_error; /* as in policy_input */

@@ -33,6 +33,8 @@ static void report_rebuild(struct step *step)
     step->report.set_aside = (char *)facts->set_aside;
     step->report.rebuild_unfinished = facts->rebuild_unfinished;
     step->report.aside_over = step->output.aside_over;
+    step->report.kept = facts->kept;
+    step->report.n_kept = facts->kept_count;
     step->report.restoring = facts->restoring;
     step->report.restored = facts->restored == facts->state->restored_id ? 0 : facts->restored;
 }

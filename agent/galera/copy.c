@@ -49,7 +49,7 @@ bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct po
 {
     enum galera_data data = galera_data_of(input, node);
 
-    if (data == GALERA_DATA_OURS || policy_is_being_restored(input, node))
+    if (data == GALERA_DATA_OURS || policy_is_being_restored(input, node) || policy_kept_in_place(node))
         return false;
     if (data == GALERA_DATA_NONE) /* only a rebuild ends the doubt about what it had */
         return policy_doubt(input, node) != NULL;

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "backup/base/task.h"
+#include "backup/mysql/kept.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "db/launcher_socket.h"
@@ -46,4 +47,9 @@ static enum error_code ask(const struct db_settings *settings, struct local_plac
     return code;
 }
 
-const struct local_kind local_galera = {.script = "mariadb-receive", .has_launcher = true, .ask = ask};
+const struct local_kind local_galera = {.script = "mariadb-receive",
+                                        .has_launcher = true,
+                                        .ask = ask,
+                                        .key = "ib_logfile0",
+                                        .shelf = ".mha4rdb-kept.sst", /* the SST script spares that ending */
+                                        MYSQLD_KEEPS};

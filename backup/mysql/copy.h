@@ -9,9 +9,11 @@
 #define COPY_READ_S 120u
 /* A condition on information_schema.TABLES. */
 #define COPY_OF_USERS "TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+#define COPY_STATE_FILE "mysql-bin.state" /* in a restored directory; for the sample's log_bin */
 
 struct donor_request;
 struct query;
+struct scratch;
 
 enum error_code copy_by_mariadb_backup(const struct backup_settings *settings, struct repository *repository,
                                        struct line_name line, struct manifest *manifest, struct error *err);
@@ -21,6 +23,8 @@ enum error_code copy_restore_mariadb(const struct restore_order *order, struct f
                                      struct text *advice, struct error *err);
 enum error_code copy_restore_mysql(const struct restore_order *order, struct feed *feed, struct text *advice,
                                    struct error *err);
+/* The end of a restore, once the server has the data: begins the new history, and stops the server. */
+enum error_code copy_finish_restore(struct scratch *scratch, struct text *advice, struct error *err);
 
 /* Stores mariadb-backup's stream of about `bytes`, and names what it lacks. `request` gets its report. */
 enum error_code copy_stream_mariadb(const struct backup_settings *settings, struct repository *repository,

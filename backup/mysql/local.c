@@ -1,5 +1,8 @@
 #include "backup/restore/local.h"
 
+#include <string.h>
+
+#include "backup/mysql/kept.h"
 #include "db/mysql/query.h"
 
 #define READ_S 30
@@ -21,9 +24,22 @@ static enum error_code ask(const struct db_settings *settings, struct local_plac
     if (code == ERR_OK)
         code = query_text(&own, out->binlog_base, sizeof out->binlog_base, err,
                           "SELECT @@global.log_bin_basename");
+    if (code == ERR_OK && settings->kind->galera) {
+        char method[64] = "";
+
+        code = query_text(&own, method, sizeof method, err, "SELECT @@global.wsrep_sst_method");
+        out->copy_wipes = strcmp(method, "mariabackup") != 0;
+    }
     query_close(&own);
     return code;
 }
 
-const struct local_kind local_mariadb = {.script = "mariadb-receive", .ask = ask};
-const struct local_kind local_mysql = {.script = "mariadb-receive", .option = "--mysql", .ask = ask};
+const struct local_kind local_mariadb = {
+    .script = "mariadb-receive", .ask = ask, .key = "ib_logfile0", .shelf = ".mha4rdb-kept", MYSQLD_KEEPS};
+const struct local_kind local_mysql = {.script = "mariadb-receive",
+                                       .option = "--mysql",
+                                       .ask = ask,
+                                       .key = "mysql.ibd",
+                                       .shelf = ".mha4rdb-kept",
+                                       .confined = true,
+                                       MYSQLD_KEEPS};

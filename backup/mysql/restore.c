@@ -25,7 +25,6 @@
 #include "common/base/shell.h"
 #include "db/mysql/connection.h"
 
-#define STATE_FILE "mysql-bin.state"         /* for the sample's log_bin */
 #define NO_HISTORY_FILE "mha4rdb.no-history" /* mha4rdb-galera(8) */
 #define OPTION_FILE "restored.cnf"
 #define SOCKET_FILE "restored.sock"
@@ -225,7 +224,7 @@ static enum error_code set_numbers(struct scratch *scratch, struct error *err)
                          "the GTIDs cannot be moved on: there are too many domains and servers, or the "
                          "numbers are too high");
     numbers_write_state(&state, &text);
-    code = scratch_write(scratch, STATE_FILE, &text, err);
+    code = scratch_write(scratch, COPY_STATE_FILE, &text, err);
     text_free(&text);
     return code == ERR_OK ? replay_set_applied(scratch, &state, err) : code;
 }
@@ -336,7 +335,7 @@ static enum error_code advise_on_start(struct scratch *scratch, struct text *adv
     return scratch_write(scratch, OPTION_FILE, &scratch->options, err);
 }
 
-static enum error_code finish(struct scratch *scratch, struct text *advice, struct error *err)
+enum error_code copy_finish_restore(struct scratch *scratch, struct text *advice, struct error *err)
 {
     unsigned removed;
     enum error_code code = reset_records(scratch, err);
@@ -374,7 +373,7 @@ static enum error_code restore(const struct restore_order *order, bool mariadb, 
     if (code == ERR_OK)
         code = replay_log(&scratch, feed, err);
     if (code == ERR_OK)
-        code = finish(&scratch, advice, err);
+        code = copy_finish_restore(&scratch, advice, err);
     scratch_close(&scratch);
     return code;
 }

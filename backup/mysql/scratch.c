@@ -257,6 +257,10 @@ static enum error_code write_options(const struct scratch *scratch, struct error
     text_add(&text, "%s=%" PRIu64 "M\n",
              scratch->mariadb ? "innodb_log_file_size" : "loose_innodb_redo_log_capacity",
              MAX(scratch->mariadb ? 96u : 100u, MIN((scratch->order->log_bytes >> 20) / 4, 1024)));
+    if (scratch->use != SCRATCH_REPLAYS)
+        text_add(&text, "innodb_flush_log_at_trx_commit=1\ninnodb_doublewrite=1\n");
+    if (scratch->use == SCRATCH_READS)
+        text_add(&text, "innodb_read_only=ON\n");
     code = scratch_write(scratch, OPTIONS, &text, err);
     text_free(&text);
     return code;
@@ -301,11 +305,14 @@ static enum error_code launch(struct scratch *scratch, const char *option, const
 }
 
 /* MariaDB's copy can hold transactions that were about to commit and are in no log yet (see mariadb-receive).
- * XA transactions stay prepared. The server that does this always exits with an error. */
+ * XA transactions stay prepared. The server that does this always exits with an error. In a crashed server's
+ * own files, any such transaction may have been acknowledged. */
 static enum error_code roll_back_unlogged(struct scratch *scratch, struct error *err)
 {
-    enum error_code code =
-        launch(scratch, "--tc-heuristic-recover=ROLLBACK", "--log-bin=" SCRATCH_FOLDER "/log", err);
+    enum error_code code = launch(scratch,
+                                  scratch->use == SCRATCH_RECOVERS ? "--tc-heuristic-recover=COMMIT"
+                                                                   : "--tc-heuristic-recover=ROLLBACK",
+                                  "--log-bin=" SCRATCH_FOLDER "/log", err);
 
     if (code == ERR_OK)
         code = wait_for_end(scratch, &scratch->server, err);
@@ -321,8 +328,10 @@ enum error_code scratch_start(struct scratch *scratch, struct error *err)
     /* Only now, because mariadb-backup removes empty folders. */
     if (mkdirat(scratch->directory, SCRATCH_FOLDER, 0700) != 0)
         return error_set(err, ERR_IO, "%s: %s", scratch->order->directory, strerror(errno));
+    if (scratch->use == SCRATCH_READS) /* it must not store an account */
+        return write_options(scratch, err) ?: launch(scratch, "--skip-grant-tables", NULL, err);
     code = write_options(scratch, err) ?: write_account(scratch, err);
-    if (code == ERR_OK && scratch->mariadb)
+    if (code == ERR_OK && scratch->mariadb && scratch->use != SCRATCH_REVIVES)
         code = roll_back_unlogged(scratch, err);
     snprintf(init, sizeof init, "--init-file=%s/" INIT, scratch->order->directory);
     return code == ERR_OK ? launch(scratch, init, NULL, err) : code;
@@ -374,7 +383,8 @@ enum error_code scratch_connect(struct scratch *scratch, struct error *err)
 
 enum error_code scratch_stop(struct scratch *scratch, struct error *err)
 {
-    if (query_run(&scratch->sql, err, "DROP USER IF EXISTS '" USER "'@localhost") != ERR_OK)
+    if (scratch->use != SCRATCH_READS &&
+        query_run(&scratch->sql, err, "DROP USER IF EXISTS '" USER "'@localhost") != ERR_OK)
         return err->code;
     query_close(&scratch->sql);
     child_terminate(&scratch->server.child);

@@ -15,7 +15,15 @@
 #define SCRATCH_FOLDER ".mha4rdb-replay" /* in the directory: all that the result does not keep */
 #define SCRATCH_RELAY SCRATCH_FOLDER "/relay"
 
+enum scratch_use {
+    SCRATCH_REPLAYS,  /* on a copy, which can be unpacked again */
+    SCRATCH_READS,    /* on kept data, whose InnoDB files it leaves as they are */
+    SCRATCH_REVIVES,  /* on kept data, which must survive a crash */
+    SCRATCH_RECOVERS, /* likewise, after a crash of its own server */
+};
+
 struct scratch {
+    enum scratch_use use; /* may be set after scratch_open */
     const struct restore_order *order;
     bool mariadb;
     int directory;

@@ -1,5 +1,6 @@
 #include "backup/restore/local.h"
 
+#include "backup/postgres/kept.h"
 #include "common/base/clock.h"
 #include "db/postgres/session.h"
 
@@ -20,4 +21,12 @@ static enum error_code ask(const struct db_settings *settings, struct local_plac
     return code;
 }
 
-const struct local_kind local_postgresql = {.script = "postgresql-receive", .ask = ask};
+const struct local_kind local_postgresql = {
+    .script = "postgresql-receive",
+    .ask = ask,
+    .key = PG_CONTROL_FILE,
+    .shelf = ".mha4rdb-kept/pgsql_tmp", /* pg_basebackup and pg_rewind copy nothing of that name */
+    .unkept = "unlogged tables are emptied",
+    .keep = pg_keep,
+    .prove = pg_prove,
+    .revive = pg_revive};

@@ -23,6 +23,7 @@
 #define PROGRAM_US 60000000
 #define QUIT_US 10000000
 #define LOOK_US 500000
+#define TIMELINES_SKIPPED 100 /* the old cluster may have used some that we have not heard of */
 #define OVERRIDES "postgresql.auto.conf"
 
 static const struct {
@@ -143,6 +144,15 @@ enum error_code pg_replay_read_control(struct pg_restore *restore, struct error 
     return ERR_OK;
 }
 
+uint32_t pg_restore_new_timeline(const struct pg_restore *restore)
+{
+    uint32_t newest = restore->until.timeline;
+
+    for (size_t i = 0; i < restore->order->end_count; i++)
+        newest = MAX(newest, history_end(&restore->order->ends[i]).timeline);
+    return newest + TIMELINES_SKIPPED;
+}
+
 /* ---- the configuration ---- */
 
 static void add_settings(const struct pg_restore *restore, struct text *text)
@@ -162,7 +172,11 @@ static void add_settings(const struct pg_restore *restore, struct text *text)
 
 static void add_overrides(const struct pg_restore *restore, struct text *text)
 {
-    text_add(text, "%srecovery_target_timeline = %" PRIu32 "\n", while_replaying, restore->until.timeline);
+    text_add(text, "%s", while_replaying);
+    if (restore->kept) /* it cannot be made again */
+        text_add(text, "fsync = on\nrecovery_init_sync_method = syncfs\n");
+    if (restore->kept != PG_KEPT_PROVE)
+        text_add(text, "recovery_target_timeline = %" PRIu32 "\n", restore->until.timeline);
     if (restore->order->in_place) /* the other nodes are rewound to a checkpoint before the target */
         text_add(text, "wal_keep_size = 1GB\n");
     if (restore->order->as_replica)
@@ -182,7 +196,7 @@ static enum error_code configure(const struct pg_restore *restore, struct error 
               pg_restore_write(OVERRIDES, &overrides, err) == ERR_OK &&
               pg_restore_write("pg_hba.conf", &access, err) == ERR_OK &&
               pg_restore_write("pg_ident.conf", &empty, err) == ERR_OK &&
-              pg_restore_write("recovery.signal", &empty, err) == ERR_OK;
+              (restore->kept == PG_KEPT_PROVE || pg_restore_write("recovery.signal", &empty, err) == ERR_OK);
     text_free(&settings);
     text_free(&overrides);
     text_free(&access);
@@ -277,14 +291,22 @@ static void add_password(struct text *text, const char *user, const char *passwo
              " END $$\n");
 }
 
-static int open_statements(const struct restore_order *order)
+static int open_statements(const struct pg_restore *restore)
 {
+    const struct restore_order *order = restore->order;
     const struct db_settings *ours = &order->settings->database;
     struct text text = {0};
     int file;
 
-    text_add(&text, "%s", statements);
-    if (restore_sets_passwords(order)) {
+    if (restore->kept == PG_KEPT_PROVE)
+        text_add(&text,
+                 "DO $$ BEGIN IF pg_current_wal_insert_lsn() < '%s' THEN RAISE 'its WAL ends at %%, before "
+                 "what its "
+                 "server had', pg_current_wal_insert_lsn(); END IF; END $$\n",
+                 lsn_text(restore->until.lsn).text);
+    else
+        text_add(&text, "%s", statements);
+    if (restore->kept != PG_KEPT_PROVE && restore_sets_passwords(order)) {
         add_password(&text, ours->replication_user, ours->replication_password);
         add_password(&text, ours->user, ours->password);
     }
@@ -298,7 +320,7 @@ static enum error_code start_server(const struct pg_restore *restore, struct too
     char path[PATH_MAX];
     const char *alone[] = {path, "--single", "-D", restore->order->directory, "postgres", NULL};
     const char *postmaster[] = {path, "-D", restore->order->directory, NULL};
-    int in = open_statements(restore->order), out = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    int in = open_statements(restore), out = open("/dev/null", O_WRONLY | O_CLOEXEC);
     struct tool_order order = {.argv = restore->order->as_replica ? postmaster : alone, .in = in, .out = out};
     enum error_code code;
 
@@ -349,9 +371,9 @@ static enum error_code run_server(struct pg_restore *restore, struct error *err)
     if ((code = tool_finish(&server, TASK_FOR_EVER, err)) != ERR_OK) {
         if (watch.cause[0])
             error_set(err, code, "the restored server failed: %s", watch.cause);
-        return name_last_target(restore, watch.failed, err);
+        return restore->kept ? code : name_last_target(restore, watch.failed, err);
     }
-    if (watch.reached)
+    if (watch.reached || restore->kept)
         return ERR_OK;
     error_set(err, ERR_CORRUPT, "the replay ended at %s, before the target %s", lsn_text(watch.replayed).text,
               lsn_text(restore->until.lsn).text);
@@ -360,7 +382,8 @@ static enum error_code run_server(struct pg_restore *restore, struct error *err)
 
 enum error_code pg_replay(struct pg_restore *restore, struct error *err)
 {
-    task_phase("replaying the log", restore->until.lsn - restore->redo);
+    if (!restore->kept)
+        task_phase("replaying the log", restore->until.lsn - restore->redo);
     if (configure(restore, err) != ERR_OK || run_server(restore, err) != ERR_OK)
         return err->code;
     if (restore->order->as_replica && rename("recovery.signal", "standby.signal") != 0)

@@ -6,7 +6,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
@@ -18,7 +17,6 @@
 #include "common/base/shell.h"
 #include "db/postgres/timeline.h"
 
-#define TIMELINES_SKIPPED 100 /* the old cluster may have used some that we have not heard of */
 #define SOCKET_FOLDER_BYTES 90
 
 static enum error_code read_order(struct pg_restore *restore, struct error *err)
@@ -33,12 +31,7 @@ static enum error_code read_order(struct pg_restore *restore, struct error *err)
         !lsn_parse(words_find(&restore->detail, PG_COPY_REDO) ?: "", &restore->redo) ||
         restore->redo >= restore->until.lsn)
         return error_set(err, ERR_CORRUPT, "the manifest of the copy %s is invalid", order->manifest->name);
-    restore->timeline = restore->until.timeline;
-    if (!order->as_replica) {
-        for (size_t i = 0; i < order->end_count; i++)
-            restore->timeline = MAX(restore->timeline, history_end(&order->ends[i]).timeline);
-        restore->timeline += TIMELINES_SKIPPED;
-    }
+    restore->timeline = order->as_replica ? restore->until.timeline : pg_restore_new_timeline(restore);
     return chdir(order->directory) == 0 ? ERR_OK : pg_restore_failed("enter", order->directory, err);
 }
 

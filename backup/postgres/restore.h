@@ -25,7 +25,8 @@ enum pg_parameter {
 
 struct pg_restore {
     const struct restore_order *order;
-    struct words detail; /* the manifest's */
+    enum { PG_FROM_BACKUP, PG_KEPT_PROVE, PG_KEPT_REVIVE } kept; /* kept.h: it replays all that is there */
+    struct words detail;                                         /* the manifest's */
     struct wal_format format;
     uint64_t redo;
     struct position_timeline until;
@@ -62,6 +63,8 @@ enum error_code pg_segments_unpatch(const struct pg_restore *restore, struct err
 /* ---- replay.c ---- */
 
 enum error_code pg_replay_find_programs(struct pg_restore *restore, struct error *err);
+/* Beyond `until` and the order's ends. */
+uint32_t pg_restore_new_timeline(const struct pg_restore *restore);
 /* `parameters`, from the copy. */
 enum error_code pg_replay_read_control(struct pg_restore *restore, struct error *err);
 /* Writes the configuration, replays, checks the position reached, and leaves the server shut down. */

@@ -133,20 +133,21 @@ static enum error_code take_directory(struct build *build, int *fd, struct error
 }
 
 /* The log counts twice: as it is, and as the rows that it may add. */
-static enum error_code check_room(const struct build *build, struct error *err)
+enum error_code restore_check_room(const struct restore_plan *plan, const char *directory,
+                                   uint64_t spare_bytes, struct error *err)
 {
-    uint64_t needed = restore_copy_bytes(&build->plan) + 2 * build->plan.log_bytes;
+    uint64_t needed = restore_copy_bytes(plan) + 2 * plan->log_bytes + spare_bytes;
     struct statvfs disk;
 
-    if (statvfs(build->directory, &disk) != 0)
+    if (statvfs(directory, &disk) != 0)
         return error_set(
             err, ERR_IO,
             "the server's user cannot reach %s: %s; choose a directory that it can, such as /srv/restore",
-            build->directory, strerror(errno));
+            directory, strerror(errno));
     if ((uint64_t)disk.f_bavail * disk.f_frsize < needed)
         return error_set(err, ERR_REFUSED,
                          "the restore needs about %.0f MB in %s, but only %.0f MB are free; make room first",
-                         needed / 1e6, build->directory, (double)disk.f_bavail * disk.f_frsize / 1e6);
+                         needed / 1e6, directory, (double)disk.f_bavail * disk.f_frsize / 1e6);
     return ERR_OK;
 }
 
@@ -154,7 +155,7 @@ static enum error_code build_as_server(void *context, struct error *err)
 {
     struct build *build = context;
     struct text advice = {0};
-    enum error_code code = check_room(build, err);
+    enum error_code code = restore_check_room(&build->plan, build->directory, 0, err);
 
     io_close(&build->sockets[0]);
     umask(077);

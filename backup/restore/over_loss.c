@@ -1,4 +1,4 @@
-/* What a restore takes away, and the way back to it. */
+/* What a restore takes away. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,18 +13,15 @@ struct loss {
     uint64_t count, first_us, last_us;
 };
 
-static enum error_code read_line_before(const struct over *over, uint64_t epoch, bool end_only,
-                                        struct line *line, struct error *err)
+static enum error_code read_current_line(const struct over *over, struct line *line, struct error *err)
 {
     struct line_name *names = NULL;
     size_t count = 0;
     enum error_code code = repository_list_lines(over->repository, &names, &count, err);
 
-    while (code == ERR_OK && count > 0 && names[count - 1].epoch >= epoch)
-        count--;
     if (code == ERR_OK)
-        code = count ? repository_read_line(over->repository, names[count - 1], end_only, line, err)
-                     : error_set(err, ERR_CORRUPT, "the repository has no earlier line");
+        code = count ? repository_read_line(over->repository, names[count - 1], false, line, err)
+                     : error_set(err, ERR_CORRUPT, "the repository has no line");
     free(names);
     return code;
 }
@@ -68,7 +65,7 @@ enum error_code over_print_loss(const struct over *over, struct error *err)
     const struct restore_plan *plan = &over->plan;
     size_t last_used = plan->first_piece + (plan->piece_count ? plan->piece_count - 1 : 0);
     struct line current = {0};
-    enum error_code code = read_line_before(over, UINT64_MAX, false, &current, err);
+    enum error_code code = read_current_line(over, &current, err);
     struct loss loss = {.kept = current.name.number == plan->line.name.number ? &plan->until : NULL};
 
     if (code == ERR_OK)
@@ -85,8 +82,7 @@ enum error_code over_print_loss(const struct over *over, struct error *err)
                moment_format(loss.last_us).text);
     /* A damaged end of the log is a reason to restore, so it must not prevent that. */
     if (code != ERR_OK)
-        printf("  - a part of the log that cannot be read, so that undoing the restore may fail: %s\n",
-               err->text);
+        printf("  - a part of the log that cannot be read: %s\n", err->text);
     else if (!loss.kept)
         printf("  - anything else that line %u did not have at the target\n", plan->line.name.number);
     if (!over->without_primary)
@@ -98,23 +94,4 @@ enum error_code over_print_loss(const struct over *over, struct error *err)
         printf("  - all that is not archived, for good: there is no primary to archive it\n");
     line_free(&current);
     return ERR_OK;
-}
-
-void over_print_undo(const struct over *over, uint64_t epoch)
-{
-    struct line line = {0};
-    struct error err;
-    bool has_copy = false;
-    enum error_code code = read_line_before(over, epoch, true, &line, &err);
-
-    for (size_t i = 0; i < line.copy_count; i++)
-        has_copy = has_copy || (line.copies[i].whole && !line.copies[i].damaged);
-    if (code != ERR_OK)
-        printf("To find the line that undoes the restore, run mhactl backup list (%s).\n", err.text);
-    else if (has_copy)
-        printf("To undo the restore, run: mhactl restore --to latest --line %u --over\n", line.name.number);
-    else
-        printf("The restore CANNOT be undone, as line %u has no full copy%s\n", line.name.number,
-               over->id || over->without_primary ? "." : ". To make one first, run: mhactl backup now");
-    line_free(&line);
 }

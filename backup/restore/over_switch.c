@@ -53,7 +53,10 @@ static enum error_code ask(const struct over *over, enum request what, struct er
     enum error_code code;
 
     snprintf(target, sizeof target, "%.80s", over->command->options.to);
-    if (over->plan.line.name.number)
+    if (over->source)
+        snprintf(target, sizeof target, KEPT_PREFIX "%" PRIu64 " (%s)", over->source->number,
+                 moment_format(over->source->time_us).text);
+    else if (over->plan.line.name.number)
         text_append(target, sizeof target, " (line %u, %s)", over->plan.line.name.number,
                     moment_format(over->plan.until_us).text);
     request.node = over->self->name;
@@ -81,11 +84,15 @@ static const Mha__Restore *under_way(const struct over *over)
     return restore && restore->id == over->id ? restore : NULL;
 }
 
+static bool is_primary(const struct over *over)
+{
+    return status_primary(over->status) == over->self;
+}
+
 /* A Galera node leaves by stopping its server, and only the writer is needed. */
 static bool may_swap(const struct over *over)
 {
-    bool needed = over->command->settings.database.kind->galera ? status_primary(over->status) == over->self
-                                                                : over->self->in_sync;
+    bool needed = over->command->settings.database.kind->galera ? is_primary(over) : over->self->in_sync;
 
     return under_way(over) && (under_way(over)->stopped || !needed);
 }
@@ -143,7 +150,7 @@ static enum error_code wait_until(struct over *over, bool (*is_so)(const struct 
 /* ---- this host's files ---- */
 
 /* The lock on the data directory keeps a second command out. */
-static enum error_code take_lock(const struct over *over, int *fd, struct error *err)
+enum error_code over_take_lock(const struct over *over, int *fd, struct error *err)
 {
     struct flock lock = {.l_type = F_WRLCK};
     char path[PATH_MAX];
@@ -168,28 +175,53 @@ static void hold_signals(int how)
     sigprocmask(how, &ending, NULL);
 }
 
+/* Until it has succeeded, the data directory is as it was. */
+static enum error_code stop(struct over *over, struct error *err)
+{
+    struct swap *swap = &over->swap;
+    /* Galera's agent goes by the note alone, and so lets files that are still whole rejoin. */
+    bool may_be_rebuilt =
+        !under_way(over)->stopped || (over->kept && !over->command->settings.database.kind->galera);
+    char note[32];
+
+    snprintf(note, sizeof note, "%" PRIu64 "\n", over->id);
+    /* An id of no restore: a node that gets no further is then rebuilt, whatever `rejoin` says. */
+    if (swap_check(swap, err) != ERR_OK ||
+        (may_be_rebuilt && swap_write_note(swap, RESTORE_NOTE_FILE, "0\n", err) != ERR_OK) ||
+        swap_stop(swap, over->kept != NULL, err) != ERR_OK || (over->kept && over_keep(over, err) != ERR_OK))
+        return err->code;
+    return swap_write_note(swap, RESTORE_NOTE_FILE, note, err);
+}
+
+static void stand_down(struct over *over)
+{
+    struct error ignored;
+
+    task_clean_up();
+    if (over->kept)
+        kept_remove(over->shelf, over->kept, &ignored);
+    if (!over->shelf->unfinished)
+        swap_remove_note(&over->swap, RESTORE_NOTE_FILE, &ignored);
+    if (!over->swap.was_unfinished)
+        swap_release(&over->swap, &ignored);
+}
+
 /* In a child that outlives the command and its terminal: half of the files are of no use to anybody. */
 static enum error_code place(void *context, struct error *err)
 {
     struct over *over = context;
     struct swap *swap = &over->swap;
-    struct error ignored;
-    char note[32];
 
     prctl(PR_SET_PDEATHSIG, 0);
     setsid();
     hold_signals(SIG_UNBLOCK);
     task_begin();
-    snprintf(note, sizeof note, "%" PRIu64 "\n", over->id);
-    /* An id of no restore: a replica that gets no further is then rebuilt, whatever `rejoin` says. */
-    if (!under_way(over)->stopped && swap_write_note(swap, RESTORE_NOTE_FILE, "0\n", err) != ERR_OK)
-        return err->code;
-    if (swap_stop(swap, err) != ERR_OK || swap_write_note(swap, RESTORE_NOTE_FILE, note, err) != ERR_OK) {
-        if (!swap->was_unfinished)
-            swap_release(swap, &ignored);
+    if (stop(over, err) != ERR_OK) {
+        stand_down(over);
         return err->code;
     }
-    if (swap_files(swap, false, err) != ERR_OK || swap_start(swap, err) != ERR_OK)
+    if ((over->kept && kept_commit(over->shelf, over->kept, err) != ERR_OK) ||
+        over_install(over, over->source, err) != ERR_OK)
         return err->code;
     return swap_release(swap, err);
 }
@@ -205,7 +237,17 @@ static enum error_code begin(struct over *over, struct error *err)
     if (!restore || restore->node != over->self->id)
         return explain_giving_up(over, err);
     over->id = restore->id;
-    return wait_until(over, may_swap, err);
+    over->without_primary = restore->without_primary;
+    if (wait_until(over, may_swap, err) != ERR_OK)
+        return err->code;
+    if (!over->command->options.no_undo && !over->without_primary && !(over->keeps && is_primary(over)))
+        return error_set(
+            err, ERR_REFUSED,
+            "another node has become the primary, so this one would lack the last writes; run the "
+            "command again");
+    if (over->keeps)
+        over_describe_data(over);
+    return ERR_OK;
 }
 
 static void cancel(const struct over *over)
@@ -237,7 +279,7 @@ enum error_code over_switch(struct over *over, struct error *err)
 {
     int lock = -1;
     bool stopped_first, placed;
-    enum error_code code = take_lock(over, &lock, err);
+    enum error_code code = over_take_lock(over, &lock, err);
 
     if (code != ERR_OK || (code = begin(over, err)) != ERR_OK) {
         io_close(&lock);
@@ -256,9 +298,10 @@ enum error_code over_switch(struct over *over, struct error *err)
         return ERR_OK;
     if (placed && !was_given_up(over))
         fprintf(stderr, "The agents carry on with the restore; mhactl status shows its outcome.\n");
+    else if (!placed && !swap_has_note(&over->swap, RESTORE_NOTE_FILE))
+        fprintf(stderr, "No data was changed.\n");
     else if (stopped_first)
-        fprintf(stderr, "%s may have no usable data now. Correct the cause, and run this command again.\n",
-                over->self->name);
+        over_print_failure(over);
     else if (placed && is_primary_lost(over))
         fprintf(stderr,
                 "The cluster keeps its data, but the primary is unreachable and %s can no longer take over. "

@@ -105,6 +105,20 @@ static enum error_code read_end(struct repository *repository, struct line_name 
     return code == ERR_CORRUPT ? ERR_OK : code;
 }
 
+enum error_code restore_read_ends(struct repository *repository, struct restore_plan *plan, struct error *err)
+{
+    struct line_name *names = NULL;
+    size_t count = 0;
+    enum error_code code = repository_list_lines(repository, &names, &count, err);
+
+    if (code == ERR_OK && !(plan->ends = calloc(count + 1, sizeof *plan->ends)))
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    for (size_t i = 0; code == ERR_OK && i < count; i++)
+        code = read_end(repository, names[i], plan, err);
+    free(names);
+    return code;
+}
+
 static enum error_code choose_line(const struct line_name *names, size_t count, const char *typed,
                                    size_t *chosen, struct error *err)
 {
@@ -143,12 +157,8 @@ static enum error_code make_plan(struct repository *repository, const struct log
                     .repository = repository, .log = log, .wanted_us = out->until_us, .refused = out},
                 names, count, text, err);
     }
-    if (code == ERR_OK && !(out->ends = calloc(count, sizeof *out->ends)))
-        code = error_set(err, ERR_NO_MEMORY, "out of memory");
-    for (size_t i = 0; code == ERR_OK && i < count; i++)
-        code = read_end(repository, names[i], out, err);
     free(names);
-    return code;
+    return code ?: restore_read_ends(repository, out, err);
 }
 
 enum error_code restore_make_plan(struct repository *repository, const struct log_kind *log, const char *text,

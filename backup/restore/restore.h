@@ -30,6 +30,9 @@ enum error_code restore_make_plan(struct repository *repository, const struct lo
 /* That for the command's --to (by default `latest`), --line and --skip, with `kept` and `removed`. */
 enum error_code restore_plan_command(const struct command *command, struct repository *repository,
                                      struct restore_plan *out, struct error *err);
+/* Only that part of a plan. `ends` has room for one more. */
+enum error_code restore_read_ends(struct repository *repository, struct restore_plan *plan,
+                                  struct error *err);
 void restore_free_plan(struct restore_plan *plan);
 uint64_t restore_copy_bytes(const struct restore_plan *plan);
 /* The copy, the log, the position and what is not covered, for people. */
@@ -43,6 +46,9 @@ struct restore_place {
     const struct position *running; /* the running cluster's position; may be NULL */
 };
 
+/* Whether the result fits into `directory`, and leaves `spare_bytes`. */
+enum error_code restore_check_room(const struct restore_plan *plan, const char *directory,
+                                   uint64_t spare_bytes, struct error *err);
 /* Checks for room, and builds the directory. Root does that as the server's user. */
 enum error_code restore_build(const struct command *command, struct repository *repository,
                               const struct restore_plan *plan, const struct restore_place *place,

@@ -2,6 +2,7 @@
  *
  *   clear         removes what is staged, and checks the server's layout
  *   check         whether what is staged fits; the server may be running
+ *   down          whether the server is down
  *   replica, new  replaces the stopped server's files; `new` also gives up the server's identity */
 #include "backup/restore/swap.h"
 
@@ -66,6 +67,20 @@ enum error_code swap_write_note(const struct swap *swap, const char *name, const
     }
     io_close(&fd);
     return code;
+}
+
+bool swap_has_note(const struct swap *swap, const char *name)
+{
+    return access(agent_file(swap, name).text, F_OK) == 0;
+}
+
+enum error_code swap_remove_note(const struct swap *swap, const char *name, struct error *err)
+{
+    struct path path = agent_file(swap, name);
+
+    if ((unlink(path.text) != 0 && errno != ENOENT) || !io_sync_folder_of(path.text))
+        return error_set(err, ERR_IO, "%s cannot be removed: %s", path.text, strerror(errno));
+    return ERR_OK;
 }
 
 /* flock(2) has no descriptor to wait on. */
@@ -256,8 +271,7 @@ enum error_code swap_open(const struct command *command, struct swap *swap, stru
     *swap = (struct swap){.command = command, .lock = -1};
     if (geteuid() != 0)
         return error_set(err, ERR_REFUSED, "this replaces the server's files: run it as root");
-    swap->was_unfinished =
-        command->settings.member && access(agent_file(swap, REBUILD_CHILD_MARKER).text, F_OK) == 0;
+    swap->was_unfinished = command->settings.member && swap_has_note(swap, REBUILD_CHILD_MARKER);
     if (find_places(swap, err) != ERR_OK || take_turn(swap, err) != ERR_OK)
         return err->code;
     snprintf(swap->staged, sizeof swap->staged, "%s/.mha4rdb-new", swap->places.datadir);
@@ -319,7 +333,8 @@ static enum error_code run_line(const struct db_settings *settings, const char *
     return code;
 }
 
-static enum error_code stop_server(const struct db_settings *settings, struct error *err)
+static enum error_code stop_server(const struct db_settings *settings, uint64_t patience_us,
+                                   struct error *err)
 {
     const char *const lines[] = {settings->stop, settings->kill};
     struct server_process process;
@@ -332,20 +347,21 @@ static enum error_code stop_server(const struct db_settings *settings, struct er
         return run_line(settings, settings->stop, err) == ERR_BUSY ? ERR_BUSY : ERR_OK;
     for (unsigned i = 0; i < 2 && code == ERR_TIMEOUT; i++)
         if ((code = run_line(settings, lines[i], err)) != ERR_BUSY)
-            code = task_wait(process.pidfd, POLLIN, clock_now_us() + STOP_US, err);
+            code = task_wait(process.pidfd, POLLIN,
+                             clock_now_us() + (i == 0 && code != ERR_IO ? patience_us : STOP_US), err);
     server_process_detach(&process);
     if (code == ERR_TIMEOUT)
         return error_set(err, ERR_IO, "the server cannot be stopped; check database.stop and database.kill");
     return code;
 }
 
-enum error_code swap_stop(struct swap *swap, struct error *err)
+enum error_code swap_stop(struct swap *swap, bool cleanly, struct error *err)
 {
+    const struct backup_settings *settings = &swap->command->settings;
     int worker;
 
     task_phase("stopping the server", 0);
-    if (swap_check(swap, err) != ERR_OK ||
-        swap_write_note(swap, REBUILD_CHILD_MARKER,
+    if (swap_write_note(swap, REBUILD_CHILD_MARKER,
                         "A restore began to replace this node's database and did not finish.\n"
                         "The agent does not use the data. Run the restore again, or rebuild this node.\n",
                         err) != ERR_OK ||
@@ -353,7 +369,9 @@ enum error_code swap_stop(struct swap *swap, struct error *err)
             ERR_OK)
         return err->code;
     io_close(&worker);
-    return stop_server(&swap->command->settings.database, err);
+    return stop_server(&settings->database,
+                       cleanly ? (uint64_t)settings->rebuild.timeout_s * 1000000u : STOP_US, err)
+               ?: run_script(swap, "down", err);
 }
 
 enum error_code swap_start(struct swap *swap, struct error *err)
@@ -384,9 +402,5 @@ enum error_code swap_start(struct swap *swap, struct error *err)
 
 enum error_code swap_release(const struct swap *swap, struct error *err)
 {
-    struct path marker = agent_file(swap, REBUILD_CHILD_MARKER);
-
-    if ((unlink(marker.text) != 0 && errno != ENOENT) || !io_sync_folder_of(marker.text))
-        return error_set(err, ERR_IO, "%s cannot be removed: %s", marker.text, strerror(errno));
-    return ERR_OK;
+    return swap_remove_note(swap, REBUILD_CHILD_MARKER, err);
 }

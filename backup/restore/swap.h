@@ -2,7 +2,7 @@
  *
  * For root. The files are moved by the receive scripts, as the server's user. A member calls, in this order:
  *
- *     swap_open, restore_build(swap.staged), [the node leaves the sync set],
+ *     swap_open, restore_build(swap.staged), swap_check, [the node leaves the sync set],
  *     swap_stop, swap_files, swap_start, swap_release, swap_close
  *
  * From swap_stop to swap_release, rebuild.unfinished keeps the agent away from the server, even if this process
@@ -27,8 +27,9 @@ struct swap {
 enum error_code swap_open(const struct command *command, struct swap *swap, struct error *err);
 /* Whether what is staged can take the old files' place. */
 enum error_code swap_check(const struct swap *swap, struct error *err);
-/* After swap_check of its own: writes the marker, waits until the agent's worker has gone, and stops the server. */
-enum error_code swap_stop(struct swap *swap, struct error *err);
+/* Writes the marker, waits until the agent's worker has gone, and stops the server. `cleanly`: its shutdown may take
+ * rebuild.timeout_s before it is killed. */
+enum error_code swap_stop(struct swap *swap, bool cleanly, struct error *err);
 /* The server is down. `as_replica` is as it was for restore_build. */
 enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err);
 /* Starts the server, which is closed as after any start, and waits until the agent's account gets in. */
@@ -41,5 +42,7 @@ void swap_close(struct swap *swap);
 /* A file in the agent's data_dir: whole, synced, and the agent's own. */
 enum error_code swap_write_note(const struct swap *swap, const char *name, const char *text,
                                 struct error *err);
+bool swap_has_note(const struct swap *swap, const char *name);
+enum error_code swap_remove_note(const struct swap *swap, const char *name, struct error *err);
 
 #endif

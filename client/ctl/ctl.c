@@ -42,10 +42,12 @@ const struct ctl_verb ctl_verbs[] = {
     {"reinit", "NODE", "the same as rebuild --node NODE", ctl_reinit},
     {"backup",
      "init REPOSITORY [--key FILE] [--rclone-config FILE] [--take-over] [--yes] | now | list | "
-     "find [--since SPAN] [--table NAME] [--line NUMBER] | verify [--into DIR] | prune [--check] | off",
+     "find [--since SPAN] [--table NAME] [--line NUMBER] | verify [--into DIR] | prune [--check] | release "
+     "NUMBER | off",
      "set up, make, list and search backups", ctl_backup},
     {"restore",
-     "--to TARGET [--line NUMBER] [--skip TRANSACTION] [--into DIR] [--over] [--yes] [--from REPOSITORY] "
+     "--to TARGET [--line NUMBER] [--skip TRANSACTION] [--into DIR] [--over] [--no-undo] [--yes] [--from "
+     "REPOSITORY] "
      "[--key FILE] "
      "[--cluster NAME] [--rclone-config FILE]",
      "restore a backup into a directory, or over the cluster", ctl_restore},

@@ -4,6 +4,7 @@
 
 #include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
+#include "common/base/moment.h"
 #include "common/base/text.h"
 #include "common/status/addresses.h"
 #include "common/status/backup.h"
@@ -490,6 +491,24 @@ static void note_receiver(const struct ctl *ctl, bool *any, const Mha__StatusRep
 /* A rebuild that is over, and why it was made. */
 #define SHOWN_MS 3600000u
 
+static void note_kept(const struct ctl *ctl, bool *any, const char *name, const Mha__KeptData *kept)
+{
+    unsigned long long number = kept->number;
+
+    if (kept->in_place)
+        show_note(ctl, any, name,
+                  "an undo has given its server the kept data of %s. If that command has ended, run it there "
+                  "again: "
+                  "mhactl restore --to kept:%llu --over",
+                  moment_format(kept->time_us).text, number);
+    else
+        show_note(ctl, any, name,
+                  "kept:%llu has the data of %s%s, %.0f MB in %s; to remove it, run there: mhactl backup "
+                  "release %llu",
+                  number, moment_format(kept->time_us).text, kept->usable ? "" : " (not shown to be usable)",
+                  kept->bytes / 1e6, kept->path, number);
+}
+
 static void note_rebuild(const struct ctl *ctl, bool *any, const Mha__StatusReply *status,
                          const Mha__NodeStatus *node)
 {
@@ -512,6 +531,8 @@ static void note_rebuild(const struct ctl *ctl, bool *any, const Mha__StatusRepl
     if (node->set_aside[0])
         show_note(ctl, any, node->name, "its errant transactions were saved on that host in %s",
                   node->set_aside);
+    for (size_t i = 0; i < node->n_kept; i++)
+        note_kept(ctl, any, node->name, node->kept[i]);
 }
 
 /* Without the database's trouble at its end, which may be cut there, and stands whole above. */

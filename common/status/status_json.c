@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/moment.h"
 #include "common/status/addresses.h"
 #include "common/status/galera.h"
 #include "common/status/json.h"
@@ -153,12 +154,27 @@ static json_t *findings_to_json(const Mha__NodeStatus *node)
     return array;
 }
 
+/* NULL: there is none. */
+static json_t *kept_to_json(const Mha__NodeStatus *node)
+{
+    json_t *array = node->n_kept ? json_array() : NULL;
+
+    for (size_t i = 0; i < node->n_kept; i++) {
+        const Mha__KeptData *kept = node->kept[i];
+        json_array_append_new(array, json_pack("{s:o s:o s:o s:s s:b s:b}", "number", number(kept->number),
+                                               "path", text_to_json(kept->path), "bytes", number(kept->bytes),
+                                               "at", moment_format(kept->time_us).text, "usable",
+                                               kept->usable, "in_place", kept->in_place));
+    }
+    return array;
+}
+
 static json_t *node_to_json(const Mha__NodeStatus *node)
 {
     return json_pack(
-        "{s:o s:o s:s s:o s:b s:b s:b s:o s:o s:b s:b s:o s:o s:o s:b s:o s:o s:o s:o s:o s:o s:o}", "name",
-        text_to_json(node->name), "id", identity(node->id), "kind", status_kind_name(node->kind), "address",
-        text_or_null(node->address), "voter", node->voter, "self", node->self, "reachable",
+        "{s:o s:o s:s s:o s:b s:b s:b s:o s:o s:b s:b s:o s:o s:o s:b s:o s:o s:o s:o s:o s:o s:o s:o*}",
+        "name", text_to_json(node->name), "id", identity(node->id), "kind", status_kind_name(node->kind),
+        "address", text_or_null(node->address), "voter", node->voter, "self", node->self, "reachable",
         node->self || node->reachable, "heard_ms_ago", number(node->heard_ms_ago), "role",
         text_or_null(node->role), "leader", node->leader, "in_sync", node->in_sync, "health",
         text_or_null(node->health), "findings", findings_to_json(node), "failing",
@@ -166,7 +182,7 @@ static json_t *node_to_json(const Mha__NodeStatus *node)
         text_or_null(node->waiting_for), "program_version", text_or_null(node->program_version), "database",
         database_to_json(node->database), "vip", node_vip_to_json(node), "rebuild",
         rebuild_to_json(node->rebuild), "last_rebuild", last_rebuild_to_json(node->rebuild), "set_aside",
-        text_or_null(node->set_aside));
+        text_or_null(node->set_aside), "kept", kept_to_json(node));
 }
 
 static json_t *galera_to_json(const Mha__GaleraState *state)

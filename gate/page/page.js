@@ -232,6 +232,8 @@ function notesOf(status, node) {
   }
   if (node.set_aside)
     notes.push("errant transactions saved in " + node.set_aside);
+  for (const kept of node.kept || [])
+    notes.push("keeps the data of " + kept.at + " in " + kept.path);
   return notes;
 }
 

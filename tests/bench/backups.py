@@ -33,7 +33,7 @@ FIGURES = {
     "pgbackrest_copy_s": "... by pgBackRest",
     "restore_s": "a restore, s",
     "pgbackrest_restore_s": "... by pgBackRest",
-    "over_s": "`--over` stops writes, s",
+    "over_s": "`--over --no-undo` stops writes, s",
     "rest_mb": "resident at rest, the service and its worker added up, MB",
     "rest_process_mb": "... the larger of the two",
     "rest_shared_mb": "... both, with shared pages divided among their users (PSS)",
@@ -194,7 +194,7 @@ class Bench:
             self.replica = self.cluster.other(self.cluster.wait_primary())
             self.timed("backup", "now")
             begun = wire.now_ns()
-            self.timed("restore", "--to", "latest", "--over", "--yes")
+            self.timed("restore", "--to", "latest", "--over", "--no-undo", "--yes")
             self.cluster.wait_acknowledged(wire.now_ns(), 120)
             first, last = self.cluster.writes().gap_after(begun)
             self.note("over_s", (last - first) / 1e9)

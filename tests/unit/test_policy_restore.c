@@ -91,6 +91,26 @@ static void test_old_data(void)
     CU_ASSERT_EQUAL(policy_needs_rebuild(&w.input, &w.nodes[B - 1]), NEED_ABANDONED);
 }
 
+static void test_kept_data_in_place(void)
+{
+    Mha__KeptData kept = MHA__KEPT_DATA__INIT, *list = &kept;
+    Mha__NodeReport *report;
+    struct cluster_command command;
+
+    all_well();
+    sync_is(1, 0);
+    report = (Mha__NodeReport *)w.nodes[B - 1].report;
+    report->restored = kept.number = 7;
+    report->kept = &list;
+    report->n_kept = 1;
+    CU_ASSERT_EQUAL(policy_needs_rebuild(&w.input, &w.nodes[B - 1]), NEED_ABANDONED);
+    kept.in_place = true;
+    CU_ASSERT_EQUAL(policy_needs_rebuild(&w.input, &w.nodes[B - 1]), NEED_NONE);
+    CU_ASSERT_PTR_NULL(policy_eligible_replica(&w.input, &w.nodes[B - 1]));
+    CU_ASSERT_FALSE(policy_request_rebuild(&w.input, B, 0, 0, &command, error, sizeof error));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error, "the only copy"));
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -98,6 +118,7 @@ int main(void)
         {"the restored node is promoted only after the stop, and then no other is", test_only_after_the_stop},
         {"late commands are void", test_late_commands},
         {"data from before a restore counts for nothing", test_old_data},
+        {"a node with the data of an undo that was given up is not rebuilt", test_kept_data_in_place},
     };
 
     return run_policy_tests("policy: restore", tests, sizeof tests / sizeof tests[0]);

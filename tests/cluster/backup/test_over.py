@@ -18,7 +18,8 @@ from bed.host import NETWORK, wait_for
 from tiers import SERVERS
 
 pytestmark = [pytest.mark.full, pytest.mark.separate_users, pytest.mark.parametrize("kind", SERVERS)]
-OUTAGE_MS = 5000
+OUTAGE_MS = 5000  # with --no-undo, where the restored server is running by then
+RESTART_MS = 30000
 # Building the data starts and stops a server, too.
 STOPPING, REPLACING, STARTING = ("out of service.*%s the server" % verb for verb in ("stopping", "replacing", "starting"))
 
@@ -26,13 +27,13 @@ STOPPING, REPLACING, STARTING = ("out of service.*%s the server" % verb for verb
 class Story(Backups):
     """A cluster with backups and a writer. `kept` are the rows at `target`."""
 
-    def __init__(self, make_cluster, kind, **options):
+    def __init__(self, make_cluster, kind, *flags, **options):
         super().__init__(make_cluster(kind=kind, rejoin="manual", **options))
         self.cluster.begin(pace_ms=50)
         self.begin()
         self.cluster.stop_writer()
         self.kept = self.rows()
-        self.target = ["restore", "--to", self.moment().isoformat(), "--line", "1", "--over"]
+        self.target = ["restore", "--to", self.moment().isoformat(), "--line", "1", "--over", *flags]
         sleep_ms(1100)
         self.cluster.start_writer(50, keys_above=max(self.kept) + 1000)
         self.writes_go_on()
@@ -71,7 +72,7 @@ class Story(Backups):
         self.writes_go_on()
         assert not self.acknowledged() - self.rows()
 
-    def over(self, node, arguments, to, outage_ms=OUTAGE_MS):
+    def over(self, node, arguments, to, outage_ms=RESTART_MS):
         began = wire.now_ns()
         output = self.mhactl(*arguments, "--yes", node=node).stdout
         assert self.cluster.primary() is node
@@ -87,9 +88,10 @@ class Story(Backups):
         return result.stderr
 
     @contextlib.contextmanager
-    def at(self, node, phase):
+    def at(self, node, phase, arguments=None):
         """The command, once it has announced that phase. Afterwards it has ended, and `said` is its output."""
-        process = self.run.spawn(self.command(node, *self.target, "--yes"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        process = self.run.spawn(self.command(node, *(arguments or self.target), "--yes"),
+                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.said = ""
         while not re.search(phase, self.said, re.DOTALL):
             line = process.stdout.readline()
@@ -139,11 +141,12 @@ def test_restored_and_undone(make_cluster, kind):
 
     story.replica()
     output, owed = story.over(node, undo(output), owed)  # on the primary
-    assert "switches over" in output
 
     other, began = story.replica(), wire.now_ns()
     os.write(keyboard, b"shop\n")
-    subprocess.run(story.command(other, *undo(output)), stdin=terminal, check=True)
+    output = subprocess.run(story.command(other, "restore", "--to", "latest", "--line", "2", "--over"), stdin=terminal, check=True,
+                            text=True, capture_output=True).stdout
+    assert node.name + " keeps the end of that line" in output  # so this one replays the archive
     story.was_restored(owed, began)
     os.close(keyboard)
     os.close(terminal)
@@ -154,8 +157,19 @@ def test_restored_and_undone(make_cluster, kind):
     assert not cluster.sights().two_writers()
 
 
+def test_without_an_undo_writes_stop_only_briefly(make_cluster, kind):
+    story = Story(make_cluster, kind, "--no-undo")
+    node = story.replica()
+    output, _ = story.over(node, story.target, story.kept, OUTAGE_MS)
+    assert "NOT kept" in output and "To undo" not in output
+    story.replica()
+    output, _ = story.over(node, story.target, story.kept, OUTAGE_MS)  # on the primary
+    assert "switches over" in output
+    story.judge()
+
+
 def test_killed_at_each_step(make_cluster, kind):
-    story = Story(make_cluster, kind)
+    story = Story(make_cluster, kind, "--no-undo")
     for phase in "unpacking", "taking this node out", STOPPING, REPLACING, STARTING:
         with story.at(story.replica(), phase) as process:
             kill_all(process.pid)
@@ -179,7 +193,7 @@ def test_killed_at_each_step(make_cluster, kind):
 
 
 def test_the_last_piece_is_not_stored(make_cluster, kind):
-    story = Story(make_cluster, kind)
+    story = Story(make_cluster, kind, "--no-undo")
     node, primary, began = story.replica(), story.cluster.primary(), wire.now_ns()
     with story.at(node, STARTING) as process:
         wait_for("writes are stopped", lambda: "restore: stopping writes" in primary.host.log("agent"), 60, 0.001)
@@ -195,7 +209,7 @@ def test_the_last_piece_is_not_stored(make_cluster, kind):
 
 
 def test_the_primary_is_lost_while_the_files_are_replaced(make_cluster, kind):
-    story = Story(make_cluster, kind)
+    story = Story(make_cluster, kind, "--no-undo")
     node, primary = story.replica(), story.cluster.primary()
     with story.at(node, STOPPING) as process:
         primary.power_off()
@@ -274,5 +288,8 @@ def test_a_single_node(make_cluster, kind):
     with story.at(node, REPLACING) as process:
         kill_all(process.pid)
     story.wait("the status names the remedy", lambda: "run mhactl restore --over there again" in steps.words(story.cluster))
+    lost = story.acknowledged()
     story.over(node, undo(output), owed, outage_ms=None)
+    interrupted, = (each["number"] for each in story.cluster.known_status()["nodes"][0]["kept"])
+    story.over(node, ["restore", "--to", "kept:%d" % interrupted, "--over"], lost, outage_ms=None)
     story.judge()

@@ -300,3 +300,29 @@ def test_events_times_and_a_skipped_transaction(make_cluster):
     assert "changes to d.flat (Galera does not replicate MyISAM)" in story.mhactl("backup", "list").stdout
     with story.restored("latest", "--skip", delete) as server:
         assert server.query("SELECT n FROM d.a ORDER BY n") == [{"n": 1}, {"n": 2}]
+
+
+def test_kept_data_in_a_mount_point_survives_a_state_transfer(make_cluster):
+    story = Story(make_cluster, 2, rejoin="manual", disk_mb=1500, profile="wan", database_extra="probe_timeout_ms = 120000;\n")
+    node = story.writer()
+    other = story.cluster.other(node)
+    target, before = story.mistake()
+    after = contents(node.server)
+    undo = re.search(r"To undo the restore, run: mhactl (.*)", story.mhactl("restore", "--to", target, "--over", "--yes", node=node).stdout)[1]
+    story.all_have(before)
+    story.switch_to(other)
+    copies = node.server.copies()
+    story.mhactl("rebuild", "--node", node.name)
+    wait_for("it takes a copy", lambda: node.server.copies() > copies, 180, 0.2)
+    story.all_have(before)
+
+    process = story.run.spawn(story.command(node, *undo.split(), "--yes"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    assert all(any(phase in line for line in process.stdout) for phase in ("replacing the server's files", "starting the server"))
+    for pid in family(process.pid):
+        os.kill(pid, signal.SIGKILL)
+    process.wait()
+    wait_for("the other node writes", lambda: story.cluster.primary() is other, 120, 0.2)
+    assert "is now rebuilt" in story.mhactl(*undo.split(), "--yes", node=node, check=False).stderr
+    story.all_have(before)
+    story.mhactl(*undo.split(), "--yes", node=node)
+    story.all_have(after)

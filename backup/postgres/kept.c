@@ -1,0 +1,139 @@
+#include "backup/postgres/kept.h"
+
+#include <dirent.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "backup/postgres/history.h"
+#include "backup/postgres/restore.h"
+#include "common/base/io.h"
+#include "common/base/note.h"
+
+#define SEGMENT_NAME_LENGTH 24
+#define CONTROL_BYTES 8192
+
+static bool is(const char *pattern, const char *path)
+{
+    return fnmatch(pattern, path, FNM_PATHNAME) == 0;
+}
+
+static bool is_segment(const char *name)
+{
+    return strspn(name, "0123456789ABCDEF") == SEGMENT_NAME_LENGTH;
+}
+
+static unsigned major_of(const char *datadir)
+{
+    char path[PATH_MAX], text[16];
+
+    snprintf(path, sizeof path, "%s/PG_VERSION", datadir);
+    note_read(path, text, sizeof text);
+    return (unsigned)strtoul(text, NULL, 10);
+}
+
+/* As data_in and remove_old of postgresql-receive. */
+enum local_keep pg_keep(const char *datadir, const char *relative, const struct stat *facts)
+{
+    const char *name = basename(relative);
+    unsigned major;
+    bool kept = true;
+
+    if (strcmp(relative, "pg_wal") == 0)
+        return KEEP_LOG_FOLDER;
+    if (is("pg_tblspc/*", relative))
+        return KEEP_TABLESPACE;
+    if (is("pg_tblspc/*/*", relative)) /* another version's server may share the place */
+        kept = sscanf(name, "PG_%u_", &major) == 1 && major == major_of(datadir);
+    else if (is("pg_wal/*", relative))
+        kept =
+            is_segment(name) || is("*.history", name) || is("archive_status", name) || is("summaries", name);
+    else if (is("pg_*", relative))
+        kept =
+            S_ISDIR(facts->st_mode) && !is("pg_log", name) && !is("pg_hba*", name) && !is("pg_ident*", name);
+    else if (is("*", relative))
+        kept = is("base", name) || is("global", name) || is("PG_VERSION", name) || is("backup_label", name);
+    return kept ? KEEP_IT : KEEP_NOT;
+}
+
+static enum error_code begin(struct pg_restore *restore, struct error *err)
+{
+    const char *directory = restore->order->directory;
+
+    restore->format.major = major_of(directory);
+    restore->until = history_end(&restore->order->until);
+    if (chdir(directory) != 0)
+        return pg_restore_failed("enter", directory, err);
+    return pg_replay_find_programs(restore, err) ?: pg_replay_read_control(restore, err);
+}
+
+/* With a control file of its own, this server only adds to the WAL, and the data directory's would replay that. */
+static enum error_code copy_control_file(struct error *err)
+{
+    char bytes[CONTROL_BYTES];
+    int fd = open(PG_CONTROL_FILE, O_RDONLY | O_CLOEXEC);
+    ssize_t got = read(fd, bytes, sizeof bytes);
+    struct text text = {.data = bytes, .size = (size_t)got};
+
+    io_close(&fd);
+    if (got <= 0 || unlink(PG_CONTROL_FILE) != 0)
+        return pg_restore_failed("copy", PG_CONTROL_FILE, err);
+    return pg_restore_write(PG_CONTROL_FILE, &text, err);
+}
+
+enum error_code pg_prove(const struct restore_order *order, struct error *err)
+{
+    struct pg_restore restore = {.order = order, .kept = PG_KEPT_PROVE};
+
+    return begin(&restore, err) ?: copy_control_file(err) ?: pg_replay(&restore, err) ?: pg_places_sync(&restore, err);
+}
+
+/* An undo that was not carried out has taken it beyond its position's. */
+static uint32_t find_timeline(void)
+{
+    DIR *folder = opendir("pg_wal");
+    const struct dirent *entry;
+    uint32_t newest = 1, timeline;
+
+    if (!folder)
+        return newest;
+    while ((entry = readdir(folder)))
+        if (is_segment(entry->d_name) && sscanf(entry->d_name, "%8" SCNx32, &timeline) == 1)
+            newest = MAX(newest, timeline);
+    closedir(folder);
+    return newest;
+}
+
+/* The server takes the first timeline that has no history file. */
+static enum error_code skip_timelines(struct pg_restore *restore, struct error *err)
+{
+    struct text text = {0};
+    enum error_code code = ERR_OK;
+
+    restore->until.timeline = find_timeline();
+    for (uint32_t timeline = pg_restore_new_timeline(restore) - 1;
+         code == ERR_OK && timeline > restore->until.timeline; timeline--) {
+        char path[32];
+
+        snprintf(path, sizeof path, "pg_wal/%08" PRIX32 ".history", timeline);
+        text_clear(&text);
+        history_write(&(struct position){0}, timeline, &text);
+        code = pg_restore_write(path, &text, err);
+    }
+    text_free(&text);
+    return code;
+}
+
+enum error_code pg_revive(const struct restore_order *order, bool proved, struct text *advice,
+                          struct error *err)
+{
+    struct pg_restore restore = {.order = order, .kept = PG_KEPT_REVIVE};
+
+    (void)proved, (void)advice;
+    return begin(&restore, err) ?: skip_timelines(&restore, err) ?: pg_replay(&restore, err) ?: pg_places_sync(&restore, err);
+}

@@ -1,0 +1,258 @@
+#include "backup/restore/links.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "backup/base/task.h"
+#include "common/base/io.h"
+#include "common/base/note.h"
+
+struct path {
+    char text[PATH_MAX];
+};
+
+struct walk {
+    const struct links_order *order;
+    enum { WALK_KEEP, WALK_STAGE, WALK_REMOVE } purpose;
+    uint64_t bytes;
+    struct error *err;
+};
+
+/* One name, in both trees. */
+struct entry {
+    struct path from, to;
+    struct path relative; /* as the server sees it */
+    struct stat facts;
+};
+
+static struct path joined(const char *first, const char *between, const char *last)
+{
+    struct path path;
+
+    if (snprintf(path.text, sizeof path.text, "%s%s%s", first, between, last) >= (int)sizeof path.text)
+        path.text[0] = '\0'; /* no call accepts that */
+    return path;
+}
+
+static bool cannot(const struct walk *walk, const char *verb, const char *path)
+{
+    error_set(walk->err, ERR_IO, "cannot %s %s: %s", verb, path, strerror(errno));
+    return false;
+}
+
+static int remove_entry(const char *path, const struct stat *facts, int type, struct FTW *place)
+{
+    (void)facts, (void)type, (void)place;
+    return remove(path);
+}
+
+bool links_remove_folder(const char *path)
+{
+    return nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT;
+}
+
+bool links_make_folder(const char *path)
+{
+    struct path above = joined(path, "", "");
+    char *slash = strrchr(above.text, '/');
+
+    if (access(path, F_OK) == 0)
+        return true;
+    if (slash && slash != above.text) {
+        *slash = '\0';
+        if (!links_make_folder(above.text))
+            return false;
+    }
+    return mkdir(path, 0700) == 0 && io_sync_folder_of(path);
+}
+
+/* Cuts the order's `apart` off the end. false: it does not end like that. */
+static bool cut_apart(const struct walk *walk, char *path)
+{
+    size_t length = strlen(path), apart = strlen(walk->order->apart);
+
+    if (length <= apart || strcmp(path + length - apart, walk->order->apart) != 0)
+        return false;
+    path[length - apart] = '\0';
+    return true;
+}
+
+/* The folders above it go too, unless they hold more. */
+static bool remove_apart(const struct walk *walk, const char *place)
+{
+    struct path path = joined(place, "", walk->order->apart);
+
+    if (!links_remove_folder(path.text))
+        return cannot(walk, "remove", path.text);
+    do
+        *strrchr(path.text, '/') = '\0';
+    while (strlen(path.text) > strlen(place) && rmdir(path.text) == 0);
+    return true;
+}
+
+static bool link_file(struct walk *walk, const char *from, const char *to)
+{
+    struct stat facts;
+
+    if (link(from, to) != 0 || lstat(to, &facts) != 0)
+        return cannot(walk, "make a hard link to", from);
+    walk->bytes += (uint64_t)facts.st_blocks * 512;
+    return true;
+}
+
+static bool is_mounted(const char *path)
+{
+    struct statx facts;
+    struct stat above, own;
+
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &facts) == 0 &&
+        (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT))
+        return true;
+    return stat(path, &own) == 0 && stat(joined(path, "/", "..").text, &above) == 0 &&
+           own.st_dev != above.st_dev;
+}
+
+static bool walk_folder(struct walk *walk, const char *from, const char *to, const char *relative);
+
+/* The way there comes first, so that a removal finds whatever a crash has left. */
+static bool take_folder_apart(struct walk *walk, const struct entry *entry, const char *place)
+{
+    struct path apart = joined(place, "", walk->purpose == WALK_KEEP ? walk->order->apart : LINKS_STAGED);
+
+    if (symlink(apart.text, entry->to.text) != 0)
+        return cannot(walk, "create", entry->to.text);
+    return walk_folder(walk, entry->from.text, apart.text, entry->relative.text);
+}
+
+static bool take_folder_that_may_be_apart(struct walk *walk, const struct entry *entry, bool is_log)
+{
+    bool is_link = S_ISLNK(entry->facts.st_mode);
+    struct path place = {""};
+
+    if (walk->purpose == WALK_KEEP ? is_link || is_mounted(entry->from.text)
+                                   : walk->purpose == WALK_STAGE && is_log) {
+        if (!realpath(joined(walk->order->datadir, "/", entry->relative.text).text, place.text))
+            return cannot(walk, "find", entry->from.text);
+        return take_folder_apart(walk, entry, place.text);
+    }
+    if (!is_link)
+        return walk_folder(walk, entry->from.text, entry->to.text, entry->relative.text);
+    errno = EINVAL;
+    if (readlink(entry->from.text, place.text, sizeof place.text - 1) < 0 || !cut_apart(walk, place.text))
+        return walk->purpose == WALK_REMOVE || cannot(walk, "follow", entry->from.text);
+    return walk->purpose == WALK_REMOVE ? remove_apart(walk, place.text)
+                                        : take_folder_apart(walk, entry, place.text);
+}
+
+static bool take_pointer(struct walk *walk, const struct entry *entry)
+{
+    struct path file, folder, linked;
+    const char *name;
+
+    note_read(entry->from.text, file.text, sizeof file.text);
+    file.text[strcspn(file.text, "\r\n")] = '\0';
+    folder = file;
+    errno = EINVAL;
+    if (file.text[0] != '/')
+        return walk->purpose == WALK_REMOVE || cannot(walk, "follow", entry->from.text);
+    name = strrchr(file.text, '/');
+    folder.text[name - file.text] = '\0';
+    if (walk->purpose != WALK_KEEP && !cut_apart(walk, folder.text))
+        return walk->purpose == WALK_REMOVE || cannot(walk, "follow", entry->from.text);
+    if (walk->purpose == WALK_REMOVE)
+        return remove_apart(walk, folder.text);
+    if (walk->purpose == WALK_KEEP)
+        folder = joined(folder.text, "", walk->order->apart);
+    linked = joined(folder.text, "", name);
+    if (!note_write_public(entry->to.text, linked.text) || !links_make_folder(folder.text))
+        return cannot(walk, "make room for", linked.text);
+    if (walk->purpose == WALK_STAGE)
+        linked = joined(linked.text, "", LINKS_STAGED + 1);
+    return link_file(walk, file.text, linked.text) &&
+           (io_sync_folder_of(linked.text) || cannot(walk, "sync", linked.text));
+}
+
+static bool take_entry(struct walk *walk, const struct entry *entry)
+{
+    const struct links_order *order = walk->order;
+    enum local_keep how = order->kind->keep(walk->purpose == WALK_KEEP ? order->datadir : order->tree,
+                                            entry->relative.text, &entry->facts);
+    struct path target;
+
+    if (how == KEEP_LOG_FOLDER || how == KEEP_TABLESPACE)
+        return take_folder_that_may_be_apart(walk, entry, how == KEEP_LOG_FOLDER);
+    if (how == KEEP_POINTER)
+        return take_pointer(walk, entry);
+    if (how == KEEP_NOT)
+        return true;
+    if (S_ISDIR(entry->facts.st_mode))
+        return walk_folder(walk, entry->from.text, entry->to.text, entry->relative.text);
+    if (walk->purpose == WALK_REMOVE)
+        return true;
+    /* No rebuild and no restore removes what any other symbolic link leads to. */
+    if (S_ISLNK(entry->facts.st_mode) && realpath(entry->from.text, target.text))
+        return symlink(target.text, entry->to.text) == 0 || cannot(walk, "create", entry->to.text);
+    return !S_ISREG(entry->facts.st_mode) || link_file(walk, entry->from.text, entry->to.text);
+}
+
+static bool walk_folder(struct walk *walk, const char *from, const char *to, const char *relative)
+{
+    bool removing = walk->purpose == WALK_REMOVE, well = true;
+    DIR *folder = opendir(from);
+    const struct dirent *found;
+    struct entry entry;
+
+    if (!folder)
+        return (removing && errno == ENOENT) || cannot(walk, "read", from);
+    if (!removing && !links_make_folder(to))
+        well = cannot(walk, "create", to);
+    while (well && (errno = 0, found = readdir(folder))) {
+        if (found->d_name[0] == '.')
+            continue;
+        entry.from = joined(from, "/", found->d_name);
+        entry.to = joined(to, "/", found->d_name);
+        entry.relative = joined(relative, relative[0] ? "/" : "", found->d_name);
+        well = lstat(entry.from.text, &entry.facts) == 0 ? take_entry(walk, &entry)
+                                                         : cannot(walk, "read", entry.from.text);
+    }
+    if (well && errno)
+        well = cannot(walk, "read", from);
+    closedir(folder);
+    task_advance(0);
+    return well && (removing || io_sync_folder_of(joined(to, "/", "any").text) || cannot(walk, "sync", to));
+}
+
+enum error_code links_keep(const struct links_order *order, uint64_t *bytes, struct error *err)
+{
+    struct walk walk = {.order = order, .purpose = WALK_KEEP, .err = err};
+    bool well = walk_folder(&walk, order->datadir, order->tree, "");
+
+    *bytes = walk.bytes;
+    return well ? ERR_OK : ERR_IO;
+}
+
+enum error_code links_stage(const struct links_order *order, struct error *err)
+{
+    struct walk walk = {.order = order, .purpose = WALK_STAGE, .err = err};
+
+    return walk_folder(&walk, order->tree, joined(order->datadir, "", LINKS_STAGED).text, "") ? ERR_OK
+                                                                                              : ERR_IO;
+}
+
+enum error_code links_remove(const struct links_order *order, struct error *err)
+{
+    struct walk walk = {.order = order, .purpose = WALK_REMOVE, .err = err};
+
+    return walk_folder(&walk, order->tree, "", "") &&
+                   (links_remove_folder(order->tree) || cannot(&walk, "remove", order->tree))
+               ? ERR_OK
+               : ERR_IO;
+}

@@ -1,0 +1,171 @@
+"""The data that mhactl restore --over keeps: it is whole, it outlasts whatever follows, and it comes back without the archive."""
+
+import os
+import pathlib
+import re
+import shutil
+
+import pytest
+
+import steps
+import test_over
+from bed.backup import Backups
+from test_over import REPLACING, STARTING, STOPPING, kill_all, undo
+from tiers import SERVERS
+
+pytestmark = [pytest.mark.separate_users, pytest.mark.timeout(900)]
+every_kind = pytest.mark.parametrize("kind", SERVERS)
+ALONE = {"data": ("db1",), "arbiter": None}
+PROVING = "trying a server on the kept data"
+PATIENT = {"profile": "wan", "database_extra": "probe_timeout_ms = 120000; standstill_timeout_ms = 120000;\n"}  # restores load the machine
+
+
+class Story(test_over.Story):
+    def __init__(self, make_cluster, kind, **options):
+        super().__init__(make_cluster, kind, **PATIENT, **options)
+
+
+def kept(story, node):
+    return next(each for each in story.cluster.known_status()["nodes"] if each["name"] == node.name).get("kept", [])
+
+
+def far(server):
+    return [row["i"] for row in server.query("SELECT i FROM shop.far ORDER BY i", timeout_s=60)]
+
+
+def leftovers(node):
+    return list(pathlib.Path(node.host.dir).rglob("*.mha4rdb-kept*"))
+
+
+def release_all(story, node):
+    for each in kept(story, node):
+        story.mhactl("backup", "release", str(each["number"]), "--yes", node=node)
+    story.wait("the status shows none", lambda: not kept(story, node))
+    assert not leftovers(node)
+
+
+def kill_at(story, node, phase, arguments=None):
+    with story.at(node, phase, arguments) as process:
+        kill_all(process.pid)
+    story.wait("it is given up", lambda: "being restored" not in steps.words(story.cluster))
+
+
+@pytest.mark.parametrize("kind", [pytest.param(kind, marks=[pytest.mark.full] * (kind != "mariadb")) for kind in SERVERS])
+def test_the_undo_needs_no_archive(make_cluster, kind):
+    story = Story(make_cluster, kind)
+    node = story.replica()
+    output, owed = story.over(node, story.target, story.kept, outage_ms=None)
+    first, = story.wait("the status shows it", lambda: kept(story, node))
+    assert first["usable"] and first["path"] in output and first["path"] in story.mhactl("status", check=False).stdout
+    other = story.replica()
+    assert node.name + " keeps that data" in story.mhactl(*undo(output), "--yes", node=other, check=False).stderr
+
+    for piece in story.files("line-0001-*/copy"):
+        shutil.rmtree(piece)
+    story.over(node, ["restore", "--to", "latest", "--line", "1", "--over"], owed, outage_ms=None)  # as 0.3.0 printed it
+    story.judge()
+    story.wait("only what the undo replaced is kept", lambda: [each["number"] > first["number"] for each in kept(story, node)] == [True])
+    assert "add --yes" in story.mhactl("backup", "release", str(kept(story, node)[0]["number"]), node=node, check=False).stderr
+    release_all(story, node)
+
+
+@pytest.mark.full
+@every_kind
+def test_in_a_mount_point_through_rebuilds_and_another_restore(make_cluster, kind):
+    story = Story(make_cluster, kind, disk_mb=2000)
+    node = story.cluster.primary()
+    other = story.replica()
+    node.disk.leave(70 << 20)
+    assert "make room first" in story.refused(node)  # not "add --yes"
+    os.unlink(node.disk.filler)
+    first, owed = story.over(node, story.target, story.kept, outage_ms=None)
+    assert kept(story, node)[0]["path"].startswith(node.server.datadir + "/")
+    story.replica()
+    assert not [path for path in leftovers(other) if list(path.iterdir())], "it was copied to the other host"
+    story.mhactl("backup", "now", node=node)
+    story.over(node, story.target, story.kept, outage_ms=None)
+    story.replica()
+    story.over(other, story.target, story.kept, outage_ms=None)  # which rebuilds the first
+    assert story.replica() is node and len(kept(story, node)) == 2
+
+    story.over(node, undo(first), owed, outage_ms=None)
+    story.judge()
+    release_all(story, node)
+
+
+@pytest.mark.full
+@every_kind
+def test_a_restore_is_killed_at_each_step(make_cluster, kind):
+    story = Story(make_cluster, kind)
+    for phase in STOPPING, PROVING, REPLACING, STARTING:
+        node = story.replica()
+        kill_at(story, node, phase)
+        story.is_whole()
+        if kind == "mysql" and phase == REPLACING and not os.path.exists(node.server.datadir + "/mysql.ibd"):
+            again = ["restore", "--to", "kept:%d" % kept(story, node)[-1]["number"], "--over", "--yes"]
+            assert "is now rebuilt" in story.mhactl(*again, node=node, check=False).stderr
+    assert story.restores() == 0
+    story.judge()
+
+
+@pytest.mark.full
+@every_kind
+def test_an_undo_is_killed_when_the_server_has_the_only_copy(make_cluster, kind):
+    story = Story(make_cluster, kind)
+    node = story.replica()
+    output, owed = story.over(node, story.target, story.kept, outage_ms=None)
+    other = story.replica()
+    for phase in REPLACING, STARTING:
+        kill_at(story, node, phase, undo(output))
+        story.is_whole()
+        assert story.cluster.primary() is other
+        assert "the only copy" in story.mhactl("rebuild", "--node", node.name, check=False).stderr
+        assert "run it there again: mhactl " + " ".join(undo(output)) in story.mhactl("status", check=False).stdout
+        assert "is now rebuilt" in story.mhactl(*undo(output), "--yes", node=node, check=False).stderr
+        story.replica()
+    story.over(node, undo(output), owed, outage_ms=None)
+    story.judge()
+
+
+@pytest.mark.full
+def test_nothing_is_replaced_if_no_server_starts_on_the_kept_data(make_cluster):
+    story = Story(make_cluster, "mariadb", **ALONE)
+    node = story.cluster.primary()
+    node.host.directory("tools", story.run.users.database)
+    fussy = node.host.file("tools/mariadbd", '#!/bin/sh\ncase "$*" in *.mha4rdb-kept*) exit 1 ;; esac\nexec %s "$@"\n'
+                           % shutil.which("mariadbd", path="/usr/sbin"), mode=0o755)
+    with open(story.conf(node), "a") as conf:
+        conf.write('server_programs = "%s";\n' % os.path.dirname(fussy))
+    said = story.refused(node, "--yes")
+    assert "the kept data is not usable" in said and "No data was changed" in said
+    story.is_whole()
+    assert story.restores() == 0 and not leftovers(node)
+
+
+@pytest.mark.full
+@every_kind
+def test_what_no_backup_has_comes_back_on_a_single_node(make_cluster, kind):
+    """The table is outside the data directory, except on MySQL, and the archive never gets its row, except on PostgreSQL."""
+    story = Backups(make_cluster(kind=kind, **PATIENT, **ALONE), verify_days=0)
+    node = story.cluster.begin(writer=False)
+    place = node.host.directory("else where", story.run.users.database, 0o700)
+    node.server.query(*{"postgresql": ["CREATE TABLESPACE far LOCATION '%s'" % place, "CREATE TABLE shop.far (i INT) TABLESPACE far"],
+                        "mariadb": ["CREATE TABLE shop.far (i INT) DATA DIRECTORY = '%s'" % place],
+                        "mysql": ["CREATE TABLE shop.far (i INT)"]}[kind], timeout_s=60)
+    story.begin()
+    node.server.query("DROP TABLE shop.writes", *["SET sql_log_bin = 0"] * (kind != "postgresql"), "INSERT INTO shop.far VALUES (7)", timeout_s=60)
+    story.wait_archived()
+    target = re.findall(r"before:\S+", story.mhactl("backup", "find", "--since", "1h", "--table", "shop.writes").stdout)[-1]
+    output = story.mhactl("restore", "--to", target, "--over", "--yes").stdout
+    assert re.search("MEMORY tables|unlogged tables", output) and far(node.server) == []
+
+    with test_over.Story.at(story, node, STARTING, undo(output)) as process:
+        kill_all(process.pid)
+    story.wait("it is given up", lambda: "being restored" not in steps.words(story.cluster))
+    assert "is taken back" in story.mhactl(*undo(output), "--yes").stdout
+    assert far(node.server) == [7]
+    release_all(story, node)
+    node.server.query("INSERT INTO shop.far VALUES (8)", timeout_s=60)
+    node.power_off()
+    node.power_on()
+    assert far(story.cluster.wait_primary(120).server) == [7, 8]
