@@ -38,23 +38,31 @@ void sql_name_table(char out[SQL_TABLE_BYTES], const char *schema, const char *s
 static void convert_by_copying(struct other_tables *tables, const char *schema, const char *table)
 {
     char name[SQL_TABLE_BYTES], folder[SQL_TABLE_BYTES], kept[SQL_TABLE_BYTES], copy[SQL_TABLE_BYTES];
-    size_t length;
+    char *remedy = tables->remedy;
+    const size_t size = sizeof tables->remedy;
 
     sql_name_table(name, schema, "", table);
     sql_name_table(folder, schema, DIALECT_KEPT, NULL);
     sql_name_table(kept, schema, DIALECT_KEPT, table);
     sql_name_table(copy, schema, DIALECT_KEPT, "mha4rdb_new");
-    length = (size_t)snprintf(tables->remedy, sizeof tables->remedy,
-                              "CREATE DATABASE IF NOT EXISTS %s; DROP TABLE IF EXISTS %s; CREATE TABLE %s "
-                              "LIKE %s; ALTER TABLE %s ENGINE=InnoDB; RENAME TABLE %s TO %s; "
-                              "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO'; INSERT INTO %s SELECT * FROM %s; "
-                              "RENAME TABLE %s TO %s;   (on the "
-                              "primary, stopping at any error; then check again for the next table. It is "
-                              "missing meanwhile. ALTER TABLE "
-                              "alone would leave the other servers without its rows; see " BY_COPYING ")",
-                              folder, copy, copy, name, copy, name, kept, copy, kept, copy, name);
-    if (length >= sizeof tables->remedy)
-        snprintf(tables->remedy, sizeof tables->remedy, "convert it by copying   (see " BY_COPYING ")");
+    text_append(remedy, size, "CREATE DATABASE IF NOT EXISTS %s; DROP TABLE IF EXISTS %s; ", folder, copy);
+    if (tables->kind->only_innodb_replicates)
+        text_append(remedy, size, "CREATE TABLE %s LIKE %s; ALTER TABLE %s ENGINE=InnoDB; ", copy, name,
+                    copy);
+    else /* A replica that opens a MEMORY table after a restart logs a TRUNCATE. This way it gets a definition. */
+        text_append(
+            remedy, size,
+            "USE %s; CREATE TEMPORARY TABLE mha4rdb_like LIKE %s; ALTER TABLE mha4rdb_like ENGINE=InnoDB; "
+            "CREATE TABLE mha4rdb_new LIKE mha4rdb_like; DROP TEMPORARY TABLE mha4rdb_like; ",
+            folder, name);
+    text_append(
+        remedy, size,
+        "RENAME TABLE %s TO %s; SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO'; INSERT INTO %s SELECT * FROM %s; "
+        "RENAME TABLE %s TO %s;   (on the primary, stopping at any error; clients miss the table meanwhile. "
+        "Then check again. See " BY_COPYING ")",
+        name, kept, copy, kept, copy, name);
+    if (strlen(remedy) >= size - 1)
+        snprintf(remedy, size, "convert it by copying   (see " BY_COPYING ")");
 }
 
 static void see_table(void *context, MYSQL_ROW row)
