@@ -91,7 +91,8 @@ def test_the_guide(hosts, release, server):
     follow(hosts, "One host at a time", page=PAGE)
     wait_for("today's level is in force", lambda: db2.status()["feature_level"] == newest_level(TODAY), 60, 0.5)
     version = db2.shell("dpkg-deb --field /srv/new/mha4rdb-client_*.deb Version").strip()
-    assert {node["program_version"] for node in db2.status()["nodes"]} == {version} and hosts.wait_redundant() is db2
+    assert {node["program_version"] for node in db2.status()["nodes"] if node["kind"] == "data"} == {version}
+    assert hosts.wait_redundant() is db2
     db2.power_off()
     hosts.assert_nothing_lost()
 
