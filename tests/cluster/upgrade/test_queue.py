@@ -153,6 +153,6 @@ def test_schedules_and_operators_jobs(cluster_of, release):
     assert len(queue.shared("tried")) == 12 and not queue.shared("yearly") + queue.shared("later")
     assert queue.json(*enqueue)["duplicates"] == 1
     with open(os.path.join(primary.host.dir, SERVICE, "audit.jsonl")) as f:
-        assert int(orders[-1]) in [json.loads(line)["id"] for line in f]
+        assert int(orders[-1]) in [json.loads(line)["job"] for line in f]
     empty(queue, jobs)
     queue.stop()
