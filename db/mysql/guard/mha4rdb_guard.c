@@ -203,7 +203,8 @@ static instrument_function *const stand_ins[PLACES] = {
 static void enter_table(void)
 {
     servers_table = PSI_server;
-    memcpy(table, servers_table, sizeof table);
+    for (int place = 0; place < TABLE_ROOM; place++)
+        table[place] = servers_table[place];
     memcpy(table + FIRST_PLACE, stand_ins, sizeof stand_ins);
     __atomic_store_n(&PSI_server, table, __ATOMIC_SEQ_CST);
     psi_mutex_lock(&trial_mutex, __FILE__, __LINE__);
