@@ -205,7 +205,8 @@ def test_kills_on_a_busy_server(make_server):
 def test_a_kill_on_a_full_disk(make_disk, make_server, guarded):
     """Without the guard it leaves half a transaction in the log, and the replica stops there."""
     disk = make_disk("tmpfs", megabytes=8)
-    primary, replica = make_pair(make_server, f"--log-bin={disk.path}/bin", "--binlog-format=ROW", *[WITHOUT_GUARD] * (not guarded))
+    options = ["--binlog-format=ROW", "--binlog-cache-size=1M"]  # 11.8 spills that cache to the log's disk, before the commit
+    primary, replica = make_pair(make_server, f"--log-bin={disk.path}/bin", *options, *[WITHOUT_GUARD] * (not guarded))
     primary.query("SET GLOBAL rpl_semi_sync_master_enabled = 0")
     primary.query("CREATE TABLE shop.texts (v LONGTEXT)")
     disk.fill()
