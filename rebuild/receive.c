@@ -238,6 +238,11 @@ static enum error_code receive_copy(struct receive *receive, const char *lock_pa
 
     if (code == ERR_OK)
         code = restored_find(receive, err);
+    if (code == ERR_OK && receive->restored.fd >= 0 && run->order.whole)
+        code =
+            error_set(err, ERR_REFUSED,
+                      "this node's data is in doubt, and a backup may lack the same rows; rebuild it without "
+                      "--from-backup");
     if (code != ERR_OK)
         return code;
     run_phase(run, "saving");

@@ -44,9 +44,9 @@ void server_check_keep(struct server_check *check, enum error_code code, const c
     else if (!(check->reply = message_copy(&reply->base)))
         snprintf(check->error, sizeof check->error, "the agent is out of memory");
     agent_gather(check->agent);
-    for (size_t i = 0; check->reply && i < check->reply->n_findings; i++)
-        evidence_take_finding(&check->agent->step.evidence, &check->agent->step.input,
-                              check->reply->findings[i]);
+    if (check->reply)
+        evidence_take_check(&check->agent->step.evidence, &check->agent->step.input, check->reply->findings,
+                            check->reply->n_findings);
     if (!is_fatal(check))
         check->fatal_since_us = 0;
     else if (!check->fatal_since_us)

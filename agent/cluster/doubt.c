@@ -43,7 +43,11 @@ bool policy_may_hold_only_copy(const struct policy_input *input, const struct po
 bool policy_doubts_allow_rebuild(const struct policy_input *input, const struct policy_node *node)
 {
     const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
+    const Mha__DbObservation *db = policy_fresh_db(input, node);
 
+    if ((db && db->state == MHA__DB_STATE__DB_UP && db->empty) ||
+        (node->report && node->report->rebuild_unfinished) || policy_restore_obstacle(input, node))
+        return true; /* there is nothing to lose, or an operator has given it up */
     return !policy_may_hold_only_copy(input, node) && !(primary && policy_doubt(input, primary));
 }
 
@@ -76,8 +80,8 @@ bool policy_describe_doubt(const struct policy_input *input, const struct policy
                  name, name);
     else if (!primary || (!policy_fresh_db(input, primary) || !policy_fresh_db(input, primary)->open))
         snprintf(out->remedy, sizeof out->remedy,
-                 "bring %s back, and rebuild this node; to go on with this node's data as it is: mhactl "
-                 "trust %s",
+                 "bring %s back, and rebuild this node; or accept the loss with mhactl failover --to %s "
+                 "--accept-data-loss",
                  policy_node_name(input, input->state->primary.node), name);
     else if (policy_may_hold_only_copy(input, node) || policy_doubt(input, primary))
         snprintf(out->remedy, sizeof out->remedy,
@@ -107,6 +111,26 @@ static bool propose_claim(const struct policy_input *input, const struct policy_
     return true;
 }
 
+/* A primary that serves again with writes that it sent to nobody is right, and all others are in doubt. */
+static bool propose_turn(const struct policy_input *input, struct cluster_command *command)
+{
+    const struct doubt *own = doubt_record_find(&input->state->doubts, input->self->id);
+
+    if (!own || !own->only_copy || input->settings.kind->galera || !policy_serving_here(input) ||
+        !input->db || !input->db->open || claim_against(input, input->self))
+        return false;
+    *command = (struct cluster_command){.kind = COMMAND_TRUST, .node = input->self->id};
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        if (node->self || node->arbiter || !node->id || doubt_record_find(&input->state->doubts, node->id))
+            continue;
+        *command = (struct cluster_command){.kind = COMMAND_DOUBT, .doubt.node = node->id};
+        snprintf(command->doubt.reason, sizeof command->doubt.reason, "it may lack writes of %.40s: %.180s",
+                 input->self->name, own->reason);
+    }
+    return true;
+}
+
 void policy_record_doubts(const struct policy_input *input, struct policy_output *output)
 {
     const struct doubt_record *record = &input->state->doubts;
@@ -121,6 +145,8 @@ void policy_record_doubts(const struct policy_input *input, struct policy_output
         }
     for (unsigned i = 0; i < input->node_count && !output->propose; i++)
         output->propose = propose_claim(input, &input->nodes[i], &output->command);
+    if (!output->propose)
+        output->propose = propose_turn(input, &output->command);
 }
 
 bool policy_request_trust(const struct policy_input *input, uint64_t id, struct cluster_command *command,
@@ -136,7 +162,7 @@ bool policy_request_trust(const struct policy_input *input, uint64_t id, struct 
     else if (!policy_has_level(input, LEVEL_DOUBT, error, size))
         return false;
     else if (claim_against(input, node))
-        snprintf(error, size, "the cause is still there: %.200s; remove it, and try again",
+        snprintf(error, size, "the cause is still there: %.200s; remove it, run mhactl check, and try again",
                  claim_against(input, node)->reason);
     *command = (struct cluster_command){.kind = COMMAND_TRUST, .node = id};
     return !error[0];

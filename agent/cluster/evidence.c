@@ -94,11 +94,10 @@ void evidence_forget(struct evidence *evidence)
     drop_breach(evidence);
 }
 
-void evidence_take_finding(struct evidence *evidence, const struct policy_input *input,
-                           const Mha__Finding *finding)
+static void take_finding(struct evidence *evidence, const struct policy_input *input,
+                         const Mha__Finding *finding)
 {
     const Mha__DbObservation *db = input->db;
-    char reason[DOUBT_REASON_BYTES];
 
     for (size_t i = 0; db && i < sizeof harmful / sizeof harmful[0]; i++) {
         enum harm harm = harmful[i].harm;
@@ -107,10 +106,19 @@ void evidence_take_finding(struct evidence *evidence, const struct policy_input 
             (harm == HARMS_WHAT_IT_GETS && (db->open || !db->source[0])) ||
             (harm == HARMS_WHAT_IT_SENDS && !(db->open && policy_serving_here(input))))
             continue;
-        snprintf(reason, sizeof reason, "%s (%.64s)", harmful[i].reason, finding->subject);
-        note_evidence(evidence, input, harm == HARMS_WHAT_IT_SENDS ? EVIDENCE_REPLICAS : EVIDENCE_OWN, 0,
-                      reason);
+        evidence->found = harm == HARMS_WHAT_IT_SENDS ? EVIDENCE_REPLICAS : EVIDENCE_OWN;
+        snprintf(evidence->found_reason, sizeof evidence->found_reason, "%s (%.64s)", harmful[i].reason,
+                 finding->subject);
+        note_evidence(evidence, input, evidence->found, 0, evidence->found_reason);
     }
+}
+
+void evidence_take_check(struct evidence *evidence, const struct policy_input *input,
+                         Mha__Finding *const *findings, size_t count)
+{
+    evidence->found = EVIDENCE_NONE;
+    for (size_t i = 0; i < count; i++)
+        take_finding(evidence, input, findings[i]);
 }
 
 static const char *own_position(const struct policy_input *input)
@@ -175,6 +183,8 @@ void evidence_update(struct evidence *evidence, const struct policy_input *input
     if (!input->self || !input->self->id)
         return;
     track_breach(evidence, input, breached);
+    if (policy_dead(db) || input->rebuilding) /* it may start with other settings */
+        evidence->found = EVIDENCE_NONE;
     if (db && db->doubt[0] && !input->rebuilding)
         note_evidence(evidence, input, db->holds_unsent ? EVIDENCE_ONLY_COPY : EVIDENCE_OWN, 0, db->doubt);
     if (evidence->scope != EVIDENCE_NONE && can_leave_to_state(input, evidence->scope, evidence->epoch))
@@ -191,6 +201,9 @@ Mha__DoubtClaim *evidence_claim(struct evidence *evidence, const Mha__DbObservat
         claim->only_copy = evidence->scope == EVIDENCE_ONLY_COPY;
         claim->of_replicas = evidence->scope == EVIDENCE_REPLICAS;
         claim->epoch = evidence->epoch;
+    } else if (evidence->found != EVIDENCE_NONE) {
+        claim->reason = evidence->found_reason;
+        claim->of_replicas = evidence->found == EVIDENCE_REPLICAS;
     } else if (db) {
         claim->reason = db->doubt;
         claim->only_copy = db->holds_unsent;

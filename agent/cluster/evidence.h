@@ -2,7 +2,7 @@
  *
  * It comes from a probe (DbObservation.doubt), from a finding of the server's check, or from a breach of the
  * commit rule that ended with another node's promotion. The node claims it in its reports until the
- * replicated state has it, and for as long as the probes still show it.
+ * replicated state has it, and for as long as the probes or the last check still show it.
  *
  * Pure. The agent keeps the note in a synced file, so that neither its restart nor a cluster that cannot
  * commit anything yet loses the evidence. */
@@ -29,15 +29,17 @@ struct evidence {
     char reason[DOUBT_REASON_BYTES];
     uint64_t breach_epoch;                       /* NodeReport.breach_epoch */
     char breach_position[VERIFY_POSITION_BYTES]; /* the end of the own log, as last seen during the breach */
-    bool unwritten;                              /* it differs from the file; the edge resets this */
+    enum evidence_scope found; /* by the last check of this start of the server; not in the file */
+    char found_reason[DOUBT_REASON_BYTES];
+    bool unwritten; /* it differs from the file; the edge resets this */
     Mha__DoubtClaim claim;
 };
 
 /* After each decision. `breached`: policy_tracker's. */
 void evidence_update(struct evidence *evidence, const struct policy_input *input, bool breached);
-/* With each finding of a check of the own server. */
-void evidence_take_finding(struct evidence *evidence, const struct policy_input *input,
-                           const Mha__Finding *finding);
+/* With the result of each check of the own server. */
+void evidence_take_check(struct evidence *evidence, const struct policy_input *input,
+                         Mha__Finding *const *findings, size_t count);
 /* The own data was replaced. */
 void evidence_forget(struct evidence *evidence);
 /* For NodeReport.doubt; it points into `evidence` or `db`, which may be NULL. NULL: nothing is claimed. */

@@ -268,7 +268,13 @@ static void begin(const struct policy_tracker *tracker, const struct policy_inpu
     const struct policy_node *donor = choose_donor(input, exclusion);
     uint64_t at_us = again_at_us(input, exclusion), after_us = after_vain_us(tracker, input, exclusion);
 
-    if (!donor) {
+    if (!exclusion->by_operator && !policy_doubts_allow_rebuild(input, input->self)) {
+        policy_set_reason(
+            output,
+            "it may have rows that the primary lacks, so it is not rebuilt automatically: dump what "
+            "you need, then run: mhactl rebuild --node %s",
+            input->self->name);
+    } else if (!donor) {
         policy_set_reason(output, "to be rebuilt; waiting for its donor %s",
                           policy_node_name(input, exclusion->donor));
     } else if (input->server_busy) {
@@ -428,7 +434,7 @@ static bool by_itself(const struct policy_input *input, const struct policy_node
         return true;
     if (need == NEED_ABANDONED || awaits_first_copy(input, node))
         return true;
-    if (need != NEED_UNFINISHED && !policy_doubts_allow_rebuild(input, node))
+    if (!policy_doubts_allow_rebuild(input, node))
         return false;
     if ((need == NEED_DIVERGED || need == NEED_OTHER_GTID_RESET) && db && db->foreign && !db->empty)
         return false;
@@ -549,12 +555,21 @@ static bool may_exclude(const struct policy_input *input, uint64_t node, char *e
     return true;
 }
 
+/* An automatic rebuild that waits or keeps failing may need an operator's word. */
+static bool can_take_over(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__RebuildState *rebuild = node && node->report ? node->report->rebuild : NULL;
+
+    return rebuild && !rebuild->phase[0] && cluster_exclusion_yields(input->state, node->id);
+}
+
 bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uint64_t donor, uint32_t rate_mb,
                             struct cluster_command *command, char *error, size_t error_size)
 {
     const struct policy_node *target = policy_find_node(input, node), *from = policy_find_node(input, donor);
 
-    if (!open_here(input, error, error_size) || !may_exclude(input, node, error, error_size))
+    if (!open_here(input, error, error_size) ||
+        (!can_take_over(input, target) && !may_exclude(input, node, error, error_size)))
         return false;
     if (policy_kept_in_place(target))
         return fail(error, error_size,

@@ -34,6 +34,14 @@ const struct cluster_exclusion *cluster_exclusion_find(const struct cluster_stat
     return NULL;
 }
 
+bool cluster_exclusion_yields(const struct cluster_state *state, uint64_t node)
+{
+    const struct cluster_exclusion *exclusion = cluster_exclusion_find(state, node);
+
+    return state->level >= LEVEL_DOUBT && exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_REBUILD &&
+           !exclusion->by_operator;
+}
+
 /* priority_count: it is not listed. */
 static unsigned find_priority(const struct cluster_state *state, const char *name)
 {
@@ -377,6 +385,9 @@ static const char *apply_exclusion(struct cluster_state *state, const struct clu
         return "it names no node";
     if (command->node == state->primary.node)
         return "it is the primary";
+    if (command->by_operator && command->aside == MHA__ASIDE_KIND__ASIDE_REBUILD &&
+        cluster_exclusion_yields(state, command->node))
+        end_exclusion(state, cluster_exclusion_find(state, command->node)->id, "failed: superseded");
     if (cluster_exclusion_find(state, command->node))
         return "it is already drained or being rebuilt";
     if (command->node == state->restore.node)

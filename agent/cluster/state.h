@@ -252,6 +252,9 @@ static inline bool cluster_exclusion_maintained(const struct cluster_exclusion *
 const struct cluster_exclusion *cluster_exclusion_find(const struct cluster_state *state,
                                                        uint64_t node); /* NULL: none */
 
+/* An automatic rebuild of that node is listed, and an operator's may take its place. */
+bool cluster_exclusion_yields(const struct cluster_state *state, uint64_t node);
+
 /* For members that understand `level`: what is newer stays out. The packed size, 0 if it does not fit. */
 size_t cluster_command_pack(const struct cluster_command *command, unsigned level, uint8_t *out, size_t size);
 /* false: not a command that this program knows. A newer program's command must never be skipped silently: the

@@ -149,7 +149,7 @@ static void take_finding(uint64_t id, const char *name, const char *subject)
     finding.name = (char *)name;
     finding.subject = (char *)subject;
     seen_from(id);
-    evidence_take_finding(&evidence, &w.input, &finding);
+    evidence_take_check(&evidence, &w.input, (Mha__Finding *[]){&finding}, 1);
     seen_from(A);
     turn_of(id, false);
 }
@@ -220,6 +220,60 @@ static void test_a_breach_that_lost_nothing(void)
     CU_ASSERT_PTR_NULL(w.report[A].doubt);
 }
 
+static void test_a_finding_is_claimed_until_the_next_check(void)
+{
+    Mha__Finding finding = MHA__FINDING__INIT;
+
+    begin();
+    w.state.doubts = (struct doubt_record){.count = 1, .list = {{.node = B, .reason = "earlier"}}};
+    finding.name = (char *)"setting";
+    finding.subject = (char *)"slave_exec_mode";
+    seen_from(B);
+    evidence_take_check(&evidence, &w.input, (Mha__Finding *[]){&finding}, 1);
+    evidence_update(&evidence, &w.input, false);
+    CU_ASSERT_PTR_NOT_NULL(evidence_claim(&evidence, &w.db[B]));
+    evidence_take_check(&evidence, &w.input, NULL, 0);
+    CU_ASSERT_PTR_NULL(evidence_claim(&evidence, &w.db[B]));
+}
+
+static void test_a_primary_with_unsent_writes_puts_the_others_in_doubt(void)
+{
+    begin();
+    w.state.doubts =
+        (struct doubt_record){.count = 1, .list = {{.node = A, .only_copy = true, .reason = "log"}}};
+    settle();
+    CU_ASSERT_PTR_NULL(policy_doubt(&w.input, &w.nodes[A - 1]));
+    CU_ASSERT_PTR_NOT_NULL(policy_doubt(&w.input, &w.nodes[B - 1]));
+}
+
+static void test_a_later_doubt_holds_up_an_automatic_rebuild(void)
+{
+    struct cluster_command command = {.kind = COMMAND_EXCLUSION, .node = B};
+    Mha__RebuildState idle = MHA__REBUILD_STATE__INIT;
+
+    begin();
+    sync_is(1, 0);
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &command));
+    w.state.doubts = (struct doubt_record){.count = 1, .list = {{.node = A, .reason = "pages"}}};
+    w.db[B].source_epoch = 0;
+    w.db[B].receiving = false;
+    w.db[B].executed = w.db[B].received = (char *)"0-1-10,0-2-11";
+    w.report[B].rebuild = &idle;
+    seen_from(B);
+    w.raft.role = RAFT_FOLLOWER;
+    decide();
+    CU_ASSERT_EQUAL(w.out.rebuild_from, 0);
+
+    seen_from(A);
+    w.raft.role = RAFT_LEADER;
+    CU_ASSERT_TRUE_FATAL(policy_request_rebuild(&w.input, B, 0, 0, &command, error, sizeof error));
+    CU_ASSERT_PTR_NULL(cluster_state_apply(&w.state, &command));
+    seen_from(B);
+    w.raft.role = RAFT_FOLLOWER;
+    decide();
+    CU_ASSERT_EQUAL(w.out.rebuild_from, A);
+}
+
 static void test_a_damaged_note(void)
 {
     evidence_read("1 0", &evidence);
@@ -237,6 +291,10 @@ int main(void)
         {"findings count by the server's role", test_findings_count_by_role},
         {"the history names what a breach lost", test_the_history_names_what_a_breach_lost},
         {"a breach that lost nothing", test_a_breach_that_lost_nothing},
+        {"a finding is claimed until the next check", test_a_finding_is_claimed_until_the_next_check},
+        {"a primary with unsent writes puts the others in doubt",
+         test_a_primary_with_unsent_writes_puts_the_others_in_doubt},
+        {"a later doubt holds up an automatic rebuild", test_a_later_doubt_holds_up_an_automatic_rebuild},
         {"a damaged note", test_a_damaged_note},
     };
 
