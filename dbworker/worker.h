@@ -449,7 +449,8 @@ void worker_ask_log(struct worker *worker);
 /* After a probe of a server that was closed before: was it written to anyway? true: worker_expel. */
 bool worker_see_intruder(struct worker *worker, const struct earlier_probe *before);
 /* After a probe of a primary whose commits wait: has one completed without an acknowledgement? */
-void worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before);
+/* true: a commit has completed without an acknowledgement. */
+bool worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before);
 /* The server has ended. */
 void worker_forget_health(struct worker *worker);
 

@@ -433,18 +433,18 @@ bool worker_see_intruder(struct worker *worker, const struct earlier_probe *befo
 /* Tried on MariaDB 10.11: commits that came together wait in the session of the first of them. KILL of that
  * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Only the guard
  * prevents it. Each further one could be lost too, and a gentle fence would take its time. */
-void worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before)
+bool worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before)
 {
     const struct probe_result *probed = &worker->probed;
 
     if (before->acks == 0 || probed->acks == 0 || probed->unacked_commits <= before->unacked_commits ||
         worker->running.id || before->began_us <= worker->operation_us ||
         before->began_us <= worker->permit.settled_us || worker->permit.fencing)
-        return;
+        return false;
     log_error("%llu commits: %s", (unsigned long long)(probed->unacked_commits - before->unacked_commits),
               UNACKED_COMMITS);
     worker->unacked_commit_us = clock_now_us();
-    worker_kill(worker, "it reports commits as done that no replica has acknowledged");
+    return true;
 }
 
 /* ---- start, end of a server ---- */

@@ -206,7 +206,8 @@ static void seen_up(struct worker *worker)
     worker_keep_up(worker);
     if (worker_see_intruder(worker, &before))
         worker_expel(worker);
-    worker_see_unacked_commits(worker, &before);
+    if (worker_see_unacked_commits(worker, &before))
+        worker_kill(worker, "it reports commits as done that no replica has acknowledged");
     worker_see_commits(worker);
     worker_judge_health(worker);
     worker_ask_log(worker);

@@ -3,8 +3,9 @@
  * Positions cannot show that: a replica that has filtered or skipped rows is at the same position as one that
  * has them. And the evidence goes with its cause, while the damage stays. So it is recorded:
  *
- *   evidence.h   the node notes what it has seen on its disk, and claims it in its reports
- *   doubt.c      everybody acts on a claim at once; the leader commits it (doubt_record.h), from LEVEL_DOUBT on
+ *   evidence.h       the node notes what it has seen on its disk, and claims it in its reports
+ *   doubt.c          everybody acts on a claim at once
+ *   doubt_decide.c   the leader commits it (doubt_record.h), from LEVEL_DOUBT on
  *
  * A node in doubt leaves the sync set, is promoted only by force, and serves neither readers nor copies. It
  * still stands for what it has received in the promotion rule, since its position is as true as any. The
@@ -18,6 +19,10 @@
 
 #define DOUBT_HEALTH "its data is in doubt"
 
+/* The reports' claim against `node`, however old: its own, or the primary's against all replicas. NULL: none. */
+const Mha__DoubtClaim *policy_claim_against(const struct policy_input *input, const struct policy_node *node);
+/* `claim` is that, or NULL. What a former primary says that its replicas lack, only it has. */
+bool policy_claims_only_copy(const struct policy_node *node, const Mha__DoubtClaim *claim);
 /* Why, by the state or by a claim that is not committed yet; NULL: its data is not in doubt. The text points
  * into the input. */
 const char *policy_doubt(const struct policy_input *input, const struct policy_node *node);

@@ -165,6 +165,27 @@ bool policy_has_all_of(const Mha__DbObservation *db, const Mha__DbObservation *o
     return !policy_is_other_history(db, of) && policy_holds(db->received, position);
 }
 
+const Mha__DoubtClaim *policy_claim_against(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
+    const Mha__DoubtClaim *own = node->report ? node->report->doubt : NULL;
+    const Mha__DoubtClaim *primarys = primary && primary->report ? primary->report->doubt : NULL;
+
+    if (node->arbiter)
+        return NULL;
+    if (own && !(own->of_replicas && node == primary))
+        return own;
+    return primarys && primarys->of_replicas && node != primary ? primarys : NULL;
+}
+
+const char *policy_doubt(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct doubt *listed = doubt_record_find(&input->state->doubts, node->id);
+    const Mha__DoubtClaim *claim = policy_claim_against(input, node);
+
+    return listed ? listed->reason : claim ? claim->reason : NULL;
+}
+
 const Mha__DbObservation *policy_eligible_replica(const struct policy_input *input,
                                                   const struct policy_node *node)
 {

@@ -1,0 +1,78 @@
+/* doubt_decide.c - what the leader decides about doubts: which it records, and which an operator may end. */
+#include <stdio.h>
+
+#include "agent/cluster/doubt.h"
+#include "agent/cluster/policy_internal.h"
+
+static bool propose_claim(const struct policy_input *input, const struct policy_node *node,
+                          struct cluster_command *command)
+{
+    const Mha__DoubtClaim *claim = policy_claim_against(input, node);
+    struct doubt doubt = {.node = node->id, .only_copy = policy_claims_only_copy(node, claim)};
+
+    if (!claim || !node->id)
+        return false;
+    doubt.epoch = doubt.only_copy ? claim->epoch : 0;
+    snprintf(doubt.reason, sizeof doubt.reason, "%s", claim->reason);
+    if (doubt_record_covers(&input->state->doubts, &doubt))
+        return false;
+    *command = (struct cluster_command){.kind = COMMAND_DOUBT, .doubt = doubt};
+    return true;
+}
+
+/* A primary that serves again with writes that it sent to nobody is right, and all others are in doubt. */
+static bool propose_turn(const struct policy_input *input, struct cluster_command *command)
+{
+    const struct doubt *own = doubt_record_find(&input->state->doubts, input->self->id);
+
+    if (!own || !own->only_copy || input->settings.kind->galera || !policy_serving_here(input) ||
+        !input->db || !input->db->open || policy_claim_against(input, input->self))
+        return false;
+    *command = (struct cluster_command){.kind = COMMAND_TRUST, .node = input->self->id};
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        if (node->self || node->arbiter || !node->id || doubt_record_find(&input->state->doubts, node->id))
+            continue;
+        *command = (struct cluster_command){.kind = COMMAND_DOUBT, .doubt.node = node->id};
+        snprintf(command->doubt.reason, sizeof command->doubt.reason, "it may lack writes of %.40s: %.180s",
+                 input->self->name, own->reason);
+    }
+    return true;
+}
+
+void policy_record_doubts(const struct policy_input *input, struct policy_output *output)
+{
+    const struct doubt_record *record = &input->state->doubts;
+
+    if (input->state->level < LEVEL_DOUBT || !input->raft->ready || input->proposal_pending ||
+        output->transfer_to)
+        return;
+    for (unsigned i = 0; i < record->count && !output->propose; i++)
+        if (!policy_find_node(input, record->list[i].node)) {
+            output->propose = true;
+            output->command = (struct cluster_command){.kind = COMMAND_TRUST, .node = record->list[i].node};
+        }
+    for (unsigned i = 0; i < input->node_count && !output->propose; i++)
+        output->propose = propose_claim(input, &input->nodes[i], &output->command);
+    if (!output->propose)
+        output->propose = propose_turn(input, &output->command);
+}
+
+bool policy_request_trust(const struct policy_input *input, uint64_t id, struct cluster_command *command,
+                          char *error, size_t size)
+{
+    const struct policy_node *node = policy_find_node(input, id);
+
+    error[0] = '\0';
+    if (input->raft->role != RAFT_LEADER || !input->raft->ready)
+        snprintf(error, size, "%s is not the leader now; try again", input->self->name);
+    else if (!node || node->arbiter)
+        snprintf(error, size, "no database host has that name; see mhactl status");
+    else if (!policy_has_level(input, LEVEL_DOUBT, error, size))
+        return false;
+    else if (policy_claim_against(input, node))
+        snprintf(error, size, "the cause is still there: %.200s; remove it, run mhactl check, and try again",
+                 policy_claim_against(input, node)->reason);
+    *command = (struct cluster_command){.kind = COMMAND_TRUST, .node = id};
+    return !error[0];
+}
