@@ -202,8 +202,10 @@ static enum error_code set_goal(struct archiver *archiver, struct error *err)
 static enum error_code check_descent(struct archiver *archiver, struct error *err)
 {
     const Mha__StatusReply *status = archiver->view.status;
+    /* An archive with positions of its own cannot be compared with the epochs' records. */
     bool forked =
-        !archiver->why_new[0] && archiver->last.epoch != archiver->epoch &&
+        !archiver->why_new[0] && !archiver->command->kind->log->find_end &&
+        archiver->last.epoch != archiver->epoch &&
         rival_has_forked(status, database(archiver)->executed, archiver->last.epoch, &archiver->end.to);
     struct position ignored;
     uint64_t mark;
