@@ -61,7 +61,7 @@ bool room_wants_snapshot(const struct raft_group *group, bool quiet)
     if (state_bytes(group) + MB < group->snapshot_bytes - group->snapshot_bytes / (quiet ? 8 : 2))
         return true;
     if (room.free_bytes < room.floor_bytes)
-        return log_bytes >= STORE_LARGE_SEGMENT_BYTES;
+        return log_bytes >= STORE_LARGE_SEGMENT_BYTES / 2;
     return log_bytes >= (quiet ? MAX(base / 8, STORE_LARGE_SEGMENT_BYTES) : MAX(base / 3, DUE_BYTES_MIN));
 }
 

@@ -99,7 +99,7 @@ static int begin_filling(const struct folder *folder, int handle, struct store_f
 
     filling->padded = space.free_bytes < space.floor_bytes;
     filling->crc = sealed_begin(header, snapshot_magic(filling->padded), filling->size);
-    room = MIN(room, held(files, handle));
+    room = filling->padded ? held(files, handle) : MIN(room, held(files, handle));
     if (result == 0)
         result = cut(files, handle, filling->padded ? MAX(room, size) : size);
     if (result == 0)
