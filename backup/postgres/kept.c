@@ -17,6 +17,7 @@
 
 #define SEGMENT_NAME_LENGTH 24
 #define CONTROL_BYTES 8192
+#define NEW_CONTROL_FILE PG_CONTROL_FILE ".new"
 
 static bool is(const char *pattern, const char *path)
 {
@@ -79,11 +80,21 @@ static enum error_code copy_control_file(struct error *err)
     int fd = open(PG_CONTROL_FILE, O_RDONLY | O_CLOEXEC);
     ssize_t got = read(fd, bytes, sizeof bytes);
     struct text text = {.data = bytes, .size = (size_t)got};
+    enum error_code code;
+    bool replaced;
 
     io_close(&fd);
-    if (got <= 0 || unlink(PG_CONTROL_FILE) != 0)
-        return pg_restore_failed("copy", PG_CONTROL_FILE, err);
-    return pg_restore_write(PG_CONTROL_FILE, &text, err);
+    if (got <= 0)
+        return pg_restore_failed("read", PG_CONTROL_FILE, err);
+    if (pg_restore_write(NEW_CONTROL_FILE, &text, err) != ERR_OK)
+        return err->code;
+    /* It may be the only one left, so there is a whole one at every moment. */
+    fd = open(NEW_CONTROL_FILE, O_RDONLY | O_CLOEXEC);
+    replaced = fsync(fd) == 0 && rename(NEW_CONTROL_FILE, PG_CONTROL_FILE) == 0 &&
+               io_sync_folder_of(PG_CONTROL_FILE);
+    code = replaced ? ERR_OK : pg_restore_failed("copy", PG_CONTROL_FILE, err);
+    io_close(&fd);
+    return code;
 }
 
 enum error_code pg_prove(const struct restore_order *order, struct error *err)

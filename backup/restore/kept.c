@@ -403,6 +403,11 @@ enum error_code shelf_prepare(struct shelf *shelf, struct error *err)
 {
     struct kept_path beside = in_datadir(shelf, "", BESIDE);
 
+    if (shelf->swap->places.copy_wipes)
+        return error_set(
+            err, ERR_REFUSED,
+            "this server's state transfers write into existing files, which the kept data shares for a "
+            "while; set wsrep_sst_method = mariabackup");
     if (!find_free(shelf))
         return error_set(err, ERR_REFUSED,
                          "this host keeps %u old data directories, which is the most; remove one with mhactl "
@@ -414,12 +419,6 @@ enum error_code shelf_prepare(struct shelf *shelf, struct error *err)
     if (!kind_of(shelf)->confined && make_beside(shelf) && run(shelf, NULL, try_link, err) == ERR_OK)
         return ERR_OK;
     rmdir(beside.text);
-    if (shelf->swap->places.copy_wipes)
-        return error_set(
-            err, ERR_REFUSED,
-            "hard links cannot leave %s, and a state transfer would delete what is kept there; set "
-            "wsrep_sst_method = mariabackup",
-            shelf->swap->places.datadir);
     snprintf(shelf->root, sizeof shelf->root, "%.*s", (int)sizeof shelf->root - 1,
              in_datadir(shelf, "/", kind_of(shelf)->shelf).text);
     return run(shelf, NULL, try_link, err);

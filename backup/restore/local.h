@@ -13,7 +13,7 @@ struct local_places {
     char datadir[BACKUP_PATH_BYTES];
     /* "": none, or not known */
     char binlog_base[BACKUP_PATH_BYTES], binlog_index[BACKUP_PATH_BYTES], relay_index[BACKUP_PATH_BYTES];
-    bool copy_wipes; /* its way of taking a copy spares not even local_kind.shelf */
+    bool copy_wipes; /* its way of taking a copy writes into existing files, and spares no folder */
 };
 
 enum local_keep {

@@ -264,6 +264,15 @@ static enum error_code mend_files(struct over *over, struct kept *away, struct k
     return kept_remove(over->shelf, spare, err) ?: swap_release(&over->swap, err);
 }
 
+static bool primary_has_all_of(const struct over *over, const struct kept *kept)
+{
+    const Mha__DbObservation *database = open_primary(over)->database;
+    struct position theirs, own;
+
+    return database && position_parse(database->executed, &theirs) && position_parse(kept->position, &own) &&
+           own.count && position_contains(&theirs, &own);
+}
+
 /* Beside a primary that has gone on, all that can be done is to let this node be rebuilt. */
 static enum error_code mend(struct over *over, struct error *err)
 {
@@ -277,6 +286,13 @@ static enum error_code mend(struct over *over, struct error *err)
         spare = shelf_find_pending(over->shelf);
     if (!away && !spare)
         return ERR_OK;
+    if (spare && !primary_has_all_of(over, spare))
+        return error_set(
+            err, ERR_REFUSED,
+            KEPT_PREFIX "%" PRIu64 " may have writes that %s lacks, and a rebuild of this node would "
+                        "use it up; copy %s elsewhere, then run mhactl backup release %" PRIu64
+                        " and initialise this server again",
+            spare->number, open_primary(over)->name, kept_path(over->shelf, spare).text, spare->number);
     printf("An earlier restore on %s did not finish.", over->self->name);
     if (away)
         printf(" Its server is stopped, and " KEPT_PREFIX "%" PRIu64 " is taken back from it.", away->number);
