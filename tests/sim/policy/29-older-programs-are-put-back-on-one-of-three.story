@@ -27,7 +27,7 @@ cluster A B C mysql
 +15s    put-back C
         | 1.45 C receives no more
         | 1.45 C receives from A and acknowledges
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         told-to-stop C
         expect sync A B C within 12s
 +5s     mark

@@ -20,7 +20,7 @@ cluster A B X
         | 1.44 - A serves
         | 1.44 - sync {A B}, acks 1
 +15s    pause 20s
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
 +200ms  put-back A
         | 16.44 - pause, held by A
         told-to-stop A

@@ -99,7 +99,7 @@ cluster A B X rejoin-auto
         | 59.96 B its commits wait for 1 acknowledgement
         | 59.97 - sync {B A}, acks 1
 +15s    errant A
-        | 69.47 - feature level 5 is in force
+        | 69.47 - feature level 6 is in force
         kill server A
         | 74.97 A server dies
         | 74.97 - nobody serves

@@ -20,7 +20,7 @@ cluster A B X
         | 1.44 - A serves
         | 1.44 - sync {A B}, acks 1
 +15s    switchover to B
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         expect serves B within 5s
         | 16.44 - switchover to B is asked for
         | 16.44 - nobody serves

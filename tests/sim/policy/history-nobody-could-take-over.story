@@ -20,7 +20,7 @@ cluster A B X
         | 1.44 - A serves
         | 1.44 - sync {A B}, acks 1
 +15s    kill server B
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         | 16.44 B server dies
         | 16.44 - nobody serves
         expect sync A within 9s

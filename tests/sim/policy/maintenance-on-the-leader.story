@@ -19,7 +19,7 @@ cluster A B X
         | 1.44 A has the address
         | 1.44 - A serves
         | 1.44 - sync {A B}, acks 1
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         maintenance B on
 +1s     kill server B
         | 14.00 - B is to be drained: maintenance

@@ -23,7 +23,7 @@ cluster A B C
         | 1.44 A has the address
         | 1.44 - A serves
         | 1.44 - sync {A B}, acks 1
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         expect sync A B
         mark
         priority A 9

@@ -26,7 +26,7 @@ cluster A B C mysql
         | 1.45 - sync {A B C}, acks 1
         | 1.45 C receives no more
         | 1.45 C receives from A and acknowledges
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         priority B 2
         quiet
 +1s     mark

@@ -19,7 +19,7 @@ cluster A B X
         | 1.44 A has the address
         | 1.44 - A serves
         | 1.44 - sync {A B}, acks 1
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         priority B 0
         expect sync A B for 3s
         expect if-one-fails A no other node is fit to take over

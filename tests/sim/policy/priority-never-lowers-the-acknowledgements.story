@@ -44,7 +44,7 @@ cluster A B C D E mysql
         | 1.47 - sync {A B C D E}, acks 2
         | 1.47 E receives no more
         | 1.47 E receives from A and acknowledges
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         expect acks 2
         priority B 0
         priority C 0

@@ -23,7 +23,7 @@ cluster A B C mariadb
         | 1.44 A has the address
         | 1.44 - A serves
         | 1.44 - sync {A B}, acks 1
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         priority A 0 refused
         priority B 0
         expect sync A C within 3s

@@ -41,7 +41,7 @@ cluster A B C postgresql
         | 3.18 - A serves
         | 3.19 - sync {A B}, acks 1
         | 3.19 - sync {A B C}, acks 1
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         priority C 9
         replication to C 800ms
 +500ms  off A

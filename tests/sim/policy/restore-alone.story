@@ -13,7 +13,7 @@ cluster A
         | 1.42 A opens
         | 1.42 A has the address
         | 1.42 - A serves
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         restore A
         expect change restore within 3s
         | 14.20 A closes

@@ -20,7 +20,7 @@ cluster A B X mysql
         | 1.44 A has the address
         | 1.44 - A serves
         | 1.44 - sync {A B}, acks 1
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         start A fails
         start B fails
         kill server B

@@ -36,7 +36,7 @@ cluster A B C postgresql available=60s
         | 2.97 - C is no longer rebuilt
         | 3.18 B receives from A and acknowledges
         | 3.18 C receives from A and acknowledges
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         off C
         | 14.00 C is off
 40s     restore B

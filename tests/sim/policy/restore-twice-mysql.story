@@ -19,7 +19,7 @@ cluster A B X mysql
         | 1.44 A has the address
         | 1.44 - A serves
         | 1.44 - sync {A B}, acks 1
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         mark
         restore B
         expect says A A backup is being restored on B within 200ms

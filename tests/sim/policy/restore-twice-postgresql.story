@@ -30,7 +30,7 @@ cluster A B X postgresql
         | 3.18 - nobody serves
         | 3.18 - A serves
         | 3.19 - sync {A B}, acks 1
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         mark
         restore B
         expect says A A backup is being restored on B within 200ms

@@ -19,7 +19,7 @@ cluster A B X available=60s
         | 1.44 A has the address
         | 1.44 - A serves
 +12s    set durability quorum
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         expect sync A B within 2s
         | 13.44 A its commits wait for 1 acknowledgement
         | 13.68 - sync {A B}, acks 1

@@ -22,7 +22,7 @@ cluster A B X
         | 1.44 - sync {A B}, acks 1
         set durability available refused
 +12s    set durability available
-        | 11.00 - feature level 5 is in force
+        | 11.00 - feature level 6 is in force
         expect acks 0 within 1s
         | 13.44 - sync {A}, acks 0
         expect sync A for 5s
