@@ -34,6 +34,9 @@ def lacks(cluster, node):
 def takes_over_whole(cluster, primary, replica):
     """Once it is in sync again the replica may become the primary, and lacks nothing."""
     cluster.wait_in_sync(60)
+    for _ in range(2):  # with a backlog from its rebuild it would hand back to the restarted primary
+        newest = max(rows.written(primary.server))
+        wait_for("it has applied what came meanwhile", lambda: newest in rows.written(replica.server), 60)
     primary.host.kill("database")
     cluster.wait_primary(30, but=primary)
     cluster.wait_acknowledged(wire.now_ns())
