@@ -332,7 +332,7 @@ def test_what_does_not_reach_a_replica_is_fatal(make_server, make_worker, kind):
 
 @pytest.mark.kinds("mariadb", "mysql")
 def test_tables_that_are_not_innodb(server, worker, kind):
-    """A few are named, each once its turn has come; those that hold nothing themselves never."""
+    """A few are named, each once its turn has come, MEMORY tables first; those that hold nothing themselves never."""
     worker.open(3)
     create_orders(server)
 
@@ -343,7 +343,7 @@ def test_tables_that_are_not_innodb(server, worker, kind):
     engines = {"a": "MyISAM", "b": "MEMORY", "c": "CSV", "d": {"mariadb": "Aria", "mysql": "ARCHIVE"}[kind], "e": "MRG_MYISAM"}
     for name, engine in engines.items():
         server.query(f"CREATE TABLE shop.{name} (v int NOT NULL) ENGINE = {engine}")
-    for named in ("`shop`.`a`, `shop`.`b`, `shop`.`c` and 1 more;", "`shop`.`b`, `shop`.`c`, `shop`.`d`;", "`shop`.`c`, `shop`.`d`;", "`shop`.`d`;"):
+    for named in ("`shop`.`b`, `shop`.`a`, `shop`.`c` and 1 more;", "`shop`.`a`, `shop`.`c`, `shop`.`d`;", "`shop`.`c`, `shop`.`d`;", "`shop`.`d`;"):
         (finding,) = others()
         assert not finding["fatal"] and named in finding["problem"], finding
         run_remedy(server, finding)
