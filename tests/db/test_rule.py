@@ -84,9 +84,13 @@ def test_a_rule_that_somebody_weakened_is_mended(pair, what):
     setting = {"once it shows": ("wait_point", "'AFTER_COMMIT'"), "not for ever": ("timeout", "60000")}.get(what, ("wait_" + words[1], "0"))
     first.server.query(f"SET GLOBAL rpl_semi_sync_{words[0]}_{setting[0]} = {setting[1]}")
     if what == "fallen back":
+        first.fresh()
         alone = Writer(first.server, 2)
         alone.join(10)
         assert alone.told == "ok", "nobody has it"
+        if first.server.kind == "mariadb":  # it counts such commits, and the first one ends it
+            assert first.wait(lambda o: o["state"] == "DB_DOWN")["unacknowledged_us"] > 0
+            return
         waiting = None
     first.wait(lambda o: o["acks"] == 0 if what == "not for ever" else o["acks"] == 1 and not o["acks_enforced"])
     seen = first.ask("set_commit_rule", epoch=3, acks=1)["observation"]
