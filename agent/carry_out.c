@@ -3,7 +3,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "agent/agent.h"
 #include "agent/cluster/doubt.h"
@@ -258,10 +257,7 @@ static bool note_evidence(struct agent *agent)
     bool written;
 
     evidence_write(&agent->step.evidence, text);
-    if (text[0])
-        written = note_write_public(path, text);
-    else
-        written = unlink(path) == 0 ? io_sync_folder_of(path) : errno == ENOENT;
+    written = text[0] ? note_write_public(path, text) : io_remove_file(path);
     if (!written && !agent->evidence_unwritable)
         log_warning("cannot update %s: %s; if the agent restarts now, it may forget a doubt about the data",
                     path, strerror(errno));

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -244,9 +243,7 @@ uint64_t datadir_bytes(const struct server_options *options, time_t since)
 
 static enum error_code remove_file(const char *path, struct error *err)
 {
-    bool gone = unlink(path) == 0 ? io_sync_folder_of(path) : errno == ENOENT;
-
-    return gone ? ERR_OK : cannot("remove", path, err);
+    return io_remove_file(path) ? ERR_OK : cannot("remove", path, err);
 }
 
 enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,
@@ -262,14 +259,6 @@ enum error_code datadir_note(const struct server_options *options, enum run_stag
     return note_write_public(path.text, text) ? ERR_OK : cannot("write", path.text, err);
 }
 
-static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *walk)
-{
-    (void)status;
-    (void)kind;
-    (void)walk;
-    return remove(path);
-}
-
 /* The script creates its folder before it removes the old data, and ends if it cannot. */
 enum error_code datadir_bar_copies(const struct server_options *options, bool barred, struct error *err)
 {
@@ -280,7 +269,7 @@ enum error_code datadir_bar_copies(const struct server_options *options, bool ba
     if (!barred || strcmp(options->sst_method, "mariabackup") != 0)
         return folder ? ERR_OK : remove_file(path.text, err);
     /* What an earlier copy left there, the script would remove as well. */
-    if (folder && nftw(path.text, remove_entry, 16, FTW_DEPTH | FTW_PHYS) != 0)
+    if (folder && !io_remove_tree(path.text))
         return cannot("remove", path.text, err);
     return note_write_public(path.text, "") ? ERR_OK : cannot("write", path.text, err);
 }

@@ -1,6 +1,5 @@
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -37,17 +36,6 @@ enum error_code pg_restore_write(const char *path, const struct text *text, stru
     return code == ERR_OK ? ERR_OK : error_prefix(err, "cannot write %s", path);
 }
 
-static int remove_entry(const char *path, const struct stat *facts, int type, struct FTW *place)
-{
-    (void)facts, (void)type, (void)place;
-    return remove(path);
-}
-
-static bool remove_tree(const char *path)
-{
-    return nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT;
-}
-
 /* `folder` NULL gives the first. */
 static const char *next_staged(const struct pg_restore *restore, const char *folder)
 {
@@ -67,7 +55,7 @@ static enum error_code stage(struct pg_restore *restore, const char *place, cons
         ;
     if (!known) {
         text_add_bytes(&restore->staged, folder, strlen(folder) + 1);
-        if (restore->staged.failed || !remove_tree(folder) || mkdir(folder, 0700) != 0)
+        if (restore->staged.failed || !io_remove_tree(folder) || mkdir(folder, 0700) != 0)
             return pg_restore_failed("create", folder, err);
     }
     return symlink(folder, link) == 0 ? ERR_OK : pg_restore_failed("create", link, err);
@@ -79,7 +67,7 @@ enum error_code pg_places_add_wal(struct pg_restore *restore, struct error *err)
 
     if (!restore->order->in_place || !realpath("../pg_wal", place))
         return ERR_OK;
-    if (!remove_tree("pg_wal"))
+    if (!io_remove_tree("pg_wal"))
         return pg_restore_failed("remove", "pg_wal", err);
     if (stage(restore, place, "pg_wal", err) != ERR_OK)
         return err->code;
@@ -152,5 +140,5 @@ enum error_code pg_places_sync(const struct pg_restore *restore, struct error *e
 void pg_places_remove(const struct pg_restore *restore)
 {
     for (const char *folder = NULL; (folder = next_staged(restore, folder));)
-        remove_tree(folder);
+        io_remove_tree(folder);
 }

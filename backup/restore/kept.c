@@ -108,7 +108,7 @@ static enum error_code write_record(void *context, struct error *err)
     text_free(&text);
     if (!written)
         return cannot("write", path.text, err);
-    if (unlink(key.text) == 0 ? !io_sync_folder_of(key.text) : errno != ENOENT)
+    if (!io_remove_file(key.text))
         return cannot("remove", key.text, err);
     return ERR_OK;
 }
@@ -299,7 +299,7 @@ static enum error_code disown(void *context, struct error *err)
     struct job *job = context;
     struct kept_path key = in_datadir(job->shelf, "/", kind_of(job->shelf)->key);
 
-    if (unlink(key.text) == 0 ? !io_sync_folder_of(key.text) : errno != ENOENT)
+    if (!io_remove_file(key.text))
         return cannot("remove", key.text, err);
     job->kept->stage = KEPT_WHOLE;
     return write_record(job, err);

@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,17 +47,6 @@ static bool cannot(const struct walk *walk, const char *verb, const char *path)
     return false;
 }
 
-static int remove_entry(const char *path, const struct stat *facts, int type, struct FTW *place)
-{
-    (void)facts, (void)type, (void)place;
-    return remove(path);
-}
-
-bool links_remove_folder(const char *path)
-{
-    return nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT;
-}
-
 bool links_make_folder(const char *path)
 {
     struct path above = joined(path, "", "");
@@ -90,7 +78,7 @@ static bool remove_apart(const struct walk *walk, const char *place)
 {
     struct path path = joined(place, "", walk->order->apart);
 
-    if (!links_remove_folder(path.text))
+    if (!io_remove_tree(path.text))
         return cannot(walk, "remove", path.text);
     do
         *strrchr(path.text, '/') = '\0';
@@ -252,7 +240,7 @@ enum error_code links_remove(const struct links_order *order, struct error *err)
     struct walk walk = {.order = order, .purpose = WALK_REMOVE, .err = err};
 
     return walk_folder(&walk, order->tree, "", "") &&
-                   (links_remove_folder(order->tree) || cannot(&walk, "remove", order->tree))
+                   (io_remove_tree(order->tree) || cannot(&walk, "remove", order->tree))
                ? ERR_OK
                : ERR_IO;
 }

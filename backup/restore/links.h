@@ -23,9 +23,7 @@ enum error_code links_stage(const struct links_order *order, struct error *err);
 /* Removes `tree` with its parts outside, however little of it there is. */
 enum error_code links_remove(const struct links_order *order, struct error *err);
 
-/* A folder with all that is in it, and no link followed; it may be missing. false: errno says why. */
-bool links_remove_folder(const char *path);
-/* Likewise for a folder that is made with those above it. */
+/* Makes a folder and those above it, unless it exists. false: errno says why. */
 bool links_make_folder(const char *path);
 
 #endif

@@ -1,6 +1,8 @@
 #include "common/base/io.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
@@ -39,6 +41,22 @@ bool io_sync_folder_of(const char *path)
     synced = fsync(fd) == 0;
     close(fd);
     return synced;
+}
+
+bool io_remove_file(const char *path)
+{
+    return unlink(path) == 0 ? io_sync_folder_of(path) : errno == ENOENT;
+}
+
+static int remove_entry(const char *path, const struct stat *facts, int type, struct FTW *place)
+{
+    (void)facts, (void)type, (void)place;
+    return remove(path);
+}
+
+bool io_remove_tree(const char *path)
+{
+    return nftw(path, remove_entry, 16, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT;
 }
 
 int io_connect(const char *path, int type)

@@ -13,5 +13,9 @@ int io_connect(const char *path, int type);
 int io_memory_file(const char *name, const char *text);
 /* So that a new name of `path`, or its removal, outlasts a crash. false: errno says why. */
 bool io_sync_folder_of(const char *path);
+/* Removes the file and syncs its folder; it may be missing. false: errno says why. */
+bool io_remove_file(const char *path);
+/* Removes a folder with all that is in it; it may be missing. Follows no link, and syncs nothing. false: errno says why. */
+bool io_remove_tree(const char *path);
 
 #endif
