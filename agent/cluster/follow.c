@@ -176,9 +176,9 @@ static void wait_longer(struct policy_tracker *tracker, const struct policy_inpu
     tracker->follow_again_us = input->now_us + tracker->follow_pause_us;
 }
 
-/* Whether it is to be told to follow once more: at growing intervals, until it receives as it was told and
- * applies. So is one whose applier stopped on a passing error: told to follow the same source, it starts only
- * the applier, and loses nothing. */
+/* Whether to repeat the order to follow. It is repeated at growing intervals, until the server receives as
+ * ordered and applies. That includes an applier that stopped on a temporary error: with the same source, the
+ * order restarts only the applier, and loses nothing. */
 static bool follows_again(struct policy_tracker *tracker, const struct policy_input *input,
                           struct policy_output *output)
 {

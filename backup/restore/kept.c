@@ -333,7 +333,7 @@ static enum error_code run(struct shelf *shelf, struct kept *kept, command_work 
     return restore_as_server(shelf->swap->command, work, &(struct job){.shelf = shelf, .kept = kept}, err);
 }
 
-/* The agent is told also after an error, which may have come after the change. */
+/* Updates the agent's note even after an error, since the change may have been made by then. */
 static enum error_code change(struct shelf *shelf, struct kept *kept, command_work *work, struct error *err)
 {
     enum error_code code = run(shelf, kept, work, err);

@@ -252,7 +252,8 @@ static enum error_code prepare_keeping(struct over *over, struct error *err)
 /* ---- after an undo that did not finish ---- */
 
 /* A MySQL server must start to be rebuilt, so it gets the data back that the cluster has gone on from. */
-static enum error_code mend_files(struct over *over, struct kept *away, struct kept *spare, struct error *err)
+static enum error_code repair_files(struct over *over, struct kept *away, struct kept *spare,
+                                    struct error *err)
 {
     if (swap_stop(&over->swap, true, err) != ERR_OK ||
         (away && kept_take_back(over->shelf, away, err) != ERR_OK))
@@ -274,7 +275,7 @@ static bool primary_has_all_of(const struct over *over, const struct kept *kept)
 }
 
 /* Beside a primary that has gone on, all that can be done is to let this node be rebuilt. */
-static enum error_code mend(struct over *over, struct error *err)
+static enum error_code repair(struct over *over, struct error *err)
 {
     bool is_replica = open_primary(over) && open_primary(over) != over->self;
     struct kept *away = shelf_find_away(over->shelf), *spare = NULL;
@@ -301,7 +302,7 @@ static enum error_code mend(struct over *over, struct error *err)
                ", which is used up: %s has gone on from that data.",
                spare->number, open_primary(over)->name);
     printf("\n");
-    code = confirm(over->command, err) ?: over_take_lock(over, &lock, err) ?: mend_files(over, away, spare, err);
+    code = confirm(over->command, err) ?: over_take_lock(over, &lock, err) ?: repair_files(over, away, spare, err);
     io_close(&lock);
     if (code == ERR_OK && is_replica)
         return error_set(
@@ -354,7 +355,7 @@ static enum error_code agree(struct over *over, struct error *err)
     if (over_read_status(over, err) != ERR_OK)
         return err->code;
     over->without_primary = !open_primary(over);
-    if (open_files(over, err) != ERR_OK || find_source(over, err) != ERR_OK || mend(over, err) != ERR_OK ||
+    if (open_files(over, err) != ERR_OK || find_source(over, err) != ERR_OK || repair(over, err) != ERR_OK ||
         check(over, err) != ERR_OK || prepare_keeping(over, err) != ERR_OK)
         return err->code;
     swap_close(&over->swap); /* a rebuild need not wait for an answer */

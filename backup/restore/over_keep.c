@@ -1,4 +1,4 @@
-/* The data that a restore replaces, and what the operator is told about it. */
+/* The data that a restore replaces, and the messages about it. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

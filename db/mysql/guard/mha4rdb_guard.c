@@ -45,7 +45,7 @@ static bool rule_is_in_force(void)
 }
 
 /* A shutdown kills all sessions, reads no more acknowledgements, and would wait for this one for ever. After
- * a crash nobody is told anything, and the next start can cut the commit off. */
+ * a crash no client gets an answer, and the next start can cut the commit off. */
 static void end_if_shutting_down(void)
 {
     if (!abort_loop)
