@@ -223,8 +223,9 @@ enum statement {
     "information_schema.TABLES WHERE ENGINE IN ('MyISAM', 'Aria', 'CSV', 'ARCHIVE', 'MEMORY') AND " \
     "TABLE_SCHEMA NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema') AND "         \
     "NOT " DIALECT_IS_KEPT
-/* A conversion by copying keeps the old table in a database with this after its name. */
-#define DIALECT_KEPT "_unconverted"
+/* A conversion by copying keeps the old table in a database with this after its name. Those are not checked,
+ * so it must be no name that a user would choose. */
+#define DIALECT_KEPT "_mha4rdb_old"
 #define DIALECT_IS_KEPT "(TABLE_SCHEMA RLIKE '" DIALECT_KEPT "$')"
 
 /* Where a statement asks for the sessions. MySQL means to remove that table, and has the other one, with the

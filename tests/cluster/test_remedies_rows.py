@@ -100,7 +100,7 @@ def test_rows_of_a_former_galera_writer(make_cluster):
     cure_tables(cluster, 1)
     finding, = wait_for("they are found", lambda: found(cluster, old, "galera-own-rows"), 30, 0.5)
     fill(new, "aria", sorted((row["k"], row["v"]) for row in old.server.query(finding["remedy"].partition("   ")[0])))
-    new.server.query("DROP TABLE shop_unconverted.aria", timeout_s=30)
+    new.server.query("DROP TABLE shop_mha4rdb_old.aria", timeout_s=30)
     used_everywhere(cluster, ARIA)
     assert set(look(cluster, new)) <= set(before)
 
