@@ -250,8 +250,6 @@ static inline uint64_t queue_count(const struct job_counts *counts)
 uint64_t queue_bytes(const struct queue *queue);
 /* The whole state. Jobs that were deleted leave nothing but counts. */
 void queue_write(const struct queue *queue, ProtobufCBuffer *out);
-/* The same, from malloc, for a small one. false: no memory. */
-bool queue_pack(const struct queue *queue, uint8_t **state, size_t *size);
 /* ERR_CORRUPT; ERR_NEWER. */
 enum error_code queue_unpack(const void *state, size_t size, queue_replied replied, void *context,
                              struct queue **out, struct error *err);

@@ -162,21 +162,6 @@ void queue_write(const struct queue *queue, ProtobufCBuffer *out)
             write_job(out, job);
 }
 
-bool queue_pack(const struct queue *queue, uint8_t **state, size_t *size)
-{
-    ProtobufCBufferSimple buffer = {.base.append = protobuf_c_buffer_simple_append,
-                                    .alloced = HEAD_BYTES,
-                                    .data = malloc(HEAD_BYTES),
-                                    .must_free_data = true};
-
-    if (!buffer.data)
-        return false;
-    queue_write(queue, &buffer.base);
-    *state = buffer.data;
-    *size = buffer.len;
-    return true;
-}
-
 /* ---- its size ---- */
 
 #define TASK_BYTES (JOBS_OUTPUT_BYTES + JOBS_ARGS_BYTES_MAX + 2000) /* open, or as a result */

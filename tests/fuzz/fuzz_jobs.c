@@ -4,6 +4,7 @@
  * fuzz: runs=30000 max_len=2048 */
 #include "jobs/queue/queue.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/queue_pack.h"
 
 static void on_reply(void *context, const struct reply *reply)
 {

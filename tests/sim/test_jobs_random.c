@@ -13,6 +13,7 @@
 #include "jobs/member.h"
 #include "tests/sim/chaos.h"
 #include "tests/sim/jobs_tasks.h"
+#include "tests/unit/queue_pack.h"
 
 #define CLIENTS 3
 #define TUBES 2

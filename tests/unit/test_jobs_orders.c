@@ -7,6 +7,7 @@
 #include "jobs/desk/views.h"
 #include "jobs/queue/owned.h"
 #include "jobs/run/calendar.h"
+#include "tests/unit/queue_pack.h"
 
 #define ACTION(name) MHA__JOBS_ACTION__JOBS_##name
 #define STEP(name) MHA__JOB_STEP_KIND__STEP_##name

@@ -7,6 +7,7 @@
 #include "jobs/beanstalk/parse.h"
 #include "jobs/beanstalk/reply.h"
 #include "jobs/outbox.h"
+#include "tests/unit/queue_pack.h"
 
 #define HOST 7
 #define HOUR_MS 3600000
