@@ -144,7 +144,7 @@ static enum error_code load(struct archiver *archiver, struct error *err)
                                  spool_send(settings, archiver->repository, archiver->epoch, err) != ERR_OK))
         return err->code;
     task_phase("reading the repository", 0);
-    code = repository_read_newest(archiver->repository, &line, err);
+    code = repository_read_newest(archiver->repository, true, &line, err);
     if (code == ERR_OK)
         code = read_end(archiver, &line, err);
     line_free(&line);

@@ -52,16 +52,6 @@ struct standing rival_judge(const struct claims *claims, const Mha__StatusReply 
     return out;
 }
 
-/* MariaDB numbers a domain's transactions in one sequence, whichever server writes them. */
-static bool has_passed(const struct position *end, const struct position *record)
-{
-    for (unsigned i = 0; i < end->count; i++)
-        if (end->items[i].domain == record->items[0].domain &&
-            end->items[i].sequence >= record->items[0].sequence)
-            return true;
-    return false;
-}
-
 bool rival_has_forked(const Mha__StatusReply *status, const char *executed, uint64_t epoch,
                       const struct position *end)
 {
@@ -73,10 +63,9 @@ bool rival_has_forked(const Mha__StatusReply *status, const char *executed, uint
         if (change->epoch <= epoch || !position_parse(change->position, &record) || !record.count ||
             record.kind != end->kind)
             continue;
-        if (end->kind == POSITION_GTID_LIST)
-            return has_passed(end, &record);
-        return position_contains(end, &record) ||
-               (position_parse(executed, &held) && position_compare(&held, end) == POSITION_DIVERGED);
+        return position_has_passed(end, &record) ||
+               (end->kind != POSITION_GTID_LIST && position_parse(executed, &held) &&
+                position_compare(&held, end) == POSITION_DIVERGED);
     }
     return false;
 }

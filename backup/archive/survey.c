@@ -19,7 +19,7 @@
 enum error_code survey_newest_line(struct repository *repository, struct line *out, struct error *err)
 {
     *out = (struct line){0};
-    return repository_check_owner(repository, err) ?: repository_read_newest(repository, out, err);
+    return repository_check_owner(repository, err) ?: repository_read_newest(repository, true, out, err);
 }
 
 static enum error_code check_packing(const struct backup_settings *settings, struct repository *repository,

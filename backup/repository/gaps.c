@@ -139,14 +139,7 @@ static bool has_transaction(const struct position *position, const char *id)
 {
     struct position gtid;
 
-    if (!position_parse(id, &gtid))
-        return false;
-    for (unsigned i = 0;
-         gtid.kind == POSITION_GTID_LIST && position->kind == gtid.kind && i < position->count; i++)
-        if (position->items[i].domain == gtid.items[0].domain &&
-            position->items[i].sequence >= gtid.items[0].sequence)
-            return true;
-    return position_contains(position, &gtid);
+    return position_parse(id, &gtid) && position_has_passed(position, &gtid);
 }
 
 /* A later copy of the old series shows that the upgrade was taken back. */

@@ -230,7 +230,8 @@ enum error_code repository_list_lines(struct repository *repository, struct line
     return code;
 }
 
-enum error_code repository_read_newest(struct repository *repository, struct line *out, struct error *err)
+enum error_code repository_read_newest(struct repository *repository, bool end_only, struct line *out,
+                                       struct error *err)
 {
     struct line_name *names;
     size_t count;
@@ -238,7 +239,7 @@ enum error_code repository_read_newest(struct repository *repository, struct lin
 
     *out = (struct line){0};
     if (!code && count)
-        code = repository_read_line(repository, names[count - 1], true, out, err);
+        code = repository_read_line(repository, names[count - 1], end_only, out, err);
     free(names);
     return code;
 }

@@ -83,8 +83,9 @@ enum error_code repository_list_lines(struct repository *repository, struct line
 /* From names alone. `end_only`: the chain may lack all but its last piece, which is quick. */
 enum error_code repository_read_line(struct repository *repository, struct line_name name, bool end_only,
                                      struct line *out, struct error *err);
-/* The end of the newest line; its number is 0 if there is none. Free it in every case. */
-enum error_code repository_read_newest(struct repository *repository, struct line *out, struct error *err);
+/* The same of the newest line; its number is 0 if there is none. Free it in every case. */
+enum error_code repository_read_newest(struct repository *repository, bool end_only, struct line *out,
+                                       struct error *err);
 void line_free(struct line *line);
 /* Checks the owner, and names a new line. It exists once it has a piece. */
 enum error_code repository_next_line(struct repository *repository, uint64_t epoch, struct line_name *out,

@@ -13,19 +13,6 @@ struct loss {
     uint64_t count, first_us, last_us;
 };
 
-static enum error_code read_current_line(const struct over *over, struct line *line, struct error *err)
-{
-    struct line_name *names = NULL;
-    size_t count = 0;
-    enum error_code code = repository_list_lines(over->repository, &names, &count, err);
-
-    if (code == ERR_OK)
-        code = count ? repository_read_line(over->repository, names[count - 1], false, line, err)
-                     : error_set(err, ERR_CORRUPT, "the repository has no line");
-    free(names);
-    return code;
-}
-
 static bool count_entry(void *context, const struct log_entry *entry)
 {
     struct loss *loss = context;
@@ -65,9 +52,11 @@ enum error_code over_print_loss(const struct over *over, struct error *err)
     const struct restore_plan *plan = &over->plan;
     size_t last_used = plan->first_piece + (plan->piece_count ? plan->piece_count - 1 : 0);
     struct line current = {0};
-    enum error_code code = read_current_line(over, &current, err);
+    enum error_code code = repository_read_newest(over->repository, false, &current, err);
     struct loss loss = {.kept = current.name.number == plan->line.name.number ? &plan->until : NULL};
 
+    if (code == ERR_OK && !current.name.number)
+        code = error_set(err, ERR_CORRUPT, "the repository has no line");
     if (code == ERR_OK)
         code = count_loss(over, loss.kept ? &plan->line : &current, loss.kept ? last_used : 0, &loss, err);
     if (task_check(err) != ERR_OK) {

@@ -36,6 +36,16 @@ bool position_contains(const struct position *a, const struct position *b)
     return a->count > 0 && a->kind == b->kind && kinds[a->kind].contains(a, b);
 }
 
+bool position_has_passed(const struct position *end, const struct position *id)
+{
+    if (end->kind == POSITION_GTID_LIST && id->kind == POSITION_GTID_LIST && id->count > 0)
+        for (unsigned i = 0; i < end->count; i++)
+            if (end->items[i].domain == id->items[0].domain &&
+                end->items[i].sequence >= id->items[0].sequence)
+                return true;
+    return position_contains(end, id);
+}
+
 enum position_order position_compare(const struct position *a, const struct position *b)
 {
     bool a_has_b = position_contains(a, b);

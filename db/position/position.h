@@ -71,6 +71,9 @@ bool position_parse(const char *text, struct position *out);
 enum position_order position_compare(const struct position *a, const struct position *b);
 /* a has all of b. */
 bool position_contains(const struct position *a, const struct position *b);
+/* Whether `end` has come as far as the transaction `id`, of the same kind. A GTID list goes by the domain's one
+ * sequence, whichever server wrote that number; for the others this is position_contains(). */
+bool position_has_passed(const struct position *end, const struct position *id);
 /* The union of both. false: too many items, different kinds, or histories that diverge. */
 bool position_merge(struct position *into, const struct position *from);
 /* Keeps only what `with` holds too: nothing of different kinds or of timelines that diverge, and of a set as

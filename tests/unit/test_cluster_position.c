@@ -274,12 +274,27 @@ static void test_lack(void)
     expect_lack("1@0/100", "1@0/200", 0, "up to 1@0/200");
 }
 
+static bool passed(const char *end, const char *id)
+{
+    struct position left = parsed(end), right = parsed(id);
+    return position_has_passed(&left, &right);
+}
+
+static void test_passed(void)
+{
+    CU_ASSERT(passed("0-1-7,1-2-3", "0-2-7") && passed("0-1-7,1-2-3", "1-1-2"));
+    CU_ASSERT_FALSE(passed("0-1-7,1-2-3", "0-1-8") || passed("0-1-7", "1-1-1") || passed("", "0-1-1"));
+    CU_ASSERT(passed(U1 ":1-7", U1 ":7"));
+    CU_ASSERT_FALSE(passed(U1 ":1-7", U2 ":3") || passed("0-1-7", U1 ":1"));
+}
+
 int main(void)
 {
     CU_initialize_registry();
     CU_pSuite suite = CU_add_suite("positions", NULL, NULL);
     CU_add_test(suite, "what one lacks of another", test_lack);
     CU_add_test(suite, "GTID lists have a partial order", test_list_order);
+    CU_add_test(suite, "a domain has one sequence", test_passed);
     CU_add_test(suite, "GTID lists as text", test_list_text);
     CU_add_test(suite, "GTID sets have a partial order", test_set_order);
     CU_add_test(suite, "GTID sets as text", test_set_text);
