@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/group/internal.h"
 #include "store_model.h"
 
 static void fill(struct memory_disk *disk)
@@ -292,6 +293,68 @@ static void test_a_large_store_goes_on_for_ever(void)
     model_large = false;
 }
 
+/* The owner asks for room by an estimate, which for many small jobs is far above what it then writes. */
+static void test_a_small_snapshot_gives_no_room_away(void)
+{
+    static struct model model;
+    const size_t estimate = STORE_SLACK_BYTES + 1000;
+    struct memory_disk *disk;
+    struct store *store;
+    struct error err = {0};
+    unsigned k;
+    int handle;
+
+    model_large = true;
+    store = open_again(disk = make_member(&model));
+    CU_ASSERT_EQUAL(model_draft(&model, store, 1, 1), ERR_OK);
+    store_hold(store, estimate);
+    fill(disk);
+    for (uint64_t index = 3; index < 6; index++) { /* the two files take turns */
+        CU_ASSERT_EQUAL(model_append(&model, store, 1, 3, index, 1), ERR_OK);
+        CU_ASSERT_EQUAL(store_draft_begin(store, estimate, &handle, &err), ERR_OK);
+        store_draft_discard(store);
+        CU_ASSERT_EQUAL(model_draft(&model, store, index, 1), ERR_OK);
+    }
+    store_close(store);
+    CU_ASSERT_EQUAL(model_check(&model, disk, &k, &err), ERR_OK);
+    memory_free(disk);
+    model_large = false;
+}
+
+static size_t no_state(void *context)
+{
+    (void)context;
+    return 0;
+}
+
+/* The disk filled up while there were only the spares that the log must leave. So it ends within its first
+ * segment, and only a snapshot gives it room again. */
+static void test_a_snapshot_is_due_before_the_log_is_full(void)
+{
+    static const uint8_t data[60000];
+    static struct raft_group group = {.callbacks.state_bytes = no_state};
+    struct raft_entry entry = {1, 1, RAFT_ENTRY_COMMAND, data, sizeof data};
+    struct memory_disk *disk = memory_new();
+    struct error err = {0};
+    enum error_code code;
+
+    memory_set_capacity(disk, 3 * STORE_LARGE_SEGMENT_BYTES + 2 * MODEL_FLOOR_BYTES);
+    CU_ASSERT_EQUAL_FATAL(
+        store_open_large(memory_files(disk), "/disk", "shop", "db1", MODEL_FLOOR_BYTES, &group.store, &err),
+        ERR_OK);
+    store_release_recovered(group.store);
+    fill(disk);
+    CU_ASSERT_FALSE(room_wants_snapshot(&group, false));
+    while ((code = store_append(group.store, &(struct raft_hard_state){.term = 1}, &entry, 1, &err)) ==
+           ERR_OK)
+        entry.index++;
+    CU_ASSERT_EQUAL(code, ERR_BUSY);
+    CU_ASSERT(store_log_bytes(group.store) < STORE_LARGE_SEGMENT_BYTES);
+    CU_ASSERT(room_wants_snapshot(&group, false));
+    store_close(group.store);
+    memory_free(disk);
+}
+
 static void test_a_large_store_leaves_room(void)
 {
     static struct model model;
@@ -326,6 +389,9 @@ int main(void)
     CU_add_test(suite, "room that is found later", test_provides_while_running);
     CU_add_test(suite, "a crash after every operation of a start", test_every_crash);
     CU_add_test(suite, "a large store goes on for ever", test_a_large_store_goes_on_for_ever);
+    CU_add_test(suite, "a small snapshot gives no room away", test_a_small_snapshot_gives_no_room_away);
+    CU_add_test(suite, "a snapshot is due before the log is full",
+                test_a_snapshot_is_due_before_the_log_is_full);
     CU_add_test(suite, "a large store leaves room for others", test_a_large_store_leaves_room);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
