@@ -163,6 +163,18 @@ static void test_recovery_that_cuts_too_much(void)
     CU_ASSERT_FALSE(dialect_cuts_when_acknowledging((struct dialect){DIALECT_MYSQL, 80026}));
 }
 
+/* Likewise: the release notes of the first six name MDEV-33551 and MDEV-33813. */
+static void test_versions_that_take_the_guard(void)
+{
+    static const unsigned long take[] = {100618, 101108, 110006, 110105, 110204, 110402, 110803};
+    static const unsigned long refuse[] = {100617, 101107, 110005, 110104, 110203, 110401, 110302};
+
+    for (size_t i = 0; i < sizeof take / sizeof take[0]; i++) {
+        CU_ASSERT_TRUE(dialect_takes_guard((struct dialect){DIALECT_MARIADB, take[i]}));
+        CU_ASSERT_FALSE(dialect_takes_guard((struct dialect){DIALECT_MARIADB, refuse[i]}));
+    }
+}
+
 static void test_the_spelling_follows_the_version(void)
 {
     static const struct dialect before = {DIALECT_MYSQL, 80100}, since = {DIALECT_MYSQL, 80200};
@@ -189,6 +201,7 @@ int main(void)
     CU_add_test(suite, "the fence begins early enough", test_the_fence_begins_early_enough);
     CU_add_test(suite, "every statement has a text", test_every_statement_has_a_text);
     CU_add_test(suite, "recovery that cuts too much", test_recovery_that_cuts_too_much);
+    CU_add_test(suite, "versions that take the guard", test_versions_that_take_the_guard);
     CU_add_test(suite, "the spelling follows the version", test_the_spelling_follows_the_version);
     CU_basic_set_mode(CU_BRM_NORMAL);
     CU_basic_run_tests();
