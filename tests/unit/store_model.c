@@ -10,6 +10,7 @@
 
 #define BATCH_MAX 8
 #define DATA_BYTES_MAX 400
+#define STATE_TAG 7
 
 bool model_large;
 
@@ -125,7 +126,7 @@ static enum error_code take_snapshot(struct model *model, struct store *store, u
     message.last_index = index;
     message.last_term = term;
     message.state.data = data;
-    message.state.len = make_data(7, index, data);
+    message.state.len = make_data(STATE_TAG, index, data);
     snapshot.size = mha__snapshot__pack(&message, bytes);
     code = stop(model, as_draft || (model_large && index)
                            ? save_draft(state, store, &snapshot, as_draft, &model->error)
@@ -155,6 +156,18 @@ enum error_code model_open(struct memory_disk *disk, struct store **out, struct 
     return store_open_sized(memory_files(disk), "/disk", "shop", "db1", MODEL_SEGMENT_BYTES, out, err);
 }
 
+/* It is the only copy of the entries that it covers. */
+static bool has_its_state(const struct store_snapshot *snapshot)
+{
+    Mha__Snapshot *message = mha__snapshot__unpack(NULL, snapshot->size, snapshot->data);
+    uint8_t data[DATA_BYTES_MAX];
+    size_t size = make_data(STATE_TAG, snapshot->last_index, data);
+    bool same = message && message->state.len == size && memcmp(message->state.data, data, size) == 0;
+
+    mha__snapshot__free_unpacked(message, NULL);
+    return same;
+}
+
 static bool fits(const struct model_state *state, const struct store_recovered *found)
 {
     uint8_t data[DATA_BYTES_MAX];
@@ -162,8 +175,9 @@ static bool fits(const struct model_state *state, const struct store_recovered *
     if (memcmp(&state->hard_state, &found->hard_state, sizeof state->hard_state) != 0 ||
         state->has_snapshot != found->has_snapshot || state->entry_count != found->entry_count)
         return false;
-    if (state->has_snapshot && (state->snapshot_index != found->snapshot.last_index ||
-                                state->snapshot_term != found->snapshot.last_term))
+    if (state->has_snapshot &&
+        (state->snapshot_index != found->snapshot.last_index ||
+         state->snapshot_term != found->snapshot.last_term || !has_its_state(&found->snapshot)))
         return false;
     for (unsigned i = 0; i < state->entry_count; i++) {
         const struct raft_entry *entry = &found->entries[i];

@@ -54,6 +54,13 @@ static void test_every_error(void)
     }
 }
 
+static void test_every_error_of_a_large_store(void)
+{
+    model_large = true;
+    test_every_error();
+    model_large = false;
+}
+
 static struct store *open_fresh(struct model *model, struct memory_disk *disk)
 {
     struct store *store;
@@ -408,6 +415,7 @@ int main(void)
     CU_initialize_registry();
     suite = CU_add_suite("store on a bad disk", NULL, NULL);
     CU_add_test(suite, "each operation fails once", test_every_error);
+    CU_add_test(suite, "the same for a large store", test_every_error_of_a_large_store);
     CU_add_test(suite, "errors are final", test_errors_are_final);
     CU_add_test(suite, "an unreadable log is no empty log", test_read_errors);
     CU_add_test(suite, "a full disk stops entries, not votes", test_full_disk);
