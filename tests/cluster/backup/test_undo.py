@@ -4,11 +4,13 @@ import os
 import pathlib
 import re
 import shutil
+import subprocess
 
 import pytest
 
 import steps
 import test_over
+from bed import rows
 from bed.backup import Backups
 from test_over import REPLACING, STARTING, STOPPING, kill_all, undo
 from tiers import SERVERS
@@ -125,6 +127,34 @@ def test_an_undo_is_killed_when_the_server_has_the_only_copy(make_cluster, kind)
         story.replica()
     story.over(node, undo(output), owed, outage_ms=None)
     story.judge()
+
+
+@pytest.mark.full
+def test_kept_data_is_not_used_up_beside_a_primary_that_lacks_its_writes(make_cluster):
+    """A MySQL server must start to be rebuilt, and after half a restore it has only the kept data to start on."""
+    story = Story(make_cluster, "mysql")
+    cluster, node, other = story.cluster, story.cluster.primary(), story.replica()
+    other.power_off()
+    story.writes_go_on()
+    with story.at(node, REPLACING) as process:
+        kill_all(process.pid)
+    pathlib.Path(node.server.datadir, "mysql.ibd").unlink(missing_ok=True)  # in case the kill came late
+    cluster.end_writing()
+    owed = story.acknowledged()
+    other.power_on()
+    story.wait("it is given up", lambda: other.server.answers() and "being restored" not in steps.words(cluster))
+    story.wait("the other node is forced to take over", lambda: cluster.mhactl(
+        "failover", "--to", other.name, "--accept-data-loss", "--old-primary-is-off", "--yes", node=other).returncode == 0)
+    assert owed - story.rows()
+
+    only, = kept(story, node)
+    said = story.mhactl("restore", "--to", "kept:%d" % only["number"], "--over", "--yes", node=node, check=False).stderr
+    assert os.path.isdir(only["path"]), said
+    assert "may have writes that %s lacks" % other.name in said and "copy %s elsewhere" % only["path"] in said
+    elsewhere = story.new_directory()
+    subprocess.run(["cp", "-a", only["path"], elsewhere], check=True)
+    with story.serving(elsewhere) as server:
+        assert not owed - set(rows.written(server))
 
 
 @pytest.mark.full
