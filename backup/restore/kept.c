@@ -403,11 +403,8 @@ enum error_code shelf_prepare(struct shelf *shelf, struct error *err)
 {
     struct kept_path beside = in_datadir(shelf, "", BESIDE);
 
-    if (shelf->swap->places.copy_wipes)
-        return error_set(
-            err, ERR_REFUSED,
-            "this server's state transfers write into existing files, which the kept data shares for a "
-            "while; set wsrep_sst_method = mariabackup");
+    if (swap_check_sharing(shelf->swap, err) != ERR_OK)
+        return err->code;
     if (!find_free(shelf))
         return error_set(err, ERR_REFUSED,
                          "this host keeps %u old data directories, which is the most; remove one with mhactl "

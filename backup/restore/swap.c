@@ -1,6 +1,7 @@
 /* The receive scripts take the locked data directory as their standard input, and one of these as --restored:
  *
  *   clear         removes what is staged, and checks the server's layout
+ *   share         Galera: whether, by the option files, a state transfer spares files that have other links
  *   check         whether what is staged fits; the server may be running
  *   down          whether the server is down
  *   replica, new  replaces the stopped server's files; `new` also gives up the server's identity */
@@ -276,6 +277,17 @@ enum error_code swap_open(const struct command *command, struct swap *swap, stru
         return err->code;
     snprintf(swap->staged, sizeof swap->staged, "%s/.mha4rdb-new", swap->places.datadir);
     return run_script(swap, "clear", err);
+}
+
+/* The server may be down, and its next start goes by its option files. */
+enum error_code swap_check_sharing(const struct swap *swap, struct error *err)
+{
+    if (swap->places.copy_wipes)
+        return error_set(
+            err, ERR_REFUSED,
+            "this server's state transfers write into existing files, which the kept data shares for a "
+            "while; set wsrep_sst_method = mariabackup");
+    return has_launcher(swap) ? run_script(swap, "share", err) : ERR_OK;
 }
 
 enum error_code swap_check(const struct swap *swap, struct error *err)

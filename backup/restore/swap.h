@@ -25,6 +25,8 @@ struct swap {
 /* Finds the data directory (from the server, --datadir or an earlier attempt), locks it, and checks that its
  * files can be replaced. ERR_BUSY: it is locked. Call swap_close in every case. */
 enum error_code swap_open(const struct command *command, struct swap *swap, struct error *err);
+/* Whether hard links to the server's files stay as they are when it takes a copy. */
+enum error_code swap_check_sharing(const struct swap *swap, struct error *err);
 /* Whether what is staged can take the old files' place. */
 enum error_code swap_check(const struct swap *swap, struct error *err);
 /* Writes the marker, waits until the agent's worker has gone, and stops the server. `cleanly`: its shutdown may take
