@@ -127,7 +127,8 @@ def test_one_line_through_switchover_failover_sst_and_full_stop(make_cluster):
 
 
 def test_gtids_that_differ_between_idle_nodes(make_cluster):
-    story = Story(make_cluster)
+    """In domain 0, which the archive's own numbers have too: a new writer that compared the two would take itself for a clone."""
+    story = Story(make_cluster, server_extra="wsrep_gtid_domain_id=0\ngtid_domain_id=1\n")
     cluster = story.cluster
     cluster.end_writing()
     story.change()
@@ -326,3 +327,36 @@ def test_kept_data_in_a_mount_point_survives_a_state_transfer(make_cluster):
     story.all_have(before)
     story.mhactl(*undo.split(), "--yes", node=node)
     story.all_have(after)
+
+
+def test_no_undo_is_promised_with_transfers_by_rsync(make_cluster):
+    """They write into the files that kept data shares with the data directory."""
+    story = Story(make_cluster, 2, server_extra="wsrep_sst_method=rsync\n")
+    cluster, node = story.cluster, story.writer()
+    other = cluster.other(node)
+    target, before = story.mistake()
+    after, over = contents(node.server), ("restore", "--to", target, "--over", "--yes")
+
+    def is_refused(where, *options):
+        result = story.mhactl(*over, *options, node=where, check=False)
+        assert result.returncode == 1 and re.search("--no-undo.*wsrep_sst_method = mariabackup", result.stderr), result.stdout + result.stderr
+
+    is_refused(node)
+    story.all_have(after)
+
+    for each in (other, node):
+        each.power_off()
+    waits = other.host.log(SERVER).count("waiting for mha4rdb-agent")
+    other.power_on()
+    wait_for("the launcher waits", lambda: other.host.log(SERVER).count("waiting for mha4rdb-agent") > waits, 120, 0.2)
+    wait_for("there is a leader", lambda: cluster.known_status()["leader"], 60, 0.2)
+    options = pathlib.Path(other.server.config_file).read_text()
+    usual = other.host.file("usual.cnf", options + "[galera]\nwsrep-sst-method = mariabackup\n")
+    story.with_names = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/mysql/my.cnf && exec "$@"', usual]
+    alone = "--old-primary-is-off", "--datadir", other.server.datadir  # no server can be asked
+    assert "add --yes" in story.mhactl(*over[:-1], *alone, node=other, check=False).stderr
+    pathlib.Path(usual).write_text(options)
+    is_refused(other, *alone)
+    story.mhactl(*over, *alone, "--no-undo", node=other)
+    node.power_on()
+    story.all_have(before)
