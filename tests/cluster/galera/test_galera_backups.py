@@ -311,6 +311,7 @@ def test_kept_data_in_a_mount_point_survives_a_state_transfer(make_cluster):
     after = contents(node.server)
     undo = re.search(r"To undo the restore, run: mhactl (.*)", story.mhactl("restore", "--to", target, "--over", "--yes", node=node).stdout)[1]
     story.all_have(before)
+    story.wait_line(2)  # its copy takes locks that stop a switchover
     story.switch_to(other)
     copies = node.server.copies()
     story.mhactl("rebuild", "--node", node.name)
