@@ -275,7 +275,10 @@ static const struct sql_privilege rights[] = {
     {{NULL}, NULL, FOR_ALL},
 };
 
-static const struct sql_donor_privilege donor_privileges[] = {{NULL, NULL}};
+static const struct sql_donor_privilege donor_privileges[] = {
+    {"SHOW DATABASES", "a rebuild from here would erase a database that only the rebuilt node has"},
+    {NULL, NULL},
+};
 
 /* ---- before a switchover ---- */
 
@@ -344,7 +347,7 @@ const struct sql_check mariadb_check = {
     .rights = rights,
     .replica_privilege = "REPLICATION SLAVE",
     .donor_privileges = donor_privileges,
-    .replica_grants = "REPLICATION SLAVE",
+    .replica_grants = "REPLICATION SLAVE, SHOW DATABASES",
     .replica_remedy = "on every server; the agent needs SELECT on mysql.* to see this account",
     .writers_privileges = {"SUPER", "READ_ONLY ADMIN", "READ ONLY ADMIN"},
     .writers_revoked = "READ ONLY ADMIN, SUPER",

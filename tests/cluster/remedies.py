@@ -256,9 +256,10 @@ def account_locked(_cluster, _primary, replica):
     replica.server.unlogged("ALTER USER 'mha4rdb_standby'@'192.0.2.%' ACCOUNT LOCK")
 
 
-@harm("donor-right-missing", kinds=("mysql",))
-def donor_right_revoked(_cluster, _primary, replica):
-    replica.server.unlogged("REVOKE BACKUP_ADMIN ON *.* FROM 'mha4rdb_standby'@'192.0.2.%'")
+@harm("donor-right-missing")
+def donor_right_revoked(cluster, _primary, replica):
+    right = "BACKUP_ADMIN" if cluster.kind == "mysql" else "SHOW DATABASES"
+    replica.server.unlogged("REVOKE %s ON *.* FROM 'mha4rdb_standby'@'192.0.2.%%'" % right)
 
 
 @harm("replication-account-missing")

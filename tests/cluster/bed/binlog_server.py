@@ -23,7 +23,8 @@ def account_statements(text, nodes):
     model = next(m[1] for m in named if m)
     found = [s for s, m in zip(statements, named) if not m]
     for user in dict.fromkeys(REPLICATION_USER.replace("%n", node) for node in list(nodes) + ["standby"]):
-        found += [s.replace("'%s'" % model, "'%s'" % user) for s, m in zip(statements, named) if m and m[1] == model]
+        like = user if user == REPLICATION_USER.replace("%n", "standby") else model  # it has more privileges
+        found += [s.replace("'%s'" % like, "'%s'" % user) for s, m in zip(statements, named) if m and m[1] == like]
     return found
 
 
