@@ -53,8 +53,11 @@ bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct po
         return false;
     if (data == GALERA_DATA_NONE) /* only a rebuild ends the doubt about what it had */
         return policy_doubt(input, node) != NULL;
-    if (data == GALERA_DATA_ABANDONED || input->state->init.discard_others)
+    if (input->state->init.discard_others)
         return true;
+    if (data ==
+        GALERA_DATA_ABANDONED) /* a restore keeps one node's data, and the others never had these rows */
+        return !galera_state(input, node)->own_table[0];
     return data == GALERA_DATA_DIVERGED && !galera_fork_of(input, node)->forced &&
            galera_may_overwrite(input, node);
 }

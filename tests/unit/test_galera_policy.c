@@ -550,6 +550,11 @@ static void test_rows_of_its_own(void)
     servers[C].unsafe = false;
     has_fork(C, SEQNO - 1, false);
     CU_ASSERT(waits_for_rebuild(C, "shop/t.MYD"));
+
+    strcpy(RECORD.abandoned_uuid, servers[C].uuid); /* as after a restore */
+    CU_ASSERT_FALSE(galera_is_rebuilt_unasked(&w.input, &w.nodes[C - 1]));
+    servers[C].own_table = (char *)"";
+    CU_ASSERT(galera_is_rebuilt_unasked(&w.input, &w.nodes[C - 1]));
 }
 
 static void test_inconsistent(void)

@@ -243,6 +243,20 @@ def test_restore_over_the_cluster_and_undo_it(make_cluster, nodes):
     assert not cluster.sights().two_writers() + cluster.sights().two_addresses()
 
 
+def test_a_restore_leaves_rows_that_only_the_old_writer_has(make_cluster):
+    story = Story(make_cluster, 2, rejoin="auto", profile="wan")
+    old = story.writer()
+    node = story.cluster.other(old)
+    target, before = story.mistake()
+    story.sql("CREATE TABLE d.legacy (k INT PRIMARY KEY) ENGINE = MyISAM", "INSERT INTO d.legacy VALUES (1), (2), (3)")
+    legacy = pathlib.Path(old.server.datadir, "d/legacy.MYD")
+    story.mhactl("restore", "--to", target, "--over", "--yes", node=node)
+    story.wait("the status names them", lambda: "d/legacy.MYD" in story.mhactl("status", node=node, check=False).stdout)
+    assert legacy.stat().st_size > 0 and old.server.copies() == 0
+    story.mhactl("rebuild", "--node", old.name, node=node)
+    story.all_have(before)
+
+
 def test_a_killed_restore_and_one_without_a_writer(make_cluster):
     story = Story(make_cluster, rejoin="manual")
     cluster, writer = story.cluster, story.writer()
