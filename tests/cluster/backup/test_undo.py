@@ -87,6 +87,7 @@ def test_in_a_mount_point_through_rebuilds_and_another_restore(make_cluster, kin
     story.mhactl("backup", "now", node=node)
     story.over(node, story.target, story.kept, outage_ms=None)
     story.replica()
+    story.wait("the new line has its copy, whose lock forbids a switchover", lambda: story.files("line-0003-*/copy/*/manifest.json"))
     story.over(other, story.target, story.kept, outage_ms=None)  # which rebuilds the first
     assert story.replica() is node and len(kept(story, node)) == 2
 
