@@ -198,8 +198,6 @@ static bool start_rebuild(struct agent *agent, const struct step_action *action)
 {
     const struct policy_output *output = &agent->step.output;
     const struct policy_node *donor = action->donor;
-    const struct cluster_exclusion *exclusion =
-        cluster_exclusion_find(agent->step.input.state, agent->step.input.self->id);
     struct rebuild_order order = {.donor = donor->name,
                                   .host = donor->report->database_host,
                                   .port = donor->report->database_port,
@@ -208,7 +206,6 @@ static bool start_rebuild(struct agent *agent, const struct step_action *action)
                                   .known = action->known,
                                   .rate_mb = output->rebuild_rate_mb,
                                   .discard = action->discard,
-                                  .automatic = !exclusion || !exclusion->by_operator,
                                   .unsaved = output->rebuild_unsaved,
                                   .abandoned = output->rebuild_abandoned,
                                   .whole = policy_doubt(&agent->step.input, agent->step.input.self) != NULL,

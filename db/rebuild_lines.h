@@ -3,7 +3,7 @@
  *
  * To the child, the first line:
  *   receive donor=db2 host=192.0.2.12 port=3306 known="..." rate_mb=0 [discard] [unsaved] reason="..."
- *           [automatic] [primary_host=192.0.2.13 primary_port=3306]
+ *           [primary_host=192.0.2.13 primary_port=3306]
  *   donate donor=db1 rate_mb=0              (here `donor` is the recipient)
  * and, after it has said `want`, one of
  *   offer address=192.0.2.12:7421 token=...
@@ -55,7 +55,6 @@ struct rebuild_line {
     unsigned port, primary_port, rate_mb;
     bool discard;   /* what stands in no log, too */
     bool unsaved;   /* rebuild_order.unsaved */
-    bool automatic; /* no operator has asked for it */
     bool abandoned; /* rebuild_order.abandoned */
     bool whole;     /* rebuild_order.whole */
     uint64_t done_bytes, total_bytes, transactions;

@@ -137,7 +137,7 @@ static enum error_code save(struct receive *receive, struct error *err)
         return code;
     if (errant_is_all(&errant, &receive->mine))
         code = receive->kind->check_foreign(receive, err);
-    else if (run->order.automatic && !run->order.discard && receive->kind->check_unlogged)
+    else if (!run->order.discard && receive->kind->check_unlogged)
         code = receive->kind->check_unlogged(receive, err);
     if (code != ERR_OK)
         return code;

@@ -152,7 +152,8 @@ static bool accept_rebuild(struct agent *agent, const Mha__RebuildRequest *asked
     }
     *request = (struct policy_request){
         .kind = POLICY_REQUEST_REBUILD, .node = node, .donor = donor, .rate_mb = asked->rate_mb};
-    return policy_request_rebuild(&agent->step.input, node, donor, asked->rate_mb, command, error, size);
+    return policy_request_rebuild(&agent->step.input, node, donor, asked->rate_mb, command, error, size) &&
+           (!asked->discard || policy_allow_discarding(&agent->step.input, command, error, size));
 }
 
 static bool accept_restore(struct agent *agent, const Mha__RestoreRequest *asked,

@@ -15,6 +15,8 @@ static unsigned level_wanted(const Mha__ControlRequest *asked)
     case MHA__CONTROL_REQUEST__BODY_RESTORE:
     case MHA__CONTROL_REQUEST__BODY_VIP:
         return LEVEL_OPERATIONS;
+    case MHA__CONTROL_REQUEST__BODY_REBUILD:
+        return asked->rebuild->discard ? LEVEL_DOUBT : LEVEL_FIRST;
     case MHA__CONTROL_REQUEST__BODY_TRUST:
         return LEVEL_DOUBT;
     default:

@@ -115,6 +115,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         exclusion.donor = command->donor;
         exclusion.by_operator = command->by_operator;
         exclusion.rate_mb = command->rate_mb;
+        exclusion.discard = command->discard;
         if (level >= LEVEL_EXCLUSION_REASON)
             exclusion.reason = text;
         if (level >= LEVEL_OPERATIONS)
@@ -298,6 +299,7 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
         out->donor = message->aside->donor;
         out->by_operator = message->aside->by_operator;
         out->rate_mb = message->aside->rate_mb;
+        out->discard = message->aside->discard;
         return codec_exclusion_known(out->aside) &&
                codec_copy_text(out->note, sizeof out->note, message->aside->note) &&
                codec_copy_text(out->text, sizeof out->text, message->aside->reason);

@@ -83,6 +83,7 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
         exclusions[i].kind = exclusion->kind;
         exclusions[i].donor = exclusion->donor;
         exclusions[i].by_operator = exclusion->by_operator;
+        exclusions[i].discard = exclusion->discard;
         exclusions[i].cancelled = exclusion->cancelled;
         exclusions[i].rate_mb = exclusion->rate_mb;
         exclusions[i].reason = (char *)exclusion->reason;
@@ -191,6 +192,7 @@ static bool requests_from_message(const Mha__ClusterState *message, struct clust
                                            .kind = exclusion->kind,
                                            .donor = exclusion->donor,
                                            .by_operator = exclusion->by_operator,
+                                           .discard = exclusion->discard,
                                            .cancelled = exclusion->cancelled,
                                            .rate_mb = exclusion->rate_mb};
         if (!codec_known(exclusion) || !codec_exclusion_known(exclusion->kind) ||

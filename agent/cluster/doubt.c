@@ -11,7 +11,7 @@ bool policy_claims_only_copy(const struct policy_node *node, const Mha__DoubtCla
 
 bool policy_may_hold_only_copy(const struct policy_input *input, const struct policy_node *node)
 {
-    const struct doubt *listed = doubt_record_find(&input->state->doubts, node->id);
+    const struct doubt *listed = doubt_record_find_named(&input->state->doubts, node->id, node->name);
 
     return (listed && listed->only_copy) ||
            policy_claims_only_copy(node, policy_claim_against(input, node)) ||
@@ -27,6 +27,14 @@ bool policy_doubts_allow_rebuild(const struct policy_input *input, const struct 
         (node->report && node->report->rebuild_unfinished) || policy_restore_obstacle(input, node))
         return true; /* there is nothing to lose, or an operator has given it up */
     return !policy_may_hold_only_copy(input, node) && !(primary && policy_doubt(input, primary));
+}
+
+const struct doubt *policy_doubt_of_predecessor(const struct policy_input *input,
+                                                const struct policy_node *node)
+{
+    const struct doubt *listed = doubt_record_find_named(&input->state->doubts, node->id, node->name);
+
+    return listed && listed->node != node->id ? listed : NULL;
 }
 
 bool policy_doubt_forbids(const struct policy_input *input, const struct policy_node *node, char *why,

@@ -11,7 +11,9 @@
  * still stands for what it has received in the promotion rule, since its position is as true as any. The
  * primary's own data is the cluster's whatever the doubt, but replaces nobody else's unasked.
  *
- * A doubt ends with a rebuild, a restore, the node's removal, or `mhactl trust`. All functions are pure. */
+ * A doubt ends with a rebuild, a restore, or `mhactl trust`. It outlasts the node's removal, since a new member
+ * of that name may bring the same data back: that one inherits it, unless its server is empty. All functions
+ * are pure. */
 #ifndef MHA_CLUSTER_DOUBT_H
 #define MHA_CLUSTER_DOUBT_H
 
@@ -30,6 +32,9 @@ const char *policy_doubt(const struct policy_input *input, const struct policy_n
 bool policy_may_hold_only_copy(const struct policy_input *input, const struct policy_node *node);
 /* Its data may be replaced with a copy of the primary's without an operator's word, as far as doubts go. */
 bool policy_doubts_allow_rebuild(const struct policy_input *input, const struct policy_node *node);
+/* That of an earlier member with its name, until the leader has seen whether it applies. NULL: none. */
+const struct doubt *policy_doubt_of_predecessor(const struct policy_input *input,
+                                                const struct policy_node *node);
 /* For a promotion rule. true: it is in doubt, and neither the last primary nor forced; `why` gets a sentence. */
 bool policy_doubt_forbids(const struct policy_input *input, const struct policy_node *node, char *why,
                           size_t why_size);
@@ -42,7 +47,7 @@ struct doubt_words {
 bool policy_describe_doubt(const struct policy_input *input, const struct policy_node *node,
                            struct doubt_words *out);
 
-/* On the leader, after all else: proposes what is claimed, and forgets former members. */
+/* On the leader, after all else: proposes what is inherited or claimed. */
 void policy_record_doubts(const struct policy_input *input, struct policy_output *output);
 /* An operator vouches for the node's data. It needs a quorum, but no primary. */
 bool policy_request_trust(const struct policy_input *input, uint64_t node, struct cluster_command *command,

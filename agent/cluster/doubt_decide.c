@@ -4,14 +4,56 @@
 #include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 
+static void name_doubt(struct doubt *doubt, const struct policy_node *node)
+{
+    doubt->node = node->id;
+    snprintf(doubt->name, sizeof doubt->name, "%s", node->name);
+}
+
+/* The node follows nobody meanwhile, so an empty server is still seen as such. */
+static bool propose_inheritance(const struct policy_input *input, const struct policy_node *node,
+                                struct cluster_command *command)
+{
+    const struct doubt *old = policy_doubt_of_predecessor(input, node);
+    const Mha__DbObservation *db = policy_fresh_db(input, node);
+
+    if (!old || !node->id || policy_find_node(input, old->node))
+        return false;
+    if (node->arbiter || (db && db->empty)) {
+        *command = (struct cluster_command){.kind = COMMAND_TRUST, .node = old->node};
+        return true;
+    }
+    if (!(db && db->state == MHA__DB_STATE__DB_UP) && !cluster_exclusion_find(input->state, node->id))
+        return false;
+    *command = (struct cluster_command){.kind = COMMAND_DOUBT, .doubt = *old};
+    command->doubt.node = node->id;
+    command->doubt.epoch = 0;
+    return true;
+}
+
+/* Members must always find room in the record. */
+static bool propose_forgetting(const struct policy_input *input, struct cluster_command *command)
+{
+    const struct doubt_record *record = &input->state->doubts;
+
+    for (unsigned i = 0; i < record->count && record->count == DOUBTS_MAX; i++)
+        if (!policy_find_node(input, record->list[i].node) &&
+            !policy_find_named(input, record->list[i].name)) {
+            *command = (struct cluster_command){.kind = COMMAND_TRUST, .node = record->list[i].node};
+            return true;
+        }
+    return false;
+}
+
 static bool propose_claim(const struct policy_input *input, const struct policy_node *node,
                           struct cluster_command *command)
 {
     const Mha__DoubtClaim *claim = policy_claim_against(input, node);
-    struct doubt doubt = {.node = node->id, .only_copy = policy_claims_only_copy(node, claim)};
+    struct doubt doubt = {.only_copy = policy_claims_only_copy(node, claim)};
 
     if (!claim || !node->id)
         return false;
+    name_doubt(&doubt, node);
     doubt.epoch = doubt.only_copy ? claim->epoch : 0;
     snprintf(doubt.reason, sizeof doubt.reason, "%s", claim->reason);
     if (doubt_record_covers(&input->state->doubts, &doubt))
@@ -33,7 +75,8 @@ static bool propose_turn(const struct policy_input *input, struct cluster_comman
         const struct policy_node *node = &input->nodes[i];
         if (node->self || node->arbiter || !node->id || doubt_record_find(&input->state->doubts, node->id))
             continue;
-        *command = (struct cluster_command){.kind = COMMAND_DOUBT, .doubt.node = node->id};
+        *command = (struct cluster_command){.kind = COMMAND_DOUBT};
+        name_doubt(&command->doubt, node);
         snprintf(command->doubt.reason, sizeof command->doubt.reason, "it may lack writes of %.40s: %.180s",
                  input->self->name, own->reason);
     }
@@ -42,18 +85,14 @@ static bool propose_turn(const struct policy_input *input, struct cluster_comman
 
 void policy_record_doubts(const struct policy_input *input, struct policy_output *output)
 {
-    const struct doubt_record *record = &input->state->doubts;
-
     if (input->state->level < LEVEL_DOUBT || !input->raft->ready || input->proposal_pending ||
         output->transfer_to)
         return;
-    for (unsigned i = 0; i < record->count && !output->propose; i++)
-        if (!policy_find_node(input, record->list[i].node)) {
-            output->propose = true;
-            output->command = (struct cluster_command){.kind = COMMAND_TRUST, .node = record->list[i].node};
-        }
+    if (!output->propose)
+        output->propose = propose_forgetting(input, &output->command);
     for (unsigned i = 0; i < input->node_count && !output->propose; i++)
-        output->propose = propose_claim(input, &input->nodes[i], &output->command);
+        output->propose = propose_inheritance(input, &input->nodes[i], &output->command) ||
+                          propose_claim(input, &input->nodes[i], &output->command);
     if (!output->propose)
         output->propose = propose_turn(input, &output->command);
 }
@@ -73,6 +112,8 @@ bool policy_request_trust(const struct policy_input *input, uint64_t id, struct 
     else if (policy_claim_against(input, node))
         snprintf(error, size, "the cause is still there: %.200s; remove it, run mhactl check, and try again",
                  policy_claim_against(input, node)->reason);
+    if (node && policy_doubt_of_predecessor(input, node))
+        id = policy_doubt_of_predecessor(input, node)->node;
     *command = (struct cluster_command){.kind = COMMAND_TRUST, .node = id};
     return !error[0];
 }

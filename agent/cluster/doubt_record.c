@@ -20,6 +20,17 @@ const struct doubt *doubt_record_find(const struct doubt_record *record, uint64_
     return i < record->count ? &record->list[i] : NULL;
 }
 
+const struct doubt *doubt_record_find_named(const struct doubt_record *record, uint64_t node,
+                                            const char *name)
+{
+    const struct doubt *found = doubt_record_find(record, node);
+
+    for (unsigned i = 0; i < record->count && !found && name && name[0]; i++)
+        if (strcmp(record->list[i].name, name) == 0)
+            found = &record->list[i];
+    return found;
+}
+
 bool doubt_record_covers(const struct doubt_record *record, const struct doubt *doubt)
 {
     const struct doubt *listed = doubt_record_find(record, doubt->node);
@@ -29,7 +40,8 @@ bool doubt_record_covers(const struct doubt_record *record, const struct doubt *
 
 const char *doubt_record_add(struct doubt_record *record, const struct doubt *doubt)
 {
-    unsigned i = find_doubt(record, doubt->node);
+    const struct doubt *listed = doubt_record_find_named(record, doubt->node, doubt->name);
+    unsigned i = listed ? (unsigned)(listed - record->list) : record->count;
 
     if (doubt->node == 0)
         return "it names no node";
@@ -60,6 +72,7 @@ void doubt_to_message(const struct doubt *doubt, Mha__Doubt *out)
     out->only_copy = doubt->only_copy;
     out->epoch = doubt->epoch;
     out->reason = (char *)doubt->reason;
+    out->name = (char *)doubt->name;
 }
 
 bool doubt_from_message(const Mha__Doubt *message, struct doubt *out)
@@ -69,5 +82,7 @@ bool doubt_from_message(const Mha__Doubt *message, struct doubt *out)
     out->only_copy = message->only_copy;
     out->epoch = message->epoch;
     snprintf(out->reason, sizeof out->reason, "%s", message->reason);
-    return message->base.n_unknown_fields == 0 && strlen(message->reason) < sizeof out->reason;
+    snprintf(out->name, sizeof out->name, "%s", message->name);
+    return message->base.n_unknown_fields == 0 && strlen(message->reason) < sizeof out->reason &&
+           strlen(message->name) < sizeof out->name;
 }

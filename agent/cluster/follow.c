@@ -1,6 +1,7 @@
 /* follow.c - what a node does that does not lead: close, start its server, freeze, follow. */
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/restore.h"
 #include "common/base/ip_address.h"
@@ -584,7 +585,9 @@ void policy_follow(struct policy_tracker *tracker, const struct policy_input *in
     }
     if (state->primary.node == 0)
         return;
-    if (primary_of_this_term(input))
+    if (primary_of_this_term(input) && db->empty && policy_doubt_of_predecessor(input, input->self))
+        policy_set_reason(output, "waiting until the leader has seen that its database is empty");
+    else if (primary_of_this_term(input))
         follow_primary(tracker, input, output);
     else if (input->raft->term > state->primary.epoch && policy_freeze(input, output))
         policy_apply_again(tracker, input, output);

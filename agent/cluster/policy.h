@@ -367,6 +367,9 @@ void policy_explain_force(const struct policy_input *input, uint64_t to, char *t
  * then the node stands in cluster_state.exclusions. */
 bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uint64_t donor, uint32_t rate_mb,
                             struct cluster_command *command, char *error, size_t error_size);
+/* Lets that command also replace data that the rebuild cannot save. */
+bool policy_allow_discarding(const struct policy_input *input, struct cluster_command *rebuild, char *error,
+                             size_t error_size);
 /* Cancels a rebuild or a drain. */
 bool policy_request_cancel(const struct policy_input *input, uint64_t node, struct cluster_command *command,
                            char *error, size_t error_size);

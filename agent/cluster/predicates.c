@@ -180,7 +180,7 @@ const Mha__DoubtClaim *policy_claim_against(const struct policy_input *input, co
 
 const char *policy_doubt(const struct policy_input *input, const struct policy_node *node)
 {
-    const struct doubt *listed = doubt_record_find(&input->state->doubts, node->id);
+    const struct doubt *listed = doubt_record_find_named(&input->state->doubts, node->id, node->name);
     const Mha__DoubtClaim *claim = policy_claim_against(input, node);
 
     return listed ? listed->reason : claim ? claim->reason : NULL;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"
 #include "common/base/text.h"
 
@@ -336,6 +337,28 @@ static bool old_primary_is_fenced(const struct policy_input *input, const struct
            (db && old->report && old->report->rebuild_unfinished);
 }
 
+/* All other nodes are rebuilt, and nothing of them is kept. The operator has given up a primary that does not
+ * serve. */
+static bool others_may_be_replaced(const struct policy_input *input, const struct policy_node *node,
+                                   bool serves, char *error, size_t size)
+{
+    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
+
+    for (const struct policy_node *other = input->nodes; other < input->nodes + input->node_count; other++) {
+        bool rebuilds = serves && other != primary && policy_may_hold_only_copy(input, other);
+
+        if (other == node || other->arbiter || (other == primary && !serves) ||
+            policy_doubts_allow_rebuild(input, other))
+            continue;
+        return refuse(error, size,
+                      "%s may have acknowledged rows that no other node has, and a restore would erase them; "
+                      "dump what you need there, then run: mhactl %s %s",
+                      other->name, rebuilds ? "rebuild --node" : "trust",
+                      policy_may_hold_only_copy(input, other) || !primary ? other->name : primary->name);
+    }
+    return true;
+}
+
 bool policy_request_restore(const struct policy_input *input, uint64_t id, bool without_primary,
                             bool old_primary_is_off, struct cluster_command *command, char *error,
                             size_t size)
@@ -378,6 +401,8 @@ bool policy_request_restore(const struct policy_input *input, uint64_t id, bool 
                       "accept writes. Power it off, or see for yourself that it is off; only then add "
                       "--old-primary-is-off",
                       policy_node_name(input, state->primary.node));
+    if (!others_may_be_replaced(input, node, serves, error, size))
+        return false;
     *command = (struct cluster_command){
         .kind = COMMAND_RESTORE, .node = id, .epoch = state->primary.epoch, .without_primary = !serves};
     return true;

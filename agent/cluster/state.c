@@ -400,6 +400,7 @@ static const char *apply_exclusion(struct cluster_state *state, const struct clu
                                             .kind = command->aside,
                                             .donor = command->donor,
                                             .by_operator = command->by_operator,
+                                            .discard = command->discard,
                                             .rate_mb = command->rate_mb};
     memcpy(exclusion->reason, command->text, sizeof exclusion->reason);
     memcpy(exclusion->note, command->note, sizeof exclusion->note);

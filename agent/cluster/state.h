@@ -105,6 +105,7 @@ struct cluster_exclusion {
     Mha__AsideKind kind;
     uint64_t donor; /* 0: a replica when there is one, else the primary */
     bool by_operator;
+    bool discard; /* of a rebuild: even data that it cannot save */
     bool cancelled;
     uint32_t rate_mb;                /* 0: as configured */
     char reason[CLUSTER_TEXT_BYTES]; /* "": an operator's request, or not known */
@@ -213,6 +214,7 @@ struct cluster_command {
     uint64_t donor;
     uint32_t rate_mb;
     bool by_operator;
+    bool discard;
     bool discard_others;
     bool without_primary;
     unsigned level; /* level */

@@ -95,6 +95,7 @@ static void rebuild(struct step *step)
     const struct policy_node *donor = policy_find_node(input, step->output.rebuild_from);
     const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
     const Mha__NodeReport *known = primary ? primary->report : NULL;
+    const struct cluster_exclusion *exclusion;
     struct step_action *action;
 
     if (step->output.rebuild_cancel)
@@ -107,7 +108,9 @@ static void rebuild(struct step *step)
     action->donor = donor;
     action->primary = known;
     action->known = known && known->database ? known->database->executed : "";
-    action->discard = input->state->init.id && input->state->init.discard_others;
+    exclusion = cluster_exclusion_find(input->state, input->self->id);
+    action->discard =
+        (input->state->init.id && input->state->init.discard_others) || (exclusion && exclusion->discard);
 }
 
 /* A forced failover can adopt the data of a restore that was given up. */

@@ -337,7 +337,6 @@ enum error_code rebuild_child_start(struct rebuild_child *child, const struct re
                                 .known = order->known,
                                 .rate_mb = order->rate_mb,
                                 .discard = order->discard,
-                                .automatic = order->automatic,
                                 .unsaved = order->unsaved,
                                 .abandoned = order->abandoned,
                                 .whole = order->whole,

@@ -63,7 +63,6 @@ struct rebuild_order {
     const char *known;  /* another position that the cluster has, the primary's `executed` say; "" or NULL */
     unsigned rate_mb;   /* MB a second at most; 0: the configured one */
     bool discard;       /* the operator does not want the node's own data: what stands in no log goes, too */
-    bool automatic;     /* no operator has asked for it */
     bool unsaved;       /* its errant transactions were never acknowledged, and may go if unknown */
     bool abandoned;     /* a restore has abandoned its history: nothing is saved */
     bool whole;         /* its data is in doubt: none of it is kept as a part of the copy */

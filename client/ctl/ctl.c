@@ -35,7 +35,8 @@ const struct ctl_verb ctl_verbs[] = {
     {"check", "", "check all nodes for problems", ctl_check},
     {"init", "--primary NODE [--discard-others]", "choose the first primary", ctl_init},
     {"rebuild",
-     "--node NODE [--donor NODE] [--rate MB] [--watch] [--cancel] [--force] [--from-backup [--datadir "
+     "--node NODE [--donor NODE] [--rate MB] [--discard] [--watch] [--cancel] [--force] [--from-backup "
+     "[--datadir "
      "DIRECTORY]]",
      "rebuild NODE's database", ctl_rebuild},
     {"trust", "NODE", "end the doubt about NODE's data without rebuilding it", ctl_trust},

@@ -68,17 +68,14 @@ enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv)
 {
     Mha__RebuildRequest rebuild = MHA__REBUILD_REQUEST__INIT;
     const char *node = "", *donor = "", *rate = NULL, *datadir = NULL;
-    bool from_backup = false;
+    bool from_backup = false, discard = false;
     bool cancel = false, watched = false, force = false; /* of patronictl: nothing is asked here */
-    const struct ctl_option options[] = {{.name = "node", .value = &node},
-                                         {.name = "donor", .value = &donor},
-                                         {.name = "rate", .value = &rate},
-                                         {.name = "from-backup", .flag = &from_backup},
-                                         {.name = "datadir", .value = &datadir},
-                                         {.name = "cancel", .flag = &cancel},
-                                         {.name = "watch", .flag = &watched},
-                                         {.name = "force", .flag = &force},
-                                         {0}};
+    const struct ctl_option options[] = {
+        {.name = "node", .value = &node},       {.name = "donor", .value = &donor},
+        {.name = "rate", .value = &rate},       {.name = "from-backup", .flag = &from_backup},
+        {.name = "datadir", .value = &datadir}, {.name = "discard", .flag = &discard},
+        {.name = "cancel", .flag = &cancel},    {.name = "watch", .flag = &watched},
+        {.name = "force", .flag = &force},      {0}};
     enum ctl_exit result;
 
     if (!ctl_read_options(ctl, argc, argv, options))
@@ -89,11 +86,13 @@ enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv)
                         RATE_MAX_MB);
     if (node[0] == '\0')
         return ctl_fail(ctl, CTL_USAGE, "mhactl rebuild: name the node to rebuild: --node NODE\n");
-    if (cancel && (donor[0] || rate || watched || from_backup))
+    if (cancel && (donor[0] || rate || watched || from_backup || discard))
         return ctl_fail(ctl, CTL_USAGE, "mhactl rebuild: --cancel can only be combined with --node\n");
     if (from_backup && (donor[0] || rate || ctl->json))
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl rebuild: --from-backup cannot be combined with --donor, --rate or -o json\n");
+    if (from_backup && discard)
+        return ctl_fail(ctl, CTL_USAGE, "mhactl rebuild: --from-backup cannot be combined with --discard\n");
     if (datadir && !from_backup)
         return ctl_fail(ctl, CTL_USAGE, "mhactl rebuild: --datadir is only for --from-backup\n");
     if (from_backup)
@@ -101,6 +100,7 @@ enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv)
                           (char **)(const char *[]){"backup", "for-rebuild", node, "--datadir", datadir});
     rebuild.node = (char *)node;
     rebuild.donor = (char *)donor;
+    rebuild.discard = discard;
     rebuild.action = cancel ? MHA__REBUILD_ACTION__REBUILD_CANCEL : MHA__REBUILD_ACTION__REBUILD_START;
     result = ctl_command(ctl, &rebuild.base, CTL_COMMAND_TIMEOUT_MS);
     return result == CTL_OK && watched ? watch(ctl, node) : result;

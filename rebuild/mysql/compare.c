@@ -206,7 +206,7 @@ enum error_code compare_databases(struct receive *receive, struct error *err)
         return code;
     return error_set(
         err, ERR_REFUSED,
-        "this node has databases that the donor lacks: %s; dump what you need, then run here for "
-        "each: %sSET sql_log_bin = 0; DROP DATABASE ...",
-        only_here, receive->own->mariadb ? "" : "SET GLOBAL super_read_only = 0; ");
+        "this node has databases that the donor lacks: %s; dump what you need, then run: mhactl rebuild "
+        "--node %s --discard",
+        only_here, receive->run->settings->database.node);
 }

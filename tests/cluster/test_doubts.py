@@ -10,6 +10,7 @@ from bed.host import wait_for
 from bed.paste import Operator
 from bed.postgresql import not_as_root, tool
 from cures import look
+from members import member, wait_non_member, wipe
 from steps import force, in_sync, no_primary_for, rewrite, stop_agent, told
 
 FULL = pytest.mark.full
@@ -80,6 +81,19 @@ def test_a_filter_that_is_removed_again(make_cluster, kind):
     no_primary_for(cluster, [replica], 3000)
     primary.power_on()
     assert cluster.wait_primary(60) is primary
+    follow_remedy(cluster, primary, replica)
+    assert cluster.judge() == []
+
+
+@FULL
+def test_a_new_member_on_the_same_data(make_cluster):
+    cluster, primary, replica = begin(make_cluster, "mariadb")
+    filter_for_a_while(cluster, primary, replica)
+    wipe(replica)
+    wait_non_member(cluster, primary, replica.name)
+    replaced = member(cluster, "replace", replica.name)
+    assert replaced.returncode == 0, replaced
+    stays_out(cluster, primary, replica)
     follow_remedy(cluster, primary, replica)
     assert cluster.judge() == []
 

@@ -423,6 +423,15 @@ def test_rebuild_of_a_node_with_a_database_of_its_own_waits_for_an_operator(clus
     kill_database(replica)
     wait_for("the status names it", lambda: "the donor lacks: reports" in cluster.mhactl("status", node=replica).stdout, 120)
     assert replica.server.query("SELECT i FROM reports.t")
-    replica.server.unlogged("DROP DATABASE reports")
-    wait_for("it is rebuilt", lambda: "rebuild: done" in replica.host.log("agent"), 180)
+
+    def rebuild(*options):
+        """None while an automatic attempt runs."""
+        result = cluster.mhactl("rebuild", "--node", replica.name, "--watch", *options, node=replica, timeout_s=180)
+        return None if "already being rebuilt" in result.stderr else result
+
+    refused = wait_for("it is tried", rebuild, 60, 0.5)
+    assert refused.returncode == 1 and replica.server.query("SELECT i FROM reports.t"), refused
+    assert "mhactl rebuild --node %s --discard" % replica.name in refused.stdout + refused.stderr
+    done = wait_for("it is accepted", lambda: rebuild("--discard"), 60, 0.5)
+    assert done.returncode == 0 and not replica.server.query("SHOW DATABASES LIKE 'reports'"), done
     cluster.wait_in_sync(120)

@@ -154,11 +154,11 @@ rebuild = {{ {rebuild} }};
 
     # ---- rebuilds ----
 
-    def receive(self, donor, offer=None, known="", abandoned=False, automatic=False, **settings):
+    def receive(self, donor, offer=None, known="", abandoned=False, **settings):
         rate_mb, discard = settings.pop("order_rate_mb", 0), settings.pop("discard", False)
         job = Job(self, "receive", self.config(**settings), donor=donor, offer=offer, rate_mb=rate_mb or settings.get("rate_mb", 0))
         job.tell(f'receive donor={donor.name} host=127.0.0.1 port={donor.server.port} known="{known}" rate_mb={rate_mb}{" discard" * discard}'
-                 f'{" abandoned" * abandoned}{" automatic" * automatic} reason="a test"')
+                 f'{" abandoned" * abandoned} reason="a test"')
         return job
 
     def donate(self, to, **settings):

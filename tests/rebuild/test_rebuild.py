@@ -217,19 +217,14 @@ def test_what_the_cluster_has_is_not_alone(make_node):
 def test_a_database_of_its_own_is_discarded_only_by_the_operator(pair):
     """No log has it, so nothing could save it. One without tables is no loss."""
     primary, replica = pair
-    if replica.kind == "mariadb":  # as in the sample
-        for row in primary.server.query("SELECT User u, Host h FROM mysql.user WHERE User = 'mha4rdb_standby'"):
-            with primary.server.unlocked() as c:
-                c.execute("SET sql_log_bin = 0")
-                c.execute(f"GRANT SHOW DATABASES ON *.* TO {row['u']}@'{row['h']}'")
     diverge(replica)
     with replica.server.unlocked() as c:
         for statement in ("SET sql_log_bin = 0", "CREATE DATABASE bare", "CREATE DATABASE `bob's`", "CREATE TABLE `bob's`.t (v int)",
                           "INSERT INTO `bob's`.t VALUES (1)"):
             c.execute(statement)
-    assert "the donor lacks: bob's; dump what you need" in replica.receive(primary, automatic=True).failed()
+    assert "the donor lacks: bob's; dump what you need" in replica.receive(primary).failed()
     assert replica.server.value("v FROM `bob's`.t") == 1 and not replica.unfinished()
-    replica.receive(primary).done()
+    replica.receive(primary, discard=True).done()
     assert values(replica) == values(primary)
 
 

@@ -1,6 +1,7 @@
 /* Doubts about a node's data: the evidence on the node, the record in the state, and what the policy makes of both. */
 #include "agent/cluster/doubt.h"
 #include "agent/cluster/evidence.h"
+#include "agent/cluster/restore.h"
 #include "tests/unit/policy_fixture.h"
 
 static struct evidence evidence;
@@ -142,6 +143,82 @@ static void test_only_a_finished_rebuild_ends_it(void)
     CU_ASSERT_EQUAL(w.state.doubts.count, 0);
 }
 
+/* The member that was in doubt has left, and B is a new one of its name. */
+static void b_is_a_successor(void)
+{
+    begin();
+    b_filters_for_a_moment();
+    settle();
+    turn_of(B, false);
+    w.state.doubts.list[0].node = 99;
+}
+
+static void test_a_successor_inherits_it(void)
+{
+    b_is_a_successor();
+    CU_ASSERT_FALSE(b_is_promotable());
+    settle();
+    CU_ASSERT(w.state.doubts.count == 1 && w.state.doubts.list[0].node == B && w.state.sync.acks == 0);
+    rebuild_ends(MHA__ASIDE_KIND__ASIDE_REBUILD, "done: rebuilt");
+    CU_ASSERT_EQUAL(w.state.doubts.count, 0);
+
+    b_is_a_successor();
+    w.db[B].state = MHA__DB_STATE__DB_DOWN; /* it may turn out to be empty */
+    settle();
+    CU_ASSERT_EQUAL(w.state.doubts.list[0].node, 99);
+    CU_ASSERT(trust(B) && w.state.doubts.count == 0);
+}
+
+static void test_an_empty_successor_does_not(void)
+{
+    b_is_a_successor();
+    usable(&w.db[B], 77);
+    w.db[B].empty = true;
+    w.db[B].executed = w.db[B].received = (char *)"";
+    seen_from_b();
+    w.raft.role = RAFT_FOLLOWER;
+    decide();
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "seen that its database is empty"));
+
+    b_is_a_successor();
+    w.db[B].empty = true;
+    settle();
+    CU_ASSERT_EQUAL(w.state.doubts.count, 0);
+}
+
+static void test_former_members_make_room(void)
+{
+    begin();
+    for (unsigned i = 0; i < DOUBTS_MAX; i++) {
+        struct doubt former = {.node = 100 + i, .reason = "a filter", .name = {'x', (char)('a' + i)}};
+        CU_ASSERT_PTR_NULL(doubt_record_add(&w.state.doubts, &former));
+    }
+    b_filters_for_a_moment();
+    settle();
+    CU_ASSERT_PTR_NOT_NULL(doubt_record_find(&w.state.doubts, B));
+}
+
+static bool restores_on(uint64_t node)
+{
+    struct cluster_command command;
+
+    return policy_request_restore(&w.input, node, false, false, &command, error, sizeof error);
+}
+
+static void test_a_restore_erases_no_only_copy(void)
+{
+    begin();
+    doubt_record_add(&w.state.doubts, &(struct doubt){.node = B, .reason = "a filter"});
+    CU_ASSERT(restores_on(A));
+    doubt_record_add(&w.state.doubts, &(struct doubt){.node = B, .only_copy = true, .reason = "a breach"});
+    CU_ASSERT(!restores_on(A) && strstr(error, "mhactl rebuild --node b"));
+
+    begin();
+    doubt_record_add(&w.state.doubts, &(struct doubt){.node = A, .reason = "a filter"});
+    CU_ASSERT(!restores_on(A) && strstr(error, "b may have") && strstr(error, "mhactl trust a"));
+    CU_ASSERT(trust(A) && restores_on(A));
+}
+
 static void take_finding(uint64_t id, const char *name, const char *subject)
 {
     Mha__Finding finding = MHA__FINDING__INIT;
@@ -162,6 +239,10 @@ static void test_findings_count_by_role(void)
     take_finding(B, "setting", "sync_binlog");
     CU_ASSERT_EQUAL(evidence.scope, EVIDENCE_NONE);
     take_finding(B, "setting", "slave_skip_errors");
+    CU_ASSERT_PTR_NOT_NULL(policy_doubt(&w.input, &w.nodes[B - 1]));
+
+    begin();
+    take_finding(B, "setting", "replica_type_conversions");
     CU_ASSERT_PTR_NOT_NULL(policy_doubt(&w.input, &w.nodes[B - 1]));
 
     begin();
@@ -288,6 +369,10 @@ int main(void)
         {"trust needs the cause to be gone", test_trust_needs_the_cause_gone},
         {"a member in doubt is promoted only by force", test_a_member_in_doubt_is_promoted_only_by_force},
         {"only a finished rebuild ends it", test_only_a_finished_rebuild_ends_it},
+        {"a successor inherits it", test_a_successor_inherits_it},
+        {"an empty successor does not", test_an_empty_successor_does_not},
+        {"former members make room", test_former_members_make_room},
+        {"a restore erases no only copy", test_a_restore_erases_no_only_copy},
         {"findings count by the server's role", test_findings_count_by_role},
         {"the history names what a breach lost", test_the_history_names_what_a_breach_lost},
         {"a breach that lost nothing", test_a_breach_that_lost_nothing},
