@@ -24,7 +24,8 @@ void agent_read_raft(struct cluster *cluster, unsigned host)
 
     raft_trace_status(&node->tracer, node->raft, cluster_clock_us(cluster, host),
                       &agent_of(cluster, host)->raft);
-    if (agent_of(cluster, host)->too_old) /* as group_status */
+    /* as group_status */
+    if (agent_of(cluster, host)->too_old || node->applied_index < agent_of(cluster, host)->raft.current_index)
         agent_of(cluster, host)->raft.ready = agent_of(cluster, host)->raft.current = false;
 }
 

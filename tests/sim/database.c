@@ -299,6 +299,7 @@ void server_lost_power(struct cluster *cluster, unsigned host)
 
     if (server->relay_at_risk) {
         counts_add(&cluster->world->counts, COUNT_RELAY_LOST, server->relay.count > 0);
+        server->relay_log_resets += server->relay.count > 0; /* its next start is another member anyway */
         log_cut(&server->relay, server->relay.count ? (unsigned)(lost % server->relay.count) : 0);
     }
     if (!cluster->config.volatile_commits)
