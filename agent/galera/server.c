@@ -377,6 +377,11 @@ static const char *reason_to_stop(const struct policy_galera *since, const struc
     if (galera_fork_of(input, input->self) ||
         (own->uuid[0] && strcmp(own->uuid, record->abandoned_uuid) == 0))
         return "the cluster was bootstrapped without it";
+    /* It began a history for one restore, and the next restore came before that was recorded. */
+    if (input->state->restored_epoch && own->uuid[0] && record->uuid[0] &&
+        strcmp(own->uuid, record->uuid) != 0 && own->primary && own->cluster_size == 1 &&
+        !input->db->written_epoch)
+        return "it is alone in a history that the cluster has not recorded";
     return NULL;
 }
 

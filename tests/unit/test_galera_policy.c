@@ -557,6 +557,19 @@ static void test_rows_of_its_own(void)
     CU_ASSERT(galera_is_rebuilt_unasked(&w.input, &w.nodes[C - 1]));
 }
 
+static void test_alone_after_two_restores(void)
+{
+    a_serves("abc");
+    servers[C].uuid = (char *)"another";
+    servers[C].cluster_size = 1;
+    w.db[C].written_epoch = 0;
+    CU_ASSERT_FALSE(stops(C));
+    w.state.restored_epoch = w.state.primary.epoch;
+    CU_ASSERT(stops(C));
+    servers[C].cluster_size = 2; /* somebody else's cluster */
+    CU_ASSERT_FALSE(stops(C));
+}
+
 static void test_inconsistent(void)
 {
     a_serves("ab");
@@ -715,6 +728,7 @@ int main(void)
 {
     static const struct policy_test tests[] = {
         {"the highest position gets the leadership", test_highest},
+        {"a server that is alone after two restores stops", test_alone_after_two_restores},
         {"a long IST is left alone", test_a_long_ist_is_left_alone},
         {"a joiner adds no redundancy", test_a_joiner_adds_no_redundancy},
         {"no restore beside a server without an agent", test_no_restore_beside_unmanaged},
