@@ -140,6 +140,22 @@ class Machine:
     def server_pid(self):
         return self.do("systemctl", "show", "--property=MainPID", "--value", self.unit).strip()
 
+    def guard(self):
+        """The state of MariaDB's guard, as the server reports it; "": it is not loaded."""
+        return self.do(self.client, "-N", "-e",
+                       "SELECT PLUGIN_STATUS FROM information_schema.PLUGINS WHERE PLUGIN_LIBRARY = 'mha4rdb_guard.so'").strip()
+
+    def guard_findings(self):
+        """What `mhactl check` says here about any host's guard."""
+        findings = json.loads(self.try_("sh", "-c", "mhactl -o json check 2>/dev/null").stdout)["findings"]
+        return [finding for finding in findings if "guard" in finding["name"] + finding["problem"]]
+
+    def expect_guard(self, when):
+        """MariaDB runs with it; MySQL needs none."""
+        found = self.guard(), self.guard_findings()
+        if found != ("ACTIVE" if self.client == "mariadb" else "", []):
+            raise BedError("%s, %s: the guard is %r, and mhactl check says %s" % (self.name, when, *found))
+
     def ended(self):
         return self.process is None or self.process.poll() is not None
 

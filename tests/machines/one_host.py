@@ -185,6 +185,8 @@ def test_leave(bed):
     before = files(one)
     one.do("mhactl", "setup", "--cluster", "shop", "--vip", VIP)
     bed.make_application()
+    bed.query("INSERT INTO shop.writes VALUES (0, 1, 'only here')", VIP)
+    one.expect_guard("after setup")
     set_up = files(one)
     shown = one.do("mhactl", "leave", "--dry-run")
     expect("the dry run has changed something", files(one) == set_up)
@@ -195,10 +197,13 @@ def test_leave(bed):
     address = "192.0.2.%d" % machines.NUMBERS["one"]
     bed.query("INSERT INTO shop.writes VALUES (1, 1, '')", address)
     one.do("systemctl", "restart", bed.SERVER)
-    expect("closed after a restart", bed.query("SELECT @@read_only, COUNT(*) FROM shop.writes").split() == ["0", "1"])
+    expect("closed after a restart", bed.query("SELECT @@read_only, COUNT(*) FROM shop.writes").split() == ["0", "2"])
+    expect("it still loads the guard", not one.guard())
     expect("accounts are left", not bed.query("SELECT User FROM mysql.user WHERE User LIKE 'mha4rdb%'"))
     print(one.do("mhactl", "setup", "--cluster", "other", "--vip", VIP))
     bed.query("INSERT INTO shop.writes VALUES (2, 1, '')", VIP)
+    expect("the first cluster's row is lost", bed.query("SELECT note FROM shop.writes WHERE k = 0", VIP) == "only here")
+    one.expect_guard("after the second setup")
 
 
 def test_unit_with_a_wrapper(bed):

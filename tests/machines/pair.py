@@ -70,6 +70,7 @@ class Pair(Three):
         expect("the primary has moved", self.in_sync() is self.db1)
         status = self.db2.do(self.db2.client, "--vertical", "-e", "SHOW REPLICA STATUS")
         expect("whether the replica uses TLS", self.tls == ("_SSL_Allowed: Yes" in status))
+        self.expect_guards("after setup and join")
         self.type_again()
         self.wait_acknowledged()
         writes = evidence.Writes(self.notes)
@@ -98,6 +99,7 @@ class Pair(Three):
         self.end_writer()
         fatal = [line for m in self.data for line in m.try_("mhactl", "check").stdout.splitlines() if "FATAL" in line]
         expect("mhactl check, with both servers started by the agents: " + "; ".join(fatal), not fatal)
+        self.expect_guards("with both servers started by the agents")
 
     def leave(self):
         """The replica first. Each works alone then, by its own files."""
@@ -110,6 +112,7 @@ class Pair(Three):
             expect("%s has other files than before:\n%s\n%s" % (machine.name, self.before[machine], files(machine)),
                    files(machine) == self.before[machine])
             machine.do("systemctl", "restart", machine.unit)
+            expect("%s still loads the guard" % machine.name, not machine.guard())
             self.query(machine, "SET GLOBAL read_only = 0; INSERT INTO shop.writes VALUES (-1, 0, 'alone')")
 
 

@@ -104,6 +104,10 @@ class Three(Day):
                  120, 0.2)
         self.step("mhactl switchover", lambda old, new: self.db1.do("mhactl", "switchover"), True)
 
+    def expect_guards(self, when):
+        for machine in self.data:
+            machine.expect_guard(when)
+
     def members(self):
         return {n["name"]: n for n in (self.status() or {"nodes": []})["nodes"]}
 
@@ -118,6 +122,7 @@ def day_fresh(day):
     expect("the first write took %.1f s" % took, took < FIRST_WRITE_S)
     day.in_sync()
     expect("not all vote: %s" % day.members(), all(n["voter"] for n in day.members().values()) and len(day.members()) == 3)
+    day.expect_guards("after setup and join")
     day.start_writer()
 
     day.type_again()
@@ -125,6 +130,7 @@ def day_fresh(day):
     expect("mhactl check: " + "; ".join(fatal), not fatal)
     day.step("the primary's host loses its power, and boots", lambda old, new: (old.power_off(), old.boot()), True)
     day.switch_over()
+    day.expect_guards("after a boot")
     acknowledged, missing = day.judge()
     expect("%d of %d acknowledged rows are missing" % (missing, acknowledged), not missing)
 
