@@ -18,10 +18,12 @@ FIGURES = "current_term current_state leader_node_id election_count log_index ac
 
 def test_smoke_on_mariadb(space):
     db = space.start("mariadb")
+    db.check_guards()
     old = db.primary()
     db.kill_server(old)
     db.primary(but=old)
     db.verify()
+    db.check_guards()
 
 
 @full
@@ -142,6 +144,8 @@ def test_all_pods_are_deleted(space, engine):
         db.delete_pods(*db.pods(), force=force)
         db.verify()
         assert not addresses & {db.address(pod) for pod in db.pods()}
+        if engine == "mariadb":
+            db.check_guards()
 
 
 @full

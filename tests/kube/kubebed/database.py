@@ -284,6 +284,14 @@ class Database:
         assert not lost, "%d of %d acknowledged rows are lost, such as %d" % (len(lost), len(wanted), min(lost))
         return wanted
 
+    def check_guards(self):
+        """Every MariaDB reports its guard as active, and `mhactl check` has no finding about it."""
+        for pod in self.pods():
+            found = self.wait_sql("SELECT PLUGIN_STATUS FROM information_schema.PLUGINS WHERE PLUGIN_LIBRARY = 'mha4rdb_guard.so'", self.address(pod))
+            assert found == [("ACTIVE",)], "the guard of %s: %s" % (pod, found)
+        findings = json.loads(self.mhactl("-o", "json", "check"))["findings"]
+        assert not [finding for finding in findings if "guard" in finding["name"] + finding["problem"]], findings
+
     def verify(self, timeout_s=240):
         """The cluster becomes healthy, and every pod has every acknowledged row."""
         self.client.wait_write(timeout_s)
