@@ -48,9 +48,9 @@ def bucket(space, tmp_path):
             server.kill()
 
 
-def backed_up(db):
+def backed_up(db, margin_s=0):
     """Every pod's service has started, and all that was written so far can be restored. Returns the line."""
-    since = time.time()
+    since = time.time() + margin_s
     db.wait_healthy()
 
     def line():

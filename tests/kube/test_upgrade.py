@@ -37,7 +37,10 @@ def test_a_cluster_of_an_earlier_release(space, engine):
     db = space.start(engine, replicas=3 if engine == "galera" else 2, backup=CLAIM)
     backed_up(db)
     add(db, -1)
-    acknowledged, target = db.acknowledged(), moment()
+    acknowledged = db.acknowledged()
+    if engine in ("mariadb", "galera"):  # in the pieces of 0.3.0 a commit has the time of its piece, which it enters once it is settled
+        backed_up(db, margin_s=1.5)
+    target = moment()
     add(db, -2)
     old, before, pods = space.image, kept(db), db.incarnations()
 
@@ -59,6 +62,8 @@ def test_a_cluster_of_an_earlier_release(space, engine):
     assert kept(db) == before and backed_up(db) == 1
     db.kill_server(db.primary())
     db.verify()
+    if engine == "mariadb":
+        db.check_guards()
 
     db.client.stop()
     delete(db)
