@@ -77,6 +77,7 @@ def fresh(host):
     host.killed_server_returns()
     host.configure()
     host.expect("it is configured", "on-abnormal")
+    expect("the sample option file does not load the guard", host.guard() == "ACTIVE")
 
 
 def by_hand(host):
@@ -115,7 +116,8 @@ def enabled(host):
     expect("it has left running or enabled:\n" + host.ours(), not host.ours())
     for path in ("shop.key", "client.key", "db.password", "replication.password"):
         expect("it does not say that %s remains:\n%s" % (path, said), path in said)
-    host.do("systemctl", "start", "mariadb.service")
+    host.do("systemctl", "restart", "mariadb.service")  # its options still name the guard, whose file is gone
+    expect("it has left the guard", not host.guard())
     host.do("timeout", "20", "mariadb", "-e", "SET GLOBAL read_only = 0; CREATE DATABASE alone")
 
 
