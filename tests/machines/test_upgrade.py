@@ -7,6 +7,7 @@ import shutil
 import pytest
 
 import systems
+from hosts import base
 from machines import ROOT, wait_for
 from runbook import follow, runbooks
 from upgrade.releases import RELEASES, TODAY, newest_level, packages
@@ -26,6 +27,7 @@ def in_folder(folder, command):
 
 def install(hosts, release, server):
     tree = packages(release).tree
+    systems.download(base(server), "./mha4rdb_*.deb ./mha4rdb-client_*.deb")  # the printed commands also install what is recommended
     for name in ("db1", "db2", "arb"):
         host = hosts.add(name, None if name == "arb" else server, packages=False)
         for folder, debs in (("old", tree + "/build/deb"), ("new", systems.DEBS)):
@@ -45,6 +47,15 @@ def set_up_by_hand(hosts, release):
                     shutil.copy(hosts[name].root + copy[1], hosts[copy[2]].root + copy[3])
                 else:
                     hosts[name].shell(command)
+
+
+def load_guard(host):
+    """As the manual says, without a restart."""
+    pid = host.server_pid()
+    assert not host.guard() and ("guard-missing", host.name) in [(f["name"], f["node"]) for f in host.guard_findings()]
+    for start in ('mariadb -e "INSTALL SONAME', 'echo "plugin_load_add'):
+        host.shell(printed(ROOT, "docs/install.md", start))
+    assert (host.guard(), host.server_pid()) == ("ACTIVE", pid)
 
 
 def state(host):
@@ -93,8 +104,21 @@ def test_the_guide(hosts, release, server):
     version = db2.shell("dpkg-deb --field /srv/new/mha4rdb-client_*.deb Version").strip()
     assert {node["program_version"] for node in db2.status()["nodes"] if node["kind"] == "data"} == {version}
     assert hosts.wait_redundant() is db2
+    if server == "mariadb":
+        for host in (db1, db2):
+            load_guard(host)
+        db1.shut_down()
+        db1.boot()
+        assert hosts.wait_redundant() is db2
+        for host in (db1, db2):
+            host.expect_guard("after the upgrade")
     db2.power_off()
     hosts.assert_nothing_lost()
 
     if server == "postgresql":  # the two packages go together, in whichever order
         assert db1.shell("apt purge mha4rdb").count("no longer runs this host's PostgreSQL server") == 1
+    else:  # its options and mysql.plugin still name the guard, whose file is gone
+        acknowledged = hosts.writes().keys
+        db1.shell("apt purge mha4rdb; systemctl restart mariadb")
+        assert not db1.guard()
+        assert acknowledged <= {int(k) for k in db1.sql("SELECT k FROM writes", "shop").split()}
