@@ -118,6 +118,8 @@ def test_all_hosts_are_lost(hosts, server):
 def test_a_rehearsal_beside_the_cluster(hosts, server):
     old = backed_up(hosts, server)
     rows = set(old.sql("SELECT k FROM writes", "shop").split())
+    if server == "mariadb":  # it logs no times of commits, so a time can leave out the second or so before it
+        time.sleep(3)
     target = datetime.datetime.now(datetime.timezone(datetime.timedelta(hours=5.5)))
     db1 = hosts.add("db1", server)
     old.sql("INSERT INTO writes VALUES (-1)", "shop")
@@ -126,7 +128,9 @@ def test_a_rehearsal_beside_the_cluster(hosts, server):
     setup = "mhactl setup --cluster shop --vip 192.0.2.50" + FROM
 
     db1.sql("CREATE DATABASE mine")
+    db1.sql("CREATE TABLE only_here (k INT PRIMARY KEY); INSERT INTO only_here VALUES (7)", "mine")
     assert "has data of its own (in mine)" in refused(db1, setup)
+    assert db1.sql("SELECT k FROM only_here", "mine") == "7"
     db1.sql("DROP DATABASE mine")
     assert VIP in refused(db1, setup.replace("192.0.2.50", VIP))
     assert "no backups of a cluster named other" in refused(db1, setup.replace("shop", "other"))
