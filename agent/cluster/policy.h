@@ -232,6 +232,7 @@ struct policy_tracker {
      * nor did it replicate for a while. Over terms */
     unsigned rebuilds_in_vain;
     uint64_t rebuild_seen_us;                     /* the end of the last one that is counted */
+    uint64_t restored_id;                         /* the last restore that is counted */
     uint64_t follows_since_us;                    /* it replicates well, without a break */
     uint64_t term;                                /* all below is of this term */
     struct policy_member nodes[POLICY_NODES_MAX]; /* members of the sync set, without this one */

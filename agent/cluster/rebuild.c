@@ -25,8 +25,6 @@
 #define AGAIN_DOUBLINGS 6
 /* After a rebuild that ended well and did not help. */
 #define IN_VAIN_MIN_US 60000000u
-/* So many restores may follow each other closely before their rebuilds are taken for useless. */
-#define RESTORES_IN_A_ROW 4u
 /* A node that replicates for so long is helped, though it is in no sync set. */
 #define HELPED_US 60000000u
 /* The receiver may come back by itself. */
@@ -199,8 +197,6 @@ static uint64_t after_vain_us(const struct policy_tracker *tracker, const struct
 
     if (exclusion->by_operator || input->rebuild_unfinished || tracker->rebuilds_in_vain == 0)
         return 0;
-    if (policy_restore_obstacle(input, input->self) && tracker->rebuilds_in_vain <= RESTORES_IN_A_ROW)
-        return 0;
     return input->rebuild_done_us + growing_us(least_us, tracker->rebuilds_in_vain);
 }
 
@@ -322,6 +318,10 @@ void policy_track_rebuilds(struct policy_tracker *tracker, const struct policy_i
         tracker->rebuild_seen_us = input->rebuild_done_us;
         tracker->rebuilds_in_vain++;
         follows = false;
+    }
+    if (state->restored_id > tracker->restored_id) { /* no earlier rebuild could have helped against that */
+        tracker->restored_id = state->restored_id;
+        tracker->rebuilds_in_vain = 0;
     }
     if (!follows || tracker->follows_since_us == 0)
         tracker->follows_since_us = follows ? input->now_us : 0;
