@@ -104,6 +104,10 @@ enum galera_data galera_data_of(const struct policy_input *input, const struct p
         return GALERA_DATA_ABANDONED;
     if (state->unreadable)
         return GALERA_DATA_UNREADABLE;
+    /* It was chosen by force, and has lost its disk since. */
+    if (begins_history && input->state->primary.epoch &&
+        record->bootstrap_term > input->state->restored_epoch && !state->uuid[0] && !state->has_data)
+        return GALERA_DATA_NONE;
     if (!has_our_history(record, node, state))
         return state->has_data ? GALERA_DATA_FOREIGN : GALERA_DATA_NONE;
     if (state->inconsistent && !begins_history)

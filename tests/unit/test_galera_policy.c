@@ -570,6 +570,17 @@ static void test_alone_after_two_restores(void)
     CU_ASSERT_FALSE(stops(C));
 }
 
+static void test_no_empty_bootstrap_after_a_forced_choice(void)
+{
+    all_stopped("abc");
+    RECORD.uuid[0] = '\0';
+    RECORD.keeper = A;
+    RECORD.bootstrap_term = w.raft.term;
+    CU_ASSERT_EQUAL(galera_data_of(&w.input, &w.nodes[A - 1]), GALERA_DATA_OURS);
+    waits_at(A, "", 0);
+    CU_ASSERT_EQUAL(galera_data_of(&w.input, &w.nodes[A - 1]), GALERA_DATA_NONE);
+}
+
 static void test_inconsistent(void)
 {
     a_serves("ab");
@@ -729,6 +740,7 @@ int main(void)
     static const struct policy_test tests[] = {
         {"the highest position gets the leadership", test_highest},
         {"a server that is alone after two restores stops", test_alone_after_two_restores},
+        {"no empty bootstrap after a forced choice", test_no_empty_bootstrap_after_a_forced_choice},
         {"a long IST is left alone", test_a_long_ist_is_left_alone},
         {"a joiner adds no redundancy", test_a_joiner_adds_no_redundancy},
         {"no restore beside a server without an agent", test_no_restore_beside_unmanaged},
