@@ -317,10 +317,20 @@ static bool may_campaign(const struct world_node *n)
     return false;
 }
 
+/* Several inputs are taken at once: a later one may have replaced the log by which the message was made. */
+static bool is_of_a_replaced_log(const struct world_node *n, const struct raft_message *message)
+{
+    const struct raft_entry *entry = raft_entry_at(n->raft, message->log_index);
+
+    return message->kind == RAFT_PREVOTE && message->log_index > n->applied_index &&
+           (entry == NULL || entry->term != message->log_term);
+}
+
 void check_made(struct world *world, unsigned node, const struct raft_message *message)
 {
     const struct world_node *n = &world->nodes[node];
-    if ((message->kind == RAFT_VOTE || message->kind == RAFT_PREVOTE) && !may_campaign(n))
+    if ((message->kind == RAFT_VOTE || message->kind == RAFT_PREVOTE) && !may_campaign(n) &&
+        !is_of_a_replaced_log(n, message))
         world_violate(world, "I1: %s campaigns, and has no vote", n->name);
 }
 

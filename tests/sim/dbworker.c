@@ -222,7 +222,7 @@ static void seen_up(struct cluster *cluster, unsigned host)
         worker->stalled_us = cluster_clock_us(cluster, host);
     worker->has_view = true;
     worker->ours = !worker->view.foreign || worker->permit.lease.open_epoch;
-    if (!worker->view.receiver_stopped)
+    if (!worker->view.receiver_stopped && worker->probe_began_us > worker->frozen_us)
         worker->frozen_term = 0;
     worker->answers_again =
         timeout_judge_hang(worker->state, 0, worker->hung_us, cluster_clock_us(cluster, host),

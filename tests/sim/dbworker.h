@@ -87,7 +87,7 @@ struct worker_model {
     uint64_t watch_interval_us, watch_until_us;
     struct cluster_timer probe_timer, hung_timer;
 
-    uint64_t source_epoch, frozen_term;
+    uint64_t source_epoch, frozen_term, frozen_us;
     struct worker_rule rule;
     char position[512]; /* of the epoch record permit.record_epoch */
 

@@ -36,6 +36,7 @@ static void ended(struct cluster *cluster, unsigned host, bool failed)
     if (!failed) {
         if (operation.op == DB_OP_FREEZE) {
             worker->frozen_term = operation.epoch;
+            worker->frozen_us = now_us;
         } else if (operation.op == DB_OP_FOLLOW) {
             worker->source_epoch = operation.epoch;
         } else if (operation.op == DB_OP_PROMOTE) {

@@ -132,7 +132,8 @@ void galera_check_discarding(struct cluster *cluster, unsigned host)
                       cluster_host_name(cluster, host));
     for (unsigned i = 0; i < galera->row_count; i++) {
         const struct galera_row *row = &galera->rows[i];
-        bool allowed = row->fate == ROW_FORGOTTEN ||
+        /* Restored files are a copy of the archive. */
+        bool allowed = row->fate == ROW_FORGOTTEN || cluster->hosts[host].restore.note ||
                        (row->fate == ROW_LOSS_ACCEPTED && (node->asked_to_discard || node->overtaken));
         /* The other copy may have gone with a disk since the order. */
         if (!allowed && !node->outlived_a_disk && is_only_copy(cluster, host, row))
