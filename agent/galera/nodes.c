@@ -104,8 +104,8 @@ enum galera_data galera_data_of(const struct policy_input *input, const struct p
         return GALERA_DATA_ABANDONED;
     if (state->unreadable)
         return GALERA_DATA_UNREADABLE;
-    /* It was chosen by force, and has lost its disk since. */
-    if (begins_history && input->state->primary.epoch &&
+    /* It was chosen by force, which has ended since, and has lost its disk. */
+    if (begins_history && input->state->force.node != node->id && input->state->primary.epoch &&
         record->bootstrap_term > input->state->restored_epoch && !state->uuid[0] && !state->has_data)
         return GALERA_DATA_NONE;
     if (!has_our_history(record, node, state))

@@ -28,6 +28,8 @@ bool galera_end_force(struct policy_tracker *tracker, const struct policy_input 
     const struct cluster_force *force = &input->state->force;
     const struct policy_node *target = policy_find_node(input, force->node);
     const Mha__GaleraState *state = galera_state(input, target);
+    bool waits_again = target == input->self && galera_bootstraps_here(input) && state &&
+                       tracker->galera.waiting_us > tracker->galera.bootstrap_us;
     char why[POLICY_WHY_BYTES];
 
     if (!force->id || may_bootstrap(input, target, why, sizeof why))
@@ -38,9 +40,10 @@ bool galera_end_force(struct policy_tracker *tracker, const struct policy_input 
         return false;
     if (policy_serving_here(input) && input->db && input->db->open && galera_is_synced(input, input->self))
         snprintf(why, sizeof why, "the old primary is serving again");
-    else if (target == input->self && galera_bootstraps_here(input) && state && state->failed_starts &&
-             tracker->galera.waiting_us > tracker->galera.bootstrap_us)
+    else if (waits_again && state->failed_starts)
         snprintf(why, sizeof why, "its server does not start: %s", state->error);
+    else if (waits_again && !state->uuid[0] && !state->has_data)
+        snprintf(why, sizeof why, "its server has stopped, and has no data now");
     else if (!tracker->force_useless_since_us ||
              input->now_us - tracker->force_useless_since_us < 5 * input->settings.election_us)
         return false;

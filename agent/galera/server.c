@@ -377,11 +377,13 @@ static const char *reason_to_stop(const struct policy_galera *since, const struc
     if (galera_fork_of(input, input->self) ||
         (own->uuid[0] && strcmp(own->uuid, record->abandoned_uuid) == 0))
         return "the cluster was bootstrapped without it";
-    /* It began a history for one restore, and the next restore came before that was recorded. */
-    if (input->state->restored_epoch && own->uuid[0] && record->uuid[0] &&
-        strcmp(own->uuid, record->uuid) != 0 && own->primary && own->cluster_size == 1 &&
-        !input->db->written_epoch)
-        return "it is alone in a history that the cluster has not recorded";
+    /* The record names only the history that the last restore ended. One that a restore began, and the next ended
+     * before it was recorded, has no epoch record. */
+    if (input->state->restored_epoch && own->primary && own->uuid[0] && record->uuid[0] &&
+        strcmp(own->uuid, record->uuid) != 0 &&
+        (input->db->written_epoch ? policy_restore_obstacle(input, input->self) != NULL
+                                  : own->cluster_size == 1))
+        return "it is in a history that a restore has ended";
     return NULL;
 }
 
