@@ -1,6 +1,6 @@
 /* The additional address (I2, I6) and the reader addresses (I20). */
 #include "agent/cluster/step.h"
-#include "tests/sim/agent.h"
+#include "tests/sim/agent_internal.h"
 #include "tests/sim/cluster_check_internal.h"
 #include "tests/sim/database.h"
 #include "tests/sim/vip.h"
@@ -96,11 +96,25 @@ static const char *misplaced(const struct cluster *cluster, unsigned primary)
     return loads[cluster->data_count] < count ? "a reader address is held without a replica" : NULL;
 }
 
+/* The most times in a row that a node has failed to take an address. Each doubles the time until its next try. */
+static unsigned most_failures(const struct cluster *cluster)
+{
+    unsigned most = 0;
+
+    for (unsigned i = 0; i < cluster->data_count; i++)
+        for (unsigned k = 0; cluster_runs(cluster, i, PROCESS_AGENT) && k < cluster->config.reader_count; k++)
+            if (agent_of(cluster, i)->step.readers.leases[k].failures > most)
+                most = agent_of(cluster, i)->step.readers.leases[k].failures;
+    return most;
+}
+
 void cluster_check_addresses_settle(struct cluster *cluster)
 {
     struct world *world = cluster->world;
     uint64_t election_us = world->config.election_us, taken = 0;
-    uint64_t until_us = world->now_us + 60000000 + 40 * election_us, calm_us = 0;
+    unsigned failures = most_failures(cluster);
+    uint64_t until_us = world->now_us + 60000000 + (failures > 2 ? 10u << failures : 40) * election_us;
+    uint64_t calm_us = 0;
 
     while (cluster->config.reader_count && calm_us < 10 * election_us &&
            world_run(world, world->now_us + election_us)) {
