@@ -27,7 +27,10 @@ struct term_record {
 struct world_check {
     struct seen_entry *seen; /* open addressing by (index, term) */
     size_t seen_count, seen_capacity;
-    struct seen_entry *committed; /* committed[i] is at index i + 1 */
+    struct acknowledgement {
+        uint64_t id, index, term;
+    } acknowledged[WORLD_NODES_MAX]; /* each node's highest in its newest term, and as which member */
+    struct seen_entry *committed;    /* committed[i] is at index i + 1 */
     size_t committed_count, committed_capacity;
     struct raft_membership membership; /* the newest committed; empty: the founding one */
     struct term_record *terms;         /* by term */
@@ -152,6 +155,15 @@ void check_written(struct world *world, unsigned node, const struct raft_entry *
     }
 }
 
+/* A disk can be lost while its acknowledgement is on the way; check_sent has seen that it was true. */
+static bool held_before_its_loss(const struct world *world, uint64_t id, uint64_t index, uint64_t term)
+{
+    for (unsigned i = 0; i < world->node_count; i++)
+        if (world->check->acknowledged[i].id == id)
+            return world->check->acknowledged[i].index >= index && world->check->acknowledged[i].term >= term;
+    return false;
+}
+
 /* By the membership that the node goes by: the first to commit an entry is its leader. */
 static void check_majority(struct world *world, unsigned node, uint64_t index, uint64_t term)
 {
@@ -160,8 +172,10 @@ static void check_majority(struct world *world, unsigned node, uint64_t index, u
     for (unsigned i = 0; i < membership->count; i++) {
         unsigned holder = world_node_of(world, membership->members[i].id);
         voters += membership->members[i].voter;
-        holders += membership->members[i].voter && holder != WORLD_NODES_MAX &&
-                   disk_holds(&world->nodes[holder].disk, index, term);
+        holders +=
+            membership->members[i].voter &&
+            (holder == WORLD_NODES_MAX ? held_before_its_loss(world, membership->members[i].id, index, term)
+                                       : disk_holds(&world->nodes[holder].disk, index, term));
     }
     if (holders <= voters / 2)
         world_violate(world, "I7: %s commits entry %" PRIu64 " of term %" PRIu64 ", which only %u disks hold",
@@ -338,6 +352,12 @@ void check_sent(struct world *world, unsigned node, const struct raft_message *m
 {
     struct world_node *n = &world->nodes[node];
     const struct raft_hard_state *disk = &n->disk.hard_state;
+    struct acknowledgement *last = &world->check->acknowledged[node];
+    if (m->kind == RAFT_APPEND_REPLY && m->granted && (m->term > last->term || m->log_index > last->index)) {
+        last->id = n->id;
+        last->index = m->log_index;
+        last->term = m->term;
+    }
     bool shows_term = m->kind == RAFT_VOTE || m->kind == RAFT_VOTE_REPLY || m->kind == RAFT_APPEND ||
                       m->kind == RAFT_APPEND_REPLY || m->kind == RAFT_SNAPSHOT ||
                       m->kind == RAFT_SNAPSHOT_REPLY || (m->kind == RAFT_PREVOTE_REPLY && !m->granted);
