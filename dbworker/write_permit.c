@@ -32,6 +32,8 @@ void permit_stop(struct write_permit *permit)
 bool permit_probe(struct write_permit *permit, const struct permit_facts *seen, uint64_t began_us, bool first,
                   bool read_only)
 {
+    if (began_us >= permit->record_us)
+        permit->record_us = 0;
     /* Read-only from its start, or made so by an earlier worker's fence: nothing that was open remains. */
     if (first && read_only)
         permit->fenced_incarnation = seen->incarnation;
@@ -121,8 +123,10 @@ void permit_operation_ended(struct write_permit *permit, uint64_t incarnation, u
         lease_close(&permit->lease);
         permit->writable = WRITABLE_UNKNOWN;
     }
-    if (op == DB_OP_PROMOTE && done)
+    if (op == DB_OP_PROMOTE && done) {
         permit->record_epoch = epoch;
+        permit->record_us = now_us;
+    }
     if (permit_changes_writability(op))
         permit->settled_us = now_us;
 }
@@ -239,7 +243,8 @@ static void take_over(struct write_permit *permit, uint64_t now_us)
 bool permit_spares_server(const struct write_permit *permit, const struct permit_facts *seen)
 {
     /* an opening is never of such a server, but its record may be younger than the last probe */
-    if (permit->lease.open_epoch != 0 || seen->running == DB_OP_OPEN || seen->opened_here)
+    if (permit->lease.open_epoch != 0 || permit->record_us || seen->running == DB_OP_OPEN ||
+        seen->opened_here)
         return false; /* somebody may have dropped the record of one that is open */
     return seen->was_probed ? seen->foreign : !seen->ours;
 }

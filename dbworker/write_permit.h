@@ -38,6 +38,7 @@ struct write_permit {
     uint64_t settled_us;         /* probes that began before this say nothing about writability */
     uint64_t fenced_incarnation; /* read-only since it was confirmed there with no client left */
     uint64_t record_epoch;       /* of the newest epoch record that was written through this worker */
+    uint64_t record_us;          /* when that was, until a later probe has come back; else 0 */
     uint64_t writable_until_us;  /* until then an operation under way may open it; 0: not at all */
     bool adopted_once;           /* an open database is taken over only at the worker's own first probe */
     bool ending;                 /* no agent, or asked to stop: exit once nothing needs a fence */

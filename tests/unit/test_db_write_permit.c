@@ -269,6 +269,11 @@ static void test_opened_without_its_record(void)
 
     what.was_probed = what.foreign = true;
     CU_ASSERT_TRUE(permit_spares_server(&permit, &what));
+    permit_operation_ended(&permit, what.incarnation, NOW, DB_OP_PROMOTE, 1, true);
+    permit_probe(&permit, &what, NOW - 1, false, false); /* older than the record */
+    CU_ASSERT_FALSE(permit_spares_server(&permit, &what));
+    permit_probe(&permit, &what, NOW + 1, false, false);
+    CU_ASSERT_TRUE(permit_spares_server(&permit, &what));
     what.opened_here = true;
     CU_ASSERT_FALSE(permit_spares_server(&permit, &what));
     CU_ASSERT_EQUAL(permit_fence(&permit, &what, NOW, "test").action, PERMIT_FENCES);
