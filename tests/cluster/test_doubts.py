@@ -86,6 +86,17 @@ def test_a_filter_that_is_removed_again(make_cluster, kind):
 
 
 @FULL
+def test_a_skip_counter(make_cluster):
+    cluster, primary, replica = begin(make_cluster, "mariadb")
+    replica.server.query("STOP SLAVE SQL_THREAD", "SET GLOBAL sql_slave_skip_counter = 1")
+    wait_doubt(cluster, replica, "set to skip transactions")
+    replica.server.query("START SLAVE SQL_THREAD")
+    stays_out(cluster, primary, replica)
+    follow_remedy(cluster, primary, replica)
+    assert cluster.judge() == []
+
+
+@FULL
 def test_a_new_member_on_the_same_data(make_cluster):
     cluster, primary, replica = begin(make_cluster, "mariadb")
     filter_for_a_while(cluster, primary, replica)
