@@ -225,6 +225,8 @@ static bool adopt(struct write_permit *permit, const struct permit_facts *seen, 
     /* one that lets nobody in any more is open under what the earlier worker noted */
     uint64_t epoch = seen->was_probed ? seen->written_epoch : seen->noted_epoch;
 
+    if (permit->record_us) /* no probe has seen the newest one yet */
+        epoch = permit->record_epoch;
     if (permit->adopted_once)
         return false;
     permit->adopted_once = true;

@@ -279,6 +279,21 @@ static void test_opened_without_its_record(void)
     CU_ASSERT_EQUAL(permit_fence(&permit, &what, NOW, "test").action, PERMIT_FENCES);
 }
 
+/* It served before the cluster came: it stays open, for as long as the lease of its first record lives. */
+static void test_taken_over_while_it_serves(void)
+{
+    struct permit_facts what = seen(UP);
+    struct write_permit permit = {0};
+
+    what.was_probed = what.foreign = true;
+    permit_probe(&permit, &what, NOW - 1, true, false);
+    permit_renew(&permit, NOW, EPOCH, NOW + S, false);
+    permit_operation_ended(&permit, what.incarnation, NOW, DB_OP_PROMOTE, EPOCH, true);
+    CU_ASSERT_EQUAL(permit_next(&permit, &what, NOW).action, PERMIT_WAITS);
+    what.listened_us = NOW + S;
+    CU_ASSERT_EQUAL(permit_next(&permit, &what, NOW + S).action, PERMIT_FENCES);
+}
+
 /* Whoever asks: it is neither closed nor killed, and keeps nobody from ending. */
 static void test_what_is_not_ours(void)
 {
@@ -404,6 +419,7 @@ int main(void)
     CU_add_test(suite, "SIGKILL, and again", test_sigkill_and_again);
     CU_add_test(suite, "a server that lets nobody in", test_who_lets_nobody_in);
     CU_add_test(suite, "opened, and without its record since", test_opened_without_its_record);
+    CU_add_test(suite, "taken over while it serves", test_taken_over_while_it_serves);
     CU_add_test(suite, "what is not ours", test_what_is_not_ours);
     CU_add_test(suite, "which operations are refused", test_which_operations_are_refused);
     CU_add_test(suite, "what an operation leaves", test_what_an_operation_leaves);
