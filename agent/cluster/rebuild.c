@@ -600,13 +600,6 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
     return true;
 }
 
-bool policy_allow_discarding(const struct policy_input *input, struct cluster_command *rebuild, char *error,
-                             size_t error_size)
-{
-    rebuild->discard = policy_has_level(input, LEVEL_DOUBT, error, error_size);
-    return rebuild->discard;
-}
-
 bool policy_request_cancel(const struct policy_input *input, uint64_t node, struct cluster_command *command,
                            char *error, size_t error_size)
 {

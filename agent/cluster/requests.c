@@ -535,3 +535,10 @@ bool policy_may_be_replaced(const struct policy_input *input, uint64_t node, cha
                      found && node == input->state->primary.node && !policy_node_reachable(input, found),
                      error, error_size);
 }
+
+bool policy_allow_discarding(const struct policy_input *input, struct cluster_command *rebuild, char *error,
+                             size_t error_size)
+{
+    rebuild->discard = policy_has_level(input, LEVEL_DOUBT, error, error_size);
+    return rebuild->discard;
+}
