@@ -126,8 +126,7 @@ static unsigned holders(const struct cluster *cluster, unsigned host, unsigned i
         /* Where what it received is lost by a restart, only the start that is a member counts. */
         if ((durable || replica->incarnation == member->incarnation) && replica->count > index)
             count++;
-        else if (durable || (member->incarnation >= other->incarnation &&
-                             member->incarnation <= server_member_start(other)))
+        else if (durable || member->incarnation >= other->incarnation)
             count += log_has(&other->relay, uid) || log_has(&other->log, uid);
     }
     return count;
@@ -335,7 +334,8 @@ static void check_members(struct cluster *cluster)
         const struct server *server = cluster->hosts[cluster_host_of(member->node)].server;
         bool counts = member->node == state->primary.node || state->sync.count - 1 == state->sync.acks;
         uint64_t missing;
-        if (!counts || server_member_start(server) != member->incarnation)
+        /* An agent that is in doubt counts a reset of the relay log that there has not been. */
+        if (!counts || server_member_start(server) > member->incarnation)
             continue;
         /* A primary must have applied them: a restart would lose what it has only received. */
         missing = missing_row(cluster, server, member->node != state->primary.node);
