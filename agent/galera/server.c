@@ -89,6 +89,14 @@ static bool all_have_gathered(const struct policy_input *input)
     return !galera_has_component(input) && input->db->galera->cluster_size >= servers;
 }
 
+/* Unasked, only data is rebuilt with which a server cannot join the component. */
+static bool has_had_its_copy(const struct policy_input *input, const struct cluster_exclusion *rebuild)
+{
+    return !rebuild->by_operator && !input->state->init.discard_others &&
+           galera_is_synced(input, input->self) &&
+           galera_data_of(input, input->self) != GALERA_DATA_ABANDONED;
+}
+
 void galera_track_server(struct policy_galera *since, const struct policy_input *input)
 {
     const struct galera_record *record = &input->state->galera;
@@ -116,8 +124,8 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
         since->queued_behind = 0;
     if (own && own->phase != MHA__GALERA_PHASE__GALERA_STOPPED)
         since->launched_us = 0;
-    /* An earlier agent may have ordered this copy. */
-    if (rebuild && joining && own->full_transfer)
+    /* An earlier agent may have ordered this copy. A second one would erase what was written here alone since. */
+    if (rebuild && ((joining && own->full_transfer) || has_had_its_copy(input, rebuild)))
         since->rebuild_id = rebuild->id;
 }
 

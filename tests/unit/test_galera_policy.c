@@ -682,6 +682,16 @@ static void test_copy_goes_on(void)
     CU_ASSERT(!stops(C) && w.out.aside_over == w.state.exclusions[0].id);
 }
 
+static void test_copy_ended_unseen(void)
+{
+    a_serves("abc");
+    is_to_be_rebuilt(C);
+    w.state.exclusions[0].by_operator = true;
+    CU_ASSERT(stops(C));
+    w.state.exclusions[0].by_operator = false;
+    CU_ASSERT(!stops(C) && w.out.aside_over == w.state.exclusions[0].id);
+}
+
 static void test_dead_applier(void)
 {
     a_serves("abc");
@@ -776,6 +786,7 @@ int main(void)
         {"nodes join one at a time, but do not wait for ever", test_one_join},
         {"a whole copy goes last, and holds up only other copies", test_one_copy},
         {"a restarted agent lets a rebuild's copy go on", test_copy_goes_on},
+        {"a copy that ended while no agent ran is not taken again", test_copy_ended_unseen},
         {"a joiner that applies nothing is stopped", test_dead_applier},
         {"servers that lack only garbd do not wait for it", test_garbd_lost},
         {"a launcher gets time to listen", test_slow_launcher},
