@@ -146,6 +146,7 @@ def test_an_import_makes_a_gap_until_the_next_copy(make_cluster, kind):
         import_tablespace(site, "item", "imported")
         site.sql("INSERT INTO shop.item VALUES (3)")
         inside = site.moment().isoformat()
+        site.sql("INSERT INTO shop.item VALUES (5)")  # or the next copy would be just what that target asks for
         site.wait_archived()
         assert "IMPORT TABLESPACE" in site.wait_fault("backup-gap") and not site.state()["ok"]
         assert ("backup-gap", "backups") in {(name, subject) for name, _, subject in look(site.cluster, site.cluster.data[0])}
