@@ -96,14 +96,14 @@ const struct cluster_change *policy_other_history(const struct policy_input *inp
     const struct policy_node *primary = policy_find_node(input, state->primary.node);
     const Mha__DbObservation *theirs = primary ? policy_fresh_db(input, primary) : NULL;
 
-    /* The primary's own records must be there: somebody may have emptied their table. */
-    if (policy_rule_names(input) || !theirs || theirs->written_epoch != state->primary.epoch ||
-        db->state != MHA__DB_STATE__DB_UP || db->written_epoch >= state->primary.epoch)
+    if (policy_rule_names(input) || !theirs || db->state != MHA__DB_STATE__DB_UP)
         return NULL;
+    /* Only records that the primary has count, as somebody may have emptied their table. Its own need not be written
+     * yet: a replica that followed meanwhile would get that one, and look complete. */
     for (unsigned i = 0; i < state->history_count; i++) {
         const struct cluster_change *change = &state->history[i];
         if (change->position[0] && change->epoch > db->written_epoch &&
-            policy_holds(db->executed, change->position))
+            change->epoch <= theirs->written_epoch && policy_holds(db->executed, change->position))
             return change;
     }
     return NULL;

@@ -315,6 +315,10 @@ static void test_another_history(void)
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
     CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "without the record of epoch 3"));
     CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "then run: mhactl rebuild --node c"));
+    w.db[A].written_epoch = 3; /* the primary's own record is still to be written */
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
+    w.db[A].written_epoch = TERM;
     w.db[C].written_epoch = 3; /* it has that record */
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
