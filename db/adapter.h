@@ -259,6 +259,7 @@ struct check_request {
     pid_t server;    /* its process; 0: not known */
     bool booted_writable; /* how this start of the server was first seen */
     bool booted_foreign;  /* it had no epoch record then */
+    bool commits_move;    /* some were acknowledged a moment ago: those that wait are not stuck */
     bool switchover; /* only what would stand in the way of a switchover now, as its source if the server is
                       * open, else as its target */
     const char *source_host; /* log in there as this node would to replicate: at its source, or, before a

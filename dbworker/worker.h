@@ -70,6 +70,7 @@ struct check_order {
     /* The server's state when the check began: check_request. */
     uint64_t lost_record;
     pid_t server;
+    bool commits_move;
     char host[DB_TEXT_BYTES]; /* "": no login there */
     unsigned port;
 };

@@ -11,6 +11,7 @@
 #include "dbworker/worker.h"
 
 #define CHECK_LIMIT_US 20000000
+#define COMMITS_MOVE_US 500000
 #define RECORD_RESTORED_US 5000000 /* after a dump was loaded on the primary */
 
 static void fill_findings(struct worker *worker, Mha__DbReply *reply, Mha__Finding *findings,
@@ -95,6 +96,7 @@ static void check_job(void *context)
     struct check_request request = {
         .lost_record = order->lost_record,
         .server = order->server,
+        .commits_move = order->commits_move,
         .booted_writable = worker->booted_writable,
         .booted_foreign = worker->booted_foreign,
         .switchover = order->switchover,
@@ -136,6 +138,7 @@ static void begin(struct worker *worker, const struct check_order *order)
     worker->checking = *order;
     worker->checking.lost_record = lost_record(worker, now_us);
     worker->checking.server = worker->server.pid;
+    worker->checking.commits_move = now_us < worker->commits.moved_us + COMMITS_MOVE_US;
     worker->check_error = (struct error){0};
     worker->check_call.deadline_us = now_us + CHECK_LIMIT_US;
     atomic_store(&worker->check_call.stop, STOP_NONE);

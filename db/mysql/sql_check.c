@@ -142,15 +142,16 @@ static void name_filter(void *context, MYSQL_ROW row)
 }
 
 /* binlog_do_db and binlog_ignore_db are options and no variables: only the log's status shows them. */
-static enum error_code check_log_filters(struct session *session, struct db_findings *out, struct error *err)
+static enum error_code check_log_filters(struct session *session, bool commits_move, struct db_findings *out,
+                                         struct error *err)
 {
     uint64_t waiting = 0;
     MYSQL_RES *result;
     MYSQL_ROW row;
     enum error_code code = session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err);
 
-    /* commits that wait may hold the log's lock: another time, then */
-    if (code != ERR_OK || waiting)
+    /* Commits that are stuck may hold the log's lock: another time, then. On a busy server some always wait. */
+    if (code != ERR_OK || (waiting && !commits_move))
         return code;
     code = session_ask(session, STATEMENT_LOG_STATUS, NO_ARGUMENTS, &result, err);
     if (code != ERR_OK || !result)
@@ -381,7 +382,8 @@ static enum error_code check_all(struct adapter *adapter, struct session *sessio
     if (code == ERR_OK)
         code = sql_if_allowed(adapter, session, check_replication(adapter, session, out, err), out);
     if (code == ERR_OK)
-        code = sql_if_allowed(adapter, session, check_log_filters(session, out, err), out);
+        code = sql_if_allowed(adapter, session, check_log_filters(session, request->commits_move, out, err),
+                              out);
     if (code == ERR_OK && !request->regular)
         code = sql_if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out);
     if (code == ERR_OK)
