@@ -140,6 +140,8 @@ def test_a_conflict_that_is_repaired_by_hand(make_cluster, kind):
     replica.server.start_applier()
     stays_out(cluster, primary, replica)
     replica.server.unlogged("DELETE FROM shop.t WHERE k = 2")
+    recorded = "the data on %s is in doubt" % replica.name  # not in the first seconds of a cluster
+    wait_for("the doubt is recorded", lambda: recorded in replica.host.log("agent"), 30)
     trusted = cluster.mhactl("trust", replica.name, node=replica)
     assert trusted.returncode == 0, trusted.stderr
     cluster.wait_in_sync(60)

@@ -230,7 +230,8 @@ def test_a_backlog_on_the_databases_disk(make_cluster):
     def room_faults():
         return [f for f in cluster.status(primary)["jobs"]["faults"] if f["name"] == "jobs-full"]
 
-    cluster = make_cluster(disk_mb=450, disk_folders=("data", "agent", SERVICE))
+    # By default InnoDB grows by 64 MB at a time, which is more than this test will leave it.
+    cluster = make_cluster(disk_mb=450, disk_folders=("data", "agent", SERVICE), server_extra="innodb_autoextend_increment = 1\n")
     primary = cluster.begin()
     queue = Queue.on_cluster(cluster)
     client = Client(queue.app, VIP)

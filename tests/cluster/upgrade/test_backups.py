@@ -1,7 +1,6 @@
 """A repository that an earlier release began goes on through the upgrade, and every moment of it can be restored."""
 
 import contextlib
-import datetime
 import itertools
 import threading
 
@@ -40,7 +39,7 @@ class Story(Backups):
     def add_item(self):
         number = len(self.after) + 1
         self.cluster.wait_primary(60).server.query("INSERT INTO shop.item VALUES (%d)" % number, timeout_s=60)
-        self.after[number] = datetime.datetime.now(datetime.timezone.utc).isoformat(" ")
+        self.after[number] = self.moment().isoformat(" ")
         self.wait_archived()
         return number
 
