@@ -138,7 +138,8 @@ static void begin(struct worker *worker, const struct check_order *order)
     worker->checking = *order;
     worker->checking.lost_record = lost_record(worker, now_us);
     worker->checking.server = worker->server.pid;
-    worker->checking.commits_move = now_us < worker->commits.moved_us + COMMITS_MOVE_US;
+    worker->checking.commits_move =
+        !worker->probed.read_only && now_us < worker->commits.moved_us + COMMITS_MOVE_US;
     worker->check_error = (struct error){0};
     worker->check_call.deadline_us = now_us + CHECK_LIMIT_US;
     atomic_store(&worker->check_call.stop, STOP_NONE);

@@ -98,8 +98,11 @@ const struct cluster_change *policy_other_history(const struct policy_input *inp
 
     if (policy_rule_names(input) || !theirs || db->state != MHA__DB_STATE__DB_UP)
         return NULL;
-    /* Only records that the primary has count, as somebody may have emptied their table. Its own need not be written
-     * yet: a replica that followed meanwhile would get that one, and look complete. */
+    /* Somebody may have emptied the table of records, and the primary may not have noticed yet. */
+    if (!db->written_epoch && theirs->written_epoch != state->primary.epoch)
+        return NULL;
+    /* The primary's own record need not be written yet: a replica that followed meanwhile would get that one, and look
+     * complete. */
     for (unsigned i = 0; i < state->history_count; i++) {
         const struct cluster_change *change = &state->history[i];
         if (change->position[0] && change->epoch > db->written_epoch &&

@@ -89,10 +89,11 @@ static bool all_have_gathered(const struct policy_input *input)
     return !galera_has_component(input) && input->db->galera->cluster_size >= servers;
 }
 
-/* Unasked, only data is rebuilt with which a server cannot join the component. */
+/* Unasked, only data is rebuilt with which a server cannot join the component. An old state may list a rebuild
+ * that has ended, and calling that done would drop the note of a later doubt. */
 static bool has_had_its_copy(const struct policy_input *input, const struct cluster_exclusion *rebuild)
 {
-    return !rebuild->by_operator && !input->state->init.discard_others &&
+    return input->raft->current && !rebuild->by_operator && !input->state->init.discard_others &&
            galera_is_synced(input, input->self) &&
            galera_data_of(input, input->self) != GALERA_DATA_ABANDONED;
 }

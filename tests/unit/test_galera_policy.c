@@ -689,6 +689,9 @@ static void test_copy_ended_unseen(void)
     w.state.exclusions[0].by_operator = true;
     CU_ASSERT(stops(C));
     w.state.exclusions[0].by_operator = false;
+    w.raft.current = false;
+    CU_ASSERT(!stops(C) && !w.out.rebuilt);
+    w.raft.current = true;
     CU_ASSERT(!stops(C) && w.out.aside_over == w.state.exclusions[0].id);
 }
 

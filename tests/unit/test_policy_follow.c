@@ -318,6 +318,9 @@ static void test_another_history(void)
     w.db[A].written_epoch = 3; /* the primary's own record is still to be written */
     decide();
     CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
+    w.db[C].written_epoch = 0; /* their table was emptied */
+    decide();
+    CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
     w.db[A].written_epoch = TERM;
     w.db[C].written_epoch = 3; /* it has that record */
     decide();
