@@ -24,6 +24,7 @@ struct search {
     struct restore_plan *plan;
     struct piece_head head; /* the one read last */
     bool passed_any, found, exact;
+    struct position passed; /* the end of the last transaction that the scan has passed, or where it began */
     struct position copied; /* a copy shows that this had committed by the time */
     bool unwatched;         /* so the time is refused, and the stamps only find the nearest target */
 };
@@ -107,6 +108,7 @@ static bool visit(void *context, const struct log_entry *entry)
     search->found = target->id ? holds_target(search, entry->after) : is_too_late(search, entry);
     if (!search->found) {
         search->passed_any = true;
+        search->passed = *entry->after;
         return true;
     }
     if (target->id) {
@@ -128,6 +130,7 @@ static enum error_code scan(struct search *search, size_t index, struct error *e
                                   : error_set(err, ERR_NO_MEMORY, "out of memory");
 
     search->plan->until = search->head.to;
+    search->passed = search->head.from;
     if (code == ERR_OK)
         code = search->log->scan(&search->head, plain, false, visit, search, err);
     io_close(&plain);
@@ -367,7 +370,13 @@ enum error_code target_reach(struct repository *repository, const struct log_kin
     } else {
         code = (target->id ? find_transaction : find_time)(&search, &last, err);
     }
-    return code == ERR_OK ? choose_copy(&search, plan->line.copy_count, last, err) : code;
+    if (code == ERR_OK)
+        code = choose_copy(&search, plan->line.copy_count, last, err);
+    /* An LSN between two commits may be that of a record which cannot be replayed: stop at the first of them. */
+    if (code == ERR_OK && target->kind == TARGET_BEFORE && !search.exact)
+        plan->until =
+            position_contains(&search.passed, &plan->manifest.to) ? search.passed : plan->manifest.to;
+    return code;
 }
 
 enum error_code target_use_earlier_copy(struct repository *repository, struct restore_plan *plan,
