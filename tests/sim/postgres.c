@@ -141,6 +141,8 @@ bool postgres_connects(struct cluster *cluster, unsigned host)
     struct postgres *source = postgres_of(cluster, server->source);
     struct sender *free_one = NULL;
 
+    if (server->postgres.promoting) /* it looks for that request before it starts a receiver */
+        return false;
     if (source->starting || cluster->hosts[server->source].server->closing ||
         cluster->hosts[server->source].server->numbers_since_us != server->numbers_since_us)
         return false;
