@@ -76,13 +76,13 @@ cluster A B X mysql
         | 4.08 A server starts to follow
 +100ms  errant A 60
         works A
-        expect waits A holds transactions that the primary B lacks within 2s
+        expect waits A same GTIDs, different transactions within 3s
         expect serves none for 10s
         expect primary B
         works B
         expect serves B within 3s
-        | 14.19 B has the record of epoch 4 written
-        | 14.19 - the record of epoch 4 is committed
-        | 14.19 B opens
-        | 14.20 B has the address
-        | 14.20 - B serves
+        | 16.19 B has the record of epoch 4 written
+        | 16.19 - the record of epoch 4 is committed
+        | 16.19 B opens
+        | 16.20 B has the address
+        | 16.20 - B serves
