@@ -208,7 +208,7 @@ packages-check: deb rpm ## make the packages and check what they hold
 
 PACKAGES_UPGRADES = $(PYTEST) -q -n $(JOBS) -o markers=full tests/packaging_upgrades.py
 
-packages-upgrades: deb ## upgrade each release's packages with apt, dpkg and rpm, also with files missing
+packages-upgrades: deb ## upgrade each release's packages with apt, dpkg, dnf and rpm, also with files missing
 	$(PACKAGES_UPGRADES)
 
 DEB := build/deb

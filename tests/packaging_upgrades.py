@@ -1,6 +1,6 @@
 """No upgrade of the packages removes one that is in use, from any release and whichever files it is given. Run after `make deb`.
 
-The real apt, dpkg and rpm work on a scratch folder, with packages that are empty but for their relations and their refusals. Those of a
+The real apt, dpkg, dnf and rpm work on a scratch folder, with packages that are empty but for their relations and their refusals. Those of a
 release come from the repository's history. tests/machines/test_upgrade.py does it with whole packages, under a running cluster.
 """
 
@@ -318,3 +318,21 @@ def test_rpm_refuses_or_keeps_everything(tmp_path_factory, release):
         assert set(old) <= set(now) and now.get("mha4rdb-postgresql", now["mha4rdb"]) == now["mha4rdb"], names
         if set(TIED) <= set(names) or names == ("mha4rdb-client",) and "mha4rdb-client" in old:
             assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("release", RELEASES)
+def test_the_guides_dnf_command_removes_nothing(tmp_path_factory, release):
+    old, new = (make_rpms(tmp_path_factory.mktemp("rpms"), each) for each in (release, None))
+    dnf = 'dnf() { command dnf -y --noplugins --releasever=9 --installroot="$ROOT" --setopt=reposdir= --setopt=tsflags=justdb "$@"; }; '
+    for names in [*some_of(TIED), tuple(new)]:
+        root, folder = tmp_path_factory.mktemp("root"), tmp_path_factory.mktemp("given")
+        here = {"cwd": folder, "env": {**os.environ, "ROOT": str(root)}}
+        run("sh", "-c", dnf + 'dnf install "$@"', "sh", *old.values(), **here)
+        for name in names:
+            shutil.copy(new[name], folder)
+        done = subprocess.run(["sh", "-c", dnf + upgrade_command("./*.rpm")], text=True, capture_output=True, **here)
+        now = dict(line.split() for line in run("rpm", "--root", root, "-qa", "--queryformat", "%{NAME} %{VERSION}\n").splitlines())
+        assert set(old) <= set(now) and now.get("mha4rdb-postgresql", now["mha4rdb"]) == now["mha4rdb"], (names, done.stdout, done.stderr)
+        if names == tuple(new):
+            assert done.returncode == 0 and {now[name] for name in old} == {version_of(None)}, (now, done.stdout, done.stderr)
