@@ -270,12 +270,14 @@ def test_passwords_changed_since_the_target(make_cluster, kind):
         server.query("ALTER USER mha4rdb@localhost IDENTIFIED BY '%s'" % re.sub(r"['\\]", r"\\\g<0>", own),
                      *("ALTER USER '%s'@'%s%%' IDENTIFIED BY '%s'" % (server.replication_user(name), NETWORK, replication)
                        for name in ("db1", "db2", "standby")))
+        passwords = "SELECT user, host, authentication_string FROM mysql.user WHERE user LIKE 'mha4rdb%' ORDER BY user, host"
+        story.wait("the replica has them too", lambda: node.server.query(passwords) == server.query(passwords))
     for each in cluster.data:
         each.host.file("etc/db.password", own + "\n", story.run.users.agent, 0o600)
         each.host.file("etc/replication.password", replication + "\n", story.run.users.agent, 0o600)
     story.wait_archived()
     output, _ = story.over(node, story.target, story.kept, outage_ms=None)
-    assert "password" not in output
+    assert "password" not in output.replace(story.run.dir, "")  # whose name is the test's
     story.wait("the new line has a copy", lambda: story.files("line-0002-*/copy/*/manifest.json"), 120)
     story.judge()
 
