@@ -324,6 +324,8 @@ void server_end_sender(struct cluster *cluster, unsigned source, unsigned replic
 
 void server_lose_connection(struct cluster *cluster, unsigned host)
 {
+    if (!cluster->hosts[host].server->connection.up)
+        return; /* a new life would cancel its dialling */
     postgres_hangs_up(cluster, host, false);
     cluster->hosts[host].server->connection.life++;
     server_end_sender(cluster, cluster->hosts[host].server->source, host);
