@@ -78,6 +78,19 @@ static void await_redundancy(struct cluster *cluster)
             world_run(world, world->now_us + 200000);
 }
 
+/* Under one epoch: what an operator began before the calm may restart the primary, which has then only just
+ * opened. */
+static bool keeps_serving(struct cluster *cluster)
+{
+    struct world *world = cluster->world;
+    uint64_t epoch = cluster_check_state(cluster)->primary.epoch;
+
+    return cluster_serving(cluster) < cluster->data_count &&
+           world_run(world, world->now_us + 5 * world->config.election_us) &&
+           cluster_serving(cluster) < cluster->data_count &&
+           cluster_check_state(cluster)->primary.epoch == epoch;
+}
+
 static void settle(struct cluster *cluster, struct chaos *chaos)
 {
     struct world *world = cluster->world;
@@ -88,12 +101,8 @@ static void settle(struct cluster *cluster, struct chaos *chaos)
         cluster_chaos_end(cluster, chaos);
     cluster_check_calm(cluster);
     until_us = world->now_us + cluster_chaos_timeout_us(cluster);
-    while (world->now_us < until_us && world_run(world, world->now_us + 100000))
-        if (cluster_serving(cluster) < cluster->data_count &&
-            !world_run(world, world->now_us + 5 * world->config.election_us))
-            return;
-        else if (cluster_serving(cluster) < cluster->data_count)
-            break;
+    while (world->now_us < until_us && world_run(world, world->now_us + 100000) && !keeps_serving(cluster))
+        continue;
     if (world->violation[0] == '\0' && cluster_check_settled(cluster, &serves))
         counts_add(&world->counts, serves ? COUNT_SERVED : COUNT_RIGHTLY_NOT_SERVED, 1);
     if (world->violation[0] == '\0' && serves)
