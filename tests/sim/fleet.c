@@ -138,11 +138,11 @@ static struct cluster *begin(struct fleet *fleet)
         for (unsigned host = 0; host < fleet->clusters[i]->world->node_count; host++)
             cluster_power_on(fleet->clusters[i], host);
     bad = run_all(fleet, 12000000);
-    /* A named-wait server answers nothing for a moment when its first standby, a copy, begins to count. */
+    /* A named-wait server answers nothing for a moment when its first standby, a copy, begins to count:
+     * until the walsender has read the new rule, which may be after the sync set is committed. */
     for (unsigned i = 0; bad == NULL && i < fleet->count; i++) {
         const struct cluster *cluster = fleet->clusters[i];
         if (fleet->quiet[i] && cluster->config.kind == SERVER_NAMED_WAIT &&
-            cluster_check_state(cluster)->sync.acks == 0 &&
             cluster_serving(cluster) == cluster->world->node_count)
             bad = run_all(fleet, QUIET_GAP_US);
     }
