@@ -52,6 +52,7 @@ SLICES = {
     "versions": {**BUILD, "mariadb": "other-mariadb", "postgresql": "other-postgresql", "old": "old-versions"},
     "machines": {"by-hand": "machines", "postgresql": "machines SERVER=postgresql", "units": "machines-units"},
     "machines-setup": {setup: "machines SETUP=" + setup for setup in ("1", "pair", "host", "readme")},
+    "machines-debian-13": {"readme": "machines SETUP=readme DEBIAN=13"},
     "machines-runbooks": {"runbooks": "machines-operations TESTS=runbooks"},
     "machines-operations": {"operations": "machines-operations 'TESTS=not runbooks and not galera and not test_networks and not test_upgrade.py'"},
     "machines-galera": {"galera": "machines-operations 'TESTS=galera and not test_networks'"},
@@ -114,16 +115,21 @@ def mutants_of(root, paths):
             if {str(mutant.relative_to(root)), *re.findall(r"(?m)^file: *(\S+)", mutant.read_text())}.intersection(paths)]
 
 
-def choose(root, base, named):
+def mutants_in_turn(root, turn):
+    return [mutant.stem for mutant in sorted(root.glob("tests/mutants/*.mutant"))][turn % TURNS::TURNS]
+
+
+def choose(root, base, named, turn=0):
     """(suite -> why, mutants, a sentence about the choice)"""
     if named:
         unknown = set(named) - {"all", "core", *tiers.SUITES}
         if unknown:
             sys.exit("check: there is no suite %s; SUITES takes all, core, or some of: %s" % (" ".join(sorted(unknown)), tiers.ALL))
-        return {suite: "named" for suite in tiers.SUITES if suite in named or "all" in named}, [], "SUITES=" + " ".join(named)
+        suites = {suite: "named" for suite in tiers.SUITES if suite in named or "all" in named}
+        return suites, mutants_in_turn(root, turn) if "all" in named else [], "SUITES=" + " ".join(named)
     paths, sentence = changes(root, base)
     if paths is None:
-        return dict.fromkeys(tiers.SUITES, "no base"), [], sentence
+        return dict.fromkeys(tiers.SUITES, "no base"), mutants_in_turn(root, turn), sentence
     why = {suite: some[0] + (" and %d more" % (len(some) - 1) if some[1:] else "") for suite, some in tiers.select(paths).items()}
     return why, mutants_of(root, paths), sentence
 
@@ -221,10 +227,10 @@ def summary(name, parts, state, results, budget_s=SLICE_S):
 
 
 def check(options):
-    suites, mutants, sentence = choose(tiers.ROOT, options.base, options.suites.split())
     turn = options.turn or str(turn_of(tiers.ROOT))
     if not turn.isdigit():
         sys.exit("check: TURN=%s is not a number" % turn)
+    suites, mutants, sentence = choose(tiers.ROOT, options.base, options.suites.split(), int(turn))
     parts, state = check_parts(suites, mutants), state_of(tiers.ROOT)
     header = ["check: " + sentence, "  %-12s always" % "core", *("  %-12s %s" % (s, "changed" if s == why else why) for s, why in suites.items()),
               "check: not selected: %s" % (" ".join(s for s in tiers.SUITES if s not in suites) or "nothing"),

@@ -109,7 +109,10 @@ def test_make_has_every_target():
 
 
 @pytest.mark.parametrize("path, suites", [
-    ("db/postgres/rule.c", {"postgres"}), ("db/kind.c", {"mysql", "postgres"}), ("gate/page/page.js", {"gate"}), ("README.md", set()),
+    ("db/postgres/rule.c", {"postgres", "rebuild", "backup"}), ("db/mysql/session.c", {"mysql", "galera", "rebuild", "backup"}),
+    ("db/kind.c", {"mysql", "postgres"}), ("dbworker/worker.c", {"mysql", "postgres", "galera"}), ("dbworker/mysql/main.c", {"mysql", "galera"}),
+    ("packaging/libexec/mariadb-receive", {"packaging", "mysql", "postgres", "rebuild", "backup", "galera"}),
+    ("agent/cluster/restore.c", {"sim", "agent", "backup"}), ("gate/page/page.js", {"gate"}), ("README.md", set()),
     ("unknown/part.c", EVERY_SUITE), ("common/new/part.c", EVERY_SUITE), ("tests/cluster/bed/host.py", EVERY_SUITE),
     ("tests/cluster/scenarios/test_deaths.py", {"tests/cluster/scenarios/test_deaths.py"})])
 def test_a_path_selects(path, suites):
@@ -178,6 +181,16 @@ def test_a_changed_file_runs_its_mutants(clone):
     assert run_tiers.choose(clone, "", [])[1] == []
     write(clone, "common/raft/vote.c")
     assert run_tiers.choose(clone, "", [])[1] == ["07-vote"]
+
+
+def test_the_turns_of_all_suites_run_each_mutant_once():
+    turns = [run_tiers.choose(ROOT, "", ["all"], turn)[1] for turn in range(run_tiers.TURNS)]
+    assert all(turns) and sorted(sum(turns, [])) == sorted(path.stem for path in ROOT.glob("tests/mutants/*.mutant"))
+    assert run_tiers.choose(ROOT, "", ["all"], run_tiers.TURNS + 1)[1] == turns[1] and run_tiers.choose(ROOT, "", ["sim"])[1] == []
+
+
+def test_a_slice_runs_each_debian_that_the_readme_offers():
+    assert "machines SETUP=readme DEBIAN=13" in [call for parts in run_tiers.SLICES.values() for call in parts.values()]
 
 
 def test_without_a_base_every_suite_runs(origin, clone, monkeypatch):
