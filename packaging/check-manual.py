@@ -2,9 +2,11 @@
 """What the code's tables name and what the manual documents are the same: the keys of the configuration files (mha4rdb.conf(5)), the verbs
 and options of mhactl (its usage text and mhactl(1)), the gate's routes (mha4rdb-gate(8)) and its metrics (mha4rdb-metrics(7)), which the
 alerts and the dashboard ask for, the events and variables of hooks (mha4rdb-hooks(8)), and the findings and health texts
-(docs/troubleshooting.md). The README's figures are those of docs/figures.md. Part of `make lint`; prints what is missing where."""
+(docs/troubleshooting.md). The README's figures are those of docs/figures.md, and links lead somewhere.
+Part of `make lint`; prints what is missing where."""
 
 import glob
+import os
 import re
 import sys
 
@@ -127,11 +129,14 @@ def check_health():
 
 
 def check_figures():
-    """The README has a row for each event, and docs/figures.md a column."""
+    """docs/figures.md has a column for each event of an idle database. For a busy one it has a row, with a range where the README has the longest."""
     headline = section("README.md", "Headline figures")
-    measured = table(section("docs/figures.md", "What ordinary clients see"))
+    idle = table(section("docs/figures.md", "What ordinary clients see"))
+    measured = {(f"idle: {event}", clients.removesuffix(", writers")): cell for (clients, event), cell in idle.items()}
+    busy, load = table(section("docs/figures.md", "A busy database")), "whole table, right after a commit"
+    measured |= {(f"busy: {busy[load, 'event']}", server): re.sub(r"\d+-", "", cell) for (row, server), cell in busy.items() if row == load}
     for (event, server), shown in table(headline).items():
-        figure = measured.get((f"{server}, writers", event), "no such figure")
+        figure = measured.get((event, server), "no such figure")
         if shown != figure:
             missing.append(f"{server}, {event}: README.md has {shown}, docs/figures.md has {figure}")
 
@@ -143,6 +148,30 @@ def check_figures():
         missing.append(f"writes in the test runs: README.md has {shown}, docs/figures.md has {totals}")
 
 
+def check_overviews():
+    """mha4rdb(7) names every program, SECURITY.md the units that run as root, and CHANGELOG.md this version."""
+    programs = {path.removeprefix("man/")[:-2] for path in glob.glob("man/*.[18]")}
+    tags = " ".join(re.findall(r"^\.It Xr .*", read("man/mha4rdb.7"), re.M))
+    compare("the program", programs, "mha4rdb(7)", set(re.findall(r"Xr (\S+) [18]", tags)))
+    as_root = {os.path.basename(path) for path in glob.glob("packaging/systemd/*.service") if not re.search(r"^User=(?!root$)", read(path), re.M)}
+    compare("root's unit", as_root, "SECURITY.md", set(re.findall(r"^\| `(\S+)` \|", section("SECURITY.md", "What runs as root"), re.M)))
+    version = re.search(r"^VERSION := (\S+)", read("Makefile"), re.M).group(1)
+    if f"\n## {version}" not in read("CHANGELOG.md"):
+        missing.append(f"version {version} is not in CHANGELOG.md")
+
+
+def anchors(path):
+    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in re.findall(r"^#+ (.*)", read(path), re.M)}
+
+
+def check_links():
+    for page in glob.glob("*.md") + glob.glob("docs/*.md"):
+        for file, anchor in re.findall(r"\]\(([^):#]*)#?([\w-]*)\)", read(page)):
+            path = os.path.join(os.path.dirname(page), file) if file else page
+            if not os.path.exists(path) or (anchor and anchor not in anchors(path)):
+                missing.append(f"{page} has a link to {file}#{anchor}, which leads nowhere")
+
+
 compare("the key", keys(), "mha4rdb.conf(5)", documented_keys())
 check_mhactl()
 check_metrics()
@@ -152,6 +181,8 @@ check_library()
 check_findings()
 check_health()
 check_figures()
+check_overviews()
+check_links()
 for line in missing:
     print(f"check-manual: {line}", file=sys.stderr)
 sys.exit(1 if missing else 0)

@@ -120,6 +120,8 @@ install-mha4rdb: programs
 	$(call put_sample,mha4rdb,galera.cnf)
 	$(call put_sample,mha4rdb,accounts-galera.sql)
 	$(call put,644,README.md,$(DOCDIR)/mha4rdb/README.md)
+	$(call put,644,CHANGELOG.md,$(DOCDIR)/mha4rdb/CHANGELOG.md)
+	$(call put,644,SECURITY.md,$(DOCDIR)/mha4rdb/SECURITY.md)
 	$(Q)install -d "$(DESTDIR)$(DOCDIR)/mha4rdb/docs"
 	$(Q)install -m 644 docs/*.md docs/*.png "$(DESTDIR)$(DOCDIR)/mha4rdb/docs"
 	$(call put,644,packaging/monitoring/mha4rdb-rules.yml,$(DOCDIR)/mha4rdb/monitoring/mha4rdb-rules.yml)

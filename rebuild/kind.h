@@ -2,7 +2,7 @@
  *
  * The course of a rebuild (receive.c) is the same for all, and so is what a copy needs that comes as a stream
  * (stream_copy.h). What a server is asked, how its data are copied and what its log has is the kind's, in a
- * folder of its family (rebuild/mysql/). kind.c has one row for each. */
+ * folder of its family (rebuild/mysql/), whose kinds.c has the tables. */
 #ifndef MHA_REBUILD_KIND_H
 #define MHA_REBUILD_KIND_H
 

@@ -73,8 +73,10 @@ host_files() {
 		/usr/sbin/mha4rdb-hooks
 		/usr/sbin/mha4rdb-rebuild
 		/usr/sbin/mha4rdb-vipd
+		/usr/share/doc/mha4rdb/CHANGELOG.md
 		/usr/share/doc/mha4rdb/LICENSE
 		/usr/share/doc/mha4rdb/README.md
+		/usr/share/doc/mha4rdb/SECURITY.md
 		/usr/share/doc/mha4rdb/copyright
 		/usr/share/doc/mha4rdb/monitoring/grafana-dashboard.json
 		/usr/share/doc/mha4rdb/monitoring/mha4rdb-rules.yml
