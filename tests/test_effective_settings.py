@@ -1,0 +1,24 @@
+"""-T of every sample is what tests/golden/settings has: the keys, their order and their defaults. MHA_UPDATE_GOLDEN=1 records them anew."""
+
+import os
+import pathlib
+
+import pytest
+from effective_settings import NAMES, SAMPLES, sample, show
+
+BUILD = os.environ.get("MHA_BUILD", "build/san")
+GOLDEN = pathlib.Path(__file__).parent / "golden/settings"
+
+
+def test_no_sample_is_left_out():
+    ours = {path.stem for path in SAMPLES.glob("*.conf") if path.read_text().startswith("# /etc/mha4rdb/")}
+    assert ours == set(NAMES)
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_a_sample_shows_what_it_always_has(name):
+    done = show(BUILD, name, sample(name))
+    assert done.returncode == 0, done.stderr
+    if os.environ.get("MHA_UPDATE_GOLDEN"):
+        (GOLDEN / f"{name}.txt").write_text(done.stdout)
+    assert done.stdout == (GOLDEN / f"{name}.txt").read_text()
