@@ -1,6 +1,5 @@
 /* Clusters made by hand, in one situation each, and what mhactl prints of them held against the texts in
- * tests/unit/client_golden/. MHA_UPDATE_GOLDEN=1 in the environment writes them anew; look at the difference
- * before it is committed. */
+ * tests/unit/client_golden/. */
 #ifndef MHA_UNIT_CLIENT_SITUATION_H
 #define MHA_UNIT_CLIENT_SITUATION_H
 
@@ -10,9 +9,7 @@
 #include <string.h>
 
 #include "client/ctl/ctl.h"
-
-#define GOLDEN_DIR "tests/unit/client_golden/"
-#define GOLDEN_BYTES_MAX 65536
+#include "golden.h"
 
 enum { DB1 = 0x1111, DB2 = 0x2222, ARB = 0xa0a0 };
 
@@ -326,35 +323,9 @@ static inline void add_history(struct situation *it)
 
 /* ---- comparing ---- */
 
-static inline bool read_golden(const char *path, char *text)
-{
-    FILE *file = fopen(path, "re");
-    size_t length;
-
-    if (!file)
-        return false;
-    length = fread(text, 1, GOLDEN_BYTES_MAX - 1, file);
-    text[length] = '\0';
-    fclose(file);
-    return true;
-}
-
 static inline void compare(const char *name, const char *printed)
 {
-    static char expected[GOLDEN_BYTES_MAX];
-    char path[256];
-
-    snprintf(path, sizeof path, GOLDEN_DIR "%s", name);
-    if (getenv("MHA_UPDATE_GOLDEN")) {
-        FILE *file = fopen(path, "we");
-        CU_ASSERT_PTR_NOT_NULL_FATAL(file);
-        fputs(printed, file);
-        fclose(file);
-    }
-    if (!read_golden(path, expected) || strcmp(expected, printed) != 0) {
-        fprintf(stderr, "%s differs; printed was:\n%s", path, printed);
-        CU_FAIL("the output is not the expected one");
-    }
+    golden_compare("tests/unit/client_golden", name, printed);
 }
 
 typedef void (*printer)(const struct ctl *ctl, const void *message);

@@ -1,8 +1,6 @@
 /* The commands of mhactl that change this host's configuration, in a mount namespace with its own /etc. */
 #include <arpa/inet.h>
 #include <pthread.h>
-#include <sched.h>
-#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -10,40 +8,13 @@
 
 #include "client/setup/files.h"
 #include "client_situation.h"
+#include "mounts.h"
 
 #define AGENT_SOCKET "/etc/agent.sock"
 #define OLD_FILE "cluster = \"shop\";\nnodes = (\n    { name = \"old\"; address = \"192.0.2.1:7420\"; }\n);\n"
 
 static struct situation it;
 static char complaint[1024];
-
-static void write_file(const char *path, const char *text)
-{
-    FILE *file = fopen(path, "w");
-
-    if (file) {
-        fputs(text, file);
-        fclose(file);
-    }
-}
-
-static bool mount_own_etc(void)
-{
-    unsigned user = geteuid(), group = getegid();
-    char map[32];
-
-    if (unshare(user == 0 ? CLONE_NEWNS : CLONE_NEWNS | CLONE_NEWUSER) != 0)
-        return false;
-    if (user != 0) {
-        snprintf(map, sizeof map, "0 %u 1", user);
-        write_file("/proc/self/uid_map", map);
-        write_file("/proc/self/setgroups", "deny");
-        snprintf(map, sizeof map, "0 %u 1", group);
-        write_file("/proc/self/gid_map", map);
-    }
-    return mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
-           mount("etc", "/etc", "tmpfs", 0, NULL) == 0 && mkdir(FILES_CONFIGURATION, 0755) == 0;
-}
 
 /* Returns the exit status; what went to standard error is in `complaint`. */
 static enum ctl_exit mhactl(enum ctl_exit (*verb)(struct ctl *, int, char **), int argc, char **argv)
@@ -153,7 +124,7 @@ int main(void)
 {
     CU_pSuite suite;
 
-    if (!mount_own_etc()) {
+    if (!mounts_make_private() || !mount_empty("/etc") || mkdir(FILES_CONFIGURATION, 0755) != 0) {
         puts("skipped: no /etc of its own; it needs root, or user namespaces");
         return 0;
     }
