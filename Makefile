@@ -143,7 +143,7 @@ $(BUILD)/kube/operator/objects.h: kube/operator/objects.json
 $(COMMON_LIB): $(call objects,common/*) $(PROTO_O)
 $(DB_LIB): $(call objects,db db/position db/mysql db/galera)
 $(POSTGRES_LIB): $(call library_of,db/postgres db/opengauss rebuild/postgres backup/postgres)
-$(AGENT_LIB): $(call library_of,agent agent/*)
+$(AGENT_LIB): $(call library_of,agent agent/* agent/api/*)
 $(DBWORKER_LIB): $(call objects,dbworker)
 $(REBUILD_LIB): $(call library_of,rebuild rebuild/mysql)
 $(BACKUP_LIB): $(call library_of,backup backup/base backup/repository backup/archive backup/restore backup/mysql backup/galera)

@@ -1,24 +1,11 @@
 /* api.h - operators' requests: the control socket of this agent, and what other agents forward.
  *
- *   api.c               which request goes where; commands, from the request to their outcome
- *   accept.c            the leader's decision on a command
- *   check.c             `mhactl check` and the check before a switchover: several nodes' answers, combined
- *   switchover_hooks.c  the hooks of this host, asked before a switchover
- *   local_check.c       what this node finds about itself
- *   regular.c           the check that the agent makes by itself; server_check.c is its own server's part
- *   lasting.c           which findings of that have lasted; pure
- *   compare.c           what concerns several nodes; pure
- *   outcome.c           what became of a command
- *   donor.c             two agents about one rebuild
- *   forward.c           requests to other members, with deadlines
- *   backups.c           what mha4rdb-backup reports on each host
- *   status.c            the current status
- *   watch.c             changes to it
- *   listeners.c         the sockets, and who may ask what on them; role.c is the table, audit.c the log
- *
- * Any agent answers status, check and version itself. A command (switchover, failover, pause, resume) goes to
- * the leader, which checks it and proposes it (accept); the agent that was asked then waits until the
- * replicated state shows the outcome, so that the answer comes even when the leadership moved meanwhile. */
+ *   api.c          takes each request to whoever serves it, and holds a command until its outcome is seen
+ *   requests/      what each kind of request needs and does; start with kind.h
+ *   parts.c        what they are served with
+ *   deferred.c     commands that wait for a feature level
+ *   forward.c      requests to other members, with deadlines
+ *   listeners.c    the sockets, and who may ask what on them */
 #ifndef MHA_API_API_H
 #define MHA_API_API_H
 

@@ -14,18 +14,17 @@
  * "" if the host's own list has none (a directory service's user). `claimed` is what mhactl says; it is
  * trusted only for root, who may be anybody by way of sudo. */
 void audit_name(long uid, const char *known, const char *claimed, char name[AUDIT_NAME_BYTES]);
-/* Pure. The command in a few words, "a switchover to db2". */
-void audit_describe(const Mha__ControlRequest *asked, char *text, size_t size);
 
 /* Signs a command from one of this agent's sockets: `by` becomes user@host, or key@address for a remote
  * requester, followed by the reason. Writes the first of the two lines, and gives the request the beginning
- * of the second one as its note; `quiet`: neither. false: no memory. */
-bool audit_sign(const struct agent *agent, struct control_request *request, enum role role, bool quiet,
+ * of the second one as its note; `what` is the command in a few words, or NULL for neither line.
+ * false: no memory. */
+bool audit_sign(const struct agent *agent, struct control_request *request, enum role role, const char *what,
                 Mha__ControlRequest *asked);
-/* `by` of a request from wherever it came, cut to what a command can hold. */
-void audit_copy(const Mha__ControlRequest *asked, char by[CLUSTER_BY_BYTES]);
 /* An operator's --reason as one line. One that does not fit is cut between UTF-8 characters, and ends with
  * "...". `size` is at least 4. */
 void audit_reason(const char *reason, char *text, size_t size);
+/* Each control character becomes '?'. */
+void audit_make_printable(char *text);
 
 #endif

@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "agent/api/requests/table.h"
+
 /* For so many election times a replica may take to join the sync set before the answer does without it. */
 #define JOIN_ELECTIONS 5
 
@@ -46,8 +48,8 @@ static bool timeouts_fit(const struct agent *agent, const struct dynamic_change 
     return true;
 }
 
-bool api_config_accept(const struct agent *agent, const Mha__ConfigRequest *asked,
-                       struct cluster_command *command, char *error, size_t size)
+static bool judge_change(const struct agent *agent, const Mha__ConfigRequest *asked,
+                         struct cluster_command *command, char *error, size_t size)
 {
     const struct agent_settings *file = agent->settings;
     struct dynamic_change change;
@@ -72,39 +74,56 @@ bool api_config_accept(const struct agent *agent, const Mha__ConfigRequest *aske
                                    asked->accept_data_loss, command, error, size);
 }
 
-void config_watch_begin(const Mha__ConfigRequest *asked, struct config_watch *out)
+static bool accept_config(struct agent *agent, const Mha__ControlRequest *asked, struct proposal *out)
 {
-    char error[ERROR_TEXT_BYTES];
+    return judge_change(agent, asked->config, &out->command, out->error, sizeof out->error);
+}
 
-    out->applied_us = 0;
-    parse(asked, &out->change, error, sizeof error); /* what is wrong with it is for the leader to say */
+static void describe_config(const Mha__ControlRequest *asked, char *text, size_t size)
+{
+    snprintf(text, size, "a change of settings (");
+    for (size_t i = 0; i < asked->config->n_changes; i++) {
+        const Mha__ConfigChange *change = asked->config->changes[i];
+        text_append(text, size, "%s%s%s%s", i ? ", " : "", change->name, change->unset ? " unset" : " = ",
+                    change->unset ? "" : change->value);
+    }
+    text_append(text, size, ")");
 }
 
 /* The commit rule follows the setting in steps of its own, and the operator relies on the rule. */
-bool config_watch_done(const struct agent *agent, struct config_watch *watch, char *text, size_t size)
+static bool config_seen(const struct agent *agent, struct outcome *outcome)
 {
     const struct policy_input *input = &agent->step.input;
-    const struct dynamic_change *change = &watch->change;
+    struct dynamic_change change;
     bool available = input->settings.durability_available, waits = agent->state.sync.acks > 0;
     const char *rule = "";
     char what[2 * CLUSTER_TEXT_BYTES];
 
-    if (!watch->applied_us && !dynamic_is_applied(&agent->state.settings, change))
+    parse(outcome->asked->config, &change, what,
+          sizeof what); /* the leader has found nothing wrong with it */
+    if (!outcome->since_us && !dynamic_is_applied(&agent->state.settings, &change))
         return false;
-    if (!watch->applied_us)
-        watch->applied_us = input->now_us;
-    if (dynamic_has(change->to.set | change->unset, DYNAMIC_DURABILITY)) {
+    if (!outcome->since_us)
+        outcome->since_us = input->now_us;
+    if (dynamic_has(change.to.set | change.unset, DYNAMIC_DURABILITY)) {
         if (waits == available && input->node_count > 1 &&
-            input->now_us < watch->applied_us + JOIN_ELECTIONS * input->settings.election_us)
+            input->now_us < outcome->since_us + JOIN_ELECTIONS * input->settings.election_us)
             return false;
         rule = available ? "; a failover may lose acknowledged writes"
                : waits   ? "; commits wait for a replica"
                        : "; no replica is in sync yet, so the primary holds the only copy: see mhactl status";
     }
-    dynamic_describe(change, what, sizeof what);
-    snprintf(text, size, "in force: %s%s", what, rule);
-    return true;
+    dynamic_describe(&change, what, sizeof what);
+    return outcome_done(outcome, "in force: %s%s", what, rule);
 }
+
+const struct request_kind request_config = {
+    .role = ROLE_ADMIN,
+    .words_of = describe_config,
+    .level = LEVEL_SETTINGS,
+    .accept = accept_config,
+    .outcome_seen = config_seen,
+};
 
 void api_config_status(const struct agent *agent, struct config_status *storage, Mha__StatusReply *out)
 {

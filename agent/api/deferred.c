@@ -2,40 +2,18 @@
 
 #include "common/base/message.h"
 
-static unsigned level_wanted(const Mha__ControlRequest *asked)
-{
-    switch (asked->body_case) {
-    case MHA__CONTROL_REQUEST__BODY_CONFIG:
-        return LEVEL_SETTINGS;
-    case MHA__CONTROL_REQUEST__BODY_MAINTENANCE:
-        if (asked->maintenance->over)
-            return LEVEL_FIRST;
-        return asked->reason[0] ? LEVEL_OPERATIONS : LEVEL_EXCLUSION_REASON;
-    case MHA__CONTROL_REQUEST__BODY_PRIORITY:
-    case MHA__CONTROL_REQUEST__BODY_RESTORE:
-    case MHA__CONTROL_REQUEST__BODY_VIP:
-        return LEVEL_OPERATIONS;
-    case MHA__CONTROL_REQUEST__BODY_REBUILD:
-        return asked->rebuild->discard ? LEVEL_DOUBT : LEVEL_FIRST;
-    case MHA__CONTROL_REQUEST__BODY_TRUST:
-        return LEVEL_DOUBT;
-    default:
-        return LEVEL_FIRST;
-    }
-}
-
-bool deferred_add(struct deferred *deferred, struct agent *agent, struct control_request *request,
-                  const Mha__ControlRequest *asked)
+bool deferred_add(struct deferred *deferred, struct agent *agent, const struct requester *requester,
+                  const Mha__ControlRequest *asked, unsigned level)
 {
     agent_gather(agent);
-    if (!policy_level_is_due(&agent->step.input, level_wanted(asked)))
+    if (!policy_level_is_due(&agent->step.input, level))
         return false;
     for (unsigned i = 0; i < DEFERRED_MAX; i++) {
         struct deferred_command *command = &deferred->commands[i];
         if (command->asked)
             continue;
         /* A change of leader starts the period again. */
-        *command = (struct deferred_command){request, message_copy(&asked->base),
+        *command = (struct deferred_command){*requester, message_copy(&asked->base), level,
                                              agent->step.input.now_us + 2 * LEVEL_CALM_US};
         return command->asked != NULL;
     }
@@ -44,7 +22,7 @@ bool deferred_add(struct deferred *deferred, struct agent *agent, struct control
 
 static void refuse(struct deferred_command *command, struct agent *agent, const char *why)
 {
-    requester_reply_text(agent, &(struct requester){.request = command->request}, why, "");
+    requester_reply_text(agent, &command->requester, why, "");
     mha__control_request__free_unpacked(command->asked, NULL);
     command->asked = NULL;
 }
@@ -55,10 +33,9 @@ bool deferred_take(struct deferred *deferred, struct agent *agent, struct deferr
 
     for (unsigned i = 0; i < DEFERRED_MAX; i++) {
         struct deferred_command *command = &deferred->commands[i];
-        if (command->asked && control_request_uid(command->request) == (uid_t)-1)
+        if (command->asked && control_request_uid(command->requester.request) == (uid_t)-1)
             refuse(command, agent, "it was interrupted while it waited for the feature level");
-        if (!command->asked ||
-            (input->now_us < command->until_us && input->state->level < level_wanted(command->asked)))
+        if (!command->asked || (input->now_us < command->until_us && input->state->level < command->level))
             continue;
         *out = *command;
         command->asked = NULL;

@@ -10,15 +10,16 @@
 /* Zeroed at first. */
 struct deferred {
     struct deferred_command {
-        struct control_request *request;
+        struct requester requester; /* a client */
         Mha__ControlRequest *asked; /* a copy; NULL: the slot is free */
+        unsigned level;
         uint64_t until_us;
     } commands[DEFERRED_MAX];
 };
 
 /* false: the command need not or cannot wait, and is the caller's to handle. */
-bool deferred_add(struct deferred *deferred, struct agent *agent, struct control_request *request,
-                  const Mha__ControlRequest *asked);
+bool deferred_add(struct deferred *deferred, struct agent *agent, const struct requester *requester,
+                  const Mha__ControlRequest *asked, unsigned level);
 /* After each step, until false: a command whose wait is over. The caller handles it, and frees `asked`.
  * Commands whose client has gone are dropped. */
 bool deferred_take(struct deferred *deferred, struct agent *agent, struct deferred_command *out);

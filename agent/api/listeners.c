@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/api/audit.h"
-#include "agent/api/requester.h"
+#include "agent/api/requests/table.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
@@ -13,6 +13,7 @@
 #define REFUSALS_NOTED 20
 #define REFUSALS_US 10000000u
 #define WHY_BYTES 512
+#define WHAT_BYTES 256
 
 enum { ADMIN, OPERATE, OBSERVE, REMOTE, COUNT };
 
@@ -79,10 +80,11 @@ static bool meet(const struct listener *listener, Mha__ControlRequest *asked, en
 static void explain(const struct listener *listener, const Mha__ControlRequest *asked, enum role role,
                     char *why)
 {
+    const char *report_refusal = request_kind_of(asked)->report_refusal;
     enum role own;
 
-    if (asked->body_case == MHA__CONTROL_REQUEST__BODY_BACKUP)
-        snprintf(why, WHY_BYTES, "backups are reported only on the agent's control_socket");
+    if (report_refusal)
+        snprintf(why, WHY_BYTES, "%s", report_refusal);
     else if (listener->remote && role_parse(asked->visitor->role, &own) && own >= role_needed(asked))
         snprintf(why, WHY_BYTES,
                  "remote admin access is disabled here; run the command as root on a database host, or set "
@@ -101,13 +103,23 @@ static void refuse(const struct listeners *listeners, const struct requester *re
     requester_reply(listeners->agent, requester, &reply);
 }
 
+/* false: no memory. */
+static bool audit_request(struct listener *listener, const struct requester *requester, bool allowed,
+                          Mha__ControlRequest *asked)
+{
+    char what[WHAT_BYTES];
+
+    request_describe(asked, what, sizeof what);
+    return audit_sign(listener->listeners->agent, requester->request, requester->role,
+                      allowed || note_refusal(listener) ? what : NULL, asked);
+}
+
 static void on_request(void *context, struct control_request *request, const uint8_t *data, size_t size)
 {
     struct listener *listener = context;
     struct listeners *listeners = listener->listeners;
     struct requester requester = {.request = request};
     Mha__ControlRequest *asked = mha__control_request__unpack(NULL, size, data);
-    enum role role;
     char why[WHY_BYTES];
     bool met, allowed, is_report;
 
@@ -116,16 +128,16 @@ static void on_request(void *context, struct control_request *request, const uin
                              "the request cannot be read; is the client the same version?", "");
         return;
     }
-    met = meet(listener, asked, &role, why);
-    is_report = asked->body_case == MHA__CONTROL_REQUEST__BODY_BACKUP;
-    allowed = met && role >= role_needed(asked) && !(is_report && listener->remote);
+    met = meet(listener, asked, &requester.role, why);
+    is_report = request_kind_of(asked)->report_refusal != NULL;
+    allowed = met && requester.role >= role_needed(asked) && !(is_report && listener->remote);
     if (met && !allowed)
-        explain(listener, asked, role, why);
+        explain(listener, asked, requester.role, why);
     if (role_needed(asked) > ROLE_OBSERVER && !(allowed && is_report) &&
-        !audit_sign(listeners->agent, request, role, !allowed && !note_refusal(listener), asked))
+        !audit_request(listener, &requester, allowed, asked))
         requester_reply_text(listeners->agent, &requester, "the agent is out of memory", "");
     else if (allowed)
-        listeners->handler(listeners->context, request, role, asked);
+        listeners->handler(listeners->context, &requester, asked);
     else
         refuse(listeners, &requester, why, !met);
     mha__control_request__free_unpacked(asked, NULL);

@@ -11,14 +11,12 @@
 #ifndef MHA_API_LISTENERS_H
 #define MHA_API_LISTENERS_H
 
-#include "agent/agent.h"
-#include "agent/api/role.h"
-#include "common/net/control.h"
+#include "agent/api/requester.h"
 
 struct listeners;
 
-/* A request that `role` may ask. It is to be answered once; `asked` is valid until this returns. */
-typedef void (*listeners_handler)(void *context, struct control_request *request, enum role role,
+/* A request that the requester may ask. It is to be answered once; both are valid until this returns. */
+typedef void (*listeners_handler)(void *context, const struct requester *requester,
                                   Mha__ControlRequest *asked);
 
 enum error_code listeners_new(struct agent *agent, listeners_handler handler, void *context,

@@ -3,11 +3,13 @@
 #define MHA_API_REQUESTER_H
 
 #include "agent/agent.h"
+#include "agent/api/role.h"
 #include "common/net/control.h"
 
 struct requester {
     struct control_request *request; /* NULL: an agent */
-    uint64_t node;                   /* that agent's member id */
+    enum role role;                  /* of a client, as its request is handed in */
+    uint64_t node;                   /* an agent's member id */
     uint64_t id;                     /* of its ForwardedRequest */
 };
 

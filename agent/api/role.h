@@ -1,4 +1,4 @@
-/* role.h - what a role may ask: the one table of it. Pure.
+/* role.h - the roles. Each kind of request names the one that it needs (requests/kind.h). Pure.
  *
  * Each role may do all that the one before it may. A client's role is decided by the socket that it was able
  * to open (listeners.h). */
@@ -16,9 +16,16 @@ enum role {
     ROLE_ADMIN,    /* and all else */
 };
 
+static inline const char *role_name(enum role role)
+{
+    static const char *const names[] = {
+        [ROLE_OBSERVER] = "observer", [ROLE_OPERATOR] = "operator", [ROLE_ADMIN] = "admin"};
+
+    return names[role];
+}
+
 /* The least role that may ask for it. What this version does not know is the admin's. */
 enum role role_needed(const Mha__ControlRequest *asked);
-const char *role_name(enum role role);
 /* false: there is no such role. */
 bool role_parse(const char *name, enum role *role);
 /* Why `role` may not ask for it, and what to do. `remote`: the requester came with a key from another

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/queue.h>
 
-#include "agent/api/accept.h"
 #include "agent/api/api.h"
+#include "agent/api/requests/table.h"
 #include "agent/join/steps.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -228,13 +228,13 @@ static void ask_leader(const struct invited *invited, struct net_conn *conn, str
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     struct join *join = invited->join;
     struct agent *agent = join->agent;
-    char error[API_ANSWER_BYTES], message[API_ANSWER_BYTES];
+    struct proposal proposal;
 
     request.body_case = MHA__CONTROL_REQUEST__BODY_MEMBER;
     request.member = &next->change;
     if (agent->raft.role == RAFT_LEADER) {
-        api_accept(agent, &request, error, sizeof error, message, sizeof message);
-        answer_text(conn, error[0] ? error : next->text, true);
+        request_accept(&request_member, agent, &request, &proposal);
+        answer_text(conn, proposal.error[0] ? proposal.error : next->text, true);
         return;
     }
     struct entering *entering =

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/api/audit.h"
+#include "agent/api/requests/table.h"
 #include "agent/api/role.h"
 
 static enum role needed(Mha__ControlRequest__BodyCase what)
@@ -130,19 +131,19 @@ static void test_commands_in_words(void)
 
     request.body_case = MHA__CONTROL_REQUEST__BODY_SWITCHOVER;
     request.switchover = &switchover;
-    audit_describe(&request, text, sizeof text);
+    request_describe(&request, text, sizeof text);
     CU_ASSERT_STRING_EQUAL(text, "a switchover");
     switchover.to = (char *)"db2\n<6>forged";
-    audit_describe(&request, text, sizeof text);
+    request_describe(&request, text, sizeof text);
     CU_ASSERT_STRING_EQUAL(text, "a switchover to db2?<6>forged");
     request.body_case = MHA__CONTROL_REQUEST__BODY_MEMBER;
     request.member = &member;
     member.name = (char *)"db3";
     member.change = MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE;
-    audit_describe(&request, text, sizeof text);
+    request_describe(&request, text, sizeof text);
     CU_ASSERT_STRING_EQUAL(text, "the removal of member db3");
     member.change = 77;
-    audit_describe(&request, text, sizeof text);
+    request_describe(&request, text, sizeof text);
     CU_ASSERT_STRING_EQUAL(text, "a change of member db3");
 }
 

@@ -1,8 +1,10 @@
-#include "agent/api/vip_set.h"
+#include "agent/api/requests/vip.h"
 
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/parts.h"
+#include "agent/api/requests/table.h"
 #include "agent/cluster/vip.h"
 #include "common/base/clock.h"
 #include "common/base/message.h"
@@ -88,8 +90,10 @@ static const char *member_at(const struct agent *agent, const char *address)
     return NULL;
 }
 
-void vip_set_check(struct vip_set *set, const struct requester *requester, const Mha__ControlRequest *asked)
+static void check_address(struct api_parts *parts, const struct requester *requester,
+                          const Mha__ControlRequest *asked)
 {
+    struct vip_set *set = &parts->vip_set;
     struct agent *agent = set->agent;
     const char *address = asked->vip->address, *owner;
     struct cluster_command command;
@@ -155,44 +159,73 @@ void vip_set_stop(struct vip_set *set)
         finish(set, "the agent is being stopped");
 }
 
-void vip_watch_begin(const struct agent *agent, const char *address, struct vip_watch *out)
+static void describe_vip(const Mha__ControlRequest *asked, char *text, size_t size)
 {
-    out->id_before = agent->state.vip.id;
-    out->had_primary = policy_vip_is_due(&agent->step.input);
-    snprintf(out->address, sizeof out->address, "%s", address);
+    snprintf(text, size, "a change of the virtual IP to %s", asked->vip->address);
 }
 
-bool vip_set_seen(const struct agent *agent, const struct vip_watch *watch, char *error, size_t error_size,
-                  char *message, size_t message_size)
+static bool accept_vip(struct agent *agent, const Mha__ControlRequest *asked, struct proposal *out)
+{
+    return policy_request_vip(&agent->step.input, asked->vip->address, &out->command, out->error,
+                              sizeof out->error);
+}
+
+/* Without one, the command does not wait for a holder. */
+static void note_primary(const struct agent *agent, struct outcome *outcome)
+{
+    outcome->had_primary = policy_vip_is_due(&agent->step.input);
+}
+
+static bool vip_seen(const struct agent *agent, struct outcome *outcome)
 {
     const struct policy_input *input = &agent->step.input;
     const struct policy_node *holder = policy_vip_holder(input);
     const struct cluster_vip *vip = &agent->state.vip;
-    const char *address = watch->address;
+    const char *address = outcome->asked->vip->address;
 
-    if (vip->id == watch->id_before)
+    if (vip->id == outcome->before.vip.id)
         return false;
     if (strcmp(vip->address, address) != 0) {
-        snprintf(error, error_size, "another request has changed the virtual IP to %s", vip->address);
+        snprintf(outcome->error, sizeof outcome->error, "another request has changed the virtual IP to %s",
+                 vip->address);
         return true;
     }
-    snprintf(message, message_size, "the virtual IP is %s, held by %s", address,
-             holder ? holder->name : "nobody");
+    outcome_done(outcome, "the virtual IP is %s, held by %s", address, holder ? holder->name : "nobody");
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
 
         if (!cluster_vip_awaits(vip, node->id))
             continue;
         if (!policy_node_reachable(input, node))
-            text_append(message, message_size, "; %s is unreachable, and will change over when it is back",
-                        node->name);
+            text_append(outcome->message, sizeof outcome->message,
+                        "; %s is unreachable, and will change over when it is back", node->name);
         else if (policy_vip_progress(input, node) == MHA__VIP_PROGRESS__VIP_FAILED)
-            snprintf(error, error_size,
+            snprintf(outcome->error, sizeof outcome->error,
                      "%s could not change to %s, and keeps trying; clients connect to %s. For the cause: "
                      "mhactl status",
                      node->name, address, policy_vip_in_service(input));
         else
             return false;
     }
-    return error[0] || (holder ? strcmp(policy_vip_in_service(input), address) == 0 : !watch->had_primary);
+    return outcome->error[0] ||
+           (holder ? strcmp(policy_vip_in_service(input), address) == 0 : !outcome->had_primary);
 }
+
+/* From the proposal until the replicas, and then the primary, have succeeded or failed. */
+static uint64_t vip_timeout_us(const struct agent *agent, const Mha__ControlRequest *asked)
+{
+    (void)agent;
+    (void)asked;
+    return 3 * VIP_CHANGE_EDITOR_US + 2 * VIP_CHANGE_VIPD_US;
+}
+
+const struct request_kind request_vip = {
+    .role = ROLE_ADMIN,
+    .words_of = describe_vip,
+    .level = LEVEL_OPERATIONS,
+    .preflight = check_address,
+    .accept = accept_vip,
+    .outcome_begin = note_primary,
+    .outcome_seen = vip_seen,
+    .timeout_us = vip_timeout_us,
+};
