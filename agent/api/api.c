@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "agent/api/backups.h"
-#include "agent/api/deferred.h"
 #include "agent/api/listeners.h"
 #include "agent/api/local_check.h"
 #include "agent/api/parts.h"
@@ -15,20 +14,23 @@
 #define FORWARD_TIMEOUT_US 3000000u
 /* For the longest preflight: the leader checks itself and the target, and asks the hooks of its host. */
 #define FORWARD_PREFLIGHT_TIMEOUT_US (LOCAL_CHECK_US + SWITCHOVER_HOOKS_US + 5000000u)
-#define PENDING_MAX 16
+#define PENDING_MAX 24
+/* So many of those may wait for a feature level. */
+#define DEFERRED_MAX 8
 
 /* A connection through the virtual IP, after a change of primary: one try, and for how long it is tried
  * again. That it fails, where a firewall lets this host not in, say, is no failure of the command. */
 #define REACH_US 500000u
 #define REACH_AGAIN_US 3000000u
 
-/* A command that was asked for here, and waits: for the leader's word, for its outcome in the replicated
- * state, or for the virtual IP to answer. */
+/* A command that was asked for here, and waits: for a feature level, for the leader's word, for its outcome in
+ * the replicated state, or for the virtual IP to answer. */
 struct pending {
-    enum { PENDING_NONE, PENDING_ACCEPT, PENDING_OUTCOME, PENDING_REACH } stage;
+    enum { PENDING_NONE, PENDING_LEVEL, PENDING_ACCEPT, PENDING_OUTCOME, PENDING_REACH } stage;
     struct agent *agent;
     struct requester requester;
     struct outcome *outcome;
+    unsigned level;      /* that is waited for */
     uint64_t leader;     /* whose word is waited for */
     uint64_t timeout_us; /* how long it may take once the leader has agreed */
     uint64_t deadline_us;
@@ -39,7 +41,6 @@ struct api {
     struct agent *agent;
     struct api_parts parts;
     struct listeners *listeners;
-    struct deferred deferred;
     struct pending pending[PENDING_MAX];
 };
 
@@ -254,17 +255,52 @@ static void route_command(struct api *api, const struct requester *requester, Mh
         forward_command(api, requester, asked);
 }
 
+/* A command waits if its level is about to come into force, as in a new cluster or just after an upgrade.
+ * false: it need not or cannot. */
+static bool defer_command(struct api *api, const struct requester *requester,
+                          const Mha__ControlRequest *asked)
+{
+    const struct request_kind *kind = request_kind_of(asked);
+    unsigned level = kind->level_of ? kind->level_of(asked) : kind->level, deferred = 0;
+    struct pending *pending;
+
+    for (unsigned i = 0; i < PENDING_MAX; i++)
+        deferred += api->pending[i].stage == PENDING_LEVEL;
+    agent_gather(api->agent);
+    if (deferred == DEFERRED_MAX || !policy_level_is_due(&api->agent->step.input, level))
+        return false;
+    pending = new_pending(api, requester, asked);
+    if (pending) {
+        pending->stage = PENDING_LEVEL;
+        pending->level = level;
+        pending->deadline_us = clock_now_us() + 2 * LEVEL_CALM_US; /* a new leader starts the period again */
+    }
+    return true;
+}
+
+static void step_deferred(struct api *api, struct pending *pending, uint64_t now_us)
+{
+    const struct pending waited = *pending;
+
+    if (control_request_uid(waited.requester.request) == (uid_t)-1) {
+        finish_pending(pending, "it was interrupted while it waited for the feature level", "");
+    } else if (now_us >= waited.deadline_us || api->agent->state.level >= waited.level) {
+        pending->stage = PENDING_NONE; /* it begins anew, from the state as it is now */
+        route_command(api, &waited.requester, waited.outcome->asked);
+        outcome_free(waited.outcome);
+    }
+}
+
 /* ---- events ---- */
 
 static void on_request(void *context, const struct requester *requester, Mha__ControlRequest *asked)
 {
     struct api *api = context;
     const struct request_kind *kind = request_kind_of(asked);
-    unsigned level = kind->level_of ? kind->level_of(asked) : kind->level;
 
     if (kind->answer)
         kind->answer(&api->parts, requester, asked);
-    else if (!deferred_add(&api->deferred, api->agent, requester, asked, level))
+    else if (!defer_command(api, requester, asked))
         route_command(api, requester, asked);
 }
 
@@ -297,14 +333,12 @@ static void on_step(void *context)
 {
     struct api *api = context;
     uint64_t now_us = clock_now_us();
-    struct deferred_command command;
 
     for (unsigned i = 0; i < PENDING_MAX; i++)
         step_pending(api, &api->pending[i], now_us);
-    while (deferred_take(&api->deferred, api->agent, &command)) {
-        route_command(api, &command.requester, command.asked);
-        mha__control_request__free_unpacked(command.asked, NULL);
-    }
+    for (unsigned i = 0; i < PENDING_MAX; i++)
+        if (api->pending[i].stage == PENDING_LEVEL)
+            step_deferred(api, &api->pending[i], now_us);
     api_parts_step(&api->parts);
 }
 
@@ -355,7 +389,6 @@ void api_free(struct api *api)
     for (unsigned i = 0; i < PENDING_MAX; i++)
         if (api->pending[i].stage != PENDING_NONE)
             finish_pending(&api->pending[i], "the agent is being stopped", "");
-    deferred_stop(&api->deferred, api->agent);
     api_parts_stop(&api->parts);
     listeners_free(api->listeners);
     free(api);

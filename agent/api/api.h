@@ -3,7 +3,6 @@
  *   api.c          takes each request to whoever serves it, and holds a command until its outcome is seen
  *   requests/      what each kind of request needs and does; start with kind.h
  *   parts.c        what they are served with
- *   deferred.c     commands that wait for a feature level
  *   forward.c      requests to other members, with deadlines
  *   listeners.c    the sockets, and who may ask what on them */
 #ifndef MHA_API_API_H
