@@ -96,7 +96,7 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
         worker->brake.wanted_us = request->brake->delay_us;
         break;
     case MHA__DB_REQUEST__BODY_SOURCE_ROWS:
-        large_note_open(&worker->backlog.large, request->source_rows->open_rows, clock_now_us());
+        backlog_note_source_rows(&worker->backlog, request->source_rows->open_rows, clock_now_us());
         break;
     case MHA__DB_REQUEST__BODY_FENCE:
         worker_fence(worker, request->fence->reason, request->id);

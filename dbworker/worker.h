@@ -40,7 +40,7 @@
 #include "db/server_process.h"
 #include "db/settings.h"
 #include "dbworker.pb-c.h"
-#include "dbworker/backlog.h"
+#include "dbworker/backlog/backlog.h"
 #include "dbworker/pace.h"
 #include "dbworker/pause_note.h"
 #include "dbworker/standstill.h"

@@ -178,7 +178,7 @@ static void seen_up(struct worker *worker)
     worker->not_ready = false;
     worker->view_is_old = false;
     if (first)
-        worker->backlog.probed_us = 0;
+        backlog_restart(&worker->backlog);
     backlog_update(&worker->backlog, &worker->probed, worker->probe_began_us);
     worker_see_records(worker, first);
     worker_see_galera(worker);

@@ -1,5 +1,5 @@
 /* takeover_time.h - how long writes would stop if the primary's host were lost now, and what has been seen that
- * makes that figure unreliable. Pure. The replicas estimate their own backlogs: dbworker/backlog.h. */
+ * makes that figure unreliable. Pure. The replicas estimate their own backlogs: dbworker/backlog/backlog.h. */
 #ifndef MHA_CLUSTER_TAKEOVER_TIME_H
 #define MHA_CLUSTER_TAKEOVER_TIME_H
 

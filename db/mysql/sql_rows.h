@@ -1,4 +1,4 @@
-/* sql_rows.h - the part of a probe that counts rows, for dbworker/large_transactions.h. */
+/* sql_rows.h - the part of a probe that counts rows, for dbworker/backlog/backlog.h. */
 #ifndef MHA_DB_MYSQL_SQL_ROWS_H
 #define MHA_DB_MYSQL_SQL_ROWS_H
 

@@ -1,7 +1,7 @@
 /* The estimate of how long a replica needs for its backlog, against a replica whose speed is known. */
 #include <CUnit/Basic.h>
 
-#include "dbworker/backlog.h"
+#include "dbworker/backlog/backlog.h"
 
 #define MB 1000000ull
 #define PROBE_US 250000u
@@ -265,11 +265,11 @@ static void begin_compressed(void)
 static void commit_rows(uint64_t rows, uint64_t rows_per_s, uint64_t bytes)
 {
     for (uint64_t open = PROBE_LARGE_ROWS; open < rows; open += rows_per_s / 4) {
-        large_note_open(&backlog.large, open, now_us);
+        backlog_note_source_rows(&backlog, open, now_us);
         probe();
     }
-    large_note_open(&backlog.large, rows, now_us);
-    large_note_open(&backlog.large, 0, now_us);
+    backlog_note_source_rows(&backlog, rows, now_us);
+    backlog_note_source_rows(&backlog, 0, now_us);
     written += bytes;
     probe();
 }
@@ -374,14 +374,14 @@ static void test_other_transactions_beside_an_open_one(void)
 {
     begin();
     probed.relay_log_bytes = 1;
-    large_note_open(&backlog.large, ROWS, now_us);
+    backlog_note_source_rows(&backlog, ROWS, now_us);
     CU_ASSERT_TRUE(is_near(run_ms(15, 40 * MB, 20 * MB, MB)));
 }
 
 static void test_an_open_one_counts_once_at_most(void)
 {
     begin_compressed();
-    large_note_open(&backlog.large, 10 * ROWS, now_us);
+    backlog_note_source_rows(&backlog, 10 * ROWS, now_us);
     for (unsigned i = 0; i < 4; i++) {
         written += 2 * MB;
         change_rows(1, 0);
@@ -389,7 +389,7 @@ static void test_an_open_one_counts_once_at_most(void)
     }
     change_rows(2, 0);
     CU_ASSERT_TRUE(is_near(2000));
-    large_note_open(&backlog.large, 0, now_us);
+    backlog_note_source_rows(&backlog, 0, now_us);
     written += 2 * MB;
     change_rows(4, 0);
     CU_ASSERT_TRUE(is_near(42000));
@@ -401,8 +401,8 @@ static void test_what_a_purge_hid_of_it_counts_once(void)
     probed.relay_log_applied = 10 * MB;
     probed.relay_log_bytes = 48 * MB;
     probe();
-    large_note_open(&backlog.large, ROWS, now_us);
-    large_note_open(&backlog.large, 0, now_us);
+    backlog_note_source_rows(&backlog, ROWS, now_us);
+    backlog_note_source_rows(&backlog, 0, now_us);
     written = FILE_BYTES + 500;
     probed.relay_log_bytes = 50 * MB;
     probe();
@@ -415,8 +415,8 @@ static void test_a_place_that_catches_up_after_its_rows(void)
     begin_compressed();
     written += 30000;
     probe();
-    large_note_open(&backlog.large, ROWS, now_us);
-    large_note_open(&backlog.large, 0, now_us);
+    backlog_note_source_rows(&backlog, ROWS, now_us);
+    backlog_note_source_rows(&backlog, 0, now_us);
     written += 20 * MB;
     probe();
     change_rows(4, 50000);

@@ -1,4 +1,4 @@
-#include "dbworker/apply_rate.h"
+#include "dbworker/backlog/apply_rate.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "dbworker/large_transactions.h"
+#include "dbworker/backlog/large_transactions.h"
 
 #include <math.h>
 #include <string.h>

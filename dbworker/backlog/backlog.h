@@ -3,16 +3,22 @@
  * That is the bytes of its source's log between receiver and applier, divided by the rates at which it has lately
  * applied them. Transactions would not do as the unit, since one may change a million rows. The rate is measured
  * only while the applier cannot keep up; otherwise it would be that of the writers.
- * A transaction of very many rows is estimated by those instead (large_transactions.h). */
+ * A transaction of very many rows is estimated by those instead (large_transactions.h).
+ *
+ * The prediction is frozen. Its rules are heuristics that affect each other, and its result steers switchovers and
+ * the brake. A new rule, or another value for a constant, needs a recording of a real server's probes for which the
+ * prediction misses the real outage by more than a factor of two without the change, and does not with it.
+ *
+ * Code outside this folder includes only this header. */
 #ifndef MHA_DBWORKER_BACKLOG_H
 #define MHA_DBWORKER_BACKLOG_H
 
 #include "db/adapter.h"
-#include "dbworker/large_transactions.h"
+#include "dbworker/backlog/large_transactions.h"
 
 #define BACKLOG_FILES 64
 
-/* Zeroed at first. Bytes are counted through all files of the source's log. */
+/* Zeroed at first. Callers read only the last three members. Bytes are counted through all files of the source's log. */
 struct backlog {
     uint64_t first_file, last_file; /* that `begins` has, each at its number modulo BACKLOG_FILES */
     uint64_t begins[BACKLOG_FILES];
@@ -27,13 +33,18 @@ struct backlog {
     uint64_t first_ends; /* the transaction that is being applied, at the latest */
     uint64_t busy_us;    /* since `applied` last grew */
     struct apply_work work;
-    struct large_transactions large; /* the caller passes it what the source reports */
+    struct large_transactions large;
     struct apply_rate rate;
     uint64_t drain_ms;   /* the result; 0: there is nothing to apply, or the server does not tell */
     uint64_t overrun_ms; /* by which the current transaction has taken longer than its size explains */
     bool unmeasured;     /* see large_is_unmeasured */
 };
 
+/* After every probe, which began at `now_us`. */
 void backlog_update(struct backlog *backlog, const struct probe_result *probed, uint64_t now_us);
+/* The rows of the source's largest open transaction have changed; 0: none is large. */
+void backlog_note_source_rows(struct backlog *backlog, uint64_t rows, uint64_t now_us);
+/* The server has restarted, so the next probe is not compared with the last. Measured rates are kept. */
+void backlog_restart(struct backlog *backlog);
 
 #endif

@@ -7,7 +7,7 @@
 #ifndef MHA_DBWORKER_LARGE_TRANSACTIONS_H
 #define MHA_DBWORKER_LARGE_TRANSACTIONS_H
 
-#include "dbworker/apply_rate.h"
+#include "dbworker/backlog/apply_rate.h"
 
 #define LARGE_TRANSACTIONS 64
 

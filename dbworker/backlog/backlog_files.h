@@ -4,7 +4,7 @@
 #ifndef MHA_DBWORKER_BACKLOG_FILES_H
 #define MHA_DBWORKER_BACKLOG_FILES_H
 
-#include "dbworker/backlog.h"
+#include "dbworker/backlog/backlog.h"
 
 #define BACKLOG_BULK_BYTES 1000000 /* between two regular probes */
 

@@ -1,8 +1,8 @@
-#include "dbworker/backlog.h"
+#include "dbworker/backlog/backlog.h"
 
 #include <math.h>
 
-#include "dbworker/backlog_files.h"
+#include "dbworker/backlog/backlog_files.h"
 
 /* MySQL updates its applier's position every 300 ms, so it may be late by about this much. */
 #define LATE_US 300000
@@ -141,4 +141,14 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
         backlog->busy_us = 0;
     else
         estimate(backlog, assume(probed));
+}
+
+void backlog_note_source_rows(struct backlog *backlog, uint64_t rows, uint64_t now_us)
+{
+    large_note_open(&backlog->large, rows, now_us);
+}
+
+void backlog_restart(struct backlog *backlog)
+{
+    backlog->probed_us = 0;
 }

@@ -1,4 +1,4 @@
-#include "dbworker/backlog_files.h"
+#include "dbworker/backlog/backlog_files.h"
 
 #define HEAD_BYTES 1000     /* of a transaction: they may arrive before the rest */
 #define STILL_US 200000     /* about one regular probe */
