@@ -56,7 +56,7 @@ uint64_t lease_open_until_us(const struct write_lease *lease)
     return lease->open_until_us;
 }
 
-static uint64_t largest(const struct lease_costs *costs)
+static uint64_t largest_cost_us(const struct lease_costs *costs)
 {
     unsigned known = costs->count < LEASE_COSTS ? costs->count : LEASE_COSTS;
     uint64_t largest = 0;
@@ -67,19 +67,19 @@ static uint64_t largest(const struct lease_costs *costs)
     return largest;
 }
 
-static void measured(struct lease_costs *costs, uint64_t cost_us)
+static void record_cost(struct lease_costs *costs, uint64_t cost_us)
 {
     costs->us[costs->count++ % LEASE_COSTS] = cost_us;
 }
 
 uint64_t lease_kill_cost_us(const struct write_lease *lease)
 {
-    return lease->kills.count ? largest(&lease->kills) : LEASE_KILL_FIRST_US;
+    return lease->kills.count ? largest_cost_us(&lease->kills) : LEASE_KILL_FIRST_US;
 }
 
 uint64_t lease_fence_cost_us(const struct write_lease *lease)
 {
-    uint64_t gentle_us = lease->fences.count ? largest(&lease->fences) * 3 / 2 : LEASE_FENCE_FIRST_US;
+    uint64_t gentle_us = lease->fences.count ? largest_cost_us(&lease->fences) * 3 / 2 : LEASE_FENCE_FIRST_US;
     uint64_t min_us = lease->kill_is_costly ? LEASE_FENCE_COSTLY_US : LEASE_FENCE_MIN_US;
 
     return (gentle_us > min_us ? gentle_us : min_us) + lease_kill_cost_us(lease);
@@ -87,12 +87,12 @@ uint64_t lease_fence_cost_us(const struct write_lease *lease)
 
 void lease_measured_us(struct write_lease *lease, uint64_t cost_us)
 {
-    measured(&lease->fences, cost_us);
+    record_cost(&lease->fences, cost_us);
 }
 
 void lease_measured_kill_us(struct write_lease *lease, uint64_t cost_us)
 {
-    measured(&lease->kills, cost_us);
+    record_cost(&lease->kills, cost_us);
 }
 
 uint64_t lease_fence_at_us(const struct write_lease *lease)

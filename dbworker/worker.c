@@ -11,7 +11,7 @@
 #include "common/base/loop.h"
 
 /* Exits with 0 if an end is asked for and nothing needs to be enforced any more. */
-static void end_if_done(struct worker *worker)
+static void exit_worker_if_done(struct worker *worker)
 {
     struct permit_facts seen = worker_seen(worker);
     const char *why = permit_is_over(&worker->permit, &seen, clock_now_us());
@@ -38,21 +38,21 @@ static void agent_gone(struct worker *worker)
     worker->pending.id = 0;
     permit_agent_gone(&worker->permit);
     worker_judge(worker);
-    end_if_done(worker);
+    exit_worker_if_done(worker);
 }
 
-static void told_to_stop(struct worker *worker, const char *by)
+static void note_stop_request(struct worker *worker, const char *by)
 {
     log_notice("stop requested by %s", by);
     permit_stop(&worker->permit);
     worker_judge(worker);
-    end_if_done(worker);
+    exit_worker_if_done(worker);
 }
 
 static void on_terminate(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
-    told_to_stop(arg, "a signal");
+    note_stop_request(arg, "a signal");
 }
 
 static void take_timeouts(struct worker *worker, const Mha__DbTimeouts *timeouts)
@@ -102,7 +102,7 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
         worker_fence(worker, request->fence->reason, request->id);
         break;
     case MHA__DB_REQUEST__BODY_STOP:
-        told_to_stop(worker, "the agent");
+        note_stop_request(worker, "the agent");
         break;
     default:
         worker_request(worker, request);
@@ -110,7 +110,7 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
 }
 
 /* What waits in the socket, a bounded number; false: the agent is gone. */
-static bool receive(struct worker *worker)
+static bool receive_requests(struct worker *worker)
 {
     uint8_t buffer[DBWORKER_REQUEST_BYTES_MAX];
 
@@ -150,7 +150,7 @@ static void take_pause_note(struct worker *worker, const char *lock_path)
 void worker_listen(struct worker *worker)
 {
     uint64_t now_us = clock_now_us();
-    bool connected = worker->agent_fd < 0 || receive(worker);
+    bool connected = worker->agent_fd < 0 || receive_requests(worker);
 
     worker->listened_us = now_us;
     if (connected)
@@ -179,12 +179,12 @@ bool worker_start(struct worker *worker)
 
 /* What follows from the events of one turn of the loop: the end, the next operation, another probe. (A fence
  * does not wait for that: worker_judge.) */
-static void go_on(struct worker *worker)
+static void follow_up_events(struct worker *worker)
 {
     bool probes;
 
     do {
-        end_if_done(worker);
+        exit_worker_if_done(worker);
         worker_next_operation(worker);
         probes = worker->probe_again && !task_busy(&worker->probe_task);
         if (probes)
@@ -195,7 +195,7 @@ static void go_on(struct worker *worker)
 
 bool worker_turn(struct worker *worker)
 {
-    go_on(worker);
+    follow_up_events(worker);
     return event_base_loop(worker->base, EVLOOP_ONCE) == 0;
 }
 

@@ -14,7 +14,7 @@
 #define AGAIN_US 1000000
 #define EXIT_WAIT_US 1000000
 
-static uint64_t holds_until_us(const struct worker *worker)
+static uint64_t brake_holds_until_us(const struct worker *worker)
 {
     const struct write_lease *lease = &worker->permit.lease;
 
@@ -25,7 +25,7 @@ static uint64_t holds_until_us(const struct worker *worker)
     return lease->open_until_us - lease->open_window_us / 2;
 }
 
-static bool can_be_set(const struct worker *worker)
+static bool brake_can_be_set(const struct worker *worker)
 {
     return worker->kind->brake && worker->has_probed && worker->state != MHA__DB_STATE__DB_DOWN;
 }
@@ -66,10 +66,10 @@ void worker_keep_brake(struct worker *worker)
     uint64_t now_us, until_us;
     unsigned delay_us;
 
-    if ((brake->released && !brake->wanted_us) || !can_be_set(worker) || task_busy(&brake->task))
+    if ((brake->released && !brake->wanted_us) || !brake_can_be_set(worker) || task_busy(&brake->task))
         return;
     now_us = clock_now_us();
-    until_us = holds_until_us(worker);
+    until_us = brake_holds_until_us(worker);
     delay_us = now_us < until_us ? brake->wanted_us : 0;
     if (brake->released && !delay_us)
         return;
@@ -87,7 +87,7 @@ bool worker_brake_lets_exit(struct worker *worker)
 {
     struct worker_brake *brake = &worker->brake;
 
-    if (brake->released || !can_be_set(worker))
+    if (brake->released || !brake_can_be_set(worker))
         return true;
     if (!brake->exit_us) {
         brake->exit_us = clock_now_us() + EXIT_WAIT_US;
@@ -99,21 +99,21 @@ bool worker_brake_lets_exit(struct worker *worker)
 
 void worker_report_brake(struct worker *worker, Mha__DbObservation *out)
 {
-    if (!can_be_set(worker))
+    if (!brake_can_be_set(worker))
         return;
     out->brake_us = worker->brake.in_force_us;
     out->brake_trouble = worker->brake.trouble;
 }
 
 /* It only wakes the loop, each turn of which ends in worker_keep_brake. */
-static void on_timer(void *arg)
+static void on_brake_timer(void *arg)
 {
     (void)arg;
 }
 
 bool worker_brake_start(struct worker *worker)
 {
-    worker->brake.timer = timer_new(worker->base, on_timer, worker);
+    worker->brake.timer = timer_new(worker->base, on_brake_timer, worker);
     return worker->brake.timer &&
            task_start(&worker->brake.task, "dbw-brake", worker->base, on_brake_done, worker);
 }

@@ -127,7 +127,7 @@ static uint64_t lost_record(const struct worker *worker, uint64_t now_us)
                : 0;
 }
 
-static void begin(struct worker *worker, const struct check_order *order)
+static void begin_check(struct worker *worker, const struct check_order *order)
 {
     uint64_t now_us = clock_now_us();
 
@@ -155,7 +155,7 @@ static void on_check_timer(void *arg)
     worker->kind->interrupt(worker->adapter, CONN_CHECK);
 }
 
-static void answer(struct worker *worker)
+static void answer_check(struct worker *worker)
 {
     Mha__Finding findings[FINDINGS_MAX], *pointers[FINDINGS_MAX];
     Mha__DbReply reply = MHA__DB_REPLY__INIT;
@@ -183,11 +183,11 @@ static void on_check_done(void *context)
     struct check_order next = worker->check_pending;
 
     timer_set(worker->check_timer, 0);
-    answer(worker);
+    answer_check(worker);
     text_free(&worker->check_text);
     worker->check_pending.id = 0;
     if (next.id)
-        begin(worker, &next);
+        begin_check(worker, &next);
 }
 
 void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
@@ -205,7 +205,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *check)
         return;
     }
     if (!task_busy(&worker->check_task)) {
-        begin(worker, &order);
+        begin_check(worker, &order);
         return;
     }
     if (order.regular && worker->check_pending.id && !worker->check_pending.regular) {

@@ -16,14 +16,14 @@
 #define IDLE_US 10000000
 #define PROBE_EVERY_US 1000000
 
-static void write_job(void *context)
+static void logged_write_job(void *context)
 {
     struct worker *worker = context;
 
     worker->commits.code = worker->kind->write_logged(worker->adapter, &worker->commits.error);
 }
 
-static void on_written(void *context)
+static void on_logged_write_done(void *context)
 {
     struct worker *worker = context;
     struct commit_watch *commits = &worker->commits;
@@ -40,7 +40,7 @@ static bool lease_is_fresh(const struct worker *worker, uint64_t now_us)
     return lease->open_until_us > now_us + lease->open_window_us / 4 * 3;
 }
 
-static void on_timer(void *arg)
+static void on_commits_timer(void *arg)
 {
     struct worker *worker = arg;
     struct commit_watch *commits = &worker->commits;
@@ -54,7 +54,7 @@ static void on_timer(void *arg)
         now_us < commits->asked_us + IDLE_US || probed->waiting_commits || !lease_is_fresh(worker, now_us))
         return;
     commits->asked_us = now_us;
-    task_run(&commits->task, write_job, worker);
+    task_run(&commits->task, logged_write_job, worker);
 }
 
 void worker_see_commits(struct worker *worker)
@@ -87,9 +87,9 @@ void worker_report_commits(const struct worker *worker, Mha__DbObservation *out)
 
 bool worker_commits_start(struct worker *worker)
 {
-    worker->commits.timer = timer_new(worker->base, on_timer, worker);
+    worker->commits.timer = timer_new(worker->base, on_commits_timer, worker);
     if (!worker->commits.timer ||
-        !task_start(&worker->commits.task, "dbw-commits", worker->base, on_written, worker))
+        !task_start(&worker->commits.task, "dbw-commits", worker->base, on_logged_write_done, worker))
         return false;
     timer_set(worker->commits.timer, clock_now_us() + PROBE_EVERY_US);
     return true;

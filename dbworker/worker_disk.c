@@ -13,16 +13,16 @@
  * holds up counts as hung. */
 #define PROBES_PER_TIMEOUT 8
 
-static uint64_t stall_us(const struct worker *worker)
+static uint64_t disk_stall_us(const struct worker *worker)
 {
     return MS_TO_US(worker->settings.standstill_timeout_ms) / STALL;
 }
 
-static uint64_t interval_us(const struct worker *worker)
+static uint64_t disk_interval_us(const struct worker *worker)
 {
     uint64_t most_us = MS_TO_US(worker->settings.probe_timeout_ms) / PROBES_PER_TIMEOUT;
 
-    return stall_us(worker) < most_us ? stall_us(worker) : most_us;
+    return disk_stall_us(worker) < most_us ? disk_stall_us(worker) : most_us;
 }
 
 static void disk_job(void *context)
@@ -42,7 +42,7 @@ static void on_disk_done(void *context)
         disk->well_us = 0;
     else if (disk->well_us == 0)
         disk->well_us = disk->asked_us;
-    else if (now_us >= disk->asked_us + stall_us(worker))
+    else if (now_us >= disk->asked_us + disk_stall_us(worker))
         disk->well_us = now_us;
 }
 
@@ -52,7 +52,7 @@ static void on_disk_timer(void *arg)
     struct disk_probe *disk = &worker->disk;
     uint64_t now_us = clock_now_us();
 
-    timer_set(disk->timer, now_us + interval_us(worker));
+    timer_set(disk->timer, now_us + disk_interval_us(worker));
     if (task_busy(&disk->task))
         return;
     if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed || !worker->probed.read_only ||
@@ -64,11 +64,11 @@ static void on_disk_timer(void *arg)
     task_run(&disk->task, disk_job, worker);
 }
 
-static uint64_t well_ms(const struct worker *worker, uint64_t now_us)
+static uint64_t disk_well_ms(const struct worker *worker, uint64_t now_us)
 {
     const struct disk_probe *disk = &worker->disk;
 
-    if (task_busy(&disk->task) && now_us >= disk->asked_us + stall_us(worker))
+    if (task_busy(&disk->task) && now_us >= disk->asked_us + disk_stall_us(worker))
         return 1;
     return now_us > disk->well_us ? (now_us - disk->well_us) / 1000 + 1 : 1;
 }
@@ -76,7 +76,7 @@ static uint64_t well_ms(const struct worker *worker, uint64_t now_us)
 void worker_report_disk(const struct worker *worker, Mha__DbObservation *out)
 {
     if (worker->state == MHA__DB_STATE__DB_UP && worker->disk.well_us)
-        out->disk_well_ms = well_ms(worker, clock_now_us());
+        out->disk_well_ms = disk_well_ms(worker, clock_now_us());
     if (worker->state == MHA__DB_STATE__DB_HUNG && worker->silent_us) {
         out->silent_ms = worker->silent_us / 1000 + 1;
         out->answers_again = worker->answers_again;
@@ -89,6 +89,6 @@ bool worker_disk_start(struct worker *worker)
     if (!worker->disk.timer ||
         !task_start(&worker->disk.task, "dbw-disk", worker->base, on_disk_done, worker))
         return false;
-    timer_set(worker->disk.timer, clock_now_us() + interval_us(worker));
+    timer_set(worker->disk.timer, clock_now_us() + disk_interval_us(worker));
     return true;
 }

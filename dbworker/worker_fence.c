@@ -110,7 +110,7 @@ static void fence_job(void *context)
         worker->kind->fence(worker->adapter, worker->fence_deadline_us, &worker->fence_error);
 }
 
-static void prepare_job(void *context)
+static void prepare_fence_job(void *context)
 {
     struct worker *worker = context;
     struct error ignored;
@@ -136,7 +136,7 @@ void worker_expel(struct worker *worker)
     task_run(&worker->fence_task, expel_job, worker);
 }
 
-static void expelled(struct worker *worker)
+static void log_expelled_sessions(struct worker *worker)
 {
     if (worker->expelled[0] == '\0')
         return;
@@ -153,7 +153,7 @@ void worker_prepare_fence(struct worker *worker)
         return;
     worker->fence_job = FENCE_JOB_PREPARE;
     worker->prepared_us = clock_now_us();
-    task_run(&worker->fence_task, prepare_job, worker);
+    task_run(&worker->fence_task, prepare_fence_job, worker);
 }
 
 static void run_fence_job(struct worker *worker)
@@ -171,7 +171,7 @@ static void on_fence_done(void *context)
     struct worker *worker = context;
 
     if (worker->fence_job == FENCE_JOB_EXPEL)
-        expelled(worker);
+        log_expelled_sessions(worker);
     if (!worker->permit.fencing)
         return;
     if (worker->fence_job != FENCE_JOB_FENCE || worker->fence_job_number != worker->permit.fence_number) {
@@ -265,7 +265,7 @@ static void begin_fence(struct worker *worker, const struct permit_step *step, b
 
 /* ---- who may write ---- */
 
-static void carry_out(struct worker *worker, const struct permit_step *step)
+static void carry_out_permit_step(struct worker *worker, const struct permit_step *step)
 {
     uint64_t id = worker->fence_asked;
 
@@ -315,7 +315,7 @@ void worker_fence(struct worker *worker, const char *reason, uint64_t id)
         return;
     }
     step = permit_fence(&worker->permit, &seen, clock_now_us(), reason && reason[0] ? reason : "on request");
-    carry_out(worker, &step);
+    carry_out_permit_step(worker, &step);
 }
 
 void worker_kill(struct worker *worker, const char *reason)
@@ -350,7 +350,7 @@ void worker_judge(struct worker *worker)
 
     atomic_store(&worker->call.writable_until_us, worker->permit.writable_until_us);
     note_opening(worker, before);
-    carry_out(worker, &step);
+    carry_out_permit_step(worker, &step);
 }
 
 void worker_server_gone(struct worker *worker)

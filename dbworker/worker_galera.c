@@ -21,7 +21,7 @@
 #define FIRST_REPORT_MS 200
 
 /* `error`: "" if it is done. */
-static void answer(struct worker *worker, const char *error)
+static void answer_galera_order(struct worker *worker, const char *error)
 {
     if (worker_running(worker) != DB_OP_GALERA)
         return;
@@ -44,7 +44,7 @@ static void report_news(struct worker *worker)
     worker_report(worker, worker->state == MHA__DB_STATE__DB_UP ? worker->view_us : clock_now_us());
 }
 
-static void disconnect(struct worker *worker)
+static void disconnect_launcher(struct worker *worker)
 {
     struct worker_galera *galera = &worker->galera;
     int fd = event_get_fd(galera->event);
@@ -54,11 +54,11 @@ static void disconnect(struct worker *worker)
     mha__launcher_report__free_unpacked(galera->report, NULL);
     galera->report = NULL;
     galera->ordered = galera->stop.awaits_launcher = false;
-    answer(worker, "mha4rdb-galera ended before it answered");
+    answer_galera_order(worker, "mha4rdb-galera ended before it answered");
     timer_set(galera->timer, clock_now_us() + WORKER_DOWN_INTERVAL_US);
 }
 
-static void take_report(struct worker *worker, Mha__LauncherReport *report)
+static void take_launcher_report(struct worker *worker, Mha__LauncherReport *report)
 {
     struct worker_galera *galera = &worker->galera;
 
@@ -74,13 +74,13 @@ static void take_report(struct worker *worker, Mha__LauncherReport *report)
     galera->unreachable[0] = '\0';
     if (report->answers) {
         galera->ordered = false;
-        answer(worker, report->refusal);
+        answer_galera_order(worker, report->refusal);
     }
     if (report->state->phase == MHA__GALERA_PHASE__GALERA_RUNNING && worker->server.pidfd < 0)
         worker->probe_again = true;
 }
 
-static bool send_request(const struct worker *worker, const Mha__LauncherRequest *request)
+static bool send_to_launcher(const struct worker *worker, const Mha__LauncherRequest *request)
 {
     uint8_t packed[LAUNCHER_MESSAGE_BYTES]; /* twice what its texts can hold */
 
@@ -100,7 +100,7 @@ static void close_for_shutdown(struct worker *worker)
         return;
     request.closed = worker->permit.writable == WRITABLE_NO || permit_spares_server(&worker->permit, &seen);
     if (request.closed)
-        send_request(worker, &request);
+        send_to_launcher(worker, &request);
     else
         worker_fence(worker, "its service is being stopped", 0);
 }
@@ -114,7 +114,7 @@ void worker_tell_galera_synced(struct worker *worker)
     request.synced = true;
     if (report && report->awaits_synced && worker->has_probed && probed->primary &&
         (probed->local_state == WSREP_SYNCED || (probed->local_state == WSREP_DONOR && probed->ready)))
-        send_request(worker, &request);
+        send_to_launcher(worker, &request);
 }
 
 static void on_launcher(evutil_socket_t fd, short what, void *arg)
@@ -131,9 +131,9 @@ static void on_launcher(evutil_socket_t fd, short what, void *arg)
             break;
         report = got > 0 ? mha__launcher_report__unpack(NULL, (size_t)got, packed) : NULL;
         if (report)
-            take_report(worker, report);
+            take_launcher_report(worker, report);
         else
-            disconnect(worker);
+            disconnect_launcher(worker);
         if (worker->answering.id)
             report_news(worker); /* with the phase that came with the answer */
     }
@@ -164,7 +164,7 @@ static void connect_launcher(struct worker *worker)
     }
 }
 
-static void on_timer(void *arg)
+static void on_galera_timer(void *arg)
 {
     struct worker *worker = arg;
     struct worker_galera *galera = &worker->galera;
@@ -174,7 +174,7 @@ static void on_timer(void *arg)
     if (!galera->event && now_us >= galera->connect_us)
         connect_launcher(worker);
     if (galera->ordered && now_us >= galera->ordered_us + timeout_operation_us(DB_OP_GALERA, 0))
-        answer(worker, "mha4rdb-galera does not answer");
+        answer_galera_order(worker, "mha4rdb-galera does not answer");
     close_for_shutdown(worker);
     worker_see_galera_stop(worker);
     report_news(worker);
@@ -182,14 +182,14 @@ static void on_timer(void *arg)
     timer_set(galera->timer, now_us + (idle ? IDLE_INTERVAL_US : WORKER_DOWN_INTERVAL_US));
 }
 
-static void order_start(struct worker *worker)
+static void order_server_start(struct worker *worker)
 {
     struct worker_galera *galera = &worker->galera;
     Mha__LauncherRequest request = MHA__LAUNCHER_REQUEST__INIT;
     struct db_order_request order;
 
     if (worker_galera_phase(worker) != MHA__GALERA_PHASE__GALERA_WAITING) {
-        answer(worker, "the launcher is not waiting for an order");
+        answer_galera_order(worker, "the launcher is not waiting for an order");
         return;
     }
     db_order_pack(&worker->running.order, &order);
@@ -200,18 +200,18 @@ static void order_start(struct worker *worker)
     request.host = worker->settings.host;
     request.deadline_us = galera->ordered_us + ORDER_VALID_US;
     galera->ordered = true;
-    if (!send_request(worker, &request))
-        disconnect(worker);
+    if (!send_to_launcher(worker, &request))
+        disconnect_launcher(worker);
 }
 
 void worker_order_galera(struct worker *worker)
 {
     if (worker->running.order.galera.action == MHA__GALERA_ACTION__GALERA_STOP) {
         worker_stop_galera(worker);
-        answer(worker, "");
+        answer_galera_order(worker, "");
         timer_set(worker->galera.timer, clock_now_us());
     } else {
-        order_start(worker);
+        order_server_start(worker);
     }
     report_news(worker);
 }
@@ -223,10 +223,10 @@ bool worker_galera_start(struct worker *worker)
     if (!worker->settings.kind->galera)
         return true;
     worker->permit.lease.kill_is_costly = true;
-    galera->timer = timer_new(worker->base, on_timer, worker);
+    galera->timer = timer_new(worker->base, on_galera_timer, worker);
     if (!galera->timer || !worker_galera_state_start(worker))
         return false;
-    on_timer(worker);
+    on_galera_timer(worker);
     /* The first probe must not take a starting server for a hung one. A lease's end cannot wait, though. */
     if (galera->event && !worker->starts.epoch) {
         struct pollfd first = {.fd = event_get_fd(galera->event), .events = POLLIN};

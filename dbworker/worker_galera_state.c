@@ -42,7 +42,7 @@ Mha__GaleraPhase worker_galera_phase(const struct worker *worker)
 
 /* ---- the kept view ---- */
 
-static void save_job(void *context)
+static void save_view_job(void *context)
 {
     struct worker_galera *galera = context;
     struct text text = {0};
@@ -58,10 +58,10 @@ static void save_view(struct worker_galera *galera)
         return;
     galera->unsaved = false;
     galera->saving = galera->kept;
-    task_run(&galera->save_task, save_job, galera);
+    task_run(&galera->save_task, save_view_job, galera);
 }
 
-static void on_saved(void *context)
+static void on_view_saved(void *context)
 {
     struct worker_galera *galera = context;
 
@@ -85,7 +85,7 @@ bool worker_galera_state_start(struct worker *worker)
         note_read(galera->note_path, text, sizeof text);
         view_note_read(text, &galera->kept);
     }
-    return task_start(&galera->save_task, "dbw-view", worker->base, on_saved, galera);
+    return task_start(&galera->save_task, "dbw-view", worker->base, on_view_saved, galera);
 }
 
 void worker_see_galera(struct worker *worker)
@@ -124,7 +124,7 @@ static void fill_view(struct worker_galera *galera)
     galera->state.name = galera->kept.name;
 }
 
-static void fill_running(struct galera_probe *probed, Mha__GaleraState *state)
+static void fill_running_state(struct galera_probe *probed, Mha__GaleraState *state)
 {
     state->uuid = probed->uuid;
     state->seqno = probed->seqno;
@@ -141,7 +141,7 @@ static void fill_running(struct galera_probe *probed, Mha__GaleraState *state)
     state->cached_from = probed->cached_from;
 }
 
-static const char *why_down(const Mha__GaleraState *state, const char *otherwise)
+static const char *why_server_is_down(const Mha__GaleraState *state, const char *otherwise)
 {
     switch (state->phase) {
     case MHA__GALERA_PHASE__GALERA_RECOVERING:
@@ -178,7 +178,7 @@ void worker_report_galera(struct worker *worker, Mha__DbObservation *out)
     }
     fill_view(galera);
     if (worker->has_probed)
-        fill_running(&worker->probed.galera, state);
+        fill_running_state(&worker->probed.galera, state);
     out->galera = state;
     /* The binary log has no part in what Galera sends. */
     out->doubt = state->inconsistent  ? (char *)GALERA_INCONSISTENT
@@ -186,5 +186,5 @@ void worker_report_galera(struct worker *worker, Mha__DbObservation *out)
                                       : (char *)"";
     out->holds_unsent = out->doubt[0] != '\0';
     if (worker->state == MHA__DB_STATE__DB_DOWN)
-        out->trouble = (char *)why_down(state, out->trouble);
+        out->trouble = (char *)why_server_is_down(state, out->trouble);
 }

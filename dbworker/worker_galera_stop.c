@@ -76,7 +76,7 @@ void worker_stop_galera(struct worker *worker)
     }
 }
 
-static void see_progress(struct worker *worker, uint64_t now_us)
+static void see_shutdown_progress(struct worker *worker, uint64_t now_us)
 {
     struct galera_stop *stop = &worker->galera.stop;
     uint64_t cpu_us;
@@ -102,7 +102,7 @@ void worker_see_galera_stop(struct worker *worker)
     reap_command(&stop->stop_command, worker->settings.stop);
     reap_command(&stop->kill_command, worker->settings.kill);
     if (stop->awaits_launcher || server_process_lives(&stop->server)) {
-        see_progress(worker, now_us);
+        see_shutdown_progress(worker, now_us);
         if (now_us >= stop->deadline_us)
             kill_server(worker, "its shutdown makes no progress");
     } else if (!stop->stop_command.pid && !stop->kill_command.pid) {

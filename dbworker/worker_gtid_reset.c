@@ -33,7 +33,7 @@
 #define DIAGNOSE_US 1000000
 
 /* A domain that has gone as a whole was removed on purpose (FLUSH BINARY LOGS DELETE_DOMAIN_ID). */
-static bool went_back_in_list(const struct position *before, const struct position *now)
+static bool gtid_list_went_back(const struct position *before, const struct position *now)
 {
     for (unsigned i = 0; i < before->count; i++) {
         const struct position_item *item = &before->items[i];
@@ -49,21 +49,21 @@ static bool went_back_in_list(const struct position *before, const struct positi
     return before->count > 0 && now->count == 0;
 }
 
-static bool went_back(const struct worker_gtid_reset *before, const struct probe_result *now)
+static bool gtids_went_back(const struct worker_gtid_reset *before, const struct probe_result *now)
 {
     struct position then, since;
 
     if (!position_parse(before->executed, &then) || !position_parse(now->executed, &since))
         return false;
     if (then.kind == POSITION_GTID_LIST && then.count > 0)
-        return went_back_in_list(&then, &since);
+        return gtid_list_went_back(&then, &since);
     /* A primary's set includes what has not committed yet, and may never. */
     return now->logged < before->logged || (before->replicated && !position_contains(&since, &then));
 }
 
 /* Somebody began a RESET of some kind, and the new GTIDs may have passed the old ones meanwhile. (A closed
  * server gives none; and a replica that was reset lacks all that it had, however much comes after.) */
-static bool needs_diagnosis(const struct worker *worker, const struct worker_gtid_reset *before)
+static bool reset_is_suspected(const struct worker *worker, const struct worker_gtid_reset *before)
 {
     const struct probe_result *now = &worker->probed;
     uint64_t most = ((worker->view_us - before->probed_us) / 1000 + 1) * COMMITS_PER_MS;
@@ -87,16 +87,16 @@ static bool log_confirms_reset(struct worker *worker)
     return !answered || worker->kind->log_file(worker->adapter) <= 1;
 }
 
-static bool was_reset(struct worker *worker)
+static bool gtids_were_reset(struct worker *worker)
 {
     struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
     const struct probe_result *probed = &worker->probed;
 
     if (!gtid_reset->seen)
         return probed->logged < probed->noted_logged || gtid_reset->empty_probes >= EMPTY_PROBES;
-    if (!gtid_reset->diagnosed_us && needs_diagnosis(worker, gtid_reset))
+    if (!gtid_reset->diagnosed_us && reset_is_suspected(worker, gtid_reset))
         gtid_reset->diagnosed_us = worker->view_us;
-    return went_back(gtid_reset, probed) || log_confirms_reset(worker);
+    return gtids_went_back(gtid_reset, probed) || log_confirms_reset(worker);
 }
 
 static uint64_t time_of_day_us(void)
@@ -107,7 +107,7 @@ static uint64_t time_of_day_us(void)
     return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
 }
 
-static void remember(struct worker *worker)
+static void remember_gtids(struct worker *worker)
 {
     struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
     const struct probe_result *probed = &worker->probed;
@@ -151,7 +151,7 @@ static void disown_notes(struct worker *worker)
 {
     struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
 
-    remember(worker);
+    remember_gtids(worker);
     gtid_reset->mark = gtid_reset->noted = gtid_reset->steady = 0;
     gtid_reset->inherited = false;
 }
@@ -179,7 +179,7 @@ void worker_see_gtid_reset(struct worker *worker)
         report_mark(worker);
         return;
     }
-    if (was_reset(worker)) {
+    if (gtids_were_reset(worker)) {
         log_error("the server's binary log and GTIDs have gone backwards, as after a reset: its GTIDs now "
                   "count as different transactions, and no other server has what was written here since. "
                   "Back this server up first; then rebuild the replicas that mhactl status names");
@@ -192,7 +192,7 @@ void worker_see_gtid_reset(struct worker *worker)
     }
     report_mark(worker);
     keep_notes(worker);
-    remember(worker);
+    remember_gtids(worker);
     worker->kind->note_gtid_reset(worker->adapter, probed->numbers_since_us,
                                   gtid_reset->since_us != 0 || gtid_reset->overwritten, gtid_reset->noted);
 }

@@ -31,7 +31,7 @@
     "clients saw commits succeed that no replica had acknowledged (Rpl_semi_sync_master_no_tx has grown); " \
     "a KILL has that effect unless the guard is loaded; see `mhactl check`"
 
-static uint64_t timeout_us(const struct worker *worker)
+static uint64_t probe_timeout_us(const struct worker *worker)
 {
     return MS_TO_US(worker->settings.probe_timeout_ms);
 }
@@ -75,7 +75,8 @@ static uint64_t log_late_us(const struct worker *worker, uint64_t now_us)
 /* The reason that the diagnosis connection has found for what is late since `since_us`. Where there is room
  * again and the server does not look, another node may take over at once; without one, a restart helps: no
  * full disk. */
-static void take_reason(const struct worker *worker, uint64_t since_us, uint64_t now_us, struct hang *out)
+static void take_hang_reason(const struct worker *worker, uint64_t since_us, uint64_t now_us,
+                             struct hang *out)
 {
     const struct diagnosis *diagnosis = &worker->diagnosis;
 
@@ -84,7 +85,7 @@ static void take_reason(const struct worker *worker, uint64_t since_us, uint64_t
         return;
     if (diagnosis->has_room || diagnosis->kind != MHA__DB_TROUBLE__DB_TROUBLE_NONE)
         out->silent_us = 0;
-    if (!diagnosis->has_room || timeout_late_us(since_us, now_us) < TIMEOUT_FACTOR * timeout_us(worker))
+    if (!diagnosis->has_room || timeout_late_us(since_us, now_us) < TIMEOUT_FACTOR * probe_timeout_us(worker))
         out->kind = diagnosis->kind;
     if (diagnosis->text[0])
         text_append(out->text, sizeof out->text, ": %s", diagnosis->text);
@@ -97,7 +98,7 @@ static uint64_t log_still_us(const struct worker *worker, uint64_t log_us, uint6
     uint64_t still_us = timeout_late_us(worker->log_grew_us, now_us);
 
     if (worker->log_grew_us < worker->log_asked_us || worker->hung_us >= worker->log_asked_us ||
-        log_us >= TIMEOUT_FACTOR_WITH_GROWTH * timeout_us(worker))
+        log_us >= TIMEOUT_FACTOR_WITH_GROWTH * probe_timeout_us(worker))
         return log_us;
     return still_us < log_us ? still_us : log_us;
 }
@@ -115,11 +116,11 @@ static uint64_t probe_allowed_us(const struct worker *worker, uint64_t now_us)
 {
     bool at_work = worker->still.moved_us && now_us < worker->still.moved_us + standstill_timeout_us(worker);
 
-    return at_work ? timeout_us(worker) / 2 * 3 : timeout_us(worker);
+    return at_work ? probe_timeout_us(worker) / 2 * 3 : probe_timeout_us(worker);
 }
 
 /* Whether it hangs at this moment. */
-static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out)
+static bool server_hangs(const struct worker *worker, uint64_t now_us, struct hang *out)
 {
     uint64_t probe_late_us = timeout_late_us(worker->unanswered_us, now_us),
              log_us = log_late_us(worker, now_us);
@@ -130,17 +131,18 @@ static bool hangs(const struct worker *worker, uint64_t now_us, struct hang *out
         snprintf(out->text, sizeof out->text, "it has not responded to a %s for %llu ms%s",
                  worker->probe_write ? "write" : "query", (unsigned long long)probe_late_us / 1000,
                  standstill_words[worker->stands_still]);
-        take_reason(worker, worker->unanswered_us, now_us, out);
+        take_hang_reason(worker, worker->unanswered_us, now_us, out);
         return true;
     }
     if (!commits_are_its_work(worker))
         return false;
-    if (log_us >= timeout_us(worker) || (log_us && waits_for_room(worker, worker->log_asked_us, now_us))) {
+    if (log_us >= probe_timeout_us(worker) ||
+        (log_us && waits_for_room(worker, worker->log_asked_us, now_us))) {
         snprintf(out->text, sizeof out->text, "commits have been waiting for its binary log for %llu ms",
                  (unsigned long long)log_us / 1000);
-        take_reason(worker, worker->log_asked_us, now_us, out);
+        take_hang_reason(worker, worker->log_asked_us, now_us, out);
         if (out->kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL ||
-            log_still_us(worker, log_us, now_us) >= TIMEOUT_FACTOR * timeout_us(worker))
+            log_still_us(worker, log_us, now_us) >= TIMEOUT_FACTOR * probe_timeout_us(worker))
             return true;
     }
     if (worker->log_answer == LOG_IS_OFF) {
@@ -248,7 +250,7 @@ void worker_judge_health(struct worker *worker)
     worker_expect_answer(worker);
     if (worker->server.pidfd < 0 || (!worker->has_probed && worker->unanswered_us == 0))
         return;
-    if (hangs(worker, now_us, &hang)) {
+    if (server_hangs(worker, now_us, &hang)) {
         worker->hung_us = now_us;
         worker->hung_kind = hang.kind;
         worker->silent_us = hang.silent_us;
@@ -257,8 +259,8 @@ void worker_judge_health(struct worker *worker)
         worker_set_state(worker, MHA__DB_STATE__DB_HUNG, hang.text);
         return;
     }
-    verdict =
-        timeout_judge_hang(worker->state, worker->unanswered_us, worker->hung_us, now_us, timeout_us(worker));
+    verdict = timeout_judge_hang(worker->state, worker->unanswered_us, worker->hung_us, now_us,
+                                 probe_timeout_us(worker));
     if (verdict == HANG_UNCHANGED)
         return;
     if (verdict == HANG_SETTLES) {
@@ -266,7 +268,7 @@ void worker_judge_health(struct worker *worker)
         snprintf(text, sizeof text,
                  "it hung, and has now been responding for %llu ms; it counts as up after %llu ms",
                  (unsigned long long)(now_us - worker->hung_us) / 1000,
-                 (unsigned long long)timeout_again_us(timeout_us(worker)) / 1000);
+                 (unsigned long long)timeout_again_us(probe_timeout_us(worker)) / 1000);
         worker->answers_again = true;
         worker_set_state(worker, MHA__DB_STATE__DB_HUNG, text);
         return;
@@ -287,7 +289,7 @@ static void diagnose_job(void *context)
 }
 
 /* From the last diagnosis to the one that has just been found. */
-static void note_growth(struct worker *worker)
+static void note_log_growth(struct worker *worker)
 {
     uint64_t before = worker->diagnosis.log_bytes, bytes = worker->diagnosis_found.log_bytes;
     uint64_t passed_us = worker->diagnosis_began_us - worker->diagnosed_us;
@@ -297,7 +299,7 @@ static void note_growth(struct worker *worker)
         worker->log_grew_us = worker->diagnosis_began_us;
 }
 
-static bool owes(const struct worker *worker)
+static bool server_owes_answer(const struct worker *worker)
 {
     return worker->unanswered_us || (worker->log_asked_us && !worker->log_resends_ack);
 }
@@ -312,7 +314,7 @@ void worker_prepare_diagnosis(struct worker *worker)
 
 bool worker_diagnose(struct worker *worker)
 {
-    if (!owes(worker))
+    if (!server_owes_answer(worker))
         return false;
     worker_prepare_diagnosis(worker);
     worker_judge_health(worker);
@@ -324,11 +326,11 @@ static void on_diagnose_done(void *context)
     struct worker *worker = context;
 
     if (worker->diagnose_code == ERR_OK) {
-        note_growth(worker);
+        note_log_growth(worker);
         worker->diagnosed_us = worker->diagnosis_began_us;
         worker->diagnosis = worker->diagnosis_found;
     }
-    if (owes(worker))
+    if (server_owes_answer(worker))
         worker_judge_health(worker);
 }
 

@@ -14,7 +14,7 @@ static uint64_t next_diagnosis_us(const struct worker *worker, uint64_t since_us
     return timeout_next_us(since_us, now_us, &timeouts, MS_TO_US(worker->settings.probe_interval_ms));
 }
 
-static void forgive(uint64_t *since_us, uint64_t stood_us, uint64_t now_us)
+static void shorten_wait(uint64_t *since_us, uint64_t stood_us, uint64_t now_us)
 {
     if (*since_us && *since_us + stood_us <= now_us) /* else it is younger */
         *since_us += stood_us;
@@ -27,10 +27,10 @@ static void forgive_own_standstill(struct worker *worker, uint64_t now_us)
 
     if (stood_us < OWN_STANDSTILL_US)
         return;
-    forgive(&worker->unanswered_us, stood_us, now_us);
-    forgive(&worker->log_asked_us, stood_us, now_us);
-    forgive(&worker->log_grew_us, stood_us, now_us);
-    forgive(&worker->waited_us, stood_us, now_us);
+    shorten_wait(&worker->unanswered_us, stood_us, now_us);
+    shorten_wait(&worker->log_asked_us, stood_us, now_us);
+    shorten_wait(&worker->log_grew_us, stood_us, now_us);
+    shorten_wait(&worker->waited_us, stood_us, now_us);
 }
 
 void worker_expect_answer(struct worker *worker)

@@ -33,7 +33,7 @@
 
 /* ---- the job ---- */
 
-static enum error_code log_in(struct worker *worker)
+static enum error_code log_in_as_agent(struct worker *worker)
 {
     struct db_settings *settings = &worker->settings;
     char password[DB_TEXT_BYTES] = "";
@@ -61,7 +61,7 @@ static void login_job(void *context)
     start_note_save(&login->starts, true);
     login->code = login->replica_code = ERR_BUSY;
     if (login->logs_in)
-        login->code = log_in(worker);
+        login->code = log_in_as_agent(worker);
     if (login->code == ERR_OK && login->host[0] && worker->kind->login_as_replica)
         login->replica_code = worker->kind->login_as_replica(worker->adapter, login->host, login->port,
                                                              login->standing_by, &login->replica_error);
@@ -116,7 +116,7 @@ static void on_login_timer(void *arg)
 
 /* ---- what comes of it ---- */
 
-static void was_refused(struct worker *worker, const char *text)
+static void note_login_refused(struct worker *worker, const char *text)
 {
     struct fresh_login *login = &worker->login;
     bool shut_out = worker->state == MHA__DB_STATE__DB_REFUSED;
@@ -133,7 +133,7 @@ static void was_refused(struct worker *worker, const char *text)
                   (shut_out || login->refused_in_a_row < REFUSALS_MIN ? LOGIN_AGAIN_US : LOGIN_REFUSED_US));
 }
 
-static void was_let_in(struct worker *worker)
+static void note_login_accepted(struct worker *worker)
 {
     struct fresh_login *login = &worker->login;
     bool was_refused = login->refused_in_a_row || worker->state == MHA__DB_STATE__DB_REFUSED;
@@ -158,9 +158,9 @@ static void on_login_done(void *context)
     if (!login->logs_in || worker->server.pidfd < 0)
         return;
     if (login->code == ERR_REFUSED)
-        was_refused(worker, login->error.text);
+        note_login_refused(worker, login->error.text);
     else if (login->code == ERR_OK)
-        was_let_in(worker);
+        note_login_accepted(worker);
     if (login->source_epoch != worker->source_epoch)
         return; /* it was another source's answer */
     if (login->replica_code == ERR_REFUSED)
@@ -171,7 +171,7 @@ static void on_login_done(void *context)
 
 /* ---- a server that lets nobody in ---- */
 
-static void note_whose(struct worker *worker, bool ours)
+static void note_server_owner(struct worker *worker, bool ours)
 {
     if (worker->starts.ours == ours)
         return;
@@ -182,13 +182,13 @@ static void note_whose(struct worker *worker, bool ours)
 void worker_note_record(struct worker *worker)
 {
     /* as permit_spares_server has it: a record that was just written may be younger than the probe */
-    note_whose(worker, !worker->probed.foreign || worker->permit.lease.open_epoch != 0);
+    note_server_owner(worker, !worker->probed.foreign || worker->permit.lease.open_epoch != 0);
 }
 
 void worker_note_open(struct worker *worker, uint64_t epoch)
 {
     if (epoch)
-        note_whose(worker, true);
+        note_server_owner(worker, true);
     worker->starts.incarnation = worker->server.incarnation;
     worker->starts.epoch = epoch;
     worker->starts.complete = true;
@@ -208,7 +208,7 @@ void worker_note_boot(struct worker *worker)
 }
 
 /* By the note: for the server itself shows nothing. */
-static void judge_unseen(struct worker *worker)
+static void judge_unseen_server(struct worker *worker)
 {
     if (!worker->starts.ours)
         return; /* somebody else's may be open or closed */
@@ -242,7 +242,7 @@ void worker_seen_refused(struct worker *worker, const char *why)
     worker->refused_until_us = clock_now_us() + LOGIN_INTERVAL_US;
     seen = worker_seen(worker);
     if (permit_is_unseen(&worker->permit, &seen))
-        judge_unseen(worker);
+        judge_unseen_server(worker);
     if (news)
         timer_set(login->timer, clock_now_us());
 }

@@ -14,7 +14,7 @@
 #define PROBE_PAUSE_US 3000
 
 /* true: another server cannot be there yet. */
-static bool remains(struct worker *worker, uint64_t now_us)
+static bool server_has_remains(struct worker *worker, uint64_t now_us)
 {
     if (worker->remains.pidfd < 0)
         return false;
@@ -40,25 +40,25 @@ static void probe_job(void *context)
 }
 
 /* A primary that closes by stopping sees for itself when its standby has everything. */
-static bool only_follows(const struct worker *worker)
+static bool server_only_follows(const struct worker *worker)
 {
     return worker->settings.kind->closes_by_stopping && worker->has_probed && worker->source_epoch &&
            worker->probed.written_epoch == worker->source_epoch && worker->probed.drained;
 }
 
-static uint64_t interval_us(const struct worker *worker, uint64_t now_us)
+static uint64_t probe_interval_us(const struct worker *worker, uint64_t now_us)
 {
     if (worker_probes_meanwhile(worker))
         return PROBE_PAUSE_US;
     return pace_interval_us(&worker->pace, now_us, MS_TO_US(worker->settings.probe_interval_ms),
-                            worker->running.id != 0 || only_follows(worker));
+                            worker->running.id != 0 || server_only_follows(worker));
 }
 
 /* A server that is busy takes long to answer: probes without a pause would keep it, and this worker, from
  * what they wait for. */
 static uint64_t next_probe_us(const struct worker *worker, uint64_t now_us)
 {
-    uint64_t next_us = worker->probe_began_us + interval_us(worker, now_us);
+    uint64_t next_us = worker->probe_began_us + probe_interval_us(worker, now_us);
 
     return next_us > now_us + PROBE_PAUSE_US ? next_us : now_us + PROBE_PAUSE_US;
 }
@@ -66,7 +66,7 @@ static uint64_t next_probe_us(const struct worker *worker, uint64_t now_us)
 /* What cannot be looked at is told all the same, so that the agent sees that we live. */
 static void report_at_pace(struct worker *worker, uint64_t now_us)
 {
-    if (now_us < worker->view_us + interval_us(worker, now_us))
+    if (now_us < worker->view_us + probe_interval_us(worker, now_us))
         return;
     worker->view_us = now_us;
     worker_report(worker, now_us);
@@ -77,7 +77,7 @@ void worker_probe(struct worker *worker)
     uint64_t now_us = clock_now_us();
 
     worker->probe_again = task_busy(&worker->probe_task);
-    if (remains(worker, now_us)) {
+    if (server_has_remains(worker, now_us)) {
         timer_set(worker->probe_timer, now_us + WORKER_DOWN_INTERVAL_US);
         if (worker->answering.id)
             worker_report(worker, now_us);
@@ -128,7 +128,7 @@ void worker_watch(struct worker *worker, uint64_t interval, uint64_t duration_us
     worker_probe(worker);
 }
 
-static void answered(struct worker *worker)
+static void note_probe_answered(struct worker *worker)
 {
     uint64_t now_us = clock_now_us();
 
@@ -159,7 +159,7 @@ static void remember_write(struct worker *worker)
     worker->writes_refused_in_a_row = worker->probed.write_refused ? worker->writes_refused_in_a_row + 1 : 0;
 }
 
-static void seen_up(struct worker *worker)
+static void see_server_up(struct worker *worker)
 {
     bool first = !worker->has_probed;
     struct permit_facts seen;
@@ -171,7 +171,7 @@ static void seen_up(struct worker *worker)
         .began_us = first ? 0 : worker->view_us,
     };
 
-    answered(worker);
+    note_probe_answered(worker);
     worker->probed = worker->probe_buffer;
     worker->view_us = worker->probe_began_us;
     worker->has_probed = true;
@@ -214,14 +214,14 @@ static void seen_up(struct worker *worker)
 }
 
 /* It lives, and that is all that this probe tells. */
-static void seen_busy(struct worker *worker)
+static void see_server_busy(struct worker *worker)
 {
     const struct error *err = &worker->probe_error;
     Mha__DbTrouble kind = worker->probe_buffer.trouble_kind;
 
     if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE)
         kind = MHA__DB_TROUBLE__DB_TROUBLE_NO_CONNECTION_FREE;
-    answered(worker);
+    note_probe_answered(worker);
     worker->view_is_old = true;
     worker_set_state(worker, MHA__DB_STATE__DB_UP, "");
     if (trouble_probe(&worker->trouble, clock_now_us(), kind, err->text) == TROUBLE_BEGINS)
@@ -229,7 +229,7 @@ static void seen_busy(struct worker *worker)
 }
 
 /* It starts, or shuts down. What is open there is ended, not waited for. */
-static void seen_not_ready(struct worker *worker)
+static void see_server_not_ready(struct worker *worker)
 {
     const struct permit_facts seen = worker_seen(worker);
     bool news = worker->state != MHA__DB_STATE__DB_DOWN || !worker->not_ready;
@@ -242,7 +242,7 @@ static void seen_not_ready(struct worker *worker)
         worker_fence(worker, "the server is shutting down", 0);
         return;
     }
-    answered(worker);
+    note_probe_answered(worker);
     worker->has_probed = false;
     worker->not_ready = true;
     worker_set_state(worker, MHA__DB_STATE__DB_DOWN, worker->probe_error.text);
@@ -253,7 +253,7 @@ static void seen_not_ready(struct worker *worker)
 }
 
 /* The connection was lost: what is the matter shows at the next one. */
-static void seen_lost(struct worker *worker)
+static void see_connection_lost(struct worker *worker)
 {
     enum server_listening listening;
     pid_t pid;
@@ -265,7 +265,7 @@ static void seen_lost(struct worker *worker)
     }
     listening = server_process_locate(worker->settings.socket, &pid);
     if (listening == SERVER_UNREACHABLE) {
-        answered(worker);
+        note_probe_answered(worker);
         worker_seen_unreachable(worker);
         worker_judge(worker);
         worker_report(worker, worker->probe_began_us);
@@ -274,7 +274,7 @@ static void seen_lost(struct worker *worker)
         const struct permit_facts seen = worker_seen(worker);
         bool waits = worker->permit.writable == WRITABLE_NO || permit_spares_server(&worker->permit, &seen);
         if (waits)
-            answered(worker);
+            note_probe_answered(worker);
         else
             worker_fence(worker, "the server is no longer listening", 0);
         if ((waits || worker->permit.writable == WRITABLE_NO) && worker->state != MHA__DB_STATE__DB_DOWN) {
@@ -301,19 +301,19 @@ static void on_probe_done(void *context)
         if (worker->server.pidfd < 0)
             timer_set(worker->probe_timer, now_us + WORKER_DOWN_INTERVAL_US);
         else
-            seen_lost(worker);
+            see_connection_lost(worker);
         return;
     }
     if (worker->probe_buffer.not_ready) {
-        seen_not_ready(worker);
+        see_server_not_ready(worker);
         return;
     }
     if (worker->probe_code == ERR_OK) {
-        seen_up(worker);
+        see_server_up(worker);
     } else if (worker->probe_code == ERR_BUSY) {
-        seen_busy(worker);
+        see_server_busy(worker);
     } else {
-        answered(worker);
+        note_probe_answered(worker);
         worker_seen_refused(worker, worker->probe_error.text);
     }
     worker_judge(worker);
@@ -325,7 +325,7 @@ static void on_probe_done(void *context)
 static void on_probe_timer(void *arg)
 {
     struct worker *worker = arg;
-    uint64_t now_us = clock_now_us(), due_us = worker->probe_began_us + interval_us(worker, now_us);
+    uint64_t now_us = clock_now_us(), due_us = worker->probe_began_us + probe_interval_us(worker, now_us);
 
     /* An operation has begun since the timer was set. A server that is lost is looked for all the same. */
     if (worker->running.id && now_us < due_us && worker->state == MHA__DB_STATE__DB_UP &&

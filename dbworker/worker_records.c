@@ -13,7 +13,7 @@
 #include "common/base/clock.h"
 #include "dbworker/worker.h"
 
-static bool is_known_as_ours(const struct worker *worker)
+static bool server_is_known_as_ours(const struct worker *worker)
 {
     const struct permit_facts seen = worker_seen(worker);
 
@@ -27,10 +27,10 @@ static bool has_foreign_records(const struct worker *worker)
     const struct probe_result *probed = &worker->probed;
 
     return !probed->foreign && db_author_is_foreign(&worker->settings, probed->record_author) &&
-           !is_known_as_ours(worker) && (probed->read_only || probed->acks == 0);
+           !server_is_known_as_ours(worker) && (probed->read_only || probed->acks == 0);
 }
 
-static void make_foreign(struct probe_result *probed)
+static void mark_probe_foreign(struct probe_result *probed)
 {
     probed->foreign = true;
     probed->written_epoch = 0;
@@ -48,7 +48,7 @@ static void explain_closing(struct worker *worker)
         worker->permit.lease.open_epoch)
         worker->why_closed[0] = '\0';
     else if (!probed->read_only && !probed->half_closed && probed->record_author[0] &&
-             !is_known_as_ours(worker))
+             !server_is_known_as_ours(worker))
         snprintf(worker->why_closed, sizeof worker->why_closed,
                  "fenced as a possible former primary: mha4rdb.epoch holds epoch %llu of %.60s. Only if this "
                  "server has never been a member of this cluster, and the record came with a dump (otherwise "
@@ -74,7 +74,7 @@ void worker_see_records(struct worker *worker, bool first)
         if (!records->foreign)
             timer_set(worker->login.timer, clock_now_us());
         *records = (struct worker_records){.foreign = true};
-        make_foreign(probed);
+        mark_probe_foreign(probed);
     } else {
         records->foreign = false;
     }

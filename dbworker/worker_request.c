@@ -9,7 +9,7 @@
 #include "dbworker/timeouts.h"
 #include "dbworker/worker.h"
 
-static const char *const names[DB_OPS] = {
+static const char *const operation_names[DB_OPS] = {
     [DB_OP_CLOSE] = "close",
     [DB_OP_FREEZE] = "freeze",
     [DB_OP_DRAIN] = "drain",
@@ -36,7 +36,8 @@ static void ops_job(void *context)
 /* ---- in the loop ---- */
 
 /* Why it cannot begin, or NULL. */
-static const char *refusal(struct worker *worker, const struct operation *operation, char *text, size_t size)
+static const char *operation_refusal(struct worker *worker, const struct operation *operation, char *text,
+                                     size_t size)
 {
     switch (permit_refuses(&worker->permit, clock_now_us(), operation->order.op, operation->order.epoch,
                            worker->frozen_term)) {
@@ -77,7 +78,7 @@ static const char *refusal(struct worker *worker, const struct operation *operat
     return NULL;
 }
 
-static void begin(struct worker *worker)
+static void begin_operation(struct worker *worker)
 {
     struct operation *operation = &worker->running;
     uint64_t now_us = clock_now_us();
@@ -118,7 +119,7 @@ void worker_next_operation(struct worker *worker)
         return;
     worker->running = worker->pending;
     worker->pending.id = 0;
-    why = refusal(worker, &worker->running, text, sizeof text);
+    why = operation_refusal(worker, &worker->running, text, sizeof text);
     if (why) {
         uint64_t id = worker->running.id;
         worker->running.id = 0;
@@ -128,7 +129,7 @@ void worker_next_operation(struct worker *worker)
     if (worker->running.order.op == DB_OP_GALERA)
         worker_order_galera(worker);
     else
-        begin(worker);
+        begin_operation(worker);
 }
 
 static void on_ops_timer(void *arg)
@@ -151,7 +152,7 @@ static void on_shutdown_begun(evutil_socket_t fd, short what, void *arg)
 }
 
 /* What an operation's success means for what is remembered. */
-static void succeeded(struct worker *worker, const struct operation *operation)
+static void note_operation_success(struct worker *worker, const struct operation *operation)
 {
     switch (operation->order.op) {
     case DB_OP_CLOSE:
@@ -174,9 +175,9 @@ static void succeeded(struct worker *worker, const struct operation *operation)
     }
 }
 
-static void failed(struct worker *worker, const struct operation *operation)
+static void note_operation_failure(struct worker *worker, const struct operation *operation)
 {
-    const char *name = names[operation->order.op];
+    const char *name = operation_names[operation->order.op];
 
     log_warning("%s: %s", name, worker->ops_error.text);
     /* Its receiver may be stopped, or be the old one: it is to be told again. */
@@ -197,9 +198,9 @@ static void on_ops_done(void *context)
     timer_set(worker->ops_timer, 0);
     pace_operated(&worker->pace, operation.order.op == DB_OP_OPEN && worker->ops_code == ERR_OK);
     if (worker->ops_code == ERR_OK)
-        succeeded(worker, &operation);
+        note_operation_success(worker, &operation);
     else
-        failed(worker, &operation);
+        note_operation_failure(worker, &operation);
     permit_operation_ended(&worker->permit, worker->server.incarnation, now_us, operation.order.op,
                            operation.order.epoch, worker->ops_code == ERR_OK);
     worker->answering = operation;

@@ -19,7 +19,7 @@
  * long. */
 #define BORROW_US 2000000
 
-static bool lists(const Mha__DbMembers *members, const char *name)
+static bool members_include(const Mha__DbMembers *members, const char *name)
 {
     for (size_t i = 0; i < members->n_names; i++)
         if (strcmp(members->names[i], name) == 0)
@@ -44,8 +44,8 @@ static void note_departed(struct worker *worker, const Mha__DbMembers *members)
 
     for (size_t i = 0; i < members->n_names; i++)
         rename_departed(upkeep, members->names[i], "");
-    for (unsigned i = 0; i < upkeep->member_count && lists(members, worker->node); i++)
-        if (!lists(members, upkeep->members[i]))
+    for (unsigned i = 0; i < upkeep->member_count && members_include(members, worker->node); i++)
+        if (!members_include(members, upkeep->members[i]))
             rename_departed(upkeep, "", upkeep->members[i]);
     /* A replacement of the same name follows at once. */
     upkeep->outcomes[UPKEEP_DEPARTED].again_us = clock_now_us() + AGAIN_US;
@@ -97,7 +97,7 @@ static const char *member_without_account(const struct worker *worker)
     return NULL;
 }
 
-static bool is_needed(const struct worker *worker, enum upkeep_job job)
+static bool upkeep_is_needed(const struct worker *worker, enum upkeep_job job)
 {
     const struct worker_records *records = &worker->records;
 
@@ -146,7 +146,7 @@ static void on_upkeep_done(void *context)
     outcome->again_us = clock_now_us() + (failure[0] ? FAILED_AGAIN_US : AGAIN_US);
 }
 
-static void begin(struct worker *worker, enum upkeep_job job)
+static void begin_upkeep(struct worker *worker, enum upkeep_job job)
 {
     struct worker_upkeep *upkeep = &worker->upkeep;
 
@@ -174,7 +174,7 @@ void worker_keep_up(struct worker *worker)
     for (enum upkeep_job job = 0; job < UPKEEP_JOBS && !probed->foreign; job++) {
         struct upkeep_outcome *outcome = &upkeep->outcomes[job];
 
-        if (!is_needed(worker, job)) {
+        if (!upkeep_is_needed(worker, job)) {
             outcome->failure[0] = '\0';
             continue;
         }
@@ -184,7 +184,7 @@ void worker_keep_up(struct worker *worker)
             snprintf(probed->trouble, sizeof probed->trouble, "%s", outcome->failure);
         }
         if (idle && !task_busy(&upkeep->task) && worker->view_us >= outcome->again_us)
-            begin(worker, job);
+            begin_upkeep(worker, job);
     }
 }
 

@@ -38,7 +38,7 @@ static uint64_t bulk_within(const struct apply_rate *rate, uint64_t begin, uint6
     return bytes;
 }
 
-static void fade(struct apply_measured *measured, uint64_t for_us)
+static void fade_measurement(struct apply_measured *measured, uint64_t for_us)
 {
     double share = FADE_S / (FADE_S + (double)for_us / 1e6);
 
@@ -48,8 +48,8 @@ static void fade(struct apply_measured *measured, uint64_t for_us)
 
 void apply_rate_pass_time(struct apply_rate *rate, uint64_t for_us)
 {
-    fade(&rate->small, for_us);
-    fade(&rate->bulk, for_us);
+    fade_measurement(&rate->small, for_us);
+    fade_measurement(&rate->bulk, for_us);
 }
 
 void apply_rate_measure(struct apply_rate *rate, uint64_t begin, uint64_t end, uint64_t took_us)

@@ -11,7 +11,7 @@
 #define ONSET 10               /* times the bytes of the interval before */
 #define WORKING_ROWS_PER_S 200 /* a few are changed by others, such as this worker */
 
-static void measure(struct backlog *backlog, uint64_t applied, uint64_t passed_us)
+static void measure_apply_rate(struct backlog *backlog, uint64_t applied, uint64_t passed_us)
 {
     /* It had something to do all the time if it has not reached what was there at the last probe. */
     if (applied < backlog->received)
@@ -43,7 +43,7 @@ static bool follow_arrival(struct backlog *backlog, uint64_t received, uint64_t 
 }
 
 /* Near what was measured for docs/figures.md. */
-static struct apply_assumed assume(const struct probe_result *probed)
+static struct apply_assumed assumed_rates(const struct probe_result *probed)
 {
     if (!probed->relay_log_bytes) /* PostgreSQL replays pages, and a commit costs it nothing */
         return (struct apply_assumed){.small = 20e6, .bulk = 20e6, .rows = 80e3, .commit = 250e6};
@@ -52,7 +52,7 @@ static struct apply_assumed assume(const struct probe_result *probed)
     return (struct apply_assumed){.small = 1e6, .bulk = 20e6, .rows = 80e3, .commit = 250e6};
 }
 
-static void estimate(struct backlog *backlog, struct apply_assumed assumed)
+static void estimate_drain(struct backlog *backlog, struct apply_assumed assumed)
 {
     double left_ms = large_needed_ms(&backlog->large, &backlog->rate, assumed, backlog->applied,
                                      backlog->received, backlog->work);
@@ -75,8 +75,8 @@ static void estimate(struct backlog *backlog, struct apply_assumed assumed)
 
 /* The applier's place stands still both within a large transaction and at a lock. Only the first shortens the
  * backlog, and by no more than had arrived when the applier began with it. */
-static void follow_first(struct backlog *backlog, const struct probe_result *probed, bool goes_on,
-                         uint64_t received, uint64_t applied, uint64_t passed_us)
+static void follow_first_transaction(struct backlog *backlog, const struct probe_result *probed, bool goes_on,
+                                     uint64_t received, uint64_t applied, uint64_t passed_us)
 {
     if (!goes_on || applied != backlog->applied) {
         backlog->work = (struct apply_work){0};
@@ -126,11 +126,11 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     drained = drained || (probed->drained && applied == received);
     /* An applier that is stopped, or waits on purpose, says nothing of its speed. */
     if (goes_on && probed->applying && !probed->applier_delay_s && !backlog_applier_jumps(backlog, probed))
-        measure(backlog, applied, now_us - backlog->probed_us);
+        measure_apply_rate(backlog, applied, now_us - backlog->probed_us);
     else
         backlog->busy_us = 0;
-    large_note_applied(&backlog->large, assume(probed), applied, backlog->work);
-    follow_first(backlog, probed, goes_on, received, applied, now_us - backlog->probed_us);
+    large_note_applied(&backlog->large, assumed_rates(probed), applied, backlog->work);
+    follow_first_transaction(backlog, probed, goes_on, received, applied, now_us - backlog->probed_us);
     apply_rate_forget(&backlog->rate, applied);
     backlog->probed_us = now_us;
     backlog->applied_log = probed->applied_log;
@@ -140,7 +140,7 @@ void backlog_update(struct backlog *backlog, const struct probe_result *probed, 
     if (drained)
         backlog->busy_us = 0;
     else
-        estimate(backlog, assume(probed));
+        estimate_drain(backlog, assumed_rates(probed));
 }
 
 void backlog_note_source_rows(struct backlog *backlog, uint64_t rows, uint64_t now_us)

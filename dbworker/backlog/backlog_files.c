@@ -14,7 +14,7 @@ static uint64_t offset_of(uint64_t place)
     return place - (file_of(place) << PROBE_LOG_FILE_SHIFT);
 }
 
-static bool is_known(const struct backlog *backlog, uint64_t place)
+static bool file_is_known(const struct backlog *backlog, uint64_t place)
 {
     return file_of(place) >= backlog->first_file && file_of(place) <= backlog->last_file;
 }
@@ -55,7 +55,7 @@ static uint64_t find_begin(const struct backlog *backlog, const struct probe_res
     uint64_t begin = backlog->received + probed->relay_log_bytes - backlog->relay_log_bytes -
                      offset_of(probed->received_log);
 
-    if (begin < backlog->received && probed->relay_log_bytes && is_known(backlog, probed->applied_log))
+    if (begin < backlog->received && probed->relay_log_bytes && file_is_known(backlog, probed->applied_log))
         begin = begin_by_unread(backlog, probed);
     return begin > backlog->received ? begin : backlog->received;
 }
@@ -66,7 +66,7 @@ static void correct_begin(struct backlog *backlog, const struct probe_result *pr
 {
     uint64_t *begin = &backlog->begins[backlog->last_file % BACKLOG_FILES], found;
 
-    if (!probed->relay_log_bytes || !is_known(backlog, probed->applied_log) ||
+    if (!probed->relay_log_bytes || !file_is_known(backlog, probed->applied_log) ||
         file_of(probed->applied_log) + 1 != backlog->last_file ||
         probed->applied_log != backlog->applied_log || backlog->busy_us < STILL_US ||
         unclamped_at(backlog, probed->applied_log) + HEAD_BYTES < backlog->seen_end)
@@ -112,7 +112,7 @@ uint64_t backlog_find_applier(const struct backlog *backlog, const struct probe_
     uint64_t unread = unread_relay_log(probed);
     uint64_t latest = backlog->begins[backlog->first_file % BACKLOG_FILES];
 
-    if (is_known(backlog, probed->applied_log))
+    if (file_is_known(backlog, probed->applied_log))
         return backlog_bytes_at(backlog, probed->applied_log);
     if (goes_on && file_of(probed->applied_log) == file_of(backlog->applied_log) &&
         probed->applied_log >= backlog->applied_log)
@@ -122,6 +122,6 @@ uint64_t backlog_find_applier(const struct backlog *backlog, const struct probe_
 
 bool backlog_applier_jumps(const struct backlog *backlog, const struct probe_result *probed)
 {
-    return !is_known(backlog, backlog->applied_log) &&
+    return !file_is_known(backlog, backlog->applied_log) &&
            file_of(probed->applied_log) != file_of(backlog->applied_log);
 }

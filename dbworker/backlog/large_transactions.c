@@ -28,7 +28,7 @@ void large_note_open(struct large_transactions *large, uint64_t rows, uint64_t n
         large->most = large->open;
 }
 
-static bool fits(const struct large_transaction *one)
+static bool rows_fit_bytes(const struct large_transaction *one)
 {
     double bytes = (double)(one->end - one->begin), rows = (double)one->size.rows;
 
@@ -54,7 +54,7 @@ void large_note_burst(struct large_transactions *large, uint64_t begin, uint64_t
             return;
         large->count--;
     }
-    if (fits(&burst) && large->count < LARGE_TRANSACTIONS)
+    if (rows_fit_bytes(&burst) && large->count < LARGE_TRANSACTIONS)
         large->waiting[large->count++] = burst;
 }
 
@@ -87,8 +87,8 @@ static double rows_per_s(const struct large_transaction *one, struct apply_assum
     return fmax(fmin(corrected, fmax(expected, seen)), fmin(apply_rate_expect(seen, expected), expected));
 }
 
-static double left_s(const struct large_transaction *one, struct apply_assumed assumed,
-                     const struct large_measured *measured, struct apply_work work)
+static double transaction_left_s(const struct large_transaction *one, struct apply_assumed assumed,
+                                 const struct large_measured *measured, struct apply_work work)
 {
     double rows = fmax((double)one->size.rows - (double)work.rows, 0);
     double commit_s = (double)(one->end - one->begin) / assumed.commit;
@@ -100,7 +100,7 @@ static double left_s(const struct large_transaction *one, struct apply_assumed a
 }
 
 /* A place within a burst shows that it was not one transaction. */
-static bool is_passed(const struct large_transaction *one, uint64_t applied)
+static bool transaction_is_passed(const struct large_transaction *one, uint64_t applied)
 {
     return applied > one->begin + NEAR_BYTES || applied > one->begin + (one->end - one->begin) / 2;
 }
@@ -110,12 +110,12 @@ void large_note_applied(struct large_transactions *large, struct apply_assumed a
 {
     struct large_measured *measured = &large->measured;
 
-    if (large->count && is_passed(large->waiting, applied)) {
+    if (large->count && transaction_is_passed(large->waiting, applied)) {
         *measured =
             (struct large_measured){measured->rows / 2, measured->took_s / 2, measured->expected_s / 2};
         add_work(measured, large->waiting, assumed, work);
     }
-    while (large->count && is_passed(large->waiting, applied))
+    while (large->count && transaction_is_passed(large->waiting, applied))
         memmove(&large->waiting[0], &large->waiting[1], --large->count * sizeof large->waiting[0]);
     if (!large->count)
         *measured = (struct large_measured){0};
@@ -149,7 +149,7 @@ bool large_is_under_way(const struct large_transactions *large, uint64_t applied
 {
     uint64_t rows = large_rows_at(large, applied);
 
-    return rows && work.rows > rows / 10 && !is_passed(large->waiting, applied);
+    return rows && work.rows > rows / 10 && !transaction_is_passed(large->waiting, applied);
 }
 
 double large_needed_ms(const struct large_transactions *large, const struct apply_rate *rate,
@@ -167,7 +167,7 @@ double large_needed_ms(const struct large_transactions *large, const struct appl
     for (const struct large_transaction *one = large->waiting; one < large->waiting + large->count; one++) {
         if (one->begin > place)
             needed_ms += apply_rate_needed_ms(rate, assumed, place, one->begin);
-        needed_ms += 1000 * left_s(one, assumed, &measured, work);
+        needed_ms += 1000 * transaction_left_s(one, assumed, &measured, work);
         place = one->end;
         work = (struct apply_work){0};
     }

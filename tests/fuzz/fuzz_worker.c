@@ -226,20 +226,20 @@ static void play(struct fuzz_input *input, int fd)
         __lsan_disable(); /* an end leaves behind the request that brought it */
         listening = true;
         worker_listen(&worker);
-        go_on(&worker);
+        follow_up_events(&worker);
         listening = false;
         __lsan_enable();
         read_answers(fd);
         if (worker.ops_task.busy && !(step.control & 1)) {
             worker.ops_task.busy = false;
             on_ops_done(&worker);
-            go_on(&worker);
+            follow_up_events(&worker);
             read_answers(fd);
         }
         if (worker.check_task.busy && (step.control & 4)) {
             worker.check_task.busy = false;
             check_done(&worker);
-            go_on(&worker);
+            follow_up_events(&worker);
             read_answers(fd);
         }
         if (step.control & 2)
