@@ -21,8 +21,7 @@ static void exit_worker_if_done(struct worker *worker)
     if (!worker_brake_lets_exit(worker))
         return;
     log_notice("exiting: %s", why);
-    if (memcmp(&worker->starts, &worker->starts_saved, sizeof worker->starts) != 0)
-        start_note_save(&worker->starts, false);
+    worker_save_starts_at_exit(worker);
     /* threads may hang in the client library for as long as it likes: no orderly end for them */
     _exit(0);
 }
@@ -35,7 +34,7 @@ static void agent_gone(struct worker *worker)
                                           : "; the database will be fenced when its lease expires");
     loop_free_event(&worker->agent_event);
     io_close(&worker->agent_fd);
-    worker->pending.id = 0;
+    worker->ops.pending.id = 0;
     permit_agent_gone(&worker->permit);
     worker_judge(worker);
     exit_worker_if_done(worker);
@@ -83,7 +82,7 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
         worker_watch(worker, request->watch->interval_us, request->watch->duration_us);
         break;
     case MHA__DB_REQUEST__BODY_PROBE:
-        if (!worker->running.id) /* an operation is not slowed, and ends with a probe anyway */
+        if (!worker->ops.running.id) /* an operation is not slowed, and ends with a probe anyway */
             worker_probe(worker);
         break;
     case MHA__DB_REQUEST__BODY_TIMEOUTS:
@@ -93,7 +92,7 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
         worker_take_members(worker, request->members);
         break;
     case MHA__DB_REQUEST__BODY_BRAKE:
-        worker->brake.wanted_us = request->brake->delay_us;
+        worker_want_brake(worker, request->brake->delay_us);
         break;
     case MHA__DB_REQUEST__BODY_SOURCE_ROWS:
         backlog_note_source_rows(&worker->backlog, request->source_rows->open_rows, clock_now_us());
@@ -136,17 +135,6 @@ static bool receive_requests(struct worker *worker)
     return true;
 }
 
-static void take_pause_note(struct worker *worker, const char *lock_path)
-{
-    pause_note_open(&worker->note, lock_path);
-    if (worker->note.epoch)
-        permit_renew(&worker->permit, clock_now_us(), worker->note.epoch, worker->note.deadline_us, true);
-    if (lease_is_paused(&worker->permit.lease, clock_now_us()))
-        log_notice("the cluster is paused: the lease of epoch %llu lasts another %llu ms",
-                   (unsigned long long)worker->note.epoch,
-                   (unsigned long long)(worker->note.deadline_us - clock_now_us()) / 1000);
-}
-
 void worker_listen(struct worker *worker)
 {
     uint64_t now_us = clock_now_us();
@@ -172,24 +160,22 @@ static void on_lease_timer(void *arg)
 
 bool worker_start(struct worker *worker)
 {
-    worker->lease_timer = timer_new(worker->base, on_lease_timer, worker);
-    return worker->lease_timer && worker_fence_start(worker) && worker_request_start(worker) &&
-           worker_observe_start(worker) && worker_brake_start(worker);
+    return worker_report_start(worker) && worker_kill_command_start(worker) && worker_trouble_start(worker) &&
+           worker_records_start(worker) && worker_gtid_reset_start(worker) &&
+           worker_fence_start(worker, on_lease_timer) && worker_request_start(worker) &&
+           worker_observe_start(worker) && worker_housekeeping_start(worker) && worker_check_start(worker) &&
+           worker_login_start(worker) && worker_disk_start(worker) && worker_commits_start(worker) &&
+           worker_upkeep_start(worker) && worker_brake_start(worker) && worker_galera_start(worker);
 }
 
 /* What follows from the events of one turn of the loop: the end, the next operation, another probe. (A fence
  * does not wait for that: worker_judge.) */
 static void follow_up_events(struct worker *worker)
 {
-    bool probes;
-
     do {
         exit_worker_if_done(worker);
         worker_next_operation(worker);
-        probes = worker->probe_again && !task_busy(&worker->probe_task);
-        if (probes)
-            worker_probe(worker);
-    } while (probes);
+    } while (worker_probe_again(worker));
     worker_keep_brake(worker);
 }
 
@@ -211,7 +197,6 @@ int worker_run(const struct adapter_kind *kind, const struct db_settings *settin
     strncpy(worker.node, node, sizeof worker.node - 1);
     server_process_init(&worker.server);
     server_process_init(&worker.remains);
-    worker.kill_pidfd = -1;
     worker.kind = kind;
     if (!worker.kind->open_library()) {
         log_error("no adapter for database kind %s", settings->kind->name);
@@ -229,11 +214,6 @@ int worker_run(const struct adapter_kind *kind, const struct db_settings *settin
     worker.terminate_event = evsignal_new(worker.base, SIGTERM, on_terminate, &worker);
     if (!worker.agent_event || !worker.terminate_event || event_add(worker.agent_event, NULL) != 0 ||
         event_add(worker.terminate_event, NULL) != 0 || !worker_start(&worker))
-        goto no_memory;
-    take_pause_note(&worker, lock_path);
-    if (start_note_open(&worker.starts, lock_path))
-        worker.starts_saved = worker.starts;
-    if (!worker_galera_start(&worker))
         goto no_memory;
     /* Leases that wait in the socket count before the first probe is judged. */
     worker_listen(&worker);

@@ -4,7 +4,10 @@
  * better, though it answers all queries: a replica that receives nothing writes nothing. The decision to kill
  * a hung primary needs to know that. So a closed server is made to write as an open one is by its probe: by
  * default four syncs of nearly nothing a second. */
+#include <stdlib.h>
+
 #include "common/base/clock.h"
+#include "dbworker/task.h"
 #include "dbworker/worker.h"
 
 /* A write that takes longer than this part of a standstill_timeout is a stall, ... */
@@ -12,6 +15,15 @@
 /* ... and is begun at least so often in a probe_timeout: so it is known before a primary that the same disk
  * holds up counts as hung. */
 #define PROBES_PER_TIMEOUT 8
+
+struct worker_disk {
+    struct task task;
+    struct timer *timer;
+    uint64_t asked_us; /* when the write under way began, or the last one */
+    uint64_t well_us;  /* it has written since then; 0: not known */
+    enum error_code code;
+    struct error error;
+};
 
 static uint64_t disk_stall_us(const struct worker *worker)
 {
@@ -29,13 +41,13 @@ static void disk_job(void *context)
 {
     struct worker *worker = context;
 
-    worker->disk.code = worker->kind->write_closed(worker->adapter, &worker->disk.error);
+    worker->disk->code = worker->kind->write_closed(worker->adapter, &worker->disk->error);
 }
 
 static void on_disk_done(void *context)
 {
     struct worker *worker = context;
-    struct disk_probe *disk = &worker->disk;
+    struct worker_disk *disk = worker->disk;
     uint64_t now_us = clock_now_us();
 
     if (disk->code != ERR_OK || worker->server.pidfd < 0)
@@ -49,7 +61,7 @@ static void on_disk_done(void *context)
 static void on_disk_timer(void *arg)
 {
     struct worker *worker = arg;
-    struct disk_probe *disk = &worker->disk;
+    struct worker_disk *disk = worker->disk;
     uint64_t now_us = clock_now_us();
 
     timer_set(disk->timer, now_us + disk_interval_us(worker));
@@ -66,7 +78,7 @@ static void on_disk_timer(void *arg)
 
 static uint64_t disk_well_ms(const struct worker *worker, uint64_t now_us)
 {
-    const struct disk_probe *disk = &worker->disk;
+    const struct worker_disk *disk = worker->disk;
 
     if (task_busy(&disk->task) && now_us >= disk->asked_us + disk_stall_us(worker))
         return 1;
@@ -75,20 +87,19 @@ static uint64_t disk_well_ms(const struct worker *worker, uint64_t now_us)
 
 void worker_report_disk(const struct worker *worker, Mha__DbObservation *out)
 {
-    if (worker->state == MHA__DB_STATE__DB_UP && worker->disk.well_us)
+    if (worker->state == MHA__DB_STATE__DB_UP && worker->disk->well_us)
         out->disk_well_ms = disk_well_ms(worker, clock_now_us());
-    if (worker->state == MHA__DB_STATE__DB_HUNG && worker->silent_us) {
-        out->silent_ms = worker->silent_us / 1000 + 1;
-        out->answers_again = worker->answers_again;
-    }
 }
 
 bool worker_disk_start(struct worker *worker)
 {
-    worker->disk.timer = timer_new(worker->base, on_disk_timer, worker);
-    if (!worker->disk.timer ||
-        !task_start(&worker->disk.task, "dbw-disk", worker->base, on_disk_done, worker))
+    struct worker_disk *disk = worker->disk = calloc(1, sizeof *disk);
+
+    if (!disk)
         return false;
-    timer_set(worker->disk.timer, clock_now_us() + disk_interval_us(worker));
+    disk->timer = timer_new(worker->base, on_disk_timer, worker);
+    if (!disk->timer || !task_start(&disk->task, "dbw-disk", worker->base, on_disk_done, worker))
+        return false;
+    timer_set(disk->timer, clock_now_us() + disk_interval_us(worker));
     return true;
 }

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,7 +13,7 @@
 #include "common/status/galera.h"
 #include "db/launcher_socket.h"
 #include "dbworker/timeouts.h"
-#include "dbworker/worker.h"
+#include "dbworker/worker_galera.h"
 
 #define IDLE_INTERVAL_US 250000
 #define REFUSED_INTERVAL_US 1000000
@@ -23,19 +24,19 @@
 /* `error`: "" if it is done. */
 static void answer_galera_order(struct worker *worker, const char *error)
 {
+    struct error err;
+
     if (worker_running(worker) != DB_OP_GALERA)
         return;
-    worker->answering = worker->running;
-    worker->running.id = 0;
-    worker->answering_us = 0; /* it needs no probe */
-    worker->answering_failed = error[0] != '\0';
-    error_set(&worker->ops_error, ERR_REFUSED, "%s", error);
-    worker->galera.news = true;
+    error_set(&err, ERR_REFUSED, "%s", error);                            /* which hides passwords */
+    worker_answer_operation(worker, worker->ops.running.id, 0, err.text); /* it needs no probe */
+    worker->ops.running.id = 0;
+    worker->galera->news = true;
 }
 
 static void report_news(struct worker *worker)
 {
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera;
 
     if (worker->state == MHA__DB_STATE__DB_UNKNOWN ||
         (!galera->news && galera->reported_phase == worker_galera_phase(worker)))
@@ -46,7 +47,7 @@ static void report_news(struct worker *worker)
 
 static void disconnect_launcher(struct worker *worker)
 {
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera;
     int fd = event_get_fd(galera->event);
 
     loop_free_event(&galera->event);
@@ -60,7 +61,7 @@ static void disconnect_launcher(struct worker *worker)
 
 static void take_launcher_report(struct worker *worker, Mha__LauncherReport *report)
 {
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera;
 
     galera->news = true;
     if (!report->state) {
@@ -77,14 +78,14 @@ static void take_launcher_report(struct worker *worker, Mha__LauncherReport *rep
         answer_galera_order(worker, report->refusal);
     }
     if (report->state->phase == MHA__GALERA_PHASE__GALERA_RUNNING && worker->server.pidfd < 0)
-        worker->probe_again = true;
+        worker->schedule.again = true;
 }
 
 static bool send_to_launcher(const struct worker *worker, const Mha__LauncherRequest *request)
 {
     uint8_t packed[LAUNCHER_MESSAGE_BYTES]; /* twice what its texts can hold */
 
-    return send(event_get_fd(worker->galera.event), packed, mha__launcher_request__pack(request, packed),
+    return send(event_get_fd(worker->galera->event), packed, mha__launcher_request__pack(request, packed),
                 MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
 }
 
@@ -93,9 +94,9 @@ static void close_for_shutdown(struct worker *worker)
     const struct permit_facts seen = worker_seen(worker);
     Mha__LauncherRequest request = MHA__LAUNCHER_REQUEST__INIT;
 
-    if (!worker->galera.report || !worker->galera.report->awaits_close)
+    if (!worker->galera->report || !worker->galera->report->awaits_close)
         return;
-    timer_set(worker->galera.timer, clock_now_us() + WORKER_DOWN_INTERVAL_US);
+    timer_set(worker->galera->timer, clock_now_us() + WORKER_DOWN_INTERVAL_US);
     if (worker->permit.fencing || worker->state == MHA__DB_STATE__DB_UNKNOWN)
         return;
     request.closed = worker->permit.writable == WRITABLE_NO || permit_spares_server(&worker->permit, &seen);
@@ -107,7 +108,7 @@ static void close_for_shutdown(struct worker *worker)
 
 void worker_tell_galera_synced(struct worker *worker)
 {
-    const Mha__LauncherReport *report = worker->galera.report;
+    const Mha__LauncherReport *report = worker->galera->report;
     const struct galera_probe *probed = &worker->probed.galera;
     Mha__LauncherRequest request = MHA__LAUNCHER_REQUEST__INIT;
 
@@ -122,7 +123,7 @@ static void on_launcher(evutil_socket_t fd, short what, void *arg)
     struct worker *worker = arg;
 
     (void)what;
-    for (int i = 0; i < 256 && worker->galera.event; i++) {
+    for (int i = 0; i < 256 && worker->galera->event; i++) {
         uint8_t packed[LAUNCHER_MESSAGE_BYTES];
         ssize_t got = recv(fd, packed, sizeof packed, MSG_DONTWAIT);
         Mha__LauncherReport *report;
@@ -134,7 +135,7 @@ static void on_launcher(evutil_socket_t fd, short what, void *arg)
             take_launcher_report(worker, report);
         else
             disconnect_launcher(worker);
-        if (worker->answering.id)
+        if (worker_owes_answer(worker))
             report_news(worker); /* with the phase that came with the answer */
     }
     worker_tell_galera_synced(worker);
@@ -144,7 +145,7 @@ static void on_launcher(evutil_socket_t fd, short what, void *arg)
 
 static void connect_launcher(struct worker *worker)
 {
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera;
     char path[DB_PATH_BYTES + sizeof LAUNCHER_SOCKET_SUFFIX];
     int fd;
 
@@ -167,7 +168,7 @@ static void connect_launcher(struct worker *worker)
 static void on_galera_timer(void *arg)
 {
     struct worker *worker = arg;
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera;
     uint64_t now_us = clock_now_us();
     bool idle;
 
@@ -184,7 +185,7 @@ static void on_galera_timer(void *arg)
 
 static void order_server_start(struct worker *worker)
 {
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera;
     Mha__LauncherRequest request = MHA__LAUNCHER_REQUEST__INIT;
     struct db_order_request order;
 
@@ -192,7 +193,7 @@ static void order_server_start(struct worker *worker)
         answer_galera_order(worker, "the launcher is not waiting for an order");
         return;
     }
-    db_order_pack(&worker->running.order, &order);
+    db_order_pack(&worker->ops.running.order, &order);
     galera->ordered_us = clock_now_us();
     request.order = &order.body.galera;
     request.tells_synced = true;
@@ -206,10 +207,10 @@ static void order_server_start(struct worker *worker)
 
 void worker_order_galera(struct worker *worker)
 {
-    if (worker->running.order.galera.action == MHA__GALERA_ACTION__GALERA_STOP) {
+    if (worker->ops.running.order.galera.action == MHA__GALERA_ACTION__GALERA_STOP) {
         worker_stop_galera(worker);
         answer_galera_order(worker, "");
-        timer_set(worker->galera.timer, clock_now_us());
+        timer_set(worker->galera->timer, clock_now_us());
     } else {
         order_server_start(worker);
     }
@@ -218,8 +219,10 @@ void worker_order_galera(struct worker *worker)
 
 bool worker_galera_start(struct worker *worker)
 {
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera = calloc(1, sizeof *galera);
 
+    if (!galera)
+        return false;
     if (!worker->settings.kind->galera)
         return true;
     worker->permit.lease.kill_is_costly = true;

@@ -1,4 +1,4 @@
-/* worker_galera.h - the part of worker.h that only kind "galera" uses. */
+/* worker_galera.h - what the three worker_galera*.c files share. The other parts call them through worker.h. */
 #ifndef MHA_DBWORKER_WORKER_GALERA_H
 #define MHA_DBWORKER_WORKER_GALERA_H
 
@@ -9,9 +9,8 @@
 #include "db/server_process.h"
 #include "dbworker/task.h"
 #include "dbworker/view_note.h"
+#include "dbworker/worker.h"
 #include "launcher.pb-c.h"
-
-struct worker;
 
 struct galera_stop {
     bool under_way, killed;
@@ -48,29 +47,9 @@ struct worker_galera {
     Mha__GaleraMember members[GALERA_MEMBERS_MAX], *member_list[GALERA_MEMBERS_MAX];
 };
 
-/* ---- worker_galera_state.c ---- */
-
 bool worker_galera_state_start(struct worker *worker);
-Mha__GaleraPhase worker_galera_phase(const struct worker *worker);
-/* The launcher's server is read-only and accepts nobody yet: it counts as down, even if it listens. */
-bool worker_galera_is_starting(const struct worker *worker);
-/* After every probe. */
-void worker_see_galera(struct worker *worker);
-void worker_report_galera(struct worker *worker, Mha__DbObservation *out);
-
-/* ---- worker_galera_stop.c ---- */
-
 /* Begins to stop the server and the launcher, unless that is under way. */
 void worker_stop_galera(struct worker *worker);
 void worker_see_galera_stop(struct worker *worker);
-
-/* ---- worker_galera.c ---- */
-
-/* Once the start note is read, and before the first probe. */
-bool worker_galera_start(struct worker *worker);
-/* Tells a launcher that waits for it what the last probe has shown. */
-void worker_tell_galera_synced(struct worker *worker);
-/* Carries out worker->running. A stop is answered as soon as it has begun. */
-void worker_order_galera(struct worker *worker);
 
 #endif

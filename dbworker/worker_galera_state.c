@@ -6,22 +6,22 @@
 #include "common/base/log.h"
 #include "common/base/note.h"
 #include "common/status/galera.h"
-#include "dbworker/worker.h"
+#include "dbworker/worker_galera.h"
 
 bool worker_galera_is_starting(const struct worker *worker)
 {
-    const Mha__LauncherReport *report = worker->galera.report;
+    const Mha__LauncherReport *report = worker->galera->report;
 
-    return worker->galera.ordered || (report && report->state->phase == MHA__GALERA_PHASE__GALERA_STARTING);
+    return worker->galera->ordered || (report && report->state->phase == MHA__GALERA_PHASE__GALERA_STARTING);
 }
 
 Mha__GaleraPhase worker_galera_phase(const struct worker *worker)
 {
-    const struct worker_galera *galera = &worker->galera;
+    const struct worker_galera *galera = worker->galera;
     Mha__GaleraPhase told = galera->report ? galera->report->state->phase : MHA__GALERA_PHASE__GALERA_STOPPED;
 
     /* A command that is still running would hit the next launcher. */
-    if (galera->stop.under_way || worker->kill_pid > 0 || worker->remains.pidfd >= 0 ||
+    if (galera->stop.under_way || worker_kill_command_runs(worker) || worker->remains.pidfd >= 0 ||
         told == MHA__GALERA_PHASE__GALERA_STOPPING)
         return MHA__GALERA_PHASE__GALERA_STOPPING;
     if (worker->state != MHA__DB_STATE__DB_DOWN && worker->state != MHA__DB_STATE__DB_UNKNOWN)
@@ -76,7 +76,7 @@ static void on_view_saved(void *context)
 
 bool worker_galera_state_start(struct worker *worker)
 {
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera;
 
     if (worker->settings.lock_path) {
         char text[VIEW_NOTE_BYTES];
@@ -90,7 +90,7 @@ bool worker_galera_state_start(struct worker *worker)
 
 void worker_see_galera(struct worker *worker)
 {
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera;
 
     galera->answered_incarnation = worker->server.incarnation;
     galera->answered_pid = worker->server.pid;
@@ -157,7 +157,7 @@ static const char *why_server_is_down(const Mha__GaleraState *state, const char 
 
 void worker_report_galera(struct worker *worker, Mha__DbObservation *out)
 {
-    struct worker_galera *galera = &worker->galera;
+    struct worker_galera *galera = worker->galera;
     Mha__GaleraState *state = &galera->state;
 
     if (!worker->settings.kind->galera)

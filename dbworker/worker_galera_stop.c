@@ -1,7 +1,8 @@
 /* GALERA_STOP: database.stop for as long as the shutdown makes progress, else database.kill. */
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "dbworker/worker.h"
+#include "dbworker/standstill.h"
+#include "dbworker/worker_galera.h"
 
 #define SAMPLE_US 1000000
 /* An idle server's timers use less in one sample. */
@@ -34,7 +35,7 @@ static void reap_command(struct child *child, const char *command)
 
 static void kill_server(struct worker *worker, const char *why)
 {
-    struct galera_stop *stop = &worker->galera.stop;
+    struct galera_stop *stop = &worker->galera->stop;
 
     log_warning("the database is being killed: %s", why);
     stop->killed = true;
@@ -49,19 +50,19 @@ static void extend_deadline(struct worker *worker)
 {
     uint64_t limit_us = MS_TO_US(worker->settings.command_timeout_ms);
 
-    worker->galera.stop.deadline_us =
+    worker->galera->stop.deadline_us =
         clock_now_us() + SAMPLE_US + (limit_us < PATIENCE_US ? limit_us : PATIENCE_US);
 }
 
 void worker_stop_galera(struct worker *worker)
 {
-    struct galera_stop *stop = &worker->galera.stop;
-    const Mha__LauncherReport *report = worker->galera.report;
+    struct galera_stop *stop = &worker->galera->stop;
+    const Mha__LauncherReport *report = worker->galera->report;
     Mha__GaleraPhase phase = worker_galera_phase(worker);
 
     if (stop->under_way)
         return;
-    *stop = (struct galera_stop){.under_way = true, .awaits_launcher = worker->galera.event != NULL};
+    *stop = (struct galera_stop){.under_way = true, .awaits_launcher = worker->galera->event != NULL};
     server_process_init(&stop->server);
     server_process_attach(&stop->server,
                           worker->server.pid || !report ? worker->server.pid : (pid_t)report->server_pid);
@@ -78,7 +79,7 @@ void worker_stop_galera(struct worker *worker)
 
 static void see_shutdown_progress(struct worker *worker, uint64_t now_us)
 {
-    struct galera_stop *stop = &worker->galera.stop;
+    struct galera_stop *stop = &worker->galera->stop;
     uint64_t cpu_us;
 
     /* One that still answers is busy with something other than its shutdown. */
@@ -94,7 +95,7 @@ static void see_shutdown_progress(struct worker *worker, uint64_t now_us)
 
 void worker_see_galera_stop(struct worker *worker)
 {
-    struct galera_stop *stop = &worker->galera.stop;
+    struct galera_stop *stop = &worker->galera->stop;
     uint64_t now_us = clock_now_us();
 
     if (!stop->under_way)

@@ -17,6 +17,7 @@
  *
  * A replica of MariaDB goes on from where it was: its position is kept elsewhere. It holds what it says, so
  * that is no reset here, unless only the log knew of other servers' transactions. */
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -31,6 +32,22 @@
 #define EMPTY_PROBES 3
 /* A suspected reset that the log leaves unclear this long is believed. */
 #define DIAGNOSE_US 1000000
+
+/* The state of the server's own log at the last probe. */
+struct worker_gtid_reset {
+    bool seen; /* the rest is of this start of the server */
+    uint64_t probed_us, logged, resets;
+    char executed[PROBE_POSITION_BYTES];
+    bool replicated;            /* it had a source then */
+    unsigned empty_probes;      /* so many in a row, the first ones */
+    uint64_t steady, steady_us; /* `logged` at that time */
+    uint64_t noted;             /* some seconds before that */
+    uint64_t diagnosed_us;      /* it may have been reset then; 0: no reset is known */
+    uint64_t since_us;          /* the mark of a reset that its table does not have yet; 0: none */
+    uint64_t mark;              /* the one that counts */
+    bool overwritten;           /* its table has notes that this server's workers did not write */
+    bool inherited; /* they came with another cluster's epoch records, before the server was adopted */
+};
 
 /* A domain that has gone as a whole was removed on purpose (FLUSH BINARY LOGS DELETE_DOMAIN_ID). */
 static bool gtid_list_went_back(const struct position *before, const struct position *now)
@@ -69,17 +86,16 @@ static bool reset_is_suspected(const struct worker *worker, const struct worker_
     uint64_t most = ((worker->view_us - before->probed_us) / 1000 + 1) * COMMITS_PER_MS;
 
     return !now->read_only && now->resets > before->resets && now->logged > before->logged &&
-           now->logged <= most && worker->running.id == 0 &&
-           before->probed_us > worker->operation_us; /* some are our own */
+           now->logged <= most && worker->ops.running.id == 0 &&
+           before->probed_us > worker->ops.changed_us; /* some are our own */
 }
 
 /* The log begins with its first file again. It is asked beside the probes, for it may owe its answer for as
  * long as commits wait. */
 static bool log_confirms_reset(struct worker *worker)
 {
-    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
-    bool answered = worker->log_asked_us == 0 && worker->log_began_us > gtid_reset->diagnosed_us &&
-                    worker->log_code == ERR_OK && !worker->log_resends_ack;
+    struct worker_gtid_reset *gtid_reset = worker->gtid_reset;
+    bool answered = worker_log_answered_after(worker, gtid_reset->diagnosed_us);
 
     if (!gtid_reset->diagnosed_us || (!answered && worker->view_us < gtid_reset->diagnosed_us + DIAGNOSE_US))
         return false;
@@ -89,7 +105,7 @@ static bool log_confirms_reset(struct worker *worker)
 
 static bool gtids_were_reset(struct worker *worker)
 {
-    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
+    struct worker_gtid_reset *gtid_reset = worker->gtid_reset;
     const struct probe_result *probed = &worker->probed;
 
     if (!gtid_reset->seen)
@@ -109,10 +125,11 @@ static uint64_t time_of_day_us(void)
 
 static void remember_gtids(struct worker *worker)
 {
-    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
+    struct worker_gtid_reset *gtid_reset = worker->gtid_reset;
     const struct probe_result *probed = &worker->probed;
+    uint64_t log_asked_us = worker_log_asked_us(worker);
     /* A transaction that waits for room on the disk has its number already, and a crash takes that back. */
-    bool log_waits = worker->log_asked_us && worker->view_us > worker->log_asked_us + DIAGNOSE_US;
+    bool log_waits = log_asked_us && worker->view_us > log_asked_us + DIAGNOSE_US;
 
     if (!gtid_reset->seen || (!log_waits && worker->view_us >= gtid_reset->steady_us + NOTE_US)) {
         gtid_reset->noted = gtid_reset->seen ? gtid_reset->steady : probed->noted_logged;
@@ -129,14 +146,14 @@ static void remember_gtids(struct worker *worker)
 
 static void report_mark(struct worker *worker)
 {
-    if (worker->gtid_reset.since_us)
-        worker->probed.numbers_since_us = worker->gtid_reset.since_us;
+    if (worker->gtid_reset->since_us)
+        worker->probed.numbers_since_us = worker->gtid_reset->since_us;
 }
 
 /* A dump that is loaded brings another server's notes. Those that were seen here go on counting. */
 static void keep_notes(struct worker *worker)
 {
-    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
+    struct worker_gtid_reset *gtid_reset = worker->gtid_reset;
     struct probe_result *probed = &worker->probed;
 
     gtid_reset->overwritten = gtid_reset->seen && (probed->numbers_since_us != gtid_reset->mark ||
@@ -149,7 +166,7 @@ static void keep_notes(struct worker *worker)
 /* As if the last probe had shown no notes: keep_notes then has those in the table overwritten. */
 static void disown_notes(struct worker *worker)
 {
-    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
+    struct worker_gtid_reset *gtid_reset = worker->gtid_reset;
 
     remember_gtids(worker);
     gtid_reset->mark = gtid_reset->noted = gtid_reset->steady = 0;
@@ -158,10 +175,10 @@ static void disown_notes(struct worker *worker)
 
 void worker_see_gtid_reset(struct worker *worker)
 {
-    struct worker_gtid_reset *gtid_reset = &worker->gtid_reset;
+    struct worker_gtid_reset *gtid_reset = worker->gtid_reset;
     struct probe_result *probed = &worker->probed;
 
-    if (worker->records.foreign) {
+    if (worker_records_are_foreign(worker)) {
         gtid_reset->inherited = true;
         probed->numbers_since_us = 0;
     }
@@ -195,4 +212,20 @@ void worker_see_gtid_reset(struct worker *worker)
     remember_gtids(worker);
     worker->kind->note_gtid_reset(worker->adapter, probed->numbers_since_us,
                                   gtid_reset->since_us != 0 || gtid_reset->overwritten, gtid_reset->noted);
+}
+
+bool worker_gtid_notes_are_overwritten(const struct worker *worker)
+{
+    return worker->gtid_reset->overwritten;
+}
+
+void worker_forget_gtids(struct worker *worker)
+{
+    worker->gtid_reset->seen = false;
+}
+
+bool worker_gtid_reset_start(struct worker *worker)
+{
+    worker->gtid_reset = calloc(1, sizeof *worker->gtid_reset);
+    return worker->gtid_reset != NULL;
 }

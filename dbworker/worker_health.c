@@ -11,13 +11,14 @@
  * the log connection asks what waits for whoever writes the log, and the diagnosis connection asks for the
  * reason as soon as an answer is late. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "dbworker/timeouts.h"
-#include "dbworker/worker.h"
+#include "dbworker/worker_health.h"
 
 /* In probe_timeouts. The log owes an answer, while unlogged writes are done: a large transaction is just
  * copied to it and synced, or its device hangs. While it grows that may last longer. */
@@ -26,10 +27,6 @@
 /* Far more than the probes write, and less than any disk that a database is run on. */
 #define GROWTH_BYTES_PER_S 4000000u
 #define RESEND_ACK_AGAIN_US 250000
-
-#define UNACKED_COMMITS                                                                                     \
-    "clients saw commits succeed that no replica had acknowledged (Rpl_semi_sync_master_no_tx has grown); " \
-    "a KILL has that effect unless the guard is loaded; see `mhactl check`"
 
 static uint64_t probe_timeout_us(const struct worker *worker)
 {
@@ -66,10 +63,12 @@ static bool commits_are_its_work(const struct worker *worker)
  * second one that does holds the log (tried). */
 static uint64_t log_late_us(const struct worker *worker, uint64_t now_us)
 {
-    if (worker->log_resends_ack || worker->log_asked_us == 0)
+    const struct worker_health *health = worker->health;
+
+    if (health->log_resends_ack || health->log_asked_us == 0)
         return 0;
     return timeout_late_us(
-        worker->waited_us > worker->log_asked_us ? worker->waited_us : worker->log_asked_us, now_us);
+        health->waited_us > health->log_asked_us ? health->waited_us : health->log_asked_us, now_us);
 }
 
 /* The reason that the diagnosis connection has found for what is late since `since_us`. Where there is room
@@ -78,10 +77,11 @@ static uint64_t log_late_us(const struct worker *worker, uint64_t now_us)
 static void take_hang_reason(const struct worker *worker, uint64_t since_us, uint64_t now_us,
                              struct hang *out)
 {
-    const struct diagnosis *diagnosis = &worker->diagnosis;
+    const struct worker_health *health = worker->health;
+    const struct diagnosis *diagnosis = &health->diagnosis;
 
     out->silent_us = timeout_late_us(since_us, now_us);
-    if (worker->diagnosed_us < since_us || worker->diagnosed_us == 0)
+    if (health->diagnosed_us < since_us || health->diagnosed_us == 0)
         return;
     if (diagnosis->has_room || diagnosis->kind != MHA__DB_TROUBLE__DB_TROUBLE_NONE)
         out->silent_us = 0;
@@ -95,9 +95,10 @@ static void take_hang_reason(const struct worker *worker, uint64_t since_us, uin
  * answer ends it. */
 static uint64_t log_still_us(const struct worker *worker, uint64_t log_us, uint64_t now_us)
 {
-    uint64_t still_us = timeout_late_us(worker->log_grew_us, now_us);
+    const struct worker_health *health = worker->health;
+    uint64_t still_us = timeout_late_us(health->log_grew_us, now_us);
 
-    if (worker->log_grew_us < worker->log_asked_us || worker->hung_us >= worker->log_asked_us ||
+    if (health->log_grew_us < health->log_asked_us || health->hung_us >= health->log_asked_us ||
         log_us >= TIMEOUT_FACTOR_WITH_GROWTH * probe_timeout_us(worker))
         return log_us;
     return still_us < log_us ? still_us : log_us;
@@ -106,15 +107,18 @@ static uint64_t log_still_us(const struct worker *worker, uint64_t log_us, uint6
 /* What is late since `since_us` waits for room on a full disk, for certain: waiting does not help. */
 static bool waits_for_room(const struct worker *worker, uint64_t since_us, uint64_t now_us)
 {
-    return since_us && worker->diagnosed_us >= since_us &&
-           worker->diagnosis.kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL && !worker->diagnosis.has_room &&
+    const struct worker_health *health = worker->health;
+
+    return since_us && health->diagnosed_us >= since_us &&
+           health->diagnosis.kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL && !health->diagnosis.has_room &&
            timeout_late_us(since_us, now_us) >= standstill_timeout_us(worker);
 }
 
 /* A disk that others keep busy answers late, but it answers. */
 static uint64_t probe_allowed_us(const struct worker *worker, uint64_t now_us)
 {
-    bool at_work = worker->still.moved_us && now_us < worker->still.moved_us + standstill_timeout_us(worker);
+    bool at_work = worker->health->still.moved_us &&
+                   now_us < worker->health->still.moved_us + standstill_timeout_us(worker);
 
     return at_work ? probe_timeout_us(worker) / 2 * 3 : probe_timeout_us(worker);
 }
@@ -122,144 +126,72 @@ static uint64_t probe_allowed_us(const struct worker *worker, uint64_t now_us)
 /* Whether it hangs at this moment. */
 static bool server_hangs(const struct worker *worker, uint64_t now_us, struct hang *out)
 {
-    uint64_t probe_late_us = timeout_late_us(worker->unanswered_us, now_us),
+    const struct worker_health *health = worker->health;
+    uint64_t probe_late_us = timeout_late_us(health->unanswered_us, now_us),
              log_us = log_late_us(worker, now_us);
+    const char *refusal;
 
     *out = (struct hang){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
-    if (probe_late_us >= probe_allowed_us(worker, now_us) || (probe_late_us && worker->stands_still) ||
-        waits_for_room(worker, worker->unanswered_us, now_us)) {
+    if (probe_late_us >= probe_allowed_us(worker, now_us) || (probe_late_us && health->stands_still) ||
+        waits_for_room(worker, health->unanswered_us, now_us)) {
         snprintf(out->text, sizeof out->text, "it has not responded to a %s for %llu ms%s",
-                 worker->probe_write ? "write" : "query", (unsigned long long)probe_late_us / 1000,
-                 standstill_words[worker->stands_still]);
-        take_hang_reason(worker, worker->unanswered_us, now_us, out);
+                 health->probe_writes ? "write" : "query", (unsigned long long)probe_late_us / 1000,
+                 standstill_words[health->stands_still]);
+        take_hang_reason(worker, health->unanswered_us, now_us, out);
         return true;
     }
     if (!commits_are_its_work(worker))
         return false;
     if (log_us >= probe_timeout_us(worker) ||
-        (log_us && waits_for_room(worker, worker->log_asked_us, now_us))) {
+        (log_us && waits_for_room(worker, health->log_asked_us, now_us))) {
         snprintf(out->text, sizeof out->text, "commits have been waiting for its binary log for %llu ms",
                  (unsigned long long)log_us / 1000);
-        take_hang_reason(worker, worker->log_asked_us, now_us, out);
+        take_hang_reason(worker, health->log_asked_us, now_us, out);
         if (out->kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL ||
             log_still_us(worker, log_us, now_us) >= TIMEOUT_FACTOR * probe_timeout_us(worker))
             return true;
     }
-    if (worker->log_answer == LOG_IS_OFF) {
+    if (health->log_answer == LOG_IS_OFF) {
         snprintf(out->text, sizeof out->text,
                  "its binary log is off until the next restart, although log_bin is on: commits made since "
                  "exist only on this server, and a failover loses them; see its error log");
         return true;
     }
-    if (worker->log_answer == LOG_REFUSES) {
+    if (health->log_answer == LOG_REFUSES) {
         out->kind = MHA__DB_TROUBLE__DB_TROUBLE_READ_ONLY_FILES;
         snprintf(out->text, sizeof out->text,
                  "its binary log is missing data that the server counts as written: SHOW BINLOG EVENTS fails "
                  "at the end of the log; see the server's error log");
         return true;
     }
-    if (worker->writes_refused_in_a_row >= 2) {
-        out->kind = worker->write_kind;
-        snprintf(out->text, sizeof out->text, "writes are refused: %s", worker->write_text);
+    refusal = worker_write_refusal(worker, &out->kind);
+    if (refusal) {
+        snprintf(out->text, sizeof out->text, "writes are refused: %s", refusal);
         return true;
     }
     return false;
 }
 
-static void log_trouble(struct worker *worker, enum trouble_change change, const struct trouble *before,
-                        uint64_t now_us)
-{
-    if (change == TROUBLE_BEGINS)
-        log_warning("trouble: %s (seen for %llu ms)", worker->trouble.text,
-                    (unsigned long long)(now_us - worker->trouble.candidate_us) / 1000);
-    else if (change == TROUBLE_ENDS)
-        log_notice("the trouble is over after %llu ms: %s",
-                   (unsigned long long)(before->seen_us - before->since_us) / 1000, before->text);
-}
-
-static bool intruded_lately(const struct worker *worker, uint64_t now_us)
-{
-    return worker->intruded_us && now_us < worker->intruded_us + INTRUDED_US;
-}
-
-/* The primary locks a replica's account before the replica learns that it is to stand by. */
-static Mha__DbTrouble probed_trouble(struct worker *worker, uint64_t now_us)
-{
-    const struct probe_result *probed = &worker->probed;
-
-    if (!probed->withdrawn || !worker->withdrawn_us)
-        worker->withdrawn_us = probed->withdrawn ? now_us : 0;
-    if (probed->withdrawn && probed->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED &&
-        now_us < worker->withdrawn_us + CHANGE_OVER_US)
-        return MHA__DB_TROUBLE__DB_TROUBLE_NONE;
-    return probed->trouble_kind;
-}
-
-/* What is wrong with a server that does not hang. */
-static void judge_trouble(struct worker *worker, uint64_t now_us, const struct hang *late)
-{
-    struct trouble before = worker->trouble;
-    Mha__DbTrouble probed = probed_trouble(worker, now_us), kind = probed;
-    const char *text = worker->probed.trouble;
-    enum trouble_change change;
-
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING) /* all else comes first */
-        kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
-    /* The receiver hears "access denied" for a missing TLS as for a wrong password: a login tells which. */
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED && worker->login.replicas_text[0])
-        text = worker->login.replicas_text;
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
-        kind = worker->write_kind;
-        text = worker->write_text;
-    }
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && late->text[0]) {
-        kind = MHA__DB_TROUBLE__DB_TROUBLE_WRITES_HELD;
-        text = late->text;
-    }
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && worker_refusal(worker)[0]) {
-        kind = MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED;
-        text = worker_refusal(worker);
-    }
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && intruded_lately(worker, now_us)) {
-        kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        text = worker->intruder;
-    }
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE && worker->unacked_commit_us &&
-        now_us < worker->unacked_commit_us + INTRUDED_US) {
-        kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
-        text = UNACKED_COMMITS;
-    }
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_NONE) {
-        kind = probed;
-        text = worker->probed.trouble;
-    }
-    /* The server still shows the error from the old primary's end. */
-    if (kind == MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS && worker->frozen_term &&
-        worker->probed.applying && !worker->probed.drained)
-        text = "the agent stopped its receiver for a change of primary, and it is still applying its backlog";
-    change = trouble_probe(&worker->trouble, now_us, kind, text);
-    log_trouble(worker, change, &before, now_us);
-}
-
 void worker_judge_health(struct worker *worker)
 {
+    struct worker_health *health = worker->health;
     uint64_t now_us = clock_now_us();
     enum hang_verdict verdict;
     struct hang hang;
 
     worker_expect_answer(worker);
-    if (worker->server.pidfd < 0 || (!worker->has_probed && worker->unanswered_us == 0))
+    if (worker->server.pidfd < 0 || (!worker->has_probed && health->unanswered_us == 0))
         return;
     if (server_hangs(worker, now_us, &hang)) {
-        worker->hung_us = now_us;
-        worker->hung_kind = hang.kind;
-        worker->silent_us = hang.silent_us;
-        worker->answers_again = false;
-        snprintf(worker->hung_text, sizeof worker->hung_text, "%s", hang.text);
+        health->hung_us = now_us;
+        health->hung_kind = hang.kind;
+        health->silent_us = hang.silent_us;
+        health->answers_again = false;
+        snprintf(health->hung_text, sizeof health->hung_text, "%s", hang.text);
         worker_set_state(worker, MHA__DB_STATE__DB_HUNG, hang.text);
         return;
     }
-    verdict = timeout_judge_hang(worker->state, worker->unanswered_us, worker->hung_us, now_us,
+    verdict = timeout_judge_hang(worker->state, health->unanswered_us, health->hung_us, now_us,
                                  probe_timeout_us(worker));
     if (verdict == HANG_UNCHANGED)
         return;
@@ -267,14 +199,32 @@ void worker_judge_health(struct worker *worker)
         char text[PROBE_TEXT_BYTES];
         snprintf(text, sizeof text,
                  "it hung, and has now been responding for %llu ms; it counts as up after %llu ms",
-                 (unsigned long long)(now_us - worker->hung_us) / 1000,
+                 (unsigned long long)(now_us - health->hung_us) / 1000,
                  (unsigned long long)timeout_again_us(probe_timeout_us(worker)) / 1000);
-        worker->answers_again = true;
+        health->answers_again = true;
         worker_set_state(worker, MHA__DB_STATE__DB_HUNG, text);
         return;
     }
     worker_set_state(worker, MHA__DB_STATE__DB_UP, "");
-    judge_trouble(worker, now_us, &hang);
+    worker_judge_trouble(worker, now_us, hang.text);
+}
+
+const char *worker_hang_text(const struct worker *worker)
+{
+    return worker->health->hung_text;
+}
+
+void worker_report_hang(const struct worker *worker, Mha__DbObservation *out)
+{
+    const struct worker_health *health = worker->health;
+
+    if (worker->state != MHA__DB_STATE__DB_HUNG)
+        return;
+    out->trouble_kind = health->hung_kind;
+    if (health->silent_us) {
+        out->silent_ms = health->silent_us / 1000 + 1;
+        out->answers_again = health->answers_again;
+    }
 }
 
 /* ---- diagnoses ---- */
@@ -282,34 +232,40 @@ void worker_judge_health(struct worker *worker)
 static void diagnose_job(void *context)
 {
     struct worker *worker = context;
+    struct worker_health *health = worker->health;
     struct error ignored;
 
-    worker->diagnosis_found = (struct diagnosis){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
-    worker->diagnose_code = worker->kind->diagnose(worker->adapter, &worker->diagnosis_found, &ignored);
+    health->diagnosis_found = (struct diagnosis){.kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE};
+    health->diagnose_code = worker->kind->diagnose(worker->adapter, &health->diagnosis_found, &ignored);
 }
 
 /* From the last diagnosis to the one that has just been found. */
 static void note_log_growth(struct worker *worker)
 {
-    uint64_t before = worker->diagnosis.log_bytes, bytes = worker->diagnosis_found.log_bytes;
-    uint64_t passed_us = worker->diagnosis_began_us - worker->diagnosed_us;
+    struct worker_health *health = worker->health;
+    uint64_t before = health->diagnosis.log_bytes, bytes = health->diagnosis_found.log_bytes;
+    uint64_t passed_us = health->diagnosis_began_us - health->diagnosed_us;
 
-    if (!worker->log_resends_ack && worker->log_asked_us && worker->diagnosed_us >= worker->log_asked_us &&
+    if (!health->log_resends_ack && health->log_asked_us && health->diagnosed_us >= health->log_asked_us &&
         before && bytes > before && (bytes - before) * 1000000 >= passed_us * GROWTH_BYTES_PER_S)
-        worker->log_grew_us = worker->diagnosis_began_us;
+        health->log_grew_us = health->diagnosis_began_us;
 }
 
 static bool server_owes_answer(const struct worker *worker)
 {
-    return worker->unanswered_us || (worker->log_asked_us && !worker->log_resends_ack);
+    const struct worker_health *health = worker->health;
+
+    return health->unanswered_us || (health->log_asked_us && !health->log_resends_ack);
 }
 
 void worker_prepare_diagnosis(struct worker *worker)
 {
-    if (!worker->kind->diagnose || task_busy(&worker->diagnose_task))
+    struct worker_health *health = worker->health;
+
+    if (!worker->kind->diagnose || task_busy(&health->diagnose_task))
         return;
-    worker->diagnosis_began_us = clock_now_us();
-    task_run(&worker->diagnose_task, diagnose_job, worker);
+    health->diagnosis_began_us = clock_now_us();
+    task_run(&health->diagnose_task, diagnose_job, worker);
 }
 
 bool worker_diagnose(struct worker *worker)
@@ -324,14 +280,20 @@ bool worker_diagnose(struct worker *worker)
 static void on_diagnose_done(void *context)
 {
     struct worker *worker = context;
+    struct worker_health *health = worker->health;
 
-    if (worker->diagnose_code == ERR_OK) {
+    if (health->diagnose_code == ERR_OK) {
         note_log_growth(worker);
-        worker->diagnosed_us = worker->diagnosis_began_us;
-        worker->diagnosis = worker->diagnosis_found;
+        health->diagnosed_us = health->diagnosis_began_us;
+        health->diagnosis = health->diagnosis_found;
     }
     if (server_owes_answer(worker))
         worker_judge_health(worker);
+}
+
+bool worker_knows_disks(const struct worker *worker)
+{
+    return worker->health->diagnosis.disks[0] != 0;
 }
 
 /* ---- the log's end ---- */
@@ -339,37 +301,41 @@ static void on_diagnose_done(void *context)
 static void log_job(void *context)
 {
     struct worker *worker = context;
+    struct worker_health *health = worker->health;
 
-    worker->log_code =
-        worker->log_resends_ack
-            ? worker->kind->resend_ack(worker->adapter, &worker->log_error)
-            : worker->kind->ask_log(worker->adapter, &worker->log_job_answer, &worker->log_error);
+    health->log_code =
+        health->log_resends_ack
+            ? worker->kind->resend_ack(worker->adapter, &health->log_error)
+            : worker->kind->ask_log(worker->adapter, &health->log_job_answer, &health->log_error);
 }
 
 static void on_log_done(void *context)
 {
     struct worker *worker = context;
-    bool ack_resent = worker->log_resends_ack;
+    struct worker_health *health = worker->health;
+    bool ack_resent = health->log_resends_ack;
 
-    worker->log_asked_us = 0;
-    worker->log_resends_ack = false;
-    if (ack_resent && worker->log_code != ERR_OK) {
-        worker->ack_resent = false; /* again, after the next probe */
-        if (worker->log_code != ERR_BUSY)
-            log_info("%s", worker->log_error.text);
+    health->log_asked_us = 0;
+    health->log_resends_ack = false;
+    if (ack_resent && health->log_code != ERR_OK) {
+        health->ack_resent = false; /* again, after the next probe */
+        if (health->log_code != ERR_BUSY)
+            log_info("%s", health->log_error.text);
     }
-    if (!ack_resent && worker->log_code == ERR_OK)
-        worker->log_answer = worker->log_job_answer;
+    if (!ack_resent && health->log_code == ERR_OK)
+        health->log_answer = health->log_job_answer;
     worker_expect_answer(worker);
-    if (worker->state == MHA__DB_STATE__DB_HUNG || worker->log_answer != LOG_HOLDS_ALL)
+    if (worker->state == MHA__DB_STATE__DB_HUNG || health->log_answer != LOG_HOLDS_ALL)
         worker_judge_health(worker);
 }
 
 static void run_log_job(struct worker *worker, bool resends_ack)
 {
-    worker->log_resends_ack = resends_ack;
-    worker->log_began_us = worker->log_asked_us = clock_now_us();
-    task_run(&worker->log_task, log_job, worker);
+    struct worker_health *health = worker->health;
+
+    health->log_resends_ack = resends_ack;
+    health->log_began_us = health->log_asked_us = clock_now_us();
+    task_run(&health->log_task, log_job, worker);
     worker_expect_answer(worker);
 }
 
@@ -377,94 +343,80 @@ static void run_log_job(struct worker *worker, bool resends_ack)
  */
 static bool wants_to_resend_ack(struct worker *worker, uint64_t now_us)
 {
+    struct worker_health *health = worker->health;
     const struct probe_result *probed = &worker->probed;
 
-    if (!probed->acknowledging || probed->acknowledgements_sent < worker->last_acknowledgements_sent ||
-        strcmp(probed->relay_log, worker->last_relay_log) != 0)
-        worker->ack_resent = false;
-    worker->last_acknowledgements_sent = probed->acknowledgements_sent;
-    memcpy(worker->last_relay_log, probed->relay_log, sizeof worker->last_relay_log);
-    return worker->kind->resend_ack && worker->probed.acknowledging && !worker->ack_resent &&
-           now_us >= worker->log_began_us + RESEND_ACK_AGAIN_US;
+    if (!probed->acknowledging || probed->acknowledgements_sent < health->last_acknowledgements_sent ||
+        strcmp(probed->relay_log, health->last_relay_log) != 0)
+        health->ack_resent = false;
+    health->last_acknowledgements_sent = probed->acknowledgements_sent;
+    memcpy(health->last_relay_log, probed->relay_log, sizeof health->last_relay_log);
+    return worker->kind->resend_ack && worker->probed.acknowledging && !health->ack_resent &&
+           now_us >= health->log_began_us + RESEND_ACK_AGAIN_US;
 }
 
 void worker_ask_log(struct worker *worker)
 {
+    struct worker_health *health = worker->health;
     uint64_t now_us = clock_now_us();
 
     if (worker->probed.waiting_commits && !worker->settings.kind->galera) /* Galera's do not hold the log */
-        worker->waited_us = now_us;
-    if (task_busy(&worker->log_task) || worker->permit.fencing)
+        health->waited_us = now_us;
+    if (task_busy(&health->log_task) || worker->permit.fencing)
         return;
     if (wants_to_resend_ack(worker, now_us)) {
         /* what was received before this moment is acknowledged again; what comes later is asked for */
-        worker->ack_resent = true;
+        health->ack_resent = true;
         run_log_job(worker, true);
     } else if (!commits_are_its_work(worker)) {
-        worker->log_answer = LOG_HOLDS_ALL;
+        health->log_answer = LOG_HOLDS_ALL;
     } else if (worker->kind->ask_log &&
-               now_us >= worker->log_began_us + MS_TO_US(worker->settings.probe_interval_ms)) {
+               now_us >= health->log_began_us + MS_TO_US(worker->settings.probe_interval_ms)) {
         run_log_job(worker, false);
     }
 }
 
-/* ---- who writes all the same ---- */
-
-bool worker_see_intruder(struct worker *worker, const struct earlier_probe *before)
+void worker_resend_ack(struct worker *worker)
 {
-    const struct probe_result *probed = &worker->probed;
-    uint64_t now_us = clock_now_us();
-
-    /* An operation writes too: the probes on both sides of it say nothing. And who fills a server before it
-     * is the cluster's is no intruder. */
-    if (before->read_only && !probed->foreign && probed->read_only &&
-        probed->own_writes > before->own_writes && !probed->own_writes_received && worker->running.id == 0 &&
-        before->began_us > worker->operation_us && before->began_us > worker->permit.settled_us &&
-        !worker->permit.fencing) {
-        if (!intruded_lately(worker, now_us)) {
-            log_error("the database is read-only, but was written to");
-            snprintf(worker->intruder, sizeof worker->intruder,
-                     "it is read-only, but was written to: its own log has grown%s%s; %s",
-                     probed->own_last[0] ? " to " : "", probed->own_last, worker->kind->intruder);
-        }
-        worker->intruded_us = now_us;
-    }
-    return intruded_lately(worker, now_us) && probed->read_only;
+    worker->health->ack_resent = false;
 }
 
-/* Tried on MariaDB 10.11: commits that came together wait in the session of the first of them. KILL of that
- * one, and KILL QUERY of any, lets all of them go, and their clients are told "committed". Only the guard
- * prevents it. Each further one could be lost too, and a gentle fence would take its time. */
-bool worker_see_unacked_commits(struct worker *worker, const struct earlier_probe *before)
+bool worker_log_is_off(const struct worker *worker)
 {
-    const struct probe_result *probed = &worker->probed;
+    return worker->health->log_answer == LOG_IS_OFF;
+}
 
-    if (before->acks == 0 || probed->acks == 0 || probed->unacked_commits <= before->unacked_commits ||
-        worker->running.id || before->began_us <= worker->operation_us ||
-        before->began_us <= worker->permit.settled_us || worker->permit.fencing)
-        return false;
-    log_error("%llu commits: %s", (unsigned long long)(probed->unacked_commits - before->unacked_commits),
-              UNACKED_COMMITS);
-    worker->unacked_commit_us = clock_now_us();
-    return true;
+uint64_t worker_log_asked_us(const struct worker *worker)
+{
+    return worker->health->log_asked_us;
+}
+
+bool worker_log_answered_after(const struct worker *worker, uint64_t at_us)
+{
+    const struct worker_health *health = worker->health;
+
+    return health->log_asked_us == 0 && health->log_began_us > at_us && health->log_code == ERR_OK &&
+           !health->log_resends_ack;
 }
 
 /* ---- start, end of a server ---- */
 
 void worker_forget_health(struct worker *worker)
 {
-    trouble_forget(&worker->trouble);
-    worker->login.refused_in_a_row = 0;
-    worker->login.text[0] = '\0';
-    worker->hung_us = worker->diagnosed_us = worker->intruded_us = 0;
-    worker->ack_resent = false;
-    worker->log_answer = LOG_HOLDS_ALL;
-    worker->writes_refused_in_a_row = 0;
-    worker->write_kind = MHA__DB_TROUBLE__DB_TROUBLE_NONE;
+    struct worker_health *health = worker->health;
+
+    health->hung_us = health->diagnosed_us = 0;
+    health->ack_resent = false;
+    health->log_answer = LOG_HOLDS_ALL;
 }
 
-bool worker_health_start(struct worker *worker)
+bool worker_health_start(struct worker *worker, void (*answer_is_late)(void *worker))
 {
-    return task_start(&worker->log_task, "dbw-log", worker->base, on_log_done, worker) &&
-           task_start(&worker->diagnose_task, "dbw-diagnose", worker->base, on_diagnose_done, worker);
+    struct worker_health *health = worker->health = calloc(1, sizeof *health);
+
+    if (!health)
+        return false;
+    health->timer = timer_new(worker->base, answer_is_late, worker);
+    return health->timer && task_start(&health->log_task, "dbw-log", worker->base, on_log_done, worker) &&
+           task_start(&health->diagnose_task, "dbw-diagnose", worker->base, on_diagnose_done, worker);
 }

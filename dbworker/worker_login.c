@@ -14,6 +14,7 @@
 #include "common/base/log.h"
 #include "common/status/place.h"
 #include "db/password.h"
+#include "dbworker/task.h"
 #include "dbworker/worker.h"
 
 #define LOGIN_INTERVAL_US 5000000
@@ -31,6 +32,51 @@
     "will not restart it; set read_only = 1 in its configuration, start it, and correct the account: "    \
     "mhactl check shows the statement"
 
+struct worker_login {
+    struct task task;
+    struct timer *timer;
+    unsigned refused_in_a_row;
+    char text[PROBE_TEXT_BYTES];          /* why, and the way out; "": nobody is refused */
+    char replicas_text[PROBE_TEXT_BYTES]; /* likewise, for this node's replication accounts */
+    uint64_t as_replica_us;               /* when those were tried last */
+    uint64_t refused_until_us;            /* it refuses logins: not probed until then */
+    struct start_note starts_saved;       /* worker->starts, as it was last saved */
+    bool booted_writable;                 /* how this incarnation was first seen */
+    bool booted_foreign;                  /* it had no epoch record then */
+    /* the job's arguments and results */
+    bool logs_in;             /* else it only saves the note */
+    char host[DB_TEXT_BYTES]; /* where a replica logs in; "": nowhere this time */
+    unsigned port;
+    bool standing_by;
+    uint64_t source_epoch; /* of the worker, when it began */
+    struct start_note starts;
+    enum error_code code, replica_code;
+    struct error error, replica_error;
+};
+
+/* ---- the start note ---- */
+
+static bool starts_are_saved(const struct worker *worker)
+{
+    return memcmp(&worker->starts, &worker->login->starts_saved, sizeof worker->starts) == 0;
+}
+
+struct start_note worker_starts_to_save(struct worker *worker)
+{
+    return worker->login->starts_saved = worker->starts;
+}
+
+void worker_save_starts_soon(struct worker *worker)
+{
+    timer_set(worker->login->timer, clock_now_us());
+}
+
+void worker_save_starts_at_exit(const struct worker *worker)
+{
+    if (!starts_are_saved(worker))
+        start_note_save(&worker->starts, false);
+}
+
 /* ---- the job ---- */
 
 static enum error_code log_in_as_agent(struct worker *worker)
@@ -44,10 +90,10 @@ static enum error_code log_in_as_agent(struct worker *worker)
         password_renew(settings, NULL, password);
     password[0] = '\0';
     if (settings->password_file[0])
-        code = password_read(settings->password_file, password, sizeof password, &worker->login.error);
+        code = password_read(settings->password_file, password, sizeof password, &worker->login->error);
     if (code != ERR_OK)
         return ERR_REFUSED; /* as the next start of the agent would be */
-    code = worker->kind->login(worker->adapter, password, &worker->login.error);
+    code = worker->kind->login(worker->adapter, password, &worker->login->error);
     if (code == ERR_OK)
         password_renew(settings, password, NULL);
     return code;
@@ -56,7 +102,7 @@ static enum error_code log_in_as_agent(struct worker *worker)
 static void login_job(void *context)
 {
     struct worker *worker = context;
-    struct fresh_login *login = &worker->login;
+    struct worker_login *login = worker->login;
 
     start_note_save(&login->starts, true);
     login->code = login->replica_code = ERR_BUSY;
@@ -71,7 +117,7 @@ static void login_job(void *context)
  * the cluster does so by an account of its operator's, and ours may not be there yet. */
 static void choose_source(struct worker *worker, uint64_t now_us)
 {
-    struct fresh_login *login = &worker->login;
+    struct worker_login *login = worker->login;
     const char *source = worker->probed.source, *colon = strrchr(source, ':');
 
     login->host[0] = '\0';
@@ -83,7 +129,7 @@ static void choose_source(struct worker *worker, uint64_t now_us)
         now_us >= login->as_replica_us + LOGIN_REFUSED_US)
         login->as_replica_us = 0;
     if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed || (colon && !worker->source_epoch) ||
-        worker->view_us <= worker->operation_us || /* an older probe may show the source before */
+        worker->view_us <= worker->ops.changed_us || /* an older probe may show the source before */
         now_us < login->as_replica_us + AS_REPLICA_INTERVAL_US)
         return;
     login->as_replica_us = now_us;
@@ -99,7 +145,7 @@ static void choose_source(struct worker *worker, uint64_t now_us)
 static void on_login_timer(void *arg)
 {
     struct worker *worker = arg;
-    struct fresh_login *login = &worker->login;
+    struct worker_login *login = worker->login;
     uint64_t now_us = clock_now_us();
 
     timer_set(login->timer, now_us + LOGIN_INTERVAL_US);
@@ -107,9 +153,9 @@ static void on_login_timer(void *arg)
         return;
     login->logs_in =
         worker->server.pidfd >= 0 && worker->state != MHA__DB_STATE__DB_DOWN && !worker->permit.fencing;
-    if (!login->logs_in && memcmp(&worker->starts, &worker->starts_saved, sizeof worker->starts) == 0)
+    if (!login->logs_in && starts_are_saved(worker))
         return;
-    login->starts = worker->starts_saved = worker->starts;
+    login->starts = worker_starts_to_save(worker);
     choose_source(worker, now_us);
     task_run(&login->task, login_job, worker);
 }
@@ -118,7 +164,7 @@ static void on_login_timer(void *arg)
 
 static void note_login_refused(struct worker *worker, const char *text)
 {
-    struct fresh_login *login = &worker->login;
+    struct worker_login *login = worker->login;
     bool shut_out = worker->state == MHA__DB_STATE__DB_REFUSED;
 
     login->refused_in_a_row++;
@@ -135,7 +181,7 @@ static void note_login_refused(struct worker *worker, const char *text)
 
 static void note_login_accepted(struct worker *worker)
 {
-    struct fresh_login *login = &worker->login;
+    struct worker_login *login = worker->login;
     bool was_refused = login->refused_in_a_row || worker->state == MHA__DB_STATE__DB_REFUSED;
 
     login->refused_in_a_row = 0;
@@ -145,15 +191,15 @@ static void note_login_accepted(struct worker *worker)
         return;
     log_notice("the server accepts the agent's account again");
     worker->kind->renew(worker->adapter);
-    worker->refused_until_us = 0;
+    login->refused_until_us = 0;
     login->as_replica_us = 0;
-    worker->probe_again = true;
+    worker->schedule.again = true;
 }
 
 static void on_login_done(void *context)
 {
     struct worker *worker = context;
-    struct fresh_login *login = &worker->login;
+    struct worker_login *login = worker->login;
 
     if (!login->logs_in || worker->server.pidfd < 0)
         return;
@@ -176,7 +222,7 @@ static void note_server_owner(struct worker *worker, bool ours)
     if (worker->starts.ours == ours)
         return;
     worker->starts.ours = ours;
-    timer_set(worker->login.timer, clock_now_us()); /* which saves it */
+    worker_save_starts_soon(worker);
 }
 
 void worker_note_record(struct worker *worker)
@@ -198,13 +244,19 @@ void worker_note_boot(struct worker *worker)
 {
     enum start_verdict verdict = start_note_judge(&worker->starts, worker->server.incarnation);
 
-    worker->booted_writable = !worker->probed.read_only && verdict != START_OPENED;
-    worker->booted_foreign = worker->probed.foreign;
+    worker->login->booted_writable = !worker->probed.read_only && verdict != START_OPENED;
+    worker->login->booted_foreign = worker->probed.foreign;
     /* an earlier worker may have changed it; or it is not ours yet */
     if (verdict == START_UNKNOWN || worker->starts.incarnation == worker->server.incarnation ||
         worker->probed.foreign)
         return;
     worker->starts.boots = worker->probed.read_only ? BOOTS_CLOSED : BOOTS_OPEN;
+}
+
+void worker_describe_boot(const struct worker *worker, struct check_request *out)
+{
+    out->booted_writable = worker->login->booted_writable;
+    out->booted_foreign = worker->login->booted_foreign;
 }
 
 /* By the note: for the server itself shows nothing. */
@@ -233,18 +285,32 @@ static void judge_unseen_server(struct worker *worker)
 
 void worker_seen_refused(struct worker *worker, const char *why)
 {
-    struct fresh_login *login = &worker->login;
+    struct worker_login *login = worker->login;
     bool news = worker->state != MHA__DB_STATE__DB_REFUSED;
     struct permit_facts seen;
 
     worker_set_state(worker, MHA__DB_STATE__DB_REFUSED, login->text[0] ? login->text : why);
     worker->view_is_old = true;
-    worker->refused_until_us = clock_now_us() + LOGIN_INTERVAL_US;
+    login->refused_until_us = clock_now_us() + LOGIN_INTERVAL_US;
     seen = worker_seen(worker);
     if (permit_is_unseen(&worker->permit, &seen))
         judge_unseen_server(worker);
     if (news)
         timer_set(login->timer, clock_now_us());
+}
+
+bool worker_is_refused_at(const struct worker *worker, uint64_t now_us)
+{
+    return now_us < worker->login->refused_until_us;
+}
+
+void worker_forget_refusal(struct worker *worker)
+{
+    struct worker_login *login = worker->login;
+
+    login->refused_in_a_row = 0;
+    login->text[0] = '\0';
+    login->refused_until_us = 0;
 }
 
 void worker_report_refusal(const struct worker *worker, Mha__DbObservation *out)
@@ -257,8 +323,8 @@ void worker_report_refusal(const struct worker *worker, Mha__DbObservation *out)
         ((worker->state == MHA__DB_STATE__DB_REFUSED || worker->state == MHA__DB_STATE__DB_HUNG) &&
          permit_spares_server(&worker->permit, &seen));
     if (worker->state == MHA__DB_STATE__DB_REFUSED) {
-        out->trouble_kind = worker->login.text[0] ? MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED
-                                                  : MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
+        out->trouble_kind = worker->login->text[0] ? MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED
+                                                   : MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
         out->fenced =
             !worker->permit.fencing && permit_is_fenced(&worker->permit, worker->server.incarnation);
     } else if (kept_down) {
@@ -271,21 +337,33 @@ void worker_source_changed(struct worker *worker, uint64_t epoch)
     if (worker->source_epoch == epoch)
         return;
     worker->source_epoch = epoch;
-    worker->login.replicas_text[0] = '\0';
-    worker->login.as_replica_us = 0;
+    worker->login->replicas_text[0] = '\0';
+    worker->login->as_replica_us = 0;
 }
 
 const char *worker_refusal(const struct worker *worker)
 {
-    return worker->login.text[0] ? worker->login.text : worker->login.replicas_text;
+    const struct worker_login *login = worker->login;
+
+    return login->text[0] ? login->text : login->replicas_text;
+}
+
+const char *worker_replicas_refusal(const struct worker *worker)
+{
+    return worker->login->replicas_text;
 }
 
 bool worker_login_start(struct worker *worker)
 {
-    worker->login.timer = timer_new(worker->base, on_login_timer, worker);
-    if (!worker->login.timer ||
-        !task_start(&worker->login.task, "dbw-login", worker->base, on_login_done, worker))
+    struct worker_login *login = worker->login = calloc(1, sizeof *login);
+
+    if (!login)
         return false;
-    timer_set(worker->login.timer, clock_now_us() + LOGIN_INTERVAL_US);
+    if (start_note_open(&worker->starts, worker->settings.lock_path))
+        login->starts_saved = worker->starts;
+    login->timer = timer_new(worker->base, on_login_timer, worker);
+    if (!login->timer || !task_start(&login->task, "dbw-login", worker->base, on_login_done, worker))
+        return false;
+    timer_set(login->timer, clock_now_us() + LOGIN_INTERVAL_US);
     return true;
 }

@@ -1,26 +1,40 @@
 /* What is reported to the agent: one observation for each probe, operation and fence. */
 #include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
+#include "common/base/clock.h"
 #include "common/base/log.h"
 #include "dbworker/worker.h"
+
+struct worker_report {
+    char *acknowledgers[ACKNOWLEDGERS_MAX]; /* into worker->probed, for an observation */
+    char cannot_start[320];                 /* why, in words for an operator; "": no reason is known */
+    bool would_not_start;                   /* by the last check that was completed */
+    uint64_t fence_asked;                   /* the request that waits for the end of this fence; 0: none */
+    uint64_t answering_id;                  /* of an operation that is done; 0: none */
+    uint64_t answering_us;                  /* its answer waits for a probe that began after this */
+    char answering_error[ERROR_TEXT_BYTES]; /* "": it succeeded */
+};
 
 /* Fields that only a server that answers can have. */
 static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
 {
+    struct worker_report *report = worker->report;
     struct probe_result *probed = &worker->probed;
 
     for (unsigned i = 0; i < probed->acknowledger_count; i++)
-        worker->acknowledgers[i] = probed->acknowledgers[i];
+        report->acknowledgers[i] = probed->acknowledgers[i];
     out->n_acknowledgers = probed->acknowledger_count;
-    out->acknowledgers = worker->acknowledgers;
+    out->acknowledgers = report->acknowledgers;
     out->acknowledgers_known = probed->acknowledgers_known;
     out->acknowledging_clients = probed->acknowledging_clients;
     out->standing_by = probed->standing_by;
     out->offline = probed->offline;
     out->filtered = probed->filtered;
-    out->holds_unsent = worker->log_answer == LOG_IS_OFF;
+    out->holds_unsent = worker_log_is_off(worker);
     out->doubt =
         out->holds_unsent ? (char *)"it accepted writes while its binary log was off" : probed->doubt;
     out->applier_may_go_on = probed->applier_may_go_on;
@@ -30,7 +44,7 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     out->older_data = probed->older_data;
     out->numbers_since_us = probed->numbers_since_us;
     out->tells_numbers = true;
-    out->would_not_start = worker->would_not_start;
+    out->would_not_start = report->would_not_start;
     out->view_is_old = worker->view_is_old;
     out->version = probed->version;
     out->read_only = probed->read_only;
@@ -40,7 +54,7 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     out->started_to_follow = probed->started_to_follow;
     out->written_epoch = probed->written_epoch;
     if (probed->written_epoch && probed->written_epoch == worker->permit.record_epoch)
-        out->written_epoch_position = worker->position;
+        out->written_epoch_position = worker->ops.position;
     out->acks = probed->acks;
     out->acks_enforced = probed->acks_enforced;
     out->replicas_locked_out = probed->replicas_locked_out;
@@ -56,8 +70,8 @@ static void fill_from_view(struct worker *worker, Mha__DbObservation *out)
     /* A probe that could not be had (no connection free) says nothing of the receiver. One that a freeze
      * overtook may show a receiver that has stopped, and not what it received last: a probe is no one moment.
      */
-    if (probed->receiver_stopped && !worker->view_is_old && worker->view_us >= worker->frozen_us)
-        out->frozen_term = worker->frozen_term;
+    if (probed->receiver_stopped && !worker->view_is_old && worker->view_us >= worker->ops.frozen_us)
+        out->frozen_term = worker->ops.frozen_term;
     out->open_rows = probed->open_rows;
     out->open_rows_trouble = probed->open_rows_trouble;
     out->counts_rows = probed->counts_rows;
@@ -84,22 +98,19 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
     out->incarnation = worker->server.incarnation;
     out->fence_cost_us = lease_fence_cost_us(&worker->permit.lease);
     out->trouble = worker->state_text;
-    out->shuts_down = worker->server.pidfd >= 0 && worker->server.incarnation == worker->shutdown_incarnation;
+    out->shuts_down =
+        worker->server.pidfd >= 0 && worker->server.incarnation == worker->ops.shutdown_incarnation;
     if (worker->has_probed)
         fill_from_view(worker, out);
-    if (worker->state == MHA__DB_STATE__DB_HUNG) {
-        out->trouble_kind = worker->hung_kind;
-    } else if (worker->state == MHA__DB_STATE__DB_UP) {
-        out->trouble_kind = worker->trouble.kind;
-        out->trouble = worker->trouble.text;
-    }
+    worker_report_hang(worker, out);
+    worker_report_trouble(worker, out);
     if (worker->state == MHA__DB_STATE__DB_DOWN) {
         out->fenced = !worker->permit.fencing;
         out->ending = worker->remains.pidfd >= 0 || worker->not_ready ||
-                      (worker->settings.kind->has_children && worker->kill_pid > 0);
-        out->log_lost = worker->cannot_start[0] != '\0';
+                      (worker->settings.kind->has_children && worker_kill_command_runs(worker));
+        out->log_lost = worker->report->cannot_start[0] != '\0';
         if (out->log_lost)
-            out->trouble = worker->cannot_start;
+            out->trouble = worker->report->cannot_start;
     }
     worker_report_refusal(worker, out);
     worker_report_disk(worker, out);
@@ -146,24 +157,80 @@ void worker_answer_error(struct worker *worker, uint64_t id, const char *text)
 
 void worker_report(struct worker *worker, uint64_t observed_us)
 {
+    struct worker_report *report = worker->report;
     Mha__DbObservation observation;
     Mha__DbReply reply = MHA__DB_REPLY__INIT;
 
     worker_fill_observation(worker, observed_us, &observation);
     reply.observation = &observation;
-    if (worker->fence_asked && !worker->permit.fencing) {
-        reply.id = worker->fence_asked;
-    } else if (worker->answering.id &&
-               (observed_us >= worker->answering_us || worker->state != MHA__DB_STATE__DB_UP)) {
-        reply.id = worker->answering.id;
-        if (worker->answering_failed)
-            reply.error = worker->ops_error.text;
+    if (report->fence_asked && !worker->permit.fencing) {
+        reply.id = report->fence_asked;
+    } else if (report->answering_id &&
+               (observed_us >= report->answering_us || worker->state != MHA__DB_STATE__DB_UP)) {
+        reply.id = report->answering_id;
+        reply.error = report->answering_error;
     }
     if (!worker_send(worker, &reply) || !reply.id)
         return; /* an answer that was not sent goes with the next observation */
-    if (reply.id == worker->fence_asked) {
-        worker->fence_asked = 0;
+    if (reply.id == report->fence_asked) {
+        report->fence_asked = 0;
         return;
     }
-    worker->answering.id = 0;
+    report->answering_id = 0;
+}
+
+void worker_answer_operation(struct worker *worker, uint64_t id, uint64_t after_us, const char *error)
+{
+    struct worker_report *report = worker->report;
+
+    report->answering_id = id;
+    report->answering_us = after_us;
+    snprintf(report->answering_error, sizeof report->answering_error, "%s", error);
+}
+
+bool worker_owes_answer(const struct worker *worker)
+{
+    return worker->report->answering_id != 0;
+}
+
+void worker_answer_after_fence(struct worker *worker, uint64_t id)
+{
+    /* the agent asks for one at a time: again only once it has given the last one up */
+    worker_answer_error(worker, worker->report->fence_asked, "superseded by a newer request");
+    worker->report->fence_asked = id;
+}
+
+void worker_refuse_fence(struct worker *worker, const char *why)
+{
+    uint64_t id = worker->report->fence_asked;
+
+    worker->report->fence_asked = 0;
+    worker_answer_error(worker, id, why);
+}
+
+void worker_report_lost_log(struct worker *worker, const char *lost_log)
+{
+    struct worker_report *report = worker->report;
+    bool known = report->cannot_start[0] != '\0';
+
+    report->cannot_start[0] = '\0';
+    if (!lost_log[0])
+        return;
+    snprintf(report->cannot_start, sizeof report->cannot_start,
+             "it cannot start because a file of its binary log was removed: %s", lost_log);
+    if (!known) {
+        log_error("%s", report->cannot_start);
+        worker_report(worker, clock_now_us());
+    }
+}
+
+void worker_note_would_not_start(struct worker *worker, bool would_not_start)
+{
+    worker->report->would_not_start = would_not_start;
+}
+
+bool worker_report_start(struct worker *worker)
+{
+    worker->report = calloc(1, sizeof *worker->report);
+    return worker->report != NULL;
 }

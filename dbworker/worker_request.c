@@ -1,11 +1,13 @@
 /* The agent's operations: one runs, one waits, a newer one takes the place of the one that waits. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/eventfd.h>
 
 #include "common/base/clock.h"
 #include "common/base/ip_address.h"
 #include "common/base/log.h"
 #include "db/own_address.h"
+#include "dbworker/task.h"
 #include "dbworker/timeouts.h"
 #include "dbworker/worker.h"
 
@@ -21,16 +23,27 @@ static const char *const operation_names[DB_OPS] = {
     [DB_OP_GALERA] = "galera",
 };
 
+struct worker_requests {
+    struct task task;
+    struct timer *timer;
+    struct event *shutdown_event;
+    /* the job's argument and results, beside worker->ops.call */
+    struct start_note opening;
+    enum error_code code;
+    struct error error;
+};
+
 /* ---- on the ops thread ---- */
 
 static void ops_job(void *context)
 {
     struct worker *worker = context;
-    enum db_op op = worker->running.order.op;
+    struct worker_requests *requests = worker->requests;
+    enum db_op op = worker->ops.running.order.op;
 
     if (op == DB_OP_OPEN)
-        start_note_save(&worker->opening, true); /* before it can be open */
-    worker->ops_code = worker->kind->operations[op](worker->adapter, &worker->call, &worker->ops_error);
+        start_note_save(&requests->opening, true); /* before it can be open */
+    requests->code = worker->kind->operations[op](worker->adapter, &worker->ops.call, &requests->error);
 }
 
 /* ---- in the loop ---- */
@@ -40,7 +53,7 @@ static const char *operation_refusal(struct worker *worker, const struct operati
                                      size_t size)
 {
     switch (permit_refuses(&worker->permit, clock_now_us(), operation->order.op, operation->order.epoch,
-                           worker->frozen_term)) {
+                           worker->ops.frozen_term)) {
     case PERMIT_SAW_NEWER:
         snprintf(text, size, "refused: epoch %llu is older than %llu, which has already been seen",
                  (unsigned long long)operation->order.epoch,
@@ -48,7 +61,7 @@ static const char *operation_refusal(struct worker *worker, const struct operati
         return text;
     case PERMIT_IS_FROZEN:
         snprintf(text, size, "refused: frozen for term %llu, which is newer than epoch %llu",
-                 (unsigned long long)worker->frozen_term, (unsigned long long)operation->order.epoch);
+                 (unsigned long long)worker->ops.frozen_term, (unsigned long long)operation->order.epoch);
         return text;
     case PERMIT_NO_LEASE:
         snprintf(text, size, "refused: there is no live lease of epoch %llu",
@@ -80,32 +93,33 @@ static const char *operation_refusal(struct worker *worker, const struct operati
 
 static void begin_operation(struct worker *worker)
 {
-    struct operation *operation = &worker->running;
+    struct worker_requests *requests = worker->requests;
+    struct operation *operation = &worker->ops.running;
     uint64_t now_us = clock_now_us();
 
-    worker->ops_error = (struct error){0};
-    worker->operation_us = now_us;
-    worker->call.deadline_us =
+    requests->error = (struct error){0};
+    worker->ops.changed_us = now_us;
+    worker->ops.call.deadline_us =
         now_us + timeout_operation_us(operation->order.op, operation->order.timeout_us);
-    worker->call.order = &operation->order;
-    worker->call.leased = lease_lives(&worker->permit.lease, now_us, operation->order.epoch);
-    worker->call.foreign_records = worker->records.foreign;
-    worker->call.needs_fence = false;
-    worker->call.ending = 0;
-    worker->call.kill_ending = false;
-    atomic_store(&worker->call.stop, STOP_NONE);
-    timer_set(worker->ops_timer, worker->call.deadline_us + TIMEOUT_ALLOWANCE_US);
+    worker->ops.call.order = &operation->order;
+    worker->ops.call.leased = lease_lives(&worker->permit.lease, now_us, operation->order.epoch);
+    worker->ops.call.foreign_records = worker_records_are_foreign(worker);
+    worker->ops.call.needs_fence = false;
+    worker->ops.call.ending = 0;
+    worker->ops.call.kill_ending = false;
+    atomic_store(&worker->ops.call.stop, STOP_NONE);
+    timer_set(requests->timer, worker->ops.call.deadline_us + TIMEOUT_ALLOWANCE_US);
     if (operation->order.op == DB_OP_FOLLOW)
-        worker->frozen_term = 0;
+        worker->ops.frozen_term = 0;
     permit_operation_begins(&worker->permit, now_us, operation->order.op, operation->order.epoch);
     if (operation->order.op == DB_OP_OPEN) {
         worker_note_open(worker, operation->order.epoch);
-        worker->opening = worker->starts_saved = worker->starts;
+        requests->opening = worker_starts_to_save(worker);
         worker_judge(worker);
     }
     if (worker_probes_meanwhile(worker))
-        worker->probe_again = true;
-    task_run(&worker->ops_task, ops_job, worker);
+        worker->schedule.again = true;
+    task_run(&requests->task, ops_job, worker);
 }
 
 void worker_next_operation(struct worker *worker)
@@ -113,20 +127,21 @@ void worker_next_operation(struct worker *worker)
     char text[256];
     const char *why;
 
-    if (worker->pending.id == 0 || worker->running.id || worker->answering.id || worker->permit.fencing)
+    if (worker->ops.pending.id == 0 || worker->ops.running.id || worker_owes_answer(worker) ||
+        worker->permit.fencing)
         return;
-    if (worker->pending.order.op != DB_OP_GALERA && !worker_reclaim_ops_conn(worker))
+    if (worker->ops.pending.order.op != DB_OP_GALERA && !worker_reclaim_ops_conn(worker))
         return;
-    worker->running = worker->pending;
-    worker->pending.id = 0;
-    why = operation_refusal(worker, &worker->running, text, sizeof text);
+    worker->ops.running = worker->ops.pending;
+    worker->ops.pending.id = 0;
+    why = operation_refusal(worker, &worker->ops.running, text, sizeof text);
     if (why) {
-        uint64_t id = worker->running.id;
-        worker->running.id = 0;
+        uint64_t id = worker->ops.running.id;
+        worker->ops.running.id = 0;
         worker_answer_error(worker, id, why);
         return;
     }
-    if (worker->running.order.op == DB_OP_GALERA)
+    if (worker->ops.running.order.op == DB_OP_GALERA)
         worker_order_galera(worker);
     else
         begin_operation(worker);
@@ -147,7 +162,7 @@ static void on_shutdown_begun(evutil_socket_t fd, short what, void *arg)
     (void)what;
     if (eventfd_read(fd, &count) != 0 || worker->server.pidfd < 0)
         return;
-    worker->shutdown_incarnation = worker->server.incarnation;
+    worker->ops.shutdown_incarnation = worker->server.incarnation;
     worker_report(worker, worker->view_us);
 }
 
@@ -159,16 +174,16 @@ static void note_operation_success(struct worker *worker, const struct operation
         worker_note_open(worker, 0);
         break;
     case DB_OP_FREEZE:
-        worker->frozen_term = operation->order.epoch;
-        worker->frozen_us = worker->operation_us;
+        worker->ops.frozen_term = operation->order.epoch;
+        worker->ops.frozen_us = worker->ops.changed_us;
         break;
     case DB_OP_FOLLOW:
         worker_source_changed(worker, operation->order.epoch);
-        worker->ack_resent = false;
+        worker_resend_ack(worker);
         break;
     case DB_OP_PROMOTE:
         worker_source_changed(worker, 0);
-        snprintf(worker->position, sizeof worker->position, "%s", worker->call.position);
+        snprintf(worker->ops.position, sizeof worker->ops.position, "%s", worker->ops.call.position);
         break;
     default:
         break;
@@ -177,46 +192,45 @@ static void note_operation_success(struct worker *worker, const struct operation
 
 static void note_operation_failure(struct worker *worker, const struct operation *operation)
 {
+    struct worker_requests *requests = worker->requests;
     const char *name = operation_names[operation->order.op];
 
-    log_warning("%s: %s", name, worker->ops_error.text);
+    log_warning("%s: %s", name, requests->error.text);
     /* Its receiver may be stopped, or be the old one: it is to be told again. */
     if (operation->order.op == DB_OP_FOLLOW)
         worker->source_epoch = 0;
-    if (worker->ops_error.text[0] == '\0')
-        snprintf(worker->ops_error.text, sizeof worker->ops_error.text, "%s failed", name);
+    if (requests->error.text[0] == '\0')
+        snprintf(requests->error.text, sizeof requests->error.text, "%s failed", name);
 }
 
 static void on_ops_done(void *context)
 {
     struct worker *worker = context;
-    struct operation operation = worker->running;
+    struct worker_requests *requests = worker->requests;
+    struct operation operation = worker->ops.running;
     uint64_t now_us = clock_now_us();
 
-    worker->running.id = 0;
-    worker->operation_us = now_us;
-    timer_set(worker->ops_timer, 0);
-    pace_operated(&worker->pace, operation.order.op == DB_OP_OPEN && worker->ops_code == ERR_OK);
-    if (worker->ops_code == ERR_OK)
+    worker->ops.running.id = 0;
+    worker->ops.changed_us = now_us;
+    timer_set(requests->timer, 0);
+    pace_operated(&worker->schedule.pace, operation.order.op == DB_OP_OPEN && requests->code == ERR_OK);
+    if (requests->code == ERR_OK)
         note_operation_success(worker, &operation);
     else
         note_operation_failure(worker, &operation);
     permit_operation_ended(&worker->permit, worker->server.incarnation, now_us, operation.order.op,
-                           operation.order.epoch, worker->ops_code == ERR_OK);
-    worker->answering = operation;
-    worker->answering_us = now_us;
-    worker->answering_failed = worker->ops_code != ERR_OK;
-    if (worker->ops_code != ERR_OK && worker->call.needs_fence)
+                           operation.order.epoch, requests->code == ERR_OK);
+    worker_answer_operation(worker, operation.id, now_us,
+                            requests->code == ERR_OK ? "" : requests->error.text);
+    if (requests->code != ERR_OK && worker->ops.call.needs_fence)
         worker_fence(worker, "a switchover has begun to shut it down", 0);
-    if (worker->call.ending && worker->call.ending == worker->server.pid) {
+    if (worker->ops.call.ending && worker->ops.call.ending == worker->server.pid) {
         worker_server_ends(worker);
-        if (worker->call.kill_ending && worker->kill_remains_us && server_process_lives(&worker->remains)) {
-            worker->kill_remains_us = now_us;
-            worker_hasten_end(worker, now_us);
-        }
+        if (worker->ops.call.kill_ending)
+            worker_kill_remains(worker, now_us);
     }
     worker_judge(worker);
-    worker->probe_again = true;
+    worker->schedule.again = true;
 }
 
 void worker_request(struct worker *worker, const Mha__DbRequest *request)
@@ -235,21 +249,25 @@ void worker_request(struct worker *worker, const Mha__DbRequest *request)
     }
     if (operation.order.node[0] == '\0')
         snprintf(operation.order.node, sizeof operation.order.node, "%s", worker->node);
-    worker_answer_error(worker, worker->pending.id, "superseded by a newer request");
-    worker->pending = operation;
-    if (worker->running.id && timeout_gives_way(worker->running.order.op))
+    worker_answer_error(worker, worker->ops.pending.id, "superseded by a newer request");
+    worker->ops.pending = operation;
+    if (worker->ops.running.id && timeout_gives_way(worker->ops.running.order.op))
         worker_stop_operation(worker, STOP_NEWER);
     worker_next_operation(worker);
 }
 
 bool worker_request_start(struct worker *worker)
 {
-    worker->ops_timer = timer_new(worker->base, on_ops_timer, worker);
-    worker->call.shutdown_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (worker->call.shutdown_fd < 0)
+    struct worker_requests *requests = worker->requests = calloc(1, sizeof *requests);
+
+    if (!requests)
         return false;
-    worker->shutdown_event =
-        event_new(worker->base, worker->call.shutdown_fd, EV_READ | EV_PERSIST, on_shutdown_begun, worker);
-    return worker->shutdown_event && event_add(worker->shutdown_event, NULL) == 0 && worker->ops_timer &&
-           task_start(&worker->ops_task, "dbw-ops", worker->base, on_ops_done, worker);
+    requests->timer = timer_new(worker->base, on_ops_timer, worker);
+    worker->ops.call.shutdown_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (worker->ops.call.shutdown_fd < 0)
+        return false;
+    requests->shutdown_event = event_new(worker->base, worker->ops.call.shutdown_fd, EV_READ | EV_PERSIST,
+                                         on_shutdown_begun, worker);
+    return requests->shutdown_event && event_add(requests->shutdown_event, NULL) == 0 && requests->timer &&
+           task_start(&requests->task, "dbw-ops", worker->base, on_ops_done, worker);
 }

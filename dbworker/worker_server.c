@@ -1,5 +1,6 @@
 /* The server's process: found, watched, and forgotten once it has ended. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -9,15 +10,30 @@
 /* How often one that owes an answer, or is killed, is looked at for being dead. */
 #define DEATH_INTERVAL_US 10000
 
+struct worker_server {
+    struct event *event; /* of its pidfd */
+    struct timer *death_timer;
+    void (*gone)(struct worker *worker);
+};
+
+/* All that held only for one start of the server. */
+static void forget_server_start(struct worker *worker)
+{
+    worker->has_probed = false;
+    worker->source_epoch = 0;
+    worker->ops.frozen_term = 0;
+    worker->starts.complete = true;
+    worker_forget_gtids(worker);
+    worker_forget_refusal(worker);
+    worker_forget_trouble(worker);
+    worker_forget_health(worker);
+}
+
 static void forget_incarnation(struct worker *worker)
 {
-    worker->has_probed = worker->gtid_reset.seen = false;
-    worker->source_epoch = 0;
-    worker->frozen_term = 0;
-    worker->lost_in_a_row = 0;
-    worker->wrote_us = worker->refused_until_us = 0;
-    worker->starts.complete = true;
-    worker_forget_health(worker);
+    worker->schedule.lost_in_a_row = 0;
+    worker->schedule.wrote_us = 0;
+    forget_server_start(worker);
     permit_server_replaced(&worker->permit);
 }
 
@@ -26,16 +42,17 @@ static void on_server_gone(evutil_socket_t fd, short what, void *arg)
     struct worker *worker = arg;
 
     (void)fd, (void)what;
-    worker->server_gone(worker);
+    worker->server_watch->gone(worker);
 }
 
 void worker_attach(struct worker *worker, pid_t pid)
 {
+    struct worker_server *watch = worker->server_watch;
     uint64_t before = worker->server.incarnation;
 
     if (pid == worker->server.pid && worker->server.pidfd >= 0)
         return;
-    loop_free_event(&worker->server_event);
+    loop_free_event(&watch->event);
     if (!server_process_attach(&worker->server, pid)) {
         /* a server that ended just now is found gone by the next probe */
         if (pid <= 1)
@@ -50,9 +67,9 @@ void worker_attach(struct worker *worker, pid_t pid)
         log_info("the server is process %d, incarnation %016llx", (int)pid,
                  (unsigned long long)worker->server.incarnation);
     }
-    worker->server_event = event_new(worker->base, worker->server.pidfd, EV_READ, on_server_gone, worker);
-    if (worker->server_event)
-        event_add(worker->server_event, NULL);
+    watch->event = event_new(worker->base, worker->server.pidfd, EV_READ, on_server_gone, worker);
+    if (watch->event)
+        event_add(watch->event, NULL);
 }
 
 void worker_seen_unreachable(struct worker *worker)
@@ -84,13 +101,14 @@ bool worker_locate(struct worker *worker)
 
 /* Why it is down, as the cluster's history keeps it. One that its fence had to kill is not told from one that
  * ended by itself but here: what it hung in is no longer to be seen, nor is why it was fenced. */
-static void describe_end(const struct worker *worker, bool known, char *text, size_t size)
+static void describe_end(const struct worker *worker, bool known, const char *fence_reason, char *text,
+                         size_t size)
 {
     if (worker->permit.killing)
         snprintf(text, size, "killed: %s",
-                 worker->state == MHA__DB_STATE__DB_HUNG ? worker->hung_text : worker->fence_reason);
+                 worker->state == MHA__DB_STATE__DB_HUNG ? worker_hang_text(worker) : fence_reason);
     else if (known && worker->permit.fencing && worker->settings.kind->closes_by_stopping)
-        snprintf(text, size, "stopped: %s", worker->fence_reason);
+        snprintf(text, size, "stopped: %s", fence_reason);
     else if (known)
         snprintf(text, size, "its process has ended");
     else if (worker->state == MHA__DB_STATE__DB_DOWN)
@@ -99,14 +117,14 @@ static void describe_end(const struct worker *worker, bool known, char *text, si
         snprintf(text, size, "nothing listens on its socket");
 }
 
-void worker_forget_server(struct worker *worker)
+void worker_forget_server(struct worker *worker, const char *fence_reason)
 {
     bool known = worker->server.pidfd >= 0;
     char text[sizeof worker->state_text + 16];
 
-    describe_end(worker, known, text, sizeof text);
+    describe_end(worker, known, fence_reason, text, sizeof text);
 
-    loop_free_event(&worker->server_event);
+    loop_free_event(&worker->server_watch->event);
     if (server_process_lives(&worker->server)) {
         server_process_leave(&worker->server, &worker->remains);
         if (!worker_stops_server(worker))
@@ -114,13 +132,8 @@ void worker_forget_server(struct worker *worker)
     }
     server_process_detach(&worker->server);
     worker->not_ready = false;
-    worker->unanswered_us = worker->refused_until_us = 0;
-    worker->starts.complete = true;
-    worker_expect_answer(worker);
-    worker_forget_health(worker);
-    worker->has_probed = worker->gtid_reset.seen = false;
-    worker->source_epoch = 0;
-    worker->frozen_term = 0;
+    worker_forget_probe(worker);
+    forget_server_start(worker);
     permit_server_gone(&worker->permit);
     worker_set_state(worker, MHA__DB_STATE__DB_DOWN, text);
 }
@@ -128,14 +141,14 @@ void worker_forget_server(struct worker *worker)
 static void on_death_timer(void *arg)
 {
     struct worker *worker = arg;
-    bool owes = worker->unanswered_us != 0 || worker->permit.killing;
+    bool owes = worker_probe_is_unanswered(worker) || worker->permit.killing;
 
     /* The kernel reports a killed server only once its last thread has ended, 50 ms later on
      * a busy host. While it serves, nobody waits that long. */
     if (worker->server.pidfd < 0 || (!owes && worker->permit.writable == WRITABLE_NO))
         return;
     if (server_process_is_dead(&worker->server)) {
-        worker->server_gone(worker);
+        worker->server_watch->gone(worker);
         return;
     }
     if (owes)
@@ -145,12 +158,16 @@ static void on_death_timer(void *arg)
 
 void worker_expect_death(struct worker *worker)
 {
-    timer_set(worker->death_timer, clock_now_us() + DEATH_INTERVAL_US);
+    timer_set(worker->server_watch->death_timer, clock_now_us() + DEATH_INTERVAL_US);
 }
 
 bool worker_server_start(struct worker *worker, void (*gone)(struct worker *worker))
 {
-    worker->server_gone = gone;
-    worker->death_timer = timer_new(worker->base, on_death_timer, worker);
-    return worker->death_timer != NULL;
+    struct worker_server *watch = worker->server_watch = calloc(1, sizeof *watch);
+
+    if (!watch)
+        return false;
+    watch->gone = gone;
+    watch->death_timer = timer_new(worker->base, on_death_timer, worker);
+    return watch->death_timer != NULL;
 }

@@ -16,13 +16,13 @@ void worker_set_state(struct worker *worker, Mha__DbState state, const char *tro
 
 enum db_op worker_running(const struct worker *worker)
 {
-    return worker->running.id ? worker->running.order.op : DB_OP_NONE;
+    return worker->ops.running.id ? worker->ops.running.order.op : DB_OP_NONE;
 }
 
 bool worker_stops_server(const struct worker *worker)
 {
     return worker->settings.kind->closes_by_stopping && worker_running(worker) == DB_OP_CLOSE &&
-           worker->running.order.target[0];
+           worker->ops.running.order.target[0];
 }
 
 bool worker_probes_meanwhile(const struct worker *worker)
@@ -50,11 +50,11 @@ struct permit_facts worker_seen(const struct worker *worker)
 
 void worker_stop_operation(struct worker *worker, enum adapter_stop stop)
 {
-    if (worker->running.id == 0 || worker->running.order.op == DB_OP_GALERA)
+    if (worker->ops.running.id == 0 || worker->ops.running.order.op == DB_OP_GALERA)
         return;
-    atomic_store(&worker->call.stop, stop);
+    atomic_store(&worker->ops.call.stop, stop);
     /* A drain looks at the flag between its slices; a close, and anything under a fence, may sit in one
      * statement. */
-    if (stop != STOP_NEWER || worker->running.order.op == DB_OP_CLOSE)
+    if (stop != STOP_NEWER || worker->ops.running.order.op == DB_OP_CLOSE)
         worker->kind->interrupt(worker->adapter, CONN_OPS);
 }

@@ -5,10 +5,12 @@
  * The record is logged, so it has a connection of its own, and nobody waits for it. The others are not
  * logged, and have to get past super_read_only: they borrow the ops connection between two operations. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "dbworker/task.h"
 #include "dbworker/worker.h"
 
 /* A dump that is being loaded is through with our tables by then. */
@@ -18,6 +20,28 @@
 /* How long an operation waits for the ops connection of a closed server; a lock is waited for half as
  * long. */
 #define BORROW_US 2000000
+
+enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_DEPARTED, UPKEEP_JOBS };
+
+struct upkeep_outcome {
+    uint64_t again_us;              /* no probe from before that begins the job again */
+    char failure[PROBE_TEXT_BYTES]; /* "": none */
+};
+
+struct worker_upkeep {
+    struct task task;
+    unsigned member_count;
+    char members[ACKNOWLEDGERS_MAX][DB_NODE_BYTES];  /* the data nodes */
+    char departed[ACKNOWLEDGERS_MAX][DB_NODE_BYTES]; /* former ones, to be forgotten; "": a free slot */
+    struct upkeep_outcome outcomes[UPKEEP_JOBS];
+    uint64_t began_us;
+    /* the job's arguments and results */
+    enum upkeep_job job;
+    uint64_t epoch;
+    char node[DB_NODE_BYTES];
+    enum error_code code;
+    struct error error;
+};
 
 static bool members_include(const Mha__DbMembers *members, const char *name)
 {
@@ -40,7 +64,7 @@ static void rename_departed(struct worker_upkeep *upkeep, const char *from, cons
  * without this node is from before it joined, or after it left. */
 static void note_departed(struct worker *worker, const Mha__DbMembers *members)
 {
-    struct worker_upkeep *upkeep = &worker->upkeep;
+    struct worker_upkeep *upkeep = worker->upkeep;
 
     for (size_t i = 0; i < members->n_names; i++)
         rename_departed(upkeep, members->names[i], "");
@@ -57,7 +81,7 @@ static const char *next_departed(const struct worker *worker)
     const struct probe_result *probed = &worker->probed;
 
     for (unsigned i = 0; i < ACKNOWLEDGERS_MAX; i++) {
-        const char *name = worker->upkeep.departed[i];
+        const char *name = worker->upkeep->departed[i];
         bool may_acknowledge = false;
         for (unsigned k = 0; k < probed->acknowledger_count; k++)
             may_acknowledge |= strcmp(probed->acknowledgers[k], name) == 0;
@@ -69,7 +93,7 @@ static const char *next_departed(const struct worker *worker)
 
 void worker_take_members(struct worker *worker, const Mha__DbMembers *members)
 {
-    struct worker_upkeep *upkeep = &worker->upkeep;
+    struct worker_upkeep *upkeep = worker->upkeep;
 
     note_departed(worker, members);
     upkeep->member_count = 0;
@@ -85,8 +109,8 @@ static const char *member_without_account(const struct worker *worker)
 
     if (!probed->acknowledgers_known || probed->account_count == ACKNOWLEDGERS_MAX)
         return NULL;
-    for (unsigned i = 0; i < worker->upkeep.member_count; i++) {
-        const char *name = worker->upkeep.members[i];
+    for (unsigned i = 0; i < worker->upkeep->member_count; i++) {
+        const char *name = worker->upkeep->members[i];
         unsigned j = 0;
 
         while (j < probed->account_count && strcmp(probed->accounts[j], name) != 0)
@@ -99,15 +123,16 @@ static const char *member_without_account(const struct worker *worker)
 
 static bool upkeep_is_needed(const struct worker *worker, enum upkeep_job job)
 {
-    const struct worker_records *records = &worker->records;
+    const struct wrong_record record = worker_wrong_record(worker);
 
     switch (job) {
     case UPKEEP_RECORD:
-        return records->wrong_since_us && worker->view_us >= records->wrong_since_us + SETTLE_US &&
-               !worker->probed.read_only && records->newest == worker->permit.lease.open_epoch &&
-               lease_lives(&worker->permit.lease, clock_now_us(), records->newest);
+        return record.since_us && worker->view_us >= record.since_us + SETTLE_US &&
+               !worker->probed.read_only && record.newest == worker->permit.lease.open_epoch &&
+               lease_lives(&worker->permit.lease, clock_now_us(), record.newest);
     case UPKEEP_NOTES: /* an open server's probe writes them */
-        return worker->kind->write_notes && worker->probed.read_only && worker->gtid_reset.overwritten;
+        return worker->kind->write_notes && worker->probed.read_only &&
+               worker_gtid_notes_are_overwritten(worker);
     case UPKEEP_DEPARTED:
         return worker->kind->forget_node && next_departed(worker);
     default:
@@ -118,7 +143,7 @@ static bool upkeep_is_needed(const struct worker *worker, enum upkeep_job job)
 static void upkeep_job(void *context)
 {
     struct worker *worker = context;
-    struct worker_upkeep *upkeep = &worker->upkeep;
+    struct worker_upkeep *upkeep = worker->upkeep;
 
     if (upkeep->job == UPKEEP_RECORD)
         upkeep->code =
@@ -134,7 +159,7 @@ static void upkeep_job(void *context)
 static void on_upkeep_done(void *context)
 {
     struct worker *worker = context;
-    struct worker_upkeep *upkeep = &worker->upkeep;
+    struct worker_upkeep *upkeep = worker->upkeep;
     struct upkeep_outcome *outcome = &upkeep->outcomes[upkeep->job];
     const char *failure = upkeep->code == ERR_OK ? "" : upkeep->error.text;
 
@@ -148,28 +173,29 @@ static void on_upkeep_done(void *context)
 
 static void begin_upkeep(struct worker *worker, enum upkeep_job job)
 {
-    struct worker_upkeep *upkeep = &worker->upkeep;
+    struct worker_upkeep *upkeep = worker->upkeep;
+    const struct wrong_record record = worker_wrong_record(worker);
 
     upkeep->job = job;
     upkeep->began_us = clock_now_us();
-    upkeep->epoch = worker->records.newest;
+    upkeep->epoch = record.newest;
     if (job == UPKEEP_ACCOUNT)
         strcpy(upkeep->node, member_without_account(worker));
     if (job == UPKEEP_DEPARTED)
         memmove(upkeep->node, next_departed(worker), sizeof upkeep->node);
     if (job == UPKEEP_RECORD && !upkeep->outcomes[job].failure[0])
         log_warning("the newest epoch in mha4rdb.epoch is %llu, not %llu: writing the record again",
-                    (unsigned long long)worker->records.found, (unsigned long long)upkeep->epoch);
+                    (unsigned long long)record.found, (unsigned long long)upkeep->epoch);
     task_run(&upkeep->task, upkeep_job, worker);
 }
 
 void worker_keep_up(struct worker *worker)
 {
-    struct worker_upkeep *upkeep = &worker->upkeep;
+    struct worker_upkeep *upkeep = worker->upkeep;
     struct probe_result *probed = &worker->probed;
     /* super_read_only, when it is switched on again, waits for the applier's statement */
-    bool idle = !worker->running.id && !worker->pending.id && !worker->permit.fencing &&
-                worker->view_us > worker->operation_us && (probed->drained || probed->lag_ms == 0);
+    bool idle = !worker->ops.running.id && !worker->ops.pending.id && !worker->permit.fencing &&
+                worker->view_us > worker->ops.changed_us && (probed->drained || probed->lag_ms == 0);
 
     for (enum upkeep_job job = 0; job < UPKEEP_JOBS && !probed->foreign; job++) {
         struct upkeep_outcome *outcome = &upkeep->outcomes[job];
@@ -190,7 +216,7 @@ void worker_keep_up(struct worker *worker)
 
 bool worker_reclaim_ops_conn(struct worker *worker)
 {
-    const struct worker_upkeep *upkeep = &worker->upkeep;
+    const struct worker_upkeep *upkeep = worker->upkeep;
 
     if (!task_busy(&upkeep->task) || upkeep->job == UPKEEP_RECORD)
         return true;
@@ -202,5 +228,9 @@ bool worker_reclaim_ops_conn(struct worker *worker)
 
 bool worker_upkeep_start(struct worker *worker)
 {
-    return task_start(&worker->upkeep.task, "dbw-upkeep", worker->base, on_upkeep_done, worker);
+    struct worker_upkeep *upkeep = worker->upkeep = calloc(1, sizeof *upkeep);
+
+    if (!upkeep)
+        return false;
+    return task_start(&upkeep->task, "dbw-upkeep", worker->base, on_upkeep_done, worker);
 }

@@ -16,6 +16,7 @@
 static jmp_buf ended;
 #define _exit(status) longjmp(ended, 1 + (status))
 #include "dbworker/worker.c"
+#include "dbworker/worker_check.c"
 #include "dbworker/worker_request.c"
 #undef _exit
 
@@ -23,7 +24,6 @@ static const char *const words[] = {"192.0.2.1", "alpha", "its lease was ended",
 static struct worker worker;
 static uint64_t epoch_seen;
 static unsigned jobs, checks;
-static task_job check_done;
 static bool listening;
 
 size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t max_size, unsigned seed)
@@ -56,7 +56,7 @@ void worker_server_ends(struct worker *of)
     (void)of;
 }
 
-void worker_hasten_end(struct worker *of, uint64_t now_us)
+void worker_kill_remains(struct worker *of, uint64_t now_us)
 {
     (void)of;
     (void)now_us;
@@ -71,20 +71,50 @@ void worker_watch(struct worker *of, uint64_t interval_us, uint64_t duration_us)
 
 void worker_probe(struct worker *of)
 {
-    of->answering.id = 0;
-    of->probe_again = false;
+    worker_answer_operation(of, 0, 0, "");
+    of->schedule.again = false;
+}
+
+bool worker_probe_again(struct worker *of)
+{
+    if (!of->schedule.again)
+        return false;
+    worker_probe(of);
+    return true;
 }
 
 bool worker_observe_start(struct worker *of)
 {
+    return worker_health_start(of, NULL);
+}
+
+bool worker_fence_start(struct worker *of, void (*lease_ends)(void *))
+{
     (void)of;
+    (void)lease_ends;
     return true;
 }
 
-bool worker_fence_start(struct worker *of)
+/* ---- timers and threads: the loop never runs ---- */
+
+struct timer *timer_new(struct event_base *base, void (*due)(void *), void *context)
 {
-    (void)of;
-    return true;
+    (void)base;
+    (void)due;
+    return context;
+}
+
+void timer_set(struct timer *timer, uint64_t at_us)
+{
+    (void)timer;
+    (void)at_us;
+}
+
+uint64_t timer_late_us(const struct timer *timer, uint64_t now_us)
+{
+    (void)timer;
+    (void)now_us;
+    return 0;
 }
 
 bool task_start(struct task *task, const char *name, struct event_base *base, task_job done, void *context)
@@ -92,8 +122,7 @@ bool task_start(struct task *task, const char *name, struct event_base *base, ta
     (void)name;
     (void)base;
     (void)context;
-    if (task == &worker.check_task)
-        check_done = done;
+    (void)done;
     task->busy = false;
     return true;
 }
@@ -101,26 +130,27 @@ bool task_start(struct task *task, const char *name, struct event_base *base, ta
 void task_run(struct task *task, task_job job, void *context)
 {
     FUZZ_CHECK(!task->busy, "one operation at a time");
-    if (task == &worker.check_task) {
-        FUZZ_CHECK(worker.checking.id != 0 && memchr(worker.checking.host, 0, sizeof worker.checking.host),
+    if (task == &worker.check->task) {
+        FUZZ_CHECK(worker.check->running.id != 0 &&
+                       memchr(worker.check->running.host, 0, sizeof worker.check->running.host),
                    "a check has a number, and its text ends");
         task->busy = true;
         checks++;
         job(context);
         return;
     }
-    FUZZ_CHECK(worker.running.id != 0, "an operation has a number");
-    FUZZ_CHECK(memchr(worker.running.order.host, 0, sizeof worker.running.order.host) &&
-                   memchr(worker.running.order.node, 0, sizeof worker.running.order.node),
+    FUZZ_CHECK(worker.ops.running.id != 0, "an operation has a number");
+    FUZZ_CHECK(memchr(worker.ops.running.order.host, 0, sizeof worker.ops.running.order.host) &&
+                   memchr(worker.ops.running.order.node, 0, sizeof worker.ops.running.order.node),
                "its texts end");
-    if (worker.running.order.op == DB_OP_OPEN)
-        FUZZ_CHECK(lease_lives(&worker.permit.lease, clock_now_us(), worker.running.order.epoch),
+    if (worker.ops.running.order.op == DB_OP_OPEN)
+        FUZZ_CHECK(lease_lives(&worker.permit.lease, clock_now_us(), worker.ops.running.order.epoch),
                    "nothing is opened without a live lease of its epoch (I6)");
-    if (worker.running.order.op >= DB_OP_FOLLOW)
-        FUZZ_CHECK(worker.running.order.epoch >= epoch_seen, "nothing is done for an older epoch (I5)");
-    if (worker.running.order.op == DB_OP_FOLLOW)
-        FUZZ_CHECK(worker.running.order.host[0] && worker.running.order.port &&
-                       worker.running.order.port < 65536,
+    if (worker.ops.running.order.op >= DB_OP_FOLLOW)
+        FUZZ_CHECK(worker.ops.running.order.epoch >= epoch_seen, "nothing is done for an older epoch (I5)");
+    if (worker.ops.running.order.op == DB_OP_FOLLOW)
+        FUZZ_CHECK(worker.ops.running.order.host[0] && worker.ops.running.order.port &&
+                       worker.ops.running.order.port < 65536,
                    "whom to follow is named");
     task->busy = true;
     jobs++;
@@ -230,21 +260,35 @@ static void play(struct fuzz_input *input, int fd)
         listening = false;
         __lsan_enable();
         read_answers(fd);
-        if (worker.ops_task.busy && !(step.control & 1)) {
-            worker.ops_task.busy = false;
+        if (worker.requests->task.busy && !(step.control & 1)) {
+            worker.requests->task.busy = false;
             on_ops_done(&worker);
             follow_up_events(&worker);
             read_answers(fd);
         }
-        if (worker.check_task.busy && (step.control & 4)) {
-            worker.check_task.busy = false;
-            check_done(&worker);
+        if (worker.check->task.busy && (step.control & 4)) {
+            worker.check->task.busy = false;
+            on_check_done(&worker);
             follow_up_events(&worker);
             read_answers(fd);
         }
         if (step.control & 2)
             worker.permit.fencing = !worker.permit.fencing;
     }
+}
+
+/* The program itself leaves that to its exit. */
+static void free_worker_parts(void)
+{
+    void *parts[] = {worker.kill_command, worker.login,   worker.disk,       worker.commits,
+                     worker.brake,        worker.trouble, worker.health,     worker.galera,
+                     worker.report,       worker.records, worker.gtid_reset, worker.check,
+                     worker.housekeeping, worker.upkeep,  worker.requests};
+
+    event_free(worker.requests->shutdown_event);
+    close(worker.ops.call.shutdown_fd);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        free(parts[i]);
 }
 
 int LLVMFuzzerInitialize(int *argc, char ***argv)
@@ -274,7 +318,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     worker.state = MHA__DB_STATE__DB_UP;
     worker.server.incarnation = 1;
     snprintf(worker.node, sizeof worker.node, "alpha");
-    FUZZ_CHECK(worker_request_start(&worker) && worker_check_start(&worker), "it starts");
+    FUZZ_CHECK(worker_start(&worker), "it starts");
     if (setjmp(ended) == 0)
         play(&input, ends[1]);
     else if (listening)
@@ -282,8 +326,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     listening = false;
     FUZZ_CHECK(!worker.permit.ending || worker.permit.told_to_stop,
                "it ends when it is told to, and for nothing else");
-    timer_free(worker.ops_timer);
-    timer_free(worker.check_timer);
+    free_worker_parts();
     close(ends[0]);
     close(ends[1]);
     return 0;

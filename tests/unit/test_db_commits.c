@@ -20,12 +20,14 @@ static void probe(uint64_t ago_us, uint64_t acknowledged)
     worker.has_probed = true;
     worker.probed.waiting_commits = 1;
     worker.probed.acknowledged = acknowledged;
-    worker.view_us = worker.probe_began_us = clock_now_us() - ago_us;
-    worker_see_commits(&worker);
+    worker.view_us = clock_now_us() - ago_us;
+    worker_see_commits(&worker, worker.view_us);
 }
 
 static void test_only_what_was_seen(void)
 {
+    worker.base = event_base_new();
+    CU_ASSERT_TRUE_FATAL(worker_commits_start(&worker));
     probe(3000000, 1);
     probe(1000000, 1);
     CU_ASSERT_TRUE(reported_ms() >= 2000);

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "agent/dbworker.h"
-#include "dbworker/worker.h"
+#include "dbworker/worker_login.c" /* to plant a refusal */
 
 #define TERM 7
 
@@ -155,7 +155,6 @@ static int start(struct worker *worker)
     worker->settings.kind = db_kind_find("mariadb");
     worker->settings.standstill_timeout_ms = 60000;
     worker->agent_fd = ends[0];
-    worker->kill_pidfd = -1;
     worker->kind = &kind;
     worker->base = event_base_new();
     server_process_init(&worker->server);
@@ -184,7 +183,7 @@ static void test_a_look_that_a_freeze_overtook_shows_no_frozen_position(void)
     sem_wait(&db.begun);
     ask_to_freeze(fd);
     worker_listen(&worker);
-    while (worker.frozen_term != TERM)
+    while (worker.ops.frozen_term != TERM)
         worker_turn(&worker);
     sem_post(&db.go_on);
     while (!hear(fd, 1, &frozen))
@@ -199,7 +198,7 @@ static void test_what_the_old_source_refused_is_forgotten_with_it(void)
     unsigned frozen = 0;
     int fd = start(&worker);
 
-    strcpy(worker.login.replicas_text, "refused");
+    strcpy(worker.login->replicas_text, "refused");
     ask_to_follow(fd, false);
     worker_listen(&worker);
     while (!hear(fd, 2, &frozen))
