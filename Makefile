@@ -182,7 +182,7 @@ $(BUILD)/mha4rdb-backup-postgresql: $(BUILD)/backup/postgres/main.o $(POSTGRES_L
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -ljansson -lz -pthread
 $(BUILD)/mha4rdb-vipd: $(BUILD)/vipd/main.o $(VIPD_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(CONFINE_LIBS)
-$(BUILD)/mha4rdb-arbiter: $(BUILD)/arbiter/main.o $(ARBITER_LIB) $(BUILD)/db/finding.o $(COMMON_LIB)
+$(BUILD)/mha4rdb-arbiter: $(BUILD)/arbiter/main.o $(ARBITER_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz -pthread
 $(BUILD)/mha4rdb-gate: $(BUILD)/gate/main.o $(GATE_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson

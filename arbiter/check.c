@@ -1,6 +1,5 @@
 /* `mhactl check`: what the arbiter finds wrong with itself, and what an agent asks it about its version,
  * clock, settings and disk. */
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,58 +9,41 @@
 #include "common/base/message.h"
 #include "common/base/text.h"
 #include "common/group/facts.h"
-#include "db/finding.h"
+#include "common/status/finding.h"
 
 #define CLUSTERS_NAMED_MAX 20
-#define FINDINGS_MAX (CLUSTERS_NAMED_MAX + 3)
 #define DESCRIPTORS_OF_PROCESS 128 /* sockets to listen on, their clients, files that are being read */
 #define DESCRIPTORS_OF_CLUSTER 5   /* its log, and two connections with each database host */
 #define RELOAD "systemctl reload mha4rdb-arbiter"
 
-struct report {
-    Mha__ControlReply reply;
-    Mha__Finding findings[FINDINGS_MAX], *pointers[FINDINGS_MAX];
-    char problems[FINDINGS_MAX][2 * ERROR_TEXT_BYTES];
-};
-
-__attribute__((format(printf, 4, 5))) static void add(struct report *report, enum finding what,
-                                                      const char *remedy, const char *format, ...)
+static void put_findings(Mha__ControlReply *reply, const struct findings *found)
 {
-    size_t i = report->reply.n_findings++;
-    Mha__Finding *finding = report->pointers[i] = &report->findings[i];
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(report->problems[i], sizeof report->problems[i], format, args);
-    va_end(args);
-    mha__finding__init(finding);
-    finding->name = (char *)finding_name(what);
-    finding->subject = (char *)finding_subject(what);
-    finding->problem = report->problems[i];
-    finding->remedy = (char *)remedy;
-    finding->fatal = what == FINDING_ARBITER_CLUSTER;
-    report->reply.findings = report->pointers;
+    reply->n_findings = found->count;
+    reply->findings = found->items;
+    if (found->incomplete)
+        reply->error = (char *)"the arbiter is out of memory, so the findings are incomplete; try again";
 }
 
 /* What concerns all of its clusters. */
-static void check_process(const struct arbiter *arbiter, struct report *report)
+static void check_process(const struct arbiter *arbiter, struct findings *out)
 {
     unsigned needed = DESCRIPTORS_OF_PROCESS + DESCRIPTORS_OF_CLUSTER * arbiter->cluster_count;
 
     if (arbiter->mistake.code)
-        add(report, FINDING_ARBITER_FILE, RELOAD "   (once that is corrected)",
-            "the arbiter runs with its earlier settings, and cannot reload: %s", arbiter->mistake.text);
+        finding_add(out, FOUND(FINDING_ARBITER_FILE), RELOAD "   (once that is corrected)",
+                    "the arbiter runs with its earlier settings, and cannot reload: %s",
+                    arbiter->mistake.text);
     if (needed > arbiter_descriptors_max())
-        add(report, FINDING_ARBITER_LIMIT,
-            "systemctl edit mha4rdb-arbiter   (raise LimitNOFILE, then restart it)",
-            "the arbiter may open %llu files, and needs %u when all its clusters are connected",
-            (unsigned long long)arbiter_descriptors_max(), needed);
+        finding_add(out, FOUND(FINDING_ARBITER_LIMIT),
+                    "systemctl edit mha4rdb-arbiter   (raise LimitNOFILE, then restart it)",
+                    "the arbiter may open %llu files, and needs %u when all its clusters are connected",
+                    (unsigned long long)arbiter_descriptors_max(), needed);
 }
 
 /* ---- on the control socket ---- */
 
 /* Returns how many are connected. */
-static unsigned check_clusters(const struct arbiter *arbiter, struct report *report)
+static unsigned check_clusters(const struct arbiter *arbiter, struct findings *out)
 {
     const struct arbiter_cluster *cluster;
     unsigned failed = 0, connected = 0;
@@ -70,12 +52,13 @@ static unsigned check_clusters(const struct arbiter *arbiter, struct report *rep
     {
         connected += cluster->group && group_is_connected(cluster->group);
         if (cluster->trouble[0] && failed++ < CLUSTERS_NAMED_MAX)
-            add(report, FINDING_ARBITER_CLUSTER, RELOAD "   (once that is corrected)",
-                "the arbiter does not vote in \"%s\": %s", cluster->settings.cluster, cluster->trouble);
+            finding_add(out, FOUND(FINDING_ARBITER_CLUSTER), RELOAD "   (once that is corrected)",
+                        "the arbiter does not vote in \"%s\": %s", cluster->settings.cluster,
+                        cluster->trouble);
     }
     if (failed > CLUSTERS_NAMED_MAX)
-        add(report, FINDING_ARBITER_CLUSTER, "journalctl -u mha4rdb-arbiter -p err", "nor in %u more",
-            failed - CLUSTERS_NAMED_MAX);
+        finding_add(out, FOUND(FINDING_ARBITER_CLUSTER), "journalctl -u mha4rdb-arbiter -p err",
+                    "nor in %u more", failed - CLUSTERS_NAMED_MAX);
     return connected;
 }
 
@@ -83,23 +66,27 @@ void arbiter_answer_request(struct arbiter *arbiter, const struct arbiter_questi
 {
     const char *outdated =
         arbiter->mistake.code || question->reloads ? NULL : clusters_find_outdated(arbiter);
-    struct report report = {.reply = MHA__CONTROL_REPLY__INIT};
-    unsigned connected = check_clusters(arbiter, &report);
+    Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
+    struct findings found = {0};
+    unsigned connected = check_clusters(arbiter, &found);
     char message[160];
 
-    check_process(arbiter, &report);
+    check_process(arbiter, &found);
     if (outdated)
-        add(&report, FINDING_ARBITER_FILE, RELOAD, "%s has changes for cluster \"%s\" that are not in force",
-            arbiter->settings->path, outdated);
-    for (size_t i = 0; i < report.reply.n_findings; i++)
-        report.findings[i].node = (char *)"the arbiter";
+        finding_add(&found, FOUND(FINDING_ARBITER_FILE), RELOAD,
+                    "%s has changes for cluster \"%s\" that are not in force", arbiter->settings->path,
+                    outdated);
+    for (size_t i = 0; i < found.count; i++)
+        found.items[i]->node = (char *)"the arbiter";
     snprintf(message, sizeof message, "Clusters: %u configured, %u running, %u connected.%s",
              arbiter->cluster_count, arbiter->running_count, connected,
              question->reloads ? "" : " To check one, run this on one of its database hosts.");
-    report.reply.message = message;
-    report.reply.error = (char *)question->refusal.text;
-    report.reply.version = (char *)MHA_VERSION;
-    control_reply_message(question->request, &report.reply.base);
+    reply.message = message;
+    reply.error = (char *)question->refusal.text;
+    reply.version = (char *)MHA_VERSION;
+    put_findings(&reply, &found);
+    control_reply_message(question->request, &reply.base);
+    findings_free(&found);
 }
 
 /* ---- for an agent ---- */
@@ -141,26 +128,29 @@ static void pass_settings(const struct arbiter_cluster *cluster, struct text *ou
 static void answer_check(struct arbiter *arbiter, const struct arbiter_question *question)
 {
     const struct arbiter_cluster *cluster = clusters_find(arbiter, question->cluster);
-    struct report report = {.reply = MHA__CONTROL_REPLY__INIT};
+    Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
+    struct findings found = {0};
     Mha__CheckFacts facts = MHA__CHECK_FACTS__INIT;
     struct group_facts told = {0};
     struct text settings = {0};
 
     if (!cluster || !cluster->group)
         return;
-    check_process(arbiter, &report);
+    check_process(arbiter, &found);
     if (!arbiter_settings_find(arbiter->settings, question->cluster))
-        add(&report, FINDING_ARBITER_FILE, "add it to `clusters` again",
-            "%s no longer lists this cluster: the next reload or restart ends the arbiter's vote",
-            arbiter->settings->path);
+        finding_add(&found, FOUND(FINDING_ARBITER_FILE), "add it to `clusters` again",
+                    "%s no longer lists this cluster: the next reload or restart ends the arbiter's vote",
+                    arbiter->settings->path);
     group_report_facts(cluster->group, question->regular ? NULL : arbiter->settings->data_dir, &told, &facts);
     pass_settings(cluster, &settings);
     facts.node = (char *)cluster->settings.node;
     facts.took_us = clock_now_us() - question->asked_us;
     if (settings.data)
         facts.settings = settings.data;
-    report.reply.facts = &facts;
-    send_answer(cluster, question->member, question->id, &report.reply);
+    reply.facts = &facts;
+    put_findings(&reply, &found);
+    send_answer(cluster, question->member, question->id, &reply);
+    findings_free(&found);
     text_free(&settings);
 }
 

@@ -34,8 +34,8 @@
 
 #include "common/base/error.h"
 #include "common/base/text.h"
+#include "common/status/finding.h"
 #include "db/catalogue.h"
-#include "db/finding.h"
 #include "db/order.h"
 #include "db/settings.h"
 #include "dbworker.pb-c.h"
@@ -46,7 +46,6 @@
 #define PROBE_LOG_FILE_SHIFT 40 /* a place in a log is the file's number, shifted by this, plus the offset */
 #define PROBE_LARGE_ROWS 50000  /* about a second of applying */
 #define PROBE_TEXT_BYTES 512
-#define FINDINGS_MAX 48
 #define ACKNOWLEDGERS_MAX 16
 
 enum adapter_connection {
@@ -236,20 +235,11 @@ struct adapter_call {
 typedef enum error_code adapter_operation(struct adapter *adapter, struct adapter_call *call,
                                           struct error *err);
 
-struct db_finding {
-    const char *name; /* of finding.h */
-    char subject[64];
-    char problem[320];
-    char remedy[1024];
-    bool fatal;
-};
-
-struct db_findings {
+/* What the members compare: the fields of DbReply with these names. */
+struct check_facts {
     uint64_t server_id;
-    char limits[256];                      /* DbReply.limits */
-    char settings[CATALOGUE_REPORT_BYTES]; /* DbReply.settings */
-    unsigned count;
-    struct db_finding items[FINDINGS_MAX];
+    char limits[256];
+    char settings[CATALOGUE_REPORT_BYTES];
 };
 
 /* What a preflight is to check. */
@@ -268,7 +258,8 @@ struct check_request {
     bool copies; /* MariaDB: mariadb-donate and mariadb-receive are to find their programs */
     /* The agent's own, every few seconds: the same fatal findings, without the warnings that cost much. */
     bool regular;
-    struct text *rules; /* gets DbReply.access_rules; NULL: not wanted */
+    struct check_facts *facts; /* zeroed; gets those that this check learns */
+    struct text *rules;        /* gets DbReply.access_rules; NULL: not wanted */
     /* Not NULL: nothing is checked, and this gets the server's part of a db/configuration.h. */
     struct text *configuration;
 };
@@ -389,8 +380,9 @@ struct adapter_kind {
 
     /* ---- check connection ---- */
 
+    /* Adds to `out`, which is empty at first. */
     enum error_code (*check)(struct adapter *adapter, struct adapter_call *call,
-                             const struct check_request *request, struct db_findings *out, struct error *err);
+                             const struct check_request *request, struct findings *out, struct error *err);
 };
 
 /* Each is linked only into the program that lists it. */

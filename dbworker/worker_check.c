@@ -14,6 +14,9 @@
 
 #define CHECK_LIMIT_US 20000000
 #define RECORD_RESTORED_US 5000000 /* after a dump was loaded on the primary */
+#define FINDINGS_MAX 48
+/* The rest of a reply's WORKER_MESSAGE_BYTES is for the observation, the facts and the access rules. */
+#define FINDINGS_BYTES_MAX 36000
 
 /* A check request and its id. */
 struct check_order {
@@ -32,70 +35,38 @@ struct worker_check {
     struct adapter_call call;
     enum error_code code;
     struct error error;
-    struct db_findings findings;
+    struct findings findings; /* until they are sent */
+    struct check_facts facts;
     struct text text; /* the access rules or the configuration, until they are sent */
 };
 
-static void fill_findings(struct worker *worker, Mha__DbReply *reply, Mha__Finding *findings,
-                          Mha__Finding **pointers)
+static void fill_findings(struct worker_check *check, Mha__DbReply *reply)
 {
-    struct worker_check *check = worker->check;
-
-    for (unsigned i = 0; i < check->findings.count; i++) {
-        mha__finding__init(&findings[i]);
-        findings[i].name = (char *)check->findings.items[i].name;
-        findings[i].subject = check->findings.items[i].subject;
-        findings[i].problem = check->findings.items[i].problem;
-        findings[i].remedy = check->findings.items[i].remedy;
-        findings[i].fatal = check->findings.items[i].fatal;
-        pointers[i] = &findings[i];
-    }
-    reply->server_id = check->findings.server_id;
-    reply->limits = check->findings.limits;
-    reply->settings = check->findings.settings;
+    reply->server_id = check->facts.server_id;
+    reply->limits = check->facts.limits;
+    reply->settings = check->facts.settings;
     if (check->text.data && check->running.configuration)
         reply->configuration = check->text.data;
     else if (check->text.data && !check->text.failed)
         reply->access_rules = check->text.data;
+    findings_shorten(&check->findings, FINDINGS_MAX, FINDINGS_BYTES_MAX);
     reply->n_findings = check->findings.count;
-    reply->findings = pointers;
-}
-
-static void check_binary(pid_t server, struct db_findings *out)
-{
-    char path[PATH_MAX];
-    struct db_finding *item;
-
-    if (out->count == FINDINGS_MAX || !server_program_replaced(server, path))
-        return;
-    item = &out->items[out->count++];
-    *item = (struct db_finding){.name = finding_name(FINDING_BINARY_REPLACED), .remedy = REMEDY_RESTART};
-    snprintf(item->subject, sizeof item->subject, "%s", finding_subject(FINDING_BINARY_REPLACED));
-    snprintf(item->problem, sizeof item->problem,
-             "%.140s has changed since the server started: an update takes effect only with a restart", path);
-}
-
-static bool has_found(const struct db_findings *findings, enum finding what)
-{
-    for (unsigned i = 0; i < findings->count; i++)
-        if (strcmp(findings->items[i].name, finding_name(what)) == 0)
-            return true;
-    return false;
+    reply->findings = check->findings.items;
 }
 
 /* Advises a restart only if the server would start again. */
-static void check_restart(pid_t server, struct db_findings *out)
+static void check_restart(pid_t server, struct findings *out)
 {
-    unsigned kept = 0;
+    char path[PATH_MAX];
 
-    if (!has_found(out, FINDING_CONFIGURATION_ERROR)) {
-        check_binary(server, out);
-        return;
+    if (findings_have(out, FINDING_CONFIGURATION_ERROR)) {
+        while (findings_have(out, FINDING_RESTART_PENDING))
+            findings_remove(out, findings_find(out, FINDING_RESTART_PENDING));
+    } else if (server_program_replaced(server, path)) {
+        finding_add(out, FOUND(FINDING_BINARY_REPLACED), REMEDY_RESTART,
+                    "%.140s has changed since the server started: an update takes effect only with a restart",
+                    path);
     }
-    for (unsigned i = 0; i < out->count; i++)
-        if (strcmp(out->items[i].name, finding_name(FINDING_RESTART_PENDING)) != 0)
-            out->items[kept++] = out->items[i];
-    out->count = kept;
 }
 
 static enum error_code complete_configuration(struct worker *worker)
@@ -105,7 +76,7 @@ static enum error_code complete_configuration(struct worker *worker)
 
     if (!configuration->size) /* the login failed, for example */
         return error_set(&check->error, ERR_REFUSED, "%s",
-                         check->findings.count ? check->findings.items[0].problem
+                         check->findings.count ? check->findings.items[0]->problem
                                                : "this kind of server does not report them");
     text_add(configuration, " " CONFIGURATION_MEMORY "=%" PRIu64, configuration_memory_mb());
     if (configuration->failed || configuration->size > CONFIGURATION_BYTES_MAX)
@@ -126,6 +97,8 @@ static void check_job(void *context)
         check->code = complete_configuration(worker);
     else if (check->code == ERR_OK && !order->regular)
         check_restart(check->request.server, &check->findings);
+    if (check->code == ERR_OK)
+        check->code = findings_require_complete(&check->findings, &check->error);
 }
 
 /* A primary writes its record again (worker_upkeep.c), which corrects its replicas too. */
@@ -154,6 +127,7 @@ static void prepare_check_request(struct worker *worker, uint64_t now_us)
         .source_port = order->port,
         .copies = order->copies,
         .regular = order->regular,
+        .facts = &check->facts,
         .rules = order->regular ? NULL : &check->text,
         .configuration = order->configuration ? &check->text : NULL,
     };
@@ -172,6 +146,7 @@ static void begin_check(struct worker *worker, const struct check_order *order)
     check->running = *order;
     prepare_check_request(worker, now_us);
     check->error = (struct error){0};
+    check->facts = (struct check_facts){0};
     check->call.deadline_us = now_us + CHECK_LIMIT_US;
     atomic_store(&check->call.stop, STOP_NONE);
     timer_set(check->timer, check->call.deadline_us);
@@ -189,7 +164,6 @@ static void on_check_timer(void *arg)
 static void answer_check(struct worker *worker)
 {
     struct worker_check *check = worker->check;
-    Mha__Finding findings[FINDINGS_MAX], *pointers[FINDINGS_MAX];
     Mha__DbReply reply = MHA__DB_REPLY__INIT;
     Mha__DbObservation observation;
 
@@ -201,11 +175,11 @@ static void answer_check(struct worker *worker)
         return;
     }
     if (!check->running.configuration)
-        worker_note_would_not_start(worker, has_found(&check->findings, FINDING_CONFIGURATION_ERROR));
+        worker_note_would_not_start(worker, findings_have(&check->findings, FINDING_CONFIGURATION_ERROR));
     worker_fill_observation(worker, worker->view_us, &observation);
     reply.id = check->running.id;
     reply.observation = &observation;
-    fill_findings(worker, &reply, findings, pointers);
+    fill_findings(check, &reply);
     worker_send(worker, &reply);
 }
 
@@ -217,6 +191,7 @@ static void on_check_done(void *context)
 
     timer_set(check->timer, 0);
     answer_check(worker);
+    findings_free(&check->findings);
     text_free(&check->text);
     check->pending.id = 0;
     if (next.id)

@@ -211,11 +211,6 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
 
 /* ---- backups ---- */
 
-static void sample_backup_fault(void *context, const struct backup_fault *fault)
-{
-    sample_fault(context, fault->node, fault->name);
-}
-
 static void sample_age(struct writer *writer, const char *what, struct backup_moment moment)
 {
     if (moment.at_us)
@@ -225,6 +220,7 @@ static void sample_age(struct writer *writer, const char *what, struct backup_mo
 static void write_backups(struct writer *writer, const Mha__StatusReply *status, const Mha__NodeStatus *self)
 {
     struct backup_summary summary;
+    struct findings faults = {0};
     char task[BACKUP_LINE_BYTES];
     bool runs = backup_describe_task(self, task);
 
@@ -236,7 +232,10 @@ static void write_backups(struct writer *writer, const Mha__StatusReply *status,
     sample_age(writer, "copy", summary.copied);
     sample_age(writer, "verification", summary.verified);
     gauge(writer, "backup_fault", "1 for each finding about backups.");
-    backup_find_faults(status, sample_backup_fault, writer);
+    backup_find_faults(status, &faults);
+    for (size_t i = 0; i < faults.count; i++)
+        sample_fault(writer, faults.items[i]->node, faults.items[i]->name);
+    findings_free(&faults);
     simple(writer, "backup_done_bytes", runs ? (int64_t)self->backup->done_bytes : 0,
            "Progress of the copy or verification on this host; 0 if none is running.");
     simple(writer, "backup_expected_bytes", runs ? (int64_t)self->backup->total_bytes : 0,
@@ -244,16 +243,6 @@ static void write_backups(struct writer *writer, const Mha__StatusReply *status,
 }
 
 /* ---- jobs ---- */
-
-static void sample_jobs_fault(void *context, const struct jobs_fault *fault)
-{
-    struct writer *writer = context;
-
-    begin_labels(writer);
-    put_label(writer->out, "cause", fault->name);
-    put_label(writer->out, "subject", fault->subject);
-    fputs("\"} 1\n", writer->out);
-}
 
 static void write_queue(struct writer *writer, const Mha__JobsSummary *jobs)
 {
@@ -325,9 +314,18 @@ static void write_schedules(struct writer *writer, Mha__Schedule *const *list, s
 
 static void write_jobs(struct writer *writer, const Mha__JobsSummary *jobs)
 {
+    struct findings faults = {0};
+
     simple(writer, "jobs_serving", jobs->serving, "Whether the job queue serves on this host.");
     gauge(writer, "jobs_fault", "1 for each finding about jobs.");
-    jobs_find_faults(jobs, sample_jobs_fault, writer);
+    jobs_find_faults(jobs, &faults);
+    for (size_t i = 0; i < faults.count; i++) {
+        begin_labels(writer);
+        put_label(writer->out, "cause", faults.items[i]->name);
+        put_label(writer->out, "subject", faults.items[i]->subject);
+        fputs("\"} 1\n", writer->out);
+    }
+    findings_free(&faults);
     if (!jobs_have_figures(jobs))
         return;
     write_queue(writer, jobs);

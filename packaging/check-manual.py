@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What the code's tables name and what the manual documents are the same: the keys of the configuration files (mha4rdb.conf(5)), the verbs
 and options of mhactl (its usage text and mhactl(1)), the gate's routes (mha4rdb-gate(8)) and its metrics (mha4rdb-metrics(7)), which the
-alerts and the dashboard ask for, the events and variables of hooks (mha4rdb-hooks(8)), and the findings and health texts
+alerts and the dashboard ask for, the events and variables of hooks (mha4rdb-hooks(8)), the findings with their levels, and the health texts
 (docs/troubleshooting.md). The README's figures are those of docs/figures.md, and links lead somewhere.
 Part of `make lint`; prints what is missing where."""
 
@@ -109,9 +109,10 @@ def table(text):
 
 
 def check_findings():
-    code = set(re.findall(r'FINDING\(\w+, "([\w-]+)"', read("db/finding.h")))
-    documented = re.findall(r"^\| `([\w-]+)` \|", section("docs/troubleshooting.md", "Findings"), re.M)
-    compare("the finding", code, "docs/troubleshooting.md", set(documented))
+    rows = re.findall(r'FINDING\(\w+, "([\w-]+)", [^,]+, (\w+)\)', read("common/status/finding.h"))
+    documented = re.findall(r"^\| `([\w-]+)` \| (.*?) \|", section("docs/troubleshooting.md", "Findings"), re.M)
+    compare("the finding", {f"{name} ({level.lower()})" for name, level in rows}, "docs/troubleshooting.md",
+            {f"{name} ({level})" for name, level in documented})
 
 
 def check_health():

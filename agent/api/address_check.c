@@ -44,15 +44,15 @@ bool address_check_is_done(const struct address_check *check)
 
 static void report_trouble(const Mha__VipState *state, bool reader, struct findings *out)
 {
-    char remedy[160] = "add the address to vipd.conf, then: systemctl restart mha4rdb-vipd";
+    char remedy[REMEDY_BYTES] = "add the address to vipd.conf, then: systemctl restart mha4rdb-vipd";
 
     if (state->conflict)
         snprintf(remedy, sizeof remedy, "remove %s from the host that responds to it", state->address);
     else if (state->interface[0])
         snprintf(remedy, sizeof remedy, "ip address show; ip link set %s up   (and look at vipd.conf)",
                  state->interface);
-    findings_add(out, "", !reader, state->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE, remedy,
-                 "%s: %s", state->address, state->trouble);
+    finding_add(out, FOUND(state->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE, .fatal = !reader),
+                remedy, "%s: %s", state->address, state->trouble);
 }
 
 /* Only the primary says so. */
@@ -77,15 +77,16 @@ void address_check_report(const struct address_check *check, const struct agent 
         if (state->trouble[0])
             report_trouble(state, i >= of_primary, out);
         else if (attempt->failed[0])
-            findings_add(
-                out, "", false, FINDING_VIP_UNREACHABLE,
+            finding_add(
+                out, FOUND(FINDING_VIP_UNREACHABLE),
                 "check the addresses that the server listens on, the firewalls and `ip neighbour show`",
                 "port %u at %s cannot be reached from here: %s", attempt->port, state->address,
                 attempt->failed);
         else if (!switchover && is_nowhere(&agent->step.input, state->address))
-            findings_add(out, "", i < of_primary, FINDING_VIP_NOWHERE, "mhactl status   (it shows why)",
-                         "%s is on no node, although the primary accepts writes: clients cannot reach it",
-                         state->address);
+            finding_add(out, FOUND(FINDING_VIP_NOWHERE, .fatal = i < of_primary),
+                        "mhactl status   (it shows why)",
+                        "%s is on no node, although the primary accepts writes: clients cannot reach it",
+                        state->address);
     }
 }
 
@@ -94,15 +95,14 @@ void address_check_bgp(const struct agent *agent, struct findings *out)
     int problem = agent->settings->vips.bgp ? bgp_find_session() : 0;
 
     if (problem == ENOENT)
-        findings_add_about(
-            out, "", true, FINDING_VIP_TROUBLE, "BGP",
-            "birdc show protocols   (and systemctl status bird; if the addresses are not "
-            "announced by BGP, remove bgp from agent.conf)",
-            "this host has no session with a router, so clients cannot reach a virtual IP here");
+        finding_add(out, FOUND(FINDING_VIP_TROUBLE, .subject = "BGP", .fatal = true),
+                    "birdc show protocols   (and systemctl status bird; if the addresses are not "
+                    "announced by BGP, remove bgp from agent.conf)",
+                    "this host has no session with a router, so clients cannot reach a virtual IP here");
     else if (problem)
-        findings_add_about(out, "", true, FINDING_VIP_TROUBLE, "BGP",
-                           "modprobe tcp_diag   (or remove bgp from agent.conf)",
-                           "the kernel does not say whether this host has a session: %s", strerror(problem));
+        finding_add(out, FOUND(FINDING_VIP_TROUBLE, .subject = "BGP", .fatal = true),
+                    "modprobe tcp_diag   (or remove bgp from agent.conf)",
+                    "the kernel does not say whether this host has a session: %s", strerror(problem));
 }
 
 void address_check_end(struct address_check *check)

@@ -4,8 +4,8 @@
 #define MHA_API_ADDRESS_CHECK_H
 
 #include "agent/agent.h"
-#include "agent/api/findings.h"
 #include "agent/api/reach.h"
+#include "common/status/finding.h"
 
 /* Zeroed at first. */
 struct address_check {

@@ -206,8 +206,8 @@ static void compare(const struct gathering *gathering, struct findings *out)
 
     agent_gather(agent);
     if (group_removed(agent->group)[0]) { /* the others refuse it, and are not at fault */
-        findings_add(out, settings->group.node, true, FINDING_MEMBER_NOT_CHECKED, "mhactl leave",
-                     "it is no longer a member, so the cluster cannot be checked from here");
+        finding_add(out, FOUND(FINDING_MEMBER_NOT_CHECKED, .node = settings->group.node), "mhactl leave",
+                    "it is no longer a member, so the cluster cannot be checked from here");
         return;
     }
     if (agent->step.input.cannot_apply) /* then it does not know who is the primary */
@@ -261,18 +261,11 @@ static void warn_in_an_outage(struct agent *agent, struct findings *out)
             return;
     }
     if (agent->state.primary.node)
-        findings_add(out, "", false, FINDING_NO_PRIMARY,
-                     "mhactl status   (it shows what the cluster is waiting for; do not restart a database "
-                     "server or change replication until a primary is serving)",
-                     "no primary is serving: a replica may hold the only copy of acknowledged commits, and "
-                     "restarting it or changing its replication, as advised below, can discard them");
-}
-
-static void take_backup_fault(void *context, const struct backup_fault *fault)
-{
-    for (enum finding what = 0; what < FINDING_COUNT; what++)
-        if (strcmp(finding_name(what), fault->name) == 0)
-            findings_add(context, fault->node, false, what, fault->remedy, "%s", fault->problem);
+        finding_add(out, FOUND(FINDING_NO_PRIMARY),
+                    "mhactl status   (it shows what the cluster is waiting for; do not restart a database "
+                    "server or change replication until a primary is serving)",
+                    "no primary is serving: a replica may hold the only copy of acknowledged commits, and "
+                    "restarting it or changing its replication, as advised below, can discard them");
 }
 
 /* Always warnings, and no part of the regular check or a switchover's: the service does not depend on backups. */
@@ -284,7 +277,7 @@ static void check_backups(struct agent *agent, struct findings *out)
         out->incomplete = true;
         return;
     }
-    backup_find_faults(status, take_backup_fault, out);
+    backup_find_faults(status, out);
     api_status_free(status);
 }
 
@@ -321,7 +314,7 @@ static void finish_all(struct gathering *gathering)
     reply.n_findings = findings.count;
     reply.findings = findings.items;
     if (findings.incomplete)
-        reply.error = (char *)"the agent is out of memory, so the findings are incomplete; try again";
+        reply.error = (char *)CHECK_INCOMPLETE;
     else if (findings.count == 0)
         reply.message = (char *)"nothing stands in the way";
     requester_reply(gathering->checks->agent, &gathering->requester, &reply);
@@ -356,6 +349,8 @@ static void finish_switchover(struct gathering *gathering)
             snprintf(error, sizeof error, "%s could not be checked before the switchover: %s", part->name,
                      part->reply->error);
     }
+    if (findings.incomplete)
+        snprintf(error, sizeof error, "%s", CHECK_INCOMPLETE);
     gathering->checks->done(gathering->checks->context, &gathering->requester, gathering->asked, error,
                             &findings);
     findings_free(&findings);

@@ -8,9 +8,9 @@
 #ifndef MHA_API_CHECK_H
 #define MHA_API_CHECK_H
 
-#include "agent/api/findings.h"
 #include "agent/api/forward.h"
 #include "agent/api/requester.h"
+#include "common/status/finding.h"
 
 struct checks;
 

@@ -41,14 +41,14 @@ static void compare_postgresql(const struct compare_node *node, const Mha__Check
         snprintf(remedy, sizeof remedy,
                  "install PostgreSQL %u there, with an empty data directory made by its initdb",
                  primary_major);
-        findings_add(out, node->name, true, FINDING_SERVER_KINDS, remedy,
-                     "it is PostgreSQL %u, and %s, the primary, is %u: they cannot replicate from each other",
-                     major, primary->name, primary_major);
+        finding_add(out, FOUND(FINDING_SERVER_KINDS, .node = node->name), remedy,
+                    "it is PostgreSQL %u, and %s, the primary, is %u: they cannot replicate from each other",
+                    major, primary->name, primary_major);
     } else if (minor < primary_minor) {
-        findings_add(out, node->name, false, FINDING_SERVER_OLDER, UPGRADE_IN_ORDER,
-                     "it runs %u.%u, and %s, the primary, runs %u.%u: a standby may not understand what a "
-                     "newer primary logs",
-                     major, minor, primary->name, primary_major, primary_minor);
+        finding_add(out, FOUND(FINDING_SERVER_OLDER, .node = node->name), UPGRADE_IN_ORDER,
+                    "it runs %u.%u, and %s, the primary, runs %u.%u: a standby may not understand what a "
+                    "newer primary logs",
+                    major, minor, primary->name, primary_major, primary_minor);
     }
 }
 
@@ -61,11 +61,11 @@ static void compare_with_primary(const struct compare_node *node, const Mha__Che
     if (node == primary || !mine->server_version[0] || !theirs->server_version[0])
         return;
     if (strcmp(mine->server_kind, theirs->server_kind) != 0) {
-        findings_add(out, node->name, true, FINDING_SERVER_KINDS,
-                     "install the same kind of server on all nodes",
-                     "it is %s (%s), and %s, the primary, is %s (%s): they cannot replicate from each other",
-                     mine->server_kind, mine->server_version, primary->name, theirs->server_kind,
-                     theirs->server_version);
+        finding_add(out, FOUND(FINDING_SERVER_KINDS, .node = node->name),
+                    "install the same kind of server on all nodes",
+                    "it is %s (%s), and %s, the primary, is %s (%s): they cannot replicate from each other",
+                    mine->server_kind, mine->server_version, primary->name, theirs->server_kind,
+                    theirs->server_version);
         return;
     }
     if (is_postgresql(mine)) {
@@ -76,8 +76,9 @@ static void compare_with_primary(const struct compare_node *node, const Mha__Che
         !compare_version(theirs->server_version, &primary_series, &primary_patch) ||
         series > primary_series || (series == primary_series && patch >= primary_patch))
         return;
-    findings_add(
-        out, node->name, series < primary_series, FINDING_SERVER_OLDER, UPGRADE_IN_ORDER,
+    finding_add(
+        out, FOUND(FINDING_SERVER_OLDER, .node = node->name, .fatal = series < primary_series),
+        UPGRADE_IN_ORDER,
         "it runs %s, and %s, the primary, runs %s: a replica may not understand what a newer source logs",
         mine->server_version, primary->name, theirs->server_version);
 }
@@ -120,9 +121,9 @@ static void report_server_id(const struct compare_input *input, const struct com
              "   (and a restart; then mhactl rebuild --node %s, if it has replicated with this server_id: it "
              "is missing the events that it skipped)",
              free_server_id(input), swap ? other->name : node->name);
-    findings_add(out, swap ? other->name : node->name, true, FINDING_SERVER_ID_TWICE, remedy,
-                 "it is %" PRIu64 ", as on %s: a replica drops events that carry its own server_id",
-                 facts_of(node)->server_id, swap ? node->name : other->name);
+    finding_add(out, FOUND(FINDING_SERVER_ID_TWICE, .node = swap ? other->name : node->name), remedy,
+                "it is %" PRIu64 ", as on %s: a replica drops events that carry its own server_id",
+                facts_of(node)->server_id, swap ? node->name : other->name);
 }
 
 static void compare_server_ids(const struct compare_input *input, struct findings *out)
@@ -156,10 +157,10 @@ static void compare_programs(const struct compare_input *input, struct findings 
     for (unsigned i = 0; newest && i < input->count; i++) {
         const Mha__CheckFacts *facts = facts_of(&input->nodes[i]);
         if (facts && strcmp(facts->program_version, facts_of(newest)->program_version) != 0)
-            findings_add(out, input->nodes[i].name, false, FINDING_PROGRAM_OLDER,
-                         "install the newer package there, and restart its agent",
-                         "its agent is version %s, but %s has %s", facts->program_version, newest->name,
-                         facts_of(newest)->program_version);
+            finding_add(out, FOUND(FINDING_PROGRAM_OLDER, .node = input->nodes[i].name),
+                        "install the newer package there, and restart its agent",
+                        "its agent is version %s, but %s has %s", facts->program_version, newest->name,
+                        facts_of(newest)->program_version);
     }
 }
 
@@ -274,8 +275,10 @@ static void compare_setting(const struct compare_input *input, const struct sett
         else
             snprintf(remedy, sizeof remedy, "make %s in %s.conf the same as on %s", setting->name, program,
                      right->name);
-        findings_add_about(out, node->name, setting->fatal, FINDING_SETTINGS_DIFFER, setting->name, remedy,
-                           "it is %s, and %s on %s: %s", value, expected, right->name, setting->why);
+        finding_add(out,
+                    FOUND(FINDING_SETTINGS_DIFFER, .node = node->name, .subject = setting->name,
+                          .fatal = setting->fatal),
+                    remedy, "it is %s, and %s on %s: %s", value, expected, right->name, setting->why);
     }
 }
 
@@ -312,10 +315,10 @@ static void compare_limit(const struct compare_input *input, const struct compar
         return;
     snprintf(remedy, sizeof remedy, "ALTER SYSTEM SET %s = %ld;   (and %s)", name, limit_of(largest, name),
              node == primary ? "mhactl switchover, which restarts this server" : "a restart of the server");
-    findings_add_about(out, node->name, stops, FINDING_LIMIT_SMALLER, name, remedy,
-                       "it is %ld, and %ld on %s: %s", mine, limit_of(largest, name), largest->name,
-                       stops ? "a standby with a lower value than its primary stops replaying"
-                             : "once that node is the primary, this one stops replaying");
+    finding_add(out, FOUND(FINDING_LIMIT_SMALLER, .node = node->name, .subject = name, .fatal = stops),
+                remedy, "it is %ld, and %ld on %s: %s", mine, limit_of(largest, name), largest->name,
+                stops ? "a standby with a lower value than its primary stops replaying"
+                      : "once that node is the primary, this one stops replaying");
 }
 
 static void compare_limits(const struct compare_input *input, struct findings *out)
@@ -394,8 +397,8 @@ static void compare_clocks(const struct compare_input *input, struct findings *o
         int64_t ahead = has_clock(node) ? apart_us(node, usual) : 0;
         if (ahead == 0)
             continue;
-        findings_add(
-            out, node->name, false, FINDING_CLOCK,
+        finding_add(
+            out, FOUND(FINDING_CLOCK, .node = node->name),
             agreeing > 1
                 ? "timedatectl set-ntp true   (and timedatectl timesync-status)"
                 : "timedatectl set-ntp true   (on every member: it is not known which clock is right)",
@@ -414,11 +417,11 @@ static void check_disks(const struct compare_input *input, struct findings *out)
         char remedy[REMEDY_BYTES];
         if (!facts || !facts->data_dir[0] || facts->disk_free_mb >= COMPARE_DISK_FREE_MB)
             continue;
-        snprintf(remedy, sizeof remedy, "free some space on the disk of %.300s   (df -h shows it)",
+        snprintf(remedy, sizeof remedy, "free some space on the disk of %s   (df -h shows it)",
                  facts->data_dir);
-        findings_add(out, input->nodes[i].name, false, FINDING_DISK, remedy,
-                     "%" PRIu64 " MB are free where %s keeps its log: on a full disk it can only vote",
-                     facts->disk_free_mb, input->nodes[i].arbiter ? "the arbiter" : "the agent");
+        finding_add(out, FOUND(FINDING_DISK, .node = input->nodes[i].name), remedy,
+                    "%" PRIu64 " MB are free where %s keeps its log: on a full disk it can only vote",
+                    facts->disk_free_mb, input->nodes[i].arbiter ? "the arbiter" : "the agent");
     }
 }
 

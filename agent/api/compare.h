@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-#include "agent/api/findings.h"
+#include "common/status/finding.h"
 #include "control.pb-c.h"
 
 struct compare_node {

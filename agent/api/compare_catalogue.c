@@ -6,7 +6,6 @@
 #include "agent/vip/settings.h"
 #include "db/catalogue.h"
 
-#define REMEDY_BYTES (CATALOGUE_VALUE_BYTES + 256)
 #define NAME_BYTES 64
 
 struct setting {
@@ -86,9 +85,9 @@ static void compare_equal(const struct compare_node *node, const struct compare_
         !find_setting(theirs->server_settings, mine->name, &wanted) || strcmp(mine->value, wanted.value) == 0)
         return;
     word_remedy(catalogue_server_named(facts->server_kind), &wanted, remedy);
-    findings_add_about(out, node->name, false, FINDING_SETTINGS_DIFFER, mine->name,
-                       group->remedy ? group->remedy : remedy, "it is %s, and %s on %s: %s",
-                       shown(mine->value), shown(wanted.value), reference->name, group->why);
+    finding_add(out, FOUND(FINDING_SETTINGS_DIFFER, .node = node->name, .subject = mine->name),
+                group->remedy ? group->remedy : remedy, "it is %s, and %s on %s: %s", shown(mine->value),
+                shown(wanted.value), reference->name, group->why);
 }
 
 /* Whether a list of addresses may include a virtual IP. A host's name is not looked up, so it may. Only MySQL
@@ -138,11 +137,11 @@ static void check_listens(const struct compare_node *node, enum catalogue_server
     /* MariaDB shows its default, all addresses, as no value. */
     if (!vip || (!postgresql && !mine->value[0]))
         return;
-    findings_add_about(out, node->name, false, FINDING_SETTING, mine->name,
-                       postgresql ? "ALTER SYSTEM SET listen_addresses = '*';   (and a restart)"
-                                  : "[mysqld] bind_address = *   (and a restart)",
-                       "it is %s: while this node %s, its server does not listen at %s", shown(mine->value),
-                       role, vip);
+    finding_add(out, FOUND(FINDING_SETTING, .node = node->name, .subject = mine->name),
+                postgresql ? "ALTER SYSTEM SET listen_addresses = '*';   (and a restart)"
+                           : "[mysqld] bind_address = *   (and a restart)",
+                "it is %s: while this node %s, its server does not listen at %s", shown(mine->value), role,
+                vip);
 }
 
 static enum catalogue_server server_of(const Mha__CheckFacts *facts)

@@ -16,19 +16,19 @@ static void compare_file(const char *node, const char *mine, const char *primary
              "make %s the same on %s and %s   (then, where it has changed: SELECT pg_reload_conf();)", file,
              primary, node);
     if (lacking)
-        findings_add_about(out, node, false, FINDING_ACCESS_RULES_DIFFER, file, remedy,
-                           "it lacks a rule that %s has, so clients might be refused after a change of the "
-                           "primary: %.*s",
-                           primary, access_rules_shown(lacking), lacking);
+        finding_add(out, FOUND(FINDING_ACCESS_RULES_DIFFER, .node = node, .subject = file), remedy,
+                    "it lacks a rule that %s has, so clients might be refused after a change of the "
+                    "primary: %.*s",
+                    primary, access_rules_shown(lacking), lacking);
     else if (extra)
-        findings_add_about(out, node, false, FINDING_ACCESS_RULES_DIFFER, file, remedy,
-                           "it has a rule that %s lacks, so who can log in depends on which node is the "
-                           "primary: %.*s",
-                           primary, access_rules_shown(extra), extra);
+        finding_add(out, FOUND(FINDING_ACCESS_RULES_DIFFER, .node = node, .subject = file), remedy,
+                    "it has a rule that %s lacks, so who can log in depends on which node is the "
+                    "primary: %.*s",
+                    primary, access_rules_shown(extra), extra);
     else if (strcmp(file, "pg_hba.conf") == 0 && strcmp(mine, theirs) != 0)
-        findings_add_about(out, node, false, FINDING_ACCESS_RULES_DIFFER, file, remedy,
-                           "its rules are not in the same order as on %s, and the first that matches counts",
-                           primary);
+        finding_add(out, FOUND(FINDING_ACCESS_RULES_DIFFER, .node = node, .subject = file), remedy,
+                    "its rules are not in the same order as on %s, and the first that matches counts",
+                    primary);
 }
 
 static void compare_rules(const struct compare_node *node, const struct compare_node *primary,
@@ -82,8 +82,9 @@ static void compare_service(const struct compare_input *input, const struct serv
                     service->files, other);
     for (unsigned i = 0; i < input->count; i++)
         if (reports(&input->nodes[i], service->unit, "disabled"))
-            findings_add_about(out, input->nodes[i].name, false, FINDING_SERVICE_MISSING, service->unit,
-                               remedy, "it is enabled on %s, but not here: %s", other, service->why);
+            finding_add(
+                out, FOUND(FINDING_SERVICE_MISSING, .node = input->nodes[i].name, .subject = service->unit),
+                remedy, "it is enabled on %s, but not here: %s", other, service->why);
 }
 
 void compare_hosts(const struct compare_input *input, struct findings *out)

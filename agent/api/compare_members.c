@@ -45,8 +45,8 @@ static void report_own_key(const struct compare_input *input, const struct keys 
 
     snprintf(remedy, sizeof remedy, "scp %s:%s %s && systemctl restart %s", keys->other->name,
              input->key_file, input->key_file, program_of(keys->self));
-    findings_add(
-        out, keys->self->name, true, FINDING_OWN_KEY, remedy,
+    finding_add(
+        out, FOUND(FINDING_OWN_KEY, .node = keys->self->name), remedy,
         "it has another key than %u of the %u members: it cannot take part, and they were not checked",
         keys->others, input->count);
 }
@@ -64,8 +64,8 @@ static void report_other_key(const struct compare_input *input, const struct key
                  "sha256sum %s   (on every member: where it differs from the majority, copy their file and "
                  "restart the agent or arbiter)",
                  input->key_file);
-    findings_add(out, node->name, true, FINDING_OTHER_KEY, remedy,
-                 "it does not respond and was not checked: %s", node->trouble);
+    finding_add(out, FOUND(FINDING_OTHER_KEY, .node = node->name), remedy,
+                "it does not respond and was not checked: %s", node->trouble);
 }
 
 static void report_silence(const struct compare_node *node, struct findings *out)
@@ -74,9 +74,9 @@ static void report_silence(const struct compare_node *node, struct findings *out
 
     snprintf(remedy, sizeof remedy, "ssh %s systemctl start %s   (and systemctl status %s there)", node->name,
              program_of(node), program_of(node));
-    findings_add(out, node->name, true, FINDING_MEMBER_SILENT, remedy,
-                 "it does not respond and was not checked: %s",
-                 node->trouble[0] ? node->trouble : "the cause is unknown");
+    finding_add(out, FOUND(FINDING_MEMBER_SILENT, .node = node->name), remedy,
+                "it does not respond and was not checked: %s",
+                node->trouble[0] ? node->trouble : "the cause is unknown");
 }
 
 /* Each side sends on a connection of its own, so `silent` cannot be checked although it runs. */
@@ -88,10 +88,10 @@ static void report_one_way(const struct compare_node *self, const struct compare
 
     snprintf(remedy, sizeof remedy,
              "ss -ltn   (on %s: check its address in `nodes`, its `listen` and its firewall)", to->name);
-    findings_add(out, silent->name, true, FINDING_MEMBER_SILENT, remedy,
-                 "it was not checked: %s is connected to %s, but %s has no connection to %s at %s%s%s",
-                 to->name, from->name, from->name, to->name, to->address, to == silent ? ": " : "",
-                 to == silent ? silent->trouble : "");
+    finding_add(out, FOUND(FINDING_MEMBER_SILENT, .node = silent->name), remedy,
+                "it was not checked: %s is connected to %s, but %s has no connection to %s at %s%s%s",
+                to->name, from->name, from->name, to->name, to->address, to == silent ? ": " : "",
+                to == silent ? silent->trouble : "");
 }
 
 static void compare_presence(const struct compare_input *input, struct findings *out)
@@ -104,10 +104,9 @@ static void compare_presence(const struct compare_input *input, struct findings 
     for (unsigned i = 0; i < input->count; i++) {
         const struct compare_node *node = &input->nodes[i];
         if (node->reply && node->reply->error[0])
-            findings_add(
-                out, node->name, true, FINDING_MEMBER_NOT_CHECKED,
-                "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
-                "it could not be checked: %s", node->reply->error);
+            finding_add(out, FOUND(FINDING_MEMBER_NOT_CHECKED, .node = node->name),
+                        "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
+                        "it could not be checked: %s", node->reply->error);
         else if (!node->reply && keys.self && (node->only_calls || node->only_answers))
             report_one_way(keys.self, node, out);
         else if (!node->reply && !node->other_key)
@@ -125,9 +124,9 @@ static void compare_connections(const struct compare_input *input, struct findin
         for (size_t k = 0; facts && k < facts->n_peers; k++) {
             const struct compare_node *other = find(input, facts->peers[k]->name);
             if (other && other->reply) /* who answers nobody was named already */
-                findings_add(out, input->nodes[i].name, false, FINDING_MEMBERS_APART,
-                             "check the firewalls and routes between the two hosts",
-                             "it has no connection to %s: %s", other->name, facts->peers[k]->trouble);
+                finding_add(out, FOUND(FINDING_MEMBERS_APART, .node = input->nodes[i].name),
+                            "check the firewalls and routes between the two hosts",
+                            "it has no connection to %s: %s", other->name, facts->peers[k]->trouble);
         }
     }
 }
@@ -149,10 +148,10 @@ static void check_rotation(const struct compare_input *input, struct findings *o
         return;
     snprintf(remedy, sizeof remedy, "mhactl key status%s%s   (on %s; then run the commands that it prints)",
              named->arbiter ? " --cluster " : "", named->arbiter ? input->cluster : "", named->name);
-    findings_add(out, named->name, false, FINDING_KEY_ROTATION, remedy,
-                 "a rotation of the cluster's key was not finished: the old key is still accepted (two keys "
-                 "on %u of the %u members)",
-                 count, input->count);
+    finding_add(out, FOUND(FINDING_KEY_ROTATION, .node = named->name), remedy,
+                "a rotation of the cluster's key was not finished: the old key is still accepted (two keys "
+                "on %u of the %u members)",
+                count, input->count);
 }
 
 static void check_voters(const struct compare_input *input, struct findings *out)
@@ -165,11 +164,11 @@ static void check_voters(const struct compare_input *input, struct findings *out
         arbiter |= input->nodes[i].voter && input->nodes[i].arbiter;
     }
     if (voters == 2)
-        findings_add(out, "", false, FINDING_TWO_VOTERS,
-                     input->count > 2 ? "mhactl member list   (it shows what the third is waiting for)"
-                     : arbiter || input->unmanaged ? "mhactl invite"
-                                                   : "mhactl invite --arbiter",
-                     "only two members vote: if either fails, no server can accept writes");
+        finding_add(out, FOUND(FINDING_TWO_VOTERS),
+                    input->count > 2 ? "mhactl member list   (it shows what the third is waiting for)"
+                    : arbiter || input->unmanaged ? "mhactl invite"
+                                                  : "mhactl invite --arbiter",
+                    "only two members vote: if either fails, no server can accept writes");
 }
 
 void compare_members(const struct compare_input *input, struct findings *out)

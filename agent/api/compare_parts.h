@@ -6,8 +6,6 @@
 
 #include "agent/api/compare.h"
 
-#define REMEDY_BYTES 512
-
 static inline const Mha__CheckFacts *facts_of(const struct compare_node *node)
 {
     return node->reply ? node->reply->facts : NULL;

@@ -36,17 +36,17 @@ static void check_vipd(const struct compare_input *input, const struct compare_n
     char remedy[REMEDY_BYTES];
 
     if (!vip) {
-        findings_add(out, node->name, true, FINDING_VIPD_MISSING, compare_vipd_remedy(facts->vipd_trouble),
-                     "mha4rdb-vipd is not connected, so this node cannot become the primary: %s",
-                     facts->vipd_trouble);
+        finding_add(
+            out, FOUND(FINDING_VIPD_MISSING, .node = node->name), compare_vipd_remedy(facts->vipd_trouble),
+            "mha4rdb-vipd is not connected, so this node cannot become the primary: %s", facts->vipd_trouble);
         return;
     }
     if (vip->helper_lost)
-        findings_add_about(out, node->name, false, FINDING_VIP_TROUBLE, "vipd",
-                           "systemctl restart mha4rdb-vipd", VERDICT_HELPER_LOST);
+        finding_add(out, FOUND(FINDING_VIP_TROUBLE, .node = node->name, .subject = "vipd"),
+                    "systemctl restart mha4rdb-vipd", VERDICT_HELPER_LOST);
     if (vip->progress == MHA__VIP_PROGRESS__VIP_FAILED) {
-        findings_add(out, node->name, true, FINDING_VIP_TROUBLE, COMPARE_VIP_CHANGE_REMEDY, "%s",
-                     vip->trouble);
+        finding_add(out, FOUND(FINDING_VIP_TROUBLE, .node = node->name, .fatal = true),
+                    COMPARE_VIP_CHANGE_REMEDY, "%s", vip->trouble);
         return;
     }
     if (input->primary_open && strcmp(node->name, input->primary) != 0 && has_vip_on_other_interface(facts))
@@ -54,9 +54,11 @@ static void check_vipd(const struct compare_input *input, const struct compare_n
     if (vip->trouble[0]) {
         snprintf(remedy, sizeof remedy, "ip address show; ip link set %s up   (and look at vipd.conf)",
                  vip->interface[0] ? vip->interface : "INTERFACE");
-        findings_add(out, node->name, true, vip->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE,
-                     vip->conflict ? "remove the virtual IP from the host that responds to it" : remedy,
-                     "%s: %s", input->vip, vip->trouble);
+        finding_add(out,
+                    FOUND(vip->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE, .node = node->name,
+                          .fatal = true),
+                    vip->conflict ? "remove the virtual IP from the host that responds to it" : remedy,
+                    "%s: %s", input->vip, vip->trouble);
     }
 }
 
@@ -82,9 +84,9 @@ static void compare_prefixes(const struct compare_input *input, struct findings 
             snprintf(remedy, sizeof remedy,
                      "in vipd.conf: address = \"%s/%u\"   (and systemctl restart mha4rdb-vipd)", input->vip,
                      prefix);
-            findings_add(out, node->name, false, FINDING_VIP_PREFIX, remedy,
-                         "its prefix length is %u, and %u on %s", facts->vip_state->prefix_length, prefix,
-                         first->name);
+            finding_add(out, FOUND(FINDING_VIP_PREFIX, .node = node->name), remedy,
+                        "its prefix length is %u, and %u on %s", facts->vip_state->prefix_length, prefix,
+                        first->name);
         }
     }
 }
@@ -104,11 +106,11 @@ static void report_wrong_holder(const struct compare_input *input, const struct 
                  "this host's own address, give the cluster a free one instead)",
                  input->vip, facts->vip_found_prefix_length, facts->vip_found_on);
     if (holder)
-        findings_add(out, node->name, true, FINDING_VIP_TWICE, remedy, "%s is on this host and on %s",
-                     input->vip, holder->name);
+        finding_add(out, FOUND(FINDING_VIP_TWICE, .node = node->name), remedy, "%s is on this host and on %s",
+                    input->vip, holder->name);
     else
-        findings_add(out, node->name, true, FINDING_VIP_ASTRAY, remedy, "%s is here, and the primary is %s",
-                     input->vip, input->primary);
+        finding_add(out, FOUND(FINDING_VIP_ASTRAY, .node = node->name), remedy,
+                    "%s is here, and the primary is %s", input->vip, input->primary);
 }
 
 static void compare_holders(const struct compare_input *input, struct findings *out)
@@ -139,13 +141,14 @@ static void compare_holders(const struct compare_input *input, struct findings *
             remedy, sizeof remedy,
             "ip neighbour show to %s   (it shows that host's hardware address: remove %s from that host)",
             input->vip, input->vip);
-        findings_add(out, "", true, FINDING_VIP_FOREIGN, remedy,
-                     "no node holds %s, but another host responds on its port %u", input->vip, input->port);
+        finding_add(out, FOUND(FINDING_VIP_FOREIGN), remedy,
+                    "no node holds %s, but another host responds on its port %u", input->vip, input->port);
     }
     if (!holder && all_known && !reached)
-        findings_add(out, input->primary, true, FINDING_VIP_NOWHERE, "mhactl status   (it shows why)",
-                     "%s is on no node, although the primary accepts writes: clients cannot reach it",
-                     input->vip);
+        finding_add(out, FOUND(FINDING_VIP_NOWHERE, .node = input->primary, .fatal = true),
+                    "mhactl status   (it shows why)",
+                    "%s is on no node, although the primary accepts writes: clients cannot reach it",
+                    input->vip);
 }
 
 void compare_vip(const struct compare_input *input, struct findings *out)
@@ -159,12 +162,12 @@ void compare_vip(const struct compare_input *input, struct findings *out)
             continue;
         check_vipd(input, node, facts, out);
         if (input->primary_open && facts->vip_unreachable[0])
-            findings_add(out, node->name, false, FINDING_VIP_UNREACHABLE,
-                         is_postgresql(facts)
-                             ? "check the server's listen_addresses, the firewalls and `ip neighbour show`"
-                             : "check the server's bind_address, the firewalls and `ip neighbour show`",
-                         "port %u at %s cannot be reached from here: %s", input->port, input->vip,
-                         facts->vip_unreachable);
+            finding_add(out, FOUND(FINDING_VIP_UNREACHABLE, .node = node->name),
+                        is_postgresql(facts)
+                            ? "check the server's listen_addresses, the firewalls and `ip neighbour show`"
+                            : "check the server's bind_address, the firewalls and `ip neighbour show`",
+                        "port %u at %s cannot be reached from here: %s", input->port, input->vip,
+                        facts->vip_unreachable);
     }
     compare_prefixes(input, out);
     compare_holders(input, out);

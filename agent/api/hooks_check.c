@@ -45,10 +45,10 @@ void hooks_check(const char *agent_config, struct findings *out)
 
     snprintf(path, sizeof path, "%.*shooks.conf", slash ? (int)(slash - agent_config) + 1 : 0, agent_config);
     if (is_unlocked(path) && names_hooks(path))
-        findings_add(out, "", false, FINDING_HOOKS_DOWN,
-                     "systemctl enable mha4rdb-hooks && systemctl restart mha4rdb-hooks   (if it does not "
-                     "start, journalctl -u mha4rdb-hooks says why)",
-                     "mha4rdb-hooks is not running, or was not restarted since an upgrade or a change of %s: "
-                     "the hooks in that file might not run, and so could not refuse a switchover",
-                     path);
+        finding_add(out, FOUND(FINDING_HOOKS_DOWN),
+                    "systemctl enable mha4rdb-hooks && systemctl restart mha4rdb-hooks   (if it does not "
+                    "start, journalctl -u mha4rdb-hooks says why)",
+                    "mha4rdb-hooks is not running, or was not restarted since an upgrade or a change of %s: "
+                    "the hooks in that file might not run, and so could not refuse a switchover",
+                    path);
 }

@@ -6,7 +6,7 @@
 #ifndef MHA_API_HOOKS_CHECK_H
 #define MHA_API_HOOKS_CHECK_H
 
-#include "agent/api/findings.h"
+#include "common/status/finding.h"
 
 /* Adds at most one finding, a warning without a node's name. `agent_config`: the path of agent.conf. */
 void hooks_check(const char *agent_config, struct findings *out);

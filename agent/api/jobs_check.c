@@ -5,28 +5,29 @@
 
 #include "common/status/jobs_verdict.h"
 
-static void take_fault(void *context, const struct jobs_fault *fault)
-{
-    Mha__Finding finding = MHA__FINDING__INIT;
-    char subject[sizeof "schedule " + JOBS_NAME_BYTES_MAX] = "jobs";
-
-    if (fault->scope == JOBS_OF_CLUSTER && fault->subject[0])
-        snprintf(subject, sizeof subject, "schedule %s", fault->subject);
-    finding.name = (char *)fault->name;
-    finding.subject = subject;
-    finding.problem = (char *)fault->problem;
-    finding.remedy = (char *)fault->remedy;
-    findings_take(context, fault->scope == JOBS_OF_MEMBER ? fault->subject : "", &finding);
-}
-
 void jobs_check(const Mha__JobsSummary *summary, struct findings *out)
 {
-    jobs_find_faults(summary, take_fault, out);
+    struct findings faults = {0};
+
+    jobs_find_faults(summary, &faults);
+    for (size_t i = 0; i < faults.count; i++) {
+        Mha__Finding shown = *faults.items[i];
+        char subject[sizeof "schedule " + JOBS_NAME_BYTES_MAX] = "jobs";
+
+        if (!finding_is(shown.name, FINDING_SCHEDULE_FAILING))
+            shown.node = shown.subject; /* a member, if any */
+        else if (shown.subject[0])
+            snprintf(subject, sizeof subject, "schedule %s", shown.subject);
+        shown.subject = subject;
+        findings_take(out, "", &shown);
+    }
+    out->incomplete = out->incomplete || faults.incomplete;
+    findings_free(&faults);
 }
 
 bool jobs_check_merge(struct findings *list, const char *node, const Mha__Finding *finding)
 {
-    bool stopped = strcmp(finding->name, finding_name(FINDING_JOBS_STOPPED)) == 0;
+    bool stopped = finding_is(finding->name, FINDING_JOBS_STOPPED);
 
     if (jobs_scope_of(finding->name) == JOBS_OF_HOST && !stopped)
         return false;

@@ -5,7 +5,7 @@
 #ifndef MHA_API_JOBS_CHECK_H
 #define MHA_API_JOBS_CHECK_H
 
-#include "agent/api/findings.h"
+#include "common/status/finding.h"
 #include "jobs_control.pb-c.h"
 
 /* `summary` NULL: jobs are off. */

@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "agent/api/findings.h"
+#include "common/status/finding.h"
 
 #define LASTING_US 10000000u
 #define LASTING_MAX 128 /* further ones wait until some of these are gone */

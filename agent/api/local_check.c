@@ -7,7 +7,6 @@
 
 #include "agent/api/address_check.h"
 #include "agent/api/compare.h"
-#include "agent/api/findings.h"
 #include "agent/api/hooks_check.h"
 #include "agent/api/jobs.h"
 #include "agent/api/jobs_check.h"
@@ -19,6 +18,7 @@
 #include "agent/vip/place.h"
 #include "common/base/clock.h"
 #include "common/group/facts.h"
+#include "common/status/finding.h"
 #include "db/catalogue.h"
 
 #define REACH_US 2000000u
@@ -113,7 +113,7 @@ static void report_down(struct local_check *check)
     uint64_t self = agent->step.input.self->id;
     bool lost = db->log_lost && agent->state.primary.node != self;
     bool needed = !primary_serves(agent) || cluster_sync_find(&agent->state.sync, self);
-    char remedy[256];
+    char remedy[REMEDY_BYTES];
 
     /* Without its log a server of MySQL rolls back what InnoDB has not noted as committed, and it notes that
      * later than the client is told (tried on 9.7). Only where others have all of that may it do so. */
@@ -145,12 +145,12 @@ static void report_down(struct local_check *check)
     if (policy_maintenance(&check->agent->state, check->agent->step.input.self->id)) {
         snprintf(remedy, sizeof remedy, "mhactl maintenance %s off   (once the work is done)",
                  check->agent->step.input.self->name);
-        findings_add(&check->findings, "", false, FINDING_SERVER_DOWN, remedy,
-                     "its server is stopped for maintenance, and was not checked");
+        finding_add(&check->findings, FOUND(FINDING_SERVER_DOWN), remedy,
+                    "its server is stopped for maintenance, and was not checked");
         return;
     }
-    findings_add(&check->findings, "", true, FINDING_SERVER_DOWN, remedy, "its server is down: %s",
-                 db->trouble);
+    finding_add(&check->findings, FOUND(FINDING_SERVER_DOWN, .fatal = true), remedy, "its server is down: %s",
+                db->trouble);
 }
 
 /* `reply` NULL: there is none, for the reason `why`. */
@@ -167,9 +167,9 @@ static void take_result(struct local_check *check, const Mha__DbReply *reply, co
     } else if (check->agent->step.input.db && check->agent->step.input.db->state == MHA__DB_STATE__DB_DOWN) {
         report_down(check);
     } else {
-        findings_add(&check->findings, "", true, FINDING_SERVER_NOT_CHECKED,
-                     "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
-                     "its server could not be checked: %s", why);
+        finding_add(&check->findings, FOUND(FINDING_SERVER_NOT_CHECKED),
+                    "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
+                    "its server could not be checked: %s", why);
     }
 }
 
@@ -224,10 +224,10 @@ static void ask_worker(struct local_check *check)
 
     if (now_us >= check->deadline_us) {
         check->part = WORKER_DONE;
-        findings_add(&check->findings, "", true, FINDING_SERVER_NOT_CHECKED,
-                     "mhactl status   (and journalctl -u mha4rdb-agent)",
-                     "its server could not be checked: mha4rdb-dbworker is %s",
-                     agent->worker ? "busy" : "not running");
+        finding_add(&check->findings, FOUND(FINDING_SERVER_NOT_CHECKED),
+                    "mhactl status   (and journalctl -u mha4rdb-agent)",
+                    "its server could not be checked: mha4rdb-dbworker is %s",
+                    agent->worker ? "busy" : "not running");
         return;
     }
     if (!agent->worker || dbworker_busy(agent->worker) || !agent->step.input.db)
@@ -253,15 +253,16 @@ static void judge_vip(struct local_check *check)
     if (!check->switchover || !vip)
         return;
     if (!vip->connected)
-        findings_add(&check->findings, "", true, FINDING_VIPD_MISSING, compare_vipd_remedy(vip->reason),
-                     "mha4rdb-vipd is not connected: %s", vip->reason);
+        finding_add(&check->findings, FOUND(FINDING_VIPD_MISSING), compare_vipd_remedy(vip->reason),
+                    "mha4rdb-vipd is not connected: %s", vip->reason);
     else if (check->agent->vip_change.trouble[0])
-        findings_add(&check->findings, "", true, FINDING_VIP_TROUBLE, COMPARE_VIP_CHANGE_REMEDY, "%s",
-                     check->agent->vip_change.trouble);
+        finding_add(&check->findings, FOUND(FINDING_VIP_TROUBLE, .fatal = true), COMPARE_VIP_CHANGE_REMEDY,
+                    "%s", check->agent->vip_change.trouble);
     else if (vip->trouble[0])
-        findings_add(&check->findings, "", true, vip->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE,
-                     "ip address show   (and look at vipd.conf)", "%s: %s",
-                     check->agent->settings->vip_address, vip->trouble);
+        finding_add(&check->findings,
+                    FOUND(vip->conflict ? FINDING_VIP_CONFLICT : FINDING_VIP_TROUBLE, .fatal = true),
+                    "ip address show   (and look at vipd.conf)", "%s: %s",
+                    check->agent->settings->vip_address, vip->trouble);
 }
 
 static void judge_program(struct local_check *check)
@@ -269,28 +270,28 @@ static void judge_program(struct local_check *check)
     const char *why = group_cannot_apply(check->agent->group);
 
     if (why[0])
-        findings_add(&check->findings, "", true, FINDING_PROGRAM_CANNOT_APPLY,
-                     "install the version that the other nodes run, and restart the agent",
-                     "this node can neither replicate nor take over: %s", why);
+        finding_add(&check->findings, FOUND(FINDING_PROGRAM_CANNOT_APPLY),
+                    "install the version that the other nodes run, and restart the agent",
+                    "this node can neither replicate nor take over: %s", why);
 }
 
 static void judge_gtid_reset(struct local_check *check)
 {
     const struct agent *agent = check->agent;
     const char *name = agent->settings->group.node;
-    char remedy[160];
+    char remedy[REMEDY_BYTES];
 
     if (!agent->step.input.db || !policy_gtid_resets_differ(&agent->step.input, agent->step.input.db))
         return;
     snprintf(remedy, sizeof remedy, "mhactl rebuild --node %s", name);
     if (agent->settings->database.kind->waits == DB_WAITS_NAMED)
-        findings_add_about(&check->findings, "", true, FINDING_NUMBERS_RESET, "system identifier", remedy,
-                           "this server and the primary come from different runs of initdb: this node can "
-                           "neither replicate nor take over");
+        finding_add(&check->findings, FOUND(FINDING_NUMBERS_RESET, .subject = "system identifier"), remedy,
+                    "this server and the primary come from different runs of initdb: this node can "
+                    "neither replicate nor take over");
     else
-        findings_add(&check->findings, "", true, FINDING_NUMBERS_RESET, remedy,
-                     "the binary log and GTIDs of this server or of the primary were reset by hand: the same "
-                     "GTIDs name different transactions, so this node can neither replicate nor take over");
+        finding_add(&check->findings, FOUND(FINDING_NUMBERS_RESET), remedy,
+                    "the binary log and GTIDs of this server or of the primary were reset by hand: the same "
+                    "GTIDs name different transactions, so this node can neither replicate nor take over");
 }
 
 /* The status has it at once, so the regular check leaves it out. */
@@ -300,19 +301,19 @@ static void explain_doubt(struct local_check *check)
     struct doubt_words words;
 
     if (input->self && !check->switchover && policy_describe_doubt(input, input->self, &words))
-        findings_add(&check->findings, "", true, FINDING_DATA_IN_DOUBT, words.remedy, "%s", words.problem);
+        finding_add(&check->findings, FOUND(FINDING_DATA_IN_DOUBT), words.remedy, "%s", words.problem);
 }
 
 /* Chosen on purpose, so the regular check, which raises alerts, leaves it out. */
 static void explain_unsynced(struct local_check *check)
 {
     if (check->agent->settings->database.unsynced && !check->switchover)
-        findings_add(&check->findings, "", false, FINDING_RECEIVED_UNSYNCED,
-                     "in agent.conf, database: sync_received = true;   (and a restart of mha4rdb-agent, in "
-                     "mhactl pause; only if you prefer that to the higher commit rate)",
-                     "it is false: as a replica this node acknowledges commits before they are on its disk. "
-                     "If its server restarts and the primary is lost, writes wait for the primary; without "
-                     "the primary's disk, the last commits can then be lost");
+        finding_add(&check->findings, FOUND(FINDING_RECEIVED_UNSYNCED),
+                    "in agent.conf, database: sync_received = true;   (and a restart of mha4rdb-agent, in "
+                    "mhactl pause; only if you prefer that to the higher commit rate)",
+                    "it is false: as a replica this node acknowledges commits before they are on its disk. "
+                    "If its server restarts and the primary is lost, writes wait for the primary; without "
+                    "the primary's disk, the last commits can then be lost");
 }
 
 static void report_vip(const struct local_check *check, Mha__CheckFacts *facts, Mha__VipState *state,
@@ -405,6 +406,8 @@ static void answer(struct local_check *check)
     reply.facts = &facts;
     reply.n_findings = check->findings.count;
     reply.findings = check->findings.items;
+    if (check->findings.incomplete)
+        reply.error = (char *)CHECK_INCOMPLETE;
     check->done(check->context, &reply);
     text_free(&settings);
 }

@@ -10,6 +10,7 @@
 #include "agent/api/server_check.h"
 
 #define LOCAL_CHECK_US 15000000u
+#define CHECK_INCOMPLETE "the agent is out of memory, so the findings are incomplete; try again"
 
 struct local_check;
 

@@ -29,7 +29,7 @@ static void check_socket(const char *command, const char *consequence, struct fi
 {
     const char *connect = strstr(command, CONNECT), *name;
     struct sockaddr_un address = {.sun_family = AF_UNIX};
-    char remedy[256];
+    char remedy[REMEDY_BYTES];
     int problem;
 
     if (!connect || sscanf(connect, CONNECT "%107[^ ;&|]", address.sun_path) != 1 ||
@@ -38,8 +38,8 @@ static void check_socket(const char *command, const char *consequence, struct fi
     name = strrchr(address.sun_path, '/') + 1;
     snprintf(remedy, sizeof remedy, "systemctl enable --now %.*s.socket   (the unit that listens there)",
              (int)strcspn(name, "."), name);
-    findings_add(out, "", false, FINDING_REBUILD_SOCKET, remedy, "%s: %s: %s", consequence, address.sun_path,
-                 strerror(problem));
+    finding_add(out, FOUND(FINDING_REBUILD_SOCKET), remedy, "%s: %s: %s", consequence, address.sun_path,
+                strerror(problem));
 }
 
 static void check_log_reader(const struct rebuild_settings *rebuild, bool mariadb, struct findings *out)
@@ -49,9 +49,9 @@ static void check_log_reader(const struct rebuild_settings *rebuild, bool mariad
                                                   : "mysqlbinlog";
 
     if (!program_path_find(NULL, program, NULL) && (mariadb || !rebuild_reads_log_files(rebuild)))
-        findings_add(out, "", false, FINDING_REBUILD_PROGRAM,
-                     "install it from the server's packages, or name it in rebuild.mysqlbinlog of agent.conf",
-                     "%s is not installed: a rebuild cannot save this node's errant transactions", program);
+        finding_add(out, FOUND(FINDING_REBUILD_PROGRAM),
+                    "install it from the server's packages, or name it in rebuild.mysqlbinlog of agent.conf",
+                    "%s is not installed: a rebuild cannot save this node's errant transactions", program);
 }
 
 /* Red Hat spreads them over three packages. Of a server that is installed elsewhere nothing is known. */
@@ -66,9 +66,9 @@ static void check_postgresql(unsigned major, struct findings *out)
     *strrchr(folder, '/') = '\0';
     for (size_t i = 0; i < sizeof tools / sizeof tools[0]; i++)
         if (!program_path_find(folder, tools[i], NULL))
-            findings_add(out, "", false, FINDING_REBUILD_PROGRAM,
-                         "install the package that has it   (dnf provides, or apt-file search, says which)",
-                         "%s/%s is not installed: this node cannot be rebuilt", folder, tools[i]);
+            finding_add(out, FOUND(FINDING_REBUILD_PROGRAM),
+                        "install the package that has it   (dnf provides, or apt-file search, says which)",
+                        "%s/%s is not installed: this node cannot be rebuilt", folder, tools[i]);
 }
 
 void rebuild_check(const struct agent_settings *settings, const char *version, struct findings *out)

@@ -4,8 +4,8 @@
 #ifndef MHA_API_REBUILD_CHECK_H
 #define MHA_API_REBUILD_CHECK_H
 
-#include "agent/api/findings.h"
 #include "agent/settings.h"
+#include "common/status/finding.h"
 
 /* Adds warnings, without a node's name. `version`: the server's, as in DbObservation; "": not known. */
 void rebuild_check(const struct agent_settings *settings, const char *version, struct findings *out);

@@ -43,7 +43,7 @@ void server_places_check(const struct agent *agent, uint64_t only, struct findin
     for (unsigned i = 0; i < count; i++) {
         struct server_mistake mistake;
         const char *vip;
-        char remedy[256];
+        char remedy[REMEDY_BYTES];
         if (only && ids[i] != only)
             continue;
         vip = vip_settings_key_of(&agent->settings->vips, places[i].host) ? places[i].host
@@ -57,6 +57,6 @@ void server_places_check(const struct agent *agent, uint64_t only, struct findin
             remedy, sizeof remedy,
             "in agent.conf, database: host = \"%s\";   (and a restart of mha4rdb-agent, in mhactl pause)",
             mistake.host[0] ? mistake.host : "the address of its host");
-        findings_add(out, places[i].node, true, FINDING_SERVER_PLACE, remedy, "%s", mistake.problem);
+        finding_add(out, FOUND(FINDING_SERVER_PLACE, .node = places[i].node), remedy, "%s", mistake.problem);
     }
 }

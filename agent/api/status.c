@@ -9,7 +9,7 @@
 #include "agent/cluster/mode.h"
 #include "agent/cluster/vip.h"
 #include "common/group/facts.h"
-#include "db/finding.h"
+#include "common/status/finding.h"
 
 /* Asked seldom: some file systems take their time over that, and heartbeats wait. */
 #define DISK_PROBE_US 60000000u

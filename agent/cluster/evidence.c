@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
-#include "db/finding.h"
+#include "common/status/finding.h"
 
 enum harm {
     HARMS_DATA,         /* whatever the server's role */
@@ -15,7 +15,7 @@ enum harm {
 
 /* Findings under which data goes missing without an error, and without a trace in the position. */
 static const struct {
-    enum finding finding;
+    enum finding_id finding;
     const char *subject; /* NULL: any */
     enum harm harm;
     const char *reason;
@@ -107,7 +107,7 @@ static void take_finding(struct evidence *evidence, const struct policy_input *i
 
     for (size_t i = 0; db && i < sizeof harmful / sizeof harmful[0]; i++) {
         enum harm harm = harmful[i].harm;
-        if (strcmp(finding->name, finding_name(harmful[i].finding)) != 0 ||
+        if (!finding_is(finding->name, harmful[i].finding) ||
             (harmful[i].subject && strcmp(finding->subject, harmful[i].subject) != 0) ||
             (harm == HARMS_WHAT_IT_GETS && (db->open || !db->source[0])) ||
             (harm == HARMS_WHAT_IT_SENDS && !(db->open && policy_serving_here(input))))

@@ -8,7 +8,7 @@
 #include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/vip.h"
-#include "db/finding.h"
+#include "common/status/finding.h"
 
 /* What the sentences are made of. Arrays are as the input's nodes. */
 struct assessment {
@@ -49,8 +49,8 @@ bool verdict_takes_part(const struct policy_input *input, const struct policy_no
 
 bool verdict_is_fault(const Mha__Finding *finding)
 {
-    return finding->fatal || strcmp(finding->name, finding_name(FINDING_REBUILD_PROGRAM)) == 0 ||
-           strcmp(finding->name, finding_name(FINDING_REBUILD_SOCKET)) == 0;
+    return finding->fatal || finding_is(finding->name, FINDING_REBUILD_PROGRAM) ||
+           finding_is(finding->name, FINDING_REBUILD_SOCKET);
 }
 
 bool verdict_counts(const struct policy_input *input, const struct policy_node *node,

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/ctl/jobs.h"
+#include "common/status/finding.h"
 
 #define KEY "restart"
 
@@ -22,7 +23,7 @@ static bool find_obstacle(const Mha__StatusReply *status, char why[STATUS_WHY_BY
         const Mha__JobsFault *fault = status->jobs->faults[i];
         const Mha__NodeStatus *node = status_find_name(status, fault->subject);
 
-        if (strcmp(fault->name, "jobs-member") == 0 && node &&
+        if (finding_is(fault->name, FINDING_JOBS_MEMBER) && node &&
             node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER) {
             snprintf(why, STATUS_WHY_BYTES, "%s; %s", fault->problem, fault->remedy);
             return true;

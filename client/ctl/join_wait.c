@@ -6,6 +6,7 @@
 #include "client/setup/garbd.h"
 #include "client/setup/vips.h"
 #include "common/base/clock.h"
+#include "common/status/finding.h"
 
 #define REPLICATES_US (600 * 1000000ull) /* not counting a copy of the data that is advancing */
 #define REFUSED_US (30 * 1000000ull)     /* the agents have created its account long before */
@@ -30,12 +31,12 @@ static enum ctl_exit ask_for_copy(struct ctl *ctl, const char *node)
  * account on its own server too. */
 static const Mha__Finding *account_finding(const Mha__ControlReply *check)
 {
-    static const char *const names[] = {"replication-account-missing", "replication-login",
-                                        "server-not-checked"};
+    static const enum finding_id names[] = {FINDING_REPLICATION_ACCOUNT_MISSING, FINDING_REPLICATION_LOGIN,
+                                            FINDING_SERVER_NOT_CHECKED};
 
     for (size_t i = 0; i < check->n_findings; i++)
         for (size_t k = 0; k < sizeof names / sizeof names[0]; k++)
-            if (strcmp(check->findings[i]->name, names[k]) == 0)
+            if (finding_is(check->findings[i]->name, names[k]))
                 return check->findings[i];
     return NULL;
 }

@@ -249,17 +249,24 @@ static void show_upgrade(struct table *facts, const Mha__StatusReply *status)
     table_set(facts, 1, CTL_YELLOW, "under way, %s", status->upgrade);
 }
 
+static void show_verdict(struct table *facts, const char *title, const char *text, bool faulty)
+{
+    heading(facts, title);
+    table_set(facts, 1, faulty ? CTL_YELLOW : CTL_PLAIN, "%s%s", text, faulty ? "; see the notes" : "");
+}
+
 static void show_backups(struct table *facts, const Mha__StatusReply *status)
 {
-    bool faulty = backup_find_faults(status, NULL, NULL) > 0;
+    struct findings faults = {0};
     struct backup_summary summary;
     char text[BACKUP_LINE_BYTES];
 
     if (!backup_summarise(status, &summary))
         return;
     backup_describe_ages(&summary, text);
-    heading(facts, "backups");
-    table_set(facts, 1, faulty ? CTL_YELLOW : CTL_PLAIN, "%s%s", text, faulty ? "; see the notes" : "");
+    backup_find_faults(status, &faults);
+    show_verdict(facts, "backups", text, !findings_none(&faults));
+    findings_free(&faults);
     if (summary.reference->backup->repository[0]) {
         heading(facts, "repository");
         table_set(facts, 1, CTL_PLAIN, "%s", summary.reference->backup->repository);
@@ -278,14 +285,15 @@ static void show_backups(struct table *facts, const Mha__StatusReply *status)
 
 static void show_jobs(struct table *facts, const Mha__JobsSummary *jobs)
 {
-    bool faulty = jobs_find_faults(jobs, NULL, NULL) > 0;
+    struct findings faults = {0};
     char text[JOBS_LINE_BYTES];
 
     if (!jobs)
         return;
     jobs_describe_queue(jobs, text);
-    heading(facts, "jobs");
-    table_set(facts, 1, faulty ? CTL_YELLOW : CTL_PLAIN, "%s%s", text, faulty ? "; see the notes" : "");
+    jobs_find_faults(jobs, &faults);
+    show_verdict(facts, "jobs", text, !findings_none(&faults));
+    findings_free(&faults);
     if (jobs_describe_schedules(jobs, text)) {
         heading(facts, "schedules");
         table_set(facts, 1, CTL_PLAIN, "%s", text);
@@ -564,30 +572,25 @@ static void note_faults(const struct ctl *ctl, bool *any, const Mha__NodeStatus 
         note_finding(ctl, any, node->name, node->doubt);
 }
 
-struct notes {
-    const struct ctl *ctl;
-    bool *any;
-    const char *self;
-};
-
-static void note_backup(void *context, const struct backup_fault *fault)
+static void note_backups_and_jobs(const struct ctl *ctl, bool *any, const Mha__StatusReply *status)
 {
-    const struct notes *notes = context;
-    const char *name = fault->node[0] ? fault->node : "the cluster";
+    struct findings faults = {0};
+    size_t backups;
 
-    show_note(notes->ctl, notes->any, name, "backups: %s", fault->problem);
-    show_note(notes->ctl, notes->any, name, "  remedy: %s", fault->remedy);
-}
+    backup_find_faults(status, &faults);
+    backups = faults.count;
+    jobs_find_faults(status->jobs, &faults);
+    for (size_t i = 0; i < faults.count; i++) {
+        Mha__Finding shown = *faults.items[i];
 
-static void note_jobs(void *context, const struct jobs_fault *fault)
-{
-    const struct notes *notes = context;
-    const char *name = fault->scope == JOBS_OF_HOST     ? notes->self
-                       : fault->scope == JOBS_OF_MEMBER ? fault->subject
-                                                        : "the cluster";
-
-    show_note(notes->ctl, notes->any, name, "jobs: %s", fault->problem);
-    show_note(notes->ctl, notes->any, name, "  remedy: %s", fault->remedy);
+        if (i >= backups) {
+            shown.subject = (char *)"jobs";
+            if (jobs_scope_of(shown.name) == JOBS_OF_HOST)
+                shown.node = status->self;
+        }
+        note_finding(ctl, any, shown.node[0] ? shown.node : "the cluster", &shown);
+    }
+    findings_free(&faults);
 }
 
 /* Where the address is in service elsewhere, nothing else would tell. */
@@ -606,7 +609,6 @@ static void note_readers(const struct ctl *ctl, bool *any, const Mha__NodeStatus
 static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
 {
     bool any = false;
-    struct notes notes = {ctl, &any, status->self};
 
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
@@ -629,8 +631,7 @@ static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
             (!primary || !status_is_serving(status)))
             note_waiting(ctl, &any, node);
     }
-    backup_find_faults(status, note_backup, &notes);
-    jobs_find_faults(status->jobs, note_jobs, &notes);
+    note_backups_and_jobs(ctl, &any, status);
 }
 
 static void print_lines(const struct ctl *ctl, const char *text)

@@ -1,12 +1,10 @@
 #include "common/status/backup.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
-#include "common/base/hint.h"
 #include "common/base/text.h"
 #include "common/status/drained.h"
 #include "common/status/span.h"
@@ -129,26 +127,8 @@ bool backup_describe_task(const Mha__NodeStatus *node, char text[BACKUP_LINE_BYT
 struct search {
     const Mha__StatusReply *status;
     struct backup_summary summary;
-    backup_fault_found found;
-    void *context;
-    unsigned count;
+    struct findings *out;
 };
-
-__attribute__((format(printf, 5, 6))) static void
-report(struct search *search, const char *name, const char *node, const char *remedy, const char *format, ...)
-{
-    char problem[1280], shown[1024];
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(problem, sizeof problem, format, args);
-    va_end(args);
-    snprintf(shown, sizeof shown, "%s", remedy);
-    hint_adapt(shown, sizeof shown, node);
-    search->count++;
-    if (search->found)
-        search->found(search->context, &(struct backup_fault){name, node, problem, shown});
-}
 
 static void judge_errors(struct search *search, const Mha__NodeStatus *node)
 {
@@ -156,23 +136,24 @@ static void judge_errors(struct search *search, const Mha__NodeStatus *node)
     const Mha__BackupState *state = node->backup;
 
     if (state->archive_error[0] && state->failing_s >= BACKUP_GRACE_S)
-        report(search, "backup-archive", node->name,
-               READ_JOURNAL "(remove the cause; the service keeps trying)", "%s: %s",
-               node == status_primary(search->status) ? "archiving fails"
-                                                      : "this host could not archive after a failover",
-               state->archive_error);
+        finding_add(search->out, FOUND(FINDING_BACKUP_ARCHIVE, .node = node->name),
+                    READ_JOURNAL "(remove the cause; the service keeps trying)", "%s: %s",
+                    node == status_primary(search->status) ? "archiving fails"
+                                                           : "this host could not archive after a failover",
+                    state->archive_error);
     if (state->copy_error[0])
-        report(search, "backup-copy", node->name, COPY_NOW AFTER_THE_CAUSE, "the last full copy failed: %s",
-               state->copy_error);
+        finding_add(search->out, FOUND(FINDING_BACKUP_COPY, .node = node->name), COPY_NOW AFTER_THE_CAUSE,
+                    "the last full copy failed: %s", state->copy_error);
     /* Every host repeats a failure that is recorded in the repository. */
     if (state->verify_error[0] &&
         (node == reference || strcmp(state->verify_error, reference->backup->verify_error) != 0))
-        report(search, "backup-verify", node->name,
-               VERIFY_NOW "   (if a file is damaged or missing, run " COPY_NOW " first)",
-               "the last verification failed: %s", state->verify_error);
+        finding_add(search->out, FOUND(FINDING_BACKUP_VERIFY, .node = node->name),
+                    VERIFY_NOW "   (if a file is damaged or missing, run " COPY_NOW " first)",
+                    "the last verification failed: %s", state->verify_error);
     if (state->prune_error[0])
-        report(search, "backup-prune", node->name, "systemctl restart mha4rdb-backup" AFTER_THE_CAUSE,
-               "old backups could not be removed: %s", state->prune_error);
+        finding_add(search->out, FOUND(FINDING_BACKUP_PRUNE, .node = node->name),
+                    "systemctl restart mha4rdb-backup" AFTER_THE_CAUSE,
+                    "old backups could not be removed: %s", state->prune_error);
 }
 
 /* A name that a shell would change, or with hidden credentials, is left for the operator to fill in. */
@@ -190,38 +171,43 @@ static void judge_host(struct search *search, const Mha__NodeStatus *node)
 {
     const Mha__NodeStatus *reference = search->summary.reference;
     const Mha__BackupState *state = node->backup;
-    char remedy[1024];
+    char remedy[REMEDY_BYTES];
 
     suggest_init(reference, remedy, sizeof remedy);
     if (!state) {
-        report(search, "backup-missing", node->name, remedy,
-               "backups are set up on %s but not here: nothing is archived while this node is the primary",
-               reference->name);
+        finding_add(
+            search->out, FOUND(FINDING_BACKUP_MISSING, .node = node->name), remedy,
+            "backups are set up on %s but not here: nothing is archived while this node is the primary",
+            reference->name);
         return;
     }
     if (!is_current(node)) {
-        report(search, "backup-silent", node->name,
-               "systemctl enable mha4rdb-backup && systemctl restart mha4rdb-backup   (if it does not start, "
-               "journalctl -u mha4rdb-backup says why)",
-               "mha4rdb-backup has not reported for %s%s", state->repository[0] ? "" : "at least ",
-               span(state->silent_s).text);
+        finding_add(search->out, FOUND(FINDING_BACKUP_SILENT, .node = node->name),
+                    "systemctl enable mha4rdb-backup && systemctl restart mha4rdb-backup   (if it does "
+                    "not start, "
+                    "journalctl -u mha4rdb-backup says why)",
+                    "mha4rdb-backup has not reported for %s%s", state->repository[0] ? "" : "at least ",
+                    span(state->silent_s).text);
         return;
     }
     if (state->repository[0] && !same_place(state->repository, reference->backup->repository))
-        report(search, "backup-differs", node->name, remedy, "the repository is %s here, but %s on %s",
-               state->repository, reference->backup->repository, reference->name);
+        finding_add(search->out, FOUND(FINDING_BACKUP_DIFFERS, .node = node->name), remedy,
+                    "the repository is %s here, but %s on %s", state->repository,
+                    reference->backup->repository, reference->name);
     else if (state->repository[0] && strcmp(state->identity, reference->backup->identity) != 0)
-        report(search, "backup-differs", node->name, remedy,
-               "the identity in backup.conf differs from that on %s, and the repository accepts only one",
-               reference->name);
+        finding_add(
+            search->out, FOUND(FINDING_BACKUP_DIFFERS, .node = node->name), remedy,
+            "the identity in backup.conf differs from that on %s, and the repository accepts only one",
+            reference->name);
     else if (state->keep_days && (state->keep_days != reference->backup->keep_days ||
                                   state->keep_monthly != reference->backup->keep_monthly))
-        report(search, "backup-differs", node->name,
-               "systemctl restart mha4rdb-backup   (once backup.conf is the same on all hosts)",
-               "keep_days and keep_monthly are %u and %u here, but %u and %u on %s; whichever host is the "
-               "primary removes backups by its own settings",
-               state->keep_days, state->keep_monthly, reference->backup->keep_days,
-               reference->backup->keep_monthly, reference->name);
+        finding_add(
+            search->out, FOUND(FINDING_BACKUP_DIFFERS, .node = node->name),
+            "systemctl restart mha4rdb-backup   (once backup.conf is the same on all hosts)",
+            "keep_days and keep_monthly are %u and %u here, but %u and %u on %s; whichever host is the "
+            "primary removes backups by its own settings",
+            state->keep_days, state->keep_monthly, reference->backup->keep_days,
+            reference->backup->keep_monthly, reference->name);
     judge_errors(search, node);
 }
 
@@ -235,12 +221,12 @@ static void judge_archive(struct search *search)
 
     if (!state || state->primary_s <= limit_s || (archived->at_us && archived->age_s <= limit_s))
         return;
-    report(search, "backup-behind", primary->name,
-           state->unsettled ? "mhactl status   (the primary must lead, and hear from its sync set)"
-                            : READ_JOURNAL "(deal with this host's other backup findings first)",
-           "the archive is %s%s behind%s", archived->at_us ? "" : "at least ",
-           span(archived->at_us ? archived->age_s : state->primary_s).text,
-           state->unsettled ? ": the agent knows of no position that is safe from a failover" : "");
+    finding_add(search->out, FOUND(FINDING_BACKUP_BEHIND, .node = primary->name),
+                state->unsettled ? "mhactl status   (the primary must lead, and hear from its sync set)"
+                                 : READ_JOURNAL "(deal with this host's other backup findings first)",
+                "the archive is %s%s behind%s", archived->at_us ? "" : "at least ",
+                span(archived->at_us ? archived->age_s : state->primary_s).text,
+                state->unsettled ? ": the agent knows of no position that is safe from a failover" : "");
 }
 
 static void judge_schedule(struct search *search)
@@ -251,15 +237,16 @@ static void judge_schedule(struct search *search)
     uint64_t unverified_s = summary->verified.at_us ? summary->verified.age_s : state->unverified_s;
 
     if (summary->line && !summary->copied.at_us)
-        report(search, "backup-copy", "", COPY_NOW "   (unless mhactl status shows a copy under way)",
-               "line %u has no full copy yet, so the current data cannot be restored", summary->line);
+        finding_add(search->out, FOUND(FINDING_BACKUP_COPY),
+                    COPY_NOW "   (unless mhactl status shows a copy under way)",
+                    "line %u has no full copy yet, so the current data cannot be restored", summary->line);
     else if (summary->copied.age_s > copy_every_s + MIN(MAX(copy_every_s, HOUR_S), COPY_SLACK_S))
-        report(search, "backup-copy", "", COPY_NOW, "the newest full copy is %s old",
-               span(summary->copied.age_s).text);
+        finding_add(search->out, FOUND(FINDING_BACKUP_COPY), COPY_NOW, "the newest full copy is %s old",
+                    span(summary->copied.age_s).text);
     if (state->verify_days && unverified_s > state->verify_days * DAY_S + DAY_S)
-        report(search, "backup-verify", "", VERIFY_NOW,
-               "no verification has succeeded for %s, and verify_days is %u", span(unverified_s).text,
-               state->verify_days);
+        finding_add(search->out, FOUND(FINDING_BACKUP_VERIFY), VERIFY_NOW,
+                    "no verification has succeeded for %s, and verify_days is %u", span(unverified_s).text,
+                    state->verify_days);
 }
 
 /* Every host reads the same in the repository. */
@@ -268,19 +255,21 @@ static void judge_coverage(struct search *search)
     const Mha__BackupState *state = search->summary.reference->backup;
 
     if (state->gap[0])
-        report(search, "backup-gap", "", COPY_NOW "   (unless mhactl status shows a copy under way)",
-               "the current data cannot be restored until there is a new full copy, because %s", state->gap);
+        finding_add(search->out, FOUND(FINDING_BACKUP_GAP),
+                    COPY_NOW "   (unless mhactl status shows a copy under way)",
+                    "the current data cannot be restored until there is a new full copy, because %s",
+                    state->gap);
     if (state->incomplete)
-        report(search, "backup-uncovered", "", COPY_NOW AFTER_THE_CAUSE, "the backups do not cover %s",
-               state->uncovered);
+        finding_add(search->out, FOUND(FINDING_BACKUP_UNCOVERED), COPY_NOW AFTER_THE_CAUSE,
+                    "the backups do not cover %s", state->uncovered);
 }
 
-unsigned backup_find_faults(const Mha__StatusReply *status, backup_fault_found found, void *context)
+void backup_find_faults(const Mha__StatusReply *status, struct findings *out)
 {
-    struct search search = {.status = status, .found = found, .context = context};
+    struct search search = {.status = status, .out = out};
 
     if (!backup_summarise(status, &search.summary))
-        return 0;
+        return;
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
         if (node->kind != MHA__MEMBER_KIND__MEMBER_DATA)
@@ -291,5 +280,4 @@ unsigned backup_find_faults(const Mha__StatusReply *status, backup_fault_found f
     judge_archive(&search);
     judge_schedule(&search);
     judge_coverage(&search);
-    return search.count;
 }

@@ -3,6 +3,7 @@
 #ifndef MHA_STATUS_BACKUP_H
 #define MHA_STATUS_BACKUP_H
 
+#include "common/status/finding.h"
 #include "common/status/status.h"
 
 /* Silence and archiving errors count after this long, so that a restart or a failover raises no alarm. */
@@ -22,18 +23,10 @@ struct backup_summary {
     struct backup_moment archived, copied, verified;
 };
 
-/* Valid during the callback. A node has at most one fault of each name. */
-struct backup_fault {
-    const char *name; /* as in db/finding.h */
-    const char *node; /* "": the cluster */
-    const char *problem, *remedy;
-};
-typedef void (*backup_fault_found)(void *context, const struct backup_fault *fault);
-
 /* false: no host makes backups. */
 bool backup_summarise(const Mha__StatusReply *status, struct backup_summary *out);
-/* Returns how many there are. `found` may be NULL. */
-unsigned backup_find_faults(const Mha__StatusReply *status, backup_fault_found found, void *context);
+/* Adds them to `out`. A node has at most one of each name; one without a node is the cluster's. */
+void backup_find_faults(const Mha__StatusReply *status, struct findings *out);
 
 /* "log 3 s ago, full copy 5 h ago, verification 2 days ago" */
 void backup_describe_ages(const struct backup_summary *summary, char text[BACKUP_LINE_BYTES]);

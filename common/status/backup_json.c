@@ -14,12 +14,18 @@ static json_t *moment_to_json(struct backup_moment moment)
     return moment.at_us ? json_pack("{s:s s:I}", "at", at, "age_s", (json_int_t)moment.age_s) : json_null();
 }
 
-static void add_fault(void *context, const struct backup_fault *fault)
+static json_t *faults_to_json(const struct findings *found)
 {
-    json_array_append_new(context,
-                          json_pack("{s:s s:o s:o s:o}", "name", fault->name, "node",
-                                    fault->node[0] ? text_to_json(fault->node) : json_null(), "problem",
-                                    text_to_json(fault->problem), "remedy", text_to_json(fault->remedy)));
+    json_t *faults = json_array();
+
+    for (size_t i = 0; i < found->count; i++) {
+        const Mha__Finding *fault = found->items[i];
+        json_array_append_new(faults,
+                              json_pack("{s:s s:o s:o s:o}", "name", fault->name, "node",
+                                        fault->node[0] ? text_to_json(fault->node) : json_null(), "problem",
+                                        text_to_json(fault->problem), "remedy", text_to_json(fault->remedy)));
+    }
+    return faults;
 }
 
 static json_t *tasks_to_json(const Mha__StatusReply *status)
@@ -45,6 +51,7 @@ json_t *backup_to_json(const Mha__StatusReply *status)
     struct backup_summary summary;
     char ages[BACKUP_LINE_BYTES];
     const char *repository, *uncovered;
+    struct findings found = {0};
     json_t *faults;
     bool ok;
 
@@ -52,8 +59,10 @@ json_t *backup_to_json(const Mha__StatusReply *status)
         return json_null();
     repository = summary.reference->backup->repository;
     uncovered = summary.reference->backup->uncovered;
-    faults = json_array();
-    ok = backup_find_faults(status, add_fault, faults) == 0 && summary.archived.at_us && summary.copied.at_us;
+    backup_find_faults(status, &found);
+    ok = findings_none(&found) && summary.archived.at_us && summary.copied.at_us;
+    faults = faults_to_json(&found);
+    findings_free(&found);
     backup_describe_ages(&summary, ages);
     return json_pack("{s:b s:s s:o s:o s:o s:o s:o s:o s:o s:o s:o}", "ok", ok, "summary", ages, "repository",
                      repository[0] ? text_to_json(repository) : json_null(), "line",

@@ -15,12 +15,18 @@ static json_t *time_or_null(uint64_t ms)
     return text_or_null(at);
 }
 
-static void add_fault(void *context, const struct jobs_fault *fault)
+static json_t *faults_to_json(const struct findings *found)
 {
-    json_array_append_new(context,
-                          json_pack("{s:o s:o s:o s:o}", "name", text_to_json(fault->name), "subject",
-                                    text_or_null(fault->subject), "problem", text_to_json(fault->problem),
-                                    "remedy", text_to_json(fault->remedy)));
+    json_t *faults = json_array();
+
+    for (size_t i = 0; i < found->count; i++) {
+        const Mha__Finding *fault = found->items[i];
+        json_array_append_new(faults,
+                              json_pack("{s:o s:o s:o s:o}", "name", text_to_json(fault->name), "subject",
+                                        text_or_null(fault->subject), "problem", text_to_json(fault->problem),
+                                        "remedy", text_to_json(fault->remedy)));
+    }
+    return faults;
 }
 
 static json_t *queue_to_json(const Mha__JobsSummary *jobs)
@@ -66,13 +72,16 @@ static json_t *schedules_to_json(const Mha__JobsSummary *jobs)
 json_t *jobs_summary_to_json(const Mha__JobsSummary *jobs)
 {
     char text[JOBS_LINE_BYTES];
+    struct findings found = {0};
     json_t *faults;
     bool ok;
 
     if (!jobs)
         return json_null();
-    faults = json_array();
-    ok = jobs_find_faults(jobs, add_fault, faults) == 0 && jobs->serving;
+    jobs_find_faults(jobs, &found);
+    ok = findings_none(&found) && jobs->serving;
+    faults = faults_to_json(&found);
+    findings_free(&found);
     jobs_describe_queue(jobs, text);
     return json_pack("{s:b s:s s:s s:o s:o s:o s:o s:o s:o}", "ok", ok, "state", jobs_state_name(jobs),
                      "summary", text, "leader", text_or_null(jobs->leader), "listen",

@@ -1,70 +1,64 @@
 #include "common/status/jobs_verdict.h"
 
-#include <string.h>
+#include <stdio.h>
 
-#include "common/base/hint.h"
 #include "common/base/text.h"
 #include "common/status/public_text.h"
 #include "common/status/span.h"
 
-#define SCHEDULE_FAILING "schedule-failing"
-#define TEXT_BYTES 400
+#define PROBLEM_BYTES 400
 
 /* ---- faults ---- */
 
 enum jobs_scope jobs_scope_of(const char *fault_name)
 {
-    if (strcmp(fault_name, "jobs-member") == 0)
+    if (finding_is(fault_name, FINDING_JOBS_MEMBER))
         return JOBS_OF_MEMBER;
-    if (strcmp(fault_name, "jobs-full") == 0 || strcmp(fault_name, "jobs-failed") == 0 ||
-        strcmp(fault_name, SCHEDULE_FAILING) == 0)
+    if (finding_is(fault_name, FINDING_JOBS_FULL) || finding_is(fault_name, FINDING_JOBS_FAILED) ||
+        finding_is(fault_name, FINDING_SCHEDULE_FAILING))
         return JOBS_OF_CLUSTER;
     return JOBS_OF_HOST;
 }
 
-struct search {
-    jobs_fault_found found;
-    void *context;
-    unsigned count;
-};
-
-static void report(struct search *search, const char *name, const char *subject, const char *problem,
-                   const char *remedy)
+static bool fault_counts(const Mha__JobsSummary *summary, const Mha__JobsFault *fault)
 {
-    char shown_problem[TEXT_BYTES], shown_remedy[TEXT_BYTES];
-    struct jobs_fault fault = {name, subject, jobs_scope_of(name), shown_problem, shown_remedy};
-
-    search->count++;
-    if (!search->found)
-        return;
-    public_text(problem, shown_problem, sizeof shown_problem);
-    public_text(remedy, shown_remedy, sizeof shown_remedy);
-    hint_adapt(shown_remedy, sizeof shown_remedy, fault.scope == JOBS_OF_MEMBER ? subject : "");
-    search->found(search->context, &fault);
+    return jobs_have_figures(summary) || jobs_scope_of(fault->name) != JOBS_OF_CLUSTER;
 }
 
-unsigned jobs_find_faults(const Mha__JobsSummary *summary, jobs_fault_found found, void *context)
+static void take_fault(struct findings *out, const Mha__JobsFault *fault)
 {
-    struct search search = {found, context, 0};
+    Mha__Finding finding = MHA__FINDING__INIT;
+    char problem[PROBLEM_BYTES], remedy[REMEDY_BYTES];
+
+    public_text(fault->problem, problem, sizeof problem);
+    public_text(fault->remedy, remedy, sizeof remedy);
+    finding.name = fault->name;
+    finding.subject = fault->subject;
+    finding.problem = problem;
+    finding.remedy = remedy;
+    findings_take(out, jobs_scope_of(fault->name) == JOBS_OF_MEMBER ? fault->subject : "", &finding);
+}
+
+void jobs_find_faults(const Mha__JobsSummary *summary, struct findings *out)
+{
+    char silent[PROBLEM_BYTES];
     unsigned failing = 0;
-    char rest[64];
 
     if (!summary)
-        return 0;
+        return;
+    public_text(summary->silent, silent, sizeof silent);
     if (summary->silent[0])
-        report(&search, "jobs-silent", "", summary->silent, "systemctl status mha4rdb-jobs");
+        finding_add(out, FOUND(FINDING_JOBS_SILENT, .subject = ""), "systemctl status mha4rdb-jobs", "%s",
+                    silent);
     for (size_t i = 0; i < summary->n_faults; i++) {
         const Mha__JobsFault *fault = summary->faults[i];
-        if (jobs_scope_of(fault->name) == JOBS_OF_CLUSTER && !jobs_have_figures(summary))
-            continue;
-        if (strcmp(fault->name, SCHEDULE_FAILING) != 0 || ++failing <= JOBS_FAILING_SCHEDULES_NAMED)
-            report(&search, fault->name, fault->subject, fault->problem, fault->remedy);
+        if (fault_counts(summary, fault) &&
+            (!finding_is(fault->name, FINDING_SCHEDULE_FAILING) || ++failing <= JOBS_FAILING_SCHEDULES_NAMED))
+            take_fault(out, fault);
     }
-    if (failing > JOBS_FAILING_SCHEDULES_NAMED) {
-        snprintf(rest, sizeof rest, "%u schedules are failing in all", failing);
-        report(&search, SCHEDULE_FAILING, "", rest, "mhactl schedule list");
-    }
-    return search.count;
+    if (failing > JOBS_FAILING_SCHEDULES_NAMED)
+        finding_add(out, FOUND(FINDING_SCHEDULE_FAILING, .subject = ""), "mhactl schedule list",
+                    "%u schedules are failing in all", failing);
 }
 
 /* ---- in words ---- */
@@ -75,7 +69,10 @@ const char *jobs_state_name(const Mha__JobsSummary *summary)
         return "silent";
     if (summary->serving)
         return "serving";
-    return jobs_have_figures(summary) || jobs_find_faults(summary, NULL, NULL) ? "stopped" : "starting";
+    for (size_t i = 0; i < summary->n_faults; i++)
+        if (fault_counts(summary, summary->faults[i]))
+            return "stopped";
+    return jobs_have_figures(summary) ? "stopped" : "starting";
 }
 
 void jobs_describe_queue(const Mha__JobsSummary *summary, char text[JOBS_LINE_BYTES])

@@ -3,6 +3,7 @@
 #ifndef MHA_STATUS_JOBS_VERDICT_H
 #define MHA_STATUS_JOBS_VERDICT_H
 
+#include "common/status/finding.h"
 #include "common/status/jobs.h"
 
 #define JOBS_LINE_BYTES 256
@@ -15,17 +16,9 @@ enum jobs_scope {
     JOBS_OF_CLUSTER
 };
 
-/* Valid during the callback. Its texts are fit for everybody (public_text.h). */
-struct jobs_fault {
-    const char *name;    /* as in db/finding.h */
-    const char *subject; /* a member or a schedule; "": none */
-    enum jobs_scope scope;
-    const char *problem, *remedy;
-};
-typedef void (*jobs_fault_found)(void *context, const struct jobs_fault *fault);
-
-/* Returns how many there are. `summary` NULL: jobs are off. `found` may be NULL. */
-unsigned jobs_find_faults(const Mha__JobsSummary *summary, jobs_fault_found found, void *context);
+/* Adds them to `out`, in words that are fit for everybody (public_text.h). The subject of each is the member or the
+ * schedule concerned, or ""; only JOBS_OF_MEMBER has a node. `summary` NULL: jobs are off. */
+void jobs_find_faults(const Mha__JobsSummary *summary, struct findings *out);
 enum jobs_scope jobs_scope_of(const char *fault_name);
 
 /* Until the process has served it has not replayed its log, so what it says of jobs and schedules is wrong. */

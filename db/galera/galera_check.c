@@ -19,7 +19,7 @@ static const struct sql_privilege rights[] = {
 
 /* ---- before a switchover ---- */
 
-static enum error_code check_target(struct adapter *adapter, struct session *session, struct db_findings *out,
+static enum error_code check_target(struct adapter *adapter, struct session *session, struct findings *out,
                                     struct error *err)
 {
     struct galera_status status;
@@ -31,10 +31,10 @@ static enum error_code check_target(struct adapter *adapter, struct session *ses
     if (code != ERR_OK)
         return code;
     if (rejects)
-        sql_finding(out, true, FINDING_GALERA_NOT_READY, "SET GLOBAL wsrep_reject_queries = NONE;",
+        finding_add(out, FOUND(FINDING_GALERA_NOT_READY), "SET GLOBAL wsrep_reject_queries = NONE;",
                     "it rejects queries");
     else if (!galera_probe_is_synced(&status.node))
-        sql_finding(out, true, FINDING_GALERA_NOT_READY,
+        finding_add(out, FOUND(FINDING_GALERA_NOT_READY),
                     status.node.local_state == GALERA_LOCAL_DONOR
                         ? "SET GLOBAL wsrep_desync = OFF;   (if it is on; otherwise wait for the copy or "
                           "backup to finish)"
@@ -51,15 +51,16 @@ static enum error_code check_target(struct adapter *adapter, struct session *ses
 
 /* What is the same on all nodes is named once, by the writer. */
 static enum error_code check_cluster(struct adapter *adapter, struct session *session, bool regular,
-                                     struct db_findings *out, struct error *err)
+                                     struct findings *out, struct error *err)
 {
     struct galera_status status;
     enum error_code code = galera_ask_status(session, &status, err);
 
     if (code == ERR_OK && status.node.primary && status.weight % 2 == 0)
-        sql_finding(
-            out, false, FINDING_GALERA_EVEN,
-            "start the node or garbd that is missing   (or add one: mhactl invite, with --arbiter for garbd)",
+        finding_add(
+            out, FOUND(FINDING_GALERA_EVEN),
+            "start the node or garbd that is missing   (or add one: mhactl "
+            "invite, with --arbiter for garbd)",
             "its %u members have %u votes: if half of those fail or are cut off, no server can accept writes",
             status.node.cluster_size, status.weight);
     if (code == ERR_OK && !regular)
@@ -72,7 +73,7 @@ static enum error_code check_cluster(struct adapter *adapter, struct session *se
 static void name_kept_table(void *context, MYSQL_ROW row)
 {
     char schema[SQL_TABLE_BYTES], kept[SQL_TABLE_BYTES], name[SQL_TABLE_BYTES];
-    char remedy[3 * SQL_TABLE_BYTES + 256];
+    char remedy[REMEDY_BYTES];
 
     if (!row[0] || !row[1] || strlen(row[0]) < strlen(DIALECT_KEPT))
         return;
@@ -84,12 +85,12 @@ static void name_kept_table(void *context, MYSQL_ROW row)
         "SELECT * FROM %s EXCEPT SELECT * FROM %s;   (on that server; insert the rows that you want on the "
         "primary. Once you have done so for every node, drop the old table, which removes it from all)",
         kept, name);
-    sql_finding(context, false, FINDING_GALERA_OWN_ROWS, remedy,
+    finding_add(context, FOUND(FINDING_GALERA_OWN_ROWS), remedy,
                 "it has rows in %.140s, from before that table was converted to InnoDB", kept);
 }
 
 /* A table that Galera does not replicate has other rows on each node that has been the writer. */
-static enum error_code check_kept_tables(struct session *session, struct db_findings *out, struct error *err)
+static enum error_code check_kept_tables(struct session *session, struct findings *out, struct error *err)
 {
     enum error_code code =
         session_ask_rows(session, STATEMENT_GALERA_KEPT_TABLES, NO_ARGUMENTS, name_kept_table, out, err);
@@ -98,7 +99,7 @@ static enum error_code check_kept_tables(struct session *session, struct db_find
 }
 
 static enum error_code check_node(struct adapter *adapter, struct session *session,
-                                  const struct check_request *request, struct db_findings *out,
+                                  const struct check_request *request, struct findings *out,
                                   struct error *err)
 {
     enum error_code code = sql_check_grants(adapter, session, true, out, err);
@@ -114,7 +115,7 @@ static enum error_code check_node(struct adapter *adapter, struct session *sessi
 }
 
 static enum error_code run(struct adapter *adapter, struct session *session,
-                           const struct check_request *request, bool *is_source, struct db_findings *out,
+                           const struct check_request *request, bool *is_source, struct findings *out,
                            struct error *err)
 {
     bool writer;

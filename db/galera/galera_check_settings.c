@@ -49,7 +49,7 @@ const struct sql_wanted galera_wanted[] = {
 
 struct reading {
     const struct sql_check *kind;
-    struct db_findings *out;
+    struct findings *out;
     uint64_t cache_bytes; /* 0: not known */
     char method[64];
 };
@@ -84,7 +84,7 @@ static uint64_t bytes_of(const char *value)
 static void check_options(struct reading *reading, const char *options)
 {
     static const char *const splitting[] = {"pc.ignore_sb", "pc.ignore_quorum"};
-    char value[32], remedy[160];
+    char value[32], remedy[REMEDY_BYTES];
 
     for (size_t i = 0; i < sizeof splitting / sizeof splitting[0]; i++) {
         find_option(options, splitting[i], value);
@@ -93,16 +93,16 @@ static void check_options(struct reading *reading, const char *options)
         snprintf(remedy, sizeof remedy,
                  "SET GLOBAL wsrep_provider_options = '%s=false';   (and take it out of my.cnf)",
                  splitting[i]);
-        sql_finding_about(
-            reading->out, true, FINDING_GALERA_OPTION, splitting[i], remedy,
+        finding_add(
+            reading->out, FOUND(FINDING_GALERA_OPTION, .subject = splitting[i], .fatal = true), remedy,
             "it is %s: cut off from the others, this node can stay Primary, and their data diverge", value);
     }
     find_option(options, "gcache.recover", value);
     if (value[0] && !is_yes(value))
-        sql_finding_about(
-            reading->out, false, FINDING_GALERA_OPTION, "gcache.recover",
-            "put gcache.recover=yes into wsrep_provider_options in my.cnf   (and a restart)",
-            "it is %s: after a full stop, every node that is behind this one needs a whole copy", value);
+        finding_add(reading->out, FOUND(FINDING_GALERA_OPTION, .subject = "gcache.recover"),
+                    "put gcache.recover=yes into wsrep_provider_options in my.cnf   (and a restart)",
+                    "it is %s: after a full stop, every node that is behind this one needs a whole copy",
+                    value);
     find_option(options, "gcache.size", value);
     reading->cache_bytes = bytes_of(value);
 }
@@ -118,7 +118,7 @@ static enum error_code check_cache(struct session *session, const struct reading
     code = session_ask_number(session, STATEMENT_GALERA_DATA_BYTES, NO_ARGUMENTS, &data_bytes, err);
     if (code != ERR_TIMEOUT && data_bytes <= reading->cache_bytes)
         return code;
-    sql_finding(reading->out, false, FINDING_GALERA_CACHE,
+    finding_add(reading->out, FOUND(FINDING_GALERA_CACHE),
                 "put gcache.size=1G into wsrep_provider_options in my.cnf   (and a restart; more, if more is "
                 "written while a host reboots)",
                 "it is %llu MB: a node that misses more than that needs a whole copy",
@@ -128,13 +128,13 @@ static enum error_code check_cache(struct session *session, const struct reading
 
 /* ---- whole copies ---- */
 
-static void name_program(const char *program, const char *package, struct db_findings *out)
+static void name_program(const char *program, const char *package, struct findings *out)
 {
-    char remedy[128];
+    char remedy[REMEDY_BYTES];
 
     snprintf(remedy, sizeof remedy, "apt install %s   (Red Hat family: dnf provides '*/%s')", package,
              program);
-    sql_finding(out, false, FINDING_GALERA_PROGRAM, remedy,
+    finding_add(out, FOUND(FINDING_GALERA_PROGRAM), remedy,
                 "%s is not installed: this node can neither take nor give a whole copy", program);
 }
 
@@ -184,7 +184,7 @@ static void check_variable(void *context, MYSQL_ROW row)
 }
 
 enum error_code galera_check_settings(struct adapter *adapter, struct session *session, bool regular,
-                                      struct db_findings *out, struct error *err)
+                                      struct findings *out, struct error *err)
 {
     struct reading reading = {.kind = adapter->sql->check, .out = out};
     uint64_t logs;

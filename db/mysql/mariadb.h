@@ -122,12 +122,12 @@ bool mariadb_commits_wait(struct session *session);
 /* The first program of mariadb-donate and mariadb-receive that is in none of `folders` ("/a:/b"); NULL: none
  * is missing. */
 const char *mariadb_missing_program(const char *folders);
-enum error_code mariadb_check_programs(struct session *session, struct db_findings *out, struct error *err);
+enum error_code mariadb_check_programs(struct session *session, struct findings *out, struct error *err);
 
 /* mariadb_check.c */
 extern const struct sql_check mariadb_check;
-enum error_code mariadb_check_boot(struct session *session, bool booted_writable, struct db_findings *out,
+enum error_code mariadb_check_boot(struct session *session, bool booted_writable, struct findings *out,
                                    struct error *err);
-enum error_code mariadb_check_folder(struct session *session, struct db_findings *out, struct error *err);
+enum error_code mariadb_check_folder(struct session *session, struct findings *out, struct error *err);
 
 #endif

@@ -48,45 +48,45 @@ static const struct sql_wanted wanted[] = {
     {NULL, NULL, false, NULL, NULL},
 };
 
-static void check_variable(const char *name, const char *value, struct db_findings *out)
+static void check_variable(const char *name, const char *value, struct findings *out)
 {
-    char remedy[128];
+    uint32_t number =
+        strcasecmp(name, "server_id") == 0 ? mariadb_own_number((uint32_t)strtoull(value, NULL, 10)) : 0;
+    char remedy[REMEDY_BYTES];
 
-    if (strcasecmp(name, "server_id") == 0)
-        out->server_id = mariadb_own_number((uint32_t)strtoull(value, NULL, 10));
-    if (strcasecmp(name, "server_id") == 0 && out->server_id > MARIADB_SERVER_ID_MAX) {
+    if (number > MARIADB_SERVER_ID_MAX) {
         snprintf(remedy, sizeof remedy, "[mysqld] server_id = %u   (from 2 to 131071, and a restart)",
-                 (unsigned)(2 + out->server_id % 131000));
-        sql_finding(out, true, FINDING_SERVER_ID_LARGE, remedy,
+                 2 + number % 131000);
+        finding_add(out, FOUND(FINDING_SERVER_ID_LARGE), remedy,
                     "it is %.20s: too large for a standby replica", value);
     }
     if (strcasecmp(name, "wsrep_on") == 0 && sql_truth(value))
-        sql_finding(out, true, FINDING_WSREP_ON, "[mysqld] wsrep_on = 0   (and a restart)",
+        finding_add(out, FOUND(FINDING_WSREP_ON), "[mysqld] wsrep_on = 0   (and a restart)",
                     "Galera already replicates here: its writes do not wait for an acknowledgement");
     /* This and NO_LOCK_NO_ADMIN came with MariaDB 12, which the tests do not have. */
     if (strcasecmp(name, "binlog_storage_engine") == 0 && value[0])
-        sql_finding(out, true, FINDING_BINLOG_STORAGE_ENGINE, NO_REMEDY,
+        finding_add(out, FOUND(FINDING_BINLOG_STORAGE_ENGINE), NO_REMEDY,
                     "it is %.20s: semi-synchronous replication needs a binary log in files, so no commit can "
                     "wait for a replica",
                     value);
     if (strncasecmp(name, "replicate_", 10) == 0 && value[0] && strcasecmp(value, "REPLICATE") != 0)
-        sql_finding_about(out, true, FINDING_REPLICATION_FILTER, name,
-                          "take it out of my.cnf   (and a restart)",
-                          "it is %.60s: this node would acknowledge transactions that it discards", value);
+        finding_add(out, FOUND(FINDING_REPLICATION_FILTER, .subject = name),
+                    "take it out of my.cnf   (and a restart)",
+                    "it is %.60s: this node would acknowledge transactions that it discards", value);
     if (strcasecmp(name, "read_only") == 0 && strcasecmp(value, "NO_LOCK_NO_ADMIN") == 0)
-        sql_finding(
-            out, true, FINDING_READ_ONLY_FOR_ALL, NO_REMEDY,
+        finding_add(
+            out, FOUND(FINDING_READ_ONLY_FOR_ALL), NO_REMEDY,
             "it is %s, not ON: the agent's account cannot write either, so this node cannot be promoted",
             value);
     if (strcasecmp(name, "slave_connections_needed_for_purge") == 0 && strcmp(value, "0") != 0)
-        sql_finding(out, false, FINDING_SLAVE_CONNECTIONS,
+        finding_add(out, FOUND(FINDING_SLAVE_CONNECTIONS),
                     "SET GLOBAL slave_connections_needed_for_purge = 0;   and in my.cnf: "
                     "loose_slave_connections_needed_for_purge = 0",
                     "it is %.20s: a replica with no replicas of its own never purges its binary logs, which "
                     "fill its disk",
                     value);
     if (strcasecmp(name, "slave_parallel_mode") == 0 && strcasecmp(value, "minimal") == 0)
-        sql_finding(out, false, FINDING_SLAVE_PARALLEL_MODE,
+        finding_add(out, FOUND(FINDING_SLAVE_PARALLEL_MODE),
                     "[mysqld] slave_parallel_mode = optimistic   (and a restart)",
                     "it is %.20s: a replica applies one transaction at a time, and its backlog lengthens the "
                     "outage in a failover",
@@ -94,9 +94,9 @@ static void check_variable(const char *name, const char *value, struct db_findin
 }
 
 /* Where a file system begins, mkfs and fsck put a folder that only root may look into. */
-enum error_code mariadb_check_folder(struct session *session, struct db_findings *out, struct error *err)
+enum error_code mariadb_check_folder(struct session *session, struct findings *out, struct error *err)
 {
-    char data[DB_PATH_BYTES], lost[DB_PATH_BYTES + 16], remedy[2 * DB_PATH_BYTES + 64];
+    char data[DB_PATH_BYTES], lost[DB_PATH_BYTES + 16], remedy[REMEDY_BYTES];
     struct stat folder, found;
     enum error_code code =
         session_ask_text(session, STATEMENT_DATA_FOLDER, NO_ARGUMENTS, data, sizeof data, err);
@@ -106,7 +106,7 @@ enum error_code mariadb_check_folder(struct session *session, struct db_findings
         folder.st_uid == found.st_uid || (found.st_mode & S_IROTH))
         return code;
     snprintf(remedy, sizeof remedy, "chown --reference=%s %s", data, lost);
-    sql_finding(out, false, FINDING_LOST_AND_FOUND, remedy,
+    finding_add(out, FOUND(FINDING_LOST_AND_FOUND), remedy,
                 "mariabackup cannot read %s and fails there: this node cannot be the donor for a rebuild",
                 lost);
     return code;
@@ -116,23 +116,23 @@ enum error_code mariadb_check_folder(struct session *session, struct db_findings
  * write under read_only do, and its applier stops at the next transaction that it receives (1950). */
 static void name_event(void *context, MYSQL_ROW row)
 {
-    char remedy[320];
+    char remedy[REMEDY_BYTES];
 
     if (!row[0] || !row[1] || !row[2])
         return;
     if (sql_truth(row[2])) {
         snprintf(remedy, sizeof remedy,
-                 "ALTER DEFINER = ... EVENT %.200s ENABLE;   (on the primary; replace ... with an account "
+                 "ALTER DEFINER = ... EVENT %s ENABLE;   (on the primary; replace ... with an account "
                  "that cannot bypass read_only)",
                  row[0]);
-        sql_finding(context, true, FINDING_EVENT_WRITES, remedy,
+        finding_add(context, FOUND(FINDING_EVENT_WRITES, .fatal = true), remedy,
                     "the event %.200s also runs and writes on a read-only server, with the privileges of "
                     "%.100s: after a switchover the old primary cannot replicate",
                     row[0], row[1]);
     } else {
         /* without its definer it would become that of who runs this */
-        snprintf(remedy, sizeof remedy, "ALTER DEFINER = %.100s EVENT %.200s ENABLE;", row[1], row[0]);
-        sql_finding(context, false, FINDING_EVENT_OFF, remedy,
+        snprintf(remedy, sizeof remedy, "ALTER DEFINER = %s EVENT %s ENABLE;", row[1], row[0]);
+        finding_add(context, FOUND(FINDING_EVENT_OFF), remedy,
                     "the event %.200s does not run: it was created on another server, and replicated events "
                     "are disabled",
                     row[0]);
@@ -143,7 +143,7 @@ static void name_event(void *context, MYSQL_ROW row)
 static void name_engine(void *context, MYSQL_ROW row)
 {
     if (row[0])
-        sql_finding(context, true, FINDING_GTID_SLAVE_POS,
+        finding_add(context, FOUND(FINDING_GTID_SLAVE_POS),
                     "SET sql_log_bin = 0; ALTER TABLE mysql.gtid_slave_pos ENGINE = InnoDB;" SQL_LOGGED_AGAIN
                     "   (on a replica between STOP SLAVE SQL_THREAD and START SLAVE SQL_THREAD, and only "
                     "while its receiver runs: otherwise the latter discards unapplied transactions)",
@@ -160,18 +160,18 @@ static enum error_code ask_origin(struct session *session, const char *variable,
 
 /* Once the agent has set it, or has started the server to follow, what stands in the configuration cannot be
  * told. */
-static void check_recovery(const struct session *session, const char *origin, struct db_findings *out)
+static void check_recovery(const struct session *session, const char *origin, struct findings *out)
 {
     if (!dialect_cuts_when_acknowledging(session->dialect) || strcmp(origin, "COMPILE-TIME") == 0)
         return;
     if (strcmp(origin, "CONFIG") != 0)
-        sql_finding(out, false, FINDING_CUTS_WHEN_ACKNOWLEDGING,
+        finding_add(out, FOUND(FINDING_CUTS_WHEN_ACKNOWLEDGING),
                     "upgrade to 10.6.19, 10.11.9, 11.4.3 or later   (until then keep "
                     "rpl_semi_sync_slave_enabled out of the server's configuration)",
                     "if it is set in the server's configuration, earlier MariaDB versions discard "
                     "acknowledged writes when they start after a crash");
     else
-        sql_finding(out, true, FINDING_CUTS_WHEN_ACKNOWLEDGING,
+        finding_add(out, FOUND(FINDING_CUTS_WHEN_ACKNOWLEDGING, .fatal = true),
                     "take rpl_semi_sync_slave_enabled out of the server's configuration   (and a restart; or "
                     "upgrade to 10.6.19, 10.11.9, 11.4.3 or later)",
                     "with this in their configuration, earlier MariaDB versions discard acknowledged writes "
@@ -179,17 +179,17 @@ static void check_recovery(const struct session *session, const char *origin, st
 }
 
 /* Once the agent has set read_only, what counts is how this start was first seen. */
-enum error_code mariadb_check_boot(struct session *session, bool booted_writable, struct db_findings *out,
+enum error_code mariadb_check_boot(struct session *session, bool booted_writable, struct findings *out,
                                    struct error *err)
 {
     char origin[64];
     enum error_code code = ask_origin(session, "READ_ONLY", origin, sizeof origin, err);
 
     if (code == ERR_OK && (booted_writable || strcmp(origin, "COMPILE-TIME") == 0))
-        sql_finding_about(out, true, FINDING_BOOTS_WRITABLE, "read_only",
-                          "[mysqld] read_only = 1   (takes effect at the server's next start)",
-                          "the server boots writable: until the agent first probes it, clients can write to "
-                          "a node that is not the primary");
+        finding_add(out, FOUND(FINDING_BOOTS_WRITABLE, .subject = "read_only", .fatal = true),
+                    "[mysqld] read_only = 1   (takes effect at the server's next start)",
+                    "the server boots writable: until the agent first probes it, clients can write to "
+                    "a node that is not the primary");
     return code;
 }
 
@@ -205,9 +205,9 @@ static const char *find_packaged_guard(void)
     return *place;
 }
 
-static enum error_code check_guard(struct session *session, struct db_findings *out, struct error *err)
+static enum error_code check_guard(struct session *session, struct findings *out, struct error *err)
 {
-    char folder[DB_PATH_BYTES], file[DB_PATH_BYTES + 32], remedy[2 * DB_PATH_BYTES + 256];
+    char folder[DB_PATH_BYTES], file[DB_PATH_BYTES + 32], remedy[REMEDY_BYTES];
     struct semi_sync_status status;
     enum error_code code = sql_semi_sync_status(&mariadb_status_names, session, &status, err);
     bool absent;
@@ -230,15 +230,15 @@ static enum error_code check_guard(struct session *session, struct db_findings *
                  folder);
     else
         strcpy(remedy, "INSTALL SONAME '" GUARD_FILE "';   and in my.cnf: plugin_load_add = " GUARD_FILE);
-    sql_finding_about(out, false, FINDING_GUARD_MISSING, "plugin_load_add", remedy,
-                      "mha4rdb_guard is %s: a KILL, which drivers send for a query timeout, makes a commit "
-                      "succeed that no replica has, and a failover can lose it",
-                      absent ? "not in the server's plugin_dir" : "not loaded");
+    finding_add(out, FOUND(FINDING_GUARD_MISSING, .subject = "plugin_load_add"), remedy,
+                "mha4rdb_guard is %s: a KILL, which drivers send for a query timeout, makes a commit "
+                "succeed that no replica has, and a failover can lose it",
+                absent ? "not in the server's plugin_dir" : "not loaded");
     return code;
 }
 
 /* What a start brings: boots it read-only, and does it keep what was acknowledged? */
-static enum error_code check_start(struct session *session, bool booted_writable, struct db_findings *out,
+static enum error_code check_start(struct session *session, bool booted_writable, struct findings *out,
                                    struct error *err)
 {
     char origin[64];
@@ -282,13 +282,13 @@ static const struct sql_donor_privilege donor_privileges[] = {
 
 /* ---- before a switchover ---- */
 
-static enum error_code check_waiting(struct session *session, struct db_findings *out, struct error *err)
+static enum error_code check_waiting(struct session *session, struct findings *out, struct error *err)
 {
     uint64_t waiting;
     enum error_code code = session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err);
 
     if (code == ERR_OK && waiting)
-        sql_finding(out, false, FINDING_COMMITS_WAIT, "mhactl status",
+        finding_add(out, FOUND(FINDING_COMMITS_WAIT), "mhactl status",
                     "commits are waiting for a replica's acknowledgement: a switchover waits for them");
     return code;
 }
@@ -298,8 +298,8 @@ static void name_session(void *context, MYSQL_ROW row)
     if (!row[0] || !row[1] || !row[2])
         return;
     /* no KILL: of one whose commit waits for an acknowledgement it would let that go */
-    sql_finding(
-        context, false, FINDING_SESSION_WRITES,
+    finding_add(
+        context, FOUND(FINDING_SESSION_WRITES),
         "close it from its client, or leave it to the switchover   (ending it on the server could let a "
         "waiting commit succeed without a replica's acknowledgement)",
         "connection %s of %.60s@%.60s can write though read_only is on: a switchover ends it", row[0], row[1],
@@ -309,15 +309,15 @@ static void name_session(void *context, MYSQL_ROW row)
 /* Only a warning: the event may not be due for hours, and the switchover may be urgent. */
 static void warn_of_event(void *context, MYSQL_ROW row)
 {
-    struct db_findings *out = context;
-    unsigned at = out->count;
+    struct findings *out = context;
+    size_t at = out->count;
 
     name_event(out, row);
     if (at < out->count)
-        out->items[at].fatal = false;
+        out->items[at]->fatal = false;
 }
 
-static enum error_code check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
+static enum error_code check_source(struct adapter *adapter, struct session *session, struct findings *out,
                                     struct error *err)
 {
     enum error_code code = check_waiting(session, out, err);
@@ -336,6 +336,7 @@ const struct sql_check mariadb_check = {
     .log_expiry_remedy = "SET GLOBAL binlog_expire_logs_seconds = 864000;   and in my.cnf: "
                          "binlog_expire_logs_seconds = 864000",
     .log_size_remedy = "SET GLOBAL max_binlog_size = 134217728;   and in my.cnf: max_binlog_size = 128M",
+    .own_number = mariadb_own_number,
     .variable = check_variable,
     .start = check_start,
     .other_engines = "a power cut can lose their rows, and a restart empties MEMORY tables",

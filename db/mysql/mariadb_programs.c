@@ -21,7 +21,7 @@ const char *mariadb_missing_program(const char *folders)
 
 /* Whoever gave the scripts' services a PATH of their own did so for a server that is installed elsewhere: its
  * programs lie beside it. */
-enum error_code mariadb_check_programs(struct session *session, struct db_findings *out, struct error *err)
+enum error_code mariadb_check_programs(struct session *session, struct findings *out, struct error *err)
 {
     char beside[DB_PATH_BYTES], folders[8 * DB_PATH_BYTES];
     const char *own = getenv("PATH"), *missing;
@@ -34,7 +34,7 @@ enum error_code mariadb_check_programs(struct session *session, struct db_findin
     snprintf(folders, sizeof folders, PROGRAM_PATH_SERVICES ":%s:%s", beside, own ? own : "");
     missing = mariadb_missing_program(folders);
     if (missing)
-        sql_finding(out, false, FINDING_REBUILD_PROGRAM,
+        finding_add(out, FOUND(FINDING_REBUILD_PROGRAM),
                     "apt install mariadb-backup   (Red Hat family: dnf install mariadb-backup; MariaDB's own "
                     "packages: MariaDB-backup)",
                     "%s is not installed: this node can neither be rebuilt nor be a donor", missing);

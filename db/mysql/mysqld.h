@@ -88,6 +88,6 @@ adapter_operation mysqld_follow;
 /* mysqld_check.c */
 extern const struct sql_check mysqld_check;
 /* 8.0.27 = 80027 */
-void mysqld_check_version(unsigned long version, struct db_findings *out);
+void mysqld_check_version(unsigned long version, struct findings *out);
 
 #endif

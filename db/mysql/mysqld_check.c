@@ -63,13 +63,11 @@ static const struct sql_wanted wanted[] = {
     {NULL, NULL, false, NULL, NULL},
 };
 
-static void check_variable(const char *name, const char *value, struct db_findings *out)
+static void check_variable(const char *name, const char *value, struct findings *out)
 {
-    if (strcasecmp(name, "server_id") == 0)
-        out->server_id = strtoull(value, NULL, 10);
     if (strcasecmp(name, "sync_relay_log") == 0 && strcmp(value, "1") != 0 &&
         strcmp(value, MYSQLD_SYNC_SELDOM) != 0)
-        sql_finding(out, false, FINDING_SYNC_RELAY_LOG, "SET PERSIST sync_relay_log = 1;",
+        finding_add(out, FOUND(FINDING_SYNC_RELAY_LOG), "SET PERSIST sync_relay_log = 1;",
                     "it is %.60s: transactions that this node acknowledged may not survive a restart, so "
                     "after one a failover can rely only on those it has applied",
                     value);
@@ -111,9 +109,9 @@ static void note_row(void *context, MYSQL_ROW row)
 
 /* false: the old plugin is not seen. UNINSTALL PLUGIN is no remedy: it refuses one that has failed to load.
  */
-static bool report_old_plugin(struct session *session, const struct plugin *plugin, struct db_findings *out)
+static bool report_old_plugin(struct session *session, const struct plugin *plugin, struct findings *out)
 {
-    char remedy[512];
+    char remedy[REMEDY_BYTES];
     struct error ignored;
     bool seen = false;
 
@@ -127,16 +125,16 @@ static bool report_old_plugin(struct session *session, const struct plugin *plug
              "   (then remove that plugin and its options from the option files, "
              "add plugin_load_add = %s and restart)",
              mysqld_check.for_accounts, plugin->old, plugin->library);
-    sql_finding(out, true, FINDING_PLUGIN, remedy,
+    finding_add(out, FOUND(FINDING_PLUGIN, .fatal = true), remedy,
                 "the old plugin %s is installed, and keeps %s from loading: %s", plugin->old, plugin->name,
                 plugin->problem);
     return true;
 }
 
-static enum error_code check_plugins(struct session *session, struct db_findings *out, struct error *err)
+static enum error_code check_plugins(struct session *session, struct findings *out, struct error *err)
 {
     enum plugin_state states[PLUGINS] = {PLUGIN_NOT_LOADED};
-    char remedy[256];
+    char remedy[REMEDY_BYTES];
     enum error_code code =
         session_ask_rows(session, STATEMENT_CHECK_PLUGINS, NO_ARGUMENTS, note_plugin, states, err);
 
@@ -151,62 +149,62 @@ static enum error_code check_plugins(struct session *session, struct db_findings
             snprintf(remedy, sizeof remedy,
                      "[mysqld] plugin_load_add = %s   (and a restart; INSTALL PLUGIN would write to a log)",
                      plugins[i].library);
-        sql_finding(out, plugins[i].fatal, FINDING_PLUGIN, remedy, "the plugin %s is not active: %s",
-                    plugins[i].name, plugins[i].problem);
+        finding_add(out, FOUND(FINDING_PLUGIN, .fatal = plugins[i].fatal), remedy,
+                    "the plugin %s is not active: %s", plugins[i].name, plugins[i].problem);
     }
     return code;
 }
 
 /* Told only where it is certain. An account that may not see the server's log is no error here. */
-static enum error_code check_own_events(struct session *session, struct db_findings *out, struct error *err)
+static enum error_code check_own_events(struct session *session, struct findings *out, struct error *err)
 {
     bool skipped = false;
     enum error_code code =
         session_ask_rows(session, STATEMENT_CHECK_OWN_EVENTS, NO_ARGUMENTS, note_row, &skipped, err);
 
     if (code == ERR_OK && skipped)
-        sql_finding(out, false, FINDING_REPLICATE_SAME_SERVER_ID,
+        finding_add(out, FOUND(FINDING_REPLICATE_SAME_SERVER_ID),
                     "[mysqld] replicate_same_server_id = ON   (and a restart)",
                     "as a replica this server drops its own transactions: if rebuilt from a lagging replica, "
                     "it would never get them back");
     return code == ERR_REFUSED ? ERR_OK : code;
 }
 
-void mysqld_check_version(unsigned long version, struct db_findings *out)
+void mysqld_check_version(unsigned long version, struct findings *out)
 {
     if (version < DIALECT_MYSQL_SAMPLE)
-        sql_finding(
-            out, true, FINDING_VERSION, "upgrade to MySQL 8.0.27 or a later 8.0   (replicas first)",
+        finding_add(
+            out, FOUND(FINDING_VERSION), "upgrade to MySQL 8.0.27 or a later 8.0   (replicas first)",
             "it is 8.0.%lu, whose applier does not start with replica_preserve_commit_order = ON unless "
             "replica_parallel_type = LOGICAL_CLOCK",
             version % 100);
 }
 
 /* For a bulk load, and forgotten, over restarts too. */
-static enum error_code check_redo_log(struct session *session, struct db_findings *out, struct error *err)
+static enum error_code check_redo_log(struct session *session, struct findings *out, struct error *err)
 {
     struct semi_sync_status status;
     enum error_code code = sql_semi_sync_status(&mysqld_status_names, session, &status, err);
 
     if (code == ERR_OK && status.redo_off)
-        sql_finding(out, true, FINDING_REDO_LOG_OFF, "ALTER INSTANCE ENABLE INNODB REDO_LOG;",
+        finding_add(out, FOUND(FINDING_REDO_LOG_OFF), "ALTER INSTANCE ENABLE INNODB REDO_LOG;",
                     "it is OFF: after a crash, or a fence that had to kill it, the server never starts "
                     "again, and all its data is lost");
     return code;
 }
 
 /* How this start was first seen tells both settings, for who boots with read_only alone is not closed. */
-static enum error_code check_start(struct session *session, bool booted_writable, struct db_findings *out,
+static enum error_code check_start(struct session *session, bool booted_writable, struct findings *out,
                                    struct error *err)
 {
     enum error_code code;
 
     if (booted_writable)
-        sql_finding_about(out, true, FINDING_BOOTS_WRITABLE, "super_read_only",
-                          "[mysqld] super_read_only = ON and read_only = ON   (they take effect at the "
-                          "server's next start)",
-                          "the server boots writable: until the agent first probes it, clients can write to "
-                          "a node that is not the primary");
+        finding_add(out, FOUND(FINDING_BOOTS_WRITABLE, .subject = "super_read_only", .fatal = true),
+                    "[mysqld] super_read_only = ON and read_only = ON   (they take effect at the "
+                    "server's next start)",
+                    "the server boots writable: until the agent first probes it, clients can write to "
+                    "a node that is not the primary");
     mysqld_check_version(session->dialect.version, out);
     code = check_own_events(session, out, err);
     if (code == ERR_OK)
@@ -245,18 +243,18 @@ static const struct sql_donor_privilege donor_privileges[] = {
 static void name_lock(void *context, MYSQL_ROW row)
 {
     if (row[0] && row[1] && session_state_is_lock_wait(row[0]))
-        sql_finding(context, false, FINDING_SESSIONS_HELD_UP,
+        finding_add(context, FOUND(FINDING_SESSIONS_HELD_UP),
                     "SELECT DISTINCT sql_kill_blocking_connection FROM sys.schema_table_lock_waits WHERE "
                     "blocking_pid <> waiting_pid;   (run what it prints to end the holder, or wait)",
                     "%.20s sessions are held up: %.60s", row[1], row[0]);
 }
 
 /* Whoever else holds writes up holds the switchover up too. */
-static enum error_code check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
+static enum error_code check_source(struct adapter *adapter, struct session *session, struct findings *out,
                                     struct error *err)
 {
     (void)adapter;
-    if (out->count && strcmp(out->items[out->count - 1].subject, "locks") == 0)
+    if (out->count && strcmp(out->items[out->count - 1]->subject, "locks") == 0)
         return ERR_OK; /* they wait for a backup that is named */
     return session_ask_rows(session, STATEMENT_STATES, NO_ARGUMENTS, name_lock, out, err);
 }

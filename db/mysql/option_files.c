@@ -285,20 +285,20 @@ static enum error_code judge(struct trial *trial, bool parsed, struct session *s
     return code;
 }
 
-static void report(bool fatal, struct db_findings *out)
+static void report(bool fatal, struct findings *out)
 {
-    char remedy[256] = "correct that option file";
+    char remedy[REMEDY_BYTES] = "correct that option file";
 
     if (last.name[0])
         snprintf(remedy, sizeof remedy,
                  "correct %s in the server's option files, or take it out   (they may spell it with dashes)",
                  last.name);
-    sql_finding(out, fatal, FINDING_CONFIGURATION_ERROR, remedy, "the server would not start again: %s",
-                last.problem);
+    finding_add(out, FOUND(FINDING_CONFIGURATION_ERROR, .fatal = fatal), remedy,
+                "the server would not start again: %s", last.problem);
 }
 
 enum error_code option_files_check(struct session *session, struct adapter_call *call,
-                                   const struct check_request *request, bool fatal, struct db_findings *out,
+                                   const struct check_request *request, bool fatal, struct findings *out,
                                    struct error *err)
 {
     static const char *const names[] = {"mariadbd", "mysqld", NULL};
@@ -320,7 +320,7 @@ enum error_code option_files_check(struct session *session, struct adapter_call 
     if (code == ERR_OK && ran && last.problem[0])
         report(fatal, out);
     else if (code == ERR_OK && !trial.passed)
-        sql_finding(out, false, FINDING_OPTION_FILES_NOT_CHECKED,
+        finding_add(out, FOUND(FINDING_OPTION_FILES_NOT_CHECKED),
                     "remove that cause, or check the option files yourself before the server's next restart",
                     "it is not known whether the server would start again with them: %s", trial.why_not.text);
     text_free(&trial.printed);

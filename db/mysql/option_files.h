@@ -15,7 +15,7 @@
 /* On the check connection, which is connected; it also names values that wait for a restart. `fatal`: a mistake is. Errors are
  * the session's. */
 enum error_code option_files_check(struct session *session, struct adapter_call *call,
-                                   const struct check_request *request, bool fatal, struct db_findings *out,
+                                   const struct check_request *request, bool fatal, struct findings *out,
                                    struct error *err);
 
 #endif

@@ -1,13 +1,11 @@
 /* What the adapters of SQL servers share: the adapter itself, and what all of its files use. Nothing here
  * needs any of those. */
 #include <mysqld_error.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "common/base/secret.h"
 #include "db/mysql/sql.h"
 
 void sql_pause_us(uint64_t us)
@@ -139,40 +137,4 @@ enum error_code sql_begin_own_write(struct adapter *adapter, struct session *ses
 enum error_code sql_end_own_write(struct adapter *adapter, struct session *session, struct error *err)
 {
     return adapter->sql->admit ? adapter->sql->admit(adapter, session, false, err) : ERR_OK;
-}
-
-static void add_finding(struct db_findings *out, bool fatal, enum finding what, const char *subject,
-                        const char *remedy, const char *problem, va_list args)
-{
-    struct db_finding *item;
-
-    if (out->count == FINDINGS_MAX)
-        return;
-    item = &out->items[out->count++];
-    item->fatal = fatal;
-    item->name = finding_name(what);
-    snprintf(item->subject, sizeof item->subject, "%s", subject);
-    snprintf(item->remedy, sizeof item->remedy, "%s", remedy);
-    vsnprintf(item->problem, sizeof item->problem, problem, args);
-    secret_hide(item->problem, strlen(item->problem) == sizeof item->problem - 1);
-}
-
-void sql_finding(struct db_findings *out, bool fatal, enum finding what, const char *remedy,
-                 const char *problem, ...)
-{
-    va_list args;
-
-    va_start(args, problem);
-    add_finding(out, fatal, what, finding_subject(what), remedy, problem, args);
-    va_end(args);
-}
-
-void sql_finding_about(struct db_findings *out, bool fatal, enum finding what, const char *subject,
-                       const char *remedy, const char *problem, ...)
-{
-    va_list args;
-
-    va_start(args, problem);
-    add_finding(out, fatal, what, subject, remedy, problem, args);
-    va_end(args);
 }

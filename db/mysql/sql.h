@@ -51,21 +51,22 @@ struct sql_donor_privilege {
 struct sql_check {
     /* Not NULL: in place of the checks for a server with replicas. `is_source`: of a switchover. */
     enum error_code (*run)(struct adapter *adapter, struct session *session,
-                           const struct check_request *request, bool *is_source, struct db_findings *out,
+                           const struct check_request *request, bool *is_source, struct findings *out,
                            struct error *err);
     const struct sql_wanted *wanted;
     const char *net_timeout; /* the variable with the seconds after which a replica misses its source */
     const char *net_timeout_remedy;
     const char *log_expiry_remedy, *log_size_remedy;
+    uint32_t (*own_number)(uint32_t server_id); /* what members compare; NULL: the server_id as it is */
     /* What a table cannot tell about one variable. */
-    void (*variable)(const char *name, const char *value, struct db_findings *out);
+    void (*variable)(const char *name, const char *value, struct findings *out);
     /* What a start of the server brings. */
-    enum error_code (*start)(struct session *session, bool booted_writable, struct db_findings *out,
+    enum error_code (*start)(struct session *session, bool booted_writable, struct findings *out,
                              struct error *err);
     const char *other_engines; /* what happens to rows that are not InnoDB's */
     bool only_innodb_replicates;
     /* What a rebuild of this node, or from it, needs on its host. NULL: nothing. */
-    enum error_code (*copies)(struct session *session, struct db_findings *out, struct error *err);
+    enum error_code (*copies)(struct session *session, struct findings *out, struct error *err);
     /* Before a statement about accounts, as none is for the log; SQL_LOGGED_AGAIN comes after it. */
     const char *for_accounts;
     const char *unblock_hosts; /* a host that failed to connect too often is let in again */
@@ -81,7 +82,7 @@ struct sql_check {
     const char *writers_privileges[4];
     const char *writers_revoked, *writers_problem;
     /* What holds a switchover up at its source, beside long transactions. NULL: nothing. */
-    enum error_code (*source)(struct adapter *adapter, struct session *session, struct db_findings *out,
+    enum error_code (*source)(struct adapter *adapter, struct session *session, struct findings *out,
                               struct error *err);
 };
 
@@ -196,7 +197,6 @@ struct sql_tables {
 
 struct adapter {
     const struct sql_kind *sql;
-    struct db_findings login_findings; /* the login connection's */
     const struct db_settings *settings;
     struct sessions list;
     struct session sessions[CONN_COUNT];
@@ -303,11 +303,6 @@ enum error_code sql_write_logged(struct adapter *adapter, struct error *err);
  * is in between failed. */
 enum error_code sql_begin_own_write(struct adapter *adapter, struct session *session, struct error *err);
 enum error_code sql_end_own_write(struct adapter *adapter, struct session *session, struct error *err);
-void sql_finding(struct db_findings *out, bool fatal, enum finding what, const char *remedy,
-                 const char *problem, ...) __attribute__((format(printf, 5, 6)));
-/* One that has no subject of its own. */
-void sql_finding_about(struct db_findings *out, bool fatal, enum finding what, const char *subject,
-                       const char *remedy, const char *problem, ...) __attribute__((format(printf, 6, 7)));
 
 /* sql_gtid_reset.c */
 
@@ -474,28 +469,28 @@ enum error_code sql_restore_record(struct adapter *adapter, uint64_t epoch, cons
 /* FLUSH TABLES WITH READ LOCK, BACKUP STAGE, LOCK INSTANCE FOR BACKUP: the holders of such a lock, as fatal
  * findings. `closed`: read-only is on already. */
 enum error_code sql_find_backups(struct adapter *adapter, struct session *session, bool closed,
-                                 struct db_findings *out, struct error *err);
+                                 struct findings *out, struct error *err);
 
 /* sql_check.c */
 
 /* Passes `code` on, unless the session lacked a privilege: that becomes a finding. */
 enum error_code sql_if_allowed(struct adapter *adapter, struct session *session, enum error_code code,
-                               struct db_findings *out);
+                               struct findings *out);
 /* One variable against the kind's table, and the expiry of its logs. */
 void sql_check_wanted(const struct sql_check *kind, const char *name, const char *value,
-                      struct db_findings *out);
+                      struct findings *out);
 /* What a switchover from this server would end, or wait for. */
-enum error_code sql_check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
+enum error_code sql_check_source(struct adapter *adapter, struct session *session, struct findings *out,
                                  struct error *err);
 enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
-                          const struct check_request *request, struct db_findings *out, struct error *err);
+                          const struct check_request *request, struct findings *out, struct error *err);
 
 /* sql_login.c */
 
 /* Connects `session` afresh with `password`; not connected after ERR_OK: it was refused, and `out` says
  * so. */
 enum error_code sql_fresh_login(struct adapter *adapter, struct session *session, const char *password,
-                                struct db_findings *out, struct error *err);
+                                struct findings *out, struct error *err);
 enum error_code sql_login(struct adapter *adapter, const char *password, struct error *err);
 enum error_code sql_login_as_replica(struct adapter *adapter, const char *host, unsigned port,
                                      bool standing_by, struct error *err);
@@ -503,7 +498,7 @@ enum error_code sql_login_as_replica(struct adapter *adapter, const char *host, 
 /* sql_check_tables.c */
 
 /* Tables whose rows a crash can take; and, on an open server, those that slow down a replica's applier. */
-enum error_code sql_check_tables(struct adapter *adapter, struct session *session, struct db_findings *out,
+enum error_code sql_check_tables(struct adapter *adapter, struct session *session, struct findings *out,
                                  struct error *err);
 #define SQL_TABLE_BYTES 416
 /* Quoted for a statement; `suffix` is added to the database's name. `table` NULL: only that. */
@@ -512,23 +507,23 @@ void sql_name_table(char out[SQL_TABLE_BYTES], const char *schema, const char *s
 /* sql_check_accounts.c */
 
 /* The server has just refused the agent's own account on that session. */
-void sql_check_refused(struct adapter *adapter, const struct session *session, struct db_findings *out);
+void sql_check_refused(struct adapter *adapter, const struct session *session, struct findings *out);
 /* Whether the agent's own account has its privileges; `all`: those for a rebuild, too. */
 enum error_code sql_check_grants(struct adapter *adapter, struct session *session, bool all,
-                                 struct db_findings *out, struct error *err);
+                                 struct findings *out, struct error *err);
 /* Passwords of the cluster's accounts that will expire. */
-enum error_code sql_check_expiry(struct adapter *adapter, struct session *session, struct db_findings *out,
+enum error_code sql_check_expiry(struct adapter *adapter, struct session *session, struct findings *out,
                                  struct error *err);
 /* Accounts that can write on a closed server. */
-enum error_code sql_check_writers(struct adapter *adapter, struct session *session, struct db_findings *out,
+enum error_code sql_check_writers(struct adapter *adapter, struct session *session, struct findings *out,
                                   struct error *err);
 /* The accounts by which this node replicates; `all`: what a rebuild from here needs of them, and those that
  * can write on a closed server, too. */
 enum error_code sql_check_accounts(struct adapter *adapter, struct session *session, bool all,
-                                   struct db_findings *out, struct error *err);
+                                   struct findings *out, struct error *err);
 /* Logs in as a replica would, over TCP: to the address that the other nodes are given, and to the requested
  * source, by this node's own account and by the standby account. One that is locked is no finding. */
 void sql_check_replication_login(struct adapter *adapter, const struct check_request *request,
-                                 struct db_findings *out);
+                                 struct findings *out);
 
 #endif

@@ -28,28 +28,27 @@ static bool same(const char *value, const char *wanted)
 }
 
 /* On MariaDB expire_logs_days is the same value. */
-static void check_expiry(const char *value, const char *remedy, struct db_findings *out)
+static void check_expiry(const char *value, const char *remedy, struct findings *out)
 {
     unsigned long long seconds = strtoull(value, NULL, 10);
 
     if (seconds == 0)
-        sql_finding(
-            out, false, FINDING_LOG_EXPIRY, remedy,
+        finding_add(
+            out, FOUND(FINDING_LOG_EXPIRY), remedy,
             "its binary logs are not purged by age: unless something else purges them, they fill its disk");
     else if (seconds < LOG_SECONDS_MIN)
-        sql_finding(out, false, FINDING_LOG_EXPIRY, remedy,
+        finding_add(out, FOUND(FINDING_LOG_EXPIRY), remedy,
                     "its binary logs are purged after %llu s: a rebuild that takes longer cannot catch up, "
                     "and must be repeated",
                     seconds);
 }
 
-void sql_check_wanted(const struct sql_check *kind, const char *name, const char *value,
-                      struct db_findings *out)
+void sql_check_wanted(const struct sql_check *kind, const char *name, const char *value, struct findings *out)
 {
     for (const struct sql_wanted *wanted = kind->wanted; wanted->name; wanted++)
         if (strcasecmp(name, wanted->name) == 0 && !same(value, wanted->value))
-            sql_finding_about(out, wanted->fatal, FINDING_SETTING, wanted->name, wanted->remedy,
-                              "it is %.60s: %s", value, wanted->problem);
+            finding_add(out, FOUND(FINDING_SETTING, .subject = wanted->name, .fatal = wanted->fatal),
+                        wanted->remedy, "it is %.60s: %s", value, wanted->problem);
     if (strcasecmp(name, "binlog_expire_logs_seconds") == 0)
         check_expiry(value, kind->log_expiry_remedy, out);
 }
@@ -68,54 +67,67 @@ struct variables {
     const struct sql_check *kind;
     enum catalogue_server server;
     const char *node;
-    struct db_findings *out;
+    struct check_facts *facts;
+    struct findings *out;
 };
+
+static void check_server_id(const struct variables *variables, const char *value)
+{
+    uint32_t number = (uint32_t)strtoull(value, NULL, 10);
+    char remedy[REMEDY_BYTES];
+
+    if (variables->kind->own_number)
+        number = variables->kind->own_number(number);
+    variables->facts->server_id = number;
+    if (number > 1)
+        return;
+    snprintf(remedy, sizeof remedy, "[mysqld] server_id = %u   (and a restart)",
+             server_id_of(variables->node));
+    finding_add(variables->out, FOUND(FINDING_SERVER_ID_DEFAULT, .fatal = number == 0), remedy,
+                "it is %.20s, the default: every server needs its own", value);
+}
 
 static void check_variable(void *context, MYSQL_ROW row)
 {
     const struct variables *variables = context;
     const struct sql_check *kind = variables->kind;
-    struct db_findings *out = variables->out;
+    struct findings *out = variables->out;
     const char *name = row[0], *value = row[1];
-    char remedy[128];
 
     if (!name || !value)
         return;
     sql_check_wanted(kind, name, value, out);
     if (strcasecmp(name, kind->net_timeout) == 0 && strtoul(value, NULL, 10) > NET_TIMEOUT_MAX_S)
-        sql_finding_about(
-            out, false, FINDING_NET_TIMEOUT, name, kind->net_timeout_remedy,
+        finding_add(
+            out, FOUND(FINDING_NET_TIMEOUT, .subject = name), kind->net_timeout_remedy,
             "it is %.20s s: a silently lost source is noticed late; the agent sets 4 where it replicates",
             value);
     if (strcasecmp(name, "max_binlog_size") == 0 && strtoull(value, NULL, 10) > LOG_BYTES_MAX)
-        sql_finding(out, false, FINDING_MAX_BINLOG_SIZE, kind->log_size_remedy,
+        finding_add(out, FOUND(FINDING_MAX_BINLOG_SIZE), kind->log_size_remedy,
                     "it is %.20s: the file is read from the start for each replica that connects, and "
                     "commits may have to wait for that",
                     value);
     /* Tried on MariaDB 10.11: with 60 writers that wait the agent's statements take more than 5 s. */
     if (strcasecmp(name, "thread_handling") == 0 && strcasecmp(value, "one-thread-per-connection") != 0)
-        sql_finding(out, true, FINDING_THREAD_HANDLING,
+        finding_add(out, FOUND(FINDING_THREAD_HANDLING),
                     "[mysqld] thread_handling = one-thread-per-connection   (and a restart)",
                     "it is %.60s: commits that wait for an acknowledgement fill the pool, so the server "
                     "would appear hung and be killed",
                     value);
     if (strcasecmp(name, "init_connect") == 0 && strcasestr(value, "sql_log_bin"))
-        sql_finding(out, false, FINDING_INIT_CONNECT, "take init_connect out of my.cnf   (and a restart)",
+        finding_add(out, FOUND(FINDING_INIT_CONNECT), "take init_connect out of my.cnf   (and a restart)",
                     "it is %.100s: writes that clients do not log exist on one node only", value);
     kind->variable(name, value, out);
     sql_check_setting(variables->server, name, value, out);
-    if (strcasecmp(name, "server_id") == 0 && out->server_id <= 1) {
-        snprintf(remedy, sizeof remedy, "[mysqld] server_id = %u   (and a restart)",
-                 server_id_of(variables->node));
-        sql_finding(out, out->server_id == 0, FINDING_SERVER_ID_DEFAULT, remedy,
-                    "it is %.20s, the default: every server needs its own", value);
-    }
+    if (strcasecmp(name, "server_id") == 0)
+        check_server_id(variables, value);
 }
 
 static enum error_code check_variables(struct adapter *adapter, struct session *session,
-                                       struct db_findings *out, struct error *err)
+                                       struct check_facts *facts, struct findings *out, struct error *err)
 {
-    struct variables variables = {.kind = adapter->sql->check, .node = adapter->settings->node, .out = out};
+    struct variables variables = {
+        .kind = adapter->sql->check, .node = adapter->settings->node, .facts = facts, .out = out};
     char names[CATALOGUE_NAMES_BYTES];
 
     variables.server = session->dialect.kind == DIALECT_MARIADB ? CATALOGUE_MARIADB : CATALOGUE_MYSQL;
@@ -127,12 +139,11 @@ static enum error_code check_variables(struct adapter *adapter, struct session *
 
 /* ---- what does not reach a replica ---- */
 
-static void filter_finding(struct db_findings *out, const char *where, const char *what)
+static void filter_finding(struct findings *out, const char *where, const char *what)
 {
-    sql_finding_about(out, true, FINDING_REPLICATION_FILTER, "replication filters",
-                      "take it out of the server's option file   (and a restart)",
-                      "%.60s (%.120s): this node would acknowledge transactions that it discards", where,
-                      what);
+    finding_add(out, FOUND(FINDING_REPLICATION_FILTER, .subject = "replication filters"),
+                "take it out of the server's option file   (and a restart)",
+                "%.60s (%.120s): this node would acknowledge transactions that it discards", where, what);
 }
 
 static void name_filter(void *context, MYSQL_ROW row)
@@ -142,7 +153,7 @@ static void name_filter(void *context, MYSQL_ROW row)
 }
 
 /* binlog_do_db and binlog_ignore_db are options and no variables: only the log's status shows them. */
-static enum error_code check_log_filters(struct session *session, bool commits_move, struct db_findings *out,
+static enum error_code check_log_filters(struct session *session, bool commits_move, struct findings *out,
                                          struct error *err)
 {
     uint64_t waiting = 0;
@@ -158,22 +169,23 @@ static enum error_code check_log_filters(struct session *session, bool commits_m
         return code;
     row = mysql_fetch_row(result);
     if (row && ((row[2] && row[2][0]) || (row[3] && row[3][0])))
-        sql_finding_about(out, true, FINDING_BINLOG_FILTER,
-                          row[2] && row[2][0] ? "binlog_do_db" : "binlog_ignore_db",
-                          "take it out of the server's option file   (and a restart)",
-                          "it is %.120s: writes to the databases that it filters out are acknowledged but "
-                          "reach no other node",
-                          row[2] && row[2][0] ? row[2] : row[3]);
+        finding_add(out,
+                    FOUND(FINDING_BINLOG_FILTER,
+                          .subject = row[2] && row[2][0] ? "binlog_do_db" : "binlog_ignore_db"),
+                    "take it out of the server's option file   (and a restart)",
+                    "it is %.120s: writes to the databases that it filters out are acknowledged but "
+                    "reach no other node",
+                    row[2] && row[2][0] ? row[2] : row[3]);
     mysql_free_result(result);
     return ERR_OK;
 }
 
 static enum error_code check_replication(struct adapter *adapter, struct session *session,
-                                         struct db_findings *out, struct error *err)
+                                         struct findings *out, struct error *err)
 {
     const struct sql_words *words = adapter->sql->words;
     struct replica_status status;
-    char remedy[512];
+    char remedy[REMEDY_BYTES];
     enum error_code code = sql_replica_status(session, &status, err);
 
     if (code != ERR_OK)
@@ -184,7 +196,7 @@ static enum error_code check_replication(struct adapter *adapter, struct session
                  "primary serves: the rest is discarded)",
                  words->stop_other[0], status.other, words->stop_other[1], words->reset_other[0],
                  status.other, words->reset_other[1]);
-        sql_finding(out, true, FINDING_OTHER_CONNECTION, remedy,
+        finding_add(out, FOUND(FINDING_OTHER_CONNECTION), remedy,
                     "it replicates through another connection, '%.60s': its data would change even while its "
                     "receiver is stopped",
                     status.other);
@@ -195,8 +207,8 @@ static enum error_code check_replication(struct adapter *adapter, struct session
                  "all that was received. (To end it earlier, e.g. for a switchover, and only while another "
                  "primary serves, as it can discard unapplied transactions: %s)",
                  words->end_delay);
-        sql_finding(
-            out, true, FINDING_APPLIER_DELAYED, remedy,
+        finding_add(
+            out, FOUND(FINDING_APPLIER_DELAYED), remedy,
             "its applier is deliberately delayed by %llu s: a failover to it must first apply that backlog",
             (unsigned long long)status.delay_s);
     }
@@ -214,19 +226,19 @@ static enum error_code check_replication(struct adapter *adapter, struct session
 
 static void name_transaction(void *context, MYSQL_ROW row)
 {
-    char remedy[64];
+    char remedy[REMEDY_BYTES];
 
     if (!row[0] || !row[1] || !row[2] || !row[3] || !row[4] || !row[5])
         return;
-    snprintf(remedy, sizeof remedy, "KILL %.20s;   or wait for it to finish", row[0]);
+    snprintf(remedy, sizeof remedy, "KILL %s;   or wait for it to finish", row[0]);
     if (sql_truth(row[6])) {
-        sql_finding(context, true, FINDING_TRANSACTION_ENDLESS, remedy,
+        finding_add(context, FOUND(FINDING_TRANSACTION_ENDLESS), remedy,
                     "connection %s of %.60s@%.60s has a transaction open for %s s, and runs a statement that "
                     "would block all writes until it ends: %.100s",
                     row[0], row[1], row[2], row[3], row[5]);
         return;
     }
-    sql_finding(context, false, FINDING_TRANSACTION_OPEN, remedy,
+    finding_add(context, FOUND(FINDING_TRANSACTION_OPEN), remedy,
                 "connection %s of %.60s@%.60s has a transaction open for %s s with %s rows changed, which a "
                 "switchover ends: %.100s",
                 row[0], row[1], row[2], row[3], row[4], row[5][0] ? row[5] : "(idle)");
@@ -234,7 +246,7 @@ static void name_transaction(void *context, MYSQL_ROW row)
 
 /* Those that a switchover would end; or wait for, in vain most likely. */
 static enum error_code check_transactions(struct adapter *adapter, struct session *session,
-                                          struct db_findings *out, struct error *err)
+                                          struct findings *out, struct error *err)
 {
     return session_ask_rows(session, STATEMENT_CHECK_TRANSACTIONS,
                             ARGUMENTS(adapter->settings->user, LONG_TRANSACTION_S), name_transaction, out,
@@ -242,7 +254,7 @@ static enum error_code check_transactions(struct adapter *adapter, struct sessio
 }
 
 /* What keeps a replica from taking over. */
-static enum error_code check_target(struct session *session, struct db_findings *out, struct error *err)
+static enum error_code check_target(struct session *session, struct findings *out, struct error *err)
 {
     struct replica_status status;
     enum error_code code = sql_replica_status(session, &status, err);
@@ -250,18 +262,18 @@ static enum error_code check_target(struct session *session, struct db_findings 
     if (code != ERR_OK || !status.configured)
         return code;
     if (!status.applying)
-        sql_finding(out, true, FINDING_APPLIER_STOPPED,
+        finding_add(out, FOUND(FINDING_APPLIER_STOPPED),
                     status.receiver_runs ? "START REPLICA SQL_THREAD;   (while its receiver runs)"
                                          : "mhactl status   (leave it to the agent: its receiver is stopped, "
                                            "and starting it by hand may discard unapplied transactions)",
                     "its applier is stopped: %.150s (%u)",
                     status.applier_errno ? status.applier_error : "without an error", status.applier_errno);
     if (!status.receiving)
-        sql_finding(
-            out, true, FINDING_RECEIVER_STOPPED, "see its error log", "it is not receiving: %.150s (%u)",
+        finding_add(
+            out, FOUND(FINDING_RECEIVER_STOPPED), "see its error log", "it is not receiving: %.150s (%u)",
             status.receiver_errno ? status.receiver_error : "the receiver is stopped", status.receiver_errno);
     if (status.has_lag && status.lag_s > LAG_MAX_S)
-        sql_finding(out, false, FINDING_LAG, "wait until it has caught up",
+        finding_add(out, FOUND(FINDING_LAG), "wait until it has caught up",
                     "it is %llu s behind: writes would be held up for about as long",
                     (unsigned long long)status.lag_s);
     return ERR_OK;
@@ -269,19 +281,19 @@ static enum error_code check_target(struct session *session, struct db_findings 
 
 /* ---- all of it ---- */
 
-static bool names_grants(const struct db_findings *findings)
+static bool names_grants(const struct findings *findings)
 {
-    for (unsigned i = 0; i < findings->count; i++)
-        if (findings->items[i].fatal && strcmp(findings->items[i].subject, "grants") == 0)
+    for (size_t i = 0; i < findings->count; i++)
+        if (findings->items[i]->fatal && strcmp(findings->items[i]->subject, "grants") == 0)
             return true;
     return false;
 }
 
 /* What the agent's account may not see is skipped, and the missing privilege is named. */
 enum error_code sql_if_allowed(struct adapter *adapter, struct session *session, enum error_code code,
-                               struct db_findings *out)
+                               struct findings *out)
 {
-    char refusal[160], remedy[512];
+    char refusal[160], remedy[REMEDY_BYTES];
     struct error err;
 
     if (code != ERR_REFUSED || !session_lacks_privilege(session))
@@ -291,14 +303,14 @@ enum error_code sql_if_allowed(struct adapter *adapter, struct session *session,
     if (names_grants(out) || sql_check_grants(adapter, session, false, out, &err) != ERR_OK ||
         names_grants(out))
         return ERR_OK;
-    snprintf(remedy, sizeof remedy, "%s GRANT SELECT ON mysql.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
+    snprintf(remedy, sizeof remedy, "%s GRANT SELECT ON mysql.* TO `%s`@localhost;" SQL_LOGGED_AGAIN,
              adapter->sql->check->for_accounts, adapter->settings->user);
-    sql_finding(out, true, FINDING_RIGHT_TO_CHECK, remedy,
+    finding_add(out, FOUND(FINDING_RIGHT_TO_CHECK), remedy,
                 "the agent's account lacks the privileges to check everything: %s", refusal);
     return ERR_OK;
 }
 
-enum error_code sql_check_source(struct adapter *adapter, struct session *session, struct db_findings *out,
+enum error_code sql_check_source(struct adapter *adapter, struct session *session, struct findings *out,
                                  struct error *err)
 {
     enum error_code code =
@@ -312,7 +324,7 @@ enum error_code sql_check_source(struct adapter *adapter, struct session *sessio
 }
 
 static enum error_code check_switchover(struct adapter *adapter, struct session *session, bool *is_source,
-                                        struct db_findings *out, struct error *err)
+                                        struct findings *out, struct error *err)
 {
     uint64_t closed;
     enum error_code code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
@@ -333,7 +345,7 @@ static enum error_code check_switchover(struct adapter *adapter, struct session 
     return code;
 }
 
-static void check_password(const struct db_settings *settings, struct db_findings *out)
+static void check_password(const struct db_settings *settings, struct findings *out)
 {
     unsigned most = settings->kind->replication_password_bytes_max;
     char password[DB_TEXT_BYTES];
@@ -343,8 +355,8 @@ static void check_password(const struct db_settings *settings, struct db_finding
     length = strlen(password);
     explicit_bzero(password, sizeof password);
     if (length > most)
-        sql_finding(
-            out, true, FINDING_REPLICATION_PASSWORD_LONG,
+        finding_add(
+            out, FOUND(FINDING_REPLICATION_PASSWORD_LONG),
             "ALTER USER ... IDENTIFIED BY a shorter one for each replication account, on every server; "
             "then that password in this file on all nodes, and a restart of their agents",
             "the password has %zu characters, but a replica accepts at most %u: no node can replicate",
@@ -352,16 +364,16 @@ static void check_password(const struct db_settings *settings, struct db_finding
 }
 
 /* The worker remembers the record only for as long as the server runs. */
-static void check_record(const struct sql_check *kind, unsigned long long epoch, struct db_findings *out)
+static void check_record(const struct sql_check *kind, unsigned long long epoch, struct findings *out)
 {
-    char remedy[256];
+    char remedy[REMEDY_BYTES];
 
     if (!epoch)
         return;
     snprintf(remedy, sizeof remedy,
              "%s INSERT IGNORE INTO mha4rdb.epoch (epoch, node) VALUES (%llu, 'restored');" SQL_LOGGED_AGAIN,
              kind->for_accounts, epoch);
-    sql_finding(out, true, FINDING_RECORD_MISSING, remedy,
+    finding_add(out, FOUND(FINDING_RECORD_MISSING), remedy,
                 "the record of epoch %llu is no longer in this table: after its next restart this server "
                 "would need a rebuild",
                 epoch);
@@ -369,8 +381,7 @@ static void check_record(const struct sql_check *kind, unsigned long long epoch,
 
 /* The grants first: who lacks one sees less of the rest. */
 static enum error_code check_all(struct adapter *adapter, struct session *session,
-                                 const struct check_request *request, struct db_findings *out,
-                                 struct error *err)
+                                 const struct check_request *request, struct findings *out, struct error *err)
 {
     const struct sql_check *kind = adapter->sql->check;
     enum error_code code = sql_check_grants(adapter, session, true, out, err);
@@ -378,7 +389,7 @@ static enum error_code check_all(struct adapter *adapter, struct session *sessio
     check_password(adapter->settings, out);
     check_record(kind, request->lost_record, out);
     if (code == ERR_OK)
-        code = check_variables(adapter, session, out, err);
+        code = check_variables(adapter, session, request->facts, out, err);
     if (code == ERR_OK)
         code = sql_if_allowed(adapter, session, check_replication(adapter, session, out, err), out);
     if (code == ERR_OK)
@@ -397,21 +408,19 @@ static enum error_code check_all(struct adapter *adapter, struct session *sessio
 }
 
 enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
-                          const struct check_request *request, struct db_findings *out, struct error *err)
+                          const struct check_request *request, struct findings *out, struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_CHECK];
     const char *file = adapter->settings->password_file;
     char password[DB_TEXT_BYTES] = "", remedy[512];
     enum error_code code = file[0] ? password_read(file, password, sizeof password, err) : ERR_OK;
 
-    memset(out, 0, sizeof *out);
     if (code != ERR_OK) {
-        snprintf(
-            remedy, sizeof remedy,
-            "chown root:mha4rdb %.200s; chmod 0640 %.200s   (with the password of the agent's account in it; "
-            "without that file the agent does not start again)",
-            file, file);
-        sql_finding(out, true, FINDING_PASSWORD_FILE, remedy, "%s", err->text);
+        snprintf(remedy, sizeof remedy,
+                 "chown root:mha4rdb %s; chmod 0640 %s   (with the password of the agent's account in it; "
+                 "without that file the agent does not start again)",
+                 file, file);
+        finding_add(out, FOUND(FINDING_PASSWORD_FILE), remedy, "%s", err->text);
     }
     code = sql_fresh_login(adapter, session, code == ERR_OK ? password : NULL, out, err);
     if (code == ERR_OK && session_connected(session) && request->configuration) {
@@ -425,7 +434,7 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
             code = request->switchover ? check_switchover(adapter, session, &is_source, out, err)
                                        : check_all(adapter, session, request, out, err);
         if (code == ERR_OK && !request->regular)
-            code = sql_report_settings(session, out, err);
+            code = sql_report_settings(session, request->facts, err);
         /* A switchover does not restart its source, and leaving such a server is the safe move. */
         if (code == ERR_OK)
             code = option_files_check(session, call, request, !is_source, out, err);

@@ -48,26 +48,26 @@ static void note_grant(void *context, MYSQL_ROW row)
             grants->held[i] = grants->held[i] || granted(text, grants->rights[i].names[j]);
 }
 
-void sql_check_refused(struct adapter *adapter, const struct session *session, struct db_findings *out)
+void sql_check_refused(struct adapter *adapter, const struct session *session, struct findings *out)
 {
     const struct db_settings *settings = adapter->settings;
     const char *user = settings->user, *file = settings->password_file;
-    char remedy[512];
+    char remedy[REMEDY_BYTES];
 
     if (session->last_errno == ER_USER_LIMIT_REACHED)
         snprintf(remedy, sizeof remedy,
-                 "%s ALTER USER `%.60s`@localhost WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 "
+                 "%s ALTER USER `%s`@localhost WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 "
                  "MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0;" SQL_LOGGED_AGAIN,
                  adapter->sql->check->for_accounts, user);
     else
-        snprintf(
-            remedy, sizeof remedy,
-            "%s CREATE USER IF NOT EXISTS `%.60s`@localhost IDENTIFIED BY ...; ALTER USER `%.60s`@localhost "
-            "IDENTIFIED BY ... "
-            "REQUIRE NONE PASSWORD EXPIRE NEVER ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN
-            "   (the password in %.100s; or put the account's password there)",
-            adapter->sql->check->for_accounts, user, user, file[0] ? file : "password_file of agent.conf");
-    sql_finding(out, true, FINDING_ACCOUNT_REFUSED, remedy,
+        snprintf(remedy, sizeof remedy,
+                 "%s CREATE USER IF NOT EXISTS `%s`@localhost IDENTIFIED BY ...; ALTER USER `%s`@localhost "
+                 "IDENTIFIED BY ... "
+                 "REQUIRE NONE PASSWORD EXPIRE NEVER ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN
+                 "   (the password in %s; or put the account's password there)",
+                 adapter->sql->check->for_accounts, user, user,
+                 file[0] ? file : "password_file of agent.conf");
+    finding_add(out, FOUND(FINDING_ACCOUNT_REFUSED), remedy,
                 "the server refuses the agent's account %.60s@localhost (error %u): %s", user,
                 session->last_errno, session->refusal);
 }
@@ -79,12 +79,12 @@ static bool is_needed(const struct sql_privilege *privilege, const struct db_set
 }
 
 enum error_code sql_check_grants(struct adapter *adapter, struct session *session, bool all,
-                                 struct db_findings *out, struct error *err)
+                                 struct findings *out, struct error *err)
 {
     const char *user = adapter->settings->user;
     const struct sql_check *kind = adapter->sql->check;
     struct grants grants = {.rights = kind->rights};
-    char remedy[512];
+    char remedy[REMEDY_BYTES];
     enum error_code code =
         session_ask_rows(session, STATEMENT_CHECK_GRANTS, NO_ARGUMENTS, note_grant, &grants, err);
 
@@ -94,15 +94,15 @@ enum error_code sql_check_grants(struct adapter *adapter, struct session *sessio
         const struct sql_privilege *privilege = &grants.rights[i];
         if (grants.held[i] || !is_needed(privilege, adapter->settings, all))
             continue;
-        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
+        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%s`@localhost;" SQL_LOGGED_AGAIN,
                  kind->for_accounts, privilege->names[0], user);
-        sql_finding(out, privilege->needed != FOR_REBUILDS, FINDING_RIGHT_MISSING, remedy,
+        finding_add(out, FOUND(FINDING_RIGHT_MISSING, .fatal = privilege->needed != FOR_REBUILDS), remedy,
                     "the agent's account lacks %s, needed %s", privilege->names[0], privilege->what_for);
     }
     if (!grants.own_schema) {
-        snprintf(remedy, sizeof remedy, "%s GRANT ALL ON mha4rdb.* TO `%.100s`@localhost;" SQL_LOGGED_AGAIN,
+        snprintf(remedy, sizeof remedy, "%s GRANT ALL ON mha4rdb.* TO `%s`@localhost;" SQL_LOGGED_AGAIN,
                  kind->for_accounts, user);
-        sql_finding(out, true, FINDING_SCHEMA_MISSING, remedy,
+        finding_add(out, FOUND(FINDING_SCHEMA_MISSING, .fatal = true), remedy,
                     "the agent's account has no schema mha4rdb to write its epoch records in");
     }
     return ERR_OK;
@@ -155,11 +155,11 @@ static void note_sibling(void *context, MYSQL_ROW row)
  * one for all hosts. IF NOT EXISTS: where the server was closed in between, all of it is pasted again. */
 static enum error_code require_account(struct session *session, const struct db_settings *settings,
                                        const struct sql_check *kind, const char *user, const char *what_for,
-                                       struct db_findings *out, struct error *err)
+                                       struct findings *out, struct error *err)
 {
     struct namesake namesake = {.user = user};
     struct sibling sibling = {.settings = settings, .host = "%"};
-    char remedy[512], prefix[DB_TEXT_BYTES];
+    char remedy[REMEDY_BYTES], prefix[DB_TEXT_BYTES];
     enum error_code code = session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(user),
                                             note_namesake, &namesake, err);
 
@@ -170,28 +170,28 @@ static enum error_code require_account(struct session *session, const struct db_
     if (code != ERR_OK)
         return code;
     if (namesake.host[0])
-        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%.80s`@`%.120s`;" SQL_LOGGED_AGAIN "   (%s)",
+        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%s`@`%s`;" SQL_LOGGED_AGAIN "   (%s)",
                  kind->for_accounts, kind->replica_grants, user, namesake.host, kind->replica_remedy);
     else
         snprintf(remedy, sizeof remedy,
-                 "%s CREATE USER IF NOT EXISTS `%.80s`@'%.60s' IDENTIFIED BY ...; GRANT %s ON *.* TO "
-                 "`%.80s`@'%.60s';" SQL_LOGGED_AGAIN "   (%s)",
+                 "%s CREATE USER IF NOT EXISTS `%s`@'%s' IDENTIFIED BY ...; GRANT %s ON *.* TO "
+                 "`%s`@'%s';" SQL_LOGGED_AGAIN "   (%s)",
                  kind->for_accounts, user, sibling.host, kind->replica_grants, user, sibling.host,
                  kind->replica_remedy);
-    sql_finding(out, true, FINDING_REPLICATION_ACCOUNT_MISSING, remedy, "found no account %.80s with %s: %s",
+    finding_add(out, FOUND(FINDING_REPLICATION_ACCOUNT_MISSING), remedy, "found no account %.80s with %s: %s",
                 user, kind->replica_privilege, what_for);
     return ERR_OK;
 }
 
 /* A node that copies from here always logs in with the stand-by account. */
 static void require_donor_privilege(const struct sql_check *kind, const struct sql_donor_privilege *privilege,
-                                    const char *grantee, struct db_findings *out)
+                                    const char *grantee, struct findings *out)
 {
-    char remedy[512];
+    char remedy[REMEDY_BYTES];
 
-    snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO %.200s;" SQL_LOGGED_AGAIN "   (on every server)",
+    snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO %s;" SQL_LOGGED_AGAIN "   (on every server)",
              kind->for_accounts, privilege->name, grantee);
-    sql_finding(out, false, FINDING_DONOR_RIGHT_MISSING, remedy, "%.120s lacks %s: %s", grantee,
+    finding_add(out, FOUND(FINDING_DONOR_RIGHT_MISSING), remedy, "%.120s lacks %s: %s", grantee,
                 privilege->name, privilege->problem);
 }
 
@@ -213,7 +213,7 @@ struct accounts {
     bool donor_held[DONOR_PRIVILEGES_MAX];
     char standby_grantee[256]; /* as the server writes it */
     char administrator[256];   /* likewise: the first that can give back what is revoked from others; "" */
-    struct db_findings *out;
+    struct findings *out;
 };
 
 /* The server's own administrators are named to nobody: they are to have all rights, and nobody could give
@@ -222,7 +222,7 @@ static void check_writer(struct accounts *accounts, const char *grantee, const c
                          const char *administrator, bool replicates)
 {
     const struct sql_check *kind = accounts->kind;
-    char remedy[512];
+    char remedy[REMEDY_BYTES];
 
     if (administrator[0] != '0' && !accounts->administrator[0])
         snprintf(accounts->administrator, sizeof accounts->administrator, "%s", grantee);
@@ -234,11 +234,11 @@ static void check_writer(struct accounts *accounts, const char *grantee, const c
                  "no other account could grant them back)");
     else
         snprintf(remedy, sizeof remedy,
-                 "%s REVOKE %s ON *.* FROM %.160s;" SQL_LOGGED_AGAIN
-                 "   (on every server; %.100s can give them back); or use it for administration only",
+                 "%s REVOKE %s ON *.* FROM %s;" SQL_LOGGED_AGAIN
+                 "   (on every server; %s can give them back); or use it for administration only",
                  kind->for_accounts, kind->writers_revoked, grantee, accounts->administrator);
-    sql_finding(accounts->out, replicates, FINDING_ACCOUNT_WRITES, remedy, "%.120s (%.80s) %s", grantee, held,
-                kind->writers_problem);
+    finding_add(accounts->out, FOUND(FINDING_ACCOUNT_WRITES, .fatal = replicates), remedy,
+                "%.120s (%.80s) %s", grantee, held, kind->writers_problem);
 }
 
 static void visit_account(void *context, MYSQL_ROW row)
@@ -262,7 +262,7 @@ static void visit_account(void *context, MYSQL_ROW row)
     check_writer(accounts, grantee, held, row[2] ? row[2] : "0", own || standby);
 }
 
-enum error_code sql_check_writers(struct adapter *adapter, struct session *session, struct db_findings *out,
+enum error_code sql_check_writers(struct adapter *adapter, struct session *session, struct findings *out,
                                   struct error *err)
 {
     struct accounts accounts = {
@@ -274,20 +274,20 @@ enum error_code sql_check_writers(struct adapter *adapter, struct session *sessi
 struct standby_lock {
     const struct sql_check *kind;
     const char *user;
-    struct db_findings *out;
+    struct findings *out;
 };
 
 static void visit_lock(void *context, MYSQL_ROW row)
 {
     const struct standby_lock *lock = context;
-    char remedy[512];
+    char remedy[REMEDY_BYTES];
 
     if (!row[0] || strcmp(row[0], lock->user) != 0 || !sql_truth(row[2]))
         return;
     snprintf(remedy, sizeof remedy,
-             "%s ALTER USER `%.100s`@`%.100s` ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN "   (on every server)",
+             "%s ALTER USER `%s`@`%s` ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN "   (on every server)",
              lock->kind->for_accounts, lock->user, row[1] ? row[1] : "%");
-    sql_finding(lock->out, true, FINDING_STANDBY_LOCKED, remedy,
+    finding_add(lock->out, FOUND(FINDING_STANDBY_LOCKED), remedy,
                 "the account %.80s is locked: standby replicas cannot replicate from here", lock->user);
 }
 
@@ -313,11 +313,11 @@ static void add_expiring(void *context, MYSQL_ROW row)
 }
 
 /* Existing sessions go on, so nothing shows until a server or a receiver restarts. */
-enum error_code sql_check_expiry(struct adapter *adapter, struct session *session, struct db_findings *out,
+enum error_code sql_check_expiry(struct adapter *adapter, struct session *session, struct findings *out,
                                  struct error *err)
 {
     struct expiring expiring = {.settings = adapter->settings};
-    char remedy[512];
+    char remedy[REMEDY_BYTES];
     enum error_code code =
         session_ask_rows(session, STATEMENT_CHECK_EXPIRY, NO_ARGUMENTS, add_expiring, &expiring, err);
 
@@ -326,14 +326,14 @@ enum error_code sql_check_expiry(struct adapter *adapter, struct session *sessio
     snprintf(remedy, sizeof remedy,
              "%s ALTER USER %s PASSWORD EXPIRE NEVER;" SQL_LOGGED_AGAIN "   (on every server)",
              adapter->sql->check->for_accounts, expiring.accounts);
-    sql_finding(out, false, FINDING_PASSWORDS_EXPIRE, remedy,
+    finding_add(out, FOUND(FINDING_PASSWORDS_EXPIRE), remedy,
                 "passwords of the cluster's accounts expire (by their own lifetime, or "
                 "default_password_lifetime), and logins fail on that day");
     return ERR_OK;
 }
 
 enum error_code sql_check_accounts(struct adapter *adapter, struct session *session, bool all,
-                                   struct db_findings *out, struct error *err)
+                                   struct findings *out, struct error *err)
 {
     const struct db_settings *settings = adapter->settings;
     struct accounts accounts = {.kind = adapter->sql->check, .settings = settings, .all = all, .out = out};
@@ -371,7 +371,7 @@ enum error_code sql_check_accounts(struct adapter *adapter, struct session *sess
 
 /* false: that server has no TLS, and it is demanded: any other account gets no further. */
 static bool check_login(const struct adapter *adapter, const char *host, unsigned port, const char *user,
-                        const char *remedy, struct db_findings *out)
+                        const char *remedy, struct findings *out)
 {
     const struct db_settings *settings = adapter->settings;
     MYSQL *mysql = connection_new(LOGIN_TIMEOUT_S, LOGIN_TIMEOUT_S);
@@ -382,19 +382,19 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
         return true;
     code = connection_as_replica(mysql, settings, host, port, user, &err);
     if (code == ERR_REFUSED)
-        sql_finding(out, true, FINDING_REPLICATION_TLS, adapter->sql->check->offer_tls, "%s", err.text);
+        finding_add(out, FOUND(FINDING_REPLICATION_TLS), adapter->sql->check->offer_tls, "%s", err.text);
     else if (code != ERR_OK && !connection_is_locked_out(mysql_errno(mysql)) &&
              connection_needs_tls(settings, host, port, user, LOGIN_TIMEOUT_S))
-        sql_finding(out, true, FINDING_REPLICATION_NEEDS_TLS,
+        finding_add(out, FOUND(FINDING_REPLICATION_NEEDS_TLS),
                     "in agent.conf, database: replication_tls = true;   (on every node, and a restart of "
                     "mha4rdb-agent, in mhactl pause)",
                     "%.66s requires TLS for %.60s, and replication_tls is false here",
                     IP_HOST_PORT(host, port), user);
     else if (code != ERR_OK && !connection_is_locked_out(mysql_errno(mysql))) {
-        char both[512];
+        char both[REMEDY_BYTES];
 
         snprintf(both, sizeof both, "%s%s", remedy, connection_tls_note(mysql));
-        sql_finding(out, true, FINDING_REPLICATION_LOGIN, both,
+        finding_add(out, FOUND(FINDING_REPLICATION_LOGIN), both,
                     "replicas cannot log in to %.66s as %.60s: %.100s", IP_HOST_PORT(host, port), user,
                     err.text);
     }
@@ -403,7 +403,7 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
 }
 
 void sql_check_replication_login(struct adapter *adapter, const struct check_request *request,
-                                 struct db_findings *out)
+                                 struct findings *out)
 {
     static const char here[] =
         "compare replication_user, replication_password_file, host and port in agent.conf "

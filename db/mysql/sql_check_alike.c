@@ -42,7 +42,7 @@ static void take_setting(void *context, MYSQL_ROW row)
                                   sql_truth(row[2]));
 }
 
-enum error_code sql_report_settings(struct session *session, struct db_findings *out, struct error *err)
+enum error_code sql_report_settings(struct session *session, struct check_facts *out, struct error *err)
 {
     struct reading reading = {.server = server_of(session), .report = out->settings};
     char names[CATALOGUE_NAMES_BYTES];
@@ -177,7 +177,7 @@ static void note_different(void *context, MYSQL_ROW row)
         text_add(reading->text, "%s,", row[0]);
 }
 
-enum error_code sql_check_pending(struct session *session, const char *printed, struct db_findings *out,
+enum error_code sql_check_pending(struct session *session, const char *printed, struct findings *out,
                                   struct error *err)
 {
     struct text different = {0};
@@ -194,8 +194,8 @@ enum error_code sql_check_pending(struct session *session, const char *printed, 
         code = session_ask_text(session, STATEMENT_FOLLOW_FILES, ARGUMENTS(different.data), names,
                                 sizeof names, err);
     if (code == ERR_OK && names[0])
-        sql_finding(
-            out, false, FINDING_RESTART_PENDING, REMEDY_RESTART,
+        finding_add(
+            out, FOUND(FINDING_RESTART_PENDING), REMEDY_RESTART,
             "its option files have values that are not in force, and are waiting for a restart unless "
             "the server has capped them: %s",
             names);
@@ -214,12 +214,12 @@ static bool turns_on(const char *options, const char *name)
 }
 
 /* `all`: the files' options, then the command line's. */
-static bool ends_with_next_start(const struct db_finding *finding, const char *files, const char *all)
+static bool ends_with_next_start(const Mha__Finding *finding, const char *files, const char *all)
 {
     const char *name = finding->subject;
     char ignored[CATALOGUE_VALUE_BYTES];
 
-    if (strcmp(finding->name, finding_name(FINDING_BOOTS_WRITABLE)) == 0) {
+    if (finding_is(finding->name, FINDING_BOOTS_WRITABLE)) {
         if (!turns_on(all, "read_only"))
             return false;
     } else if (strcmp(name, "skip_slave_start") != 0 && strcmp(name, "skip_replica_start") != 0) {
@@ -229,25 +229,24 @@ static bool ends_with_next_start(const struct db_finding *finding, const char *f
 }
 
 /* Only a warning: a file that the agent cannot read may have it. */
-static void check_stays_closed(enum catalogue_server server, const char *all, struct db_findings *out)
+static void check_stays_closed(enum catalogue_server server, const char *all, struct findings *out)
 {
     const char *name = server == CATALOGUE_MYSQL ? "super_read_only" : "read_only";
-    char value[CATALOGUE_VALUE_BYTES], remedy[128];
+    char value[CATALOGUE_VALUE_BYTES], remedy[REMEDY_BYTES];
     double number;
 
-    for (unsigned i = 0; i < out->count; i++)
-        if (strcmp(out->items[i].name, finding_name(FINDING_BOOTS_WRITABLE)) == 0)
-            return;
+    if (findings_have(out, FINDING_BOOTS_WRITABLE))
+        return;
     if (find_option(all, name, value) && (!read_number(value, &number) || number != 0))
         return;
     snprintf(remedy, sizeof remedy, "[mysqld] %s = 1   (if mha4rdb's option file is missing, put it back)",
              name);
-    sql_finding_about(out, false, FINDING_BOOTS_WRITABLE, name, remedy,
-                      "the option files that the agent can read do not turn it on, so the server may be "
-                      "writable after its next start");
+    finding_add(out, FOUND(FINDING_BOOTS_WRITABLE, .subject = name), remedy,
+                "the option files that the agent can read do not turn it on, so the server may be "
+                "writable after its next start");
 }
 
-static void check_tls_files(enum catalogue_server server, const char *all, struct db_findings *out)
+static void check_tls_files(enum catalogue_server server, const char *all, struct findings *out)
 {
     static const char *const names[] = {"ssl_cert", "ssl_key", "ssl_ca"};
     const bool stops = server == CATALOGUE_MARIADB;
@@ -258,16 +257,16 @@ static void check_tls_files(enum catalogue_server server, const char *all, struc
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (find_option(all, names[i], path) && path[0] == '/' && access(path, F_OK) != 0 &&
             errno == ENOENT) {
-            sql_finding_about(out, false, FINDING_TLS_FILE_MISSING, names[i],
-                              "put that file back, or correct the option",
-                              "%.300s does not exist, so the server would %s", path,
-                              stops ? "not start again" : "have no TLS after its next start");
+            finding_add(out, FOUND(FINDING_TLS_FILE_MISSING, .subject = names[i]),
+                        "put that file back, or correct the option",
+                        "%.300s does not exist, so the server would %s", path,
+                        stops ? "not start again" : "have no TLS after its next start");
             return;
         }
 }
 
 enum error_code sql_check_next_start(struct session *session, const char *printed,
-                                     const struct server_program *program, struct db_findings *out,
+                                     const struct server_program *program, struct findings *out,
                                      struct error *err)
 {
     const char *end = program->line + sizeof program->line;
@@ -285,15 +284,14 @@ enum error_code sql_check_next_start(struct session *session, const char *printe
         check_stays_closed(server_of(session), all.data, out);
         check_tls_files(server_of(session), all.data, out);
     }
-    for (unsigned i = out->count; !all.failed && i-- > 0;) {
-        if (!ends_with_next_start(&out->items[i], printed, all.data))
+    for (size_t i = out->count; !all.failed && i-- > 0;) {
+        if (!ends_with_next_start(out->items[i], printed, all.data))
             continue;
         if (server_of(session) == CATALOGUE_MYSQL)
             code = session_ask_number(session, STATEMENT_PERSISTED_OPEN, NO_ARGUMENTS, &persisted, err);
         if (code != ERR_OK || persisted)
             break;
-        out->count--;
-        memmove(&out->items[i], &out->items[i + 1], (out->count - i) * sizeof out->items[i]);
+        findings_remove(out, i);
     }
     text_free(&all);
     return code == ERR_REFUSED ? ERR_OK : code;

@@ -8,19 +8,19 @@
 #include "db/server_program.h"
 
 /* Fills out->settings. */
-enum error_code sql_report_settings(struct session *session, struct db_findings *out, struct error *err);
+enum error_code sql_report_settings(struct session *session, struct check_facts *out, struct error *err);
 /* Adds to a db/configuration.h. */
 enum error_code sql_read_configuration(struct adapter *adapter, struct session *session,
                                        struct text *configuration, struct error *err);
 /* Names the compared settings, and a few sizes, for which the option files have a new value. `printed`: the
  * server's --print-defaults. */
-enum error_code sql_check_pending(struct session *session, const char *printed, struct db_findings *out,
+enum error_code sql_check_pending(struct session *session, const char *printed, struct findings *out,
                                   struct error *err);
 /* Takes back the findings that the server boots writable, or replicates at boot, where its next start is known
  * not to: the files say so, and neither its command line, an init_file nor SET PERSIST could undo that. Warns
  * where the files no longer make it read-only, or name a TLS file that is missing. */
 enum error_code sql_check_next_start(struct session *session, const char *printed,
-                                     const struct server_program *program, struct db_findings *out,
+                                     const struct server_program *program, struct findings *out,
                                      struct error *err);
 
 /* Whether a server that started with that value in a file could show `running`. It rounds sizes, and expands

@@ -110,11 +110,11 @@ static bool does_harm(const struct harm *harm, const char *value)
 }
 
 static void report(enum catalogue_server server, const struct harm *harm, const char *value,
-                   struct db_findings *out)
+                   struct findings *out)
 {
     const char *name = harm->name, *good = harm->good[0] ? harm->good : "''";
     bool statements = harm->test == DIFFERS && !harm->good[0]; /* they may hold a password */
-    char remedy[256];
+    char remedy[REMEDY_BYTES];
 
     if (harm->how == BY_RESTART)
         snprintf(remedy, sizeof remedy, "[mysqld] %s = %s   (and a restart)", name, good);
@@ -126,12 +126,12 @@ static void report(enum catalogue_server server, const struct harm *harm, const 
     else
         snprintf(remedy, sizeof remedy, "SET GLOBAL %s = %s;   and in my.cnf: %s = %s", name, good, name,
                  good);
-    sql_finding_about(out, harm->fatal, FINDING_SETTING, name, remedy, "it is %.60s: %s",
-                      statements ? "set" : value, harm->problem);
+    finding_add(out, FOUND(FINDING_SETTING, .subject = name, .fatal = harm->fatal), remedy, "it is %.60s: %s",
+                statements ? "set" : value, harm->problem);
 }
 
 void sql_check_setting(enum catalogue_server server, const char *name, const char *value,
-                       struct db_findings *out)
+                       struct findings *out)
 {
     for (size_t i = 0; i < sizeof harms / sizeof harms[0]; i++)
         if ((harms[i].servers & server) && strcasecmp(name, harms[i].name) == 0 &&

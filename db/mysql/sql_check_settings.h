@@ -7,6 +7,6 @@
 
 /* Adds a finding if the value does harm. */
 void sql_check_setting(enum catalogue_server server, const char *name, const char *value,
-                       struct db_findings *out);
+                       struct findings *out);
 
 #endif

@@ -16,7 +16,7 @@ struct other_tables {
     const struct sql_check *kind;
     unsigned long count;
     char names[128];
-    char remedy[sizeof((struct db_finding *)NULL)->remedy];
+    char remedy[REMEDY_BYTES];
 };
 
 void sql_name_table(char out[SQL_TABLE_BYTES], const char *schema, const char *suffix, const char *table)
@@ -87,8 +87,8 @@ static void see_table(void *context, MYSQL_ROW row)
             name);
 }
 
-static enum error_code check_engines(struct adapter *adapter, struct session *session,
-                                     struct db_findings *out, struct error *err)
+static enum error_code check_engines(struct adapter *adapter, struct session *session, struct findings *out,
+                                     struct error *err)
 {
     struct other_tables tables = {.kind = adapter->sql->check};
     enum error_code code =
@@ -98,11 +98,11 @@ static enum error_code check_engines(struct adapter *adapter, struct session *se
     if (tables.count > NAMED_TABLES)
         snprintf(more, sizeof more, " and %lu more", tables.count - NAMED_TABLES);
     if (code == ERR_OK && tables.count)
-        sql_finding(out, false, FINDING_TABLES_NOT_INNODB, tables.remedy, "not InnoDB: %s%s; %s",
+        finding_add(out, FOUND(FINDING_TABLES_NOT_INNODB), tables.remedy, "not InnoDB: %s%s; %s",
                     tables.names, more, tables.kind->other_engines);
     if (code != ERR_TIMEOUT)
         return code;
-    sql_finding(out, false, FINDING_TABLES_NOT_SEEN,
+    finding_add(out, FOUND(FINDING_TABLES_NOT_SEEN),
                 "SELECT TABLE_SCHEMA, TABLE_NAME, ENGINE FROM " DIALECT_TABLES_AT_RISK
                 ";   (then convert each: see " BY_COPYING ")",
                 "there are too many tables to find those that are not InnoDB in time; %s",
@@ -129,26 +129,26 @@ static bool split_name(const char *name, char schema[200], char table[200])
 static void name_keyless(void *context, MYSQL_ROW row)
 {
     unsigned long count = row[0] ? strtoul(row[0], NULL, 10) : 0;
-    char schema[200], table[200], remedy[512], more[32] = "";
+    char schema[200], table[200], remedy[REMEDY_BYTES], more[32] = "";
 
     if (!count || !row[1] || !row[2] || !split_name(row[1], schema, table))
         return;
     if (count > 3)
         snprintf(more, sizeof more, " and %lu more", count - 3);
     snprintf(remedy, sizeof remedy,
-             "ALTER TABLE `%.60s`.`%.60s` ADD PRIMARY KEY (...);   (on the primary, with columns that "
+             "ALTER TABLE `%s`.`%s` ADD PRIMARY KEY (...);   (on the primary, with columns that "
              "identify a row, and likewise for each table; a new AUTO_INCREMENT column would number the rows "
              "differently on each server)",
              schema, table);
-    sql_finding(
-        context, false, FINDING_TABLES_WITHOUT_KEY, remedy,
+    finding_add(
+        context, FOUND(FINDING_TABLES_WITHOUT_KEY), remedy,
         "without a primary key: %.80s%s; a replica takes minutes for a large DELETE or UPDATE there, and a "
         "failover waits for it",
         row[2], more);
 }
 
 /* Named once, by the primary. */
-static enum error_code check_keys(struct session *session, struct db_findings *out, struct error *err)
+static enum error_code check_keys(struct session *session, struct findings *out, struct error *err)
 {
     uint64_t closed;
     enum error_code code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
@@ -158,7 +158,7 @@ static enum error_code check_keys(struct session *session, struct db_findings *o
     return code == ERR_TIMEOUT ? ERR_OK : code;
 }
 
-enum error_code sql_check_tables(struct adapter *adapter, struct session *session, struct db_findings *out,
+enum error_code sql_check_tables(struct adapter *adapter, struct session *session, struct findings *out,
                                  struct error *err)
 {
     enum error_code code = check_engines(adapter, session, out, err);

@@ -9,20 +9,20 @@
     "a test statement has waited for the lock that %.40s takes, and the server does not name its holder"
 
 /* `known`: the server has named it. Otherwise it is one of the sessions allowed to take that lock. */
-static void add_holder(struct db_findings *out, const char *lock, bool known, MYSQL_ROW row)
+static void add_holder(struct findings *out, const char *lock, bool known, MYSQL_ROW row)
 {
-    char remedy[128];
+    char remedy[REMEDY_BYTES];
 
-    snprintf(remedy, sizeof remedy, "KILL %.20s;   %sor wait for it to finish", row[0],
+    snprintf(remedy, sizeof remedy, "KILL %s;   %sor wait for it to finish", row[0],
              known ? "" : "(if it is the holder) ");
     if (known)
-        sql_finding(out, true, FINDING_BACKUP_LOCK, remedy,
+        finding_add(out, FOUND(FINDING_BACKUP_LOCK), remedy,
                     "%.40s is held by connection %.20s of %.60s@%.60s, running for %.20s s: a switchover "
                     "would end it",
                     lock, row[0], row[1], row[2], row[3]);
     else
-        sql_finding(
-            out, true, FINDING_BACKUP_LOCK, remedy,
+        finding_add(
+            out, FOUND(FINDING_BACKUP_LOCK), remedy,
             WAITED
             "; connection %.20s of %.32s@%.60s, in its state for %.20s s, has the privilege to take it",
             lock, row[0], row[1], row[2], row[3]);
@@ -30,7 +30,7 @@ static void add_holder(struct db_findings *out, const char *lock, bool known, MY
 
 /* `tried`: the lock that was found by trying; NULL: each row names its own. */
 static enum error_code name_holders(struct adapter *adapter, struct session *session, const char *tried,
-                                    struct db_findings *out, struct error *err)
+                                    struct findings *out, struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -47,9 +47,9 @@ static enum error_code name_holders(struct adapter *adapter, struct session *ses
 }
 
 enum error_code sql_find_backups(struct adapter *adapter, struct session *session, bool closed,
-                                 struct db_findings *out, struct error *err)
+                                 struct findings *out, struct error *err)
 {
-    unsigned before = out->count;
+    size_t before = out->count;
     const char *lock = NULL;
     enum error_code code = ERR_OK;
 
@@ -66,7 +66,7 @@ enum error_code sql_find_backups(struct adapter *adapter, struct session *sessio
     /* Otherwise it is one of those who may take such a lock. */
     code = name_holders(adapter, session, lock, out, err);
     if (code == ERR_OK && out->count == before)
-        sql_finding(out, true, FINDING_BACKUP_LOCK,
+        finding_add(out, FOUND(FINDING_BACKUP_LOCK),
                     "SHOW FULL PROCESSLIST;   and end that session, or wait for it",
                     WAITED "; a switchover would end that session", lock);
     return code;

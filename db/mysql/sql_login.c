@@ -12,7 +12,7 @@
 /* ---- the agent's own account ---- */
 
 enum error_code sql_fresh_login(struct adapter *adapter, struct session *session, const char *password,
-                                struct db_findings *out, struct error *err)
+                                struct findings *out, struct error *err)
 {
     enum error_code code;
 
@@ -30,18 +30,19 @@ enum error_code sql_fresh_login(struct adapter *adapter, struct session *session
 enum error_code sql_login(struct adapter *adapter, const char *password, struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_LOGIN];
-    struct db_findings *findings = &adapter->login_findings;
-    enum error_code code;
+    struct findings found = {0};
+    enum error_code code = sql_fresh_login(adapter, session, password, &found, err);
+    const Mha__Finding *fatal;
 
-    memset(findings, 0, sizeof *findings);
-    code = sql_fresh_login(adapter, session, password, findings, err);
     if (code == ERR_OK && session_connected(session))
-        code = sql_check_grants(adapter, session, false, findings, err);
+        code = sql_check_grants(adapter, session, false, &found, err);
     session_close(session);
-    for (unsigned i = 0; code == ERR_OK && i < findings->count; i++)
-        if (findings->items[i].fatal)
-            code = error_set(err, ERR_REFUSED, "%s; to fix it: %s", findings->items[i].problem,
-                             findings->items[i].remedy);
+    fatal = findings_first_fatal(&found);
+    if (code == ERR_OK && fatal)
+        code = error_set(err, ERR_REFUSED, "%s; to fix it: %s", fatal->problem, fatal->remedy);
+    if (code == ERR_OK)
+        code = findings_require_complete(&found, err);
+    findings_free(&found);
     return code;
 }
 

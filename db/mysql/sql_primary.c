@@ -374,12 +374,15 @@ static enum error_code undo_close(struct adapter *adapter, struct adapter_call *
 static enum error_code spare_backups(struct adapter *adapter, struct session *session, bool closed,
                                      struct adapter_call *call, struct error *err)
 {
-    struct db_findings found = {0};
+    struct findings found = {0};
     enum error_code code =
         call->order->spare_backups ? sql_find_backups(adapter, session, closed, &found, err) : ERR_OK;
 
     if (code == ERR_OK && found.count)
-        code = error_set(err, ERR_REFUSED, "%s; nothing was changed", found.items[0].problem);
+        code = error_set(err, ERR_REFUSED, "%s; nothing was changed", found.items[0]->problem);
+    if (code == ERR_OK)
+        code = findings_require_complete(&found, err);
+    findings_free(&found);
     return code;
 }
 

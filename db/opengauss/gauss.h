@@ -157,6 +157,6 @@ enum error_code gauss_require_settings(struct adapter *adapter, struct error *er
 enum error_code gauss_find_channel(struct pg_session *session, const char *host, unsigned *port,
                                    struct error *err);
 enum error_code gauss_check(struct adapter *adapter, struct adapter_call *call,
-                            const struct check_request *request, struct db_findings *out, struct error *err);
+                            const struct check_request *request, struct findings *out, struct error *err);
 
 #endif

@@ -55,9 +55,10 @@ static void check_first_channel(struct pg_check *check, const char *channel)
 
     if (channel && sscanf(channel, " localhost=%*s localport=%n", &matched) != EOF && matched > 0)
         return;
-    pg_finding(
-        check, true, FINDING_SETTING, "replconninfo1",
-        "replconninfo1 = 'localhost=... localport=... remotehost=... remoteport=...'   (in postgresql.conf, "
+    finding_add(
+        check->out, FOUND(FINDING_SETTING, .subject = "replconninfo1", .fatal = true),
+        "replconninfo1 = 'localhost=... localport=... remotehost=... remoteport=...'   (in "
+        "postgresql.conf, "
         "in that order; then restart the server)",
         "it is '%.150s', and does not begin with localhost= and localport=: the agent cannot probe a standby",
         channel ? channel : "");
@@ -77,15 +78,16 @@ static enum error_code find_settings(struct pg_check *check, bool all)
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++) {
         const struct wanted *it = &wanted[i];
         const char *value = it->value ? it->value : settings->node, *present = value_of(rows, it->name);
-        char remedy[PG_REMEDY_BYTES];
+        char remedy[REMEDY_BYTES];
 
         if ((present ? strcmp(present, value) == 0 : it->need != NEED_ALWAYS) ||
             (!all && it->need >= NEED_MANAGED))
             continue;
         snprintf(remedy, sizeof remedy, "%s = '%s'   (in postgresql.conf; then restart the server)", it->name,
                  value);
-        pg_finding(check, it->need != NEED_ADVISED, FINDING_SETTING, it->name, remedy,
-                   "it is '%s', not '%s': %s", present ? present : "unknown", value, it->otherwise);
+        finding_add(check->out,
+                    FOUND(FINDING_SETTING, .subject = it->name, .fatal = it->need != NEED_ADVISED), remedy,
+                    "it is '%s', not '%s': %s", present ? present : "unknown", value, it->otherwise);
     }
     check_first_channel(check, value_of(rows, "replconninfo1"));
     PQclear(rows);
@@ -94,7 +96,7 @@ static enum error_code find_settings(struct pg_check *check, bool all)
 
 enum error_code gauss_require_settings(struct adapter *adapter, struct error *err)
 {
-    struct db_findings found = {0};
+    struct findings found = {0};
     struct pg_check check = {.session = &adapter->conns[CONN_SWEEP], .out = &found, .err = err};
     enum error_code code = gauss_connect(check.session, NULL, err);
 
@@ -102,8 +104,11 @@ enum error_code gauss_require_settings(struct adapter *adapter, struct error *er
         code = find_settings(&check, false);
     pg_session_close(check.session);
     if (code == ERR_OK && found.count > 0)
-        return error_set(err, ERR_REFUSED, "%s: %s; see mhactl check", found.items[0].subject,
-                         found.items[0].problem);
+        code = error_set(err, ERR_REFUSED, "%s: %s; see mhactl check", found.items[0]->subject,
+                         found.items[0]->problem);
+    if (code == ERR_OK)
+        code = findings_require_complete(&found, err);
+    findings_free(&found);
     return code;
 }
 
@@ -153,42 +158,41 @@ static enum error_code find_in_server(struct pg_check *check)
     if (code == ERR_REFUSED && strcmp(check->session->state, GAUSS_STATE_FIRST_CHANNEL) == 0)
         return find_settings(check, !check->request->switchover);
     if (code == ERR_REFUSED)
-        pg_finding(check, true, FINDING_SCHEMA_MISSING, NULL, "see accounts-opengauss.sql among the samples",
-                   "%s", check->err->text);
+        finding_add(check->out, FOUND(FINDING_SCHEMA_MISSING, .fatal = true),
+                    "see accounts-opengauss.sql among the samples", "%s", check->err->text);
     if (code != ERR_OK)
         return code == ERR_REFUSED ? ERR_OK : code;
     if (strcmp(probe.role, "Primary") != 0 && strcmp(probe.role, "Standby") != 0)
-        pg_finding(check, true, FINDING_BOOTS_WRITABLE, "role",
-                   "stop the server, so that the agent starts it",
-                   "its role is %s: it was not started by opengauss-ctl", probe.role);
+        finding_add(check->out, FOUND(FINDING_BOOTS_WRITABLE, .subject = "role", .fatal = true),
+                    "stop the server, so that the agent starts it",
+                    "its role is %s: it was not started by opengauss-ctl", probe.role);
     if (source[0] && (code = gauss_find_channel(check->session, source, &port, check->err)) == ERR_REFUSED) {
-        pg_finding(check, true, FINDING_SETTING, "replconninfo",
-                   "give it one replconninfo for each other node   (in postgresql.conf)", "%s",
-                   check->err->text);
+        finding_add(check->out, FOUND(FINDING_SETTING, .subject = "replconninfo", .fatal = true),
+                    "give it one replconninfo for each other node   (in postgresql.conf)", "%s",
+                    check->err->text);
         code = ERR_OK;
     }
     return code == ERR_OK ? find_settings(check, !check->request->switchover) : code;
 }
 
 enum error_code gauss_check(struct adapter *adapter, struct adapter_call *call,
-                            const struct check_request *request, struct db_findings *out, struct error *err)
+                            const struct check_request *request, struct findings *out, struct error *err)
 {
     struct pg_check check = {
         .session = &adapter->conns[CONN_CHECK], .request = request, .out = out, .err = err};
     enum error_code code;
 
-    memset(out, 0, sizeof *out);
     if (!request->switchover)
-        pg_finding(&check, false, FINDING_KIND_UNTRIED, NULL, NO_REMEDY,
-                   "mha4rdb has never been run against a real %s server, only against a stand-in: try every "
-                   "kind of failover on data that you can lose",
-                   adapter->settings->kind->words.product);
+        finding_add(check.out, FOUND(FINDING_KIND_UNTRIED), NO_REMEDY,
+                    "mha4rdb has never been run against a real %s server, only against a stand-in: try every "
+                    "kind of failover on data that you can lose",
+                    adapter->settings->kind->words.product);
     pg_session_resume(check.session);
     check.session->deadline_us = call->deadline_us;
     code = gauss_connect(check.session, NULL, err);
     if (code == ERR_REFUSED) {
-        pg_finding(&check, true, FINDING_ACCOUNT_REFUSED, NULL,
-                   "see accounts-opengauss.sql among the samples", "%s", err->text);
+        finding_add(check.out, FOUND(FINDING_ACCOUNT_REFUSED), "see accounts-opengauss.sql among the samples",
+                    "%s", err->text);
         return ERR_OK;
     }
     if (code == ERR_OK)

@@ -33,23 +33,23 @@ static bool check_version(struct pg_check *check)
 {
     static const unsigned least[] = {150013, 160009, 170005};
     unsigned major = check->version / 10000;
-    char remedy[64];
+    char remedy[REMEDY_BYTES];
 
     if (major < 15) {
-        pg_finding(check, true, FINDING_VERSION, NULL,
-                   "upgrade to PostgreSQL 15 or later   (stop mha4rdb-agent everywhere, and all servers but "
-                   "the last primary; if that is a standby now: SELECT pg_promote(); then pg_upgrade, and "
-                   "accounts-postgresql.sql again)",
-                   "it is PostgreSQL %u, where only a superuser could do what the agent does", major);
+        finding_add(check->out, FOUND(FINDING_VERSION),
+                    "upgrade to PostgreSQL 15 or later   (stop mha4rdb-agent everywhere, and all servers but "
+                    "the last primary; if that is a standby now: SELECT pg_promote(); then pg_upgrade, and "
+                    "accounts-postgresql.sql again)",
+                    "it is PostgreSQL %u, where only a superuser could do what the agent does", major);
         return false;
     }
     for (size_t i = 0; i < sizeof least / sizeof least[0]; i++) {
         if (major != least[i] / 10000 || check->version >= least[i])
             continue;
         snprintf(remedy, sizeof remedy, "upgrade to PostgreSQL %u.%u or later", major, least[i] % 10000);
-        pg_finding(check, true, FINDING_VERSION, NULL, remedy,
-                   "it is %u.%u: commits just after its start might not wait for a standby", major,
-                   check->version % 10000);
+        finding_add(check->out, FOUND(FINDING_VERSION), remedy,
+                    "it is %u.%u: commits just after its start might not wait for a standby", major,
+                    check->version % 10000);
     }
     return true;
 }
@@ -82,12 +82,12 @@ static enum error_code check_start(struct pg_check *check)
         return code;
     if (code == ERR_OK && !in_cluster && next_start_is_closed())
         return ERR_OK;
-    pg_finding(check, in_cluster, FINDING_BOOTS_WRITABLE, "start",
-               "start it only by its unit, or after /usr/libexec/mha4rdb/postgresql-before-start DATADIR   "
-               "(systemctl cat shows whether the unit runs that; this finding stays until the next start)",
-               "it was started as a primary, without postgresql-before-start: %s",
-               in_cluster ? "such a server acknowledges writes while another node is the primary"
-                          : "harmless before the cluster's first start, but later starts must run it");
+    finding_add(check->out, FOUND(FINDING_BOOTS_WRITABLE, .subject = "start", .fatal = in_cluster),
+                "start it only by its unit, or after /usr/libexec/mha4rdb/postgresql-before-start DATADIR   "
+                "(systemctl cat shows whether the unit runs that; this finding stays until the next start)",
+                "it was started as a primary, without postgresql-before-start: %s",
+                in_cluster ? "such a server acknowledges writes while another node is the primary"
+                           : "harmless before the cluster's first start, but later starts must run it");
     return ERR_OK;
 }
 
@@ -158,7 +158,7 @@ static enum error_code check_acknowledgers(struct pg_check *check)
     if (code != ERR_OK)
         return code;
     for (int i = 0; i < PQntuples(rows); i++) {
-        char slot[DB_NODE_BYTES], remedy[PG_REMEDY_BYTES];
+        char slot[DB_NODE_BYTES], remedy[REMEDY_BYTES];
         pg_slot_name(PQgetvalue(rows, i, 1), slot);
         if (strcmp(slot, PQgetvalue(rows, i, 3)) == 0)
             continue;
@@ -166,10 +166,10 @@ static enum error_code check_acknowledgers(struct pg_check *check)
                  "SELECT pg_terminate_backend(%s);   (once that program has been stopped, or has another "
                  "application_name)",
                  PQgetvalue(rows, i, 0));
-        pg_finding(check, true, FINDING_FALSE_STANDBY, NULL, remedy,
-                   "a connection from %s is named %s, but does not use that node's slot: its "
-                   "acknowledgements count, although those commits may be on no node",
-                   PQgetvalue(rows, i, 2), PQgetvalue(rows, i, 1));
+        finding_add(check->out, FOUND(FINDING_FALSE_STANDBY), remedy,
+                    "a connection from %s is named %s, but does not use that node's slot: its "
+                    "acknowledgements count, although those commits may be on no node",
+                    PQgetvalue(rows, i, 2), PQgetvalue(rows, i, 1));
     }
     PQclear(rows);
     return ERR_OK;
@@ -180,13 +180,13 @@ static enum error_code check_contents(struct pg_check *check)
     enum error_code code = check_acknowledgers(check);
 
     if (code == ERR_OK && !check->guarded)
-        code = pg_find(check, true, FINDING_COMMITS_LOWERED, lowered_commits, NULL);
+        code = pg_find(check, FOUND(FINDING_COMMITS_LOWERED), lowered_commits, NULL);
     if (code == ERR_OK)
         code = pg_check_subscriptions(check);
     if (code == ERR_OK)
-        code = pg_find(check, false, FINDING_PUBLICATION_OF_ALL, publications_of_all, NULL);
+        code = pg_find(check, FOUND(FINDING_PUBLICATION_OF_ALL), publications_of_all, NULL);
     if (code == ERR_OK)
-        code = pg_find(check, false, FINDING_LOGICAL_SLOT, logical_slots, NULL);
+        code = pg_find(check, FOUND(FINDING_LOGICAL_SLOT), logical_slots, NULL);
     return code;
 }
 
@@ -224,9 +224,9 @@ static const char lagging[] =
 
 static enum error_code check_replay(struct pg_check *check)
 {
-    enum error_code code = pg_find(check, true, FINDING_APPLIER_STOPPED, replay_paused, NULL);
+    enum error_code code = pg_find(check, FOUND(FINDING_APPLIER_STOPPED), replay_paused, NULL);
 
-    return code == ERR_OK ? pg_find(check, true, FINDING_APPLIER_DELAYED, replay_delayed, NULL) : code;
+    return code == ERR_OK ? pg_find(check, FOUND(FINDING_APPLIER_DELAYED), replay_delayed, NULL) : code;
 }
 
 /* ---- before a switchover ---- */
@@ -255,9 +255,9 @@ static const char long_transactions[] =
 
 static enum error_code check_source(struct pg_check *check)
 {
-    enum error_code code = pg_find(check, false, FINDING_TRANSACTION_OPEN, long_transactions, NULL);
+    enum error_code code = pg_find(check, FOUND(FINDING_TRANSACTION_OPEN), long_transactions, NULL);
 
-    return code == ERR_OK ? pg_find(check, false, FINDING_LOGICAL_SLOT, logical_slots, NULL) : code;
+    return code == ERR_OK ? pg_find(check, FOUND(FINDING_LOGICAL_SLOT), logical_slots, NULL) : code;
 }
 
 static enum error_code check_target(struct pg_check *check)
@@ -269,15 +269,15 @@ static enum error_code check_target(struct pg_check *check)
     if (code == ERR_OK)
         code = pg_check_slots(check);
     if (code == ERR_OK)
-        code = pg_find(check, true, FINDING_RECEIVER_STOPPED, not_receiving, NULL);
+        code = pg_find(check, FOUND(FINDING_RECEIVER_STOPPED), not_receiving, NULL);
     if (code == ERR_OK)
-        code = pg_find(check, false, FINDING_LAG, lagging, NULL);
+        code = pg_find(check, FOUND(FINDING_LAG), lagging, NULL);
     return code;
 }
 
 static enum error_code check_switchover(struct pg_check *check)
 {
-    enum error_code code = pg_find(check, true, FINDING_BACKUP_RUNS, backups, NULL);
+    enum error_code code = pg_find(check, FOUND(FINDING_BACKUP_RUNS), backups, NULL);
 
     if (code != ERR_OK)
         return code;
@@ -297,7 +297,7 @@ static const char damaged_pages[] =
 static enum error_code check_as_standby(struct pg_check *check)
 {
     const struct db_settings *settings = check->session->settings;
-    unsigned before = check->out->count;
+    size_t before = check->out->count;
     enum error_code code = pg_check_replication_role(check);
 
     check->lacks_privilege = check->out->count > before;
@@ -307,7 +307,7 @@ static enum error_code check_as_standby(struct pg_check *check)
     if (code == ERR_OK)
         code = pg_check_commit_setting(check);
     if (code == ERR_OK && !check->standby && !check->request->regular)
-        code = pg_find(check, false, FINDING_TABLES_UNLOGGED, unlogged_tables, NULL);
+        code = pg_find(check, FOUND(FINDING_TABLES_UNLOGGED), unlogged_tables, NULL);
     return code;
 }
 
@@ -320,7 +320,7 @@ static enum error_code check_all(struct pg_check *check)
     if (code == ERR_OK)
         code = pg_check_slots(check);
     if (code == ERR_OK)
-        code = pg_find(check, true, FINDING_PAGES_DAMAGED, damaged_pages,
+        code = pg_find(check, FOUND(FINDING_PAGES_DAMAGED), damaged_pages,
                        PG_PARAMETERS(check->session->settings->node));
     if (code == ERR_OK)
         code = check->standby ? check_replay(check) : check_contents(check);
@@ -348,12 +348,11 @@ static enum error_code check_server(struct pg_check *check)
 }
 
 enum error_code pg_check(struct pg_session *session, const struct check_request *request,
-                         struct db_findings *out, struct error *err)
+                         struct findings *out, struct error *err)
 {
     struct pg_check check = {.session = session, .request = request, .out = out, .err = err};
     enum error_code code;
 
-    memset(out, 0, sizeof *out);
     code = pg_check_own_login(&check);
     if (code == ERR_OK && session->connection)
         code = check_server(&check);

@@ -10,6 +10,6 @@
  * leaves the session closed. A login that is refused is a finding. Errors are those of
  * session.h: the server could not be checked. */
 enum error_code pg_check(struct pg_session *session, const struct check_request *request,
-                         struct db_findings *out, struct error *err);
+                         struct findings *out, struct error *err);
 
 #endif

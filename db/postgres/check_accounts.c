@@ -24,34 +24,33 @@ static bool lacks_hba_line(const struct error *err)
 static void report_refused(struct pg_check *check)
 {
     const struct db_settings *settings = check->session->settings;
-    char remedy[PG_REMEDY_BYTES];
+    char remedy[REMEDY_BYTES];
 
     /* Debian's and Red Hat's pg_hba.conf begin with `local all all peer`, which asks for no password. */
     if (lacks_hba_line(check->err) || (settings->password_file[0] && !check->session->password_asked &&
                                        strcmp(check->session->state, STATE_NOT_AUTHORISED) == 0))
-        snprintf(remedy, sizeof remedy,
-                 "in pg_hba.conf: local " PG_DATABASE " \"%.63s\" scram-sha-256" IN_HBA, settings->user);
+        snprintf(remedy, sizeof remedy, "in pg_hba.conf: local " PG_DATABASE " \"%s\" scram-sha-256" IN_HBA,
+                 settings->user);
     else
         snprintf(remedy, sizeof remedy,
-                 "ALTER ROLE \"%.63s\" LOGIN PASSWORD '...' VALID UNTIL 'infinity';   (on the primary, with "
-                 "the password in %.200s; accounts-postgresql.sql creates the role if it is missing)",
+                 "ALTER ROLE \"%s\" LOGIN PASSWORD '...' VALID UNTIL 'infinity';   (on the primary, with "
+                 "the password in %s; accounts-postgresql.sql creates the role if it is missing)",
                  settings->user, settings->password_file[0] ? settings->password_file : "password_file");
-    pg_finding(check, true, FINDING_ACCOUNT_REFUSED, NULL, remedy, "%s", check->err->text);
+    finding_add(check->out, FOUND(FINDING_ACCOUNT_REFUSED), remedy, "%s", check->err->text);
 }
 
 enum error_code pg_check_own_login(struct pg_check *check)
 {
     const char *file = check->session->settings->password_file;
-    char password[DB_TEXT_BYTES] = "", remedy[PG_REMEDY_BYTES];
+    char password[DB_TEXT_BYTES] = "", remedy[REMEDY_BYTES];
     enum error_code code = file[0] ? password_read(file, password, sizeof password, check->err) : ERR_OK;
 
     if (code != ERR_OK) {
-        snprintf(
-            remedy, sizeof remedy,
-            "chown root:mha4rdb %.150s; chmod 0640 %.150s   (with the password of the agent's role in it; "
-            "without that file the agent does not start again)",
-            file, file);
-        pg_finding(check, true, FINDING_PASSWORD_FILE, NULL, remedy, "%s", check->err->text);
+        snprintf(remedy, sizeof remedy,
+                 "chown root:mha4rdb %s; chmod 0640 %s   (with the password of the agent's role in it; "
+                 "without that file the agent does not start again)",
+                 file, file);
+        finding_add(check->out, FOUND(FINDING_PASSWORD_FILE), remedy, "%s", check->err->text);
     }
     pg_session_close(check->session);
     code = pg_connect(check->session, code == ERR_OK ? password : NULL, check->err);
@@ -85,39 +84,38 @@ static void report_replication_login(struct pg_check *check, const char *host, u
                                      enum error_code code, const struct error *err)
 {
     const struct db_settings *settings = check->session->settings;
-    enum finding what = FINDING_REPLICATION_LOGIN;
-    char remedy[PG_REMEDY_BYTES], address[DB_TEXT_BYTES];
+    enum finding_id what = FINDING_REPLICATION_LOGIN;
+    char remedy[REMEDY_BYTES], address[DB_TEXT_BYTES];
 
     if (lacks_hba_line(err)) {
         seen_address(check, err, address);
         snprintf(remedy, sizeof remedy,
-                 "in pg_hba.conf of %.100s: host%s replication," PG_DATABASE
-                 " \"%.63s\" %.100s scram-sha-256" IN_HBA,
+                 "in pg_hba.conf of %s: host%s replication," PG_DATABASE " \"%s\" %s scram-sha-256" IN_HBA,
                  host, settings->replication_tls ? "ssl" : "", settings->replication_user, address);
     } else if (settings->replication_tls && strstr(err->text, "SSL")) {
         what = FINDING_REPLICATION_TLS;
         snprintf(remedy, sizeof remedy,
-                 "ALTER SYSTEM SET ssl = on; SELECT pg_reload_conf();   (on %.100s, once ssl_cert_file and "
+                 "ALTER SYSTEM SET ssl = on; SELECT pg_reload_conf();   (on %s, once ssl_cert_file and "
                  "ssl_key_file are there)",
                  host);
     } else if (code == ERR_REFUSED) {
         snprintf(remedy, sizeof remedy,
-                 "ALTER ROLE \"%.63s\" LOGIN REPLICATION PASSWORD '...' VALID UNTIL 'infinity';   (on the "
-                 "primary, with the password in %.200s, which is the same on all nodes)",
+                 "ALTER ROLE \"%s\" LOGIN REPLICATION PASSWORD '...' VALID UNTIL 'infinity';   (on the "
+                 "primary, with the password in %s, which is the same on all nodes)",
                  settings->replication_user, settings->replication_password_file);
     } else if (strstr(err->text, strerror(ECONNREFUSED))) {
         snprintf(remedy, sizeof remedy,
-                 "ALTER SYSTEM SET listen_addresses = '*';   (on %.100s, and a restart of that server; if it "
+                 "ALTER SYSTEM SET listen_addresses = '*';   (on %s, and a restart of that server; if it "
                  "listens there already, check host and port in its agent.conf, and at firewalls)",
                  host);
     } else {
         snprintf(remedy, sizeof remedy,
-                 "pg_isready -h %.100s -p %u   (from this host; if there is no response, check that server, "
+                 "pg_isready -h %s -p %u   (from this host; if there is no response, check that server, "
                  "the network and the firewalls)",
                  host, port);
     }
-    pg_finding(check, true, what, NULL, remedy, "cannot log in at %.66s: %s", IP_HOST_PORT(host, port),
-               err->text);
+    finding_add(check->out, FOUND(what), remedy, "cannot log in at %.66s: %s", IP_HOST_PORT(host, port),
+                err->text);
 }
 
 bool pg_check_replication_login(struct pg_check *check, const char *host, unsigned port)
@@ -201,18 +199,19 @@ static const char own_privileges[] =
 
 enum error_code pg_check_own_privileges(struct pg_check *check)
 {
-    unsigned before = check->out->count;
-    enum error_code code = pg_find(check, true, FINDING_RIGHT_MISSING, own_privileges, NULL);
+    size_t before = check->out->count;
+    enum error_code code = pg_find(check, FOUND(FINDING_RIGHT_MISSING, .fatal = true), own_privileges, NULL);
 
     check->lacks_privilege = check->out->count > before;
     if (code == ERR_OK)
-        code = pg_find(check, true, FINDING_SCHEMA_MISSING, schema_missing, PG_PARAMETERS("true"));
+        code = pg_find(check, FOUND(FINDING_SCHEMA_MISSING, .fatal = true), schema_missing,
+                       PG_PARAMETERS("true"));
     if (code == ERR_OK && !check->request->switchover)
-        code = pg_find(check, false, FINDING_SCHEMA_MISSING, schema_missing, PG_PARAMETERS("false"));
+        code = pg_find(check, FOUND(FINDING_SCHEMA_MISSING), schema_missing, PG_PARAMETERS("false"));
     if (code == ERR_OK)
-        code = pg_find(check, true, FINDING_RIGHT_MISSING, functions_powerless, NULL);
+        code = pg_find(check, FOUND(FINDING_RIGHT_MISSING, .fatal = true), functions_powerless, NULL);
     if (code == ERR_OK && !check->request->switchover)
-        code = pg_find(check, false, FINDING_FUNCTIONS_PUBLIC, functions_public, NULL);
+        code = pg_find(check, FOUND(FINDING_FUNCTIONS_PUBLIC), functions_public, NULL);
     return code;
 }
 
@@ -242,14 +241,14 @@ enum error_code pg_check_replication_role(struct pg_check *check)
 {
     const struct db_settings *settings = check->session->settings;
     enum error_code code =
-        pg_find(check, true, FINDING_REPLICATION_ACCOUNT_MISSING, role_missing,
+        pg_find(check, FOUND(FINDING_REPLICATION_ACCOUNT_MISSING), role_missing,
                 PG_PARAMETERS(settings->replication_user, settings->replication_password_file));
 
     if (code == ERR_OK)
-        code = pg_find(check, false, FINDING_DONOR_RIGHT_MISSING, rewind_privileges,
+        code = pg_find(check, FOUND(FINDING_DONOR_RIGHT_MISSING), rewind_privileges,
                        PG_PARAMETERS(settings->replication_user));
     if (code == ERR_OK)
-        code = pg_find(check, false, FINDING_PASSWORDS_EXPIRE, passwords_expire,
+        code = pg_find(check, FOUND(FINDING_PASSWORDS_EXPIRE), passwords_expire,
                        PG_PARAMETERS(settings->replication_user));
     return code;
 }

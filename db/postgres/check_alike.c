@@ -47,7 +47,7 @@ static enum error_code report_settings(struct pg_check *check)
             configuration_add_setting(configuration, CATALOGUE_POSTGRESQL, name, value,
                                       PQgetvalue(rows, i, 2)[0] == 't');
         else
-            catalogue_report(CATALOGUE_POSTGRESQL, name, value, check->out->settings);
+            catalogue_report(CATALOGUE_POSTGRESQL, name, value, check->request->facts->settings);
     }
     PQclear(rows);
     return ERR_OK;
@@ -73,13 +73,13 @@ static void report_file(struct pg_check *check, const char *key, const char *hex
 
 static void report_unreadable(struct pg_check *check, const char *name, const char *path)
 {
-    char remedy[PG_REMEDY_BYTES];
+    char remedy[REMEDY_BYTES];
 
     snprintf(remedy, sizeof remedy, "make sure that the server's user can read %s and all that it includes",
              path);
-    pg_finding(check, false, FINDING_ACCESS_RULES_UNREADABLE, name, remedy,
-               "its rules were not compared with those of the other hosts: the file or one that it includes "
-               "is missing, is unreadable or includes itself");
+    finding_add(check->out, FOUND(FINDING_ACCESS_RULES_UNREADABLE, .subject = name), remedy,
+                "its rules were not compared with those of the other hosts: the file or one that it includes "
+                "is missing, is unreadable or includes itself");
 }
 
 static enum error_code report_rules(struct pg_check *check)
@@ -125,7 +125,7 @@ enum error_code pg_check_alike(struct pg_check *check)
     if (code == ERR_OK && check->request->rules)
         code = report_rules(check);
     if (code == ERR_OK)
-        code = pg_find(check, false, FINDING_RESTART_PENDING, restart_pending, PG_PARAMETERS(REMEDY_RESTART));
+        code = pg_find(check, FOUND(FINDING_RESTART_PENDING), restart_pending, PG_PARAMETERS(REMEDY_RESTART));
     return code;
 }
 

@@ -30,12 +30,12 @@ static void report(struct pg_check *check, const PGresult *rows, int row)
 {
     const char *file = PQgetvalue(rows, row, FILE_NAME), *line = PQgetvalue(rows, row, LINE);
     bool stops_reload = PQgetvalue(rows, row, STOPS_RELOAD)[0] == 't';
-    char remedy[PG_REMEDY_BYTES];
+    char remedy[REMEDY_BYTES];
 
-    snprintf(remedy, sizeof remedy, "correct %s%.10s%s%.400s   (then: SELECT pg_reload_conf();)",
+    snprintf(remedy, sizeof remedy, "correct %s%s%s%s   (then: SELECT pg_reload_conf();)",
              line[0] ? "line " : "", line, line[0] ? " of " : "", file);
-    pg_finding(
-        check, true, FINDING_CONFIGURATION_ERROR, NULL, remedy, "%s: %s",
+    finding_add(
+        check->out, FOUND(FINDING_CONFIGURATION_ERROR, .fatal = true), remedy, "%s: %s",
         stops_reload
             ? "the server cannot reload its configuration, which the agent needs, and would not start again"
             : "the server would not start again",

@@ -18,11 +18,11 @@ static enum error_code check_locale(struct pg_check *check, const char *locale, 
 
     if (code == ERR_OK || strcmp(check->session->state, STATE_INVALID_VALUE) != 0)
         return code;
-    pg_finding(check, true, FINDING_LOCALE_MISSING, NULL,
-               "dpkg-reconfigure locales   (on Red Hat: dnf install glibc-all-langpacks; then restart this "
-               "server)",
-               "it lacks the locale %.100s, so nobody can connect to the database %.130s there", locale,
-               database);
+    finding_add(check->out, FOUND(FINDING_LOCALE_MISSING),
+                "dpkg-reconfigure locales   (on Red Hat: dnf install glibc-all-langpacks; then restart this "
+                "server)",
+                "it lacks the locale %.100s, so nobody can connect to the database %.130s there", locale,
+                database);
     return ERR_OK;
 }
 
@@ -68,10 +68,10 @@ static enum error_code check_next_start(struct pg_check *check)
     enum error_code code = pg_number(check->session, "SELECT " PG_MAY_SEE_FILES, NULL, &may, check->err);
 
     if (code == ERR_OK && may)
-        code = pg_find(check, true, FINDING_CONFIGURATION_ERROR, stops_listening,
+        code = pg_find(check, FOUND(FINDING_CONFIGURATION_ERROR, .fatal = true), stops_listening,
                        PG_PARAMETERS("listen_addresses"));
     if (code == ERR_OK && may && !check->request->regular)
-        code = pg_find(check, false, FINDING_GUARD_MISSING, drops_guard,
+        code = pg_find(check, FOUND(FINDING_GUARD_MISSING), drops_guard,
                        PG_PARAMETERS("shared_preload_libraries"));
     return code;
 }

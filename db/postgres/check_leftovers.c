@@ -25,10 +25,10 @@ static const char files_hidden[] =
     "is left over from a restore', format('GRANT EXECUTE ON FUNCTION " FILE_SETTINGS " TO %I;" PG_ON_PRIMARY
     "', session_user)";
 
-static bool is_named(const struct db_findings *findings, const char *name)
+static bool is_named(const struct findings *findings, const char *name)
 {
-    for (unsigned i = 0; i < findings->count; i++)
-        if (strcmp(findings->items[i].subject, name) == 0)
+    for (size_t i = 0; i < findings->count; i++)
+        if (strcmp(findings->items[i]->subject, name) == 0)
             return true;
     return false;
 }
@@ -42,7 +42,7 @@ static void report(struct pg_check *check, const PGresult *rows, int row, bool r
     const char *problem =
         "it is left over from a restore, and only postgresql-before-start keeps it from ending "
         "the replay when this server next starts";
-    char remedy[PG_REMEDY_BYTES];
+    char remedy[REMEDY_BYTES];
 
     if (is_named(check->out, name))
         return;
@@ -57,9 +57,9 @@ static void report(struct pg_check *check, const PGresult *rows, int row, bool r
         snprintf(remedy, sizeof remedy, "ALTER SYSTEM RESET %s; SELECT pg_reload_conf();%s", name,
                  running ? "   (and a restart of the server)" : "");
     else
-        snprintf(remedy, sizeof remedy, "take %s out of %.400s   (and %s)", name, file, then);
-    pg_finding(check, fatal, FINDING_SETTING, name, remedy, "it is %.60s: %s", PQgetvalue(rows, row, VALUE),
-               problem);
+        snprintf(remedy, sizeof remedy, "take %s out of %s   (and %s)", name, file, then);
+    finding_add(check->out, FOUND(FINDING_SETTING, .subject = name, .fatal = fatal), remedy,
+                "it is %.60s: %s", PQgetvalue(rows, row, VALUE), problem);
 }
 
 static enum error_code report_all(struct pg_check *check, const char *statement,
@@ -92,5 +92,5 @@ enum error_code pg_check_leftovers(struct pg_check *check, bool all)
     if (code != ERR_OK || !all)
         return code;
     return sees_files ? report_all(check, in_files, NULL, false)
-                      : pg_find(check, false, FINDING_RIGHT_MISSING, files_hidden, NULL);
+                      : pg_find(check, FOUND(FINDING_RIGHT_MISSING), files_hidden, NULL);
 }

@@ -7,7 +7,6 @@
 
 #include "db/postgres/check.h"
 
-#define PG_REMEDY_BYTES sizeof(((struct db_finding *)NULL)->remedy)
 #define PG_ON_PRIMARY "   (on the primary)"
 #define PG_MAY_SEE_FILES "has_function_privilege('pg_show_all_file_settings()', 'EXECUTE')"
 /* "'a', 'b', " for an expression that gives "a, b": ALTER SYSTEM takes one literal for each element. */
@@ -18,7 +17,7 @@
 struct pg_check {
     struct pg_session *session;
     const struct check_request *request;
-    struct db_findings *out;
+    struct findings *out;
     struct error *err;
     unsigned version; /* server_version_num */
     bool standby;
@@ -26,11 +25,8 @@ struct pg_check {
     bool lacks_privilege; /* and that has been named: what cannot be seen without it is passed over */
 };
 
-/* check_findings.c. `subject` NULL: that of finding.h. */
-void pg_finding(struct pg_check *check, bool fatal, enum finding what, const char *subject,
-                const char *remedy, const char *problem, ...) __attribute__((format(printf, 6, 7)));
-/* One finding for each of the first few rows of `statement`, which are a problem and its remedy. */
-enum error_code pg_find(struct pg_check *check, bool fatal, enum finding what, const char *statement,
+/* check_findings.c. One finding for each of the first few rows of `statement`, which are a problem and its remedy. */
+enum error_code pg_find(struct pg_check *check, const struct finding *found, const char *statement,
                         const char *const *parameters);
 
 /* check_settings.c. `all`: else only what a switchover depends on. */

@@ -12,7 +12,7 @@ static const char subscriptions[] =
 
 enum error_code pg_check_subscriptions(struct pg_check *check)
 {
-    return pg_find(check, true, FINDING_SUBSCRIPTION_COMMITS, subscriptions, NULL);
+    return pg_find(check, FOUND(FINDING_SUBSCRIPTION_COMMITS), subscriptions, NULL);
 }
 
 /* $1: what follows from it. */
@@ -27,7 +27,7 @@ static const char slots_full[] =
 /* Each standby makes its own slot at its primary, so those of a primary's standbys are there already. */
 enum error_code pg_check_slots(struct pg_check *check)
 {
-    return pg_find(check, check->standby, FINDING_SLOTS_FULL, slots_full,
+    return pg_find(check, FOUND(FINDING_SLOTS_FULL, .fatal = check->standby), slots_full,
                    PG_PARAMETERS(check->standby ? "as the primary it would have none for its standbys"
                                                 : "no other node can join, or be rebuilt"));
 }

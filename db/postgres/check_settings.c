@@ -94,17 +94,17 @@ static bool is(const PGresult *rows, int row, enum column column, const char *te
     return row >= 0 && strcmp(PQgetvalue(rows, row, (int)column), text) == 0;
 }
 
-static void word_remedy(const PGresult *rows, int row, const char *value, char remedy[PG_REMEDY_BYTES])
+static void word_remedy(const PGresult *rows, int row, const char *value, char remedy[REMEDY_BYTES])
 {
     const char *name = PQgetvalue(rows, row, NAME);
 
     if (is(rows, row, SOURCE, "command line"))
-        snprintf(remedy, PG_REMEDY_BYTES, "take %s out of the server's command line" RESTART, name);
+        snprintf(remedy, REMEDY_BYTES, "take %s out of the server's command line" RESTART, name);
     else if (is(rows, row_of(rows, "allow_alter_system"), VALUE, "off"))
-        snprintf(remedy, PG_REMEDY_BYTES, "in postgresql.conf: %s = '%s'%s", name, value,
+        snprintf(remedy, REMEDY_BYTES, "in postgresql.conf: %s = '%s'%s", name, value,
                  is(rows, row, CONTEXT, "postmaster") ? RESTART : "   (and a reload)");
     else
-        snprintf(remedy, PG_REMEDY_BYTES, "ALTER SYSTEM SET %s = '%s';%s", name, value,
+        snprintf(remedy, REMEDY_BYTES, "ALTER SYSTEM SET %s = '%s';%s", name, value,
                  is(rows, row, CONTEXT, "postmaster") ? RESTART : RELOAD);
 }
 
@@ -120,7 +120,7 @@ static bool is_as_wanted(const PGresult *rows, int row, const struct wanted *wan
 static void check_wanted(struct pg_check *check, const PGresult *rows, const struct wanted *want)
 {
     int row = row_of(rows, want->name);
-    char remedy[PG_REMEDY_BYTES];
+    char remedy[REMEDY_BYTES];
     bool fatal;
 
     if (row < 0 || is_as_wanted(rows, row, want))
@@ -129,20 +129,20 @@ static void check_wanted(struct pg_check *check, const PGresult *rows, const str
     fatal = want->weight == UNTIL_NEXT_START ? check->standby || is(rows, row, SOURCE, "command line")
                                              : want->weight != WARNS;
     /* A command may hold a password. */
-    pg_finding(check, fatal, FINDING_SETTING, want->name, remedy, "it is %.60s: %s",
-               want->value[0] ? PQgetvalue(rows, row, SHOWN) : "set", want->problem);
+    finding_add(check->out, FOUND(FINDING_SETTING, .subject = want->name, .fatal = fatal), remedy,
+                "it is %.60s: %s", want->value[0] ? PQgetvalue(rows, row, SHOWN) : "set", want->problem);
 }
 
 static void check_agents_own(struct pg_check *check, const PGresult *rows, const char *name)
 {
     int row = row_of(rows, name);
-    char remedy[PG_REMEDY_BYTES];
+    char remedy[REMEDY_BYTES];
 
     if (!is(rows, row, SOURCE, "command line"))
         return;
     word_remedy(rows, row, "", remedy);
-    pg_finding(check, true, FINDING_SETTING, name, remedy,
-               "it is given on the server's command line, where the agent cannot change it");
+    finding_add(check->out, FOUND(FINDING_SETTING, .subject = name, .fatal = true), remedy,
+                "it is given on the server's command line, where the agent cannot change it");
 }
 
 /* On a standby this is fatal, and has a finding of its own. */
@@ -164,7 +164,7 @@ static void check_dormant_delay(struct pg_check *check, const PGresult *rows)
 static void check_archive_mode(struct pg_check *check, const PGresult *rows)
 {
     int row = row_of(rows, "archive_mode");
-    char remedy[PG_REMEDY_BYTES];
+    char remedy[REMEDY_BYTES];
 
     if (!is(rows, row, VALUE, "on"))
         return;
@@ -173,14 +173,14 @@ static void check_archive_mode(struct pg_check *check, const PGresult *rows)
         remedy, sizeof remedy,
         " (on all members; first make sure that archive_command succeeds when the archive already has "
         "the same file, and can run on several hosts at once)");
-    pg_finding(check, false, FINDING_SETTING, "archive_mode", remedy,
-               "it is on, so only the primary archives: if that is lost or rebuilt while segments wait for "
-               "archive_command, the WAL archive keeps a gap that no restore gets past");
+    finding_add(check->out, FOUND(FINDING_SETTING, .subject = "archive_mode"), remedy,
+                "it is on, so only the primary archives: if that is lost or rebuilt while segments wait for "
+                "archive_command, the WAL archive keeps a gap that no restore gets past");
 }
 
 /* ---- what the members compare ---- */
 
-static void report_limits(const PGresult *rows, struct db_findings *out)
+static void report_limits(const PGresult *rows, struct check_facts *out)
 {
     char names[CATALOGUE_NAMES_BYTES], *rest;
 
@@ -198,15 +198,16 @@ static void check_guard_role(struct pg_check *check, const PGresult *rows)
 {
     const char *user = check->session->settings->user;
     int row = row_of(rows, "mha4rdb_guard.exempt_role");
-    char remedy[PG_REMEDY_BYTES];
+    char remedy[REMEDY_BYTES];
 
     if (row < 0 || is(rows, row, VALUE, user))
         return;
     word_remedy(rows, row, user, remedy);
-    pg_finding(check, true, FINDING_SETTING, PQgetvalue(rows, row, NAME), remedy,
-               "it is '%.63s', and the agent's role is %.63s: the agent's own commits would wait on a fenced "
-               "server, which could never be made writable",
-               PQgetvalue(rows, row, VALUE), user);
+    finding_add(
+        check->out, FOUND(FINDING_SETTING, .subject = PQgetvalue(rows, row, NAME), .fatal = true), remedy,
+        "it is '%.63s', and the agent's role is %.63s: the agent's own commits would wait on a fenced "
+        "server, which could never be made writable",
+        PQgetvalue(rows, row, VALUE), user);
 }
 
 #define LOADED PG_LIBRARY_LITERALS("current_setting('shared_preload_libraries')")
@@ -232,7 +233,7 @@ enum error_code pg_check_settings(struct pg_check *check, bool all)
     for (size_t i = 0; i < sizeof agents_own / sizeof agents_own[0]; i++)
         check_agents_own(check, rows, agents_own[i]);
     check_guard_role(check, rows);
-    report_limits(rows, check->out);
+    report_limits(rows, check->request->facts);
     if (all) {
         check_dormant_delay(check, rows);
         check_archive_mode(check, rows);
@@ -241,7 +242,7 @@ enum error_code pg_check_settings(struct pg_check *check, bool all)
     code = pg_check_leftovers(check, all);
     if (code != ERR_OK)
         return code;
-    return all && !check->guarded ? pg_find(check, false, FINDING_GUARD_MISSING, guard_missing, NULL)
+    return all && !check->guarded ? pg_find(check, FOUND(FINDING_GUARD_MISSING), guard_missing, NULL)
                                   : ERR_OK;
 }
 

@@ -344,11 +344,10 @@ static enum error_code login_as_replica(struct adapter *adapter, const char *hos
 }
 
 static enum error_code check(struct adapter *adapter, struct adapter_call *call,
-                             const struct check_request *request, struct db_findings *out, struct error *err)
+                             const struct check_request *request, struct findings *out, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_CHECK];
 
-    memset(out, 0, sizeof *out);
     pg_session_resume(session);
     session->deadline_us = call->deadline_us;
     return pg_check(session, request, out, err);

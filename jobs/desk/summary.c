@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "common/status/finding.h"
 #include "common/status/span.h"
 #include "common/status/status.h"
 #include "jobs/queue/owned.h"
@@ -12,12 +13,12 @@
 #define GRACE_US 5000000u /* so that a member's restart raises no alarm */
 #define BUCKETS_AT_ONCE 32768
 
-static Mha__JobsFault *add_fault(Mha__JobsSummary *summary, const char *name, const char *subject,
+static Mha__JobsFault *add_fault(Mha__JobsSummary *summary, enum finding_id what, const char *subject,
                                  const char *remedy)
 {
     Mha__JobsFault *fault = owned_new(&mha__jobs_fault__descriptor);
 
-    owned_set(&fault->name, name);
+    owned_set(&fault->name, finding_name(what));
     owned_set(&fault->subject, subject);
     owned_set(&fault->remedy, remedy);
     OWNED_ADD(summary, faults, fault);
@@ -66,7 +67,7 @@ static void judge_member(Mha__JobsSummary *summary, const struct summary_input *
     if (!member->self && !member->connected) {
         if (input->time.now_us <= MAX(member->heard_us, health->started_us) + GRACE_US)
             return;
-        fault = add_fault(summary, "jobs-member", member->name,
+        fault = add_fault(summary, FINDING_JOBS_MEMBER, member->name,
                           "mhactl job on   (on that host; it also starts a service that has stopped)");
         owned_print(&fault->problem, "mha4rdb-jobs on %s is not connected: %s", member->name,
                     member->trouble);
@@ -74,12 +75,13 @@ static void judge_member(Mha__JobsSummary *summary, const struct summary_input *
             owned_print(&fault->remedy, "bring %s back   (the cluster does not hear it either)",
                         member->name);
     } else if (health_trouble_of(health, member)[0]) {
-        fault =
-            add_fault(summary, "jobs-member", member->name, "journalctl -u 'mha4rdb-jobs*'   (on that host)");
+        fault = add_fault(summary, FINDING_JOBS_MEMBER, member->name,
+                          "journalctl -u 'mha4rdb-jobs*'   (on that host)");
         owned_print(&fault->problem, "mha4rdb-jobs on %s %s", member->name,
                     health_trouble_of(health, member));
     } else if (member_agreement(input->member)->disputed && clock_error_us) {
-        fault = add_fault(summary, "jobs-member", member->name, "timedatectl set-ntp true   (on that host)");
+        fault = add_fault(summary, FINDING_JOBS_MEMBER, member->name,
+                          "timedatectl set-ntp true   (on that host)");
         owned_print(
             &fault->problem,
             "the clock of %s is %s %s the job queue's, and no third member is there to decide which is right",
@@ -87,7 +89,7 @@ static void judge_member(Mha__JobsSummary *summary, const struct summary_input *
             clock_error_us > 0 ? "ahead of" : "behind");
     } else if (report->heard_us && !report->port_open && is_database_host(status, member->name) &&
                serves_applications(input->cluster, status)) {
-        fault = add_fault(summary, "jobs-member", member->name,
+        fault = add_fault(summary, FINDING_JOBS_MEMBER, member->name,
                           "mhactl job on --allow NETWORKS   (on that host, with the networks of the others)");
         owned_print(
             &fault->problem,
@@ -114,10 +116,10 @@ static void add_members(Mha__JobsSummary *summary, const struct summary_input *i
     }
     for (size_t i = 0; status && i < status->n_nodes; i++)
         if (!has_member(summary, status->nodes[i]->name))
-            owned_print(
-                &add_fault(summary, "jobs-member", status->nodes[i]->name, "mhactl job on   (on that host)")
-                     ->problem,
-                "%s has not joined the job queue", status->nodes[i]->name);
+            owned_print(&add_fault(summary, FINDING_JOBS_MEMBER, status->nodes[i]->name,
+                                   "mhactl job on   (on that host)")
+                             ->problem,
+                        "%s has not joined the job queue", status->nodes[i]->name);
 }
 
 /* ---- room ---- */
@@ -157,7 +159,7 @@ static void add_room(Mha__JobsSummary *summary, const struct summary_input *inpu
     if (budget.bytes + QUEUE_BODY_BYTES_MAX < budget.bytes_max - budget.bytes_max / 10)
         return;
     summary_explain_room(input->cluster, &budget, &room);
-    owned_print(&add_fault(summary, "jobs-full", room.member, room.remedy)->problem, "%s: %s",
+    owned_print(&add_fault(summary, FINDING_JOBS_FULL, room.member, room.remedy)->problem, "%s: %s",
                 budget.bytes + QUEUE_BODY_BYTES_MAX < budget.bytes_max ? "the job queue is nearly full"
                                                                        : "new jobs are refused",
                 room.problem);
@@ -203,7 +205,7 @@ static void add_figures(Mha__JobsSummary *summary, const struct summary_input *i
         summary->oldest_ready_ms = summary->now_ms - MIN(input->search->found_ms, summary->now_ms);
     if (queue->job_count * 10 >= summary->jobs_max * 9 || summary->bytes * 10 >= summary->bytes_max * 9)
         owned_print(
-            &add_fault(summary, "jobs-full", "",
+            &add_fault(summary, FINDING_JOBS_FULL, "",
                        "let the workers catch up, or raise max_jobs and max_mb in jobs.conf on all members")
                  ->problem,
             "the job queue is nearly full: %" PRIu64 " of %" PRIu64 " jobs, %" PRIu64 " of %" PRIu64 " MB",
@@ -233,7 +235,7 @@ static void describe_untaken(const struct job *task, char **text)
 static void add_untaken(Mha__JobsSummary *summary, const struct queue *queue)
 {
     const struct job *task = find_untaken(queue, NULL, summary->now_ms);
-    Mha__JobsFault *fault = task ? add_fault(summary, "jobs-failed", "", "") : NULL;
+    Mha__JobsFault *fault = task ? add_fault(summary, FINDING_JOBS_FAILED, "", "") : NULL;
 
     if (!task)
         return;
@@ -255,7 +257,7 @@ static bool add_dead_letters(Mha__JobsSummary *summary, const struct queue *queu
         }
     if (!last)
         return false;
-    fault = add_fault(summary, "jobs-failed", "", "");
+    fault = add_fault(summary, FINDING_JOBS_FAILED, "", "");
     owned_print(&fault->problem, "job %" PRIu64 " (%s) has not succeeded: %.300s", last->id,
                 last->info->order->verb, last->info->outcome);
     if (found > 1)
@@ -335,7 +337,7 @@ static void add_schedule(Mha__JobsSummary *summary, const struct queue *queue, c
     summary_judge_schedule(queue, summary->now_ms, shown);
     if (!shown->trouble[0])
         return;
-    fault = add_fault(summary, "schedule-failing", shown->name, "");
+    fault = add_fault(summary, FINDING_SCHEDULE_FAILING, shown->name, "");
     owned_print(&fault->problem, "schedule %s: %s", shown->name, shown->trouble);
     owned_print(&fault->remedy,
                 "mhactl schedule show %s   (its next success clears this, as does mhactl schedule resume %s)",
@@ -354,7 +356,7 @@ Mha__JobsSummary *summary_make(const struct summary_input *input)
     owned_set(&summary->listen, input->cluster->settings->beanstalk.listen);
     if (health_why_stopped(health)[0])
         owned_print(
-            &add_fault(summary, "jobs-stopped", "",
+            &add_fault(summary, FINDING_JOBS_STOPPED, "",
                        group_cannot_store(health->group)[0]
                            ? "free some disk space on this host"
                            : "mhactl job on   (on each member that is not connected; it also starts a "
@@ -369,8 +371,9 @@ Mha__JobsSummary *summary_make(const struct summary_input *input)
     for (size_t i = 0; i < input->queue->board->n_schedules; i++)
         add_schedule(summary, input->queue, input->queue->board->schedules[i]);
     if (input->audit_trouble[0])
-        owned_set(&add_fault(summary, "jobs-audit", "", "free some disk space, or correct the file's owner")
-                       ->problem,
-                  input->audit_trouble);
+        owned_set(
+            &add_fault(summary, FINDING_JOBS_AUDIT, "", "free some disk space, or correct the file's owner")
+                 ->problem,
+            input->audit_trouble);
     return summary;
 }

@@ -13,6 +13,7 @@
 #include "common/base/message.h"
 #include "common/net/control_client.h"
 #include "common/status/drained.h"
+#include "common/status/finding.h"
 #include "common/status/galera.h"
 #include "common/status/status.h"
 
@@ -288,7 +289,7 @@ static bool servers_would_start(struct restart *restart)
     bool would = reply || say(restart, "the servers' settings cannot be checked: %s", why);
 
     for (size_t i = 0; would && i < reply->n_findings; i++)
-        if (reply->findings[i]->fatal && strcmp(reply->findings[i]->name, "configuration-error") == 0)
+        if (reply->findings[i]->fatal && finding_is(reply->findings[i]->name, FINDING_CONFIGURATION_ERROR))
             would = say(restart, "this host was not restarted. %s: %s; see mhactl check",
                         reply->findings[i]->node, reply->findings[i]->problem);
     control_client_reply_free(reply);

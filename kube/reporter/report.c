@@ -91,23 +91,21 @@ static json_t *list_joiners(const Mha__StatusReply *status)
     return joiners;
 }
 
-static void append_fault(void *context, const struct backup_fault *fault)
-{
-    char *text = context;
-
-    text_append(text, STATUS_WHY_BYTES, "%s%s%s%s", text[0] ? "; " : "", fault->node,
-                fault->node[0] ? ": " : "", fault->problem);
-}
-
 static json_t *judge_backups(const Mha__StatusReply *status)
 {
     char text[STATUS_WHY_BYTES] = "", copied[STATUS_TIME_BYTES];
     struct backup_summary summary;
+    struct findings faults = {0};
     bool ok;
 
     if (!backup_summarise(status, &summary))
         return NULL;
-    ok = backup_find_faults(status, append_fault, text) == 0 && summary.copied.at_us;
+    backup_find_faults(status, &faults);
+    for (size_t i = 0; i < faults.count; i++)
+        text_append(text, sizeof text, "%s%s%s%s", i ? "; " : "", faults.items[i]->node,
+                    faults.items[i]->node[0] ? ": " : "", faults.items[i]->problem);
+    ok = findings_none(&faults) && summary.copied.at_us;
+    findings_free(&faults);
     status_wall_time(summary.copied.at_us, copied);
     if (ok)
         snprintf(text, sizeof text, "the log is being archived, and the last full copy is from %s", copied);

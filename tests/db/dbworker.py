@@ -204,7 +204,7 @@ database = {{
 
 
 def cures(*names):
-    """For a test that carries out the remedies of these findings (db/finding.h): each must have been reported, and have been gone when the
+    """For a test that carries out the remedies of these findings (common/status/finding.h): each must have been reported, and have been gone when the
     same worker was last asked the same. tests/cluster/remedies.py counts them as tried."""
     def decorate(test):
         @functools.wraps(test)

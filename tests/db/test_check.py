@@ -52,6 +52,30 @@ def test_whoever_can_write_on_a_closed_server(server, worker, kind):
         c.execute(f"GRANT SUPER, {right} ON *.* TO report@'%'")
 
 
+@pytest.mark.kinds("mariadb", "mysql")
+def test_many_warnings_hide_no_fatal_finding(server, worker):
+    worker.up()
+    with worker.asleep(), server.unlocked() as c:
+        c.execute("SET sql_log_bin = 0")
+        for number in range(60):
+            c.execute(f"CREATE USER report{number}@'%'")
+            c.execute(f"GRANT SUPER ON *.* TO report{number}@'%'")
+        c.execute("DROP USER mha4rdb_standby@'%'")
+    findings = worker.ask("check")["findings"]
+    assert [f["name"] for f in findings if f["fatal"]] == ["replication-account-missing"]
+    assert len(findings) == 48 and findings[-1]["name"] == "list-incomplete" and "(0 fatal)" in findings[-1]["problem"]
+
+
+@pytest.mark.kinds("mariadb", "mysql")
+def test_a_remedy_names_a_long_table_in_full(server, worker):
+    worker.open(3)
+    create_orders(server)
+    server.query(f"CREATE TABLE shop.{'t' * 64} (v int NOT NULL)")
+    (finding,) = findings_of(worker, "tables")
+    server.query(finding["remedy"].split("   (")[0].replace("(...)", "(v)"))
+    assert findings_of(worker, "tables") == []
+
+
 def test_the_last_administrator_keeps_its_rights(server, worker):
     """Whoever comes from another host may be the only one that can give a right back."""
     worker.up()

@@ -186,7 +186,7 @@ static enum error_code do_acknowledging(struct adapter *adapter, struct adapter_
 }
 
 static enum error_code do_check(struct adapter *adapter, struct adapter_call *call,
-                                const struct check_request *request, struct db_findings *findings,
+                                const struct check_request *request, struct findings *findings,
                                 struct error *err)
 {
     FUZZ_CHECK(request && request->source_host, "what to look at is told");

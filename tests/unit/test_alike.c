@@ -125,7 +125,7 @@ static bool compares_as(const char *on_db1, const char *on_db2, const char *end)
     }
     compare_alike(&(struct compare_input){.count = 2, .nodes = nodes, .primary = "db1", .vip = ""}, &found);
     const char *at = end && found.count == 1 ? strstr(found.items[0]->problem, end) : NULL;
-    bool right = end ? at && !at[strlen(end)] && !findings_fatal(&found) : found.count == 0;
+    bool right = end ? at && !at[strlen(end)] && !findings_first_fatal(&found) : found.count == 0;
     findings_free(&found);
     text_free(&rules);
     text_free(&reports[0]);

@@ -484,13 +484,13 @@ static void test_findings(void)
     findings_take(&found, "db1", &finding);
     finding.node = s("db2");
     finding.fatal = true;
-    CU_ASSERT_FALSE(findings_fatal(&found));
+    CU_ASSERT_PTR_NULL(findings_first_fatal(&found));
     findings_take(&found, "db1", &finding);
-    CU_ASSERT_TRUE(findings_fatal(&found));
+    CU_ASSERT_PTR_NOT_NULL(findings_first_fatal(&found));
     CU_ASSERT_STRING_EQUAL(found.items[0]->node, "db1");
     CU_ASSERT_STRING_EQUAL(found.items[1]->node, "db2");
     for (unsigned i = 0; i < 100; i++)
-        findings_add(&found, "", false, FINDING_DISK, "", "number %u", i);
+        finding_add(&found, FOUND(FINDING_DISK), "", "number %u", i);
     CU_ASSERT_EQUAL(found.count, 102);
     CU_ASSERT_STRING_EQUAL(found.items[101]->problem, "number 99");
     findings_free(&found);

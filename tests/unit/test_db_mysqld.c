@@ -35,28 +35,30 @@ static void test_owned(void)
 /* The samples are for those whose applier starts with them. */
 static void test_version(void)
 {
-    struct db_findings found = {.count = 0};
+    struct findings found = {.count = 0};
 
     mysqld_check_version(80027, &found);
     mysqld_check_version(90700, &found);
     CU_ASSERT_EQUAL(found.count, 0);
     mysqld_check_version(80026, &found);
     CU_ASSERT_EQUAL_FATAL(found.count, 1);
-    CU_ASSERT_TRUE(found.items[0].fatal);
-    CU_ASSERT_PTR_NOT_NULL(strstr(found.items[0].problem, "8.0.26"));
+    CU_ASSERT_TRUE(found.items[0]->fatal);
+    CU_ASSERT_PTR_NOT_NULL(strstr(found.items[0]->problem, "8.0.26"));
+    findings_free(&found);
 }
 
 /* MariaDB 12.3 can keep its log in InnoDB, and then SET GLOBAL rpl_semi_sync_master_enabled = 1 is error
  * 4248. */
 static void test_log_without_semi_sync(void)
 {
-    struct db_findings found = {.count = 0};
+    struct findings found = {.count = 0};
 
     mariadb_check.variable("binlog_storage_engine", "", &found);
     CU_ASSERT_EQUAL(found.count, 0);
     mariadb_check.variable("binlog_storage_engine", "innodb", &found);
     CU_ASSERT_EQUAL_FATAL(found.count, 1);
-    CU_ASSERT_TRUE(found.items[0].fatal);
+    CU_ASSERT_TRUE(found.items[0]->fatal);
+    findings_free(&found);
 }
 
 static void test_timeouts(void)

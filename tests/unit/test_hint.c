@@ -2,15 +2,15 @@
 #include <CUnit/Basic.h>
 #include <stdlib.h>
 
-#include "agent/api/findings.h"
 #include "common/base/error.h"
 #include "common/base/hint.h"
+#include "common/status/finding.h"
 
 static void expect_remedy(const char *node, const char *written, const char *shown)
 {
     struct findings list = {0};
 
-    findings_add(&list, node, true, FINDING_MEMBER_SILENT, written, "a problem");
+    finding_add(&list, FOUND(FINDING_MEMBER_SILENT, .node = node), written, "a problem");
     CU_ASSERT_STRING_EQUAL(list.items[0]->remedy, shown);
     findings_free(&list);
 }

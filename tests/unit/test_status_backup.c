@@ -1,8 +1,8 @@
 /* The verdict on backups, and how it is shown. */
 #include "common/base/text.h"
 #include "common/status/backup.h"
+#include "common/status/finding.h"
 #include "common/status/public_text.h"
-#include "db/finding.h"
 #include "tests/unit/gate_fixture.h"
 
 #define HOUR 3600
@@ -37,22 +37,16 @@ static void begin(void)
     it.node[1].backup = &db2;
 }
 
-static void note(void *context, const struct backup_fault *fault)
-{
-    bool listed = false;
-
-    (void)context;
-    for (enum finding what = 0; what < FINDING_COUNT; what++)
-        listed = listed || strcmp(finding_name(what), fault->name) == 0;
-    CU_ASSERT_TRUE(listed);
-    text_append(names, sizeof names, "%s%s@%s", names[0] ? " " : "", fault->name + strlen("backup-"),
-                fault->node);
-}
-
 static const char *faults(void)
 {
+    struct findings found = {0};
+
     names[0] = '\0';
-    backup_find_faults(&it.status, note, NULL);
+    backup_find_faults(&it.status, &found);
+    for (size_t i = 0; i < found.count; i++)
+        text_append(names, sizeof names, "%s%s@%s", i ? " " : "", found.items[i]->name + strlen("backup-"),
+                    found.items[i]->node);
+    findings_free(&found);
     return names;
 }
 

@@ -150,6 +150,7 @@ static void test_all_schedules_fail(void)
 {
     static char names[JOBS_SCHEDULES_MAX][JOBS_NAME_BYTES_MAX + 1], trouble[2000];
     static const char *const targets[] = {"/status", "/events", "/metrics"};
+    struct findings found = {0};
 
     serve();
     memset(trouble, 'x', sizeof trouble - 1);
@@ -157,7 +158,9 @@ static void test_all_schedules_fail(void)
         snprintf(names[i], sizeof names[i], "%0*u", JOBS_NAME_BYTES_MAX, i);
         add_schedule(names[i], HOUR_MS, trouble)->last_success_ms = jobs.now_ms;
     }
-    CU_ASSERT_EQUAL(jobs_find_faults(&jobs, NULL, NULL), JOBS_FAILING_SCHEDULES_NAMED + 1);
+    jobs_find_faults(&jobs, &found);
+    CU_ASSERT_EQUAL(found.count, JOBS_FAILING_SCHEDULES_NAMED + 1);
+    findings_free(&found);
     expect_text("/status", 200, "64 schedules are failing in all");
     for (unsigned i = 0; i < 3; i++) {
         size_t size = size_without(targets[i], trouble);
@@ -202,7 +205,19 @@ static void test_shared_findings_appear_once(void)
         "jobs-stopped@(jobs) jobs-member@arb(jobs) jobs-member@db4(jobs) jobs-audit@db2(jobs) "
         "jobs-full@(jobs) schedule-failing@(schedule a) schedule-failing@(schedule b) "
         "jobs-audit@db3(jobs) ");
-    CU_ASSERT_FALSE(findings_fatal(&list));
+    CU_ASSERT_PTR_NULL(findings_first_fatal(&list));
+    findings_free(&list);
+}
+
+static void test_full_disk_is_no_schedule(void)
+{
+    struct findings list = {0};
+
+    serve();
+    add_fault("jobs-full", "db2", "its disk");
+    add_fault("jobs-full", "", "95 %");
+    merged(&list, "db1");
+    CU_ASSERT_STRING_EQUAL(merged(&list, "db2"), "jobs-full@db2(jobs) jobs-full@(jobs) ");
     findings_free(&list);
 }
 
@@ -212,6 +227,7 @@ static void add(CU_pSuite suite)
     CU_ADD_TEST(suite, test_no_zeros_for_what_is_unknown);
     CU_ADD_TEST(suite, test_all_schedules_fail);
     CU_ADD_TEST(suite, test_shared_findings_appear_once);
+    CU_ADD_TEST(suite, test_full_disk_is_no_schedule);
 }
 
 int main(void)

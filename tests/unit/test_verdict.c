@@ -36,7 +36,7 @@ static void cause(uint64_t id, enum trouble trouble)
     if (trouble == NO_VIP)
         vips[id].trouble = (char *)causes[id];
     if (trouble == FINDING || trouble == MAINTENANCE)
-        findings_add(&found, w.nodes[id - 1].name, true, FINDING_VERSION, "", "%s", causes[id]);
+        finding_add(&found, FOUND(FINDING_VERSION, .node = w.nodes[id - 1].name), "", "%s", causes[id]);
     if (trouble == FAILING)
         w.report[id].failing = (char *)causes[id];
     if (trouble == NOT_PROMOTABLE)
@@ -214,8 +214,8 @@ static void test_findings_must_last(void)
     struct lasting lasting = {0};
     struct findings none = {0}, round = {0};
 
-    findings_add(&round, "b", true, FINDING_VERSION, "", "old");
-    findings_add(&round, "b", false, FINDING_CLOCK, "", "only a warning");
+    finding_add(&round, FOUND(FINDING_VERSION, .node = "b"), "", "old");
+    finding_add(&round, FOUND(FINDING_CLOCK, .node = "b"), "", "only a warning");
     lasting_take(&lasting, &round, SECOND_US);
     lasting_take(&lasting, &round, LASTING_US);
     CU_ASSERT_EQUAL(lasting.shown_count, 0);
@@ -223,7 +223,7 @@ static void test_findings_must_last(void)
     lasting_drop_others(&lasting, &round, LASTING_US);
     lasting_take(&lasting, &round, 2 * LASTING_US);
     CU_ASSERT_EQUAL(lasting.shown_count, 0);
-    findings_add(&round, "a", true, FINDING_VERSION, "", "newer");
+    finding_add(&round, FOUND(FINDING_VERSION, .node = "a"), "", "newer");
     lasting_take(&lasting, &round, 3 * LASTING_US);
     CU_ASSERT_EQUAL_FATAL(lasting.shown_count, 1);
     CU_ASSERT_STRING_EQUAL(lasting.shown[0]->node, "b");
@@ -257,8 +257,8 @@ static void test_operations_that_keep_failing(void)
 static void test_a_tool_of_a_rebuild_is_missing(void)
 {
     all_well();
-    findings_add(&found, "b", false, FINDING_REBUILD_PROGRAM, "", "cause-b");
-    findings_add(&found, "b", false, FINDING_TABLES_WITHOUT_KEY, "", "another warning");
+    finding_add(&found, FOUND(FINDING_REBUILD_PROGRAM, .node = "b"), "", "cause-b");
+    finding_add(&found, FOUND(FINDING_TABLES_WITHOUT_KEY, .node = "b"), "", "another warning");
     judge();
     findings_free(&found);
     CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "rebuild: cause-b");

@@ -158,7 +158,7 @@ void switchover_checked(void *context, const struct requester *requester, const 
     reply.n_findings = findings->count;
     reply.findings = findings->items;
     reply.error = (char *)error;
-    if (!error[0] && findings_fatal(findings) && !asked->switchover->check) {
+    if (!error[0] && findings_first_fatal(findings) && !asked->switchover->check) {
         reply.error = (char *)"nothing was changed: something is blocking a switchover";
     } else if (!error[0] && !asked->switchover->check) {
         if (find_target(parts->agent, requester, asked, &target))
