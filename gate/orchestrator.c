@@ -4,6 +4,7 @@
 
 #include "common/base/ip_address.h"
 #include "common/status/drained.h"
+#include "common/status/health_text.h"
 #include "common/status/json.h"
 #include "common/status/place.h"
 #include "common/status/priority.h"
@@ -246,7 +247,7 @@ static void draw_node(FILE *out, const Mha__StatusReply *status, const Mha__Node
 {
     const Mha__DbObservation *database = node->database;
     bool stopped = is_up(node) && database->source[0] && !replicates(node);
-    bool well = is_up(node) && (strcmp(node->health, "ok") == 0 ||
+    bool well = is_up(node) && (health_is_ok(node->health) ||
                                 (is_housekeeping(database) && strcmp(node->health, database->trouble) == 0));
     char place[PLACE_BYTES], lag[32], between = width ? '|' : ',';
 

@@ -7,6 +7,7 @@
 #include "agent/cluster/restore.h"
 #include "common/base/text.h"
 #include "common/status/drained.h"
+#include "common/status/health_text.h"
 #include "common/status/writes_hang.h"
 
 const char *policy_node_health(const struct policy_input *input, const struct policy_node *node)
@@ -16,7 +17,7 @@ const char *policy_node_health(const struct policy_input *input, const struct po
     if (!policy_node_reachable(input, node))
         return node->heard_us ? "unreachable" : "never seen";
     if (node->arbiter)
-        return "ok";
+        return HEALTH_OK;
     if (policy_is_too_old(node))
         return "its mha4rdb is older than the cluster's";
     db = policy_fresh_db(input, node);
@@ -37,7 +38,7 @@ const char *policy_node_health(const struct policy_input *input, const struct po
         if (policy_gtid_resets_differ(input, db) && !policy_needs_copy(db, policy_last_of_primary(input)))
             return db->tells_numbers ? "its GTIDs are not the primary's: reset by hand"
                                      : "its mha4rdb is too old to tell whether its GTIDs are the primary's";
-        return db->trouble[0] ? db->trouble : "ok";
+        return db->trouble[0] ? db->trouble : HEALTH_OK;
     default:
         return "database not seen yet";
     }
@@ -74,8 +75,8 @@ static void why_writes_wait(const struct policy_input *input, const struct polic
         db = policy_fresh_db(input, node);
         health = policy_node_health(input, node);
         if (db && health == db->trouble && db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING)
-            health = "ok"; /* that holds no acknowledgement up */
-        if (strcmp(health, "ok") != 0)
+            health = HEALTH_OK; /* that holds no acknowledgement up */
+        if (!health_is_ok(health))
             snprintf(text, size, "%s: %.200s", node->name, health);
         else if (!db || !db->receiving)
             snprintf(text, size, "%s does not receive from it", node->name);

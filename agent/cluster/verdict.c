@@ -9,6 +9,7 @@
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/vip.h"
 #include "common/status/finding.h"
+#include "common/status/health_text.h"
 
 /* What the sentences are made of. Arrays are as the input's nodes. */
 struct assessment {
@@ -136,12 +137,12 @@ static bool describe_health(const struct policy_input *input, const struct polic
     char suspicion[POLICY_WHY_BYTES];
 
     if (housekeeping)
-        seen = "ok";
-    if (strcmp(seen, "ok") == 0 && policy_is_suspect(input, node, suspicion, sizeof suspicion))
+        seen = HEALTH_OK;
+    if (health_is_ok(seen) && policy_is_suspect(input, node, suspicion, sizeof suspicion))
         seen = suspicion;
-    if (strcmp(seen, "ok") == 0 && policy_doubt(input, node))
+    if (health_is_ok(seen) && policy_doubt(input, node))
         seen = DOUBT_HEALTH;
-    if (strcmp(seen, "ok") != 0)
+    if (!health_is_ok(seen))
         append(text, size, "%.500s%s%s", seen, more[0] ? "; " : "", more);
     else if (more[0])
         append(text, size, "%s", more);
@@ -157,7 +158,7 @@ static bool describe_health(const struct policy_input *input, const struct polic
     else if (node->report && node->report->vip && node->report->vip->helper_lost)
         append(text, size, "VIP: " VERDICT_HELPER_LOST "; systemctl restart mha4rdb-vipd");
     else
-        append(text, size, "ok");
+        append(text, size, HEALTH_OK);
     return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include "client/ctl/ctl.h"
 #include "common/status/galera.h"
+#include "common/status/health_text.h"
 
 #define RATE_MAX_MB 100000
 /* The control socket answers questions and tells nothing by itself: so often is asked how far it is. */
@@ -27,10 +28,9 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
     if (exclusion) {
         snprintf(text, size, "%s",
                  !node->self && !node->reachable ? "its agent is unreachable"
-                 : node_galera(node)
-                     ? (strcmp(node->health, "ok") == 0 ? "its server is running" : node->health)
-                 : node->in_sync ? "waiting for it to leave the sync set"
-                                 : "between two steps");
+                 : node_galera(node) ? (health_is_ok(node->health) ? "its server is running" : node->health)
+                 : node->in_sync     ? "waiting for it to leave the sync set"
+                                     : "between two steps");
         return REBUILD_GOES_ON;
     }
     if (node->rebuild && node->rebuild->failed[0]) {

@@ -11,6 +11,7 @@
 #include "client/setup/vips.h"
 #include "common/base/clock.h"
 #include "common/base/shell.h"
+#include "common/status/health_text.h"
 
 #define SERVES_US (60 * 1000000ull)
 #define GALERA_SERVES_US (300 * 1000000ull) /* the agent has yet to start its server */
@@ -51,7 +52,7 @@ static void mention_health(struct ctl *ctl, const Mha__StatusReply *status)
 {
     const Mha__NodeStatus *node = status_find_name(status, status->self);
 
-    if (node && strcmp(node->health, "ok") != 0)
+    if (node && !health_is_ok(node->health))
         fprintf(ctl->out, "However: %s; see mhactl check.\n", node->health);
 }
 

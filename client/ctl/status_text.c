@@ -10,6 +10,7 @@
 #include "common/status/backup.h"
 #include "common/status/drained.h"
 #include "common/status/galera.h"
+#include "common/status/health_text.h"
 #include "common/status/jobs_verdict.h"
 #include "common/status/priority.h"
 
@@ -376,7 +377,7 @@ static void show_health(struct table *nodes, unsigned column, const Mha__NodeSta
         for (length = HEALTH_WIDTH - 3; length > 0 && health[length] != ' ';)
             length--;
     table_set(nodes, column,
-              strcmp(health, "ok") == 0     ? CTL_GREEN
+              health_is_ok(health)          ? CTL_GREEN
               : is_stopped_on_purpose(node) ? CTL_YELLOW
                                             : CTL_RED,
               "%.*s%s", length, health, cut ? "..." : "");
