@@ -1,7 +1,6 @@
 #include "backup/program.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,12 +21,11 @@
 #include "backup/verify.h"
 #include "common/base/program.h"
 #include "common/base/program_path.h"
-
-#define ELSEWHERE "[--from REPOSITORY --key FILE [--cluster NAME] [--rclone-config FILE]]"
+#include "common/usage/backup_usage.h"
+#include "common/usage/command_line.h"
 
 struct verb {
-    const char *name;
-    const char *usage; /* it takes the options that this names, and an argument if this begins with one */
+    const struct usage *usage; /* one without a purpose is for other programs, and is not listed */
     command_run *run;
     bool works_when_off; /* it needs no repository in backup.conf */
 };
@@ -59,99 +57,104 @@ static enum error_code verify(struct command *command, struct error *err)
     return code;
 }
 
+/* For other commands of mhactl. */
+static const struct usage_option setup_options[] = {{.name = "check"},
+                                                    {"datadir", .value = "DIRECTORY"},
+                                                    {"to", .value = "TARGET"},
+                                                    {"line", .value = "NUMBER"},
+                                                    {0}};
+static const struct usage setup_usage = {.name = "backup for-setup",
+                                         .words = {{.value = "KIND"}},
+                                         .place = WORD_OPTIONAL,
+                                         .options = setup_options,
+                                         .shared = backup_source_options};
+static const struct usage_option join_options[] = {{"datadir", .value = "DIRECTORY"}, {0}};
+static const struct usage join_usage = {.name = "backup for-join",
+                                        .words = {{.value = "NODE"}},
+                                        .place = WORD_OPTIONAL,
+                                        .options = join_options,
+                                        .shared = backup_source_options};
+static const struct usage_option rebuild_options[] = {
+    {"datadir", .value = "DIRECTORY"}, {"reason", .value = "TEXT"}, {0}};
+static const struct usage rebuild_usage = {.name = "backup for-rebuild",
+                                           .words = {{.value = "NODE"}},
+                                           .place = WORD_OPTIONAL,
+                                           .options = rebuild_options};
+/* For mha4rdb-kube. */
+static const struct usage owner_usage = {.name = "backup for-owner", .shared = backup_source_options};
+static const struct usage claim_usage = {
+    .name = "backup for-claim", .words = {{.value = "IDENTITY"}}, .place = WORD_OPTIONAL};
+
 static const struct verb verbs[] = {
-    {"init", "REPOSITORY [--key FILE] [--rclone-config FILE] [--take-over] [--yes]", backup_init, true},
-    {"now", "", backup_now, false},
-    {"off", "", backup_off, true},
-    {"list", "[--output table|json] " ELSEWHERE, backup_list, false},
-    {"prune", "[--check]", backup_prune, false},
-    {"release", "NUMBER [--yes] [--datadir DIRECTORY]", over_release, true},
-    {"verify", "[--line NUMBER] [--into DIRECTORY] " ELSEWHERE, verify, false},
-    {"find", "--since 2h|TIME [--table DATABASE.TABLE] [--line NUMBER] [--output json] " ELSEWHERE,
-     backup_find, false},
-    {"restore",
-     "--to TARGET [--line NUMBER] [--skip TRANSACTION] --into DIRECTORY | --over [--no-undo] "
-     "[--yes] [--reason TEXT] "
-     "[--datadir DIRECTORY] [--old-primary-is-off] " ELSEWHERE,
-     restore, false},
-    /* For other commands of mhactl; not listed. */
-    {"for-setup", "KIND [--check] [--datadir DIRECTORY] [--to TARGET] [--line NUMBER] " ELSEWHERE,
-     seed_for_setup, false},
-    {"for-join", "NODE [--datadir DIRECTORY] " ELSEWHERE, seed_for_join, false},
-    {"for-rebuild", "NODE [--datadir DIRECTORY] [--reason TEXT]", seed_for_rebuild, false},
-    /* For mha4rdb-kube. */
-    {"for-owner", ELSEWHERE, pod_print_owner, false},
-    {"for-claim", "IDENTITY", pod_claim, false},
+    {&backup_init_usage, backup_init, true},
+    {&backup_now_usage, backup_now, false},
+    {&backup_off_usage, backup_off, true},
+    {&backup_list_usage, backup_list, false},
+    {&backup_prune_usage, backup_prune, false},
+    {&backup_release_usage, over_release, true},
+    {&backup_verify_usage, verify, false},
+    {&backup_find_usage, backup_find, false},
+    {&backup_restore_usage, restore, false},
+    {&setup_usage, seed_for_setup, false},
+    {&join_usage, seed_for_join, false},
+    {&rebuild_usage, seed_for_rebuild, false},
+    {&owner_usage, pod_print_owner, false},
+    {&claim_usage, pod_claim, false},
     {0},
 };
 
-static void print_usage(FILE *out, const struct verb *only)
+/* For the end of the table: those of all listed verbs. */
+static void print_synopsis(FILE *out, const struct verb *only)
 {
-    for (const struct verb *verb = verbs; verb->name; verb++)
-        if (only ? verb == only : strncmp(verb->name, "for-", 4) != 0)
-            fprintf(out, "%s mhactl %s%s%s%s\n", only || verb == verbs ? "usage:" : "      ",
-                    verb->run == restore ? "" : "backup ", verb->name, verb->usage[0] ? " " : "",
-                    verb->usage);
+    for (const struct verb *verb = verbs; verb->usage; verb++)
+        if (only->usage ? verb == only : verb->usage->purpose != NULL)
+            usage_print_synopsis(out, only->usage || verb == verbs ? "usage:" : "      ", verb->usage);
 }
 
-static bool takes(const struct verb *verb, const char *option)
+static const char *value_if_taken(const struct command_line *line, const char *name)
 {
-    for (const char *at = verb->usage; (at = strstr(at, "--")); at += 2)
-        if (strcspn(at + 2, " ]") == strlen(option) && strncmp(at + 2, option, strlen(option)) == 0)
-            return true;
-    return false;
+    return command_line_takes(line, name) ? option_value(line, name) : NULL;
 }
 
-/* argv[0] is the verb. Its order is kept, for db_kind_exec. */
+/* `argv` follows the verb. Its order is kept, for db_kind_exec. */
 static enum error_code read_options(const struct verb *verb, int argc, char **argv,
                                     struct command_options *out, struct error *err)
 {
-    const char *output = "table";
-    const struct {
-        const char *name;
-        const char **value;
-        bool *flag;
-    } known[] = {
-        {.name = "output", .value = &output},
-        {.name = "to", .value = &out->to},
-        {.name = "skip", .value = &out->skip},
-        {.name = "into", .value = &out->into},
-        {.name = "datadir", .value = &out->datadir},
-        {.name = "line", .value = &out->line},
-        {.name = "from", .value = &out->from},
-        {.name = "key", .value = &out->key},
-        {.name = "cluster", .value = &out->cluster},
-        {.name = "rclone-config", .value = &out->rclone_config},
-        {.name = "since", .value = &out->since},
-        {.name = "table", .value = &out->table},
-        {.name = "reason", .value = &out->reason},
-        {.name = "over", .flag = &out->over},
-        {.name = "no-undo", .flag = &out->no_undo},
-        {.name = "old-primary-is-off", .flag = &out->old_primary_is_off},
-        {.name = "yes", .flag = &out->yes},
-        {.name = "check", .flag = &out->check},
-        {.name = "take-over", .flag = &out->take_over},
-    };
-    struct option options[sizeof known / sizeof known[0] + 1] = {0};
+    const struct usage *all[sizeof verbs / sizeof verbs[0]];
+    const struct command_line_rules rules = {.like_getopt = all};
+    struct command_line line;
+    const char *output;
+    enum error_code code;
 
-    for (unsigned i = 0; i < sizeof known / sizeof known[0]; i++)
-        options[i] =
-            (struct option){.name = known[i].name, .has_arg = known[i].value != NULL, .val = 'o' + (int)i};
-    for (int at = 1, got; (got = getopt_long(argc, argv, "-:o:", options, NULL)) != -1; at = optind) {
-        if (got == ':' || (optarg && !optarg[0]))
-            return error_set(err, ERR_INVALID, "%s needs a value", argv[at]);
-        if (got == 1 && !out->argument && !strchr("[-", verb->usage[0]))
-            out->argument = optarg;
-        else if (got < 'o' || !takes(verb, known[got - 'o'].name))
-            return error_set(err, ERR_INVALID, "%s is not understood%s", argv[at],
-                             got == 1 ? "; put a value with spaces in quotes" : "");
-        else if (known[got - 'o'].flag)
-            *known[got - 'o'].flag = true;
-        else
-            *known[got - 'o'].value = optarg;
-    }
-    out->json = strcmp(output, "json") == 0;
-    if (!out->json && strcmp(output, "table") != 0)
+    for (unsigned i = 0; i < sizeof verbs / sizeof verbs[0]; i++)
+        all[i] = verbs[i].usage;
+    code = command_line_read(&line, verb->usage, &rules, argc, argv, err);
+    if (code != ERR_OK)
+        return code;
+    output = value_if_taken(&line, "output");
+    *out = (struct command_options){
+        .argument = line.word_count ? line.words[0] : NULL,
+        .datadir = value_if_taken(&line, "datadir"),
+        .to = value_if_taken(&line, "to"),
+        .skip = value_if_taken(&line, "skip"),
+        .into = value_if_taken(&line, "into"),
+        .line = value_if_taken(&line, "line"),
+        .from = value_if_taken(&line, "from"),
+        .key = value_if_taken(&line, "key"),
+        .cluster = value_if_taken(&line, "cluster"),
+        .rclone_config = value_if_taken(&line, "rclone-config"),
+        .since = value_if_taken(&line, "since"),
+        .table = value_if_taken(&line, "table"),
+        .reason = value_if_taken(&line, "reason"),
+        .over = value_if_taken(&line, "over") != NULL,
+        .no_undo = value_if_taken(&line, "no-undo") != NULL,
+        .old_primary_is_off = value_if_taken(&line, "old-primary-is-off") != NULL,
+        .yes = value_if_taken(&line, "yes") != NULL,
+        .check = value_if_taken(&line, "check") != NULL,
+        .take_over = value_if_taken(&line, "take-over") != NULL,
+        .json = output && strcmp(output, "json") == 0,
+    };
+    if (output && !out->json && strcmp(output, "table") != 0)
         return error_set(err, ERR_INVALID, "-o %s: the output format must be \"table\" or \"json\"", output);
     return ERR_OK;
 }
@@ -292,23 +295,26 @@ static int run_verb(struct command *command, const char *path, int first, int ar
     struct error err = {0};
     enum error_code code;
 
-    while (verb->name && strcmp(verb->name, argv[first]) != 0)
+    while (verb->usage && strcmp(usage_last_word(verb->usage), argv[first]) != 0)
         verb++;
     if (strcmp(argv[argc - 1], "--help") == 0 || strcmp(argv[argc - 1], "-h") == 0) {
-        print_usage(stdout, verb->name ? verb : NULL);
+        if (verb->usage && verb->usage->purpose)
+            usage_print(stdout, verb->usage);
+        else
+            print_synopsis(stdout, verb);
         return 0;
     }
-    code = verb->name ? read_options(verb, argc - first, argv + first, &command->options, &err)
-                      : error_set(&err, ERR_INVALID, "there is no backup command \"%s\"", argv[first]);
+    code = verb->usage ? read_options(verb, argc - first - 1, argv + first + 1, &command->options, &err)
+                       : error_set(&err, ERR_INVALID, "there is no backup command \"%s\"", argv[first]);
     if (code != ERR_OK) {
         fprintf(stderr, "mhactl: %s\n", err.text);
-        print_usage(stderr, verb->name ? verb : NULL);
+        print_synopsis(stderr, verb);
         return PROGRAM_EXIT_USAGE;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
     task_begin();
     task_show_progress(task_print_progress);
-    code = pod_check_command(verb->name, &command->options, &err);
+    code = pod_check_command(argv[first], &command->options, &err);
     if (code == ERR_OK)
         code = prepare(command, path, verb->works_when_off, &err);
     if (code == ERR_OK)

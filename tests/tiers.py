@@ -70,6 +70,7 @@ PATHS = {
     "common/store/*": "sim group jobs",
     "common/group/*": "sim group jobs",
     "common/status/*": "client gate hooks",
+    "common/usage/*": "client backup jobs packaging",
     "galera/*": "galera",
     "db/galera/*": "galera",
     "db/mysql/*": "mysql galera rebuild backup",

@@ -9,7 +9,7 @@
 
 struct backup_kind;
 
-/* The command line; program.c says which command takes which option. NULL: not given. */
+/* The command line; common/usage/backup_usage.c says which command takes which option. NULL: not given. */
 struct command_options {
     const char *argument, *datadir;
     const char *to, *skip, *into, *line, *from, *key, *cluster, *rclone_config;

@@ -1,0 +1,130 @@
+#include "common/usage/backup_usage.h"
+
+const struct usage_option backup_source_options[] = {
+    {"from", "REPOSITORY", .help = "read this repository, even on a host outside the cluster",
+     .offers = OFFER_FILES},
+    {"key", "FILE", .help = "with --from: the key that `mhactl backup init` created", .offers = OFFER_FILES},
+    {"cluster", "NAME", .help = "with --from: whose backups, if it holds several clusters"},
+    {"rclone-config", "FILE", .help = "with --from: the configuration of an rclone remote",
+     .offers = OFFER_FILES},
+    {0}};
+
+static const struct usage_option init_options[] = {
+    {"key", "FILE", .help = "the key that the first host created; all others need it", .offers = OFFER_FILES},
+    {"rclone-config", "FILE", .help = "the configuration of the rclone remote", .offers = OFFER_FILES},
+    {"take-over", .help = "write to another cluster's repository, which stops its backups"},
+    {"yes", .help = "do not wait until the new key has been saved"},
+    {0}};
+
+const struct usage backup_init_usage = {
+    .name = "backup init",
+    .purpose = "switch backups on for this host",
+    .words = {{.value = "REPOSITORY",
+               .help = "an absolute directory, or rclone:REMOTE:PATH",
+               .offers = OFFER_FILES}},
+    .place = WORD_OPTIONAL,
+    .options = init_options,
+    .examples = {"backup init /mnt/backups", "backup init /mnt/backups --key backup.key"},
+};
+
+const struct usage backup_now_usage = {
+    .name = "backup now",
+    .purpose = "make a full copy of this host's server; prefer a replica",
+    .examples = {"backup now"},
+};
+
+const struct usage backup_off_usage = {
+    .name = "backup off",
+    .purpose = "switch backups off on this host; the repository and the key are kept",
+    .examples = {"backup off"},
+};
+
+static const struct usage_option list_options[] = {
+    {"output", "table|json", .help = "the format; default: table", .letter = 'o', .choices = "table json"},
+    {0}};
+
+const struct usage backup_list_usage = {
+    .name = "backup list",
+    .purpose = "show the copies, and the periods that can be restored",
+    .options = list_options,
+    .shared = backup_source_options,
+    .examples = {"backup list", "backup list --from /mnt/backups --key backup.key"},
+};
+
+static const struct usage_option prune_options[] = {{"check", .help = "only show what would be removed"},
+                                                    {0}};
+
+const struct usage backup_prune_usage = {
+    .name = "backup prune",
+    .purpose = "remove the backups that are no longer needed",
+    .options = prune_options,
+    .examples = {"backup prune --check"},
+};
+
+static const struct usage_option release_options[] = {
+    {"yes", .help = "do not ask for confirmation"},
+    {"datadir", "DIRECTORY", .help = "the server's data directory, if it is down", .offers = OFFER_FILES},
+    {0}};
+
+const struct usage backup_release_usage = {
+    .name = "backup release",
+    .purpose = "delete the data that a restore has kept on this host",
+    .words = {{.value = "NUMBER", .help = "as `mhactl status` shows it"}},
+    .place = WORD_OPTIONAL,
+    .options = release_options,
+    .examples = {"backup release 1"},
+};
+
+static const struct usage_option verify_options[] = {
+    {"line", "NUMBER", .help = "verify this older line of `mhactl backup list`"},
+    {"into", "DIRECTORY", .help = "also restore it under this directory, and remove the result",
+     .offers = OFFER_FILES},
+    {0}};
+
+const struct usage backup_verify_usage = {
+    .name = "backup verify",
+    .purpose = "check that the newest copy and the log after it can be read",
+    .options = verify_options,
+    .shared = backup_source_options,
+    .examples = {"backup verify --into /var/tmp"},
+};
+
+static const struct usage_option find_options[] = {
+    {"since", "WHEN", .help = "a span such as 30m, 2h or 7d, or a time with its zone", .needed = true},
+    {"table", "[DATABASE.]TABLE", .help = "only this table, but also its deletes, updates and alterations"},
+    {"line", "NUMBER", .help = "only this line of `mhactl backup list`"},
+    {"output", "table|json", .help = "the format; default: table", .letter = 'o', .choices = "table json"},
+    {0}};
+
+const struct usage backup_find_usage = {
+    .name = "backup find",
+    .purpose = "list drops, truncates and large transactions, with the target before each",
+    .options = find_options,
+    .shared = backup_source_options,
+    .examples = {"backup find --since 2h --table shop.orders"},
+};
+
+static const struct usage_option restore_options[] = {
+    {"to", "TARGET",
+     .help = "latest, a time with its zone, before:TRANSACTION, after:TRANSACTION or kept:NUMBER",
+     .needed = true, .choices = "latest"},
+    {"line", "NUMBER", .help = "the target is in this line of `mhactl backup list`, not the newest"},
+    {"skip", "TRANSACTION", .help = "leave out these GTIDs, separated by commas; not on PostgreSQL"},
+    {"into", "DIRECTORY", .help = "build a data directory here; give either this or --over",
+     .offers = OFFER_FILES},
+    {"over", .help = "replace the cluster's data, and make this node the primary"},
+    {"no-undo", .help = "with --over: do not keep the present data, so there is no way back"},
+    {"yes", .help = "with --over: do not ask for confirmation"},
+    {"reason", "TEXT", .help = "with --over: why, for the journal and the history"},
+    {"datadir", "DIRECTORY", .help = "with --over: the server's data directory, if it is down",
+     .offers = OFFER_FILES},
+    {"old-primary-is-off", .help = "with --over: you have powered off the unreachable primary"},
+    {0}};
+
+const struct usage backup_restore_usage = {
+    .name = "restore",
+    .purpose = "restore a backup into a directory, or over the cluster",
+    .options = restore_options,
+    .shared = backup_source_options,
+    .examples = {"restore --to latest --into /var/tmp/restored", "restore --to 2026-12-26T13:15:00Z --over"},
+};
