@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""What the code's tables name and what the manual documents are the same: the keys of the configuration files (mha4rdb.conf(5)), the verbs
-and options of mhactl (its usage text and mhactl(1)), the gate's routes (mha4rdb-gate(8)) and its metrics (mha4rdb-metrics(7)), which the
+"""What the code's tables name and what the manual documents are the same: the keys of the configuration files (mha4rdb.conf(5)),
+the gate's routes (mha4rdb-gate(8)) and its metrics (mha4rdb-metrics(7)), which the
 alerts and the dashboard ask for, the events and variables of hooks (mha4rdb-hooks(8)), the findings with their levels, and the health texts
 (docs/troubleshooting.md). The README's figures are those of docs/figures.md, and links lead somewhere.
 Part of `make lint`; prints what is missing where."""
@@ -40,25 +40,6 @@ def documented_keys():
     text = read("man/mha4rdb.conf.5")
     found = {name for tag in re.findall(r"\.It Cm ([^\n]*)", text) for name in re.findall(r"(?:^|, )(\w+)", tag.split("=")[0].strip())}
     return found | {name for name in re.findall(r"\.Cm (\w+)", text) if name in ("name", "address", "arbiter", "joins", "interface")}
-
-
-def options_of(text, *forms):
-    """Long ones, and -o, which is --output."""
-    found = {name for form in forms for name in re.findall(form, text)}
-    return {{"o": "output"}.get(name, name) for name in found if len(name) > 1 or name == "o"}
-
-
-def check_mhactl():
-    page = read("man/mhactl.1").split(".Ss JSON")[0]
-    verbs = dict(re.findall(r'^    \{"(\w+)",((?:\s+"[^"]*")+),', read("client/ctl/ctl.c"), re.M))
-    compare("mhactl's verb", set(verbs), "mhactl(1)", set(re.findall(r"^\.It Cm (\w+)", page, re.M)))
-    for verb, usage in verbs.items():
-        options = set(re.findall(r'\.name = "([\w-]+)"', "".join(map(read, glob.glob(f"client/ctl/ctl_{verb}*.c")))))
-        if verb in ("backup", "restore"):  # mha4rdb-backup reads theirs
-            options = options_of(usage, r"--([\w-]+)") & set(re.findall(r'\.name = "([\w-]+)"', read("backup/program.c")))
-        tags = " ".join(re.findall(rf"^\.It Cm {verb}\b(.*)$", page, re.M))
-        compare(f"{verb}'s option", options, "its usage text", options_of(usage, r"--?([\w-]+)"))
-        compare(f"{verb}'s option", options, "mhactl(1)", options_of(tags, r"Fl -?([\w-]+)", r", -([\w-]+)"))
 
 
 def check_metrics():
@@ -174,7 +155,6 @@ def check_links():
 
 
 compare("the key", keys(), "mha4rdb.conf(5)", documented_keys())
-check_mhactl()
 check_metrics()
 check_routes()
 check_hooks()

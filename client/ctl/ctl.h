@@ -1,6 +1,6 @@
 /* ctl.h - what the verbs of mhactl share.
  *
- * Each verb is one file, ctl_<verb>.c: it reads its own arguments, asks the agent at most a question or two
+ * Each verb is one file, ctl_<verb>.c: it has its row (verbs.h), asks the agent at most a question or two
  * through control_client.h, and prints. What is printed is made by functions that take a message and a
  * stream, so that tests can hold the output against a text. Standard output carries the answer, standard
  * error every complaint. */
@@ -30,7 +30,6 @@ enum ctl_exit {
 #define CTL_OBSERVE_FOLDER "/run/mha4rdb-observe"
 #define CTL_OBSERVE_SOCKET CTL_OBSERVE_FOLDER "/observe.sock"
 
-#define CTL_ARGUMENTS_MAX 32 /* of a verb that stands for another one */
 #define CTL_TIMEOUT_MS 5000
 /* Commands that wait for the cluster to act (switchover, failover, pause) get longer, unless --timeout says
  * otherwise. */
@@ -40,7 +39,6 @@ struct ctl {
     const char *socket;
     const char *endpoints; /* of other machines (endpoints.h); NULL: this host is asked */
     const char *key;       /* the file of the personal key for them; NULL: none was given */
-    bool local;            /* the verb is about this host */
     uint32_t timeout_ms;   /* 0: the verb's own default */
     const char *reason;    /* of a command, for the journal and the history; NULL: none */
     bool json;
@@ -52,77 +50,12 @@ struct ctl {
     bool terminal; /* somebody sits at `in` and can be asked */
 };
 
-struct ctl_verb {
-    const char *name;
-    const char *arguments; /* for the usage text */
-    const char *purpose;
-    enum ctl_exit (*run)(struct ctl *ctl, int argc, char **argv); /* argv[0] is the verb */
-};
-
-extern const struct ctl_verb ctl_verbs[]; /* ends with name NULL */
-
-enum ctl_exit ctl_status(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_switchover(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_failover(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_pause(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_resume(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_check(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_init(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_backup(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_restore(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_job(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_schedule(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_restart(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_trust(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_priority(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_config(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_list(struct ctl *ctl, int argc, char **argv); /* ctl_member.c */
-enum ctl_exit ctl_reinit(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_completion(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_member(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_key(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_vip(struct ctl *ctl, int argc, char **argv);
-enum ctl_exit ctl_version(struct ctl *ctl, int argc, char **argv);
-
 /* Prints the complaint and returns `status`. */
 enum ctl_exit ctl_fail(const struct ctl *ctl, enum ctl_exit status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* ---- arguments (ctl.c) ---- */
-
-#define CTL_VALUES_MAX 32
-struct ctl_values {
-    unsigned count;
-    const char *values[CTL_VALUES_MAX];
-};
-
-/* Reads the options that stand after the verb: the common ones (-s, -o, --timeout) into *ctl, a verb's own
- * into its list. `value` takes a text, `values` one for each time that it is given, `number` milliseconds
- * from 1 to 86400000, `flag` nothing. The list ends with name NULL, or is NULL. A verb's own option comes
- * before a common one of the same name. false: a mistake, already explained on ctl->err. */
-struct ctl_option {
-    const char *name; /* without the dashes */
-    char letter;      /* 0: none */
-    const char **value;
-    uint32_t *number;
-    bool *flag;
-    struct ctl_values *values;
-};
-bool ctl_read_options(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options);
-/* The same, among other words. Those, and all after "--", are moved to argv[1...]; *count, 0 at first, says
- * how many. */
-bool ctl_read_words(struct ctl *ctl, int argc, char **argv, const struct ctl_option *options, int *count);
 /* false: `text` is not a whole number from 1 to `most`. */
 bool ctl_parse_number(const char *text, uint32_t most, uint32_t *out);
-bool ctl_read_ms(struct ctl *ctl, const char *option, const char *text, uint32_t *ms);
-bool ctl_read_output(struct ctl *ctl, const char *text);
 
 /* ---- asking (ctl.c) ---- */
 
@@ -197,10 +130,6 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
 /* The command for each host that a cluster of two and an arbiter lacks; nothing where it lacks none.
  * ctl_invite.c */
 enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *status);
-
-/* `mhactl key status`, `rotate`, `add`, `finish` and `cancel`; argv[0] is that word. ctl_key_rotate.c */
-bool ctl_key_is_rotation(const char *word);
-enum ctl_exit ctl_key_rotation(struct ctl *ctl, int argc, char **argv);
 
 /* 32 bytes of getrandom(2) as 64 hex digits and a newline. */
 #define KEY_TEXT_BYTES 66

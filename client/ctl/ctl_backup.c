@@ -4,10 +4,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "common/base/program_path.h"
+#include "common/usage/backup_usage.h"
 
 #define PROGRAM "mha4rdb-backup"
+#define ARGUMENTS_MAX 31
 
 /* The one beside mhactl comes first, as in a build directory. */
 static bool find_program(char path[PATH_MAX])
@@ -22,12 +24,11 @@ static bool find_program(char path[PATH_MAX])
     return program_path_find(NULL, PROGRAM, path) || program_path_find(PROGRAM_PATH_SERVICES, PROGRAM, path);
 }
 
-/* argv[0] is the program's command. */
-static enum ctl_exit hand_over(const struct ctl *ctl, int argc, char **argv)
+enum ctl_exit ctl_hand_over(const struct ctl *ctl, const char *command, int argc, char *const *argv)
 {
     const char *file = getenv("MHACTL_BACKUP_CONF");
     char path[PATH_MAX];
-    const char *words[CTL_ARGUMENTS_MAX + 8] = {path};
+    const char *words[ARGUMENTS_MAX + 9] = {path};
     unsigned count = 1;
 
     if (ctl->endpoints)
@@ -37,7 +38,7 @@ static enum ctl_exit hand_over(const struct ctl *ctl, int argc, char **argv)
         return ctl_fail(
             ctl, CTL_USAGE,
             "mhactl: a socket does not select the backups; name their backup.conf in MHACTL_BACKUP_CONF\n");
-    if (argc > CTL_ARGUMENTS_MAX)
+    if (argc > ARGUMENTS_MAX)
         return ctl_fail(ctl, CTL_USAGE, "mhactl: too many arguments\n");
     if (!find_program(path))
         return ctl_fail(ctl, CTL_USAGE,
@@ -47,6 +48,7 @@ static enum ctl_exit hand_over(const struct ctl *ctl, int argc, char **argv)
         words[count++] = "-c";
         words[count++] = file;
     }
+    words[count++] = command;
     for (int i = 0; i < argc; i++)
         words[count++] = argv[i];
     if (ctl->reason) {
@@ -59,17 +61,31 @@ static enum ctl_exit hand_over(const struct ctl *ctl, int argc, char **argv)
     return ctl_fail(ctl, CTL_USAGE, "mhactl: %s cannot be run: %s\n", path, strerror(errno));
 }
 
-enum ctl_exit ctl_backup(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit hand_over_backup(struct ctl *ctl, const struct command_line *line)
 {
-    if (argc == 1)
-        return hand_over(ctl, 1, (char *[]){(char *)"--help"});
-    if (argv[1][0] == '-' && strcmp(argv[1], "--help") != 0)
+    if (line->word_count == 0)
+        return ctl_hand_over(ctl, "--help", 0, NULL);
+    if (line->words[0][0] == '-')
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl backup: the command comes first, as in `mhactl backup list`\n");
-    return hand_over(ctl, argc - 1, argv + 1);
+    return ctl_hand_over(ctl, line->words[0], line->word_count - 1, line->words + 1);
 }
 
-enum ctl_exit ctl_restore(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit hand_over_restore(struct ctl *ctl, const struct command_line *line)
 {
-    return hand_over(ctl, argc, argv);
+    return ctl_hand_over(ctl, "restore", line->word_count, line->words);
 }
+
+static const struct ctl_verb *const commands[] = {
+    &(const struct ctl_verb){&backup_init_usage, .kind = VERB_HANDS_OVER},
+    &(const struct ctl_verb){&backup_now_usage, .kind = VERB_HANDS_OVER},
+    &(const struct ctl_verb){&backup_list_usage, .kind = VERB_HANDS_OVER},
+    &(const struct ctl_verb){&backup_find_usage, .kind = VERB_HANDS_OVER},
+    &(const struct ctl_verb){&backup_verify_usage, .kind = VERB_HANDS_OVER},
+    &(const struct ctl_verb){&backup_prune_usage, .kind = VERB_HANDS_OVER},
+    &(const struct ctl_verb){&backup_release_usage, .kind = VERB_HANDS_OVER},
+    &(const struct ctl_verb){&backup_off_usage, .kind = VERB_HANDS_OVER},
+    NULL};
+static const struct usage usage = {.name = "backup", .purpose = "set up, make, list and search backups"};
+const struct ctl_verb ctl_backup = {&usage, VERB_HANDS_OVER, .run = hand_over_backup, .commands = commands};
+const struct ctl_verb ctl_restore = {&backup_restore_usage, VERB_HANDS_OVER, .run = hand_over_restore};

@@ -1,4 +1,4 @@
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 
 #include <string.h>
 
@@ -58,14 +58,13 @@ void check_print(const struct ctl *ctl, const Mha__ControlReply *reply)
                 reply->n_findings == 1 ? "" : "s");
 }
 
-enum ctl_exit ctl_check(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit check_cluster(struct ctl *ctl, const struct command_line *line)
 {
     Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, NULL))
-        return CTL_USAGE;
+    (void)line;
     result = ctl_ask(ctl, &check.base, CHECK_TIMEOUT_MS, &reply);
     if (result != CTL_OK)
         return result;
@@ -78,3 +77,10 @@ enum ctl_exit ctl_check(struct ctl *ctl, int argc, char **argv)
     control_client_reply_free(reply);
     return result;
 }
+
+static const struct usage usage = {
+    .name = "check",
+    .purpose = "check all nodes for problems",
+    .examples = {"check"},
+};
+const struct ctl_verb ctl_check = {&usage, VERB_ASKS, .run = check_cluster};

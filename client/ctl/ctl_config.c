@@ -1,7 +1,7 @@
 #include <string.h>
 
-#include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
+#include "client/ctl/verbs.h"
 
 #define CHANGES_MAX 16
 
@@ -26,13 +26,12 @@ static void print_settings(const struct ctl *ctl, const Mha__StatusReply *status
     table_print(&table, ctl);
 }
 
-static enum ctl_exit show(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit show_settings(struct ctl *ctl, const struct command_line *line)
 {
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, NULL))
-        return CTL_USAGE;
+    (void)line;
     result = ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply);
     if (result != CTL_OK)
         return result;
@@ -50,63 +49,107 @@ static enum ctl_exit show(struct ctl *ctl, int argc, char **argv)
     return result;
 }
 
-/* NAME=VALUE, NAME = VALUE and NAME VALUE; `words` are changed. Returns how many of them it took, 0: the
- * value is missing. */
-static int read_change(char **words, int count, Mha__ConfigChange *change)
+/* NAME=VALUE, NAME = VALUE and NAME VALUE. Returns how many of `words` it took, 0: the value is missing. */
+static int read_assignment(char **words, int count, char **value)
 {
     char *equals = strchr(words[0], '=');
     int used = 1;
 
-    change->name = words[0];
-    if (change->unset)
-        return used;
-    if (equals) {
-        change->value = equals + 1;
-        change->name[strcspn(change->name, "= \t")] = '\0';
-    } else if (used < count && words[used][0] == '=') {
-        change->value = words[used++] + 1;
-    }
-    if (change->value[0] == '\0' && used < count && strncmp(words[used], "--", 2) != 0)
-        change->value = words[used++];
-    return change->value[0] ? used : 0;
+    *value = (char *)"";
+    if (equals)
+        *value = equals + 1;
+    else if (used < count && words[used][0] == '=')
+        *value = words[used++] + 1;
+    if (**value == '\0' && used < count && strncmp(words[used], "--", 2) != 0)
+        *value = words[used++];
+    return **value ? used : 0;
 }
 
-/* argv[0] is "set" or "unset"; the options come behind the settings. */
-static enum ctl_exit change(struct ctl *ctl, int argc, char **argv)
+/* A value may begin with a dash. 0 if one is missing. */
+static int count_assignments(int argc, char **argv)
+{
+    int at = 0, used;
+    char *value;
+
+    for (unsigned i = 0; i < CHANGES_MAX && at < argc && argv[at][0] != '-'; i++, at += used)
+        if ((used = read_assignment(argv + at, argc - at, &value)) == 0)
+            return 0;
+    return at;
+}
+
+static int count_names(int argc, char **argv)
+{
+    int at = 0;
+
+    while (at < CHANGES_MAX && at < argc && argv[at][0] != '-')
+        at++;
+    return at;
+}
+
+static enum ctl_exit change_settings(struct ctl *ctl, const struct command_line *line, bool unset)
 {
     Mha__ConfigChange changes[CHANGES_MAX], *pointers[CHANGES_MAX];
     Mha__ConfigRequest config = MHA__CONFIG_REQUEST__INIT;
-    bool unset = strcmp(argv[0], "unset") == 0, accept = false;
-    const struct ctl_option options[] = {{.name = "accept-data-loss", .flag = &accept}, {0}};
-    int at = 1, used = 1;
 
-    for (; at < argc && argv[at][0] != '-' && used > 0 && config.n_changes < CHANGES_MAX; at += used) {
+    for (int at = 0; at < line->word_count; config.n_changes++) {
         Mha__ConfigChange *one = pointers[config.n_changes] = &changes[config.n_changes];
 
-        config.n_changes++;
         mha__config_change__init(one);
+        one->name = line->words[at];
         one->unset = unset;
-        used = read_change(argv + at, argc - at, one);
+        at += unset ? 1 : read_assignment(line->words + at, line->word_count - at, &one->value);
+        if (!unset && strchr(one->name, '='))
+            one->name[strcspn(one->name, "= \t")] = '\0';
     }
-    if (config.n_changes == 0 || used == 0)
-        return ctl_fail(
-            ctl, CTL_USAGE, "mhactl config: use `mhactl config %s`%s; `mhactl config` lists the names\n",
-            unset ? "unset NAME" : "set NAME=VALUE", used > 0 && at < argc ? ", with the options last" : "");
-    argv[at - 1] = (char *)"config";
-    if (!ctl_read_options(ctl, argc - at + 1, argv + at - 1, options))
-        return CTL_USAGE;
     config.changes = pointers;
-    config.accept_data_loss = accept;
+    config.accept_data_loss = option_is_given(line, "accept-data-loss");
     return ctl_command(ctl, &config.base, CTL_COMMAND_TIMEOUT_MS);
 }
 
-enum ctl_exit ctl_config(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit set_settings(struct ctl *ctl, const struct command_line *line)
 {
-    if (argc > 1 && (strcmp(argv[1], "set") == 0 || strcmp(argv[1], "unset") == 0))
-        return change(ctl, argc - 1, argv + 1);
-    if (argc > 1 && strcmp(argv[1], "show") == 0) {
-        argv[1] = argv[0];
-        return show(ctl, argc - 1, argv + 1);
-    }
-    return show(ctl, argc, argv);
+    return change_settings(ctl, line, false);
 }
+
+static enum ctl_exit unset_settings(struct ctl *ctl, const struct command_line *line)
+{
+    return change_settings(ctl, line, true);
+}
+
+static const struct usage show_usage = {
+    .name = "config show",
+    .purpose = "list the settings that can change while the cluster runs; the default",
+    .examples = {"config show"},
+};
+static const struct ctl_verb config_show = {&show_usage, VERB_ASKS, .run = show_settings};
+
+static const struct usage_option change_options[] = {
+    {"accept-data-loss", .help = "needed if durability may become \"available\""}, {0}};
+
+static const struct usage set_usage = {
+    .name = "config set",
+    .purpose = "change settings on all database hosts; this overrides agent.conf",
+    .words = {{.value = "NAME=VALUE...",
+               .help = "`mhactl config` lists the names; a time may end in ms, s or min"}},
+    .lacking = "use `mhactl config set NAME=VALUE`, with the options last; `mhactl config` lists the names",
+    .count_words = count_assignments,
+    .options = change_options,
+    .examples = {"config set rejoin=auto switchover_timeout_ms=20s"},
+};
+static const struct ctl_verb config_set = {&set_usage, VERB_ASKS, .run = set_settings};
+
+static const struct usage unset_usage = {
+    .name = "config unset",
+    .purpose = "return to the values in each host's agent.conf",
+    .words = {{.value = "NAME..."}},
+    .lacking = "use `mhactl config unset NAME`, with the options last; `mhactl config` lists the names",
+    .count_words = count_names,
+    .options = change_options,
+    .examples = {"config unset rejoin"},
+};
+static const struct ctl_verb config_unset = {&unset_usage, VERB_ASKS, .run = unset_settings};
+
+static const struct ctl_verb *const commands[] = {&config_show, &config_set, &config_unset, NULL};
+static const struct usage usage = {.name = "config",
+                                   .purpose = "show or change the settings of the running cluster"};
+const struct ctl_verb ctl_config = {&usage, VERB_ASKS, .run = show_settings, .commands = commands};

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "common/status/galera.h"
 
 static bool in_sync_set(const Mha__StatusReply *status, const Mha__NodeStatus *node)
@@ -134,29 +134,18 @@ bool failover_confirm(struct ctl *ctl, const char *to)
     return false;
 }
 
-enum ctl_exit ctl_failover(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit force_failover(struct ctl *ctl, const struct command_line *line)
 {
     Mha__FailoverRequest failover = MHA__FAILOVER_REQUEST__INIT;
-    const char *to = NULL;
-    bool accepted = false, off = false, yes = false;
-    const struct ctl_option options[] = {
-        {.name = "to", .value = &to},
-        {.name = "candidate", .value = &to},
-        {.name = "accept-data-loss", .flag = &accepted},
-        {.name = "old-primary-is-off", .flag = &off},
-        {.name = "yes", .letter = 'y', .flag = &yes},
-        {.name = "force", .flag = &yes}, /* accepts no loss of data */
-        {0},
-    };
+    char *to = option_text(line, "to");
+    bool accepted = option_is_given(line, "accept-data-loss"), yes = option_is_given(line, "yes");
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
-    if (!to || to[0] == '\0')
+    if (to[0] == '\0')
         return ctl_fail(ctl, CTL_USAGE, "mhactl failover: name the node: --to NODE\n");
-    failover.to = (char *)to;
+    failover.to = to;
     failover.accept_data_loss = accepted;
-    failover.old_primary_is_off = off;
+    failover.old_primary_is_off = option_is_given(line, "old-primary-is-off");
     result = explain(ctl, &failover);
     if (!accepted)
         fprintf(ctl->err, "mhactl failover: nothing was done: --accept-data-loss is required\n");
@@ -166,3 +155,19 @@ enum ctl_exit ctl_failover(struct ctl *ctl, int argc, char **argv)
         return CTL_REFUSED;
     return ctl_command(ctl, &failover.base, CTL_COMMAND_TIMEOUT_MS);
 }
+
+static const struct usage_option options[] = {
+    {"to", "NODE", .help = "the new primary", .alias = "candidate", .needed = true, .offers = OFFER_NODES},
+    {"accept-data-loss", .help = "go ahead; without this, it only explains what could be lost"},
+    {"old-primary-is-off", .help = "you have made sure that the unreachable primary is not running"},
+    {"yes", .help = "do not ask for the node's name; this accepts no loss of data", .alias = "force",
+     .letter = 'y'},
+    {0}};
+
+static const struct usage usage = {
+    .name = "failover",
+    .purpose = "promote a node even though it may lack acknowledged writes",
+    .options = options,
+    .examples = {"failover --to db2", "failover --to db2 --accept-data-loss --old-primary-is-off"},
+};
+const struct ctl_verb ctl_failover = {&usage, VERB_ASKS, .run = force_failover};

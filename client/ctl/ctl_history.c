@@ -1,7 +1,7 @@
 #include <inttypes.h>
 
-#include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
+#include "client/ctl/verbs.h"
 
 static void set_ms(struct table *table, unsigned column, uint64_t us)
 {
@@ -63,15 +63,14 @@ void history_print(const struct ctl *ctl, const Mha__StatusReply *status)
                     status->nodes[i]->doubt->problem);
 }
 
-enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit show_history(struct ctl *ctl, const struct command_line *line)
 {
     Mha__ControlReply *reply;
     const Mha__NodeStatus *self;
     enum ctl_exit result;
     bool arbiter;
 
-    if (!ctl_read_options(ctl, argc, argv, NULL))
-        return CTL_USAGE;
+    (void)line;
     result = ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply);
     if (result != CTL_OK)
         return result;
@@ -87,3 +86,10 @@ enum ctl_exit ctl_history(struct ctl *ctl, int argc, char **argv)
     control_client_reply_free(reply);
     return result;
 }
+
+static const struct usage usage = {
+    .name = "history",
+    .purpose = "list the changes of primary and how long they took",
+    .examples = {"history"},
+};
+const struct ctl_verb ctl_history = {&usage, VERB_ASKS, .run = show_history};

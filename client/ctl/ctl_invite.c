@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "common/base/shell.h"
 #include "common/status/galera.h"
 
@@ -98,18 +98,14 @@ enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *
     return result;
 }
 
-enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit invite_host(struct ctl *ctl, const struct command_line *line)
 {
-    bool arbiter = false;
-    const char *replace = NULL;
-    const struct ctl_option options[] = {
-        {.name = "arbiter", .flag = &arbiter}, {.name = "replace", .value = &replace}, {0}};
+    bool arbiter = option_is_given(line, "arbiter");
+    const char *replace = option_value(line, "replace");
     char command[INVITE_COMMAND_BYTES];
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
     if (replace && !replace[0])
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl invite: --replace needs a member's name; see mhactl member list\n");
@@ -134,3 +130,16 @@ enum ctl_exit ctl_invite(struct ctl *ctl, int argc, char **argv)
     control_client_reply_free(reply);
     return result;
 }
+
+static const struct usage_option options[] = {
+    {"arbiter", .help = "the new host is an arbiter, which votes but holds no data"},
+    {"replace", "NODE", .help = "the new host takes the place of this member", .offers = OFFER_NODES},
+    {0}};
+
+static const struct usage usage = {
+    .name = "invite",
+    .purpose = "create a code that lets one new host join",
+    .options = options,
+    .examples = {"invite", "invite --arbiter --replace arb"},
+};
+const struct ctl_verb ctl_invite = {&usage, VERB_ASKS, .run = invite_host};

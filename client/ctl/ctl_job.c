@@ -1,23 +1,15 @@
 #include <inttypes.h>
-#include <string.h>
 
-#include "client/ctl/ctl_job_switch.h"
 #include "client/ctl/jobs.h"
 
-static enum ctl_exit run(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit add_job(struct ctl *ctl, const struct command_line *line)
 {
-    struct job_order typed = {0};
-    bool wait = false;
-    const struct ctl_option options[] = {{.name = "at", .value = &typed.at},
-                                         {.name = "key", .value = &typed.key},
-                                         {.name = "wait", .flag = &wait},
-                                         {0}};
+    struct job_order typed = {.at = option_value(line, "at"), .key = option_value(line, "key")};
+    bool wait = option_is_given(line, "wait");
     Mha__ControlReply *reply = NULL;
     enum ctl_exit result = CTL_USAGE;
-    int count;
 
-    if (job_order_read(ctl, argc, argv, options, &typed, &count) &&
-        job_order_make(ctl, argv[0], argv + 1, count, &typed))
+    if (job_order_make(ctl, line, 0, &typed))
         result = job_ask_add(ctl, &typed.order, &reply);
     text_free(&typed.input);
     if (result == CTL_USAGE && typed.key && ctl->endpoints && !ctl->key)
@@ -34,21 +26,16 @@ static enum ctl_exit run(struct ctl *ctl, int argc, char **argv)
     return result;
 }
 
-static enum ctl_exit list(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit list_jobs(struct ctl *ctl, const struct command_line *line)
 {
-    const char *state = "", *tube = "", *after = "0";
-    const struct ctl_option options[] = {{.name = "state", .value = &state},
-                                         {.name = "tube", .value = &tube},
-                                         {.name = "after", .value = &after},
-                                         {0}};
+    const char *state = option_text(line, "state"), *tube = option_text(line, "tube");
+    const char *after = option_value(line, "after");
     Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
     Mha__ControlReply *reply;
     const Mha__JobsReply *found;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
-    if (!job_parse_number(after, UINT64_MAX, &request.id))
+    if (after && !job_parse_number(after, UINT64_MAX, &request.id))
         return ctl_fail(ctl, CTL_USAGE, "mhactl job list: --after takes a job's ID\n");
     request.action = MHA__JOBS_ACTION__JOBS_LIST;
     request.state = (char *)state;
@@ -73,34 +60,32 @@ static enum ctl_exit list(struct ctl *ctl, int argc, char **argv)
     return result;
 }
 
-static bool read_id(struct ctl *ctl, int argc, char **argv, Mha__JobsAction action, Mha__JobsRequest *request)
+static bool read_id(const struct ctl *ctl, const struct command_line *line, Mha__JobsAction action,
+                    Mha__JobsRequest *request)
 {
-    int count = 0;
-
     mha__jobs_request__init(request);
     request->action = action;
-    if (!ctl_read_words(ctl, argc, argv, NULL, &count))
-        return false;
-    if (count == 1 && job_parse_number(argv[1], UINT64_MAX, &request->id))
+    if (line->word_count == 1 && job_parse_number(line->words[0], UINT64_MAX, &request->id))
         return true;
-    fprintf(ctl->err, "mhactl %s: give one job's ID, the number that `mhactl job list` shows\n", argv[0]);
+    fprintf(ctl->err, "mhactl %s: give one job's ID, the number that `mhactl job list` shows\n",
+            line->usage->name);
     return false;
 }
 
-static enum ctl_exit show_or_watch(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit show_or_watch(struct ctl *ctl, const struct command_line *line, bool watch)
 {
     Mha__JobsRequest request;
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!read_id(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_SHOW, &request))
+    if (!read_id(ctl, line, MHA__JOBS_ACTION__JOBS_SHOW, &request))
         return CTL_USAGE;
     result = job_ask(ctl, &request, &reply);
     if (result != CTL_OK)
         return result;
     if (reply->jobs->n_jobs != 1)
         result = ctl_fail(ctl, CTL_REFUSED, "mhactl: the response has no such job\n");
-    else if (strcmp(argv[0], "job watch") == 0)
+    else if (watch)
         result = job_watch(ctl, reply->jobs, true);
     else if (ctl->json)
         result = ctl_print_json(ctl, job_to_json(reply->jobs->jobs[0]));
@@ -110,40 +95,106 @@ static enum ctl_exit show_or_watch(struct ctl *ctl, int argc, char **argv)
     return result;
 }
 
-static enum ctl_exit cancel(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit show_job(struct ctl *ctl, const struct command_line *line)
+{
+    return show_or_watch(ctl, line, false);
+}
+
+static enum ctl_exit watch_job(struct ctl *ctl, const struct command_line *line)
+{
+    return show_or_watch(ctl, line, true);
+}
+
+static enum ctl_exit cancel_job(struct ctl *ctl, const struct command_line *line)
 {
     Mha__JobsRequest request;
 
-    return read_id(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_CANCEL, &request) ? job_command(ctl, &request)
-                                                                             : CTL_USAGE;
+    return read_id(ctl, line, MHA__JOBS_ACTION__JOBS_CANCEL, &request) ? job_command(ctl, &request)
+                                                                       : CTL_USAGE;
 }
 
-static enum ctl_exit retry(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit retry_job(struct ctl *ctl, const struct command_line *line)
 {
     Mha__JobsRequest request;
 
-    return read_id(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_RETRY, &request) ? job_command(ctl, &request)
-                                                                            : CTL_USAGE;
+    return read_id(ctl, line, MHA__JOBS_ACTION__JOBS_RETRY, &request) ? job_command(ctl, &request)
+                                                                      : CTL_USAGE;
 }
 
-static enum ctl_exit on_or_off(struct ctl *ctl, int argc, char **argv)
-{
-    argv[0] += strlen("job ");
-    return ctl_job_switch(ctl, argc, argv);
-}
+static const struct usage_option run_options[] = {
+    {"at", "TIME", .help = "not before this: \"2027-01-03 02:00\", 02:00 or +10m"},
+    {"key", "KEY", .help = "add nothing if an open job has this key; your personal key goes before \"job\""},
+    {"wait", .help = "follow it until it ends"},
+    {0}};
 
-enum ctl_exit ctl_job(struct ctl *ctl, int argc, char **argv)
-{
-    static const struct job_command commands[] = {{"job run", run},
-                                                  {"job enqueue", ctl_job_enqueue},
-                                                  {"job list", list},
-                                                  {"job show", show_or_watch},
-                                                  {"job watch", show_or_watch},
-                                                  {"job cancel", cancel},
-                                                  {"job retry", retry},
-                                                  {"job on", on_or_off},
-                                                  {"job off", on_or_off},
-                                                  {0}};
+static const struct usage run_usage = {
+    .name = "job run",
+    .purpose = "add a job",
+    .words = {{.value = "JOB",
+               .help = "script NAME [[--] ARGUMENT...], switchover, restart, backup, verify or prune",
+               .choices = "script switchover restart backup verify prune"}},
+    .place = WORDS_ANYWHERE,
+    .options = run_options,
+    .shared = job_order_options,
+    .examples = {"job run backup --wait", "job run script tidy --on each --at 02:00 -- --days 30"},
+};
+static const struct ctl_verb run_command = {&run_usage, VERB_ASKS, .run = add_job};
 
-    return job_dispatch(ctl, commands, argc, argv);
-}
+static const struct usage_option list_options[] = {
+    {"state", "STATE",
+     .help = "waiting, ready, running, failed or unclear; for results, done, cancelled or closed",
+     .choices = "waiting ready running failed unclear done cancelled closed"},
+    {"tube", "NAME", .help = "only this tube; - has the jobs of `job run` and of schedules"},
+    {"after", "ID", .help = "continue a list after this job"},
+    {0}};
+
+static const struct usage list_usage = {
+    .name = "job list",
+    .purpose = "list up to 200 open jobs",
+    .options = list_options,
+    .examples = {"job list --state failed"},
+};
+static const struct ctl_verb list_command = {&list_usage, VERB_ASKS, .run = list_jobs};
+
+static const struct usage show_usage = {
+    .name = "job show",
+    .purpose = "show a job with its payload and output",
+    .words = {{.value = "ID"}},
+    .place = WORDS_ANYWHERE,
+    .examples = {"job show 42"},
+};
+static const struct ctl_verb show_command = {&show_usage, VERB_ASKS, .run = show_job};
+
+static const struct usage watch_usage = {
+    .name = "job watch",
+    .purpose = "print each change of a job until it ends or needs an operator",
+    .words = {{.value = "ID"}},
+    .place = WORDS_ANYWHERE,
+    .examples = {"job watch 42"},
+};
+static const struct ctl_verb watch_command = {&watch_usage, VERB_ASKS, .run = watch_job};
+
+static const struct usage cancel_usage = {
+    .name = "job cancel",
+    .purpose = "stop and drop an open job",
+    .words = {{.value = "ID"}},
+    .place = WORDS_ANYWHERE,
+    .examples = {"job cancel 42"},
+};
+static const struct ctl_verb cancel_command = {&cancel_usage, VERB_ASKS, .run = cancel_job};
+
+static const struct usage retry_usage = {
+    .name = "job retry",
+    .purpose = "make a job that is waiting, failed or unclear ready now",
+    .words = {{.value = "ID"}},
+    .place = WORDS_ANYWHERE,
+    .examples = {"job retry 42"},
+};
+static const struct ctl_verb retry_command = {&retry_usage, VERB_ASKS, .run = retry_job};
+
+static const struct ctl_verb *const commands[] = {
+    &run_command,    &ctl_job_enqueue, &list_command, &show_command, &watch_command,
+    &cancel_command, &retry_command,   &ctl_job_on,   &ctl_job_off,  NULL};
+static const struct usage usage = {.name = "job",
+                                   .purpose = "run and follow jobs; switch them on or off on this host"};
+const struct ctl_verb ctl_job = {&usage, VERB_ASKS, .commands = commands};

@@ -73,18 +73,14 @@ static enum error_code parse(const struct ctl *ctl, const struct text *bytes, co
     return job_file_parse(bytes->data, bytes->size, tube, job_ask_time_us(ctl), file, err);
 }
 
-enum ctl_exit ctl_job_enqueue(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit enqueue_file(struct ctl *ctl, const struct command_line *line)
 {
-    const char *path = NULL, *tube = "", *name;
-    const struct ctl_option options[] = {
-        {.name = "file", .value = &path}, {.name = "tube", .value = &tube}, {0}};
+    const char *path = option_value(line, "file"), *tube = option_text(line, "tube"), *name;
     struct text bytes = {0};
     struct job_file file = {0};
     struct error err;
     enum ctl_exit result = CTL_USAGE;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
     if (!path)
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl job enqueue: give --file FILE, or --file - for standard input\n");
@@ -101,3 +97,17 @@ enum ctl_exit ctl_job_enqueue(struct ctl *ctl, int argc, char **argv)
     text_free(&bytes);
     return result;
 }
+
+static const struct usage_option enqueue_options[] = {
+    {"file", "FILE", .help = "JSON objects, each with a \"payload\"; - is standard input", .needed = true,
+     .offers = OFFER_FILES},
+    {"tube", "NAME", .help = "for jobs that name no tube, instead of \"default\""},
+    {0}};
+
+static const struct usage enqueue_usage = {
+    .name = "job enqueue",
+    .purpose = "add jobs for applications' workers: all of a file, or none",
+    .options = enqueue_options,
+    .examples = {"job enqueue --file jobs.json --tube mail"},
+};
+const struct ctl_verb ctl_job_enqueue = {&enqueue_usage, VERB_ASKS, .run = enqueue_file};

@@ -8,7 +8,16 @@
 #include "common/base/clock.h"
 #include "common/base/moment.h"
 
-#define OWN_OPTIONS_MAX 4
+const struct usage_option job_order_options[] = {
+    {"on", "WHERE", .help = "primary, replica, any, a node, or each database host", .offers = OFFER_NODES,
+     .choices = "primary replica any each"},
+    {"tries", "N", .help = "how often it is tried at most"},
+    {"priority", "N", .help = "0 is the most urgent; default: 1024"},
+    {"time-limit", "SPAN", .help = "for each try, such as 90s, 30m or 2h"},
+    {"input", "FILE", .help = "the script's standard input; - reads it from mhactl's", .offers = OFFER_FILES},
+    {"to", "NODE", .help = "for a switchover: the new primary", .offers = OFFER_NODES},
+    {"primary-first", .help = "for a restart: begin with the primary"},
+    {0}};
 
 bool job_parse_number(const char *text, uint64_t most, uint64_t *out)
 {
@@ -51,48 +60,31 @@ bool job_read_file(const struct ctl *ctl, const char *path, size_t most, struct 
     return !failure && out->size <= most;
 }
 
-bool job_order_read(struct ctl *ctl, int argc, char **argv, const struct ctl_option *own,
-                    struct job_order *out, int *count)
-{
-    struct ctl_option options[7 + OWN_OPTIONS_MAX + 1] = {
-        {.name = "on", .value = &out->on},
-        {.name = "tries", .value = &out->tries},
-        {.name = "priority", .value = &out->priority},
-        {.name = "time-limit", .value = &out->time_limit},
-        {.name = "input", .value = &out->file},
-        {.name = "to", .value = &out->to},
-        {.name = "primary-first", .flag = &out->primary_first},
-    };
-
-    for (unsigned i = 0; own[i].name; i++)
-        options[7 + i] = own[i];
-    *count = 0;
-    if (ctl_read_words(ctl, argc, argv, options, count))
-        return true;
-    for (int i = 1; i < *count; i++)
-        if (jobs_verb_of(argv[i]) == JOBS_SCRIPT)
-            fprintf(ctl->err, "mhactl %s: a script's own options go after --\n", argv[0]);
-    return false;
-}
-
 /* NULL: they are sound. */
-static const char *read_numbers(struct job_order *out)
+static const char *read_numbers(const struct command_line *line, struct job_order *out)
 {
+    const char *tries = option_value(line, "tries"), *urgency = option_value(line, "priority");
+    const char *time_limit = option_value(line, "time-limit");
     uint64_t priority = JOBS_PRIORITY, limit_us = 0;
 
-    if (out->tries && !ctl_parse_number(out->tries, UINT32_MAX, &out->order.tries))
+    if (tries && !ctl_parse_number(tries, UINT32_MAX, &out->order.tries))
         return "--tries takes a number from 1";
-    if (out->priority && !job_parse_number(out->priority, UINT32_MAX, &priority))
+    if (urgency && !job_parse_number(urgency, UINT32_MAX, &priority))
         return "--priority takes a number from 0, the most urgent, to 4294967295";
-    if (out->time_limit && (!moment_parse_span(out->time_limit, &limit_us) || limit_us == 0))
+    if (time_limit && (!moment_parse_span(time_limit, &limit_us) || limit_us == 0))
         return "--time-limit takes a number with a unit, like 90s, 30m or 2h";
     out->order.priority = (uint32_t)priority;
     out->order.timeout_s = limit_us / SECOND_US < UINT32_MAX ? (uint32_t)(limit_us / SECOND_US) : UINT32_MAX;
     return NULL;
 }
 
-bool job_order_make(struct ctl *ctl, const char *command, char **words, int count, struct job_order *out)
+bool job_order_make(struct ctl *ctl, const struct command_line *line, int first, struct job_order *out)
 {
+    const char *command = line->usage->name, *to = option_value(line, "to"),
+               *file = option_value(line, "input");
+    bool primary_first = option_is_given(line, "primary-first");
+    char **words = line->words + first;
+    int count = line->word_count - first;
     enum jobs_verb verb = count > 0 ? jobs_verb_of(words[0]) : JOBS_FOR_WORKER;
     Mha__JobOrder *order = &out->order;
     const char *mistake;
@@ -100,29 +92,29 @@ bool job_order_make(struct ctl *ctl, const char *command, char **words, int coun
     mha__job_order__init(order);
     if (verb == JOBS_FOR_WORKER)
         mistake = "say what to run: script NAME, switchover, restart, backup, verify or prune";
-    else if (out->to && verb != JOBS_SWITCHOVER)
+    else if (to && verb != JOBS_SWITCHOVER)
         mistake = "--to is for a switchover; --on chooses where a job runs";
-    else if (out->primary_first && verb != JOBS_RESTART)
+    else if (primary_first && verb != JOBS_RESTART)
         mistake = "--primary-first is for a restart";
     else
-        mistake = read_numbers(out);
+        mistake = read_numbers(line, out);
     if (mistake) {
         fprintf(ctl->err, "mhactl %s: %s\n", command, mistake);
         return false;
     }
     order->verb = words[0];
-    if (out->to || out->primary_first) {
-        words[0] = (char *)(out->to ? out->to : JOBS_PRIMARY_FIRST);
+    if (to || primary_first) {
+        words[0] = (char *)(to ? to : JOBS_PRIMARY_FIRST);
     } else {
         words++;
         count--;
     }
     order->args = words;
     order->n_args = (size_t)count;
-    order->on = (char *)(out->on ? out->on : "");
+    order->on = option_text(line, "on");
     order->key = (char *)(out->key ? out->key : "");
     if (!job_read_time(ctl, command, out->at, &order->at_ms) ||
-        (out->file && !job_read_file(ctl, out->file, JOBS_PAYLOAD_BYTES_MAX, &out->input)))
+        (file && !job_read_file(ctl, file, JOBS_PAYLOAD_BYTES_MAX, &out->input)))
         return false;
     order->payload = (ProtobufCBinaryData){out->input.size, (uint8_t *)out->input.data};
     return true;

@@ -1,9 +1,8 @@
-#include "client/ctl/ctl_job_switch.h"
-
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "client/ctl/verbs.h"
 #include "client/setup/jobs_host.h"
 #include "common/base/text.h"
 
@@ -91,36 +90,25 @@ static enum error_code switch_off(const struct request *request, struct text *sa
     return ERR_OK;
 }
 
-enum ctl_exit ctl_job_switch(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit switch_jobs(struct ctl *ctl, const struct request *request)
 {
-    struct request request = {.word = argv[0]};
-    const struct ctl_option on_options[] = {{.name = "cluster", .value = &request.cluster},
-                                            {.name = "allow", .value = &request.allow},
-                                            {.name = "port", .value = &request.port},
-                                            {0}};
-    const struct ctl_option off_options[] = {{.name = "cluster", .value = &request.cluster},
-                                             {.name = "delete", .flag = &request.delete_data},
-                                             {0}};
-    bool on = strcmp(request.word, "on") == 0;
+    bool on = strcmp(request->word, "on") == 0;
     enum ctl_exit result = CTL_OK;
     struct text said = {0};
     struct error err;
 
-    argv[0] = (char *)(on ? "job on" : "job off");
-    if (!ctl_read_options(ctl, argc, argv, on ? on_options : off_options))
-        return CTL_USAGE;
-    if (ctl->endpoints || strcmp(ctl->socket, CONTROL_SOCKET) != 0)
+    if (strcmp(ctl->socket, CONTROL_SOCKET) != 0)
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl job %s: this acts on the local host's files and services; run it on each "
                         "member, without --socket, --endpoints or MHACTL_ENDPOINTS\n",
-                        request.word);
+                        request->word);
     if (geteuid() != 0)
         return ctl_fail(ctl, CTL_REFUSED,
                         "mhactl job %s: this changes the host's files and services: run this as root\n",
-                        request.word);
-    if ((on ? switch_on : switch_off)(&request, &said, &err) != ERR_OK)
+                        request->word);
+    if ((on ? switch_on : switch_off)(request, &said, &err) != ERR_OK)
         result = ctl_fail(ctl, err.code == ERR_INVALID ? CTL_USAGE : CTL_REFUSED, "mhactl job %s: %s\n",
-                          request.word, err.text);
+                          request->word, err.text);
     else if (ctl->json)
         result = ctl_print_json(ctl, json_pack("{s:o}", "message", text_to_json(said.data ?: "")));
     else
@@ -128,3 +116,49 @@ enum ctl_exit ctl_job_switch(struct ctl *ctl, int argc, char **argv)
     text_free(&said);
     return result;
 }
+
+static enum ctl_exit switch_jobs_on(struct ctl *ctl, const struct command_line *line)
+{
+    const struct request request = {.word = "on",
+                                    .cluster = option_value(line, "cluster"),
+                                    .allow = option_value(line, "allow"),
+                                    .port = option_value(line, "port")};
+
+    return switch_jobs(ctl, &request);
+}
+
+static enum ctl_exit switch_jobs_off(struct ctl *ctl, const struct command_line *line)
+{
+    const struct request request = {.word = "off",
+                                    .cluster = option_value(line, "cluster"),
+                                    .delete_data = option_is_given(line, "delete")};
+
+    return switch_jobs(ctl, &request);
+}
+
+static const struct usage_option on_options[] = {
+    {"allow", "NETWORKS", .help = "where applications may connect from, separated by commas"},
+    {"port", "PORT", .help = "the port on which the members' queues reach each other"},
+    {"cluster", "NAME", .help = "which cluster, if this host is in several"},
+    {0}};
+
+static const struct usage on_usage = {
+    .name = "job on",
+    .purpose = "switch jobs on for this host; run it as root on every member",
+    .options = on_options,
+    .examples = {"job on --allow 192.0.2.0/24"},
+};
+const struct ctl_verb ctl_job_on = {&on_usage, VERB_LOCAL, .run = switch_jobs_on};
+
+static const struct usage_option off_options[] = {
+    {"cluster", "NAME", .help = "which cluster, if this host is in several"},
+    {"delete", .help = "also delete this host's copy of the jobs"},
+    {0}};
+
+static const struct usage off_usage = {
+    .name = "job off",
+    .purpose = "switch jobs off on this host, as root",
+    .options = off_options,
+    .examples = {"job off"},
+};
+const struct ctl_verb ctl_job_off = {&off_usage, VERB_LOCAL, .run = switch_jobs_off};

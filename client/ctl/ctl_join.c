@@ -131,52 +131,32 @@ static void take_code(struct joining *joining, char *argument)
     memset(argument, 'x', strlen(argument));
 }
 
-/* The host stands before the options. */
-static bool read_arguments(struct joining *joining, int argc, char **argv)
+static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *line)
 {
-    struct ctl *ctl = joining->ctl;
-    const char *code = "";
-    const struct ctl_option options[] = {{.name = "code", .value = &code},
-                                         {.name = "arbiter", .flag = &joining->arbiter},
-                                         {.name = "node", .value = &joining->node},
-                                         {.name = "address", .value = &joining->address},
-                                         {.name = "interface", .values = &joining->interfaces},
-                                         {.name = "server", .value = &joining->server},
-                                         {.name = "keep-settings", .flag = &joining->keep_settings},
-                                         {.name = "from", .value = &joining->source.from},
-                                         {.name = "key", .value = &joining->source.key},
-                                         {.name = "rclone-config", .value = &joining->source.rclone_config},
-                                         {.name = "dry-run", .flag = &joining->dry_run},
-                                         {0}};
-
-    if (argc < 2 || argv[1][0] == '-') {
-        fprintf(ctl->err,
-                "mhactl join: first name the host that created the code: mhactl join HOST --code CODE\n");
-        return false;
-    }
-    joining->host = argv[1];
-    argv[1] = argv[0];
-    if (!ctl_read_options(ctl, argc - 1, argv + 1, options))
-        return false;
-    if (code[0]) {
-        take_code(joining, (char *)code);
-        return true;
-    }
-    fprintf(
-        ctl->err,
-        "mhactl join: --code is missing; `mhactl invite%s` on %s creates one and prints the whole command\n",
-        joining->arbiter ? " --arbiter" : "", joining->host);
-    return false;
-}
-
-enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
-{
-    struct joining joining = {.ctl = ctl, .node = "", .address = "", .server = ""};
+    struct joining joining = {
+        .ctl = ctl,
+        .host = line->words[0],
+        .node = option_text(line, "node"),
+        .address = option_text(line, "address"),
+        .server = option_text(line, "server"),
+        .interfaces = *option_values(line, "interface"),
+        .arbiter = option_is_given(line, "arbiter"),
+        .dry_run = option_is_given(line, "dry-run"),
+        .keep_settings = option_is_given(line, "keep-settings"),
+        .source = {.from = option_value(line, "from"),
+                   .key = option_value(line, "key"),
+                   .rclone_config = option_value(line, "rclone-config")},
+    };
+    char *code = option_text(line, "code");
     struct error err;
     enum ctl_exit result;
 
-    if (!read_arguments(&joining, argc, argv))
-        return CTL_USAGE;
+    if (!code[0])
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl join: --code is missing; `mhactl invite%s` on %s creates one and prints the "
+                        "whole command\n",
+                        joining.arbiter ? " --arbiter" : "", joining.host);
+    take_code(&joining, code);
     if (source_check_options(&joining.source, &err) != ERR_OK)
         return ctl_fail(ctl, CTL_USAGE, "mhactl join: %s\n", err.text);
     if (joining.source.from && joining.arbiter)
@@ -210,3 +190,31 @@ enum ctl_exit ctl_join(struct ctl *ctl, int argc, char **argv)
     explicit_bzero(joining.code, sizeof joining.code);
     return result;
 }
+
+static const struct usage_option options[] = {
+    {"code", "CODE", .help = "from `mhactl invite`, which prints this whole command", .needed = true},
+    {"arbiter", .help = "join as an arbiter, which votes but holds no data"},
+    {"node", "NAME", .help = "this node's name; default: the host's, up to the first dot"},
+    {"address", "ADDRESS", .help = "where the other members reach this host, with or without :PORT"},
+    {"interface", "[ADDRESS=]NAME",
+     .help = "the interface of that virtual IP, or of all the rest; default: the one that has its subnet",
+     .repeats = true, .offers = OFFER_INTERFACES},
+    {"server", "UNIT", .help = "the database server's systemd unit, if this host has several"},
+    {"keep-settings", .help = "keep this server's settings instead of taking over the primary's"},
+    {"dry-run", .help = "print every step, and change nothing"},
+    {"from", "REPOSITORY", .help = "take the first copy from these backups, not from another node",
+     .offers = OFFER_FILES},
+    {"key", "FILE", .help = "with --from: the key that `mhactl backup init` created", .offers = OFFER_FILES},
+    {"rclone-config", "FILE", .help = "with --from: the configuration of an rclone remote",
+     .offers = OFFER_FILES},
+    {0}};
+
+static const struct usage usage = {
+    .name = "join",
+    .purpose = "add this host to a cluster, as root",
+    .words = {{.value = "HOST", .help = "the host where the code was created"}},
+    .lacking = "first name the host that created the code: mhactl join HOST --code CODE",
+    .options = options,
+    .examples = {"join 192.0.2.1 --code CODE"},
+};
+const struct ctl_verb ctl_join = {&usage, VERB_LOCAL, .run = join_cluster};

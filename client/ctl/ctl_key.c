@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "common/net/client_key.h"
 
 #define KEY_MODE 0640
@@ -86,8 +86,10 @@ enum error_code key_write(const char *path, const char *text, unsigned mode, con
 
 /* ---- generate ---- */
 
-static enum ctl_exit generate(struct ctl *ctl, const char *path, bool client)
+static enum ctl_exit generate_key(struct ctl *ctl, const struct command_line *line)
 {
+    const char *path = option_value(line, "output");
+    bool client = option_is_given(line, "client");
     const char *group = client ? CLIENT_KEY_GROUP : KEY_GROUP;
     char text[KEY_TEXT_BYTES];
     struct error err;
@@ -124,11 +126,13 @@ static bool find_cluster(struct ctl *ctl, const char *given, char *cluster)
     return cluster[0] != '\0';
 }
 
-static enum ctl_exit derive(struct ctl *ctl, const char *path, const char *client_key, const char *cluster,
-                            const char *role, const char *name)
+static enum ctl_exit derive_key(struct ctl *ctl, const struct command_line *line)
 {
+    const char *path = option_value(line, "output"), *client_key = option_value(line, "from");
+    const char *role = option_value(line, "role"), *name = option_value(line, "name");
+    const char *cluster = option_value(line, "cluster");
     struct client_identity identity;
-    char text[NET_IDENTITY_BYTES], line[CLIENT_KEY_LINE_BYTES];
+    char text[NET_IDENTITY_BYTES], written[CLIENT_KEY_LINE_BYTES];
     uint8_t secret[NET_KEY_BYTES], key[NET_KEY_BYTES];
     struct error err;
     enum error_code code;
@@ -151,44 +155,53 @@ static enum ctl_exit derive(struct ctl *ctl, const char *path, const char *clien
     code = client_key_read_secret(client_key ? client_key : CLIENT_KEY_FILE, secret, &err);
     if (code == ERR_OK) {
         client_key_derive(secret, text, key);
-        client_key_write(text, key, line);
+        client_key_write(text, key, written);
         if (path)
-            code = key_write(path, line, PERSONAL_MODE, NULL, &err);
+            code = key_write(path, written, PERSONAL_MODE, NULL, &err);
         else
-            fputs(line, ctl->out);
+            fputs(written, ctl->out);
     }
     explicit_bzero(secret, sizeof secret);
     explicit_bzero(key, sizeof key);
-    explicit_bzero(line, sizeof line);
+    explicit_bzero(written, sizeof written);
     if (code == ERR_OK)
         return CTL_OK;
     return ctl_fail(ctl, CTL_USAGE, "mhactl: %s\n", err.text);
 }
 
-enum ctl_exit ctl_key(struct ctl *ctl, int argc, char **argv)
-{
-    const char *path = NULL, *role = NULL, *name = NULL, *cluster = NULL, *client_key = NULL;
-    bool client = false;
-    const struct ctl_option options[] = {{.name = "output", .letter = 'o', .value = &path},
-                                         {.name = "client", .flag = &client},
-                                         {.name = "role", .value = &role},
-                                         {.name = "name", .value = &name},
-                                         {.name = "cluster", .value = &cluster},
-                                         {.name = "from", .value = &client_key},
-                                         {0}};
-    bool derives = argc >= 2 && strcmp(argv[1], "derive") == 0;
+static const struct usage_option generate_options[] = {
+    {"client", .help = "create /etc/mha4rdb/client.key instead, from which personal keys are derived"},
+    {"output", "FILE", .help = "write it to this new file", .letter = 'o', .offers = OFFER_FILES},
+    {0}};
 
-    if (argc >= 2 && ctl_key_is_rotation(argv[1]))
-        return ctl_key_rotation(ctl, argc - 1, argv + 1);
-    if (argc < 2 || (!derives && strcmp(argv[1], "generate") != 0))
-        return ctl_fail(
-            ctl, CTL_USAGE,
-            "mhactl key: name an action: `mhactl key generate` creates a cluster key, `mhactl key "
-            "derive` creates a personal key, and `mhactl key rotate` starts replacing the cluster key\n");
-    if (!ctl_read_options(ctl, argc - 1, argv + 1, options))
-        return CTL_USAGE;
-    if (derives ? client : role || name || cluster || client_key)
-        return ctl_fail(ctl, CTL_USAGE,
-                        "mhactl key: --client is only for generate, and the other options only for derive\n");
-    return derives ? derive(ctl, path, client_key, cluster, role, name) : generate(ctl, path, client);
-}
+static const struct usage generate_usage = {
+    .name = "key generate",
+    .purpose = "create a cluster key, and print it",
+    .options = generate_options,
+    .examples = {"key generate -o /etc/mha4rdb/shop.key"},
+};
+static const struct ctl_verb generate_command = {&generate_usage, VERB_LOCAL, .run = generate_key};
+
+static const struct usage_option derive_options[] = {
+    {"role", "ROLE", .help = "observer, operator or admin", .needed = true,
+     .choices = "observer operator admin"},
+    {"name", "NAME", .help = "the key's owner, as the journal will show it", .needed = true},
+    {"cluster", "NAME", .help = "the cluster's name; default: that of the agent here"},
+    {"from", "FILE", .help = "the client key; default: /etc/mha4rdb/client.key", .offers = OFFER_FILES},
+    {"output", "FILE", .help = "write it to this new file", .letter = 'o', .offers = OFFER_FILES},
+    {0}};
+
+static const struct usage derive_usage = {
+    .name = "key derive",
+    .purpose = "print a personal key for --endpoints; run it as root on a database host",
+    .options = derive_options,
+    .examples = {"key derive --role operator --name jane -o jane.key"},
+};
+static const struct ctl_verb derive_command = {&derive_usage, VERB_LOCAL, .run = derive_key};
+
+static const struct ctl_verb *const commands[] = {
+    &generate_command, &derive_command, &ctl_key_status, &ctl_key_rotate,
+    &ctl_key_add,      &ctl_key_finish, &ctl_key_cancel, NULL};
+static const struct usage usage = {
+    .name = "key", .purpose = "create a cluster key or a personal key; rotate the cluster key"};
+const struct ctl_verb ctl_key = {&usage, VERB_LOCAL, .commands = commands};

@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/ctl/ctl.h"
 #include "client/ctl/key_state.h"
+#include "client/ctl/verbs.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 
@@ -263,23 +263,7 @@ static enum error_code cancel(struct rotation *rotation, const char *argument)
     return code == ERR_OK ? sync_folder(rotation) : code;
 }
 
-static const struct step {
-    const char *name;
-    enum error_code (*change)(struct rotation *rotation, const char *argument); /* NULL: it only looks */
-} steps[] = {{"status", NULL}, {"rotate", rotate}, {"add", add}, {"finish", finish}, {"cancel", cancel}};
-
-static const struct step *find_step(const char *name)
-{
-    for (unsigned i = 0; i < sizeof steps / sizeof steps[0]; i++)
-        if (strcmp(steps[i].name, name) == 0)
-            return &steps[i];
-    return NULL;
-}
-
-bool ctl_key_is_rotation(const char *word)
-{
-    return find_step(word) != NULL;
-}
+typedef enum error_code key_change(struct rotation *rotation, const char *argument);
 
 /* The members learn of the change as this one dials them again; the next command, on another host, counts on
  * that. */
@@ -297,16 +281,17 @@ static enum ctl_exit reload(const struct rotation *rotation, Mha__ControlReply *
     return result;
 }
 
-static enum ctl_exit run(struct rotation *rotation, const struct step *step, const char *argument)
+/* `change` NULL: it only looks. */
+static enum ctl_exit change_keys(struct rotation *rotation, key_change *change, const char *argument)
 {
     struct ctl *ctl = rotation->ctl;
     Mha__ControlReply *after = NULL;
     enum ctl_exit result = CTL_OK;
 
-    if (step->change) {
+    if (change) {
         enum error_code code = read_files(rotation);
         if (code == ERR_OK)
-            code = step->change(rotation, argument);
+            code = change(rotation, argument);
         if (code != ERR_OK) {
             fprintf(ctl->err, "mhactl: %s\n", rotation->err.text);
             return code == ERR_REFUSED ? CTL_REFUSED : CTL_USAGE;
@@ -321,44 +306,94 @@ static enum ctl_exit run(struct rotation *rotation, const struct step *step, con
     return result;
 }
 
-static bool is_option(const char *word)
+static enum ctl_exit take_step(struct ctl *ctl, const struct command_line *line, key_change *change)
 {
-    return word[0] == '-' && word[1] != '\0';
-}
-
-/* Takes the file of `add` out of the words, wherever it stands among the options; NULL: there is none. */
-static const char *take_file(int *argc, char **argv)
-{
-    for (int i = 1; i < *argc; i++) {
-        const char *word = argv[i];
-
-        if (!is_option(word)) {
-            memmove(argv + i, argv + i + 1, (size_t)(--*argc - i) * sizeof *argv);
-            return word;
-        }
-        if (strcmp(word, "--force") != 0 && (word[1] == '-' ? !strchr(word, '=') : word[2] == '\0'))
-            i++; /* its value */
-    }
-    return NULL;
-}
-
-enum ctl_exit ctl_key_rotation(struct ctl *ctl, int argc, char **argv)
-{
-    struct rotation rotation = {.ctl = ctl, .cluster = ""};
-    const struct ctl_option options[] = {
-        {.name = "cluster", .value = &rotation.cluster}, {.name = "force", .flag = &rotation.force}, {0}};
-    const struct step *step = find_step(argv[0]);
-    const char *argument = step->change == add ? take_file(&argc, argv) : NULL;
+    struct rotation rotation = {
+        .ctl = ctl, .cluster = option_text(line, "cluster"), .force = option_is_given(line, "force")};
     enum ctl_exit result;
 
-    argv[0] = (char *)"key";
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
     result = ask(&rotation, false, &rotation.before);
     if (result != CTL_OK)
         return result;
-    result = run(&rotation, step, argument);
+    result = change_keys(&rotation, change, line->word_count ? line->words[0] : NULL);
     control_client_reply_free(rotation.before);
     explicit_bzero(&rotation.files, sizeof rotation.files);
     return result;
 }
+
+static enum ctl_exit show_keys(struct ctl *ctl, const struct command_line *line)
+{
+    return take_step(ctl, line, NULL);
+}
+
+static enum ctl_exit start_rotation(struct ctl *ctl, const struct command_line *line)
+{
+    return take_step(ctl, line, rotate);
+}
+
+static enum ctl_exit add_key(struct ctl *ctl, const struct command_line *line)
+{
+    return take_step(ctl, line, add);
+}
+
+static enum ctl_exit finish_rotation(struct ctl *ctl, const struct command_line *line)
+{
+    return take_step(ctl, line, finish);
+}
+
+static enum ctl_exit cancel_rotation(struct ctl *ctl, const struct command_line *line)
+{
+    return take_step(ctl, line, cancel);
+}
+
+static const struct usage_option status_options[] = {
+    {"cluster", "NAME", .help = "one of an arbiter's clusters"},
+    {"force", .help = "has no effect on this command"},
+    {0}};
+
+static const struct usage_option change_options[] = {
+    {"cluster", "NAME", .help = "one of an arbiter's clusters"},
+    {"force", .help = "even if that may cut a member off, unless this one would lose its quorum"},
+    {0}};
+
+static const struct usage status_usage = {
+    .name = "key status",
+    .purpose = "show each member's keys, and the commands still to be run",
+    .options = status_options,
+    .examples = {"key status"},
+};
+const struct ctl_verb ctl_key_status = {&status_usage, VERB_LOCAL, .run = show_keys};
+
+static const struct usage rotate_usage = {
+    .name = "key rotate",
+    .purpose = "start replacing the cluster key, and print the commands to run next",
+    .options = change_options,
+    .examples = {"key rotate"},
+};
+const struct ctl_verb ctl_key_rotate = {&rotate_usage, VERB_LOCAL, .run = start_rotation};
+
+static const struct usage add_usage = {
+    .name = "key add",
+    .purpose = "on each other member: accept the new key too",
+    .words = {{.value = "[FILE]", .help = "the new key; default: standard input", .offers = OFFER_FILES}},
+    .place = WORD_OPTIONAL,
+    .options = change_options,
+    .examples = {"key add shop.key.next"},
+};
+const struct ctl_verb ctl_key_add = {&add_usage, VERB_LOCAL, .run = add_key};
+
+static const struct usage finish_usage = {
+    .name = "key finish",
+    .purpose = "on each member, once all have the new key: drop the old one",
+    .options = change_options,
+    .examples = {"key finish"},
+};
+const struct ctl_verb ctl_key_finish = {&finish_usage, VERB_LOCAL, .run = finish_rotation};
+
+static const struct usage cancel_usage = {
+    .name = "key cancel",
+    .purpose = "discard the new key on this member",
+    .options = change_options,
+    .examples = {"key cancel"},
+};
+const struct ctl_verb ctl_key_cancel = {&cancel_usage, VERB_LOCAL, .run = cancel_rotation};

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "client/ctl/arbiter_host.h"
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "client/setup/arbiter.h"
 #include "client/setup/files.h"
 #include "client/setup/jobs_host.h"
@@ -288,18 +288,13 @@ static enum ctl_exit leave(struct ctl *ctl, const struct leaving *leaving)
     return CTL_OK;
 }
 
-enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit leave_cluster(struct ctl *ctl, const struct command_line *line)
 {
-    struct leaving leaving = {0};
-    const char *cluster = NULL;
-    const struct ctl_option options[] = {{.name = "cluster", .value = &cluster},
-                                         {.name = "removed", .flag = &leaving.removed},
-                                         {.name = "dry-run", .flag = &leaving.dry_run},
-                                         {0}};
+    struct leaving leaving = {.removed = option_is_given(line, "removed"),
+                              .dry_run = option_is_given(line, "dry-run")};
+    const char *cluster = option_value(line, "cluster");
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
     if (cluster && !cluster[0])
         return ctl_fail(ctl, CTL_USAGE, "mhactl leave: --cluster needs a name\n");
     if (geteuid() != 0)
@@ -307,3 +302,18 @@ enum ctl_exit ctl_leave(struct ctl *ctl, int argc, char **argv)
     result = choose(ctl, cluster, &leaving);
     return result == CTL_OK ? leave(ctl, &leaving) : result;
 }
+
+static const struct usage_option options[] = {
+    {"cluster", "NAME", .help = "leave only this cluster; needed if the arbiter here has several"},
+    {"dry-run", .help = "print every step, and change nothing"},
+    {"removed", .help = "do not ask the others: they have removed this host, or are gone for good. If they "
+                        "are only cut off, you could get two primaries"},
+    {0}};
+
+static const struct usage usage = {
+    .name = "leave",
+    .purpose = "take this host out of its cluster, as root",
+    .options = options,
+    .examples = {"leave --dry-run"},
+};
+const struct ctl_verb ctl_leave = {&usage, VERB_LOCAL, .run = leave_cluster};

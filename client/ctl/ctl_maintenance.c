@@ -1,19 +1,26 @@
 #include <string.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 
-enum ctl_exit ctl_maintenance(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit switch_maintenance(struct ctl *ctl, const struct command_line *line)
 {
     Mha__MaintenanceRequest maintenance = MHA__MAINTENANCE_REQUEST__INIT;
 
-    if (argc < 3 || argv[1][0] == '-' || (strcmp(argv[2], "on") != 0 && strcmp(argv[2], "off") != 0))
-        return ctl_fail(ctl, CTL_USAGE,
-                        "mhactl maintenance: name the node, then on or off: mhactl maintenance NODE on, "
-                        "mhactl maintenance NODE off\n");
-    maintenance.node = argv[1];
-    maintenance.over = strcmp(argv[2], "off") == 0;
-    argv[2] = argv[0];
-    if (!ctl_read_options(ctl, argc - 2, argv + 2, NULL))
-        return CTL_USAGE;
+    maintenance.node = line->words[0];
+    maintenance.over = strcmp(line->words[1], "off") == 0;
+    if (!maintenance.over && strcmp(line->words[1], "on") != 0)
+        return ctl_refuse_words(ctl, line);
     return ctl_command(ctl, &maintenance.base, CTL_COMMAND_TIMEOUT_MS);
 }
+
+static const struct usage usage = {
+    .name = "maintenance",
+    .purpose = "take a node out of service while you work on its host",
+    .words = {{.value = "NODE", .help = "any database node but the primary", .offers = OFFER_NODES},
+              {.value = "on|off",
+               .help = "off puts it back, and starts its server if that is stopped",
+               .choices = "on off"}},
+    .lacking = "name the node, then on or off: mhactl maintenance NODE on, mhactl maintenance NODE off",
+    .examples = {"maintenance db2 on --reason \"new disks\"", "maintenance db2 off"},
+};
+const struct ctl_verb ctl_maintenance = {&usage, VERB_ASKS, .run = switch_maintenance};

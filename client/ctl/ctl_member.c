@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include "client/ctl/arbiter_host.h"
-#include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
+#include "client/ctl/verbs.h"
 #include "client/setup/arbiter.h"
 #include "client/setup/files.h"
 #include "common/base/io.h"
@@ -63,16 +63,12 @@ void members_print(const struct ctl *ctl, const Mha__StatusReply *status)
     print_non_members(ctl, status);
 }
 
-/* Also a verb of its own, as `patronictl list` is typed. */
-enum ctl_exit ctl_list(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit list_members(struct ctl *ctl, const struct command_line *line)
 {
-    const char *cluster = "";
-    const struct ctl_option options[] = {{.name = "cluster", .value = &cluster}, {0}};
+    const char *cluster = option_text(line, "cluster");
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
     result = ctl_ask_status(ctl, cluster, STATUS_AS_KNOWN, &reply);
     if (result != CTL_OK)
         return result;
@@ -201,12 +197,11 @@ static enum ctl_exit save_arbiter(const struct ctl *ctl, bool *again)
 }
 
 /* Saves the members for each program that this host is set up for. */
-static enum ctl_exit save(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit save_members(struct ctl *ctl, const struct command_line *line)
 {
     enum ctl_exit agent = CTL_OK, arbiter = CTL_OK;
 
-    if (!ctl_read_options(ctl, argc, argv, NULL))
-        return CTL_USAGE;
+    (void)line;
     ctl->endpoints = NULL; /* what is written is this host's */
     for (bool again = true; again && access(FILES_ARBITER, R_OK) == 0;)
         arbiter = save_arbiter(ctl, &again);
@@ -220,38 +215,95 @@ static enum ctl_exit save(struct ctl *ctl, int argc, char **argv)
 
 /* ---- add, remove, replace ---- */
 
-static const struct {
-    const char *name;
-    Mha__MemberChange change;
-} changes[] = {
-    {"add", MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD},
-    {"remove", MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE},
-    {"replace", MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE},
-};
-
-enum ctl_exit ctl_member(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit change_member(struct ctl *ctl, Mha__MemberChange change, char *name, bool drain)
 {
     Mha__MemberRequest member = MHA__MEMBER_REQUEST__INIT;
-    bool drain = false;
-    const struct ctl_option options[] = {{.name = "drain", .flag = &drain}, {0}};
 
-    if (argc >= 2 && strcmp(argv[1], "list") == 0)
-        return ctl_list(ctl, argc - 1, argv + 1);
-    if (argc >= 2 && strcmp(argv[1], "save") == 0)
-        return save(ctl, argc - 1, argv + 1);
-    for (unsigned i = 0; argc >= 2 && i < sizeof changes / sizeof changes[0]; i++)
-        if (strcmp(argv[1], changes[i].name) == 0)
-            member.change = changes[i].change;
-    if (member.change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_NONE || argc < 3 || argv[2][0] == '-')
-        return ctl_fail(ctl, CTL_USAGE,
-                        "mhactl member: name an action: member list, or member add NODE, member remove "
-                        "NODE, member replace NODE\n");
-    member.name = argv[2];
-    argv[2] = argv[0];
-    if (!ctl_read_options(ctl, argc - 2, argv + 2, options))
-        return CTL_USAGE;
-    if (drain && member.change == MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD)
-        return ctl_fail(ctl, CTL_USAGE, "mhactl member add: --drain is only for remove and replace\n");
+    member.change = change;
+    member.name = name;
     member.drain = drain;
     return ctl_command(ctl, &member.base, CTL_COMMAND_TIMEOUT_MS);
 }
+
+static enum ctl_exit add_member(struct ctl *ctl, const struct command_line *line)
+{
+    return change_member(ctl, MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD, line->words[0], false);
+}
+
+static enum ctl_exit remove_member(struct ctl *ctl, const struct command_line *line)
+{
+    return change_member(ctl, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE, line->words[0],
+                         option_is_given(line, "drain"));
+}
+
+static enum ctl_exit replace_member(struct ctl *ctl, const struct command_line *line)
+{
+    return change_member(ctl, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE, line->words[0],
+                         option_is_given(line, "drain"));
+}
+
+/* ---- the rows ---- */
+
+static const struct usage_option list_options[] = {
+    {"cluster", "NAME", .help = "one of an arbiter's clusters"}, {0}};
+
+static const struct usage list_usage = {
+    .name = "member list",
+    .purpose = "list the members, and the nodes that are asking to join",
+    .options = list_options,
+    .examples = {"member list"},
+};
+static const struct ctl_verb list_command = {&list_usage, VERB_ASKS, .run = list_members};
+
+/* As `patronictl list` is typed. */
+static const struct usage alias_usage = {
+    .name = "list",
+    .purpose = "the same as member list",
+    .options = list_options,
+    .examples = {"list"},
+};
+const struct ctl_verb ctl_list = {&alias_usage, VERB_ASKS, .run = list_members};
+
+static const struct usage add_usage = {
+    .name = "member add",
+    .purpose = "admit a node that was set up by hand and is asking to join",
+    .words = {{.value = "NODE", .offers = OFFER_NODES}},
+    .lacking = "name the node: mhactl member add NODE",
+    .examples = {"member add db3"},
+};
+static const struct ctl_verb add_command = {&add_usage, VERB_ASKS, .run = add_member};
+
+static const struct usage_option drain_options[] = {
+    {"drain", .help = "first take it out of the sync set, while its server keeps running"}, {0}};
+
+static const struct usage remove_usage = {
+    .name = "member remove",
+    .purpose = "remove a node from the cluster",
+    .words = {{.value = "NODE", .offers = OFFER_NODES}},
+    .lacking = "name the node: mhactl member remove NODE",
+    .options = drain_options,
+    .examples = {"member remove db3 --drain"},
+};
+static const struct ctl_verb remove_command = {&remove_usage, VERB_ASKS, .run = remove_member};
+
+static const struct usage replace_usage = {
+    .name = "member replace",
+    .purpose = "readmit a node that has lost its data_dir",
+    .words = {{.value = "NODE", .offers = OFFER_NODES}},
+    .lacking = "name the node: mhactl member replace NODE",
+    .options = drain_options,
+    .examples = {"member replace db3"},
+};
+static const struct ctl_verb replace_command = {&replace_usage, VERB_ASKS, .run = replace_member};
+
+static const struct usage save_usage = {
+    .name = "member save",
+    .purpose = "write the members into this host's configuration, as root",
+    .examples = {"member save"},
+};
+static const struct ctl_verb save_command = {&save_usage, VERB_ASKS, .run = save_members};
+
+static const struct ctl_verb *const commands[] = {&list_command,    &add_command,  &remove_command,
+                                                  &replace_command, &save_command, NULL};
+static const struct usage usage = {.name = "member", .purpose = "list or change the members"};
+const struct ctl_verb ctl_member = {&usage, VERB_ASKS, .commands = commands};

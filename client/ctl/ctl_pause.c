@@ -1,11 +1,22 @@
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 
-enum ctl_exit ctl_pause(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit pause_failover(struct ctl *ctl, const struct command_line *line)
 {
     Mha__PauseRequest pause = MHA__PAUSE_REQUEST__INIT;
-    const struct ctl_option options[] = {{.name = "length", .number = &pause.length_ms}, {0}};
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
+    pause.length_ms = ctl_option_ms(line, "length");
     return ctl_command(ctl, &pause.base, CTL_COMMAND_TIMEOUT_MS);
 }
+
+static const struct usage_option options[] = {
+    {"length", "MS", .help = "how long, at most 600000; default: the setting pause_length_ms",
+     .check = ctl_check_ms},
+    {0}};
+
+static const struct usage usage = {
+    .name = "pause",
+    .purpose = "suspend failover while programs are restarted",
+    .options = options,
+    .examples = {"pause --length 30000"},
+};
+const struct ctl_verb ctl_pause = {&usage, VERB_ASKS, .run = pause_failover};

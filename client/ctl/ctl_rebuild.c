@@ -1,7 +1,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "common/status/galera.h"
 #include "common/status/health_text.h"
 
@@ -64,22 +64,17 @@ static enum ctl_exit watch(struct ctl *ctl, const char *name)
     }
 }
 
-enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit rebuild_node(struct ctl *ctl, const struct command_line *line)
 {
     Mha__RebuildRequest rebuild = MHA__REBUILD_REQUEST__INIT;
-    const char *node = "", *donor = "", *rate = NULL, *datadir = NULL;
-    bool from_backup = false, discard = false;
-    bool cancel = false, watched = false, force = false; /* of patronictl: nothing is asked here */
-    const struct ctl_option options[] = {
-        {.name = "node", .value = &node},       {.name = "donor", .value = &donor},
-        {.name = "rate", .value = &rate},       {.name = "from-backup", .flag = &from_backup},
-        {.name = "datadir", .value = &datadir}, {.name = "discard", .flag = &discard},
-        {.name = "cancel", .flag = &cancel},    {.name = "watch", .flag = &watched},
-        {.name = "force", .flag = &force},      {0}};
+    const char *node =
+        line->word_count && !option_is_given(line, "node") ? line->words[0] : option_text(line, "node");
+    const char *donor = option_text(line, "donor"), *rate = option_value(line, "rate");
+    char *datadir = option_value(line, "datadir");
+    bool from_backup = option_is_given(line, "from-backup"), discard = option_is_given(line, "discard");
+    bool cancel = option_is_given(line, "cancel"), watched = option_is_given(line, "watch");
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
     if (rate && !ctl_parse_number(rate, RATE_MAX_MB, &rebuild.rate_mb))
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl rebuild: --rate %s: give megabytes per second, from 1 to %d\n", rate,
@@ -96,8 +91,8 @@ enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv)
     if (datadir && !from_backup)
         return ctl_fail(ctl, CTL_USAGE, "mhactl rebuild: --datadir is only for --from-backup\n");
     if (from_backup)
-        return ctl_backup(ctl, datadir ? 5 : 3,
-                          (char **)(const char *[]){"backup", "for-rebuild", node, "--datadir", datadir});
+        return ctl_hand_over(ctl, "for-rebuild", datadir ? 3 : 1,
+                             (char *[]){(char *)node, (char *)"--datadir", datadir});
     rebuild.node = (char *)node;
     rebuild.donor = (char *)donor;
     rebuild.discard = discard;
@@ -105,3 +100,45 @@ enum ctl_exit ctl_rebuild(struct ctl *ctl, int argc, char **argv)
     result = ctl_command(ctl, &rebuild.base, CTL_COMMAND_TIMEOUT_MS);
     return result == CTL_OK && watched ? watch(ctl, node) : result;
 }
+
+static const struct usage_option shared_options[] = {
+    {"donor", "NODE", .help = "copy from this node; default: a replica, if there is one",
+     .offers = OFFER_NODES},
+    {"rate", "MB", .help = "copy at most this many megabytes a second"},
+    {"discard", .help = "give up data that cannot be saved, such as a database that the donor lacks"},
+    {"watch", .help = "show the progress until it ends"},
+    {"cancel", .help = "cancel a rebuild or a drain instead"},
+    {"from-backup", .help = "copy from the latest backup; run this as root on that node"},
+    {"datadir", "DIRECTORY", .help = "with --from-backup: the server's data directory, if it is down",
+     .offers = OFFER_FILES},
+    {"force", .help = "has no effect, as nothing is asked; for users of patronictl"},
+    {0}};
+
+static const struct usage_option options[] = {
+    {"node", "NODE", .help = "the node to rebuild; its errant transactions are saved first", .needed = true,
+     .offers = OFFER_NODES},
+    {0}};
+
+static const struct usage usage = {
+    .name = "rebuild",
+    .purpose = "replace a node's database with a copy of another's",
+    .options = options,
+    .shared = shared_options,
+    .examples = {"rebuild --node db2 --rate 100 --watch"},
+};
+const struct ctl_verb ctl_rebuild = {&usage, VERB_ASKS, .run = rebuild_node};
+
+/* As `patronictl reinit` is typed: the node without an option. */
+static const struct usage_option reinit_options[] = {
+    {"node", "NODE", .help = "rebuild this node instead", .offers = OFFER_NODES}, {0}};
+
+static const struct usage reinit_usage = {
+    .name = "reinit",
+    .purpose = "the same as rebuild --node NODE",
+    .words = {{.value = "NODE", .offers = OFFER_NODES}},
+    .lacking = "name the node whose database is to be rebuilt: mhactl reinit NODE",
+    .options = reinit_options,
+    .shared = shared_options,
+    .examples = {"reinit db2 --watch"},
+};
+const struct ctl_verb ctl_reinit = {&reinit_usage, VERB_ASKS, .run = rebuild_node};

@@ -110,20 +110,16 @@ static enum ctl_exit follow(struct ctl *ctl, const Mha__JobsReply *reply, bool w
     return job_watch(ctl, reply, false);
 }
 
-enum ctl_exit ctl_restart(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit restart_servers(struct ctl *ctl, const struct command_line *line)
 {
-    const char *at = NULL;
-    bool primary_first = false, no_wait = false;
-    const struct ctl_option options[] = {{.name = "at", .value = &at},
-                                         {.name = "primary-first", .flag = &primary_first},
-                                         {.name = "no-wait", .flag = &no_wait},
-                                         {0}};
+    const char *at = option_value(line, "at");
+    bool primary_first = option_is_given(line, "primary-first"), no_wait = option_is_given(line, "no-wait");
     Mha__JobOrder order = MHA__JOB_ORDER__INIT;
     char *argument = (char *)JOBS_PRIMARY_FIRST;
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options) || !job_read_time(ctl, argv[0], at, &order.at_ms))
+    if (!job_read_time(ctl, line->usage->name, at, &order.at_ms))
         return CTL_USAGE;
     order.verb = (char *)jobs_verbs[JOBS_RESTART].name;
     order.key = (char *)(at ? "" : KEY);
@@ -140,3 +136,17 @@ enum ctl_exit ctl_restart(struct ctl *ctl, int argc, char **argv)
     control_client_reply_free(reply);
     return result;
 }
+
+static const struct usage_option options[] = {
+    {"at", "TIME", .help = "only add the job, for that time: \"2027-01-03 02:00\", 02:00 or +10m"},
+    {"primary-first", .help = "begin with the primary, as PostgreSQL needs after a limit was lowered"},
+    {"no-wait", .help = "return at once, instead of following the job"},
+    {0}};
+
+static const struct usage usage = {
+    .name = "restart",
+    .purpose = "restart the database servers one by one",
+    .options = options,
+    .examples = {"restart", "restart --at 03:00"},
+};
+const struct ctl_verb ctl_restart = {&usage, VERB_ASKS, .run = restart_servers};

@@ -1,10 +1,16 @@
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 
-enum ctl_exit ctl_resume(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit end_pause(struct ctl *ctl, const struct command_line *line)
 {
     Mha__ResumeRequest resume = MHA__RESUME_REQUEST__INIT;
 
-    if (!ctl_read_options(ctl, argc, argv, NULL))
-        return CTL_USAGE;
+    (void)line;
     return ctl_command(ctl, &resume.base, CTL_COMMAND_TIMEOUT_MS);
 }
+
+static const struct usage usage = {
+    .name = "resume",
+    .purpose = "end the pause",
+    .examples = {"resume"},
+};
+const struct ctl_verb ctl_resume = {&usage, VERB_ASKS, .run = end_pause};

@@ -101,36 +101,31 @@ static void warn_if_missing(const struct ctl *ctl, const char *script)
                 path);
 }
 
-static enum ctl_exit set(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit set_schedule(struct ctl *ctl, const struct command_line *line)
 {
-    const char *zone = NULL, *missed = "", *overlap = "";
-    const struct ctl_option options[] = {{.name = "zone", .value = &zone},
-                                         {.name = "missed", .value = &missed},
-                                         {.name = "overlap", .value = &overlap},
-                                         {0}};
+    const char *zone = option_value(line, "zone");
+    char **words = line->words;
     Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
     Mha__Schedule schedule = MHA__SCHEDULE__INIT;
     struct job_order typed = {0};
     enum ctl_exit result = CTL_USAGE;
     char buffer[PATH_MAX];
-    int count;
+    int count = line->word_count;
 
-    if (!job_order_read(ctl, argc, argv, options, &typed, &count))
-        return CTL_USAGE;
-    if (count < 2 || is_one_cron(argv[1]) || !is_one_cron(argv[2]))
+    if (count < 2 || is_one_cron(words[0]) || !is_one_cron(words[1]))
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl schedule set: %s, as in: mhactl schedule set nightly \"30 2 * * *\" backup\n",
-                        count >= 7 && !is_one_cron(argv[1]) ? "put the five cron fields in quotes"
-                                                            : "give a name, the time and the job");
-    schedule.name = argv[1];
-    schedule.cron = argv[2];
+                        count >= 7 && !is_one_cron(words[0]) ? "put the five cron fields in quotes"
+                                                             : "give a name, the time and the job");
+    schedule.name = words[0];
+    schedule.cron = words[1];
     schedule.zone = (char *)(zone ? zone : host_zone(buffer));
-    schedule.missed = (char *)missed;
-    schedule.overlap = (char *)overlap;
+    schedule.missed = option_text(line, "missed");
+    schedule.overlap = option_text(line, "overlap");
     schedule.order = &typed.order;
     request.action = MHA__JOBS_ACTION__JOBS_SET;
     request.schedule = &schedule;
-    if (job_order_make(ctl, argv[0], argv + 3, count - 2, &typed))
+    if (job_order_make(ctl, line, 2, &typed))
         result = ask_for_one(ctl, &request);
     if (result == CTL_OK && jobs_verb_of(typed.order.verb) == JOBS_SCRIPT && !ctl->endpoints)
         warn_if_missing(ctl, typed.order.args[0]);
@@ -162,14 +157,13 @@ static void print_list(const struct ctl *ctl, const Mha__JobsReply *reply)
     table_print(&table, ctl);
 }
 
-static enum ctl_exit list(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit list_schedules(struct ctl *ctl, const struct command_line *line)
 {
     Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, NULL))
-        return CTL_USAGE;
+    (void)line;
     request.action = MHA__JOBS_ACTION__JOBS_SCHEDULES;
     result = job_ask(ctl, &request, &reply);
     if (result != CTL_OK)
@@ -189,52 +183,109 @@ static enum ctl_exit list(struct ctl *ctl, int argc, char **argv)
     return result;
 }
 
-static enum ctl_exit by_name(struct ctl *ctl, int argc, char **argv, Mha__JobsAction action)
+static enum ctl_exit by_name(struct ctl *ctl, const struct command_line *line, Mha__JobsAction action)
 {
     Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
-    int count = 0;
 
-    if (!ctl_read_words(ctl, argc, argv, NULL, &count))
-        return CTL_USAGE;
-    if (count != 1 || !argv[1][0])
+    if (line->word_count != 1 || !line->words[0][0])
         return ctl_fail(ctl, CTL_USAGE, "mhactl %s: give one name; `mhactl schedule list` shows them\n",
-                        argv[0]);
+                        line->usage->name);
     request.action = action;
-    request.name = argv[1];
+    request.name = line->words[0];
     if (action == MHA__JOBS_ACTION__JOBS_PAUSE || action == MHA__JOBS_ACTION__JOBS_REMOVE)
         return job_command(ctl, &request);
     return ask_for_one(ctl, &request);
 }
 
-static enum ctl_exit show(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit show_one(struct ctl *ctl, const struct command_line *line)
 {
-    return by_name(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_SCHEDULES);
+    return by_name(ctl, line, MHA__JOBS_ACTION__JOBS_SCHEDULES);
 }
 
-static enum ctl_exit pause_one(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit pause_one(struct ctl *ctl, const struct command_line *line)
 {
-    return by_name(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_PAUSE);
+    return by_name(ctl, line, MHA__JOBS_ACTION__JOBS_PAUSE);
 }
 
-static enum ctl_exit resume_one(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit resume_one(struct ctl *ctl, const struct command_line *line)
 {
-    return by_name(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_RESUME);
+    return by_name(ctl, line, MHA__JOBS_ACTION__JOBS_RESUME);
 }
 
-static enum ctl_exit remove_one(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit remove_one(struct ctl *ctl, const struct command_line *line)
 {
-    return by_name(ctl, argc, argv, MHA__JOBS_ACTION__JOBS_REMOVE);
+    return by_name(ctl, line, MHA__JOBS_ACTION__JOBS_REMOVE);
 }
 
-enum ctl_exit ctl_schedule(struct ctl *ctl, int argc, char **argv)
-{
-    static const struct job_command commands[] = {{"schedule set", set},
-                                                  {"schedule list", list},
-                                                  {"schedule show", show},
-                                                  {"schedule pause", pause_one},
-                                                  {"schedule resume", resume_one},
-                                                  {"schedule remove", remove_one},
-                                                  {0}};
+static const struct usage_option set_options[] = {
+    {"zone", "ZONE", .help = "such as Europe/Berlin; default: this machine's"},
+    {"missed", "once|skip",
+     .help = "whether runs that fell in an outage are made up for; default: once, but skip for a switchover "
+             "or a restart",
+     .choices = "once skip"},
+    {"overlap", "skip|queue", .help = "what becomes of a run while the last is still open; default: skip",
+     .choices = "skip queue"},
+    {0}};
 
-    return job_dispatch(ctl, commands, argc, argv);
-}
+static const struct usage set_usage = {
+    .name = "schedule set",
+    .purpose = "create or replace a schedule",
+    .words = {{.value = "NAME"},
+              {.value = "CRON", .help = "the five fields of crontab(5) in quotes, or a word such as @daily"},
+              {.value = "JOB",
+               .help = "script NAME [[--] ARGUMENT...], switchover, restart, backup, verify or prune",
+               .choices = "script switchover restart backup verify prune"}},
+    .place = WORDS_ANYWHERE,
+    .options = set_options,
+    .shared = job_order_options,
+    .examples = {"schedule set nightly \"30 2 * * *\" script tidy -- --days 30"},
+};
+static const struct ctl_verb set_command = {&set_usage, VERB_ASKS, .run = set_schedule};
+
+static const struct usage list_usage = {
+    .name = "schedule list",
+    .purpose = "list the schedules",
+    .examples = {"schedule list"},
+};
+static const struct ctl_verb list_command = {&list_usage, VERB_ASKS, .run = list_schedules};
+
+static const struct usage show_usage = {
+    .name = "schedule show",
+    .purpose = "show a schedule with its last results",
+    .words = {{.value = "NAME"}},
+    .place = WORDS_ANYWHERE,
+    .examples = {"schedule show nightly"},
+};
+static const struct ctl_verb show_command = {&show_usage, VERB_ASKS, .run = show_one};
+
+static const struct usage pause_usage = {
+    .name = "schedule pause",
+    .purpose = "start no more runs of a schedule for now",
+    .words = {{.value = "NAME"}},
+    .place = WORDS_ANYWHERE,
+    .examples = {"schedule pause nightly"},
+};
+static const struct ctl_verb pause_command = {&pause_usage, VERB_ASKS, .run = pause_one};
+
+static const struct usage resume_usage = {
+    .name = "schedule resume",
+    .purpose = "end the pause of a schedule",
+    .words = {{.value = "NAME"}},
+    .place = WORDS_ANYWHERE,
+    .examples = {"schedule resume nightly"},
+};
+static const struct ctl_verb resume_command = {&resume_usage, VERB_ASKS, .run = resume_one};
+
+static const struct usage remove_usage = {
+    .name = "schedule remove",
+    .purpose = "remove a schedule",
+    .words = {{.value = "NAME"}},
+    .place = WORDS_ANYWHERE,
+    .examples = {"schedule remove nightly"},
+};
+static const struct ctl_verb remove_command = {&remove_usage, VERB_ASKS, .run = remove_one};
+
+static const struct ctl_verb *const commands[] = {
+    &set_command, &list_command, &show_command, &pause_command, &resume_command, &remove_command, NULL};
+static const struct usage usage = {.name = "schedule", .purpose = "run a job regularly"};
+const struct ctl_verb ctl_schedule = {&usage, VERB_ASKS, .commands = commands};

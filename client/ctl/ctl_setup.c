@@ -2,7 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "client/setup/encryption.h"
 #include "client/setup/from_backup.h"
 #include "client/setup/galera.h"
@@ -165,7 +165,7 @@ static void print_after_restore(const struct backup_source *source, FILE *out)
     text_free(&options);
 }
 
-static enum error_code take_vips(struct setup_spec *spec, const struct ctl_values *vips, bool readers,
+static enum error_code take_vips(struct setup_spec *spec, const struct option_values *vips, bool readers,
                                  struct error *err)
 {
     enum error_code code = ERR_OK;
@@ -175,42 +175,37 @@ static enum error_code take_vips(struct setup_spec *spec, const struct ctl_value
     return code;
 }
 
-enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *line)
 {
-    const char *cluster = "", *node = "";
-    struct ctl_values vips = {0}, readers = {0}, interfaces = {0};
-    struct choices choices = {.server = "", .address = ""};
-    const struct ctl_option options[] = {{.name = "cluster", .value = &cluster},
-                                         {.name = "vip", .values = &vips},
-                                         {.name = "reader-vip", .values = &readers},
-                                         {.name = "address", .value = &choices.address},
-                                         {.name = "node", .value = &node},
-                                         {.name = "interface", .values = &interfaces},
-                                         {.name = "server", .value = &choices.server},
-                                         {.name = "from", .value = &choices.source.from},
-                                         {.name = "key", .value = &choices.source.key},
-                                         {.name = "rclone-config", .value = &choices.source.rclone_config},
-                                         {.name = "to", .value = &choices.source.to},
-                                         {.name = "line", .value = &choices.source.line},
-                                         {.name = "dry-run", .flag = &choices.dry_run},
-                                         {.name = "no-tls", .flag = &choices.no_tls},
-                                         {.name = "galera", .flag = &choices.galera},
-                                         {.name = "several-writers", .flag = &choices.several_writers},
-                                         {.name = "yes", .letter = 'y', .flag = &choices.yes},
-                                         {0}};
+    const char *cluster = option_text(line, "cluster"), *node = option_text(line, "node");
+    const struct option_values *vips = option_values(line, "vip"),
+                               *readers = option_values(line, "reader-vip");
+    const struct option_values *interfaces = option_values(line, "interface");
+    const struct choices choices = {
+        .dry_run = option_is_given(line, "dry-run"),
+        .no_tls = option_is_given(line, "no-tls"),
+        .yes = option_is_given(line, "yes"),
+        .galera = option_is_given(line, "galera"),
+        .several_writers = option_is_given(line, "several-writers"),
+        .server = option_text(line, "server"),
+        .address = option_text(line, "address"),
+        .source = {.from = option_value(line, "from"),
+                   .key = option_value(line, "key"),
+                   .rclone_config = option_value(line, "rclone-config"),
+                   .to = option_value(line, "to"),
+                   .line = option_value(line, "line")},
+    };
     struct setup_spec spec = {.role = SETUP_FIRST};
     struct error err;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
-    if (!cluster[0] || !vips.count || strchr("/", vips.values[0][0]))
+    if (!cluster[0] || !vips->count || strchr("/", vips->values[0][0]))
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
                         "mhactl setup --cluster shop --vip 192.0.2.10\n");
-    if (source_check_options(&choices.source, &err) || take_vips(&spec, &vips, false, &err) ||
-        take_vips(&spec, &readers, true, &err) ||
-        vips_name_interfaces(&spec, interfaces.values, interfaces.count, &err))
+    if (source_check_options(&choices.source, &err) || take_vips(&spec, vips, false, &err) ||
+        take_vips(&spec, readers, true, &err) ||
+        vips_name_interfaces(&spec, interfaces->values, interfaces->count, &err))
         return fail(ctl, &err);
     snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
     snprintf(spec.node, sizeof spec.node, "%s", node);
@@ -225,3 +220,40 @@ enum ctl_exit ctl_setup(struct ctl *ctl, int argc, char **argv)
         print_after_restore(&choices.source, ctl->out);
     return result;
 }
+
+static const struct usage_option options[] = {
+    {"cluster", "NAME", .help = "the cluster's name", .needed = true},
+    {"vip", "ADDRESS",
+     .help = "an unused address in this host's subnet, at which clients reach the primary; up to 8",
+     .needed = true, .repeats = true},
+    {"reader-vip", "ADDRESS", .help = "an unused address at which clients read from a replica; up to 8",
+     .repeats = true},
+    {"node", "NAME", .help = "this node's name; default: the host's, up to the first dot"},
+    {"address", "ADDRESS",
+     .help = "where the other members reach this host; default: its address in the subnet of the first "
+             "virtual IP"},
+    {"interface", "[ADDRESS=]NAME",
+     .help = "the interface of that virtual IP, or of all the rest; default: the one that has its subnet",
+     .repeats = true, .offers = OFFER_INTERFACES},
+    {"server", "UNIT", .help = "the database server's systemd unit, if this host has several"},
+    {"no-tls", .help = "do not require encrypted replication, and create no certificate"},
+    {"yes", .help = "do not ask before changing a server that may hold data", .letter = 'y'},
+    {"galera", .help = "make a new Galera cluster of the MariaDB here"},
+    {"several-writers", .help = "with Galera: keep all nodes writable"},
+    {"dry-run", .help = "print every step, and change nothing"},
+    {"from", "REPOSITORY", .help = "first restore the backup of the cluster with that name",
+     .offers = OFFER_FILES},
+    {"key", "FILE", .help = "with --from: the key that `mhactl backup init` created", .offers = OFFER_FILES},
+    {"to", "TARGET", .help = "with --from: as for restore; default: latest"},
+    {"line", "NUMBER", .help = "with --from: the target is in this line of the backups, not the newest"},
+    {"rclone-config", "FILE", .help = "with --from: the configuration of an rclone remote",
+     .offers = OFFER_FILES},
+    {0}};
+
+static const struct usage usage = {
+    .name = "setup",
+    .purpose = "start a new cluster on this host, as root",
+    .options = options,
+    .examples = {"setup --cluster shop --vip 192.0.2.10"},
+};
+const struct ctl_verb ctl_setup = {&usage, VERB_LOCAL, .run = start_cluster};

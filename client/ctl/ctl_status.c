@@ -1,6 +1,6 @@
 #include <unistd.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "common/base/clock.h"
 
 #define WAIT_MAX_S 86400u
@@ -43,22 +43,17 @@ static Mha__ControlReply *wait_until_good(const struct ctl *ctl, const char *clu
     return good;
 }
 
-enum ctl_exit ctl_status(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit show_status(struct ctl *ctl, const struct command_line *line)
 {
-    const char *cluster = "", *wait = NULL;
+    const char *cluster = option_text(line, "cluster"), *wait = option_value(line, "wait");
     uint32_t wait_s = 0;
-    bool confirmed = false, redundant = false, watched = false;
-    const struct ctl_option options[] = {
-        {.name = "cluster", .value = &cluster},    {.name = "confirmed", .flag = &confirmed},
-        {.name = "redundant", .flag = &redundant}, {.name = "wait", .value = &wait},
-        {.name = "watch", .flag = &watched},       {0}};
+    bool confirmed = option_is_given(line, "confirmed"), redundant = option_is_given(line, "redundant");
+    bool watched = option_is_given(line, "watch");
     Mha__ControlReply *reply;
     enum ctl_exit result;
     char why[STATUS_WHY_BYTES];
     bool fine;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
     if (wait && !ctl_parse_number(wait, WAIT_MAX_S, &wait_s))
         return ctl_fail(ctl, CTL_USAGE, "mhactl status: --wait takes seconds, from 1 to %u\n", WAIT_MAX_S);
     if (watched && (wait || confirmed || redundant || cluster[0]))
@@ -82,3 +77,19 @@ enum ctl_exit ctl_status(struct ctl *ctl, int argc, char **argv)
     control_client_reply_free(reply);
     return result == CTL_OK && !fine ? CTL_REFUSED : result;
 }
+
+static const struct usage_option options[] = {
+    {"cluster", "NAME", .help = "one of an arbiter's clusters; default: the first"},
+    {"confirmed", .help = "only what a majority has confirmed; only the leader replies"},
+    {"redundant", .help = "print one line, and exit with 0 only if any one member may fail"},
+    {"wait", "SECONDS", .help = "first wait up to this long for the exit status to become 0"},
+    {"watch", .help = "show every change, until interrupted"},
+    {0}};
+
+static const struct usage usage = {
+    .name = "status",
+    .purpose = "show the state of the cluster",
+    .options = options,
+    .examples = {"status", "status --redundant --wait 300"},
+};
+const struct ctl_verb ctl_status = {&usage, VERB_ASKS, .run = show_status};

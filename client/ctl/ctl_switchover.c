@@ -1,4 +1,4 @@
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 
 /* Beyond the time that the stop of writes may take: the preflight, the hooks (30 s), election,
  * promotion, the address, the reply. */
@@ -37,36 +37,41 @@ static enum ctl_exit show_outcome(struct ctl *ctl, const Mha__ControlReply *repl
     return result == CTL_OK && refused ? CTL_REFUSED : result;
 }
 
-enum ctl_exit ctl_switchover(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit switch_primary(struct ctl *ctl, const struct command_line *line)
 {
     Mha__SwitchoverRequest switchover = MHA__SWITCHOVER_REQUEST__INIT;
-    const char *to = "";
-    uint32_t timeout_ms = 0;
-    bool check = false, force = false;
-    const struct ctl_option options[] = {
-        {.name = "to", .value = &to},
-        {.name = "candidate", .value = &to}, /* as patronictl calls it */
-        {.name = "force", .flag = &force},   /* ... where it asks before it acts; here nothing is asked */
-        /* Here --timeout bounds the stop of writes; the wait for the reply is longer by what else it takes.
-         */
-        {.name = "timeout", .number = &timeout_ms},
-        {.name = "check", .flag = &check},
-        {0},
-    };
+    /* Here --timeout bounds the stop of writes; the wait for the reply is longer by what else it takes. */
+    uint32_t timeout_ms = ctl_option_ms(line, "timeout");
     uint32_t wait_ms = SWITCHOVER_MS + SWITCHOVER_EXTRA_MS;
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
     if (timeout_ms + SWITCHOVER_EXTRA_MS > wait_ms)
         wait_ms = timeout_ms + SWITCHOVER_EXTRA_MS;
-    switchover.to = (char *)to;
+    switchover.to = option_text(line, "to");
     switchover.timeout_ms = timeout_ms;
-    switchover.check = check;
+    switchover.check = option_is_given(line, "check");
     result = ctl_ask_whole(ctl, &switchover.base, wait_ms, &reply);
     if (reply)
         result = show_outcome(ctl, reply);
     control_client_reply_free(reply);
     return result;
 }
+
+static const struct usage_option options[] = {
+    {"to", "NODE", .help = "the new primary; default: the best candidate", .alias = "candidate",
+     .offers = OFFER_NODES},
+    {"timeout", "MS",
+     .help = "give up if writes have stopped for this long; default: the setting switchover_timeout_ms",
+     .check = ctl_check_ms},
+    {"check", .help = "only report obstacles and side effects"},
+    {"force", .help = "has no effect, as nothing is asked; for users of patronictl"},
+    {0}};
+
+static const struct usage usage = {
+    .name = "switchover",
+    .purpose = "move the primary without losing data",
+    .options = options,
+    .examples = {"switchover --check", "switchover --to db2"},
+};
+const struct ctl_verb ctl_switchover = {&usage, VERB_ASKS, .run = switch_primary};

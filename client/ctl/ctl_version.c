@@ -1,13 +1,12 @@
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 
-enum ctl_exit ctl_version(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit show_versions(struct ctl *ctl, const struct command_line *line)
 {
     Mha__VersionRequest version = MHA__VERSION_REQUEST__INIT;
     Mha__ControlReply *reply;
     enum ctl_exit result;
 
-    if (!ctl_read_options(ctl, argc, argv, NULL))
-        return CTL_USAGE;
+    (void)line;
     if (!ctl->json)
         fprintf(ctl->out, "mhactl " MHA_VERSION "\n");
     result = ctl_ask(ctl, &version.base, CTL_TIMEOUT_MS, &reply);
@@ -19,3 +18,10 @@ enum ctl_exit ctl_version(struct ctl *ctl, int argc, char **argv)
     control_client_reply_free(reply);
     return result;
 }
+
+static const struct usage usage = {
+    .name = "version",
+    .purpose = "show the versions of mhactl and the agent",
+    .examples = {"version"},
+};
+const struct ctl_verb ctl_version = {&usage, VERB_ASKS, .run = show_versions};

@@ -2,7 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "client/setup/files.h"
 #include "client/setup/run.h"
 #include "client/setup/vip_edit.h"
@@ -50,15 +50,13 @@ static enum error_code save(const struct ctl *ctl, const char *folder, const cha
                    : ERR_OK;
 }
 
-static enum ctl_exit serve(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit serve_edit(struct ctl *ctl, const struct command_line *line)
 {
-    const char *folder = FILES_CONFIGURATION;
-    const struct ctl_option options[] = {{.name = "directory", .value = &folder}, {0}};
+    const char *folder =
+        option_is_given(line, "directory") ? option_value(line, "directory") : FILES_CONFIGURATION;
     Mha__VipEdit *check, *order = NULL;
     struct error err;
 
-    if (!ctl_read_options(ctl, argc, argv, options))
-        return CTL_USAGE;
     if (!(check = receive()))
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl vip serve: no request received; only mha4rdb-vip.socket runs this\n");
@@ -71,21 +69,13 @@ static enum ctl_exit serve(struct ctl *ctl, int argc, char **argv)
 
 /* ---- set ---- */
 
-enum ctl_exit ctl_vip(struct ctl *ctl, int argc, char **argv)
+static enum ctl_exit set_address(struct ctl *ctl, const struct command_line *line)
 {
     Mha__VipSetRequest request = MHA__VIP_SET_REQUEST__INIT;
     char text[IP_ADDRESS_TEXT_BYTES];
     struct ip_address address;
 
-    if (argc >= 2 && strcmp(argv[1], "serve") == 0)
-        return serve(ctl, argc - 1, argv + 1);
-    if (argc < 3 || strcmp(argv[1], "set") != 0 || argv[2][0] == '-')
-        return ctl_fail(ctl, CTL_USAGE,
-                        "mhactl vip: use `mhactl vip set ADDRESS`; `mhactl status` shows the current one\n");
-    request.address = argv[2];
-    argv[2] = argv[0];
-    if (!ctl_read_options(ctl, argc - 2, argv + 2, NULL))
-        return CTL_USAGE;
+    request.address = line->words[0];
     if (!ip_address_parse(request.address, &address))
         return ctl_fail(ctl, CTL_USAGE, "mhactl vip set: \"%s\" %s\n", request.address,
                         strchr(request.address, '/')
@@ -95,3 +85,29 @@ enum ctl_exit ctl_vip(struct ctl *ctl, int argc, char **argv)
     request.address = text;
     return ctl_command(ctl, &request.base, CTL_COMMAND_TIMEOUT_MS);
 }
+
+static const struct usage set_usage = {
+    .name = "vip set",
+    .purpose = "change the virtual IP on all database hosts, without a failover",
+    .words = {{.value = "ADDRESS", .help = "an unused address of the same family, without a prefix length"}},
+    .lacking = "use `mhactl vip set ADDRESS`; `mhactl status` shows the current one",
+    .examples = {"vip set 192.0.2.20"},
+};
+static const struct ctl_verb set_command = {&set_usage, VERB_ASKS, .run = set_address};
+
+static const struct usage_option serve_options[] = {
+    {"directory", "DIR", .help = "where agent.conf and vipd.conf are; default: /etc/mha4rdb",
+     .offers = OFFER_FILES},
+    {0}};
+
+static const struct usage serve_usage = {
+    .name = "vip serve",
+    .purpose = "edit this host's files for vip set; only mha4rdb-vip.socket runs this",
+    .options = serve_options,
+    .examples = {"vip serve"},
+};
+static const struct ctl_verb serve_command = {&serve_usage, VERB_ASKS, .run = serve_edit};
+
+static const struct ctl_verb *const commands[] = {&set_command, &serve_command, NULL};
+static const struct usage usage = {.name = "vip", .purpose = "change the virtual IP on all hosts"};
+const struct ctl_verb ctl_vip = {&usage, VERB_ASKS, .commands = commands};

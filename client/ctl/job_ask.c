@@ -1,23 +1,5 @@
-#include <string.h>
-
 #include "client/ctl/jobs.h"
 #include "common/base/clock.h"
-
-enum ctl_exit job_dispatch(struct ctl *ctl, const struct job_command *commands, int argc, char **argv)
-{
-    char names[128] = "";
-
-    for (; commands->name; commands++) {
-        const char *word = strchr(commands->name, ' ') + 1;
-
-        if (argc > 1 && strcmp(argv[1], word) == 0) {
-            argv[1] = (char *)commands->name;
-            return commands->run(ctl, argc - 1, argv + 1);
-        }
-        text_append(names, sizeof names, "%s%s", names[0] ? ", " : "", word);
-    }
-    return ctl_fail(ctl, CTL_USAGE, "mhactl %s: one of these must come first: %s\n", argv[0], names);
-}
 
 enum ctl_exit job_ask_whole(struct ctl *ctl, const Mha__JobsRequest *request, Mha__ControlReply **reply)
 {

@@ -3,18 +3,12 @@
 #ifndef MHA_CLIENT_CTL_JOBS_H
 #define MHA_CLIENT_CTL_JOBS_H
 
-#include "client/ctl/ctl.h"
 #include "client/ctl/table.h"
+#include "client/ctl/verbs.h"
 #include "common/base/text.h"
 #include "common/status/jobs.h"
 
 /* ---- asking (job_ask.c) ---- */
-
-struct job_command {
-    const char *name; /* "job run", which becomes its argv[0]; NULL: the end of the list */
-    enum ctl_exit (*run)(struct ctl *ctl, int argc, char **argv);
-};
-enum ctl_exit job_dispatch(struct ctl *ctl, const struct job_command *commands, int argc, char **argv);
 
 /* As ctl_ask_whole, but the texts are as they came: print them by job_text.c. With CTL_OK (*reply)->jobs is
  * set. */
@@ -30,16 +24,13 @@ enum ctl_exit job_command(struct ctl *ctl, const Mha__JobsRequest *request);
 /* ---- orders from arguments (ctl_job_order.c); false: a mistake, explained on ctl->err ---- */
 
 struct job_order {
-    Mha__JobOrder order; /* points into argv and `input` */
-    const char *at, *key, *on, *tries, *priority, *time_limit, *file, *to;
-    bool primary_first;
-    struct text input; /* the caller frees it */
+    Mha__JobOrder order;  /* points into argv and `input` */
+    const char *at, *key; /* set by the caller; NULL: none */
+    struct text input;    /* the caller frees it */
 };
-/* As ctl_read_words, with the options of an order and at most four `own` ones. */
-bool job_order_read(struct ctl *ctl, int argc, char **argv, const struct ctl_option *own,
-                    struct job_order *out, int *count);
-/* `words` are the verb and its arguments; they are changed. */
-bool job_order_make(struct ctl *ctl, const char *command, char **words, int count, struct job_order *out);
+extern const struct usage_option job_order_options[];
+/* `line` takes those. Its words from `first` on are the verb and its arguments; they are changed. */
+bool job_order_make(struct ctl *ctl, const struct command_line *line, int first, struct job_order *out);
 bool job_parse_number(const char *text, uint64_t most, uint64_t *out); /* from 0; explains nothing */
 bool job_read_time(const struct ctl *ctl, const char *command, const char *text, uint64_t *at_ms);
 /* "-" is ctl->in. */
@@ -92,7 +83,5 @@ json_t *job_to_json(const Mha__JobInfo *job);
 json_t *job_list_to_json(Mha__JobInfo *const *jobs, size_t count);
 json_t *job_added_to_json(const Mha__JobsReply *reply);
 json_t *job_schedule_to_json(const Mha__Schedule *schedule);
-
-enum ctl_exit ctl_job_enqueue(struct ctl *ctl, int argc, char **argv);
 
 #endif

@@ -2,8 +2,8 @@
 #ifndef MHA_CLIENT_CTL_JOINING_H
 #define MHA_CLIENT_CTL_JOINING_H
 
-#include "client/ctl/ctl.h"
 #include "client/ctl/join_exchange.h"
+#include "client/ctl/verbs.h"
 #include "client/setup/from_backup.h"
 #include "client/setup/setup.h"
 
@@ -12,7 +12,7 @@
 struct joining {
     struct ctl *ctl;
     const char *host, *node, *address, *server;
-    struct ctl_values interfaces;
+    struct option_values interfaces;
     char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
     bool arbiter, dry_run;
     bool runs_garbd;

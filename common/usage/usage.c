@@ -63,10 +63,10 @@ void usage_print_synopsis(FILE *out, const char *lead, const struct usage *usage
 
 void usage_print_entry(FILE *out, const char *label, const char *text)
 {
-    int column = fprintf(out, "  %-*s ", LABEL_COLUMNS - 4, label);
+    int column = fprintf(out, "  %-*s", LABEL_COLUMNS - 3, label);
 
-    if (column >= LABEL_COLUMNS)
-        column = fprintf(out, "\n%*s", LABEL_COLUMNS - 1, "") - 1;
+    if (strlen(label) > LABEL_COLUMNS - 4) /* the text begins on the next line */
+        column = USAGE_COLUMNS;
     while (*text) {
         size_t length = strcspn(text, " ");
 

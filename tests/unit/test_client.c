@@ -11,7 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "client/ctl/ctl.h"
+#include "client/ctl/verbs.h"
 #include "common/base/clock.h"
 
 static char directory[] = "/tmp/mha-client-XXXXXX";
@@ -289,9 +289,7 @@ static void test_options(void)
 {
     FILE *nowhere = fopen("/dev/null", "we");
     struct ctl ctl = {.socket = "a", .out = nowhere, .err = nowhere};
-    const char *to = "";
-    bool flag = false;
-    const struct ctl_option options[] = {{.name = "to", .value = &to}, {.name = "force", .flag = &flag}, {0}};
+    struct command_line line;
     char *good[] = {(char *)"x",      (char *)"--to=db2", (char *)"-s",        (char *)"b",
                     (char *)"-ojson", (char *)"--force",  (char *)"--timeout", (char *)"7000"};
     char *bad[][3] = {
@@ -307,14 +305,14 @@ static void test_options(void)
         {(char *)"x", (char *)"--tool", (char *)"y"},
     };
 
-    CU_ASSERT_TRUE(ctl_read_options(&ctl, 8, good, options));
-    CU_ASSERT_STRING_EQUAL(to, "db2");
+    CU_ASSERT_TRUE(ctl_read_line(&ctl, &ctl_failover, 7, good + 1, &line));
+    CU_ASSERT_STRING_EQUAL(option_text(&line, "to"), "db2");
     CU_ASSERT_STRING_EQUAL(ctl.socket, "b");
     CU_ASSERT_TRUE(ctl.json);
-    CU_ASSERT_TRUE(flag);
+    CU_ASSERT_TRUE(option_is_given(&line, "force"));
     CU_ASSERT_EQUAL(ctl.timeout_ms, 7000);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-        CU_ASSERT_FALSE(ctl_read_options(&ctl, bad[i][2] ? 3 : 2, bad[i], options));
+        CU_ASSERT_FALSE(ctl_read_line(&ctl, &ctl_failover, bad[i][2] ? 2 : 1, bad[i] + 1, &line));
     fclose(nowhere);
 }
 
@@ -325,8 +323,7 @@ struct run {
     char *printed, *complaint;
 };
 
-static enum ctl_exit run(struct run *run, void *(*serve_it)(void *),
-                         enum ctl_exit (*command)(struct ctl *, int, char **), int argc, char **argv)
+static enum ctl_exit run(struct run *run, void *(*serve_it)(void *), int argc, char **argv)
 {
     struct ctl ctl = {.socket = socket_path, .json = run->json};
     enum ctl_exit result;
@@ -336,7 +333,7 @@ static enum ctl_exit run(struct run *run, void *(*serve_it)(void *),
     ctl.out = open_memstream(&run->printed, &size);
     ctl.err = open_memstream(&run->complaint, &size);
     CU_ASSERT_EQUAL_FATAL(pthread_create(&run->server.thread, NULL, serve_it, &run->server), 0);
-    result = command(&ctl, argc, argv);
+    result = ctl_run(&ctl, argc, argv);
     pthread_join(run->server.thread, NULL);
     close(run->server.listener);
     fclose(ctl.out);
@@ -358,7 +355,7 @@ static void test_exit_status(void)
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct run it = {.server.manner = cases[i].manner};
-        CU_ASSERT_EQUAL(run(&it, serve, ctl_switchover, 5, arguments), cases[i].result);
+        CU_ASSERT_EQUAL(run(&it, serve, 5, arguments), cases[i].result);
         CU_ASSERT_TRUE(it.server.request_ok);
         CU_ASSERT_STRING_EQUAL(it.printed, cases[i].result == CTL_OK ? "db2 is the primary now\n" : "");
         CU_ASSERT_EQUAL(it.complaint[0] == '\0', cases[i].result == CTL_OK);
@@ -398,7 +395,7 @@ static void test_watched_rebuild(void)
 
     for (int json = 0; json < 2; json++) {
         struct run it = {.json = json};
-        CU_ASSERT_EQUAL(run(&it, serve_rebuild, ctl_rebuild, 4, arguments), CTL_OK);
+        CU_ASSERT_EQUAL(run(&it, serve_rebuild, 4, arguments), CTL_OK);
         CU_ASSERT_STRING_EQUAL(it.printed, json ? "{\n  \"message\": \"begun\"\n}\n" : "begun\ndb2: done\n");
         CU_ASSERT_STRING_EQUAL(it.complaint, json ? "db2: done\n" : "");
         free(it.printed);

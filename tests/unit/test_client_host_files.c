@@ -6,6 +6,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "client/ctl/verbs.h"
 #include "client/setup/files.h"
 #include "client_situation.h"
 #include "mounts.h"
@@ -17,14 +18,14 @@ static struct situation it;
 static char complaint[1024];
 
 /* Returns the exit status; what went to standard error is in `complaint`. */
-static enum ctl_exit mhactl(enum ctl_exit (*verb)(struct ctl *, int, char **), int argc, char **argv)
+static enum ctl_exit mhactl(int argc, char **argv)
 {
     struct ctl ctl = {.socket = AGENT_SOCKET, .timeout_ms = 60000, .out = stdout};
     enum ctl_exit result;
 
     memset(complaint, 0, sizeof complaint);
     ctl.err = fmemopen(complaint, sizeof complaint - 1, "w");
-    result = verb(&ctl, argc, argv);
+    result = ctl_run(&ctl, argc, argv);
     fclose(ctl.err);
     return result;
 }
@@ -49,7 +50,7 @@ static void *serve_status(void *listener)
 }
 
 /* The same, while that agent runs. */
-static enum ctl_exit with_agent(enum ctl_exit (*verb)(struct ctl *, int, char **), int argc, char **argv)
+static enum ctl_exit with_agent(int argc, char **argv)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = AGENT_SOCKET};
     int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -59,7 +60,7 @@ static enum ctl_exit with_agent(enum ctl_exit (*verb)(struct ctl *, int, char **
     CU_ASSERT_EQUAL_FATAL(bind(listener, (struct sockaddr *)&address, sizeof address), 0);
     CU_ASSERT_EQUAL_FATAL(listen(listener, 1), 0);
     CU_ASSERT_EQUAL_FATAL(pthread_create(&agent, NULL, serve_status, &listener), 0);
-    result = mhactl(verb, argc, argv);
+    result = mhactl(argc, argv);
     pthread_join(agent, NULL);
     close(listener);
     unlink(AGENT_SOCKET);
@@ -73,16 +74,16 @@ static void leave_removed_beside_an_agent(void)
 
     write_file(FILES_AGENT, OLD_FILE);
     write_file(FILES_ARBITER, "clusters = ( { cluster = \"other\"; } );\n");
-    CU_ASSERT_EQUAL(mhactl(ctl_leave, 3, arguments), CTL_REFUSED);
+    CU_ASSERT_EQUAL(mhactl(3, arguments), CTL_REFUSED);
     make_healthy(&it);
-    CU_ASSERT_EQUAL(with_agent(ctl_leave, 3, arguments), CTL_REFUSED);
+    CU_ASSERT_EQUAL(with_agent(3, arguments), CTL_REFUSED);
     CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "two writable servers"));
     CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "mhactl leave --cluster other --removed"));
     it.status.removed = s("removed");
-    with_agent(ctl_leave, 3, arguments); /* it goes on to look for the server, and there may be none */
+    with_agent(3, arguments); /* it goes on to look for the server, and there may be none */
     CU_ASSERT_PTR_NULL(strstr(complaint, "two writable servers"));
     unlink(FILES_AGENT);
-    CU_ASSERT_EQUAL(mhactl(ctl_leave, 3, arguments), CTL_OK);
+    CU_ASSERT_EQUAL(mhactl(3, arguments), CTL_OK);
     unlink(FILES_ARBITER);
 }
 
@@ -92,7 +93,7 @@ static void check_save(const char *reason)
     struct text file = {0};
 
     write_file(FILES_AGENT, OLD_FILE);
-    CU_ASSERT_EQUAL(with_agent(ctl_member, 2, (char *[]){s("member"), s("save")}), CTL_OK);
+    CU_ASSERT_EQUAL(with_agent(2, (char *[]){s("member"), s("save")}), CTL_OK);
     CU_ASSERT_EQUAL_FATAL(file_read(FILES_AGENT, &file, NULL), ERR_OK);
     if (reason) {
         CU_ASSERT_PTR_NOT_NULL(strstr(complaint, reason));
@@ -116,7 +117,7 @@ static void save_says_why_it_writes_nothing(void)
     make_healthy(&it);
     it.status.formed = false;
     check_save("not a member");
-    mhactl(ctl_member, 2, (char *[]){s("member"), s("save")});
+    mhactl(2, (char *[]){s("member"), s("save")});
     CU_ASSERT_PTR_NOT_NULL(strstr(complaint, "no readable agent.conf"));
 }
 

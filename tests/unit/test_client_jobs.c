@@ -10,7 +10,7 @@
 
 #define TURNS_MAX 8
 #define NOON_MS UINT64_C(1798286400000) /* 2026-12-26T12:00:00Z */
-#define RUN(verb, ...) run(verb, (const char *[]){__VA_ARGS__, NULL})
+#define RUN(...) run((const char *[]){__VA_ARGS__, NULL})
 
 static struct {
     struct sockaddr_un address;
@@ -65,7 +65,7 @@ static void answer_job(Mha__JobInfo *job, const char *state, unsigned added)
 }
 
 /* It must ask for just the answers that were prepared. */
-static enum ctl_exit run(enum ctl_exit (*verb)(struct ctl *, int, char **), const char **words)
+static enum ctl_exit run(const char **words)
 {
     struct ctl ctl = {.socket = agent.address.sun_path};
     size_t out_size, err_size;
@@ -86,7 +86,7 @@ static enum ctl_exit run(enum ctl_exit (*verb)(struct ctl *, int, char **), cons
     agent.listener = socket(AF_UNIX, SOCK_STREAM, 0);
     CU_ASSERT_FATAL(bind(agent.listener, (struct sockaddr *)&agent.address, sizeof agent.address) == 0 &&
                     listen(agent.listener, 1) == 0 && pthread_create(&thread, NULL, serve, NULL) == 0);
-    result = verb(&ctl, count, (char **)words);
+    result = ctl_run(&ctl, count, (char **)words);
     shutdown(agent.listener, SHUT_RDWR);
     pthread_join(thread, NULL);
     close(agent.listener);
@@ -119,8 +119,8 @@ static void test_options_stand_anywhere_before_the_dashes(void)
     const Mha__JobOrder *sent;
 
     answer_job(&job, "ready", 0);
-    CU_ASSERT_EQUAL_FATAL(RUN(ctl_job, "job", "run", "--on=each", "script", "tidy", "--time-limit", "2m",
-                              "--key", "k", "a", "--", "-o", "--wait"),
+    CU_ASSERT_EQUAL_FATAL(RUN("job", "run", "--on=each", "script", "tidy", "--time-limit", "2m", "--key", "k",
+                              "a", "--", "-o", "--wait"),
                           CTL_OK);
     sent = agent.requests[0]->jobs->orders[0];
     CU_ASSERT(strcmp(sent->on, "each") == 0 && strcmp(sent->key, "k") == 0 && sent->timeout_s == 120 &&
@@ -128,7 +128,7 @@ static void test_options_stand_anywhere_before_the_dashes(void)
     CU_ASSERT_STRING_EQUAL(job_title(sent).text, "script tidy a -o --wait");
     CU_ASSERT_STRING_EQUAL(agent.out, "Not added: job 7 has the same key, and is ready: script\n");
     answer_job(&job, "ready", 1);
-    CU_ASSERT_EQUAL_FATAL(RUN(ctl_job, "job", "run", "switchover", "--to", "db2"), CTL_OK);
+    CU_ASSERT_EQUAL_FATAL(RUN("job", "run", "switchover", "--to", "db2"), CTL_OK);
     CU_ASSERT_STRING_EQUAL(job_title(agent.requests[0]->jobs->orders[0]).text, "switchover db2");
 }
 
@@ -149,19 +149,18 @@ static void answer_time(uint64_t now_ms)
 
 static void test_mistakes_are_not_sent(void)
 {
-    CU_ASSERT(is_mistake(RUN(ctl_job, "job"), "run, enqueue"));
-    CU_ASSERT(is_mistake(RUN(ctl_job, "job", "run", ""), "say what to run"));
-    CU_ASSERT(is_mistake(RUN(ctl_job, "job", "run", "script", "tidy", "--days"), "go after --"));
-    CU_ASSERT(is_mistake(RUN(ctl_job, "job", "run", "script", "tidy", "--to", "db2"), "for a switchover"));
-    CU_ASSERT(is_mistake(RUN(ctl_job, "job", "run", "backup", "--time-limit", "90"), "with a unit"));
-    CU_ASSERT(is_mistake(RUN(ctl_job, "job", "run", "script", "tidy", "--input", "/dev/zero"), "too large"));
-    CU_ASSERT(is_mistake(RUN(ctl_job, "job", "enqueue", "--file", "."), "Is a directory"));
-    CU_ASSERT(is_mistake(RUN(ctl_job, "job", "cancel", "7", "8"), "one job's ID"));
+    CU_ASSERT(is_mistake(RUN("job"), "run, enqueue"));
+    CU_ASSERT(is_mistake(RUN("job", "run", ""), "say what to run"));
+    CU_ASSERT(is_mistake(RUN("job", "run", "script", "tidy", "--days"), "go after --"));
+    CU_ASSERT(is_mistake(RUN("job", "run", "script", "tidy", "--to", "db2"), "for a switchover"));
+    CU_ASSERT(is_mistake(RUN("job", "run", "backup", "--time-limit", "90"), "with a unit"));
+    CU_ASSERT(is_mistake(RUN("job", "run", "script", "tidy", "--input", "/dev/zero"), "too large"));
+    CU_ASSERT(is_mistake(RUN("job", "enqueue", "--file", "."), "Is a directory"));
+    CU_ASSERT(is_mistake(RUN("job", "cancel", "7", "8"), "one job's ID"));
     answer_time(NOON_MS);
-    CU_ASSERT(is_mistake(RUN(ctl_restart, "restart", "--at", "2020-01-01 02:00"), "in the past"));
-    CU_ASSERT(is_mistake(RUN(ctl_schedule, "schedule", "set", "n", "30", "2", "*", "*", "*", "backup"),
-                         "in quotes"));
-    CU_ASSERT(is_mistake(RUN(ctl_schedule, "schedule", "set", "30 2 * * *", "backup"), "give a name"));
+    CU_ASSERT(is_mistake(RUN("restart", "--at", "2020-01-01 02:00"), "in the past"));
+    CU_ASSERT(is_mistake(RUN("schedule", "set", "n", "30", "2", "*", "*", "*", "backup"), "in quotes"));
+    CU_ASSERT(is_mistake(RUN("schedule", "set", "30 2 * * *", "backup"), "give a name"));
 }
 
 static void test_users_text_stays_text(void)
@@ -177,13 +176,13 @@ static void test_users_text_stays_text(void)
     job.output = s("\xa9 cut\té\r\033[1m\n");
     job.created_ms = job.ended_ms = NOON_MS;
     answer_job(&job, "failed", 0);
-    CU_ASSERT_EQUAL(RUN(ctl_job, "job", "show", "7"), CTL_OK);
+    CU_ASSERT_EQUAL(RUN("job", "show", "7"), CTL_OK);
     compare("job_show.txt", agent.out);
     answer_job(&job, "failed", 0);
-    CU_ASSERT_EQUAL(RUN(ctl_job, "job", "show", "-o", "json", "7"), CTL_OK);
+    CU_ASSERT_EQUAL(RUN("job", "show", "-o", "json", "7"), CTL_OK);
     compare("job_show.json", agent.out);
     answer_job(&job, "failed", 0);
-    CU_ASSERT_EQUAL(RUN(ctl_job, "job", "list"), CTL_OK);
+    CU_ASSERT_EQUAL(RUN("job", "list"), CTL_OK);
     compare("job_list.txt", agent.out);
 }
 
@@ -204,14 +203,14 @@ static void test_a_watch_outlasts_a_silence(void)
     answer_job(&job, "running", 0);
     job.output = s("copied");
     answer_job(&job, "done", 0);
-    CU_ASSERT_EQUAL(RUN(ctl_job, "job", "watch", "7"), CTL_OK);
+    CU_ASSERT_EQUAL(RUN("job", "watch", "7"), CTL_OK);
     running = strstr(agent.out, "job 7: running on db2\n");
     CU_ASSERT(running && !strstr(running + strlen("job 7: running"), "running") &&
               strstr(running, "job 7: done on db2\ncopied\n"));
     CU_ASSERT(strstr(agent.err, "trying again") && !strstr(agent.err, "no such job"));
     answer_job(&job, "ready", 1);
     answer_job(&job, "unclear", 0);
-    CU_ASSERT_EQUAL(RUN(ctl_job, "job", "run", "backup", "--wait"), CTL_REFUSED);
+    CU_ASSERT_EQUAL(RUN("job", "run", "backup", "--wait"), CTL_REFUSED);
     CU_ASSERT_PTR_NOT_NULL(strstr(agent.out, "`mhactl job retry 7` runs it again"));
 }
 
@@ -232,35 +231,34 @@ static void test_when_a_restart_is_refused(void)
     fault.subject = fault.problem = s("db2");
     answer(NULL, &it.status);
     answer(&none, NULL);
-    CU_ASSERT(RUN(ctl_restart, "restart") == CTL_REFUSED && strstr(agent.err, "nothing was restarted: db2"));
+    CU_ASSERT(RUN("restart") == CTL_REFUSED && strstr(agent.err, "nothing was restarted: db2"));
 
     fault.subject = s("arb");
     answer(NULL, &it.status);
     answer_job(&job, "ready", 1);
     answer_job(&job, "done", 0);
-    CU_ASSERT_FATAL(RUN(ctl_restart, "restart") == CTL_OK && strstr(agent.out, "Ctrl-C leaves it running"));
+    CU_ASSERT_FATAL(RUN("restart") == CTL_OK && strstr(agent.out, "Ctrl-C leaves it running"));
     CU_ASSERT_STRING_EQUAL(agent.requests[1]->jobs->orders[0]->key, "restart");
 
     make_degraded(&it);
     it.status.jobs = &summary;
     answer(NULL, &it.status);
     answer(&none, NULL);
-    CU_ASSERT(RUN(ctl_restart, "restart") == CTL_REFUSED && strstr(agent.err, "not redundant"));
+    CU_ASSERT(RUN("restart") == CTL_REFUSED && strstr(agent.err, "not redundant"));
 
     answer(NULL, &it.status);
     answer_job(&job, "running", 0);
     answer_job(&job, "running", 0);
-    CU_ASSERT(RUN(ctl_restart, "restart", "--no-wait") == CTL_OK && strstr(agent.out, "already under way"));
+    CU_ASSERT(RUN("restart", "--no-wait") == CTL_OK && strstr(agent.out, "already under way"));
 
     answer(NULL, &it.status);
     answer_job(&job, "failed", 0);
     answer_job(&job, "failed", 0);
-    CU_ASSERT(RUN(ctl_restart, "restart") == CTL_REFUSED &&
-              strstr(agent.err, "`mhactl job retry 7` continues it"));
+    CU_ASSERT(RUN("restart") == CTL_REFUSED && strstr(agent.err, "`mhactl job retry 7` continues it"));
 
     answer_time(NOON_MS);
     answer_job(&job, "waiting", 1);
-    CU_ASSERT_EQUAL_FATAL(RUN(ctl_restart, "restart", "--at", "+1h"), CTL_OK);
+    CU_ASSERT_EQUAL_FATAL(RUN("restart", "--at", "+1h"), CTL_OK);
     CU_ASSERT(agent.requests[1]->jobs->orders[0]->at_ms == NOON_MS + 3600000 &&
               !agent.requests[1]->jobs->orders[0]->key[0]);
 }
@@ -279,7 +277,7 @@ static void test_a_schedule_has_this_hosts_zone(void)
     for (unsigned i = 0; i < sizeof zones / sizeof zones[0]; i++) {
         setenv("TZ", zones[i][0], 1);
         answer(&reply, NULL);
-        CU_ASSERT_EQUAL_FATAL(RUN(ctl_schedule, "schedule", "set", "n", "@daily", "backup"), CTL_OK);
+        CU_ASSERT_EQUAL_FATAL(RUN("schedule", "set", "n", "@daily", "backup"), CTL_OK);
         CU_ASSERT_STRING_EQUAL(agent.requests[0]->jobs->schedule->zone, zones[i][1]);
         CU_ASSERT_PTR_NOT_NULL(strstr(agent.out, "2026-12-26 21:00:00 +09:00 (JST-9)"));
     }
