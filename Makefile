@@ -260,7 +260,7 @@ $(filter $(BUILD)/tests/unit/test_vipd_%,$(filter-out %_client,$(UNIT_TESTS))): 
 $(BUILD)/tests/unit/test_launcher: %: %.o $(LAUNCHER_LIB) $(DBWORKER_LIB) $(COMMON_LIB)
 	$(link) -lcunit
 # These need common/ alone.
-COMMON_TESTS := $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
+COMMON_TESTS := test_run $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))
 $(COMMON_TESTS:%=$(BUILD)/tests/unit/%): %: %.o $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(BUILD)/tests/unit/test_net $(BUILD)/tests/unit/test_net_keys $(BUILD)/tests/unit/test_net_names $(BUILD)/tests/unit/test_net_memory_budget $(BUILD)/tests/unit/test_net_unauthenticated: $(BUILD)/tests/unit/net_fixture.o
