@@ -294,7 +294,7 @@ void agent_free(struct agent *agent)
         dbworker_stop(agent->worker);
         dbworker_free(agent->worker);
     }
-    command_free(agent->server_command);
+    run_watch_stop(&agent->server_command);
     rebuild_child_free(agent->rebuild);
     vip_editor_close(&agent->vip_editor);
     agent_close_addresses(agent);

@@ -21,7 +21,6 @@
 #include "agent/cluster/settled.h"
 #include "agent/cluster/step.h"
 #include "agent/cluster/verdict.h"
-#include "agent/command.h"
 #include "agent/dbworker.h"
 #include "agent/rebuild/child.h"
 #include "agent/rebuild/restore_files.h"
@@ -31,6 +30,7 @@
 #include "agent/vip/editor.h"
 #include "agent/vip/vip.h"
 #include "common/base/repeat.h"
+#include "common/base/run_watch.h"
 #include "common/base/timer.h"
 #include "common/group/group.h"
 
@@ -97,7 +97,7 @@ struct agent {
 
     uint64_t report_term; /* of the last report sent */
     bool report_due;      /* after the next step */
-    struct command *server_command;
+    struct run_watch server_command;
     struct repeat start_said, start_failed; /* of a database that does not come up */
     char last_waiting_for[POLICY_WHY_BYTES];
     const char *reader_obstacle; /* as last logged */

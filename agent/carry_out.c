@@ -1,8 +1,11 @@
 /* carry_out.c - carries out the step's actions, and reports their results to it. */
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
 
 #include "agent/agent.h"
 #include "agent/cluster/doubt.h"
@@ -14,6 +17,8 @@
 
 #define WAITING_PREFIX 48
 #define START_COMMAND "the command that starts the database"
+#define PASSED_ON_BYTES 8192
+#define QUOTED_BYTES 300
 
 static const char *const op_names[] = {
     [DB_OP_NONE] = "nothing",
@@ -108,11 +113,38 @@ static bool send_order(struct agent *agent, const struct step_action *action)
 
 /* ---- the database server's process ---- */
 
-static void on_server_command(void *context, const char *error)
+/* Passes the end of a command's standard error on, and appends the last of that to `how`, on one line. */
+static void pass_errors_on(int kept, char *how, size_t size)
+{
+    char text[PASSED_ON_BYTES + 1];
+    ssize_t length;
+
+    fcntl(kept, F_ADD_SEALS, F_SEAL_GROW); /* against what it has left running */
+    length = pread(kept, text, PASSED_ON_BYTES, MAX(0, lseek(kept, 0, SEEK_END) - PASSED_ON_BYTES));
+    while (length > 0 && text[length - 1] == '\n')
+        length--;
+    if (length <= 0)
+        return;
+    fprintf(stderr, "%.*s\n", (int)length, text);
+    text[length] = '\0';
+    for (ssize_t i = 0; i < length; i++)
+        if ((unsigned char)text[i] < ' ')
+            text[i] = ' ';
+    text_append(how, size, ": %s%s", length > QUOTED_BYTES ? "..." : "",
+                text + MAX(0, length - QUOTED_BYTES));
+}
+
+static void on_server_command(void *context)
 {
     struct agent *agent = context;
+    const struct run *command = &agent->server_command.run;
+    char how[QUOTED_BYTES + 80];
+    const char *error = command->result.status == 0 ? NULL : how;
 
-    agent->server_command = NULL;
+    snprintf(how, sizeof how, "%s",
+             command->result.timed_out ? "timed out and was killed" : command->result.how);
+    pass_errors_on(command->kept, how, sizeof how);
+    run_watch_stop(&agent->server_command);
     step_server_command_ended(&agent->step, clock_now_us());
     failing_note(&agent->failing_start, clock_now_us(), START_COMMAND, error);
     if (error && repeat_is_due(&agent->start_failed, clock_now_us(), error))
@@ -128,6 +160,13 @@ static bool start_server(struct agent *agent)
     const char *how = !follow ? "in place"
                       : cuts  ? "as a replica: unacknowledged transactions are truncated"
                               : "as a replica";
+    const char *line = follow ? database->start_to_follow : database->start;
+    const struct run_order order = {.argv = ARGV_SHELL(line),
+                                    .in = RUN_NULL,
+                                    .err = RUN_KEPT,
+                                    .outlives = true, /* the agent's end does not undo a start */
+                                    .timeout_ms = database->command_timeout_ms,
+                                    .context = agent};
     uint64_t now_us = clock_now_us();
     struct error err;
 
@@ -139,10 +178,9 @@ static bool start_server(struct agent *agent)
                         agent->start_said.count,
                         (unsigned long long)(now_us - agent->start_said.since_us) / 1000000, how);
     }
-    if (command_run(agent->base, follow ? database->start_to_follow : database->start,
-                    MS_TO_US(database->command_timeout_ms), on_server_command, agent, &agent->server_command,
-                    &err) == ERR_OK)
+    if (run_watch_start(&agent->server_command, agent->base, &order, on_server_command, &err) == ERR_OK)
         return true;
+    error_prefix(&err, "cannot run \"%s\"", line);
     log_error("%s", err.text);
     failing_note(&agent->failing_start, now_us, START_COMMAND, err.text);
     return false;

@@ -44,7 +44,7 @@ static void gather_local(struct agent *agent)
     facts->has_worker = agent->worker != NULL;
     facts->fencing = agent->worker && dbworker_fencing(agent->worker);
     facts->db = agent->worker ? dbworker_observation(agent->worker) : NULL;
-    facts->server_command = agent->server_command != NULL;
+    facts->server_command = agent->server_command.run.child.pid != 0;
     agent_gather_addresses(agent);
     facts->restoring = restore_files_locked(agent->settings->data_dir);
     if (agent->settings->database.kind->galera && !facts->restoring &&

@@ -9,11 +9,13 @@
 #include "common/base/clock.h"
 #include "common/base/loop.h"
 #include "common/base/repeat.h"
+#include "common/base/run_watch.h"
 #include "common/base/trust.h"
 #include "common/status/view.h"
 #include "common/status/watch.h"
-#include "hooks/process.h"
 #include "hooks/question.h"
+
+#define GRACE_MS 2000 /* from SIGTERM to SIGKILL */
 
 struct runner {
     struct event_base *base;
@@ -23,11 +25,11 @@ struct runner {
     struct event *check_timer;
     struct hook_state state;
     struct next_wait wait;
-    struct next next;             /* what is being told */
-    struct hook_event event;      /* kind HOOK_NONE: nothing */
-    unsigned position;            /* in the settings' list */
-    unsigned question;            /* with HOOK_BEFORE_SWITCHOVER: which one it is about */
-    struct hook_process *program; /* NULL: none runs */
+    struct next next;        /* what is being told */
+    struct hook_event event; /* kind HOOK_NONE: nothing */
+    unsigned position;       /* in the settings' list */
+    unsigned question;       /* with HOOK_BEFORE_SWITCHOVER: which one it is about */
+    struct run_watch program;
     struct repeat complaint;
 };
 
@@ -106,7 +108,7 @@ static void run_next(struct runner *runner);
 
 static void ended(struct runner *runner, const struct hook_settings *hook, bool well, const char *why)
 {
-    char refusal[PROGRAM_LINE_BYTES + 512];
+    char refusal[RUN_CAUSE_BYTES + 512];
 
     runner->state.counts.runs[hook->on]++;
     if (!well) {
@@ -123,22 +125,41 @@ static void ended(struct runner *runner, const struct hook_settings *hook, bool 
     run_next(runner);
 }
 
-static void on_ended(void *context, bool well, const char *why)
+static void log_program_line(void *context, const char *line)
+{
+    const struct runner *runner = context;
+    const struct hook_settings *hook = &runner->settings->list[runner->position - 1];
+
+    log_notice("%s: %s: %s", hook_names[hook->on], hook->run, line);
+}
+
+static void on_program_ended(void *context)
 {
     struct runner *runner = context;
-    struct hook_process *program = runner->program;
+    const struct run_result *result = &runner->program.run.result;
+    char why[RUN_CAUSE_BYTES + 128];
 
-    runner->program = NULL;
-    ended(runner, &runner->settings->list[runner->position - 1], well, why);
-    hook_process_free(program);
+    run_watch_stop(&runner->program);
+    if (result->cause[0])
+        snprintf(why, sizeof why, "%s (%s)", result->cause, result->how);
+    else
+        snprintf(why, sizeof why, "%s", result->how);
+    ended(runner, &runner->settings->list[runner->position - 1], result->status == 0, why);
 }
 
 static enum error_code start(struct runner *runner, const struct hook_settings *hook, struct error *err)
 {
     bool for_all;
     char **arguments, **environment;
-    struct hook_process_spec order = {
-        .name = hook_names[hook->on], .input = runner->event.json, .timeout_ms = hook->timeout_ms};
+    struct run_order order = {.input = runner->event.json,
+                              .out = RUN_PIPE,
+                              .err = RUN_PIPE,
+                              .timeout_ms = hook->timeout_ms,
+                              .grace_ms = GRACE_MS,
+                              .on_line = log_program_line,
+                              .context = runner,
+                              .line_bytes_max = RUN_CAUSE_BYTES - 1,
+                              .for_log = true};
     enum error_code code = trust_program(hook->run, &for_all, err);
 
     if (code != ERR_OK)
@@ -148,7 +169,7 @@ static enum error_code start(struct runner *runner, const struct hook_settings *
     order.argv = (const char *const *)arguments;
     order.env = (const char *const *)environment;
     if (arguments && environment)
-        code = hook_process_start(runner->base, &order, on_ended, runner, &runner->program, err);
+        code = run_watch_start(&runner->program, runner->base, &order, on_program_ended, err);
     else
         code = error_set(err, ERR_NO_MEMORY, "no memory for its arguments");
     hook_event_free_texts(arguments);
@@ -208,7 +229,7 @@ static void check_timer(struct runner *runner)
     struct status_view view;
 
     if (runner->event.kind) {
-        if (!runner->program) /* it was undecided */
+        if (!runner->program.run.child.pid) /* it was undecided */
             run_next(runner);
         return;
     }
@@ -273,7 +294,7 @@ void runner_close(struct runner *runner)
     if (!runner)
         return;
     question_close(runner->asked);
-    hook_process_free(runner->program);
+    run_watch_stop(&runner->program);
     hook_event_free(&runner->event);
     status_watch_free(runner->watch);
     loop_free_event(&runner->check_timer);

@@ -1,18 +1,14 @@
 #include "agent/rebuild/child.h"
 
-#include <errno.h>
-#include <event2/buffer.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
-#include "common/base/loop.h"
+#include "common/base/run_watch.h"
 #include "db/restore_socket.h"
 
 #define NODE_BYTES 256
@@ -22,11 +18,7 @@
 /* One process and what it has said. */
 struct process {
     struct rebuild_child *owner;
-    struct child child;
-    int in, out;
-    struct event *readable;
-    struct event *ended;
-    struct evbuffer *said;
+    struct run_watch watch;
     bool done;                  /* its last line was `done` */
     bool failed;                /* ... or `failed` */
     char why[ERROR_TEXT_BYTES]; /* of `failed` */
@@ -56,58 +48,29 @@ struct rebuild_child {
 
 /* ---- a process ---- */
 
-static void process_release(struct process *process)
+static bool process_runs(const struct process *process)
 {
-    loop_free_event(&process->readable);
-    loop_free_event(&process->ended);
-    if (process->said)
-        evbuffer_free(process->said);
-    io_close(&process->in);
-    io_close(&process->out);
-    child_leave(&process->child);
-    *process = (struct process){.owner = process->owner, .child = CHILD_NONE, .in = -1, .out = -1};
+    return process->watch.run.child.pid != 0;
 }
 
-static void on_readable(evutil_socket_t fd, short what, void *context);
-static void on_ended(evutil_socket_t fd, short what, void *context);
+static void on_line(void *context, const char *text);
+static void on_ended(void *context);
 
-static bool process_watch(struct process *process)
+/* If it outlives the agent, it sees the end of its input and cleans up. */
+static enum error_code process_start(struct rebuild_child *owner, struct process *process, const char *verb,
+                                     struct error *err)
 {
-    struct event_base *base = process->owner->base;
+    const struct run_order order = {
+        .argv = ARGV(owner->program, verb, "-c", owner->config_path, "-l", owner->lock_path),
+        .in = RUN_PIPE,
+        .out = RUN_PIPE,
+        .outlives = true,
+        .on_line = on_line,
+        .context = process,
+        .line_bytes_max = REBUILD_LINE_BYTES_MAX};
 
-    fcntl(process->in, F_SETFL, O_NONBLOCK);
-    fcntl(process->out, F_SETFL, O_NONBLOCK);
-    process->said = evbuffer_new();
-    process->readable = event_new(base, process->out, EV_READ | EV_PERSIST, on_readable, process);
-    process->ended = event_new(base, process->child.pidfd, EV_READ | EV_PERSIST, on_ended, process);
-    return process->said && process->readable && process->ended && event_add(process->readable, NULL) == 0 &&
-           event_add(process->ended, NULL) == 0;
-}
-
-static enum error_code process_start(struct process *process, const char *verb, struct error *err)
-{
-    const struct rebuild_child *owner = process->owner;
-    const char *const argv[] = {owner->program, verb, "-c", owner->config_path, "-l", owner->lock_path, NULL};
-    int to[2] = {-1, -1}, from[2] = {-1, -1};
-    enum error_code code;
-
-    if (pipe2(to, O_CLOEXEC) != 0 || pipe2(from, O_CLOEXEC) != 0)
-        code = error_set(err, ERR_IO, "no pipe for mha4rdb-rebuild: %s", strerror(errno));
-    else
-        code = child_start(
-            &process->child,
-            &(struct child_order){.argv = argv, .in = to[0], .out = from[1], .err = -1, .third = -1}, err);
-    process->in = to[1];
-    process->out = from[0];
-    io_close(&to[0]);
-    io_close(&from[1]);
-    if (code == ERR_OK && !process_watch(process)) {
-        code = error_set(err, ERR_NO_MEMORY, "no memory to watch mha4rdb-rebuild");
-        child_discard(&process->child); /* it has not read its order yet: nothing is half done */
-    }
-    if (code != ERR_OK)
-        process_release(process);
-    return code;
+    *process = (struct process){.owner = owner};
+    return run_watch_start(&process->watch, owner->base, &order, on_ended, err);
 }
 
 static bool process_send(struct process *process, const struct rebuild_line *line)
@@ -118,7 +81,7 @@ static bool process_send(struct process *process, const struct rebuild_line *lin
     rebuild_line_write(&text, line);
     /* a pipe holds 64 KiB, and this is one of two short lines */
     sent = !text.failed && text.size <= REBUILD_LINE_BYTES_MAX &&
-           write(process->in, text.data, text.size) == (ssize_t)text.size;
+           write(process->watch.run.in, text.data, text.size) == (ssize_t)text.size;
     text_free(&text);
     return sent;
 }
@@ -126,7 +89,7 @@ static bool process_send(struct process *process, const struct rebuild_line *lin
 /* End of file is the child's order to cancel. */
 static void process_hang_up(struct process *process)
 {
-    io_close(&process->in);
+    io_close(&process->watch.run.in);
 }
 
 /* ---- what they say ---- */
@@ -210,40 +173,18 @@ static void hear_donation(struct rebuild_child *child, const struct rebuild_line
     }
 }
 
-/* Takes the whole lines that are there; false: no more will come. */
-static bool hear(struct process *process)
-{
-    char *text;
-    int got;
-
-    do
-        got = evbuffer_read(process->said, process->out, REBUILD_LINE_BYTES_MAX);
-    while (got > 0);
-    while ((text = evbuffer_readln(process->said, NULL, EVBUFFER_EOL_LF))) {
-        struct rebuild_line line;
-        struct words words;
-
-        rebuild_line_read(&line, &words, text);
-        if (process == &process->owner->receiver)
-            hear_receiver(process->owner, &line);
-        else
-            hear_donation(process->owner, &line);
-        words_free(&words);
-        free(text);
-    }
-    if (evbuffer_get_length(process->said) > REBUILD_LINE_BYTES_MAX)
-        evbuffer_drain(process->said, evbuffer_get_length(process->said));
-    return got < 0;
-}
-
-static void on_readable(evutil_socket_t fd, short what, void *context)
+static void on_line(void *context, const char *text)
 {
     struct process *process = context;
+    struct rebuild_line line;
+    struct words words;
 
-    (void)fd;
-    (void)what;
-    if (!hear(process)) /* its end is seen through the pidfd; a pipe at its end would be readable for ever */
-        event_del(process->readable);
+    rebuild_line_read(&line, &words, text);
+    if (process == &process->owner->receiver)
+        hear_receiver(process->owner, &line);
+    else
+        hear_donation(process->owner, &line);
+    words_free(&words);
 }
 
 static void receiver_ended(struct rebuild_child *child)
@@ -254,24 +195,19 @@ static void receiver_ended(struct rebuild_child *child)
     set_phase(child, "");
     child->wants = false;
     snprintf(child->failed, sizeof child->failed, "%s", done ? "" : process->why);
-    process_release(process);
     if (child->callbacks.done)
         child->callbacks.done(child->context, done ? NULL : child->failed);
 }
 
-static void on_ended(evutil_socket_t fd, short what, void *context)
+static void on_ended(void *context)
 {
     struct process *process = context;
     struct rebuild_child *child = process->owner;
-    char how[64];
 
-    (void)fd;
-    (void)what;
-    if (!child_reap(&process->child, how, sizeof how, NULL))
-        return;
-    hear(process);
+    run_watch_stop(&process->watch);
     if (!process->done && !process->failed)
-        snprintf(process->why, sizeof process->why, "mha4rdb-rebuild %s; see its log", how);
+        snprintf(process->why, sizeof process->why, "mha4rdb-rebuild %s; see its log",
+                 process->watch.run.result.how);
     if (process == &child->receiver) {
         receiver_ended(child);
         return;
@@ -282,7 +218,6 @@ static void on_ended(evutil_socket_t fd, short what, void *context)
         log_warning("the copy for %s: %s", process->other, process->why);
     if (child->answer)
         give_answer(child, NULL, process->why[0] ? process->why : "the donor exited immediately");
-    process_release(process);
 }
 
 /* ---- the owner's calls ---- */
@@ -302,8 +237,6 @@ enum error_code rebuild_child_new(struct event_base *base, const struct rebuild_
     snprintf(child->config_path, sizeof child->config_path, "%s", config->config_path);
     snprintf(child->lock_path, sizeof child->lock_path, "%s", config->lock_path);
     snprintf(child->marker, sizeof child->marker, "%s/" REBUILD_CHILD_MARKER, config->data_dir);
-    child->receiver = child->donation =
-        (struct process){.owner = child, .child = CHILD_NONE, .in = -1, .out = -1};
     mha__rebuild_state__init(&child->state);
     child->state.phase = child->phase;
     child->state.donor = child->donor;
@@ -320,8 +253,8 @@ void rebuild_child_free(struct rebuild_child *child)
 {
     if (!child)
         return;
-    process_release(&child->receiver);
-    process_release(&child->donation);
+    run_watch_stop(&child->receiver.watch);
+    run_watch_stop(&child->donation.watch);
     free(child);
 }
 
@@ -343,12 +276,12 @@ enum error_code rebuild_child_start(struct rebuild_child *child, const struct re
                                 .reason = order->reason};
     enum error_code code;
 
-    if (child->receiver.child.pid)
+    if (process_runs(&child->receiver))
         return error_set(err, ERR_BUSY, "this node is being rebuilt from %s already", child->donor);
-    if (child->donation.child.pid)
+    if (process_runs(&child->donation))
         return error_set(err, ERR_BUSY, "this node is the donor for %s; try again when that is done",
                          child->donation.other);
-    code = process_start(&child->receiver, "receive", err);
+    code = process_start(child, &child->receiver, "receive", err);
     if (code != ERR_OK)
         return code;
     snprintf(child->donor, sizeof child->donor, "%s", order->donor);
@@ -385,7 +318,7 @@ void rebuild_child_offer(struct rebuild_child *child, const char *message, const
 
 bool rebuild_child_cancel(struct rebuild_child *child)
 {
-    if (!child->receiver.child.pid)
+    if (!process_runs(&child->receiver))
         return false;
     if (!child->cancelled)
         log_notice("rebuild from %s: cancelling it", child->donor);
@@ -396,7 +329,7 @@ bool rebuild_child_cancel(struct rebuild_child *child)
 
 bool rebuild_child_running(const struct rebuild_child *child)
 {
-    return child->receiver.child.pid != 0;
+    return process_runs(&child->receiver);
 }
 
 const Mha__RebuildState *rebuild_child_state(const struct rebuild_child *child)
@@ -420,12 +353,12 @@ enum error_code rebuild_child_donate(struct rebuild_child *child, const char *to
     struct rebuild_line line = {.verb = REBUILD_DONATE, .donor = to, .rate_mb = rate_mb};
     enum error_code code;
 
-    if (child->receiver.child.pid || rebuild_child_unfinished(child))
+    if (process_runs(&child->receiver) || rebuild_child_unfinished(child))
         return error_set(err, ERR_BUSY, "the donor is being rebuilt itself; choose another one");
-    if (child->donation.child.pid)
+    if (process_runs(&child->donation))
         return error_set(err, ERR_BUSY, "the donor is sending a copy to %s; try again when that is done",
                          child->donation.other);
-    code = process_start(&child->donation, "donate", err);
+    code = process_start(child, &child->donation, "donate", err);
     if (code != ERR_OK)
         return code;
     snprintf(child->donation.other, sizeof child->donation.other, "%s", to);
@@ -439,18 +372,18 @@ enum error_code rebuild_child_donate(struct rebuild_child *child, const char *to
 
 const char *rebuild_child_donating_to(const struct rebuild_child *child)
 {
-    return child->donation.child.pid ? child->donation.other : NULL;
+    return process_runs(&child->donation) ? child->donation.other : NULL;
 }
 
 void rebuild_child_see_recipient(struct rebuild_child *child, bool connected)
 {
     uint64_t now_us = clock_now_us();
 
-    if (connected || !child->donation.child.pid) {
+    if (connected || !process_runs(&child->donation)) {
         child->recipient_gone_us = 0;
     } else if (!child->recipient_gone_us) {
         child->recipient_gone_us = now_us;
-    } else if (now_us - child->recipient_gone_us >= RECIPIENT_GONE_US && child->donation.in >= 0) {
+    } else if (now_us - child->recipient_gone_us >= RECIPIENT_GONE_US && child->donation.watch.run.in >= 0) {
         log_warning("the copy for %s was stopped: that node is unreachable", child->donation.other);
         process_hang_up(&child->donation);
     }
