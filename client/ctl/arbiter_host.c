@@ -11,12 +11,12 @@
 #include "client/setup/files.h"
 #include "client/setup/garbd.h"
 #include "client/setup/render.h"
-#include "client/setup/run.h"
 #include "client/setup/units.h"
 #include "common/base/config.h"
 #include "common/base/io.h"
 #include "common/base/ip_address.h"
 #include "common/base/message.h"
+#include "common/base/run.h"
 #include "common/group/membership.h"
 
 #define UNIT "mha4rdb-arbiter.service"
@@ -132,7 +132,7 @@ static enum error_code command(const struct change *change, const char *subject,
                                const char *const *argv, struct error *err)
 {
     if (announce(change, subject, what))
-        return run(argv, NULL, START_MS, NULL, err);
+        return run_capture(argv, NULL, START_MS, NULL, err);
     for (; *argv; argv++)
         fprintf(change->out, "%s%c", *argv, argv[1] ? ' ' : '\n');
     return ERR_OK;
@@ -150,7 +150,7 @@ static enum error_code check_file(struct error *err)
     const char *said;
     struct error whole;
 
-    if (run(RUN(AS_MHA4RDB, "mha4rdb-arbiter", "-t"), NULL, START_MS, NULL, &whole) == ERR_OK)
+    if (run_capture(ARGV(AS_MHA4RDB, "mha4rdb-arbiter", "-t"), NULL, START_MS, NULL, &whole) == ERR_OK)
         return ERR_OK;
     said = strstr(whole.text, FILES_ARBITER); /* without the beginning of its log line */
     return error_set(err, ERR_REFUSED, "%s", said ? said : whole.text);
@@ -201,7 +201,7 @@ static enum error_code reload(const struct change *change, bool may_restart, str
     if (check_file(err) != ERR_OK)
         return err->code;
     return command(change, UNIT, "too old to reload, so restart it; its other clusters reconnect",
-                   RUN("systemctl", "restart", UNIT), err);
+                   ARGV("systemctl", "restart", UNIT), err);
 }
 
 static enum error_code write_file(const struct change *change, const char *what, struct error *err)
@@ -326,7 +326,7 @@ static enum error_code enable(const struct change *change, const char *unit, str
 {
     if (unit_is(unit, "UnitFileState", "enabled") && unit_is(unit, "ActiveState", "active"))
         return ERR_OK;
-    return command(change, unit, "start, now and at each boot", RUN("systemctl", "enable", "--now", unit),
+    return command(change, unit, "start, now and at each boot", ARGV("systemctl", "enable", "--now", unit),
                    err);
 }
 
@@ -374,7 +374,7 @@ enum error_code arbiter_host_add(const struct setup_spec *spec, bool dry_run, FI
 static enum error_code disable(const struct change *change, const char *unit, struct error *err)
 {
     return unit_is_in_use(unit)
-               ? command(change, unit, "stop and disable", RUN("systemctl", "disable", "--now", unit), err)
+               ? command(change, unit, "stop and disable", ARGV("systemctl", "disable", "--now", unit), err)
                : ERR_OK;
 }
 
@@ -390,7 +390,7 @@ static enum error_code delete_remains(const struct change *change, struct error 
         (delete_file(change, next_key, err) || delete_file(change, change->key_file, err)))
         return err->code;
     return has_store(change) ? command(change, change->store, "delete",
-                                       RUN(AS_MHA4RDB, "rm", "-rf", "--", change->store), err)
+                                       ARGV(AS_MHA4RDB, "rm", "-rf", "--", change->store), err)
                              : ERR_OK;
 }
 

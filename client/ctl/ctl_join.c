@@ -102,14 +102,14 @@ static bool has_joined(const struct joining *joining)
 /* It is admitted first, because a restore may take longer than a code is valid. */
 static enum ctl_exit seed(const struct joining *joining)
 {
-    struct child restore = CHILD_NONE;
+    struct run restore = {0};
     struct error err;
     enum error_code code =
         source_start_seeding(&joining->source, &joining->spec, &joining->here, &restore, &err);
     enum ctl_exit result = code == ERR_OK ? join_enter(joining) : join_fail(joining, &err);
 
     if (result != CTL_OK) {
-        child_leave(&restore); /* it ends with this process */
+        run_stop(&restore); /* it ends with this process */
         return result;
     }
     while ((code = source_wait(&restore, REMIND_MS, &err)) == ERR_TIMEOUT)

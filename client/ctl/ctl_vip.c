@@ -4,9 +4,9 @@
 
 #include "client/ctl/verbs.h"
 #include "client/setup/files.h"
-#include "client/setup/run.h"
 #include "client/setup/vip_edit.h"
 #include "common/base/ip_address.h"
+#include "common/base/run.h"
 
 #define PACKET_BYTES_MAX 4096 /* vipd.proto */
 #define REQUEST_MS 5000       /* a check is not acted on when it is older */
@@ -46,7 +46,8 @@ static enum error_code save(const struct ctl *ctl, const char *folder, const cha
     if (code != ERR_OK)
         return code;
     fprintf(ctl->err, "the virtual IP in agent.conf and vipd.conf is now %s\n", address);
-    return restart ? run(RUN("systemctl", "try-restart", "mha4rdb-vipd.service"), NULL, RESTART_MS, NULL, err)
+    return restart ? run_capture(ARGV("systemctl", "try-restart", "mha4rdb-vipd.service"), NULL, RESTART_MS,
+                                 NULL, err)
                    : ERR_OK;
 }
 

@@ -10,8 +10,8 @@
 #include "client/setup/find.h"
 #include "client/setup/notice.h"
 #include "client/setup/postgresql.h"
-#include "client/setup/run.h"
 #include "common/base/edit.h"
+#include "common/base/run.h"
 #include "db/access_rules.h"
 
 #define AGAIN ", and run this command again"
@@ -132,8 +132,8 @@ static enum error_code plan_time_zone(struct setup_plan *plan, const struct carr
     snprintf(file, sizeof file, "/usr/share/zoneinfo/%s", zone);
     text_add(&text, "USE mysql;\nSET SESSION sql_log_bin = 0;\n%s",
              mariadb ? "" : "SET @closed = @@GLOBAL.super_read_only;\nSET GLOBAL super_read_only = OFF;\n");
-    if (run(RUN(mariadb ? "mariadb-tzinfo-to-sql" : "mysql_tzinfo_to_sql", file, zone), NULL, RUN_QUERY_MS,
-            &text, err) != ERR_OK) {
+    if (run_capture(ARGV(mariadb ? "mariadb-tzinfo-to-sql" : "mysql_tzinfo_to_sql", file, zone), NULL,
+                    RUN_QUERY_MS, &text, err) != ERR_OK) {
         text_free(&text);
         return error_prefix(err, "the primary's time zone, %s, cannot be loaded; is tzdata installed?", zone);
     }

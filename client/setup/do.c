@@ -6,9 +6,9 @@
 #include "client/setup/certificate.h"
 #include "client/setup/encryption.h"
 #include "client/setup/plan.h"
-#include "client/setup/run.h"
 #include "client/setup/server.h"
 #include "client/setup/settings.h"
+#include "common/base/run.h"
 
 #define COMMAND_MS 120000 /* a first start of MySQL makes its data directory */
 #define WORDS_MAX 16
@@ -25,7 +25,7 @@ static enum error_code run_words(const char *command, struct error *err)
     while (count < WORDS_MAX && (words[count] = strsep(&rest, " ")))
         count++;
     words[WORDS_MAX] = NULL;
-    return run(words, NULL, COMMAND_MS, NULL, err);
+    return run_capture(words, NULL, COMMAND_MS, NULL, err);
 }
 
 /* systemctl names only the unit: the reason is what the server logged last, where that went to the journal.
@@ -35,8 +35,8 @@ void setup_name_reason(const char *unit, struct error *err)
     struct text said = {0};
     const char *reason = NULL;
 
-    if (run(RUN("journalctl", "--unit", unit, "--lines", "50", "--output", "cat", "--no-pager"), NULL,
-            RUN_QUERY_MS, &said, NULL) == ERR_OK)
+    if (run_capture(ARGV("journalctl", "--unit", unit, "--lines", "50", "--output", "cat", "--no-pager"),
+                    NULL, RUN_QUERY_MS, &said, NULL) == ERR_OK)
         for (const char *at = said.data; (at = strstr(at, "[ERROR]")); at += strcspn(at, "\n"))
             if (!memmem(at, strcspn(at, "\n"), "Aborting", 8))
                 reason = at + strlen("[ERROR] ");
@@ -67,7 +67,7 @@ static enum error_code put_back_file(void *options_file, const char *path, const
 static enum error_code enable_unit(void *context, const char *unit, struct error *err)
 {
     (void)context;
-    return run(RUN("systemctl", "enable", unit), NULL, RUN_QUERY_MS, NULL, err);
+    return run_capture(ARGV("systemctl", "enable", unit), NULL, RUN_QUERY_MS, NULL, err);
 }
 
 /* Plugins that INSTALL PLUGIN has left stand in no option file: only a running server shows them. One that is
@@ -84,7 +84,7 @@ static enum error_code check_started(const struct setup_host *host, const struct
     code = server_ask(host, "SHOW GLOBAL VARIABLES;", &facts.variables, err);
     if (code == ERR_OK && (code = settings_check_plugins(host->server, &facts, err)) != ERR_OK) {
         if (undo_log_visit(put_back, &second) == ERR_OK &&
-            run(RUN("systemctl", "stop", host->unit), NULL, COMMAND_MS, NULL, &second) == ERR_OK)
+            run_capture(ARGV("systemctl", "stop", host->unit), NULL, COMMAND_MS, NULL, &second) == ERR_OK)
             error_prefix(err, "the server is stopped again, and has its old options");
         else
             error_prefix(err, "the server still runs with the new options (%.100s)", second.text);
@@ -121,8 +121,8 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
         return error_prefix(err, "the server does not start");
     restored = restore_options(plan, step, &visitor, &restoring);
     /* The failed starts may have used up the unit's start limit. */
-    run(RUN("systemctl", "reset-failed", unit), NULL, RUN_QUERY_MS, NULL, NULL);
-    runs = run(RUN("systemctl", "restart", unit), NULL, COMMAND_MS, NULL, &starting) == ERR_OK;
+    run_capture(ARGV("systemctl", "reset-failed", unit), NULL, RUN_QUERY_MS, NULL, NULL);
+    runs = run_capture(ARGV("systemctl", "restart", unit), NULL, COMMAND_MS, NULL, &starting) == ERR_OK;
     if (!restored)
         return error_prefix(
             err, "the server is %s, and setup could not undo all its changes (%.150s). The first failure",

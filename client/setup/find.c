@@ -9,10 +9,10 @@
 #include "client/setup/files.h"
 #include "client/setup/galera.h"
 #include "client/setup/postgresql.h"
-#include "client/setup/run.h"
 #include "client/setup/units.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"
+#include "common/base/run.h"
 
 /* ---- the server's program ---- */
 
@@ -156,7 +156,7 @@ static enum error_code read_unit(const char *block, struct setup_host *host, cha
             "%s exists, but neither mariadbd nor mysqld is in its ExecStart, its main process or "
             "/usr/sbin: install the server, or start it: systemctl start %s",
             host->unit, host->unit);
-    code = run(RUN(program, "--version"), NULL, RUN_QUERY_MS, &version, err);
+    code = run_capture(ARGV(program, "--version"), NULL, RUN_QUERY_MS, &version, err);
     if (code == ERR_OK)
         host->server = find_version(version.data, host->version, sizeof host->version);
     if (code == ERR_OK && host->server == SETUP_NO_SERVER)
@@ -170,9 +170,9 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
 {
     struct text units = {0};
     enum error_code code =
-        run(RUN("systemctl", "show", "--property=Id,LoadState,ActiveState,ExecStart,MainPID",
-                "mariadb.service", "mysqld.service", "mysql.service"),
-            NULL, RUN_QUERY_MS, &units, err);
+        run_capture(ARGV("systemctl", "show", "--property=Id,LoadState,ActiveState,ExecStart,MainPID",
+                         "mariadb.service", "mysqld.service", "mysql.service"),
+                    NULL, RUN_QUERY_MS, &units, err);
 
     if (code != ERR_OK) {
         text_free(&units);
@@ -292,7 +292,7 @@ static enum error_code find_settings(const char *program, struct setup_host *hos
     struct text help = {0};
     char port[16];
     enum error_code code =
-        run(RUN(program, "--verbose", "--help", "--skip-log-bin"), NULL, RUN_QUERY_MS, &help, err);
+        run_capture(ARGV(program, "--verbose", "--help", "--skip-log-bin"), NULL, RUN_QUERY_MS, &help, err);
 
     if (code == ERR_OK && (!find_setting(help.data, "socket", host->socket, sizeof host->socket) ||
                            !find_setting(help.data, "port", port, sizeof port)))

@@ -1,15 +1,12 @@
 #include "client/setup/from_backup.h"
 
-#include <errno.h>
 #include <limits.h>
-#include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "client/setup/plan.h"
 #include "client/setup/postgresql.h"
-#include "client/setup/run.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
 #include "db/restore_socket.h"
@@ -79,35 +76,33 @@ static const char *kind_name(const struct setup_spec *spec, const struct setup_h
                                             : "mysql";
 }
 
-static enum error_code start(const struct arguments *arguments, int out, struct child *child,
-                             struct error *err)
+static enum error_code start_restore(const struct arguments *arguments, int out, struct run *restore,
+                                     struct error *err)
 {
-    const struct child_order order = {.argv = arguments->words,
-                                      .in = -1,
-                                      .out = out,
-                                      .err = -1,
-                                      .third = -1,
-                                      .shares_session = true,
-                                      .dies_with_parent = true};
+    const struct run_order order = {.argv = arguments->words,
+                                    .out = out,
+                                    .shares_session = true,
+                                    .dies_with_parent = true,
+                                    .outlives = true};
 
     fflush(NULL);
-    return child_start(child, &order, err);
+    return run_start(restore, &order, err);
 }
 
-enum error_code source_wait(struct child *child, int timeout_ms, struct error *err)
+enum error_code source_wait(struct run *restore, int timeout_ms, struct error *err)
 {
     /* Ctrl-C reaches the child too, which needs time to clean up. */
     void (*before)(int) = signal(SIGINT, SIG_IGN);
-    char how[80];
-    bool well;
 
-    while (poll(&(struct pollfd){.fd = child->pidfd, .events = POLLIN}, 1, timeout_ms) < 0 && errno == EINTR)
+    while (!run_poll(restore, timeout_ms) && timeout_ms < 0)
         continue;
     signal(SIGINT, before);
-    if (!child_reap(child, how, sizeof how, &well))
+    if (restore->child.pid)
         return error_set(err, ERR_TIMEOUT, "the restore is still running");
-    child_leave(child);
-    return well ? ERR_OK : error_set(err, ERR_REFUSED, "mha4rdb-backup %s", how);
+    run_stop(restore);
+    return restore->result.status == 0
+               ? ERR_OK
+               : error_set(err, ERR_REFUSED, "mha4rdb-backup %s", restore->result.how);
 }
 
 /* With another value MariaDB starts, but does not find tables. */
@@ -137,7 +132,7 @@ enum error_code source_check(const struct backup_source *source, const struct se
     enum error_code code;
 
     arguments.words[arguments.count] = "--check";
-    code = run(arguments.words, NULL, INT_MAX, &plan, &said);
+    code = run_capture(arguments.words, NULL, INT_MAX, &plan, &said);
     if (code == ERR_OK && host->server == SETUP_MARIADB && host->runs && spec->role == SETUP_FIRST)
         code = check_case(host, plan.data, &said);
     if (code == ERR_OK && out)
@@ -151,17 +146,17 @@ enum error_code source_check(const struct backup_source *source, const struct se
 }
 
 enum error_code source_start_seeding(const struct backup_source *source, const struct setup_spec *spec,
-                                     const struct setup_host *host, struct child *child, struct error *err)
+                                     const struct setup_host *host, struct run *restore, struct error *err)
 {
     struct arguments arguments = make_arguments("for-join", spec->node, source, spec);
     int fd;
 
     if (host->server == SETUP_POSTGRESQL) /* its agent may be restarting it */
         add_option(&arguments, "--datadir", host->postgresql.data);
-    if (start(&arguments, STDERR_FILENO, child, err) != ERR_OK)
+    if (start_restore(&arguments, STDERR_FILENO, restore, err) != ERR_OK)
         return err->code;
     while ((fd = io_connect(SETUP_STORE "/" RESTORE_SOCKET, SOCK_SEQPACKET)) < 0)
-        if (source_wait(child, POLL_MS, err) != ERR_TIMEOUT)
+        if (source_wait(restore, POLL_MS, err) != ERR_TIMEOUT)
             return error_set(err, ERR_REFUSED, "the restore did not begin");
     close(fd);
     return ERR_OK;
@@ -216,8 +211,8 @@ static bool is_half_replaced(const struct attempt *attempt)
 
 static enum error_code start_server(struct setup_host *host, struct error *err)
 {
-    run(RUN("systemctl", "reset-failed", host->unit), NULL, RUN_QUERY_MS, NULL, NULL);
-    host->runs = run(RUN("systemctl", "start", host->unit), NULL, UNIT_MS, NULL, err) == ERR_OK;
+    run_capture(ARGV("systemctl", "reset-failed", host->unit), NULL, RUN_QUERY_MS, NULL, NULL);
+    host->runs = run_capture(ARGV("systemctl", "start", host->unit), NULL, UNIT_MS, NULL, err) == ERR_OK;
     if (host->runs)
         return ERR_OK;
     setup_name_reason(host->unit, err);
@@ -278,23 +273,24 @@ static enum error_code select_option_files(struct setup_host *host, struct error
     if (host->server != SETUP_MYSQL || strcmp(host->options_includer, "/etc/mysql/my.cnf") != 0)
         return ERR_OK;
     host->options_includer[0] = '\0';
-    return run(RUN("update-alternatives", "--set", "my.cnf", "/etc/mysql/mysql.cnf"), NULL, RUN_QUERY_MS,
-               NULL, err);
+    return run_capture(ARGV("update-alternatives", "--set", "my.cnf", "/etc/mysql/mysql.cnf"), NULL,
+                       RUN_QUERY_MS, NULL, err);
 }
 
 static enum error_code replace_files(const struct backup_source *source, const struct setup_spec *spec,
                                      struct setup_host *host, struct attempt *attempt, struct error *err)
 {
     struct arguments arguments = make_arguments("for-setup", kind_name(spec, host), source, spec);
-    struct child child = CHILD_NONE;
+    struct run restoring;
     struct error ignored;
 
     memcpy(attempt->unit, host->unit, sizeof attempt->unit);
     add_option(&arguments, "--datadir", attempt->datadir);
-    attempt->restored = select_option_files(host, err) == ERR_OK && write_attempt(attempt, err) == ERR_OK &&
-                        run(RUN("systemctl", "stop", host->unit), NULL, UNIT_MS, NULL, err) == ERR_OK &&
-                        start(&arguments, -1, &child, err) == ERR_OK &&
-                        source_wait(&child, -1, err) == ERR_OK;
+    attempt->restored =
+        select_option_files(host, err) == ERR_OK && write_attempt(attempt, err) == ERR_OK &&
+        run_capture(ARGV("systemctl", "stop", host->unit), NULL, UNIT_MS, NULL, err) == ERR_OK &&
+        start_restore(&arguments, -1, &restoring, err) == ERR_OK &&
+        source_wait(&restoring, -1, err) == ERR_OK;
     if (attempt->restored)
         return write_attempt(attempt, err);
     if (!is_half_replaced(attempt) && start_server(host, &ignored) == ERR_OK)

@@ -3,7 +3,7 @@
 #define MHA_CLIENT_SETUP_FROM_BACKUP_H
 
 #include "client/setup/setup.h"
-#include "common/base/child.h"
+#include "common/base/run.h"
 
 /* From the command line; NULL: not given. */
 struct backup_source {
@@ -25,8 +25,8 @@ void source_forget(void);
 
 /* For a host that is set up, before it is admitted: from now on its first copy comes from the backup. */
 enum error_code source_start_seeding(const struct backup_source *source, const struct setup_spec *spec,
-                                     const struct setup_host *host, struct child *child, struct error *err);
+                                     const struct setup_host *host, struct run *restore, struct error *err);
 /* ERR_TIMEOUT: it still runs; -1 waits for ever. ERR_REFUSED: it has failed, and has printed why. */
-enum error_code source_wait(struct child *child, int timeout_ms, struct error *err);
+enum error_code source_wait(struct run *restore, int timeout_ms, struct error *err);
 
 #endif

@@ -7,8 +7,8 @@
 
 #include "client/setup/find.h"
 #include "client/setup/galera.h"
-#include "client/setup/run.h"
 #include "common/base/clock.h"
+#include "common/base/run.h"
 
 #define FILE_FORMAT FILES_CONFIGURATION "/%s.garbd"
 #define UNIT_FORMAT "mha4rdb-garbd@%s.service"
@@ -135,7 +135,7 @@ enum error_code garbd_add(const struct setup_spec *spec, bool dry_run, FILE *out
         return err->code;
     if (!announce(dry_run, out, names.unit, "start, now and at each boot"))
         return ERR_OK;
-    return run(RUN("systemctl", "enable", "--now", names.unit), NULL, UNIT_MS, NULL, err);
+    return run_capture(ARGV("systemctl", "enable", "--now", names.unit), NULL, UNIT_MS, NULL, err);
 }
 
 enum error_code garbd_remove(const char *cluster, bool dry_run, FILE *out, struct error *err)
@@ -144,7 +144,7 @@ enum error_code garbd_remove(const char *cluster, bool dry_run, FILE *out, struc
     const char *const files[] = {names.key, names.file};
 
     if (access(names.file, F_OK) == 0 && announce(dry_run, out, names.unit, "stop and disable") &&
-        run(RUN("systemctl", "disable", "--now", names.unit), NULL, UNIT_MS, NULL, err) != ERR_OK)
+        run_capture(ARGV("systemctl", "disable", "--now", names.unit), NULL, UNIT_MS, NULL, err) != ERR_OK)
         return err->code;
     for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++)
         if (access(files[i], F_OK) == 0 && announce(dry_run, out, files[i], "delete") &&

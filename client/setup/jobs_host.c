@@ -10,9 +10,9 @@
 
 #include "client/setup/arbiter.h"
 #include "client/setup/files.h"
-#include "client/setup/run.h"
 #include "client/setup/units.h"
 #include "common/base/io.h"
+#include "common/base/run.h"
 #include "common/group/membership.h"
 #include "common/status/jobs.h"
 
@@ -125,8 +125,8 @@ static enum error_code check_file(const struct jobs_host *host, struct error *er
 {
     struct error whole;
 
-    if (run(RUN(AS_MHA4RDB, "/usr/sbin/mha4rdb-jobs", "-t", "-c", host->file), NULL, COMMAND_MS, NULL,
-            &whole) == ERR_OK)
+    if (run_capture(ARGV(AS_MHA4RDB, "/usr/sbin/mha4rdb-jobs", "-t", "-c", host->file), NULL, COMMAND_MS,
+                    NULL, &whole) == ERR_OK)
         return ERR_OK;
     /* Without the beginning of its log line. */
     return error_set(err, ERR_REFUSED, "%s", strstr(whole.text, FILES_CONFIGURATION "/") ?: whole.text);
@@ -155,7 +155,7 @@ static bool runs_with_file(const struct jobs_host *host)
 
 static enum error_code systemctl(const char *verb, const struct jobs_host *host, struct error *err)
 {
-    return run(RUN("systemctl", verb, host->unit), NULL, COMMAND_MS, NULL, err);
+    return run_capture(ARGV("systemctl", verb, host->unit), NULL, COMMAND_MS, NULL, err);
 }
 
 /* systemctl only says that it failed. */
@@ -166,9 +166,9 @@ static void take_cause(const struct jobs_host *host, time_t begun, struct error 
 
     snprintf(since, sizeof since, "--since=@%lld", (long long)begun);
     snprintf(unit, sizeof unit, "_SYSTEMD_UNIT=%s", host->unit);
-    run(RUN("journalctl", "--sync"), NULL, RUN_QUERY_MS, NULL, NULL);
-    if (run(RUN("journalctl", "--quiet", "--output=cat", "--priority=err", "--lines=1", since, unit), NULL,
-            RUN_QUERY_MS, &said, NULL) == ERR_OK &&
+    run_capture(ARGV("journalctl", "--sync"), NULL, RUN_QUERY_MS, NULL, NULL);
+    if (run_capture(ARGV("journalctl", "--quiet", "--output=cat", "--priority=err", "--lines=1", since, unit),
+                    NULL, RUN_QUERY_MS, &said, NULL) == ERR_OK &&
         said.size)
         error_set(err, ERR_REFUSED, "%s did not start: %.*s", host->unit, (int)strcspn(said.data, "\n"),
                   said.data);
@@ -248,11 +248,11 @@ static bool has_store(const char *data_dir)
 static enum error_code delete_store(const char *data_dir, struct error *err)
 {
     if (has_store(data_dir) &&
-        (run(RUN(AS_MHA4RDB, "find", "-H", data_dir, "-maxdepth", "1", "-type", "f", "!", "-name", "lock",
-                 "-delete"),
-             NULL, COMMAND_MS, NULL, err) ||
-         run(RUN(AS_MHA4RDB, "find", "-H", data_dir, "-maxdepth", "1", "-type", "f", "-delete"), NULL,
-             COMMAND_MS, NULL, err)))
+        (run_capture(ARGV(AS_MHA4RDB, "find", "-H", data_dir, "-maxdepth", "1", "-type", "f", "!", "-name",
+                          "lock", "-delete"),
+                     NULL, COMMAND_MS, NULL, err) ||
+         run_capture(ARGV(AS_MHA4RDB, "find", "-H", data_dir, "-maxdepth", "1", "-type", "f", "-delete"),
+                     NULL, COMMAND_MS, NULL, err)))
         return error_prefix(err, "%s cannot be emptied", data_dir);
     return ERR_OK;
 }
@@ -264,7 +264,7 @@ enum error_code jobs_host_switch_off(const struct jobs_host *host, bool delete_d
     char data_dir[PATH_MAX];
 
     if (exists(host->file) || unit_is_in_use(host->unit))
-        code = run(RUN("systemctl", "disable", "--now", host->unit), NULL, COMMAND_MS, NULL, err);
+        code = run_capture(ARGV("systemctl", "disable", "--now", host->unit), NULL, COMMAND_MS, NULL, err);
     systemctl("reset-failed", host, NULL);
     if (code == ERR_OK && rename(host->file, host->aside) != 0 && errno != ENOENT)
         code = error_set(err, ERR_IO, "%s cannot be renamed: %s", host->file, strerror(errno));

@@ -9,8 +9,8 @@
 
 #include "client/setup/find.h"
 #include "client/setup/postgresql.h"
-#include "client/setup/run.h"
 #include "client/setup/units.h"
+#include "common/base/run.h"
 
 #define PID_LINE_PORT 4 /* of postmaster.pid */
 #define PID_LINE_SOCKET_FOLDER 5
@@ -95,7 +95,8 @@ void postgresql_list(struct text *units)
         list_unit(unit, units);
     }
     globfree(&found);
-    run(RUN("systemctl", "show", "--property=Id", "--value", "postgresql.service", "postgresql*@*.service"),
+    run_capture(
+        ARGV("systemctl", "show", "--property=Id", "--value", "postgresql.service", "postgresql*@*.service"),
         NULL, RUN_QUERY_MS, &loaded, NULL);
     for (char *rest = loaded.data, *line; (line = strsep(&rest, "\n"));)
         if (line[0])
@@ -109,7 +110,8 @@ static enum error_code read_setting(const char *program, const char *folder, con
                                     char value[SETUP_PATH_BYTES], struct error *err)
 {
     struct text said = {0};
-    enum error_code code = run(RUN(program, "-C", name, "-D", folder), NULL, RUN_QUERY_MS, &said, err);
+    enum error_code code =
+        run_capture(ARGV(program, "-C", name, "-D", folder), NULL, RUN_QUERY_MS, &said, err);
 
     if (code == ERR_OK && said.size >= SETUP_PATH_BYTES - SETUP_NAME_BYTES) /* room for a file's name */
         code = error_set(err, ERR_REFUSED, "the server's %s is too long for setup: %s", name, said.data);
@@ -161,7 +163,7 @@ static enum error_code read_settings(const char *program, const char *folder, st
 static enum error_code read_version(const char *program, struct setup_host *host, struct error *err)
 {
     struct text said = {0};
-    enum error_code code = run(RUN(program, "--version"), NULL, RUN_QUERY_MS, &said, err);
+    enum error_code code = run_capture(ARGV(program, "--version"), NULL, RUN_QUERY_MS, &said, err);
 
     if (code == ERR_OK && sscanf(said.data, "%*s %*s %63[0-9.]", host->version) != 1)
         code = error_set(err, ERR_REFUSED, "%s --version printed no version", program);

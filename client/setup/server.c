@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/setup/run.h"
+#include "common/base/run.h"
 
 #define ASK_MS 60000
 #define READY_POLL_MS 200
@@ -19,9 +19,9 @@ static void wait_until_ready(const struct setup_host *host, const char *folder, 
 
     snprintf(program, sizeof program, "%s/pg_isready", host->postgresql.programs);
     for (unsigned waited_ms = 0; waited_ms < ASK_MS; waited_ms += READY_POLL_MS) {
-        if (run(RUN("runuser", "-u", host->postgresql.owner, "--", "env", "-i", "--chdir=/", program, "-h",
-                    folder, "-p", port, "-d", "postgres"),
-                NULL, RUN_QUERY_MS, NULL, &why) == ERR_OK ||
+        if (run_capture(ARGV("runuser", "-u", host->postgresql.owner, "--", "env", "-i", "--chdir=/", program,
+                             "-h", folder, "-p", port, "-d", "postgres"),
+                        NULL, RUN_QUERY_MS, NULL, &why) == ERR_OK ||
             !strstr(why.text, "status 1"))
             return;
         usleep(READY_POLL_MS * 1000);
@@ -45,10 +45,10 @@ static enum error_code ask_postgresql(const struct setup_host *host, const char 
     snprintf(folder, sizeof folder, "%.*s", name ? (int)(name - host->socket) : 0, host->socket);
     snprintf(port, sizeof port, "%u", host->port);
     wait_until_ready(host, folder, port);
-    return run(RUN("runuser", "-u", host->postgresql.owner, "--", "env", "-i", "--chdir=/", options,
-                   "PGCONNECT_TIMEOUT=5", psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-v",
-                   "VERBOSITY=terse", "-h", folder, "-p", port, "-d", "postgres"),
-               statements, ASK_MS, rows, err);
+    return run_capture(ARGV("runuser", "-u", host->postgresql.owner, "--", "env", "-i", "--chdir=/", options,
+                            "PGCONNECT_TIMEOUT=5", psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-v",
+                            "VERBOSITY=terse", "-h", folder, "-p", port, "-d", "postgres"),
+                       statements, ASK_MS, rows, err);
 }
 
 enum error_code server_ask_primary(const struct setup_host *host, const struct server_login *login,
@@ -63,9 +63,9 @@ enum error_code server_ask_primary(const struct setup_host *host, const struct s
     snprintf(psql, sizeof psql, "%s/psql", host->postgresql.programs);
     snprintf(port, sizeof port, "%u", login->port);
     setenv("PGPASSWORD", login->password, 1); /* other users can read arguments, but not this */
-    code = run(RUN(psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-h", login->address, "-p", port,
-                   "-U", login->user, "-d", connection),
-               statements, ASK_MS, rows, err);
+    code = run_capture(ARGV(psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-h", login->address, "-p",
+                            port, "-U", login->user, "-d", connection),
+                       statements, ASK_MS, rows, err);
     unsetenv("PGPASSWORD");
     return code;
 }
@@ -80,8 +80,8 @@ enum error_code server_ask(const struct setup_host *host, const char *statements
     if (host->server == SETUP_POSTGRESQL)
         return ask_postgresql(host, statements, rows, err);
     snprintf(socket, sizeof socket, "--socket=%s", host->socket);
-    code = run(RUN(client, socket, "--batch", "--skip-column-names", "--connect-timeout=5"), statements,
-               ASK_MS, rows, err);
+    code = run_capture(ARGV(client, socket, "--batch", "--skip-column-names", "--connect-timeout=5"),
+                       statements, ASK_MS, rows, err);
     if (code == ERR_REFUSED && (strstr(err->text, "ERROR 1045") || strstr(err->text, "ERROR 1698")))
         return error_prefix(err,
                             "the server denies access to root: run this as root; if the server's root has a "

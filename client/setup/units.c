@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/setup/run.h"
+#include "common/base/run.h"
 
 void unit_property(const char *unit, const char *property, char *value, size_t size)
 {
@@ -12,7 +12,8 @@ void unit_property(const char *unit, const char *property, char *value, size_t s
 
     value[0] = '\0';
     snprintf(argument, sizeof argument, "--property=%s", property);
-    if (run(RUN("systemctl", "show", argument, "--value", unit), NULL, RUN_QUERY_MS, &out, NULL) == ERR_OK)
+    if (run_capture(ARGV("systemctl", "show", argument, "--value", unit), NULL, RUN_QUERY_MS, &out, NULL) ==
+        ERR_OK)
         snprintf(value, size, "%.*s", (int)strcspn(out.data, "\n"), out.data);
     text_free(&out);
 }

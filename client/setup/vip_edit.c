@@ -9,12 +9,12 @@
 #include <unistd.h>
 
 #include "client/setup/files.h"
-#include "client/setup/run.h"
 #include "client/setup/taken.h"
 #include "client/setup/vips.h"
 #include "common/base/config.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"
+#include "common/base/run.h"
 
 #define VALUE_BYTES 300
 
@@ -211,7 +211,7 @@ enum error_code vip_edit_check(const char *folder, const Mha__VipEdit *edit, str
     io_close(&lock);
     /* vipd must come back from its restart. */
     if (code == ERR_OK)
-        code = run(RUN("mha4rdb-vipd", "-t", "-c", draft.vipd.path), NULL, RUN_QUERY_MS, NULL, err);
+        code = run_capture(ARGV("mha4rdb-vipd", "-t", "-c", draft.vipd.path), NULL, RUN_QUERY_MS, NULL, err);
     if (code == ERR_OK)
         code = vip_host_read(draft.entry.interface, &draft.wanted, edit->port, &host, err);
     if (code == ERR_OK)
