@@ -11,21 +11,25 @@
 #define ASK_MS 60000
 #define READY_POLL_MS 200
 
-/* Its unit is active before a server that replays WAL lets anybody in. pg_isready exits with 1 meanwhile. */
-static void wait_until_ready(const struct setup_host *host, const char *folder, const char *port)
+/* pg_isready then exits with 1. So does runuser if it fails itself, but that has no answer. */
+static bool rejects_connections(const struct setup_host *host, const char *folder, const char *port)
 {
     char program[SETUP_PATH_BYTES + 16];
-    struct error why;
+    const struct run_order order = {.argv = ARGV("runuser", "-u", host->postgresql.owner, "--", "env", "-i",
+                                                 "--chdir=/", program, "-h", folder, "-p", port, "-d",
+                                                 "postgres"),
+                                    .in = RUN_NULL,
+                                    .out = RUN_KEPT,
+                                    .err = RUN_NULL,
+                                    .shares_session = true,
+                                    .timeout_ms = RUN_QUERY_MS};
+    struct run run;
 
     snprintf(program, sizeof program, "%s/pg_isready", host->postgresql.programs);
-    for (unsigned waited_ms = 0; waited_ms < ASK_MS; waited_ms += READY_POLL_MS) {
-        if (run_capture(ARGV("runuser", "-u", host->postgresql.owner, "--", "env", "-i", "--chdir=/", program,
-                             "-h", folder, "-p", port, "-d", "postgres"),
-                        NULL, RUN_QUERY_MS, NULL, &why) == ERR_OK ||
-            !strstr(why.text, "status 1"))
-            return;
-        usleep(READY_POLL_MS * 1000);
-    }
+    if (run_start(&run, &order, NULL) == ERR_OK)
+        run_finish(&run);
+    run_stop(&run);
+    return run.result.status == 1 && run.result.cause[0];
 }
 
 /* Whatever root's environment and the role's own settings say. Statements may hold passwords, so they are not
@@ -44,7 +48,9 @@ static enum error_code ask_postgresql(const struct setup_host *host, const char 
     snprintf(psql, sizeof psql, "%s/psql", host->postgresql.programs);
     snprintf(folder, sizeof folder, "%.*s", name ? (int)(name - host->socket) : 0, host->socket);
     snprintf(port, sizeof port, "%u", host->port);
-    wait_until_ready(host, folder, port);
+    /* Its unit is active before a server that replays WAL lets anybody in. */
+    for (unsigned ms = 0; ms < ASK_MS && rejects_connections(host, folder, port); ms += READY_POLL_MS)
+        usleep(READY_POLL_MS * 1000);
     return run_capture(ARGV("runuser", "-u", host->postgresql.owner, "--", "env", "-i", "--chdir=/", options,
                             "PGCONNECT_TIMEOUT=5", psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-v",
                             "VERBOSITY=terse", "-h", folder, "-p", port, "-d", "postgres"),
