@@ -1,7 +1,6 @@
 #include "rebuild/donate.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +15,6 @@
 #include "common/base/log.h"
 #include "rebuild/chunks.h"
 #include "rebuild/kind.h"
-#include "rebuild/process.h"
 
 #define OFFER_US 60000000u
 #define UNAUTHENTICATED_US 5000000u
@@ -110,7 +108,7 @@ static enum error_code keep_rate(struct rebuild_run *run, uint64_t began_us, uin
     return due_us > now_us ? run_pause(run, due_us - now_us, err) : ERR_OK;
 }
 
-static enum error_code pump(struct rebuild_run *run, struct process *process, struct net_stream *stream,
+static enum error_code pump(struct rebuild_run *run, const struct run *command, struct net_stream *stream,
                             uint64_t total_bytes, struct error *err)
 {
     char *bytes = malloc(READ_BYTES);
@@ -118,11 +116,11 @@ static enum error_code pump(struct rebuild_run *run, struct process *process, st
     enum error_code code = bytes ? ERR_OK : error_set(err, ERR_NO_MEMORY, "no memory for the copy");
 
     while (code == ERR_OK) {
-        ssize_t got = read(process->out, bytes, READ_BYTES);
+        ssize_t got = read(command->out, bytes, READ_BYTES);
         if (got == 0)
             break;
         if (got < 0) {
-            code = errno == EAGAIN  ? run_wait(run, process->out, POLLIN, err)
+            code = errno == EAGAIN  ? run_wait(run, command->out, POLLIN, err)
                    : errno == EINTR ? ERR_OK
                                     : error_set(err, ERR_IO, "rebuild.donate: %s", strerror(errno));
             continue;
@@ -140,28 +138,26 @@ static enum error_code pump(struct rebuild_run *run, struct process *process, st
 static enum error_code serve(struct rebuild_run *run, struct net_stream *stream, struct error *err)
 {
     uint64_t total_bytes = run->kind->stream_bytes ? run->kind->stream_bytes(&run->settings->database) : 0;
-    struct process process = PROCESS_NONE;
-    struct process_order order = {.line = run->settings->rebuild.donate, .third = -1, .out_to = -1};
-    char log_path[1024], how[128] = "", words[160];
-    enum error_code code;
+    struct run command = {0};
+    struct run_order order = {.argv = ARGV_SHELL(run->settings->rebuild.donate),
+                              .in = RUN_NULL,
+                              .out = RUN_PIPE,
+                              .err = RUN_KEPT,
+                              .kept_file = run_open_log(run, "donate.log", NULL)};
+    enum error_code code = chunks_begin(stream, total_bytes, err);
 
-    snprintf(log_path, sizeof log_path, "%s/donate.log", run->settings->data_dir);
-    order.err_to = open(log_path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
-    code = chunks_begin(stream, total_bytes, err);
     if (code == ERR_OK) {
         run_phase(run, "copying");
-        code = process_start(&process, &order, err);
+        code = run_start(&command, &order, err);
     }
-    io_close(&order.err_to);
+    io_close(&order.kept_file);
     if (code == ERR_OK)
-        code = pump(run, &process, stream, total_bytes, err);
+        code = pump(run, &command, stream, total_bytes, err);
     if (code == ERR_OK)
-        code = process_wait(run, &process, UINT64_MAX, how, sizeof how, err);
-    process_stop(&process);
-    if (code == ERR_OK && how[0]) {
-        process_last_words(log_path, words, sizeof words);
-        code = error_set(err, ERR_IO, "rebuild.donate %s: %s", how, words);
-    }
+        code = run_wait_for_child(run, &command, UINT64_MAX, err);
+    run_stop(&command);
+    if (code == ERR_OK && command.result.status != 0)
+        code = error_set(err, ERR_IO, "rebuild.donate %s: %s", command.result.how, command.result.cause);
     run_lives(run);
     if (code == ERR_OK)
         return chunks_end(stream, NULL, err);

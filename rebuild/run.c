@@ -1,11 +1,14 @@
 #include "rebuild/run.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/log.h"
 
 #define REPORT_US 200000u
@@ -68,6 +71,17 @@ enum error_code run_wait(struct rebuild_run *run, int fd, short events, struct e
     return run_wait_until(run, fd, events, UINT64_MAX, &ready, err);
 }
 
+enum error_code run_wait_for_child(struct rebuild_run *run, struct run *child, uint64_t until_us,
+                                   struct error *err)
+{
+    bool ready;
+    enum error_code code = run_wait_until(run, child->child.pidfd, POLLIN, until_us, &ready, err);
+
+    if (code != ERR_OK)
+        return code;
+    return ready && run_poll(child, 0) ? ERR_OK : error_set(err, ERR_TIMEOUT, "timed out");
+}
+
 enum error_code run_pause(struct rebuild_run *run, uint64_t us, struct error *err)
 {
     bool ready;
@@ -122,6 +136,35 @@ void run_clean_up(struct rebuild_run *run)
 {
     run->cleaning = true;
     run_lives(run);
+}
+
+int run_open_log(const struct rebuild_run *run, const char *name, struct error *err)
+{
+    char path[1024];
+    int fd;
+
+    snprintf(path, sizeof path, "%s/%s", run->settings->data_dir, name);
+    fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0)
+        error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
+    return fd;
+}
+
+enum error_code run_start_receive(const struct rebuild_run *run, struct run *command,
+                                  void (*on_line)(void *context, const char *line), void *context,
+                                  struct error *err)
+{
+    struct run_order order = {.argv = ARGV_SHELL(run->settings->rebuild.receive),
+                              .in = RUN_PIPE,
+                              .out = RUN_PIPE,
+                              .err = RUN_KEPT,
+                              .kept_file = run_open_log(run, "rebuild.log", err),
+                              .on_line = on_line,
+                              .context = context};
+    enum error_code code = order.kept_file < 0 ? ERR_IO : run_start(command, &order, err);
+
+    io_close(&order.kept_file);
+    return code;
 }
 
 void run_report(const struct rebuild_line *line)

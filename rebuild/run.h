@@ -4,7 +4,7 @@
  * run_pause, which also watch standard input: its end is the agent's order to cancel, seen at once. A run
  * that makes no progress for rebuild.timeout_s has failed.
  *
- * The files: program.c (options), run.c, process.c (children), server.c (start and stop of the own server),
+ * The files: program.c (options), run.c, server.c (start and stop of the own server),
  * save.c (the errant transactions, saved), receive.c (the recipient's course), stream_copy.c and donate.c (a
  * copy that comes as a stream), chunks.c (what donor and recipient say to each other then), relay.c (no
  * faster than the order says), connect.c (a command of agent.conf behind a socket of the service manager's).
@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "common/base/error.h"
+#include "common/base/run.h"
 #include "db/rebuild_lines.h"
 #include "rebuild/settings.h"
 
@@ -45,6 +46,9 @@ enum error_code run_wait(struct rebuild_run *run, int fd, short events, struct e
 /* Like run_wait, until `until_us` at most; *ready says whether the descriptor is. */
 enum error_code run_wait_until(struct rebuild_run *run, int fd, short events, uint64_t until_us, bool *ready,
                                struct error *err);
+/* Like run_wait, until the child has ended and has its result; ERR_TIMEOUT at `until_us` too. */
+enum error_code run_wait_for_child(struct rebuild_run *run, struct run *child, uint64_t until_us,
+                                   struct error *err);
 /* For so long, unless cancelled. */
 enum error_code run_pause(struct rebuild_run *run, uint64_t us, struct error *err);
 /* ERR_BUSY if it is cancelled by now. */
@@ -55,6 +59,14 @@ enum error_code run_ask(struct rebuild_run *run, struct rebuild_line *line, stru
 
 /* From now on the run only cleans up: it is not cancelled again, and its timeout restarts. */
 void run_clean_up(struct rebuild_run *run);
+
+/* Empties the file `name` in data_dir, and opens it as a child's kept_file. -1: `err` says why. */
+int run_open_log(const struct rebuild_run *run, const char *name, struct error *err);
+
+/* Starts rebuild.receive with pipes for its input and its lines; its errors go to rebuild.log. */
+enum error_code run_start_receive(const struct rebuild_run *run, struct run *command,
+                                  void (*on_line)(void *context, const char *line), void *context,
+                                  struct error *err);
 
 void run_report(const struct rebuild_line *line);
 void run_phase(struct rebuild_run *run, const char *name);

@@ -68,7 +68,7 @@ static enum error_code make_place(struct rebuild_run *run, struct save_place *pl
     if ((mkdir(place->top, 0700) != 0 && errno != EEXIST) || mkdir(place->dir, 0700) != 0)
         return error_set(err, ERR_IO, "%s cannot be created: %s", place->dir, strerror(errno));
     place->events_fd = open(place->events, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0600);
-    place->log_fd = open(place->log, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
+    place->log_fd = open(place->log, O_RDWR | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (place->events_fd < 0 || place->log_fd < 0)
         return error_set(err, ERR_IO, "%s cannot be written: %s",
                          place->events_fd < 0 ? place->events : place->log, strerror(errno));

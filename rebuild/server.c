@@ -2,10 +2,10 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "rebuild/process.h"
 
 #define POLL_US 50000u
 #define READ_S 120u
@@ -22,18 +22,20 @@ static uint64_t command_limit_us(const struct rebuild_run *run)
 static enum error_code run_command(struct rebuild_run *run, const char *line, char *text, size_t size,
                                    struct error *err)
 {
-    struct process_order order = {.line = line, .third = -1, .out_to = 2, .err_to = -1};
-    struct process process;
+    /* A start that is under way is not undone by our end. */
+    const struct run_order order = {
+        .argv = ARGV_SHELL(line), .in = RUN_NULL, .out = STDERR_FILENO, .outlives = true};
+    struct run command;
     struct error why;
-    enum error_code code = process_start(&process, &order, &why);
+    enum error_code code = run_start(&command, &order, &why);
 
-    text[0] = '\0';
     if (code == ERR_OK)
-        code = process_wait(run, &process, command_limit_us(run), text, size, &why);
-    if (code == ERR_OK)
+        code = run_wait_for_child(run, &command, command_limit_us(run), &why);
+    run_stop(&command);
+    if (code == ERR_OK) {
+        snprintf(text, size, "%s", command.result.status == 0 ? "" : command.result.how);
         return ERR_OK;
-    /* not killed: a start that is under way is not undone by our end */
-    child_leave(&process.child);
+    }
     snprintf(text, size, "%s", why.text);
     if (err)
         *err = why;

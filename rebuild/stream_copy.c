@@ -1,7 +1,6 @@
 #include "rebuild/stream_copy.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -83,40 +82,31 @@ static enum error_code check_space(struct receive *receive, const struct stream_
 
 /* ---- the command ---- */
 
-static void hear(struct rebuild_run *run, struct stream_taker *taker)
+static void hear_line(void *context, const char *line)
 {
-    char bytes[4096], *end;
-    ssize_t got;
+    struct stream_taker *taker = context;
 
-    while ((got = read(taker->process.out, bytes, sizeof bytes)) > 0)
-        text_add_bytes(&taker->said, bytes, (size_t)got);
-    while (taker->said.size && (end = memchr(taker->said.data, '\n', taker->said.size))) {
-        const char *line = taker->said.data;
-        *end = '\0';
-        run_lives(run);
-        if (strcmp(line, "swapping") == 0)
-            taker->swapping = true;
-        else if (strncmp(line, "log ", 4) == 0)
-            sscanf(line + 4, "%255[A-Za-z0-9._-] %llu", taker->log_file, &taker->log_offset);
-        else if (strncmp(line, "position ", 9) == 0)
-            snprintf(taker->position, sizeof taker->position, "%s", line + 9);
-        else if (strncmp(line, "failed ", 7) == 0)
-            snprintf(taker->why, sizeof taker->why, "%s", line + 7);
-        taker->said.size -= (size_t)(end + 1 - line);
-        memmove(taker->said.data, end + 1, taker->said.size + 1);
-    }
+    run_lives(taker->run);
+    if (strcmp(line, "swapping") == 0)
+        taker->swapping = true;
+    else if (strncmp(line, "log ", 4) == 0)
+        sscanf(line + 4, "%255[A-Za-z0-9._-] %llu", taker->log_file, &taker->log_offset);
+    else if (strncmp(line, "position ", 9) == 0)
+        snprintf(taker->position, sizeof taker->position, "%s", line + 9);
+    else if (strncmp(line, "failed ", 7) == 0)
+        snprintf(taker->why, sizeof taker->why, "%s", line + 7);
 }
 
 static enum error_code feed(struct rebuild_run *run, struct stream_taker *taker, const char *data,
                             size_t size, struct error *err)
 {
     while (size > 0) {
-        ssize_t n = write(taker->process.in, data, size);
+        ssize_t n = write(taker->command.in, data, size);
         if (n > 0) {
             data += n;
             size -= (size_t)n;
         } else if (errno == EAGAIN) {
-            enum error_code code = run_wait(run, taker->process.in, POLLOUT, err);
+            enum error_code code = run_wait(run, taker->command.in, POLLOUT, err);
             if (code != ERR_OK)
                 return code;
         } else if (errno != EINTR) {
@@ -142,54 +132,42 @@ static enum error_code pump(struct rebuild_run *run, struct net_stream *stream, 
         code = feed(run, taker, chunk, got, err);
         done += got;
         run_progress(run, done, total_bytes > done ? total_bytes : done);
-        hear(run, taker);
+        while (run_read(&taker->command))
+            continue;
     }
     free(chunk);
     return code;
 }
 
-/* Its standard output until it ends it. */
-static enum error_code hear_all(struct rebuild_run *run, struct stream_taker *taker, struct error *err)
+/* First the end of its standard output, then its own. */
+static enum error_code await_command(struct rebuild_run *run, struct run *command, struct error *err)
 {
-    for (;;) {
-        struct pollfd fd = {.fd = taker->process.out, .events = POLLIN};
-        enum error_code code = run_wait(run, taker->process.out, POLLIN, err);
+    while (!command->out_ended) {
+        enum error_code code = run_wait(run, command->out, POLLIN, err);
 
         if (code != ERR_OK)
             return code;
-        hear(run, taker);
-        if (poll(&fd, 1, 0) == 1 && (fd.revents & POLLHUP) && !(fd.revents & POLLIN))
-            return ERR_OK;
+        run_read(command);
     }
+    return run_wait_for_child(run, command, UINT64_MAX, err);
 }
 
-static enum error_code explain(const struct stream_taker *taker, const char *how, const char *log_path,
-                               struct error *err)
+static enum error_code explain(const struct stream_taker *taker, struct error *err)
 {
-    char words[256];
+    const struct run_result *result = &taker->command.result;
 
     if (taker->why[0])
         return error_set(err, ERR_IO, "the copy cannot be put in place: %s", taker->why);
-    process_last_words(log_path, words, sizeof words);
     return error_set(err, ERR_IO, "the copy cannot be put in place: rebuild.receive %s: %s",
-                     how[0] ? how : "reported no position", words);
+                     result->status != 0 ? result->how : "reported no position", result->cause);
 }
 
 static enum error_code take(struct receive *receive, struct net_stream *stream, uint64_t total_bytes,
                             struct stream_taker *taker, struct error *err)
 {
     struct rebuild_run *run = receive->run;
-    char log_path[1024], how[128] = "";
-    struct process_order order = {
-        .line = run->settings->rebuild.receive, .third = -1, .out_to = -1, .in_pipe = true};
-    enum error_code code, sent;
+    enum error_code sent, code = run_start_receive(run, &taker->command, hear_line, taker, err);
 
-    snprintf(log_path, sizeof log_path, "%s/rebuild.log", run->settings->data_dir);
-    order.err_to = open(log_path, O_WRONLY | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (order.err_to < 0)
-        return error_set(err, ERR_IO, "%s cannot be written: %s", log_path, strerror(errno));
-    code = process_start(&taker->process, &order, err);
-    close(order.err_to);
     if (code != ERR_OK)
         return code;
     code = chunks_go(stream, err);
@@ -197,21 +175,17 @@ static enum error_code take(struct receive *receive, struct net_stream *stream, 
         code = pump(run, stream, total_bytes, taker, err);
     sent = code;
     if (sent == ERR_OK) {
-        io_close(&taker->process.in);
+        io_close(&taker->command.in);
         run_phase(run, "preparing");
     }
     /* the command's own explanation of why it stopped reading takes precedence */
     if (sent == ERR_OK || taker->stopped_reading) {
-        struct error later;
-        if (hear_all(run, taker, &later) == ERR_OK &&
-            process_wait(run, &taker->process, UINT64_MAX, how, sizeof how, &later) == ERR_OK)
-            code =
-                !how[0] && taker->position[0] && sent == ERR_OK ? ERR_OK : explain(taker, how, log_path, err);
-        else
-            *err = later, code = later.code;
-        taker->unsettled = sent == ERR_OK && taker->process.child.pid > 0;
+        code = await_command(run, &taker->command, err);
+        if (code == ERR_OK && (taker->command.result.status != 0 || !taker->position[0] || sent != ERR_OK))
+            code = explain(taker, err);
+        taker->unsettled = sent == ERR_OK && taker->command.child.pid > 0;
     }
-    process_stop(&taker->process);
+    run_stop(&taker->command);
     return code;
 }
 
@@ -252,7 +226,7 @@ enum error_code stream_copy(struct receive *receive, const struct stream_copy_ki
     struct rebuild_run *run = receive->run;
     struct net_stream_waiter waiter = {.wait = wait_for_stream, .context = run};
     struct net_stream *stream = NULL;
-    struct stream_taker taker = {.process = PROCESS_NONE, .began_us = clock_now_us()};
+    struct stream_taker taker = {.run = run, .began_us = clock_now_us()};
     uint64_t total_bytes = 0;
     bool stopped = false;
     enum error_code code;
@@ -276,6 +250,5 @@ enum error_code stream_copy(struct receive *receive, const struct stream_copy_ki
         code = finish(receive, kind, &taker, err);
     else if (stopped)
         restore(receive, &taker);
-    text_free(&taker.said);
     return code;
 }

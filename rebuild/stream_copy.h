@@ -14,14 +14,13 @@
 #ifndef MHA_REBUILD_STREAM_COPY_H
 #define MHA_REBUILD_STREAM_COPY_H
 
-#include "rebuild/process.h"
 #include "rebuild/receive.h"
 
 /* The command that takes the stream, and what it has said. */
 struct stream_taker {
-    struct process process;
+    struct rebuild_run *run;
+    struct run command;
     uint64_t began_us;
-    struct text said;
     bool swapping;
     bool stopped_reading; /* a write to its standard input failed */
     bool unsettled;       /* given up after it had the whole stream: whether it swaps is not known */

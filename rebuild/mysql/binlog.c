@@ -11,7 +11,6 @@
 
 #include "common/base/clock.h"
 #include "rebuild/mysql/rebuild.h"
-#include "rebuild/process.h"
 
 #define POLL_US 500000u
 
@@ -78,38 +77,39 @@ static enum error_code run_binlog(struct rebuild_run *run, struct save_place *pl
                                   const struct save_part *part, const char *const *argv, int options,
                                   struct error *err)
 {
-    struct process_order order = {
-        .argv = argv, .third = options, .out_to = place->events_fd, .err_to = place->log_fd};
-    struct process process;
-    char how[128], words[256];
+    const struct run_order order = {.argv = argv,
+                                    .in = RUN_NULL,
+                                    .out = place->events_fd,
+                                    .err = RUN_KEPT,
+                                    .third = options,
+                                    .kept_file = place->log_fd};
+    struct run program;
+    const struct run_result *result = &program.result;
     off_t from = lseek(place->events_fd, 0, SEEK_END);
     bool ended = false;
-    int status;
-    enum error_code code = process_start(&process, &order, err);
+    enum error_code code = run_start(&program, &order, err);
 
     while (code == ERR_OK && !ended) {
         struct stat st;
-        code = run_wait_until(run, process.child.pidfd, POLLIN, clock_now_us() + POLL_US, &ended, err);
+        code = run_wait_until(run, program.child.pidfd, POLLIN, clock_now_us() + POLL_US, &ended, err);
         if (fstat(place->events_fd, &st) == 0)
             run_progress(run, (uint64_t)st.st_size, 0);
     }
-    status = ended ? child_exit_status(&process.child) : -1;
     if (code == ERR_OK)
-        code = process_wait(run, &process, UINT64_MAX, how, sizeof how, err);
-    process_stop(&process);
-    if (code != ERR_OK || !how[0])
+        run_finish(&program);
+    run_stop(&program);
+    if (code != ERR_OK || result->status == 0)
         return code;
     /* it stops at the first event behind `end`, and there is none */
-    if (part->torn && status == 1 && read_up_to(place, from, part->end))
+    if (part->torn && result->status == 1 && read_up_to(place, from, part->end))
         return ERR_OK;
-    if (status == 127) /* as in a shell: it could not be executed */
+    if (result->status == 127) /* as in a shell: it could not be executed */
         return error_set(err, ERR_IO,
                          "cannot save this node's errant transactions: there is no program %s; install it, "
                          "or name it in rebuild.mysqlbinlog",
                          argv[0]);
-    process_last_words(place->log, words, sizeof words);
-    return error_set(err, ERR_IO, "cannot save this node's errant transactions: %s %s: %s", argv[0], how,
-                     words);
+    return error_set(err, ERR_IO, "cannot save this node's errant transactions: %s %s: %s", argv[0],
+                     result->how, result->cause);
 }
 
 static enum error_code copy_parts(struct rebuild_run *run, const struct save_parts *parts,

@@ -7,32 +7,6 @@
 
 #include "db/position/errant.h"
 #include "db/rebuild_lines.h"
-#include "rebuild/process.h"
-
-/* ---- what a program said ---- */
-
-static void last_words(const char *log, const char *wanted)
-{
-    char path[] = "/tmp/mha-rebuild-XXXXXX", text[256];
-    int fd = mkstemp(path);
-
-    CU_ASSERT_FATAL(fd >= 0 && write(fd, log, strlen(log)) == (ssize_t)strlen(log));
-    close(fd);
-    process_last_words(path, text, sizeof text);
-    CU_ASSERT_STRING_EQUAL(text, wanted);
-    unlink(path);
-}
-
-static void test_last_words(void)
-{
-    /* mariadb-binlog 10.11 */
-    last_words("ERROR: File is not a binary log file.\n"
-               "WARNING: Did not reach stop position 999999999 before end of input\n",
-               "ERROR: File is not a binary log file.");
-    last_words("reading\nno room is left\nWARNING: cut off\n\n", "no room is left");
-    last_words("WARNING: all that there is \n \n", "WARNING: all that there is");
-    last_words("", "");
-}
 
 /* ---- lines ---- */
 
@@ -291,7 +265,6 @@ int main(void)
 {
     CU_initialize_registry();
     CU_pSuite suite = CU_add_suite("rebuild", NULL, NULL);
-    CU_add_test(suite, "what a program said of its failure", test_last_words);
     CU_add_test(suite, "lines come back", test_lines_come_back);
     CU_add_test(suite, "what is no line", test_what_is_no_line);
     CU_add_test(suite, "offers", test_offers);
