@@ -76,10 +76,9 @@ static enum error_code stage(const struct init *init, struct secret *secret, con
     unlink(secret->in_use);
     fd = open(secret->in_use, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (code == ERR_OK && fd >= 0)
-        code = source
-                   ? task_write(fd, content.data, content.size, err)
-                   : tool_run(&(struct tool_order){.argv = (const char *[]){"age-keygen", NULL}, .out = fd},
-                              clock_now_us() + MS_TO_US(WAIT_MS), err);
+        code = source ? task_write(fd, content.data, content.size, err)
+                      : tool_run(&(struct run_order){.argv = (const char *[]){"age-keygen", NULL}, .out = fd},
+                                 clock_now_us() + MS_TO_US(WAIT_MS), err);
     if (code == ERR_OK && (fd < 0 || fchown(fd, init->service.uid, init->service.gid) != 0 || fsync(fd) != 0))
         code = error_set(err, ERR_IO, "cannot write %s: %s", secret->in_use, strerror(errno));
     io_close(&fd);
@@ -347,10 +346,10 @@ static enum error_code start_service(struct init *init, struct error *err)
         printf("Now start the service, as the agent's user: mha4rdb-backup -c %s\n", init->settings->path);
         return ERR_OK;
     }
-    code = tool_run(&(struct tool_order){.argv = argv}, until_us, err);
+    code = tool_run(&(struct run_order){.argv = argv}, until_us, err);
     argv[1] = "restart";
     if (code == ERR_OK)
-        code = tool_run(&(struct tool_order){.argv = argv}, until_us, err);
+        code = tool_run(&(struct run_order){.argv = argv}, until_us, err);
     while (code == ERR_OK && (code = ask_status(init, err)) == ERR_OK) {
         for (size_t i = 0; i < init->reply->status->n_nodes; i++)
             if (init->reply->status->nodes[i]->self && backs_up(init, init->reply->status->nodes[i])) {

@@ -26,7 +26,7 @@ static enum error_code disable_unit(const struct backup_settings *settings, stru
         return ERR_OK;
     if (geteuid() != 0)
         return error_set(err, ERR_REFUSED, "only root can switch backups off; run: sudo mhactl backup off");
-    return tool_run(&(struct tool_order){.argv = argv}, clock_now_us() + STOP_US, err);
+    return tool_run(&(struct run_order){.argv = argv}, clock_now_us() + STOP_US, err);
 }
 
 static enum error_code set_aside(const struct backup_settings *settings, struct error *err)

@@ -84,9 +84,9 @@ static enum error_code read_report(struct donor_request *request, struct unsent 
 enum error_code donor_run(const struct backup_settings *settings, struct donor_request *request,
                           struct error *err)
 {
-    const char *argv[] = {"/bin/sh", "-c", settings->donate[0] ? settings->donate : DONATE, NULL};
+    const char *const *argv = ARGV_SHELL(settings->donate[0] ? settings->donate : DONATE);
     struct unsent *unsent = calloc(1, sizeof *unsent);
-    struct tool tool = TOOL_NONE;
+    struct run tool = {0};
     struct pump *pump = NULL;
     int in[2] = {-1, -1}, out[2] = {-1, -1};
     enum error_code code;
@@ -99,7 +99,7 @@ enum error_code donor_run(const struct backup_settings *settings, struct donor_r
     if (code == ERR_OK && dprintf(in[1], "%s %s\n", request->verb, request->folder) < 0)
         code = error_set(err, ERR_IO, "cannot write to a pipe: %s", strerror(errno));
     if (code == ERR_OK)
-        code = tool_start(&tool, &(struct tool_order){.argv = argv, .in = in[0], .out = out[1]}, err);
+        code = tool_start(&tool, &(struct run_order){.argv = argv, .in = in[0], .out = out[1]}, err);
     snprintf(tool.name, sizeof tool.name, "the donate command");
     io_close(&in[0]);
     io_close(&out[1]);
@@ -117,7 +117,7 @@ enum error_code donor_run(const struct backup_settings *settings, struct donor_r
         code = read_report(request, unsent, err);
     if (code == ERR_OK && request->writer)
         code = stream_writer_finish(request->writer, err);
-    tool_stop(&tool);
+    run_stop(&tool);
     free(unsent);
     return code;
 }

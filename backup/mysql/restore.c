@@ -80,7 +80,7 @@ static enum error_code unpack(const struct scratch *scratch, struct feed *feed, 
     const char *tar[] = {
         "tar",          "-xiBf", "-",       "-b", "256", "--no-same-owner", "--no-overwrite-dir",
         "--no-unquote", "-C",    directory, NULL};
-    struct tool tool = TOOL_NONE;
+    struct run tool = {0};
     struct error why;
     int ends[2] = {-1, -1};
     enum error_code code = scratch->mariadb ? scratch_find(scratch, "mbstream", program, err) : ERR_OK;
@@ -89,8 +89,8 @@ static enum error_code unpack(const struct scratch *scratch, struct feed *feed, 
     if (code == ERR_OK)
         code = tool_pipe(ends, err);
     if (code == ERR_OK)
-        code = tool_start(
-            &tool, &(struct tool_order){.argv = scratch->mariadb ? mbstream : tar, .in = ends[0]}, err);
+        code = tool_start(&tool,
+                          &(struct run_order){.argv = scratch->mariadb ? mbstream : tar, .in = ends[0]}, err);
     io_close(&ends[0]);
     if (code == ERR_OK) {
         bool tool_matters;
@@ -105,7 +105,7 @@ static enum error_code unpack(const struct scratch *scratch, struct feed *feed, 
         }
     }
     io_close(&ends[1]);
-    tool_stop(&tool);
+    run_stop(&tool);
     return code;
 }
 
@@ -119,7 +119,7 @@ static enum error_code prepare(const struct scratch *scratch, struct text *advic
     const char *system = words_read(&detail, scratch->order->manifest->detail)
                              ? words_find(&detail, "innodb_data_file_path")
                              : NULL;
-    struct tool tool;
+    struct run tool;
     unsigned outside;
     enum error_code code = remove_all(scratch, links, &outside, err);
 
@@ -133,7 +133,7 @@ static enum error_code prepare(const struct scratch *scratch, struct text *advic
     if (code == ERR_OK)
         code = scratch_find(scratch, "mariadb-backup", program, err);
     if (code == ERR_OK)
-        code = tool_start(&tool, &(struct tool_order){.argv = argv}, err);
+        code = tool_start(&tool, &(struct run_order){.argv = argv}, err);
     return code == ERR_OK ? scratch_finish_tool(scratch, &tool, err) : code;
 }
 

@@ -84,7 +84,7 @@ static enum error_code check_version(const struct scratch *scratch, struct error
     const char *argv[] = {scratch->program, "--no-defaults", "--version", NULL};
     char printed[PATH_MAX + 256] = "";
     int out = io_memory_file("version", "");
-    enum error_code code = tool_run(&(struct tool_order){.argv = argv, .out = out}, TASK_FOR_EVER, err);
+    enum error_code code = tool_run(&(struct run_order){.argv = argv, .out = out}, TASK_FOR_EVER, err);
 
     if (code == ERR_OK && pread(out, printed, sizeof printed - 1, 0) < 0)
         code = error_set(err, ERR_IO, "cannot read the version of %s: %s", scratch->program, strerror(errno));
@@ -146,7 +146,6 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
 
     *scratch = (struct scratch){.order = order,
                                 .mariadb = mariadb,
-                                .server = TOOL_NONE,
                                 .memory_mb = MAX(128, MIN(wanted_mb, spare_mb)),
                                 .directory = open(order->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
                                 .sql = {.mariadb = mariadb, .who = "the restoring server"}};
@@ -170,7 +169,7 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
 
 void scratch_close(struct scratch *scratch)
 {
-    tool_stop(&scratch->server);
+    run_stop(&scratch->server);
     query_close(&scratch->sql);
     text_free(&scratch->options);
     io_close(&scratch->directory);
@@ -197,12 +196,12 @@ static enum error_code check_room(const struct scratch *scratch, struct error *e
                      scratch->order->directory);
 }
 
-void scratch_find_messages(const struct tool *tool, const char *mark, char *out, size_t size)
+void scratch_find_messages(const struct run *tool, const char *mark, char *out, size_t size)
 {
     char line[1024];
     ssize_t got;
 
-    for (off_t at = 0; (got = pread(tool->messages, line, sizeof line - 1, at)) > 0;
+    for (off_t at = 0; (got = pread(tool->kept, line, sizeof line - 1, at)) > 0;
          at += (off_t)strlen(line) + 1) {
         const char *found;
 
@@ -213,7 +212,7 @@ void scratch_find_messages(const struct tool *tool, const char *mark, char *out,
     }
 }
 
-static enum error_code wait_for_end(const struct scratch *scratch, const struct tool *tool, struct error *err)
+static enum error_code wait_for_end(const struct scratch *scratch, const struct run *tool, struct error *err)
 {
     enum error_code code;
 
@@ -223,13 +222,13 @@ static enum error_code wait_for_end(const struct scratch *scratch, const struct 
     return code;
 }
 
-enum error_code scratch_finish_tool(const struct scratch *scratch, struct tool *tool, struct error *err)
+enum error_code scratch_finish_tool(const struct scratch *scratch, struct run *tool, struct error *err)
 {
     char errors[ERROR_TEXT_BYTES] = "", own[sizeof tool->name + 8];
     enum error_code code = wait_for_end(scratch, tool, err);
 
     if (code != ERR_OK) {
-        tool_stop(tool);
+        run_stop(tool);
         return code;
     }
     snprintf(own, sizeof own, "%s: Can't", tool->name); /* before its log is set up */
@@ -301,7 +300,7 @@ static enum error_code launch(struct scratch *scratch, const char *option, const
         argv[count++] = "--user=root";
     argv[count++] = option;
     argv[count] = another;
-    return tool_start(&scratch->server, &(struct tool_order){.argv = argv}, err);
+    return tool_start(&scratch->server, &(struct run_order){.argv = argv}, err);
 }
 
 /* MariaDB's copy can hold transactions that were about to commit and are in no log yet (see mariadb-receive).
@@ -316,7 +315,7 @@ static enum error_code roll_back_unlogged(struct scratch *scratch, struct error 
 
     if (code == ERR_OK)
         code = wait_for_end(scratch, &scratch->server, err);
-    tool_stop(&scratch->server);
+    run_stop(&scratch->server);
     return code;
 }
 
@@ -376,8 +375,8 @@ enum error_code scratch_connect(struct scratch *scratch, struct error *err)
             code = try_to_connect(scratch, err);
     }
     /* Errors that it has survived, as about the donor's relay log, would hide a later cause. */
-    if (code == ERR_OK && ftruncate(scratch->server.messages, 0) == 0)
-        lseek(scratch->server.messages, 0, SEEK_SET);
+    if (code == ERR_OK && ftruncate(scratch->server.kept, 0) == 0)
+        lseek(scratch->server.kept, 0, SEEK_SET);
     return code;
 }
 

@@ -31,7 +31,7 @@ struct scratch {
     struct text options; /* an option file with which any server can safely run on this data */
     uint64_t memory_mb;  /* for InnoDB's pages */
     char password[40];
-    struct tool server;
+    struct run server;
     struct query sql; /* has all privileges */
 };
 
@@ -48,9 +48,9 @@ enum error_code scratch_find(const struct scratch *scratch, const char *name, ch
 enum error_code scratch_write(const struct scratch *scratch, const char *name, const struct text *text,
                               struct error *err);
 /* Appends the lines of its standard error that have `mark`, from there on and each after a space. */
-void scratch_find_messages(const struct tool *tool, const char *mark, char *out, size_t size);
+void scratch_find_messages(const struct run *tool, const char *mark, char *out, size_t size);
 /* As tool_finish, with signs of life. The error has the tool's first errors, for its last words are routine. */
-enum error_code scratch_finish_tool(const struct scratch *scratch, struct tool *tool, struct error *err);
+enum error_code scratch_finish_tool(const struct scratch *scratch, struct run *tool, struct error *err);
 
 /* Does not wait until the server is ready. */
 enum error_code scratch_start(struct scratch *scratch, struct error *err);

@@ -82,7 +82,7 @@ enum error_code stop_explain(struct scratch *scratch, const char *status, struct
     struct failure first = {0};
     enum error_code code = scratch_pause(scratch, 0, err); /* a full disk is not the log's fault */
 
-    if (code == ERR_OK && log && pread(scratch->server.messages, log, LOG_BYTES, 0) > 0)
+    if (code == ERR_OK && log && pread(scratch->server.kept, log, LOG_BYTES, 0) > 0)
         (scratch->mariadb ? read_mariadb : read_mysql)(log, &first);
     if (code == ERR_OK)
         code = first.gtid.count ? blame(scratch->order, &first, err)

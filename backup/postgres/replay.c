@@ -80,7 +80,7 @@ static enum error_code ask_program(const char *folder, const char *name, const c
     ssize_t got;
 
     snprintf(path, sizeof path, "%s/%s", folder, name);
-    code = tool_run(&(struct tool_order){.argv = (const char *[]){path, argument, NULL}, .out = file},
+    code = tool_run(&(struct run_order){.argv = (const char *[]){path, argument, NULL}, .out = file},
                     clock_now_us() + PROGRAM_US, err);
     got = pread(file, out, size - 1, 0);
     out[MAX(got, 0)] = '\0';
@@ -315,13 +315,13 @@ static int open_statements(const struct pg_restore *restore)
     return file;
 }
 
-static enum error_code start_server(const struct pg_restore *restore, struct tool *server, struct error *err)
+static enum error_code start_server(const struct pg_restore *restore, struct run *server, struct error *err)
 {
     char path[PATH_MAX];
     const char *alone[] = {path, "--single", "-D", restore->order->directory, "postgres", NULL};
     const char *postmaster[] = {path, "-D", restore->order->directory, NULL};
     int in = open_statements(restore), out = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    struct tool_order order = {.argv = restore->order->as_replica ? postmaster : alone, .in = in, .out = out};
+    struct run_order order = {.argv = restore->order->as_replica ? postmaster : alone, .in = in, .out = out};
     enum error_code code;
 
     snprintf(path, sizeof path, "%s/postgres", restore->programs);
@@ -332,11 +332,11 @@ static enum error_code start_server(const struct pg_restore *restore, struct too
 }
 
 /* A postmaster's children have sessions of their own, so it must end them itself. */
-static void quit_server(const struct pg_restore *restore, struct tool *server)
+static void quit_server(const struct pg_restore *restore, struct run *server)
 {
     if (restore->order->as_replica && kill(server->child.pid, SIGQUIT) == 0)
         poll(&(struct pollfd){.fd = server->child.pidfd, .events = POLLIN}, 1, QUIT_US / 1000);
-    tool_stop(server);
+    run_stop(server);
 }
 
 /* `lsn`: the first record that is not known to have been replayed. No target lies inside the copy. */
@@ -355,14 +355,14 @@ static enum error_code name_last_target(const struct pg_restore *restore, uint64
 static enum error_code run_server(struct pg_restore *restore, struct error *err)
 {
     struct watch watch = {.replayed = restore->redo};
-    struct tool server = TOOL_NONE;
+    struct run server = {0};
     enum error_code code;
 
     if (start_server(restore, &server, err) != ERR_OK)
         return err->code;
     do {
         code = task_wait(server.child.pidfd, POLLIN, clock_now_us() + LOOK_US, err);
-        read_log(restore, &watch, server.messages);
+        read_log(restore, &watch, server.kept);
     } while (code == ERR_TIMEOUT);
     if (code != ERR_OK) {
         quit_server(restore, &server);

@@ -56,14 +56,14 @@ static enum error_code unpack(struct feed *feed, unsigned stream, const char *fo
                           "--directory",
                           folder,
                           NULL};
-    struct tool tar = TOOL_NONE;
+    struct run tar = {0};
     enum error_code code;
     struct pollfd pipe = {0};
     int ends[2];
 
     if (tool_pipe(ends, err) != ERR_OK)
         return err->code;
-    code = tool_start(&tar, &(struct tool_order){.argv = argv, .in = ends[0]}, err);
+    code = tool_start(&tar, &(struct run_order){.argv = argv, .in = ends[0]}, err);
     io_close(&ends[0]);
     pipe.fd = ends[1];
     if (code == ERR_OK && (code = feed_stream(feed, stream, ends[1], err)) != ERR_OK)
@@ -71,7 +71,7 @@ static enum error_code unpack(struct feed *feed, unsigned stream, const char *fo
     io_close(&ends[1]);
     if ((code == ERR_OK || pipe.revents) && tool_finish(&tar, TASK_FOR_EVER, err) != ERR_OK)
         code = err->code;
-    tool_stop(&tar);
+    run_stop(&tar);
     return code;
 }
 

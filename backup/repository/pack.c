@@ -14,10 +14,10 @@ static enum error_code derive_public(struct pack_key *key, struct error *err)
 {
     static const char *const argv[] = {"age-keygen", "-y", NULL};
     int in = io_memory_file("key", key->secret), out = io_memory_file("public", "");
-    struct tool tool = TOOL_NONE;
+    struct run tool = {0};
     enum error_code code = in < 0 || out < 0 ? error_set(err, ERR_IO, "%s", strerror(errno)) : ERR_OK;
 
-    code = code ?: tool_start(&tool, &(struct tool_order){.argv = argv, .in = in, .out = out}, err);
+    code = code ?: tool_start(&tool, &(struct run_order){.argv = argv, .in = in, .out = out}, err);
     code = code ?: pack_finish(&tool, key, err);
     if (!code && pread(out, key->public, sizeof key->public - 1, 0) <= 0)
         code = error_set(err, ERR_IO, "age-keygen printed no public key");
@@ -45,8 +45,8 @@ enum error_code pack_read_key(const char *path, struct pack_key *out, struct err
     return code ? error_prefix(err, "%s", path) : ERR_OK;
 }
 
-enum error_code pack_start(struct tool *tool, enum pack_step step, const struct pack_key *key, int in,
-                           int out, struct error *err)
+enum error_code pack_start(struct run *tool, enum pack_step step, const struct pack_key *key, int in, int out,
+                           struct error *err)
 {
     const char *const commands[][5] = {
         [PACK_COMPRESS] = {"zstd", "-qc", "-1", "--single-thread"},
@@ -55,7 +55,7 @@ enum error_code pack_start(struct tool *tool, enum pack_step step, const struct 
         [PACK_DECRYPT] = {"age", "-d", "-i", "/dev/fd/3"},
         [PACK_EXPAND] = {"zstd", "-qcd"},
     };
-    struct tool_order order = {.argv = commands[step], .in = in, .out = out};
+    struct run_order order = {.argv = commands[step], .in = in, .out = out};
     enum error_code code;
 
     if (step == PACK_DECRYPT && (order.third = io_memory_file("key", key->secret)) < 0)
@@ -66,7 +66,7 @@ enum error_code pack_start(struct tool *tool, enum pack_step step, const struct 
     return code;
 }
 
-enum error_code pack_finish(struct tool *tool, const struct pack_key *key, struct error *err)
+enum error_code pack_finish(struct run *tool, const struct pack_key *key, struct error *err)
 {
     static const char *const signs[] = {"header",
                                         "nonce",
@@ -81,7 +81,7 @@ enum error_code pack_finish(struct tool *tool, const struct pack_key *key, struc
     enum error_code code;
 
     if (task_wait(tool->child.pidfd, POLLIN, TASK_FOR_EVER, err) ||
-        pread(tool->messages, said, sizeof said - 1, 0) <= 0)
+        pread(tool->kept, said, sizeof said - 1, 0) <= 0)
         is_age = false;
     code = tool_finish(tool, TASK_FOR_EVER, err);
     if (code != ERR_IO || !is_age)

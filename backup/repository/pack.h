@@ -14,10 +14,10 @@ enum error_code pack_read_key(const char *path, struct pack_key *out, struct err
 
 enum pack_step { PACK_COMPRESS, PACK_COMPRESS_IN_PARALLEL, PACK_ENCRYPT, PACK_DECRYPT, PACK_EXPAND };
 
-enum error_code pack_start(struct tool *tool, enum pack_step step, const struct pack_key *key, int in,
-                           int out, struct error *err);
+enum error_code pack_start(struct run *tool, enum pack_step step, const struct pack_key *key, int in, int out,
+                           struct error *err);
 /* As tool_finish, but ERR_CORRUPT or ERR_REFUSED if age has rejected its input. */
-enum error_code pack_finish(struct tool *tool, const struct pack_key *key, struct error *err);
+enum error_code pack_finish(struct run *tool, const struct pack_key *key, struct error *err);
 
 /* The state directory if this user can write there, else $TMPDIR or /var/tmp. */
 const char *pack_scratch_folder(const struct backup_settings *settings);

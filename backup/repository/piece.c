@@ -33,7 +33,7 @@ enum error_code repository_pack_piece(struct repository *repository, const struc
                                       int packed, struct error *err)
 {
     const struct pack_key *key = &repository->key;
-    struct tool zstd = TOOL_NONE, age = TOOL_NONE;
+    struct run zstd = {0}, age = {0};
     bool empty = lseek(plain, 0, SEEK_END) == 0;
     int ends[2] = {-1, -1};
     enum error_code code = tool_pipe(ends, err);
@@ -50,7 +50,7 @@ enum error_code repository_pack_piece(struct repository *repository, const struc
         code = err->code;
     if (!code && !empty)
         code = pack_finish(&zstd, key, err);
-    tool_stop(&zstd);
+    run_stop(&zstd);
     return code ? error_prefix(err, "cannot pack a piece of the log") : ERR_OK;
 }
 
@@ -96,7 +96,7 @@ struct order {
 
 static enum error_code decrypt(const struct order *order, int out, struct error *err)
 {
-    struct tool age = TOOL_NONE;
+    struct run age = {0};
     enum error_code code;
     int ends[2];
 
@@ -106,7 +106,7 @@ static enum error_code decrypt(const struct order *order, int out, struct error 
     code = storage_get(order->source, order->path, ends[1], err);
     if (code &&
         poll(&(struct pollfd){.fd = ends[1]}, 1, 0) == 0) { /* age still reads, so it is not the cause */
-        tool_stop(&age);
+        run_stop(&age);
         return code;
     }
     close(ends[1]);
@@ -126,7 +126,7 @@ static enum error_code read_head(int in, struct piece_head *head, struct error *
 
 static enum error_code expand(const struct order *order, int in, int plain, struct error *err)
 {
-    struct tool zstd = TOOL_NONE;
+    struct run zstd = {0};
     off_t written = 0;
 
     if (room_check(order->source->settings, pack_scratch_folder(order->source->settings), order->head->bytes,

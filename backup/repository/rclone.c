@@ -23,7 +23,7 @@ struct call {
     bool may_be_missing;
 };
 
-static enum error_code start(struct tool *tool, const struct storage *storage, const struct call *call,
+static enum error_code start(struct run *tool, const struct storage *storage, const struct call *call,
                              struct error *err)
 {
     const char *config = storage->settings->rclone_config;
@@ -51,7 +51,7 @@ static enum error_code start(struct tool *tool, const struct storage *storage, c
         argv[count++] = storage->settings->ca_file;
     }
     memcpy(argv + count, call->arguments, sizeof call->arguments);
-    return tool_start(tool, &(struct tool_order){.argv = argv, .in = call->in, .out = call->out}, err);
+    return tool_start(tool, &(struct run_order){.argv = argv, .in = call->in, .out = call->out}, err);
 }
 
 static off_t measured;
@@ -65,14 +65,14 @@ static int measure(const char *path, const struct stat *about, int type)
 }
 
 /* Its last complaint takes several lines, and the cause comes after a long URL. "": there is none. */
-static void read_complaint(const struct tool *tool, char *out, size_t size)
+static void read_complaint(const struct run *tool, char *out, size_t size)
 {
     static const char *const openings[] = {"Failed to ", "last error was: ", "error in ListJSON: "};
     char said[4096] = "", *text = said, *word;
-    off_t end = lseek(tool->messages, 0, SEEK_END);
+    off_t end = lseek(tool->kept, 0, SEEK_END);
 
     out[0] = '\0';
-    if (pread(tool->messages, said, sizeof said - 1, MAX(0, end + 1 - (off_t)sizeof said)) <= 0 ||
+    if (pread(tool->kept, said, sizeof said - 1, MAX(0, end + 1 - (off_t)sizeof said)) <= 0 ||
         !strstr(said, openings[0]))
         return;
     for (size_t i = 0; i < sizeof openings / sizeof *openings; i++)
@@ -85,11 +85,10 @@ static void read_complaint(const struct tool *tool, char *out, size_t size)
             text_append(out, size, strncmp(word, "\"http", 5) == 0 ? ":%.0s" : " %s", word);
 }
 
-static enum error_code finish(struct tool *tool, const struct call *call, struct error *err)
+static enum error_code finish(struct run *tool, const struct call *call, struct error *err)
 {
     enum error_code code;
     char complaint[ERROR_TEXT_BYTES];
-    int status;
 
     /* It shares the offsets of its files with us, and those show its progress. */
     while (task_wait(tool->child.pidfd, POLLIN, clock_now_us() + MS_TO_US(LOOK_MS), err) == ERR_TIMEOUT) {
@@ -101,18 +100,20 @@ static enum error_code finish(struct tool *tool, const struct call *call, struct
         if (measured != before)
             job_advance(0);
     }
-    status = child_exit_status(&tool->child);
     read_complaint(tool, complaint, sizeof complaint);
     code = tool_finish(tool, TASK_FOR_EVER, err);
     if (code == ERR_IO && complaint[0])
         error_set(err, code, "rclone:%s", complaint);
     job_advance(0);
-    return call->may_be_missing && (status == EXIT_NO_FOLDER || status == EXIT_NO_FILE) ? ERR_OK : code;
+    return call->may_be_missing &&
+                   (tool->result.status == EXIT_NO_FOLDER || tool->result.status == EXIT_NO_FILE)
+               ? ERR_OK
+               : code;
 }
 
 static enum error_code run(const struct storage *storage, struct call call, struct error *err)
 {
-    struct tool tool = TOOL_NONE;
+    struct run tool = {0};
 
     return start(&tool, storage, &call, err) ?: finish(&tool, &call, err);
 }
@@ -121,7 +122,7 @@ static enum error_code run(const struct storage *storage, struct call call, stru
 static enum error_code run_counted(const struct storage *storage, struct call call, uint64_t limit,
                                    struct error *err)
 {
-    struct tool tool = TOOL_NONE;
+    struct run tool = {0};
     struct call piped = call;
     enum error_code code;
     bool broken;
@@ -136,7 +137,7 @@ static enum error_code run_counted(const struct storage *storage, struct call ca
     code = code ?: job_copy(call.in ?: ends[0], call.out ?: ends[1], limit, err);
     broken = code && tool.child.pid && poll(&(struct pollfd){.fd = ends[1]}, 1, 0) > 0;
     if (code && !broken) /* before it takes the end of the pipe for the end of the file */
-        tool_stop(&tool);
+        run_stop(&tool);
     io_close(&ends[call.in ? 1 : 0]);
     return !code || broken ? finish(&tool, &call, err) ?: code : code;
 }

@@ -18,7 +18,7 @@ struct pipeline {
     struct path folder;
     struct copy_stream stream;
     int plain; /* our end, which does not block */
-    struct tool zstd, age;
+    struct run zstd, age;
     struct job job;
 };
 
@@ -74,7 +74,7 @@ static enum error_code start(struct pipeline *pipeline, bool writes, struct erro
     struct job_order order = {
         .work = writes ? put_parts : get_parts, .context = pipeline, .file = packed[!writes]};
 
-    pipeline->zstd = pipeline->age = TOOL_NONE;
+    pipeline->zstd = pipeline->age = (struct run){0};
     if (writes) {
         code = code ?: pack_start(&pipeline->zstd, PACK_COMPRESS_IN_PARALLEL, key, plain[0], between[1], err);
         code = code ?: pack_start(&pipeline->age, PACK_ENCRYPT, key, between[0], packed[1], err);
@@ -98,8 +98,8 @@ static enum error_code start(struct pipeline *pipeline, bool writes, struct erro
 static void stop(struct pipeline *pipeline)
 {
     job_stop(&pipeline->job);
-    tool_stop(&pipeline->age);
-    tool_stop(&pipeline->zstd);
+    run_stop(&pipeline->age);
+    run_stop(&pipeline->zstd);
     io_close(&pipeline->plain);
 }
 

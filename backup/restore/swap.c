@@ -142,8 +142,7 @@ static enum error_code run_script(const struct swap *swap, const char *step, str
     struct path script = find_script(kind->script);
     char words[SCRIPT_OPTIONS][BACKUP_PATH_BYTES + 16];
     const char *argv[SCRIPT_OPTIONS + 3] = {script.text};
-    struct tool_order order = {
-        .argv = argv, .in = swap->lock, .out = open("/dev/null", O_WRONLY | O_CLOEXEC)};
+    struct run_order order = {.argv = argv, .in = swap->lock, .out = open("/dev/null", O_WRONLY | O_CLOEXEC)};
     unsigned count = 1;
     enum error_code code;
 
