@@ -5,8 +5,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common/base/io.h"
@@ -45,16 +43,24 @@ static bool work_once(const struct worker *worker)
     return sendmsg(to_parent, &(struct msghdr){.msg_iov = parts, .msg_iovlen = 2}, MSG_NOSIGNAL) > 0;
 }
 
-static _Noreturn void be_worker(const struct worker *worker, pid_t parent, const sigset_t *mask)
+struct launch {
+    const struct worker *worker;
+    int ends[2];
+    sigset_t mask;
+};
+
+static bool be_worker(void *context)
 {
+    const struct launch *launch = context;
+    const struct worker *worker = launch->worker;
     struct error err;
     char order;
 
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
-        _exit(1);
+    close(launch->ends[0]);
+    to_parent = launch->ends[1];
     setsid();
     task_begin();
-    sigprocmask(SIG_SETMASK, mask, NULL);
+    sigprocmask(SIG_SETMASK, &launch->mask, NULL);
     task_show_progress(send_progress);
     if (work_once(worker) && worker->stays) {
         memory_release_startup(); /* the first round also logged in to the server */
@@ -62,7 +68,7 @@ static _Noreturn void be_worker(const struct worker *worker, pid_t parent, const
                read(to_parent, &order, 1) == 1 && work_once(worker))
             malloc_trim(0); /* a large piece leaves megabytes of freed buffers behind */
     }
-    _exit(0);
+    return true;
 }
 
 /* ---- in the parent ---- */
@@ -162,39 +168,32 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
 
 static enum error_code start(struct worker *worker, struct error *err)
 {
-    pid_t parent = getpid(), pid;
-    sigset_t all, mask;
-    int ends[2];
+    struct launch launch = {.worker = worker};
+    enum error_code code;
+    sigset_t all;
 
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, launch.ends) != 0)
         return error_set(err, ERR_IO, "cannot start a worker: %s", strerror(errno));
     fflush(stdout);
     /* Until the process has its own handlers, libevent's would pass its signals on to our loop. */
     sigfillset(&all);
-    sigprocmask(SIG_SETMASK, &all, &mask);
-    pid = fork();
-    if (pid == 0) {
-        close(ends[0]);
-        to_parent = ends[1];
-        be_worker(worker, parent, &mask);
-    }
-    sigprocmask(SIG_SETMASK, &mask, NULL);
-    close(ends[1]);
-    worker->socket = ends[0];
-    worker->child = pid < 0 ? CHILD_NONE : (struct child){pid, (int)syscall(SYS_pidfd_open, pid, 0)};
-    if (worker->child.pidfd >= 0) {
+    sigprocmask(SIG_SETMASK, &all, &launch.mask);
+    code = child_fork(&worker->child, "a worker", -1, be_worker, &launch, err);
+    sigprocmask(SIG_SETMASK, &launch.mask, NULL);
+    close(launch.ends[1]);
+    worker->socket = launch.ends[0];
+    if (code == ERR_OK) {
         worker->news = event_new(worker->base, worker->socket, EV_READ | EV_PERSIST, on_news, worker);
         worker->end = event_new(worker->base, worker->child.pidfd, EV_READ | EV_PERSIST, on_end, worker);
         worker->deadline = evtimer_new(worker->base, on_deadline, worker);
         if (worker->news && worker->end && worker->deadline && event_add(worker->news, NULL) == 0 &&
             event_add(worker->end, NULL) == 0)
             return ERR_OK;
-    }
-    error_set(err, ERR_IO, "cannot start a worker: %s", strerror(errno));
-    if (pid > 0)
+        code = error_set(err, ERR_IO, "cannot start a worker: %s", strerror(errno));
         child_discard(&worker->child);
+    }
     release(worker);
-    return ERR_IO;
+    return code;
 }
 
 bool worker_is_ready(const struct worker *worker)

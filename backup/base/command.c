@@ -64,48 +64,61 @@ enum error_code command_become_service(const struct command *command, struct err
     return become(command_service_user(command), err);
 }
 
+struct errand {
+    struct command_user user;
+    command_work *work;
+    void *context;
+    int ends[2];
+};
+
+static bool do_errand(void *context)
+{
+    const struct errand *errand = context;
+    pid_t parent = getppid();
+    struct error result = {0};
+
+    result.code = become(errand->user, &result);
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) /* a change of user clears it */
+        return false;
+    if (result.code == ERR_OK)
+        result.code = errand->work(errand->context, &result);
+    fflush(NULL);
+    return send(errand->ends[1], &result, sizeof result, MSG_NOSIGNAL) >= 0;
+}
+
 enum error_code command_fork(struct command_child *child, struct command_user user, command_work *work,
                              void *context, struct error *err)
 {
-    pid_t parent = getpid();
-    int ends[2];
+    struct errand errand = {.user = user, .work = work, .context = context};
+    enum error_code code;
 
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, errand.ends) != 0)
         return error_set(err, ERR_IO, "socketpair: %s", strerror(errno));
     fflush(NULL);
-    *child = (struct command_child){.pid = fork(), .result = ends[0]};
-    if (child->pid == 0) {
-        struct error result = {0};
-
-        result.code = become(user, &result);
-        if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) /* a change of user clears it */
-            _exit(1);
-        if (result.code == ERR_OK)
-            result.code = work(context, &result);
-        fflush(NULL);
-        _exit(send(ends[1], &result, sizeof result, MSG_NOSIGNAL) < 0);
-    }
-    close(ends[1]);
-    if (child->pid > 0)
-        return ERR_OK;
-    close(ends[0]);
-    return error_set(err, ERR_IO, "fork: %s", strerror(errno));
+    code = child_fork(&child->process, "a part of the command", -1, do_errand, &errand, err);
+    child->result = errand.ends[0];
+    close(errand.ends[1]);
+    if (code != ERR_OK)
+        close(child->result);
+    return code;
 }
 
-enum error_code command_join(const struct command_child *child, struct error *err)
+enum error_code command_join(struct command_child *child, struct error *err)
 {
+    pid_t pid = child->process.pid;
     struct error result;
     int status = 0;
     ssize_t got;
 
     if (task_wait(child->result, POLLIN, TASK_FOR_EVER, NULL) != ERR_OK)
-        kill(child->pid, SIGTERM);
-    while (waitpid(child->pid, &status, 0) < 0 && errno == EINTR)
-        kill(child->pid, SIGKILL); /* the second Ctrl-C */
+        kill(pid, SIGTERM);
+    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+        kill(pid, SIGKILL); /* the second Ctrl-C */
     got = recv(child->result, &result, sizeof result, MSG_DONTWAIT);
     close(child->result);
+    child_leave(&child->process);
     if (got != sizeof result)
-        return error_set(err, ERR_IO, "process %d ended unexpectedly: %s", child->pid,
+        return error_set(err, ERR_IO, "process %d ended unexpectedly: %s", pid,
                          WIFSIGNALED(status) ? strsignal(WTERMSIG(status)) : "it gave no result");
     return result.code == ERR_OK ? ERR_OK
                                  : error_set(err, result.code, "%.*s", ERROR_TEXT_BYTES - 1, result.text);

@@ -5,6 +5,7 @@
 #include <sys/types.h>
 
 #include "backup/base/settings.h"
+#include "common/base/child.h"
 #include "control.pb-c.h"
 
 struct backup_kind;
@@ -46,7 +47,7 @@ struct command_user command_service_user(const struct command *command);
 typedef enum error_code command_work(void *context, struct error *err);
 
 struct command_child {
-    pid_t pid;
+    struct child process;
     int result;
 };
 
@@ -54,7 +55,7 @@ struct command_child {
 enum error_code command_fork(struct command_child *child, struct command_user user, command_work *work,
                              void *context, struct error *err);
 /* Waits for its result, and passes a cancellation on. */
-enum error_code command_join(const struct command_child *child, struct error *err);
+enum error_code command_join(struct command_child *child, struct error *err);
 /* Both. */
 enum error_code command_work_as(struct command_user user, command_work *work, void *context,
                                 struct error *err);

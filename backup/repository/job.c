@@ -2,13 +2,10 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/param.h>
-#include <sys/prctl.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -16,9 +13,9 @@
 #include "common/base/clock.h"
 
 #define LOOK_MS 500
-#define KEPT_FD 3
 
 struct job_shared {
+    struct job_order order;
     _Atomic uint64_t steps, bytes;
     char subject[ERROR_TEXT_BYTES];
     struct error error;
@@ -26,59 +23,44 @@ struct job_shared {
 
 static struct job_shared *own;
 
-/* An inherited end of a pipe would keep its reader waiting. */
-static bool keep_only(int file)
+/* An inherited end of a pipe would keep its reader waiting, so even the standard streams are given up. */
+static bool be_job(void *shared)
 {
-    int null = open("/dev/null", O_RDWR);
+    int null = open("/dev/null", O_RDWR | O_CLOEXEC), file;
 
-    file = fcntl(file ? file : null, F_DUPFD, KEPT_FD + 1);
-    for (int fd = 0; fd < KEPT_FD; fd++)
-        dup2(null, fd);
-    if (dup3(file, KEPT_FD, O_CLOEXEC) < 0)
+    own = shared;
+    file = own->order.file ? own->order.file : null;
+    if (file <= STDERR_FILENO)
+        file = fcntl(file, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    if (null < 0 || file < 0)
         return false;
-    if (close_range(KEPT_FD + 1, ~0u, 0) != 0) /* before Linux 5.9 */
-        for (int fd = KEPT_FD + 1; fd < FD_SETSIZE; fd++)
-            close(fd);
-    return true;
-}
-
-static void become(const struct job_order *order, struct job_shared *shared, pid_t parent)
-{
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
-        _exit(127);
+    for (int fd = 0; fd <= STDERR_FILENO; fd++)
+        dup2(null, fd);
     setsid();
     task_show_progress(NULL);
-    if (!keep_only(order->file))
-        _exit(127);
     task_begin();
-    own = shared;
-    own->error.code = order->work(order->context, KEPT_FD, &own->error);
-    _exit(0);
+    own->error.code = own->order.work(own->order.context, file, &own->error);
+    return true;
 }
 
 enum error_code job_start(struct job *job, const struct job_order *order, struct error *err)
 {
     struct job_shared *shared =
         mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    struct child child = CHILD_NONE;
-    pid_t parent = getpid();
+    struct child child;
+    enum error_code code;
 
     *job = (struct job){0};
     if (shared == MAP_FAILED)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
+    shared->order = *order;
     snprintf(shared->subject, sizeof shared->subject, "%s", order->subject);
-    child.pid = fork();
-    if (child.pid == 0)
-        become(order, shared, parent);
-    if (child.pid > 0 && (child.pidfd = (int)syscall(SYS_pidfd_open, child.pid, 0)) >= 0) {
+    code = child_fork(&child, order->subject, MAX(order->file, 0), be_job, shared, err);
+    if (code == ERR_OK)
         *job = (struct job){child, shared, order->timeout_s};
-        return ERR_OK;
-    }
-    error_set(err, ERR_IO, "cannot start a process: %s", strerror(errno));
-    if (child.pid > 0)
-        child_discard(&child);
-    munmap(shared, sizeof *shared);
-    return ERR_IO;
+    else
+        munmap(shared, sizeof *shared);
+    return code;
 }
 
 enum error_code job_wait(struct job *job, int fd, short events, struct error *err)

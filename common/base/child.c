@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -104,7 +105,8 @@ enum error_code child_fork(struct child *child, const char *name, int fd, bool (
         _exit(127);
     for (int other = STDERR_FILENO + 1; other < fd; other++)
         close(other);
-    closefrom(fd + 1);
+    if (fd >= 0)
+        closefrom(MAX(fd, STDERR_FILENO) + 1);
     _exit(!work(context));
 }
 

@@ -34,8 +34,9 @@ struct child_order {
  * error and ends with exit status 127. */
 enum error_code child_start(struct child *child, const struct child_order *order, struct error *err);
 
-/* Runs `work` in a copy of this process, which must have one thread. The copy has standard error and `fd`
- * open and nothing else, dies with this process, and exits with status 0 if `work` returns true. ERR_IO. */
+/* Runs `work` in a copy of this process, which must have one thread. The copy keeps the standard streams and
+ * `fd` open, or with -1 all descriptors. It shares our session and signal handlers, dies with this process, and
+ * exits with status 0 if `work` returns true. ERR_IO. */
 enum error_code child_fork(struct child *child, const char *name, int fd, bool (*work)(void *context),
                            void *context, struct error *err);
 
