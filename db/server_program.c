@@ -1,20 +1,17 @@
 #include "db/server_program.h"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/child.h"
 #include "common/base/clock.h"
-#include "common/base/io.h"
 #include "common/base/program_path.h"
+#include "common/base/run.h"
 
-#define RUN_US 5000000u
+#define TIMEOUT_S 5
 #define POLL_MS 20
 #define PRINTED_BYTES_MAX (1u << 20)
 
@@ -122,56 +119,31 @@ bool server_program_replaced(pid_t pid, char path[PATH_MAX])
     return changed_us <= wall_us && began_us + (wall_us - changed_us) < clock_now_us();
 }
 
-static bool wait_for_end(struct child *child, struct adapter_call *call, bool *well, struct error *err)
-{
-    uint64_t until_us = clock_now_us() + RUN_US;
-    char how[96];
-
-    while (!child_reap(child, how, sizeof how, well)) {
-        if (atomic_load(&call->stop) != STOP_NONE || clock_now_us() >= until_us) {
-            child_discard(child);
-            error_set(err, ERR_TIMEOUT, "the server's program did not end within %u s", RUN_US / 1000000);
-            return false;
-        }
-        poll(&(struct pollfd){.fd = child->pidfd, .events = POLLIN}, 1, POLL_MS);
-    }
-    child_leave(child);
-    if (!*well)
-        error_set(err, ERR_REFUSED, "the server's program failed: %s", how);
-    return true;
-}
-
-static bool read_all(int fd, struct text *out)
-{
-    char bytes[4096];
-    ssize_t size;
-
-    text_clear(out);
-    text_add(out, "%s", "");
-    while (out->size < PRINTED_BYTES_MAX && (size = pread(fd, bytes, sizeof bytes, (off_t)out->size)) > 0 &&
-           !out->failed)
-        text_add_bytes(out, bytes, (size_t)size);
-    return out->data && !out->failed && out->size < PRINTED_BYTES_MAX;
-}
-
 bool server_program_run(const char *const *argv, int third, bool with_output, struct adapter_call *call,
                         struct text *printed, bool *well, struct error *err)
 {
-    static const char *const environment[] = {"HOME=/nonexistent", NULL};
-    int nothing = open("/dev/null", O_RDWR | O_CLOEXEC), file = memfd_create("printed", MFD_CLOEXEC);
-    const struct child_order order = {.argv = argv,
-                                      .in = nothing,
-                                      .out = with_output ? file : nothing,
-                                      .err = file,
-                                      .third = third,
-                                      .env = environment};
-    struct child child;
-    bool ran;
+    const struct run_order order = {.argv = argv,
+                                    .env = ARGV("HOME=/nonexistent"),
+                                    .in = RUN_NULL,
+                                    .out = with_output ? RUN_KEPT : RUN_NULL,
+                                    .err = RUN_KEPT,
+                                    .third = third,
+                                    .timeout_ms = TIMEOUT_S * 1000};
+    struct run run;
+    bool ran = false;
 
-    error_set(err, ERR_IO, "cannot store the output of the server's program");
-    ran = nothing >= 0 && file >= 0 && child_start(&child, &order, err) == ERR_OK &&
-          wait_for_end(&child, call, well, err) && read_all(file, printed);
-    io_close(&nothing);
-    io_close(&file);
+    if (run_start(&run, &order, err) != ERR_OK)
+        return false;
+    while (!run_poll(&run, POLL_MS) && atomic_load(&call->stop) == STOP_NONE)
+        continue;
+    *well = run.result.status == 0;
+    text_clear(printed);
+    if (run.child.pid || run.result.timed_out)
+        error_set(err, ERR_TIMEOUT, "the server's program did not end within %u s", TIMEOUT_S);
+    else if (!(ran = run_add_file(run.kept, PRINTED_BYTES_MAX, printed)))
+        error_set(err, ERR_IO, "cannot store the output of the server's program");
+    else if (!*well)
+        error_set(err, ERR_REFUSED, "the server's program failed: %s", run.result.how);
+    run_stop(&run);
     return ran;
 }

@@ -24,8 +24,8 @@ enum error_code launcher_open(struct launcher *launcher, char *const *command, s
 {
     memset(launcher, 0, sizeof *launcher);
     launcher->command = command;
-    launcher->datadir_fd = launcher->greeting_fd = launcher->run.output = -1;
-    launcher->run.child = CHILD_NONE;
+    launcher->datadir_fd = launcher->greeting_fd = launcher->run.program.out = -1;
+    launcher->run.program.child = CHILD_NONE;
     launcher_recover(launcher);
     if (server_run_read_options(command, &launcher->options, err) != ERR_OK)
         return err->code;
@@ -230,7 +230,7 @@ static void end_transfer(struct launcher *launcher)
         return;
     snprintf(log->error, sizeof log->error, "%s", err.text);
     log->aborts = true;
-    child_kill(&launcher->run.child);
+    child_kill(&launcher->run.program.child);
 }
 
 static void see_transfer(struct launcher *launcher, bool files_changed)
@@ -263,7 +263,7 @@ static void see_abort(struct launcher *launcher)
     if (!launcher->aborting_us)
         launcher->aborting_us = clock_now_us();
     else if (clock_now_us() >= launcher->aborting_us + ABORT_US)
-        child_kill(&launcher->run.child);
+        child_kill(&launcher->run.program.child);
 }
 
 static void server_ended(struct launcher *launcher, const char *how, bool well)
@@ -308,18 +308,17 @@ static void see_server(struct launcher *launcher)
     /* Before the log is read, which then shows whether the engines made the change. */
     bool changed =
         launcher->awaits_transfer && launcher->fingerprint != datadir_fingerprint(&launcher->options);
-    bool ended, well;
-    char how[64];
+    bool ended;
 
     server_run_read(&launcher->run);
-    ended = server_run_reap(&launcher->run, how, sizeof how, &well);
+    ended = server_run_reap(&launcher->run);
     memcpy(launcher->donor, log->donor, sizeof launcher->donor);
     if (launcher->awaits_transfer)
         see_transfer(launcher, changed);
     if (log->synced && !launcher->told_when_synced)
         launcher_see_synced(launcher);
     if (ended)
-        server_ended(launcher, how, well);
+        server_ended(launcher, launcher->run.program.result.how, launcher->run.program.result.status == 0);
     else if (log->aborts && launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING)
         see_abort(launcher);
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING && is_shutting_down(launcher))
@@ -339,8 +338,8 @@ static bool before_start(const struct launcher *launcher)
 
 void launcher_begin_shutdown(struct launcher *launcher)
 {
-    if (launcher->shutdown_us && launcher->run.child.pid)
-        kill(launcher->run.child.pid, SIGTERM);
+    if (launcher->shutdown_us && launcher->run.program.child.pid)
+        kill(launcher->run.program.child.pid, SIGTERM);
     launcher->shutdown_us = 0;
 }
 
@@ -350,9 +349,9 @@ int launcher_turn(struct launcher *launcher)
         launcher_begin_shutdown(launcher);
     if (before_start(launcher))
         launcher_find_position(launcher);
-    else if (launcher->run.child.pid)
+    else if (launcher->run.program.child.pid)
         see_server(launcher);
-    if (launcher->phase == MHA__GALERA_PHASE__GALERA_STOPPING && !launcher->run.child.pid &&
+    if (launcher->phase == MHA__GALERA_PHASE__GALERA_STOPPING && !launcher->run.program.child.pid &&
         server_run_sweep(launcher->datadir_fd))
         launcher->phase = MHA__GALERA_PHASE__GALERA_STOPPED;
     if (launcher->phase == MHA__GALERA_PHASE__GALERA_WAITING ||
@@ -365,9 +364,9 @@ void launcher_stop(struct launcher *launcher)
 {
     if (before_start(launcher)) {
         launcher->awaits_transfer = false;
-        child_kill(&launcher->run.child);
+        child_kill(&launcher->run.program.child);
     } else if (launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING) {
-        child_kill(&launcher->run.child); /* it may not heed SIGTERM until its transfer is over */
+        child_kill(&launcher->run.program.child); /* it may not heed SIGTERM until its transfer is over */
     } else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING) {
         launcher->shutdown_us = clock_now_us() + CLOSE_US;
     }

@@ -118,19 +118,18 @@ static enum error_code examine(struct launcher *launcher, struct error *err)
 static void see_recovery(struct launcher *launcher)
 {
     const struct server_log *log = &launcher->run.log;
+    const struct run_result *result = &launcher->run.program.result;
     struct error err;
-    char how[64];
-    bool well;
 
     server_run_read(&launcher->run);
-    if (!server_run_reap(&launcher->run, how, sizeof how, &well))
+    if (!server_run_reap(&launcher->run))
         return;
-    if (well && log->recovered) {
+    if (result->status == 0 && log->recovered) {
         found(launcher, log->position);
         return;
     }
     error_set(&err, ERR_IO, "cannot recover the position: %s%s", log->error[0] ? "" : "--wsrep-recover ",
-              log->error[0] ? log->error : how);
+              log->error[0] ? log->error : result->how);
     failed(launcher, &err);
 }
 
@@ -139,7 +138,7 @@ void launcher_find_position(struct launcher *launcher)
     bool due = clock_now_us() >= launcher->retry_us;
     struct error err;
 
-    if (launcher->run.child.pid) {
+    if (launcher->run.program.child.pid) {
         see_recovery(launcher);
         return;
     }

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -49,25 +48,22 @@ static const char **child_environment(void)
     return list;
 }
 
-/* Runs the first `count` words of `command`, followed by `extra`. */
-static enum error_code spawn(struct child *child, char *const *command, size_t count,
-                             const struct extra_options *extra, int output, struct error *err)
+/* Runs the first `count` words of `command`, followed by `extra`. `order` says where its output goes. */
+static enum error_code spawn(struct run *program, char *const *command, size_t count,
+                             const struct extra_options *extra, struct run_order order, struct error *err)
 {
     const char **argv = calloc(count + extra->count + 1, sizeof *argv), **env = child_environment();
-    struct child_order order = {.argv = argv,
-                                .env = env,
-                                .in = -1,
-                                .out = output,
-                                .err = output,
-                                .third = -1,
-                                .dies_with_parent = true};
     enum error_code code;
 
     if (argv && env) {
         memcpy(argv, command, count * sizeof *argv);
         for (unsigned i = 0; i < extra->count; i++)
             argv[count + i] = extra->list[i];
-        code = child_start(child, &order, err);
+        order.argv = argv;
+        order.env = env;
+        order.err = order.out;
+        order.dies_with_parent = true;
+        code = run_start(program, &order, err);
     } else {
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
     }
@@ -81,34 +77,23 @@ static enum error_code spawn(struct child *child, char *const *command, size_t c
 static enum error_code ask(char *const *command, size_t count, const struct extra_options *extra,
                            struct text *printed, struct error *err)
 {
-    char bytes[4096], how[64] = "did not end in time";
-    int fd = io_memory_file("options", "");
-    struct child child = CHILD_NONE;
-    bool well = false;
-    ssize_t got;
+    const struct run_order order = {.out = RUN_KEPT, .timeout_ms = ASK_TIMEOUT_MS};
+    struct run program;
+    enum error_code code = spawn(&program, command, count, extra, order, err);
 
-    if (fd < 0)
-        return error_set(err, ERR_IO, "cannot read the server's options: %s", strerror(errno));
-    if (spawn(&child, command, count, extra, fd, err) != ERR_OK) {
-        close(fd);
-        return err->code;
-    }
-    poll(&(struct pollfd){.fd = child.pidfd, .events = POLLIN}, 1, ASK_TIMEOUT_MS);
-    if (child_reap(&child, how, sizeof how, &well))
-        child_leave(&child);
-    else
-        child_discard(&child);
+    if (code != ERR_OK)
+        return code;
+    run_finish(&program);
     text_clear(printed);
     text_add(printed, "\n");
-    for (off_t at = 0; (got = pread(fd, bytes, sizeof bytes, at)) > 0; at += got)
-        text_add_bytes(printed, bytes, (size_t)got);
-    close(fd);
-    if (printed->failed)
-        return error_set(err, ERR_NO_MEMORY, "out of memory");
-    if (!well)
-        return error_set(err, ERR_INVALID, "cannot read the server's options: %s %s: %.*s", command[0], how,
+    if (!run_add_file(program.kept, SIZE_MAX, printed))
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
+    else if (program.result.status != 0)
+        code = error_set(err, ERR_INVALID, "cannot read the server's options: %s %s: %.*s", command[0],
+                         program.result.timed_out ? "did not end in time" : program.result.how,
                          (int)strcspn(printed->data + 1, "\n"), printed->data + 1);
-    return ERR_OK;
+    run_stop(&program);
+    return code;
 }
 
 static void take_arguments(struct server_options *options, char *const *arguments)
@@ -228,14 +213,8 @@ enum error_code server_run_start(struct server_run *run, char *const *command,
 {
     enum error_code code;
     size_t count = 0;
-    int ends[2];
 
-    *run = (struct server_run){.child = CHILD_NONE, .output = -1, .log_file = -1};
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return error_set(err, ERR_IO, "no pipe for the server's log: %s", strerror(errno));
-    run->output = ends[0];
-    fcntl(run->output, F_SETFL, O_NONBLOCK);
-    fcntl(run->output, F_SETPIPE_SZ, PIPE_BYTES);
+    *run = (struct server_run){.program = {.child = CHILD_NONE, .out = -1}, .log_file = -1};
     snprintf(run->log.node, sizeof run->log.node, "%s", node);
     snprintf(run->log_path, sizeof run->log_path, "%s", log_path);
     open_log(run);
@@ -243,12 +222,11 @@ enum error_code server_run_start(struct server_run *run, char *const *command,
         lseek(run->log_file, 0, SEEK_END);
     while (command[count])
         count++;
-    code = spawn(&run->child, command, count, extra, ends[1], err);
-    close(ends[1]);
-    if (code != ERR_OK) {
-        io_close(&run->output);
+    code = spawn(&run->program, command, count, extra, (struct run_order){.out = RUN_PIPE}, err);
+    if (code == ERR_OK)
+        fcntl(run->program.out, F_SETPIPE_SZ, PIPE_BYTES);
+    else
         io_close(&run->log_file);
-    }
     return code;
 }
 
@@ -285,10 +263,10 @@ static void look_up_cause(char text[SERVER_LOG_TEXT_BYTES])
 void server_run_read(struct server_run *run)
 {
     static char bytes[PIPE_BYTES];
-    ssize_t got = run->output < 0 ? -1 : read(run->output, bytes, sizeof bytes);
+    ssize_t got = run->program.out < 0 ? -1 : read(run->program.out, bytes, sizeof bytes);
 
     if (got == 0)
-        io_close(&run->output);
+        io_close(&run->program.out);
     if (got > 0) {
         server_log_feed(&run->log, &run->output_line, bytes, (size_t)got);
         fwrite(bytes, 1, (size_t)got, stderr);
@@ -300,13 +278,12 @@ void server_run_read(struct server_run *run)
     look_up_cause(run->log.donor_error);
 }
 
-bool server_run_reap(struct server_run *run, char *how, size_t size, bool *well)
+bool server_run_reap(struct server_run *run)
 {
-    if (!child_reap(&run->child, how, size, well))
+    if (!run_poll(&run->program, 0))
         return false;
     server_run_read(run);
-    child_leave(&run->child);
-    io_close(&run->output);
+    run_stop(&run->program);
     io_close(&run->log_file);
     return true;
 }

@@ -2,16 +2,15 @@
 #ifndef MHA_GALERA_RUN_H
 #define MHA_GALERA_RUN_H
 
-#include "common/base/child.h"
+#include "common/base/run.h"
 #include "galera/options.h"
 #include "galera/server_log.h"
 
 #define SERVER_RUN_EXTRA_MAX 10
 
 struct server_run {
-    struct child child;
-    int output;   /* its standard error, which is passed on to ours; -1: closed */
-    int log_file; /* log_error; -1: not open */
+    struct run program; /* what comes through its pipe is passed on to our standard error */
+    int log_file;       /* log_error; -1: not open */
     char log_path[OPTION_BYTES];
     struct server_log_line output_line, file_line;
     struct server_log log;
@@ -39,7 +38,7 @@ enum error_code server_run_start(struct server_run *run, char *const *command,
                                  struct error *err);
 /* Brings run->log up to date. */
 void server_run_read(struct server_run *run);
-/* true: it has ended, and run->log is complete. The arguments are child_reap's. */
-bool server_run_reap(struct server_run *run, char *how, size_t size, bool *well);
+/* true: it has ended, and run->log and run->program.result are complete. */
+bool server_run_reap(struct server_run *run);
 
 #endif

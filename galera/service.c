@@ -73,7 +73,7 @@ static void report_to(struct service *service, struct client *client, const char
 
     launcher_state(service->launcher, &state);
     report.state = &state;
-    report.server_pid = (uint32_t)service->launcher->run.child.pid;
+    report.server_pid = (uint32_t)service->launcher->run.program.child.pid;
     report.datadir = service->launcher->options.datadir;
     report.awaits_close = service->launcher->shutdown_us != 0;
     report.awaits_synced = state.phase == MHA__GALERA_PHASE__GALERA_RUNNING && !service->launcher->synced;
@@ -150,14 +150,15 @@ static void take_signals(struct service *service)
         if (info.ssi_signo != SIGHUP)
             launcher_stop(service->launcher);
         else if (service->launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING)
-            kill(service->launcher->run.child.pid, SIGHUP);
+            kill(service->launcher->run.program.child.pid, SIGHUP);
     }
 }
 
 static void wait_for_event(const struct service *service, int timeout_ms)
 {
     const struct launcher *launcher = service->launcher;
-    const int own[] = {service->listener, service->signals, launcher->run.child.pidfd, launcher->run.output};
+    const int own[] = {service->listener, service->signals, launcher->run.program.child.pidfd,
+                       launcher->run.program.out};
     struct pollfd fds[CLIENTS_MAX + sizeof own / sizeof own[0]];
 
     for (size_t i = 0; i < sizeof fds / sizeof fds[0]; i++)

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/child.h"
+#include "common/base/run.h"
 #include "db/opengauss/gauss.h"
 #include "db/server_process.h"
 
@@ -106,23 +106,19 @@ enum error_code gauss_set(struct pg_session *session, const char *name, const ch
 
 enum error_code gauss_run(struct adapter *adapter, const char *command, struct error *err)
 {
-    const char *const argv[] = {"/bin/sh", "-c", command, NULL};
-    struct child child = CHILD_NONE;
-    enum error_code code = child_start(
-        &child, &(struct child_order){.argv = argv, .in = -1, .out = -1, .err = -1, .third = -1}, err);
-    char how[64];
-    bool well = false;
+    struct run run;
+    enum error_code code = run_start(&run, &(struct run_order){.argv = ARGV_SHELL(command)}, err);
 
     if (code != ERR_OK)
         return code;
-    while (code == ERR_OK && !child_reap(&child, how, sizeof how, &well))
+    while (code == ERR_OK && !run_poll(&run, 0))
         code = pg_pause(&adapter->conns[CONN_OPS], GAUSS_POLL_US, err);
-    if (code != ERR_OK) {
-        child_discard(&child);
+    run_stop(&run);
+    if (code != ERR_OK)
         return error_prefix(err, "%.200s", command);
-    }
-    child_leave(&child);
-    return well ? ERR_OK : error_set(err, ERR_REFUSED, "the command (%.200s) %s", command, how);
+    return run.result.status == 0
+               ? ERR_OK
+               : error_set(err, ERR_REFUSED, "the command (%.200s) %s", command, run.result.how);
 }
 
 enum error_code gauss_end_server(struct adapter *adapter, const char *command, struct error *err)

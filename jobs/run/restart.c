@@ -7,10 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/child.h"
 #include "common/base/clock.h"
-#include "common/base/io.h"
 #include "common/base/message.h"
+#include "common/base/run.h"
 #include "common/net/control_client.h"
 #include "common/status/drained.h"
 #include "common/status/finding.h"
@@ -299,29 +298,21 @@ static bool servers_would_start(struct restart *restart)
 
 static bool stop_server(struct restart *restart)
 {
-    const char *line = restart->settings->stop_command;
-    struct child_order order = {.argv = (const char *const[]){"/bin/sh", "-c", line, NULL},
-                                .in = -1,
-                                .out = -1,
-                                .err = io_memory_file("errors", ""),
-                                .third = -1,
-                                .shares_session = true};
-    char how[64] = "was interrupted", words[256];
-    struct child child;
+    const struct run_order order = {.argv = ARGV_SHELL(restart->settings->stop_command),
+                                    .err = RUN_KEPT,
+                                    .shares_session = true,
+                                    .outlives = true};
+    struct run run;
     struct error err;
-    bool well = false;
 
     restart->incarnation = restart->self->database ? restart->self->database->incarnation : 0;
     say(restart, "stopping the server");
-    if (child_start(&child, &order, &err) != ERR_OK)
+    if (run_start(&run, &order, &err) != ERR_OK)
         return say(restart, "%s", err.text);
-    poll(&(struct pollfd){.fd = child.pidfd, .events = POLLIN}, 1, -1);
-    child_reap(&child, how, sizeof how, &well);
-    child_leave(&child);
-    child_last_words(order.err, words, sizeof words);
-    io_close(&order.err);
-    return well || say(restart, "the server cannot be stopped: database.stop %s%s%s", how,
-                       words[0] ? ": " : "", words);
+    run_poll(&run, -1); /* until its end, or SIGTERM */
+    run_stop(&run);
+    return run.result.status == 0 || say(restart, "the server cannot be stopped: database.stop %s%s%.255s",
+                                         run.result.how, run.result.cause[0] ? ": " : "", run.result.cause);
 }
 
 /* ---- the two ways ---- */
