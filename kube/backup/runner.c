@@ -9,10 +9,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/child.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
+#include "common/base/run.h"
 #include "kube/api/object.h"
 #include "kube/backup/render.h"
 #include "kube/pod/volume.h"
@@ -134,24 +134,23 @@ enum error_code runner_write_record(const struct owner_record *record, struct er
 
 /* ---- the program ---- */
 
-static void read_lines(struct runner *runner, int file, off_t *offset, enum runner_output output)
+static void note_said(void *context, const char *line)
 {
-    char line[2 * ERROR_TEXT_BYTES], note[2 * ERROR_TEXT_BYTES], *end;
-    ssize_t got;
+    struct runner *runner = context;
+    bool failed = strncmp(line, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0;
 
-    while ((got = pread(file, line, sizeof line, *offset)) > 0 &&
-           ((end = memchr(line, '\n', (size_t)got)) || got == sizeof line)) {
-        bool failed;
+    snprintf(runner->said, sizeof runner->said, "%s", line + (failed ? strlen(ERROR_PREFIX) : 0));
+}
 
-        end = end ? end : line + got - 1;
-        *end = '\0';
-        *offset += end + 1 - line;
-        failed = strncmp(line, ERROR_PREFIX, strlen(ERROR_PREFIX)) == 0;
-        snprintf(runner->said, sizeof runner->said, "%s", line + (failed ? strlen(ERROR_PREFIX) : 0));
-        snprintf(note, sizeof note, "restoring: %s", runner->said);
-        if (output == RUNNER_START_NOTE && !failed)
-            kube_note_write(KUBE_NOTE_START, note);
-    }
+static void note_progress(void *context, const char *line)
+{
+    const struct runner *runner = context;
+    char note[2 * ERROR_TEXT_BYTES];
+
+    note_said(context, line);
+    snprintf(note, sizeof note, "restoring: %s", runner->said);
+    if (strncmp(line, ERROR_PREFIX, strlen(ERROR_PREFIX)) != 0)
+        kube_note_write(KUBE_NOTE_START, note);
 }
 
 enum error_code runner_run(struct runner *runner, const char *const *arguments, enum runner_output output,
@@ -159,41 +158,34 @@ enum error_code runner_run(struct runner *runner, const char *const *arguments, 
 {
     struct file_path conf = file_in(runner->folder, "backup.conf");
     const char *argv[24] = {KUBE_PROGRAMS "/bin/mha4rdb-backup", "-c", conf.text};
-    int file = output == RUNNER_LOG ? -1 : io_memory_file("output", "");
-    struct child_order order = {.argv = argv,
-                                .in = -1,
-                                .out = output == RUNNER_QUIET ? file : -1,
-                                .err = file,
-                                .third = -1,
-                                .dies_with_parent = true};
-    bool ended = false, told = false, well = false;
-    struct child child;
-    off_t offset = 0;
-    char how[64];
+    const struct run_order order = {.argv = argv,
+                                    .out = output == RUNNER_QUIET ? RUN_PIPE : -1,
+                                    .err = output == RUNNER_LOG ? -1 : RUN_PIPE,
+                                    .dies_with_parent = true,
+                                    .on_line = output == RUNNER_START_NOTE ? note_progress : note_said,
+                                    .context = runner,
+                                    .line_bytes_max = 2 * ERROR_TEXT_BYTES};
+    bool told = false;
+    struct run run;
+    enum error_code code;
 
     for (unsigned i = 0; arguments[i]; i++)
         argv[3 + i] = arguments[i];
     runner->said[0] = '\0';
-    if (output != RUNNER_LOG && file < 0)
-        return error_set(err, ERR_IO, "cannot start mha4rdb-backup: %s", strerror(errno));
-    if (child_start(&child, &order, err) != ERR_OK) {
-        io_close(&file);
-        return err->code;
-    }
-    while (!ended) {
+    code = run_start(&run, &order, err);
+    if (code != ERR_OK)
+        return code;
+    for (;;) {
         if (stopping && !told)
-            told = kill(child.pid, SIGTERM) == 0;
-        if (poll(&(struct pollfd){.fd = child.pidfd, .events = POLLIN}, 1, LOOK_MS) == 0)
-            write_remote(runner, NULL); /* if it fails, the old keys stay */
-        ended = child_reap(&child, how, sizeof how, &well);
-        if (file >= 0)
-            read_lines(runner, file, &offset, output);
+            told = kill(run.child.pid, SIGTERM) == 0;
+        if (run_poll(&run, LOOK_MS))
+            break;
+        write_remote(runner, NULL); /* if it fails, the old keys stay */
     }
-    child_leave(&child);
-    io_close(&file);
-    if (well)
+    run_stop(&run);
+    if (run.result.status == 0)
         return ERR_OK;
-    return runner->said[0] && strstr(how, "exit status")
+    return runner->said[0] && run.result.status > 0
                ? error_set(err, ERR_IO, "%s", runner->said)
-               : error_set(err, ERR_IO, "mha4rdb-backup %s; see the pod's log", how);
+               : error_set(err, ERR_IO, "mha4rdb-backup %s; see the pod's log", run.result.how);
 }

@@ -53,7 +53,7 @@ static enum error_code run_with_server(const struct pod_server *server, const ch
         code = pod_job_finish(&client, err);
     }
     text_free(&login);
-    child_terminate(&daemon.child);
+    child_terminate(&daemon.run.child);
     return pod_job_finish(&daemon, err) ?: code;
 }
 

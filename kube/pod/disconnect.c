@@ -1,11 +1,10 @@
 /* The command `disconnect`; kube/reporter/strays.h says what it is for. */
-#include <poll.h>
 #include <unistd.h>
 
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/program.h"
-#include "kube/pod/output.h"
+#include "common/base/run.h"
 #include "kube/pod/server.h"
 
 #define TIMEOUT_S 10
@@ -22,21 +21,15 @@ static const char list_postgresql[] =
 /* Its complaints go to the pod's log. */
 static bool run_client(const char *const *argv, int in, int out)
 {
-    struct child_order order = {
-        .argv = argv, .in = in, .out = out, .err = -1, .third = -1, .dies_with_parent = true};
-    struct child client;
+    const struct run_order order = {.argv = argv, .in = in, .out = out, .dies_with_parent = true};
+    struct run client;
     struct error err;
-    char how[64];
-    bool well;
 
-    if (child_start(&client, &order, &err) != ERR_OK) {
+    if (run_start(&client, &order, &err) != ERR_OK)
         log_error("%s", err.text);
-        return false;
-    }
-    while (!child_reap(&client, how, sizeof how, &well))
-        poll(&(struct pollfd){.fd = client.pidfd, .events = POLLIN}, 1, -1);
-    child_leave(&client);
-    return well;
+    run_finish(&client);
+    run_stop(&client);
+    return client.result.status == 0;
 }
 
 int disconnect_main(int argc, char **argv)

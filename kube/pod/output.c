@@ -94,31 +94,30 @@ static void close_pipe(struct pod_job *job)
 
 enum error_code pod_job_start(struct pod_job *job, const char *const *argv, struct error *err)
 {
-    struct child_order order = {.argv = argv,
-                                .in = io_memory_file("input", job->input ?: ""),
-                                .third = job->file ? io_memory_file("file", job->file) : -1,
-                                .dies_with_parent = true};
+    struct run_order order = {.argv = argv,
+                              .input = job->input ?: "",
+                              .third = job->file ? io_memory_file("file", job->file) : -1,
+                              .dies_with_parent = true};
     enum error_code code;
 
     job->name = basename(argv[0]);
     job->oom_kills = count_oom_kills();
     /* MySQL's programs ignore an option file that all may write. */
-    if (order.in < 0 || (job->file && fchmod(order.third, 0600) != 0) ||
+    if ((job->file && fchmod(order.third, 0600) != 0) ||
         (!job->lent_pipe && pipe2(job->pipe, O_CLOEXEC) != 0)) {
         code = error_set(err, ERR_IO, "cannot run %s: %s", job->name, strerror(errno));
     } else {
         order.out = order.err = job->pipe[1];
-        if ((code = child_start(&job->child, &order, err)) != ERR_OK)
+        if ((code = run_start(&job->run, &order, err)) != ERR_OK)
             close_pipe(job);
     }
-    io_close(&order.in);
     io_close(&order.third);
     return code;
 }
 
 bool pod_job_has_ended(struct pod_job *job, int timeout_ms)
 {
-    struct pollfd fds[] = {{.fd = job->child.pidfd, .events = POLLIN},
+    struct pollfd fds[] = {{.fd = job->run.child.pidfd, .events = POLLIN},
                            {.fd = job->pipe[0], .events = POLLIN}};
 
     poll(fds, 2, timeout_ms);
@@ -129,23 +128,21 @@ bool pod_job_has_ended(struct pod_job *job, int timeout_ms)
 enum error_code pod_job_finish(struct pod_job *job, struct error *err)
 {
     const char *cause;
-    char how[64];
     bool starved;
 
     while (!pod_job_has_ended(job, -1))
         continue;
-    job->status = child_exit_status(&job->child);
-    child_reap(&job->child, how, sizeof how, NULL);
-    child_leave(&job->child);
+    run_finish(&job->run);
+    run_stop(&job->run);
     close_pipe(job);
-    if (job->status == 0)
+    if (job->run.result.status == 0)
         return ERR_OK;
     cause = output_cause(&job->output, clock_now_us());
     starved = count_oom_kills() > job->oom_kills;
-    if ((job->status < 0 || starved) && cause == job->output.last)
+    if ((job->run.result.status < 0 || starved) && cause == job->output.last)
         cause = "";
-    return error_set(err, ERR_REFUSED, "%s %s%s%s%s", job->name, how, starved ? OUT_OF_MEMORY : "",
-                     cause[0] ? ": " : "", cause);
+    return error_set(err, ERR_REFUSED, "%s %s%s%s%s", job->name, job->run.result.how,
+                     starved ? OUT_OF_MEMORY : "", cause[0] ? ": " : "", cause);
 }
 
 enum error_code pod_job_run(struct pod_job *job, const char *const *argv, struct error *err)

@@ -4,9 +4,8 @@
 
 #include <stdint.h>
 
-#include "common/base/child.h"
+#include "common/base/run.h"
 
-#define ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define OUTPUT_CAUSE_BYTES 400
 
 /* Zeroed at first. */
@@ -33,12 +32,11 @@ struct pod_job {
     const char *input; /* its standard input */
     const char *file;  /* what it finds in JOB_FILE: for passwords */
     struct output output;
-    struct child child;
+    struct run run; /* its result is there after pod_job_finish */
     int pipe[2];
     bool lent_pipe; /* the caller has opened it, and closes it */
     const char *name;
     unsigned long oom_kills; /* the container's, when the job started */
-    int status;              /* after pod_job_finish; -1: a signal ended it */
 };
 #define JOB_FILE "/dev/fd/3"
 

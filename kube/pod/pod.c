@@ -36,7 +36,7 @@ enum stage { LOCKING, PREPARING, RUNNING, ARCHIVING, HANDING_OVER, STOPPING_SERV
 enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, APPLICATION, SERVER_STOP, PROCESSES };
 
 struct process {
-    struct pod_job job; /* job.child.pid 0: it does not run */
+    struct pod_job job; /* job.run.child.pid 0: it does not run */
     struct event *printed;
     uint64_t started_us, again_us;
     unsigned failures; /* in a row, soon after its start */
@@ -58,13 +58,13 @@ struct pod {
 
 static bool runs(const struct pod *pod, unsigned which)
 {
-    return pod->processes[which].job.child.pid != 0;
+    return pod->processes[which].job.run.child.pid != 0;
 }
 
 static void terminate(const struct pod *pod, unsigned which)
 {
     if (runs(pod, which)) /* not its group: the agent's dbworker has to outlive it */
-        kill(pod->processes[which].job.child.pid, SIGTERM);
+        kill(pod->processes[which].job.run.child.pid, SIGTERM);
 }
 
 static void stop(struct pod *pod)
@@ -126,10 +126,10 @@ static void start(struct pod *pod, unsigned which, const char *const *argv)
 
 static void prepared(struct pod *pod, const struct process *process)
 {
-    if (process->job.status == 0) {
+    if (process->job.run.result.status == 0) {
         pod->application.pending = access(POD_APPLICATION_PENDING, F_OK) == 0;
         pod->stage = RUNNING;
-    } else if (process->job.status == PROGRAM_EXIT_FATAL) { /* it has said why */
+    } else if (process->job.run.result.status == PROGRAM_EXIT_FATAL) { /* it has said why */
         pod->exit_status = PROGRAM_EXIT_FATAL;
         stop(pod);
     } else {
@@ -149,13 +149,13 @@ static void ended(struct pod *pod, unsigned which)
     if (which == PREPARE) {
         prepared(pod, process);
     } else if (which == APPLICATION) {
-        const char *why =
-            job->status > 0 ? job->output.last : "setting up the application's account did not finish";
+        const char *why = job->run.result.status > 0 ? job->output.last
+                                                     : "setting up the application's account did not finish";
 
-        application_ended(&pod->application, job->status == 0 ? NULL : why, pod->now_us);
-        if (job->status == 0)
+        application_ended(&pod->application, job->run.result.status == 0 ? NULL : why, pod->now_us);
+        if (job->run.result.status == 0)
             unlink(POD_APPLICATION_PENDING);
-    } else if (which == MEMBER && job->status == PROGRAM_EXIT_USAGE) {
+    } else if (which == MEMBER && job->run.result.status == PROGRAM_EXIT_USAGE) {
         fail(pod, process->end.text);
     } else if (pod->stage != LEAVING) {
         process->failures = pod->now_us < process->started_us + STEADY_US ? process->failures + 1 : 0;
@@ -172,7 +172,7 @@ static void reap(struct pod *pod)
     while (waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && info.si_pid) {
         unsigned which = 0;
 
-        while (which < PROCESSES && pod->processes[which].job.child.pid != info.si_pid)
+        while (which < PROCESSES && pod->processes[which].job.run.child.pid != info.si_pid)
             which++;
         if (which < PROCESSES)
             ended(pod, which);

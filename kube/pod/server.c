@@ -51,7 +51,7 @@ enum error_code pod_server_before_start(const struct engine *engine, struct erro
     /* As on hosts, this one's failure is no reason not to try. */
     code = pod_job_run(
         &job, ARGV("mysqld-before-start", "--datadir=" POD_SERVER_DATA, "--socket=" POD_MYSQL_SOCKET), err);
-    return job.status > 0 ? ERR_OK : code;
+    return job.run.result.status > 0 ? ERR_OK : code;
 }
 
 void pod_server_login(const char *user, const char *password, struct text *out)
@@ -101,9 +101,9 @@ static enum error_code run_server(const struct engine *engine, bool follow, stru
     snprintf(user, sizeof user, "%u", geteuid());
     if (pod_job_start(&job, engine->galera ? launcher : argv, err) != ERR_OK)
         return err->code;
-    setpriority(PRIO_PROCESS, (id_t)job.child.pid, KUBE_SERVER_NICE);
+    setpriority(PRIO_PROCESS, (id_t)job.run.child.pid, KUBE_SERVER_NICE);
     while (!pod_job_has_ended(&job, 10000))
-        reap_orphans(job.child.pid);
+        reap_orphans(job.run.child.pid);
     return pod_job_finish(&job, err);
 }
 

@@ -104,7 +104,8 @@ static enum error_code run_client(struct pod_job *job, const char *const *argv, 
     job->output.quiet = true;
     if (pod_job_run(job, argv, err) == ERR_OK)
         return ERR_OK;
-    return job->status > 0 ? error_set(err, ERR_REFUSED, "%s", output_cause(&job->output, 0)) : err->code;
+    return job->run.result.status > 0 ? error_set(err, ERR_REFUSED, "%s", output_cause(&job->output, 0))
+                                      : err->code;
 }
 
 static enum error_code try_login(const json_t *spec, const char *password, struct error *err)

@@ -7,12 +7,12 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/note.h"
 #include "common/base/program.h"
+#include "common/base/run.h"
 #include "common/net/control_client.h"
 #include "kube/api/cache.h"
 #include "kube/api/object.h"
@@ -28,8 +28,7 @@
 
 struct orders {
     json_t *order; /* the plan's; NULL: none */
-    struct child mhactl;
-    int output;
+    struct run mhactl;
     unsigned failures;
     uint64_t retry_us;
 };
@@ -71,8 +70,7 @@ static void end_order(struct orders *orders, const char *failure)
 {
     unsigned doublings = object_is(orders->order, "verb", "switchover") ? 8 : 2;
 
-    child_leave(&orders->mhactl);
-    io_close(&orders->output);
+    run_stop(&orders->mhactl);
     kube_note_write(KUBE_NOTE_ORDER, orders->order ? failure : "");
     orders->retry_us = clock_now_us() + MS_TO_US(ORDER_RETRY_MS << MIN(orders->failures, doublings));
     orders->failures += failure[0] != '\0';
@@ -84,7 +82,7 @@ static void begin_order(struct orders *orders)
     const char *switchover[] = {MHACTL, verb, node[0] ? "--to" : NULL, node, NULL};
     const char *member[] = {MHACTL, "member", verb, node, strcmp(verb, "add") != 0 ? "--drain" : NULL, NULL};
     const char *init[] = {MHACTL, verb, "--primary", node, NULL};
-    struct child_order start = {.argv = member, .in = -1, .out = -1, .third = -1};
+    struct run_order start = {.argv = member, .err = RUN_KEPT};
     struct error err;
 
     if (strcmp(verb, "switchover") == 0)
@@ -92,21 +90,17 @@ static void begin_order(struct orders *orders)
     else if (strcmp(verb, "init") == 0)
         start.argv = init;
     log_info("the operator asks for: %s %s", verb, node);
-    start.err = orders->output = io_memory_file("mhactl", "");
-    if (child_start(&orders->mhactl, &start, &err) != ERR_OK)
+    if (run_start(&orders->mhactl, &start, &err) != ERR_OK)
         end_order(orders, err.text);
 }
 
 static void follow_order(struct orders *orders, bool current)
 {
-    char how[ERROR_TEXT_BYTES], words[ERROR_TEXT_BYTES];
-    bool well;
+    const struct run_result *result = &orders->mhactl.result;
 
-    if (orders->mhactl.pid && child_reap(&orders->mhactl, how, sizeof how, &well)) {
-        child_last_words(orders->output, words, sizeof words);
-        end_order(orders, well ? "" : words[0] ? words : how);
-    }
-    if (current && orders->order && !orders->mhactl.pid && clock_now_us() >= orders->retry_us &&
+    if (orders->mhactl.child.pid && run_poll(&orders->mhactl, 0))
+        end_order(orders, result->status == 0 ? "" : result->cause[0] ? result->cause : result->how);
+    if (current && orders->order && !orders->mhactl.child.pid && clock_now_us() >= orders->retry_us &&
         is_due(orders->order))
         begin_order(orders);
 }
@@ -133,17 +127,15 @@ static void remember_strays(const struct strays *strays)
         note_write(TARGETED_FILE, "");
 }
 
-static void sweep_strays(struct strays *strays, struct child *sweeper)
+static void sweep_strays(struct strays *strays, struct run *sweeper)
 {
-    static const char *const argv[] = {POD_SELF, "disconnect", NULL};
-    struct child_order start = {.argv = argv, .in = -1, .out = -1, .err = -1, .third = -1};
     struct error err;
-    char how[64];
 
-    if (sweeper->pid && child_reap(sweeper, how, sizeof how, NULL))
-        child_leave(sweeper);
-    if (!sweeper->pid && strays_take_sweep(strays, clock_now_us()) &&
-        child_start(sweeper, &start, &err) != ERR_OK)
+    if (!run_poll(sweeper, 0))
+        return;
+    run_stop(sweeper);
+    if (strays_take_sweep(strays, clock_now_us()) &&
+        run_start(sweeper, &(struct run_order){.argv = ARGV(POD_SELF, "disconnect")}, &err) != ERR_OK)
         log_warning("cannot disconnect the clients: %s", err.text);
 }
 
@@ -155,8 +147,8 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
     struct api_client api = {.timeout_ms = 10000};
     struct cache cache = {
         .client = &api, .namespace = pod->namespace, .kinds = kinds, .count = pod->arbiter ? 1 : 2};
-    struct orders orders = {.mhactl = CHILD_NONE, .output = -1};
-    struct child sweeper = CHILD_NONE;
+    struct orders orders = {0};
+    struct run sweeper = {0};
     struct strays strays = {.targeted = access(TARGETED_FILE, F_OK) == 0};
 
     snprintf(slices, sizeof slices, "labelSelector=" KUBE_CLUSTER_LABEL "%%3D%s", pod->cluster);
