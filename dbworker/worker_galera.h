@@ -4,7 +4,7 @@
 
 #include <limits.h>
 
-#include "common/base/child.h"
+#include "common/base/run.h"
 #include "common/base/timer.h"
 #include "db/server_process.h"
 #include "dbworker/task.h"
@@ -16,7 +16,7 @@ struct galera_stop {
     bool under_way, killed;
     bool awaits_launcher; /* the one that ran when the stop began is still there */
     struct server_process server;
-    struct child stop_command, kill_command;
+    struct run stop_command, kill_command;
     uint64_t deadline_us, sampled_us, cpu_us;
 };
 

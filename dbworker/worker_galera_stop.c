@@ -11,26 +11,21 @@
 #define PATIENCE_US 30000000
 #define KILL_AGAIN_US 5000000
 
-static void run_command(struct child *child, const char *command)
+static void start_command(struct run *command, const char *line)
 {
-    const char *const argv[] = {"/bin/sh", "-c", command, NULL};
-    const struct child_order order = {.argv = argv, .in = -1, .out = -1, .err = -1, .third = -1};
     struct error err;
 
-    if (child_start(child, &order, &err) != ERR_OK)
-        log_error("cannot run \"%s\": %s", command, err.text);
+    if (run_start(command, &(struct run_order){.argv = ARGV_SHELL(line)}, &err) != ERR_OK)
+        log_error("cannot run \"%s\": %s", line, err.text);
 }
 
-static void reap_command(struct child *child, const char *command)
+static void reap_command(struct run *command, const char *line)
 {
-    char how[64];
-    bool well;
-
-    if (!child->pid || !child_reap(child, how, sizeof how, &well))
+    if (!command->child.pid || !run_poll(command, 0))
         return;
-    if (!well)
-        log_warning("\"%s\" %s", command, how);
-    child_leave(child);
+    if (command->result.status != 0)
+        log_warning("\"%s\" %s", line, command->result.how);
+    run_stop(command);
 }
 
 static void kill_server(struct worker *worker, const char *why)
@@ -40,10 +35,10 @@ static void kill_server(struct worker *worker, const char *why)
     log_warning("the database is being killed: %s", why);
     stop->killed = true;
     stop->deadline_us = clock_now_us() + KILL_AGAIN_US;
-    if (stop->kill_command.pid)
-        child_kill(&stop->kill_command); /* the last try hangs */
+    if (stop->kill_command.child.pid)
+        child_kill(&stop->kill_command.child); /* the last try hangs */
     else
-        run_command(&stop->kill_command, worker->settings.kill);
+        start_command(&stop->kill_command, worker->settings.kill);
 }
 
 static void extend_deadline(struct worker *worker)
@@ -73,7 +68,7 @@ void worker_stop_galera(struct worker *worker)
     } else {
         log_notice("stopping the database");
         extend_deadline(worker);
-        run_command(&stop->stop_command, worker->settings.stop);
+        start_command(&stop->stop_command, worker->settings.stop);
     }
 }
 
@@ -106,11 +101,11 @@ void worker_see_galera_stop(struct worker *worker)
         see_shutdown_progress(worker, now_us);
         if (now_us >= stop->deadline_us)
             kill_server(worker, "its shutdown makes no progress");
-    } else if (!stop->stop_command.pid && !stop->kill_command.pid) {
+    } else if (!stop->stop_command.child.pid && !stop->kill_command.child.pid) {
         server_process_detach(&stop->server);
         stop->under_way = false;
     } else if (now_us >= stop->deadline_us) {
-        child_kill(&stop->stop_command);
-        child_kill(&stop->kill_command);
+        child_kill(&stop->stop_command.child);
+        child_kill(&stop->kill_command.child);
     }
 }

@@ -29,6 +29,18 @@ USES = {
     "client": ("common", "db"),
 }
 
+# The files that may start a process by themselves. All others use common/base/run.h, or child_fork.
+STARTS_PROCESSES = {
+    "common/base/child.c",
+    "common/base/run.c",
+    "agent/dbworker.c",  # these two speak to their child over a socket
+    "jobs/run/launches.c",
+    "jobs/run/supervisor.c",  # it ends all descendants within a lease
+    "dbworker/worker_kill_command.c",  # the last rung of the fence
+    "kube/pod/server.c",  # the keeper outlives its parent
+    "vipd/privileges.c",
+}
+
 
 def sources(pattern: str) -> list[pathlib.Path]:
     return sorted(path for folder in USES for path in pathlib.Path(folder).rglob(pattern))
@@ -45,6 +57,13 @@ def wrong_includes() -> list[str]:
     return found
 
 
+def wrong_process_starts() -> list[str]:
+    call = re.compile(r"\b(child_start|v?fork|posix_spawnp?|popen|system)\((?![23]\))")
+    starting = {str(path) for path in sources("*.c") if call.search(path.read_text())}
+    return ([f"{path} starts a process by itself; use common/base/run.h" for path in sorted(starting - STARTS_PROCESSES)] +
+            [f"{path} starts no process; take it out of STARTS_PROCESSES" for path in sorted(STARTS_PROCESSES - starting)])
+
+
 def unknown_folders() -> list[str]:
     folders = {path.parts[0] for pattern in ("*/*.c", "*/*/*.c") for path in pathlib.Path().glob(pattern)}
     return [f"{folder}/ is not in USES of tests/layout.py" for folder in sorted(folders - {*USES, "tests", "build"})]
@@ -58,7 +77,7 @@ def symbols_defined_twice(objects: list[pathlib.Path]) -> list[str]:
 
 def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
-    problems = unknown_folders() + wrong_includes() + symbols_defined_twice(objects)
+    problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 

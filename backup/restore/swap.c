@@ -124,7 +124,7 @@ static struct path find_script(const char *name)
     return path;
 }
 
-static enum error_code run_order(void *order, struct error *err)
+static enum error_code run_tool_in_root(void *order, struct error *err)
 {
     if (chdir("/") != 0) /* this user may be unable to read root's directory */
         return error_set(err, ERR_IO, "cannot change to /: %s", strerror(errno));
@@ -152,7 +152,7 @@ static enum error_code run_script(const struct swap *swap, const char *step, str
             argv[count++] = words[i];
     }
     argv[count] = kind->option;
-    code = restore_as_server(swap->command, run_order, &order, err);
+    code = restore_as_server(swap->command, run_tool_in_root, &order, err);
     io_close(&order.out);
     return code;
 }
@@ -328,19 +328,16 @@ void swap_close(struct swap *swap)
 /* A command of agent.conf. It is no tool: what it starts must outlive this process. */
 static enum error_code run_line(const struct db_settings *settings, const char *line, struct error *err)
 {
-    const char *const argv[] = {"/bin/sh", "-c", line, NULL};
-    struct child child = CHILD_NONE;
-    char how[80];
-    bool well;
-    enum error_code code = child_start(
-        &child, &(struct child_order){.argv = argv, .in = -1, .out = STDERR_FILENO, .err = -1, .third = -1},
-        err);
+    const struct run_order order = {.argv = ARGV_SHELL(line), .out = STDERR_FILENO, .outlives = true};
+    struct run run;
+    enum error_code code = run_start(&run, &order, err);
 
     if (code == ERR_OK)
-        code = task_wait(child.pidfd, POLLIN, clock_now_us() + MS_TO_US(settings->command_timeout_ms), err);
-    if (code == ERR_OK && child_reap(&child, how, sizeof how, &well) && !well)
-        code = error_set(err, ERR_IO, "`%s` %s", line, how);
-    child_leave(&child);
+        code =
+            task_wait(run.child.pidfd, POLLIN, clock_now_us() + MS_TO_US(settings->command_timeout_ms), err);
+    if (code == ERR_OK && run_poll(&run, 0) && run.result.status != 0)
+        code = error_set(err, ERR_IO, "`%s` %s", line, run.result.how);
+    run_stop(&run);
     return code;
 }
 
