@@ -8,8 +8,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/digest.h"
-#include "common/status/findings.h"
 #include "common/status/json.h"
+#include "common/status/last_check.h"
 #include "common/status/since.h"
 #include "common/status/status.h"
 #include "gate/page_text.h" /* made from page/ */

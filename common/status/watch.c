@@ -9,7 +9,7 @@
 #include "common/base/repeat.h"
 #include "common/net/frames.h"
 #include "common/status/dial.h"
-#include "common/status/findings.h"
+#include "common/status/last_check.h"
 #include "common/status/since.h"
 
 #define AGAIN_MS 200

@@ -1,9 +1,9 @@
-/* findings.h - what `mhactl check` finds, for the status page.
+/* last_check.h - what `mhactl check` finds, for the status page.
  *
  * A check costs each server of the cluster dozens of queries. So one is requested only while the page is
  * viewed, and FINDINGS_PACE_MS after the last one at the earliest. */
-#ifndef MHA_STATUS_FINDINGS_H
-#define MHA_STATUS_FINDINGS_H
+#ifndef MHA_STATUS_LAST_CHECK_H
+#define MHA_STATUS_LAST_CHECK_H
 
 #include <event2/event.h>
 

@@ -1,4 +1,4 @@
-#include "common/status/findings.h"
+#include "common/status/last_check.h"
 
 #include "common/base/clock.h"
 #include "common/net/frames.h"
