@@ -12,7 +12,7 @@
 #include "agent/rebuild/restore_files.h"
 #include "agent/rebuild/set_aside.h"
 #include "common/base/clock.h"
-#include "common/base/io.h"
+#include "common/base/file.h"
 #include "common/base/note.h"
 
 #define WAITING_PREFIX 48
@@ -292,7 +292,7 @@ static bool note_evidence(struct agent *agent)
     bool written;
 
     evidence_write(&agent->step.evidence, text);
-    written = text[0] ? note_write_public(path, text) : io_remove_file(path);
+    written = text[0] ? note_write_public(path, text) : file_remove(path);
     if (!written && !agent->evidence_unwritable)
         log_warning("cannot update %s: %s; if the agent restarts now, it may forget a doubt about the data",
                     path, strerror(errno));

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
 
+#include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/notify.h"
 
@@ -45,7 +45,7 @@ enum error_code arbiter_open(struct arbiter *arbiter, struct event_base *base,
     memset(arbiter, 0, sizeof *arbiter);
     arbiter->base = base;
     arbiter->settings = settings;
-    if (mkdir(settings->data_dir, 0700) != 0 && errno != EEXIST)
+    if (!file_make_folder(settings->data_dir, 0700, NULL))
         failed = error_set(err, ERR_IO,
                            "data_dir %s cannot be created: %s; create it, owned by this program's user",
                            settings->data_dir, strerror(errno));

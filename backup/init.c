@@ -15,6 +15,7 @@
 #include "backup/host.h"
 #include "backup/kind.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
 #include "common/base/note.h"
@@ -120,8 +121,7 @@ static enum error_code install(struct secret *secret, struct error *err)
     text_free(&old);
     text_free(&new);
     snprintf(kept, sizeof kept, "%s.%s", secret->place, moment_format(clock_wall_us()).text);
-    if ((differs && link(secret->place, kept) != 0) || rename(secret->in_use, secret->place) != 0 ||
-        !io_sync_folder_of(secret->place))
+    if ((differs && link(secret->place, kept) != 0) || !file_rename(secret->in_use, secret->place))
         return error_set(err, ERR_IO, "cannot write %s: %s", secret->place, strerror(errno));
     if (differs)
         printf("The previous %s is now %s.\n", basename(secret->place), kept);

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
@@ -14,6 +13,7 @@
 #include "backup/repository/names.h"
 #include "backup/restore/target.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
 
@@ -128,9 +128,7 @@ static enum error_code reach(void *directory, struct error *err)
 
 static enum error_code take_directory(const struct verification *work, int *lock, struct error *err)
 {
-    if (mkdir(work->directory, 0755) == 0)
-        chmod(work->directory, 0755);
-    else if (errno != EEXIST)
+    if (!file_make_folder(work->directory, 0755, NULL))
         return error_set(err, ERR_IO, "cannot create %s: %s%s", work->directory, strerror(errno),
                          work->command->options.into
                              ? ""

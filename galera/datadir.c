@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/digest.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
 #include "galera/gcache.h"
@@ -243,7 +244,7 @@ uint64_t datadir_bytes(const struct server_options *options, time_t since)
 
 static enum error_code remove_file(const char *path, struct error *err)
 {
-    return io_remove_file(path) ? ERR_OK : cannot("remove", path, err);
+    return file_remove(path) ? ERR_OK : cannot("remove", path, err);
 }
 
 enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,
@@ -269,7 +270,7 @@ enum error_code datadir_bar_copies(const struct server_options *options, bool ba
     if (!barred || strcmp(options->sst_method, "mariabackup") != 0)
         return folder ? ERR_OK : remove_file(path.text, err);
     /* What an earlier copy left there, the script would remove as well. */
-    if (folder && !io_remove_tree(path.text))
+    if (folder && !file_remove_tree(path.text))
         return cannot("remove", path.text, err);
     return note_write_public(path.text, "") ? ERR_OK : cannot("write", path.text, err);
 }

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/io.h"
+#include "common/base/file.h"
 #include "rebuild/receive.h"
 
 static void marker_path(const struct receive *receive, char *out, size_t size)
@@ -30,9 +30,8 @@ enum error_code receive_unmark(const struct receive *receive, struct error *err)
     char path[1024];
 
     marker_path(receive, path, sizeof path);
-    if (unlink(path) != 0 && errno != ENOENT)
+    if (!file_remove(path))
         return error_set(err, ERR_IO, "%s cannot be removed: %s", path, strerror(errno));
-    io_sync_folder_of(path);
     return ERR_OK;
 }
 

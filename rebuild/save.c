@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
 
@@ -19,17 +20,7 @@
 
 enum error_code save_file(const char *path, const char *bytes, struct error *err)
 {
-    size_t size = strlen(bytes);
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
-
-    if (fd < 0 || write(fd, bytes, size) != (ssize_t)size || fsync(fd) != 0) {
-        error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
-        io_close(&fd);
-        return ERR_IO;
-    }
-    close(fd);
-    io_sync_folder_of(path);
-    return ERR_OK;
+    return file_replace(path, &(struct file_order){.data = bytes, .size = strlen(bytes), .mode = 0600}, err);
 }
 
 /* A second rebuild within the same second has a number behind its name. */
@@ -65,7 +56,7 @@ static enum error_code make_place(struct rebuild_run *run, struct save_place *pl
     name_place(run, place);
     name_files(place);
     snprintf(place->log, sizeof place->log, "%.400s/rebuild.log", data_dir);
-    if ((mkdir(place->top, 0700) != 0 && errno != EEXIST) || mkdir(place->dir, 0700) != 0)
+    if (!file_make_folder(place->top, 0700, NULL) || mkdir(place->dir, 0700) != 0)
         return error_set(err, ERR_IO, "%s cannot be created: %s", place->dir, strerror(errno));
     place->events_fd = open(place->events, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0600);
     place->log_fd = open(place->log, O_RDWR | O_CREAT | O_TRUNC | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -73,18 +64,6 @@ static enum error_code make_place(struct rebuild_run *run, struct save_place *pl
         return error_set(err, ERR_IO, "%s cannot be written: %s",
                          place->events_fd < 0 ? place->events : place->log, strerror(errno));
     return ERR_OK;
-}
-
-static void remove_folder(const char *path)
-{
-    DIR *folder = opendir(path);
-    const struct dirent *entry;
-
-    while (folder && (entry = readdir(folder)))
-        unlinkat(dirfd(folder), entry->d_name, 0);
-    if (folder)
-        closedir(folder);
-    rmdir(path);
 }
 
 static enum error_code write_readme(struct rebuild_run *run, const struct save_place *place,
@@ -114,8 +93,8 @@ static enum error_code write_readme(struct rebuild_run *run, const struct save_p
 
 void save_remove(const char *folder)
 {
-    remove_folder(folder);
-    io_sync_folder_of(folder);
+    file_remove_tree(folder);
+    file_sync_folder_of(folder);
 }
 
 /* What a rebuild that was cut off had begun to save is still in the server, and is saved now. */
@@ -168,16 +147,15 @@ enum error_code save_errant(struct rebuild_run *run, struct query *own, const st
         code = error_set(err, ERR_IO, "%s cannot be synced: %s", place.events, strerror(errno));
     if (code == ERR_OK)
         code = write_readme(run, &place, errant, &parts, theirs, err);
-    if (code == ERR_OK && rename(place.dir, place.shown) != 0)
+    if (code == ERR_OK && !file_rename(place.dir, place.shown))
         code = error_set(err, ERR_IO, "%s cannot be created: %s", place.shown, strerror(errno));
     if (code == ERR_OK) {
-        io_sync_folder_of(place.shown);
-        io_sync_folder_of(place.top);
+        file_sync_folder_of(place.top);
         snprintf(folder, SAVE_PATH_BYTES, "%s", place.shown);
         saved.transactions = parts.transactions;
         run_report(&saved);
     } else if (made) {
-        remove_folder(place.dir);
+        file_remove_tree(place.dir);
     }
     io_close(&place.events_fd);
     io_close(&place.log_fd);

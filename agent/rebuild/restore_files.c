@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
 #include "common/base/text.h"
@@ -56,7 +57,7 @@ void restore_files_remove_note(const char *data_dir)
 
     snprintf(path, sizeof path, "%s/" RESTORE_NOTE_FILE, data_dir);
     if (unlink(path) == 0)
-        io_sync_folder_of(path);
+        file_sync_folder_of(path);
 }
 
 static void add_kept(struct restore_kept *kept, const struct words *words, bool restored)

@@ -11,7 +11,7 @@
 #include "backup/base/tool.h"
 #include "backup/kind.h"
 #include "common/base/clock.h"
-#include "common/base/io.h"
+#include "common/base/file.h"
 #include "common/net/control_client.h"
 
 #define STOP_US SECONDS(120)
@@ -36,7 +36,7 @@ static enum error_code set_aside(const struct backup_settings *settings, struct 
     if (!settings->configured)
         return ERR_OK;
     snprintf(aside, sizeof aside, "%s.off", settings->path);
-    if (rename(settings->path, aside) != 0 || !io_sync_folder_of(aside))
+    if (!file_rename(settings->path, aside))
         return error_set(err, ERR_IO, "cannot rename %s: %s", settings->path, strerror(errno));
     printf("The settings are now in %s. The repository and its key, %s, are kept.\n", aside,
            settings->key_file);

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "common/base/file.h"
 #include "common/base/note.h"
 #include "common/base/text.h"
 
@@ -56,7 +56,7 @@ enum error_code state_dir_lock(const struct backup_settings *settings, const cha
     enum error_code code;
     int fd;
 
-    if (mkdir(settings->state_dir, 0700) != 0 && errno != EEXIST)
+    if (!file_make_folder(settings->state_dir, 0700, NULL))
         return failed(settings, "", err);
     fd = open(path_of(settings, lock).text, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
@@ -84,13 +84,8 @@ pid_t state_dir_holder(const struct backup_settings *settings, const char *lock)
 
 enum error_code state_dir_scratch(const struct backup_settings *settings, int *fd, struct error *err)
 {
-    struct path path = path_of(settings, "scratch.XXXXXX");
-
-    *fd = mkostemp(path.text, O_CLOEXEC);
-    if (*fd < 0)
-        return failed(settings, "", err);
-    unlink(path.text);
-    return ERR_OK;
+    *fd = file_open_scratch(settings->state_dir);
+    return *fd < 0 ? failed(settings, "", err) : ERR_OK;
 }
 
 static void spool_clear(const struct backup_settings *settings)

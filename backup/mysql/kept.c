@@ -10,7 +10,7 @@
 
 #include "backup/mysql/copy.h"
 #include "backup/mysql/scratch.h"
-#include "common/base/io.h"
+#include "common/base/file.h"
 
 #define NUMBERED "*.[0-9][0-9][0-9][0-9][0-9][0-9]*"
 
@@ -72,7 +72,7 @@ static bool is_mariadb(const struct restore_order *order)
 
 static enum error_code start(struct scratch *scratch, struct error *err)
 {
-    if (!io_remove_tree(SCRATCH_FOLDER))
+    if (!file_remove_tree(SCRATCH_FOLDER))
         return error_set(err, ERR_IO, "cannot clear %s: %s", scratch->order->directory, strerror(errno));
     return scratch_start(scratch, err) ?: scratch_connect(scratch, err);
 }

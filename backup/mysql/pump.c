@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -14,6 +13,7 @@
 
 #include "backup/base/tool.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "db/mysql/query.h"
 #include "db/space.h"
@@ -203,7 +203,6 @@ enum error_code pump_start(const struct backup_settings *settings, const struct 
                            struct pump **out, struct error *err)
 {
     struct pump *pump = calloc(1, sizeof *pump);
-    char path[PATH_MAX];
     int ends[2] = {-1, -1};
     enum error_code code;
 
@@ -214,9 +213,8 @@ enum error_code pump_start(const struct backup_settings *settings, const struct 
     pump->moved_us = clock_now_us();
     /* The agent's log is probably on the same disk. */
     pump->capacity = MIN(SPOOL_BYTES, space_free_bytes(settings->state_dir) / 4);
-    snprintf(path, sizeof path, "%s/copy-XXXXXX", settings->state_dir);
-    pump->spool = mkostemp(path, O_CLOEXEC);
-    if (pump->spool < 0 || unlink(path) != 0)
+    pump->spool = file_open_scratch(settings->state_dir);
+    if (pump->spool < 0)
         code = error_set(err, ERR_IO, "cannot write to %s: %s", settings->state_dir, strerror(errno));
     else
         code = tool_pipe(ends, err);

@@ -21,6 +21,7 @@
 #include "backup/mysql/numbers.h"
 #include "backup/mysql/replay.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/shell.h"
 #include "db/mysql/connection.h"
@@ -53,17 +54,18 @@ static enum error_code remove_all(const struct scratch *scratch, const char *con
     char root[PATH_MAX];
     int length = snprintf(root, sizeof root, "%s/.", scratch->order->directory);
     FTS *walk = fts_open((char *[]){root, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
-    const FTSENT *entry;
+    FTSENT *entry;
     enum error_code code = ERR_OK;
 
     *count = 0;
     if (!walk)
         return error_set(err, ERR_IO, "%s: %s", root, strerror(errno));
     while (code == ERR_OK && (entry = fts_read(walk))) {
-        if (entry->fts_level == 0 || entry->fts_info == FTS_D ||
-            !matches(patterns, entry->fts_path + length + 1, entry->fts_info == FTS_DP))
+        if (entry->fts_level == 0 || entry->fts_info == FTS_DP ||
+            !matches(patterns, entry->fts_path + length + 1, entry->fts_info == FTS_D))
             continue;
-        if (remove(entry->fts_path) != 0)
+        fts_set(walk, entry, FTS_SKIP);
+        if (!file_remove_tree(entry->fts_path))
             code = error_set(err, ERR_IO, "cannot remove %s: %s", entry->fts_path, strerror(errno));
         ++*count;
     }
@@ -396,7 +398,7 @@ static enum error_code move_up(const char *path, struct error *err)
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
             moved = renameat(dirfd(folder), entry->d_name, dirfd(folder), above) == 0;
     }
-    moved = moved && rmdir(path) == 0 && io_sync_folder_of(path);
+    moved = moved && rmdir(path) == 0 && file_sync_folder_of(path);
     if (!moved)
         error_set(err, ERR_IO, "cannot move the files out of %s: %s", path, strerror(errno));
     if (folder)

@@ -1,7 +1,6 @@
 #include "backup/postgres/kept.h"
 
 #include <dirent.h>
-#include <fcntl.h>
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,12 +11,10 @@
 
 #include "backup/postgres/history.h"
 #include "backup/postgres/restore.h"
-#include "common/base/io.h"
+#include "common/base/file.h"
 #include "common/base/note.h"
 
 #define SEGMENT_NAME_LENGTH 24
-#define CONTROL_BYTES 8192
-#define NEW_CONTROL_FILE PG_CONTROL_FILE ".new"
 
 static bool is(const char *pattern, const char *path)
 {
@@ -76,24 +73,17 @@ static enum error_code begin(struct pg_restore *restore, struct error *err)
 /* With a control file of its own, this server only adds to the WAL, and the data directory's would replay that. */
 static enum error_code copy_control_file(struct error *err)
 {
-    char bytes[CONTROL_BYTES];
-    int fd = open(PG_CONTROL_FILE, O_RDONLY | O_CLOEXEC);
-    ssize_t got = read(fd, bytes, sizeof bytes);
-    struct text text = {.data = bytes, .size = (size_t)got};
-    enum error_code code;
-    bool replaced;
+    struct text old = {0};
+    enum error_code code = ERR_OK;
 
-    io_close(&fd);
-    if (got <= 0)
-        return pg_restore_failed("read", PG_CONTROL_FILE, err);
-    if (pg_restore_write(NEW_CONTROL_FILE, &text, err) != ERR_OK)
-        return err->code;
     /* It may be the only one left, so there is a whole one at every moment. */
-    fd = open(NEW_CONTROL_FILE, O_RDONLY | O_CLOEXEC);
-    replaced = fsync(fd) == 0 && rename(NEW_CONTROL_FILE, PG_CONTROL_FILE) == 0 &&
-               io_sync_folder_of(PG_CONTROL_FILE);
-    code = replaced ? ERR_OK : pg_restore_failed("copy", PG_CONTROL_FILE, err);
-    io_close(&fd);
+    if (file_read(PG_CONTROL_FILE, &old, NULL) != ERR_OK || old.size == 0)
+        code = pg_restore_failed("read", PG_CONTROL_FILE, err);
+    else if (file_replace(PG_CONTROL_FILE,
+                          &(struct file_order){.data = old.data, .size = old.size, .mode = 0600},
+                          NULL) != ERR_OK)
+        code = pg_restore_failed("copy", PG_CONTROL_FILE, err);
+    text_free(&old);
     return code;
 }
 

@@ -7,6 +7,7 @@
 
 #include "backup/base/task.h"
 #include "backup/postgres/restore.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 
 #define STAGED "/.mha4rdb-new" /* as in postgresql-receive */
@@ -55,7 +56,7 @@ static enum error_code stage(struct pg_restore *restore, const char *place, cons
         ;
     if (!known) {
         text_add_bytes(&restore->staged, folder, strlen(folder) + 1);
-        if (restore->staged.failed || !io_remove_tree(folder) || mkdir(folder, 0700) != 0)
+        if (restore->staged.failed || !file_remove_tree(folder) || mkdir(folder, 0700) != 0)
             return pg_restore_failed("create", folder, err);
     }
     return symlink(folder, link) == 0 ? ERR_OK : pg_restore_failed("create", link, err);
@@ -67,7 +68,7 @@ enum error_code pg_places_add_wal(struct pg_restore *restore, struct error *err)
 
     if (!restore->order->in_place || !realpath("../pg_wal", place))
         return ERR_OK;
-    if (!io_remove_tree("pg_wal"))
+    if (!file_remove_tree("pg_wal"))
         return pg_restore_failed("remove", "pg_wal", err);
     if (stage(restore, place, "pg_wal", err) != ERR_OK)
         return err->code;
@@ -140,5 +141,5 @@ enum error_code pg_places_sync(const struct pg_restore *restore, struct error *e
 void pg_places_remove(const struct pg_restore *restore)
 {
     for (const char *folder = NULL; (folder = next_staged(restore, folder));)
-        io_remove_tree(folder);
+        file_remove_tree(folder);
 }

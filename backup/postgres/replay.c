@@ -15,6 +15,7 @@
 #include "backup/postgres/history.h"
 #include "backup/postgres/restore.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/program_path.h"
 #include "db/postgres/timeline.h"
@@ -386,7 +387,7 @@ enum error_code pg_replay(struct pg_restore *restore, struct error *err)
         task_phase("replaying the log", restore->until.lsn - restore->redo);
     if (configure(restore, err) != ERR_OK || run_server(restore, err) != ERR_OK)
         return err->code;
-    if (restore->order->as_replica && rename("recovery.signal", "standby.signal") != 0)
+    if (restore->order->as_replica && !file_rename("recovery.signal", "standby.signal"))
         return pg_restore_failed("create", "standby.signal", err);
     return pg_restore_write(OVERRIDES, &(struct text){0}, err);
 }

@@ -13,6 +13,7 @@
 #include "backup/postgres/history.h"
 #include "backup/postgres/server.h"
 #include "backup/restore/local.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/shell.h"
 #include "db/postgres/timeline.h"
@@ -109,7 +110,7 @@ static enum error_code set_configuration_aside(struct error *err)
         char aside[64];
 
         snprintf(aside, sizeof aside, "%s.original", names[i]);
-        if (rename(names[i], aside) != 0 && errno != ENOENT)
+        if (!file_rename(names[i], aside) && errno != ENOENT)
             return pg_restore_failed("rename", names[i], err);
     }
     return ERR_OK;

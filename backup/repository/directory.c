@@ -46,20 +46,12 @@ static void inherit_access(int fd, int folder, mode_t mask)
     fchmod(fd, parent.st_mode & mask & (parent.st_mode & S_ISVTX ? 0755 : 02777));
 }
 
-static void close_keeping_errno(int *fd)
-{
-    int cause = errno;
-
-    io_close(fd);
-    errno = cause;
-}
-
 static bool sync_folder(int folder)
 {
     int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     bool synced = fd >= 0 && (fsync(fd) == 0 || errno == EINVAL);
 
-    close_keeping_errno(&fd);
+    io_close(&fd);
     return synced;
 }
 
@@ -95,7 +87,7 @@ static int descend(int folder, struct path path, bool create)
         if (*name) {
             int next = !create || make_folder(folder, name) ? enter(folder, name, O_PATH) : -1;
 
-            close_keeping_errno(&folder);
+            io_close(&folder);
             folder = next;
         }
     return folder;
@@ -126,7 +118,7 @@ static bool remove_entry(const struct storage *storage, const char *path, int fl
     int folder = open_folder(storage, folder_of(path), false);
     bool removed = folder >= 0 && unlinkat(folder, basename(path), flags) == 0;
 
-    close_keeping_errno(&folder);
+    io_close(&folder);
     return removed;
 }
 
@@ -203,7 +195,7 @@ static enum error_code list(const struct storage *storage, const char *folder, u
     int top = open_folder(storage, path_format("%s", folder), false);
     int fd = top < 0 ? -1 : enter(top, ".", O_RDONLY);
 
-    close_keeping_errno(&top);
+    io_close(&top);
     return list_below(fd, "", depth, out, err);
 }
 
@@ -241,7 +233,7 @@ static enum error_code put(const struct storage *storage, const char *path, int 
             break;
     }
     if (file < 0) {
-        close_keeping_errno(&folder);
+        io_close(&folder);
         return failed("create it", err);
     }
     inherit_access(file, folder, 0644);
@@ -281,7 +273,7 @@ static enum error_code get(const struct storage *storage, const char *path, int 
     int file = folder < 0 ? -1 : open_file(folder, basename(path));
     enum error_code code;
 
-    close_keeping_errno(&folder);
+    io_close(&folder);
     if (file < 0) /* a share that has gone is not damage */
         return errno == ENOENT && access(storage->root.text, F_OK) == 0 ? ERR_OK : failed("read it", err);
     code = job_copy(file, out, JOB_ALL, err);

@@ -8,6 +8,7 @@
 
 #include "backup/base/task.h"
 #include "backup/repository/names.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 
 static enum error_code derive_public(struct pack_key *key, struct error *err)
@@ -109,11 +110,8 @@ const char *pack_scratch_folder(const struct backup_settings *settings)
 enum error_code pack_scratch_file(const struct backup_settings *settings, int *file, struct error *err)
 {
     const char *folder = pack_scratch_folder(settings);
-    struct path path = path_join(folder, "mha4rdb-XXXXXX");
 
-    *file = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (*file < 0 && (*file = mkostemp(path.text, O_CLOEXEC)) >= 0)
-        unlink(path.text);
+    *file = file_open_scratch(folder);
     return *file >= 0 ? ERR_OK
                       : error_set(err, ERR_IO, "cannot create a file in %s: %s", folder, strerror(errno));
 }

@@ -2,19 +2,20 @@
  * piece, so they come in batches into a local folder, each batch while the one before is being used. */
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <glob.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "backup/repository/chain.h"
 #include "backup/repository/piece.h"
 #include "backup/repository/room.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 
 #define AHEAD 4
@@ -36,20 +37,6 @@ struct piece_reader {
     struct job batch;
 };
 
-static int remove_entry(const char *path, const struct stat *about, int type, struct FTW *walk)
-{
-    (void)about;
-    (void)type;
-    (void)walk;
-    remove(path);
-    return 0;
-}
-
-static void remove_cache(const char *path)
-{
-    nftw(path, remove_entry, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
-}
-
 /* Those of readers that were killed. A new one may not be locked yet. */
 static void sweep_caches(const char *folder)
 {
@@ -62,7 +49,7 @@ static void sweep_caches(const char *folder)
 
         if (fd >= 0 && fstat(fd, &about) == 0 && about.st_uid == geteuid() &&
             about.st_mtime + 60 < time(NULL) && flock(fd, LOCK_EX | LOCK_NB) == 0)
-            remove_cache(found.gl_pathv[i]);
+            file_remove_tree(found.gl_pathv[i]);
         io_close(&fd);
     }
     globfree(&found);
@@ -196,7 +183,7 @@ void piece_reader_free(struct piece_reader *reader)
         unpacking_stop(&reader->ahead[i]);
     job_stop(&reader->batch);
     if (reader->cache_lock >= 0)
-        remove_cache(reader->cache.root.text);
+        file_remove_tree(reader->cache.root.text);
     io_close(&reader->cache_lock);
     free(reader);
 }

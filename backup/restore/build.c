@@ -2,7 +2,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <limits.h>
 #include <pwd.h>
 #include <stdlib.h>
@@ -15,6 +14,7 @@
 #include "backup/base/task.h"
 #include "backup/restore/feed.h"
 #include "backup/restore/target.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
 
@@ -61,27 +61,14 @@ enum error_code restore_as_server(const struct command *command, command_work *w
     return code == ERR_OK ? command_work_as(user, work, context, err) : code;
 }
 
-/* What fsck has found is not ours. `level` counts the names below the directory that is being emptied. */
-static bool is_in_leftover(const char *path, int level)
-{
-    const char *top = path + strlen(path);
-
-    while (level > 0 && top > path)
-        level -= *--top == '/';
-    return strcspn(top + 1, "/") == strlen(MOUNT_LEFTOVER) &&
-           strncmp(top + 1, MOUNT_LEFTOVER, strlen(MOUNT_LEFTOVER)) == 0;
-}
-
-static int remove_entry(const char *path, const struct stat *facts, int type, struct FTW *place)
-{
-    (void)facts;
-    (void)type;
-    return place->level == 0 || is_in_leftover(path, place->level) ? 0 : remove(path);
-}
-
+/* Only a folder that the server's user can read may hold what a restore has built. What fsck has found is not ours. */
 static enum error_code empty_directory(void *directory, struct error *err)
 {
-    if (nftw(directory, remove_entry, 16, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0 && errno != ENOENT)
+    struct stat facts;
+
+    if (lstat(directory, &facts) == 0 && (!S_ISDIR(facts.st_mode) || eaccess(directory, R_OK) != 0))
+        return ERR_OK;
+    if (!file_empty_folder(directory, MOUNT_LEFTOVER))
         return error_set(err, ERR_IO, "cannot empty %s: %s", (const char *)directory, strerror(errno));
     return ERR_OK;
 }
@@ -114,7 +101,7 @@ static enum error_code take_directory(struct build *build, int *fd, struct error
 {
     char real[PATH_MAX], *directory = build->directory;
 
-    if (mkdir(directory, 0700) != 0 && errno != EEXIST)
+    if (!file_make_folder(directory, 0700, NULL))
         return error_set(err, ERR_IO, "cannot create %s: %s", directory, strerror(errno));
     if (!build->order.in_place && realpath(directory, real) &&
         backup_absolute_path(real, directory, err) != ERR_OK)

@@ -2,7 +2,6 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,7 +12,7 @@
 #include "backup/base/task.h"
 #include "backup/restore/links.h"
 #include "backup/restore/restore.h"
-#include "common/base/io.h"
+#include "common/base/file.h"
 #include "common/base/note.h"
 
 #define BESIDE ".mha4rdb-kept" /* after the data directory's name */
@@ -108,7 +107,7 @@ static enum error_code write_record(void *context, struct error *err)
     text_free(&text);
     if (!written)
         return cannot("write", path.text, err);
-    if (!io_remove_file(key.text))
+    if (!file_remove(key.text))
         return cannot("remove", key.text, err);
     return ERR_OK;
 }
@@ -221,7 +220,7 @@ static enum error_code try_link(void *context, struct error *err)
     struct kept_path key = in_datadir(shelf, "/", kind_of(shelf)->key), trial = file_of(shelf, 0, KEY);
 
     unlink(trial.text);
-    if (!links_make_folder(shelf->root) || link(key.text, trial.text) != 0 || unlink(trial.text) != 0)
+    if (!file_make_folders(shelf->root, 0700) || link(key.text, trial.text) != 0 || unlink(trial.text) != 0)
         return cannot("make hard links in", shelf->root, err);
     return ERR_OK;
 }
@@ -279,7 +278,7 @@ static enum error_code commit(void *context, struct error *err)
     if (rename(key.text, taken.text) != 0)
         return cannot("move", key.text, err);
     job->kept->stage = KEPT_WHOLE;
-    if (!io_sync_folder_of(taken.text) || !io_sync_folder_of(key.text))
+    if (!file_sync_folder_of(taken.text) || !file_sync_folder_of(key.text))
         return cannot("sync", taken.text, err);
     return write_record(job, err);
 }
@@ -299,7 +298,7 @@ static enum error_code disown(void *context, struct error *err)
     struct job *job = context;
     struct kept_path key = in_datadir(job->shelf, "/", kind_of(job->shelf)->key);
 
-    if (!io_remove_file(key.text))
+    if (!file_remove(key.text))
         return cannot("remove", key.text, err);
     job->kept->stage = KEPT_WHOLE;
     return write_record(job, err);
@@ -381,14 +380,9 @@ bool shelf_lacks_data(struct shelf *shelf)
 static bool make_beside(const struct shelf *shelf)
 {
     struct stat owner;
-    int fd = -1;
-    bool made = stat(shelf->swap->places.datadir, &owner) == 0 && mkdir(shelf->root, 0700) == 0 &&
-                (fd = open(shelf->root, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)) >= 0 &&
-                fchown(fd, owner.st_uid, owner.st_gid) == 0 && fsync(fd) == 0 &&
-                io_sync_folder_of(shelf->root);
 
-    io_close(&fd);
-    return made;
+    return stat(shelf->swap->places.datadir, &owner) == 0 &&
+           file_make_folder(shelf->root, 0700, &(struct file_owner){owner.st_uid, owner.st_gid});
 }
 
 static struct kept *find_free(struct shelf *shelf)

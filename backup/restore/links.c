@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "backup/base/task.h"
-#include "common/base/io.h"
+#include "common/base/file.h"
 #include "common/base/note.h"
 
 struct path {
@@ -47,21 +47,6 @@ static bool cannot(const struct walk *walk, const char *verb, const char *path)
     return false;
 }
 
-bool links_make_folder(const char *path)
-{
-    struct path above = joined(path, "", "");
-    char *slash = strrchr(above.text, '/');
-
-    if (access(path, F_OK) == 0)
-        return true;
-    if (slash && slash != above.text) {
-        *slash = '\0';
-        if (!links_make_folder(above.text))
-            return false;
-    }
-    return mkdir(path, 0700) == 0 && io_sync_folder_of(path);
-}
-
 /* Cuts the order's `apart` off the end. false: it does not end like that. */
 static bool cut_apart(const struct walk *walk, char *path)
 {
@@ -78,7 +63,7 @@ static bool remove_apart(const struct walk *walk, const char *place)
 {
     struct path path = joined(place, "", walk->order->apart);
 
-    if (!io_remove_tree(path.text))
+    if (!file_remove_tree(path.text))
         return cannot(walk, "remove", path.text);
     do
         *strrchr(path.text, '/') = '\0';
@@ -160,12 +145,12 @@ static bool take_pointer(struct walk *walk, const struct entry *entry)
     if (walk->purpose == WALK_KEEP)
         folder = joined(folder.text, "", walk->order->apart);
     linked = joined(folder.text, "", name);
-    if (!note_write_public(entry->to.text, linked.text) || !links_make_folder(folder.text))
+    if (!note_write_public(entry->to.text, linked.text) || !file_make_folders(folder.text, 0700))
         return cannot(walk, "make room for", linked.text);
     if (walk->purpose == WALK_STAGE)
         linked = joined(linked.text, "", LINKS_STAGED + 1);
     return link_file(walk, file.text, linked.text) &&
-           (io_sync_folder_of(linked.text) || cannot(walk, "sync", linked.text));
+           (file_sync_folder_of(linked.text) || cannot(walk, "sync", linked.text));
 }
 
 static bool take_entry(struct walk *walk, const struct entry *entry)
@@ -200,7 +185,7 @@ static bool walk_folder(struct walk *walk, const char *from, const char *to, con
 
     if (!folder)
         return (removing && errno == ENOENT) || cannot(walk, "read", from);
-    if (!removing && !links_make_folder(to))
+    if (!removing && !file_make_folders(to, 0700))
         well = cannot(walk, "create", to);
     while (well && (errno = 0, found = readdir(folder))) {
         if (found->d_name[0] == '.')
@@ -215,7 +200,7 @@ static bool walk_folder(struct walk *walk, const char *from, const char *to, con
         well = cannot(walk, "read", from);
     closedir(folder);
     task_advance(0);
-    return well && (removing || io_sync_folder_of(joined(to, "/", "any").text) || cannot(walk, "sync", to));
+    return well && (removing || file_sync_folder_of(joined(to, "/", "any").text) || cannot(walk, "sync", to));
 }
 
 enum error_code links_keep(const struct links_order *order, uint64_t *bytes, struct error *err)
@@ -240,7 +225,7 @@ enum error_code links_remove(const struct links_order *order, struct error *err)
     struct walk walk = {.order = order, .purpose = WALK_REMOVE, .err = err};
 
     return walk_folder(&walk, order->tree, "", "") &&
-                   (io_remove_tree(order->tree) || cannot(&walk, "remove", order->tree))
+                   (file_remove_tree(order->tree) || cannot(&walk, "remove", order->tree))
                ? ERR_OK
                : ERR_IO;
 }

@@ -23,7 +23,4 @@ enum error_code links_stage(const struct links_order *order, struct error *err);
 /* Removes `tree` with its parts outside, however little of it there is. */
 enum error_code links_remove(const struct links_order *order, struct error *err);
 
-/* Makes a folder and those above it, unless it exists. false: errno says why. */
-bool links_make_folder(const char *path);
-
 #endif

@@ -22,6 +22,7 @@
 #include "backup/base/tool.h"
 #include "backup/restore/restore.h"
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
 #include "db/rebuild_lines.h"
@@ -51,23 +52,21 @@ static struct path agent_file(const struct swap *swap, const char *name)
     return path;
 }
 
-/* The folder is the agent's, so root follows no link there, and writes to no file that exists. */
+/* It belongs to the folder's owner, the agent. */
 enum error_code swap_write_note(const struct swap *swap, const char *name, const char *text,
                                 struct error *err)
 {
-    struct path path = agent_file(swap, name), temporary = agent_file(swap, "restore.XXXXXX");
-    int fd = mkostemp(temporary.text, O_CLOEXEC);
-    enum error_code code = ERR_OK;
+    struct path path = agent_file(swap, name);
     struct stat folder;
 
-    if (fd < 0 || stat(swap->command->settings.data_dir, &folder) != 0 ||
-        fchown(fd, folder.st_uid, folder.st_gid) != 0 || dprintf(fd, "%s", text) < 0 || fsync(fd) != 0 ||
-        rename(temporary.text, path.text) != 0 || !io_sync_folder_of(path.text)) {
-        code = error_set(err, ERR_IO, "%s cannot be written: %s", path.text, strerror(errno));
-        unlink(temporary.text);
-    }
-    io_close(&fd);
-    return code;
+    if (stat(swap->command->settings.data_dir, &folder) != 0)
+        return error_set(err, ERR_IO, "%s cannot be written: %s", path.text, strerror(errno));
+    return file_replace(path.text,
+                        &(struct file_order){.data = text,
+                                             .size = strlen(text),
+                                             .mode = 0600,
+                                             .owner = &(struct file_owner){folder.st_uid, folder.st_gid}},
+                        err);
 }
 
 bool swap_has_note(const struct swap *swap, const char *name)
@@ -79,7 +78,7 @@ enum error_code swap_remove_note(const struct swap *swap, const char *name, stru
 {
     struct path path = agent_file(swap, name);
 
-    if ((unlink(path.text) != 0 && errno != ENOENT) || !io_sync_folder_of(path.text))
+    if (!file_remove(path.text))
         return error_set(err, ERR_IO, "%s cannot be removed: %s", path.text, strerror(errno));
     return ERR_OK;
 }

@@ -4,7 +4,6 @@
  * key, which is replaced because somebody else may know it. Each verb changes the files of this host and has
  * the program here read them, and refuses what would leave a member without a key in common with this one. */
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,7 +12,7 @@
 #include "client/ctl/key_state.h"
 #include "client/ctl/verbs.h"
 #include "common/base/clock.h"
-#include "common/base/io.h"
+#include "common/base/file.h"
 
 #define RECONNECT_US 5000000u
 #define RECHECK_US 20000u
@@ -73,41 +72,26 @@ static enum error_code read_files(struct rotation *rotation)
 
 /* ---- the files ---- */
 
-static enum error_code sync_folder(struct rotation *rotation)
-{
-    if (io_sync_folder_of(rotation->key_file))
-        return ERR_OK;
-    return error_set(&rotation->err, ERR_IO, "the folder of %s cannot be synced: %s", rotation->key_file,
-                     strerror(errno));
-}
-
-static enum error_code put_in_place(struct rotation *rotation, const char *from, const char *to)
-{
-    if (rename(from, to) != 0)
-        return error_set(&rotation->err, ERR_IO, "%s cannot be replaced: %s", to, strerror(errno));
-    return sync_folder(rotation);
-}
-
 /* With the owner, group and mode of the key file, and whole or not at all. */
 static enum error_code write_next(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
 {
-    char draft[PATH_MAX + 8], text[KEY_TEXT_BYTES];
+    char text[KEY_TEXT_BYTES];
     struct stat model;
     enum error_code code;
 
     if (stat(rotation->key_file, &model) != 0)
         return error_set(&rotation->err, ERR_IO, "%s: %s", rotation->key_file, strerror(errno));
-    snprintf(draft, sizeof draft, "%s.draft", rotation->next_file);
-    unlink(draft);
     key_to_text(key, text);
-    code = key_write(draft, text, model.st_mode & 0770, NULL, &rotation->err);
-    explicit_bzero(text, sizeof text);
-    if (code == ERR_OK && lchown(draft, model.st_uid, model.st_gid) != 0)
+    code = file_replace(rotation->next_file,
+                        &(struct file_order){.data = text,
+                                             .size = strlen(text),
+                                             .mode = model.st_mode & 0770,
+                                             .owner = &(struct file_owner){model.st_uid, model.st_gid}},
+                        &rotation->err);
+    if (code != ERR_OK && errno == EPERM && geteuid() != 0)
         code = error_set(&rotation->err, ERR_IO, "%s cannot be given the owner of %s: %s; run this as root",
                          rotation->next_file, rotation->key_file, strerror(errno));
-    if (code == ERR_OK)
-        code = put_in_place(rotation, draft, rotation->next_file);
-    unlink(draft);
+    explicit_bzero(text, sizeof text);
     return code;
 }
 
@@ -247,7 +231,10 @@ static enum error_code finish(struct rotation *rotation, const char *argument)
     memcpy(kept.keys[0], rotation->files.keys[1], NET_KEY_BYTES);
     code = cuts_nobody_off(rotation, &kept);
     explicit_bzero(&kept, sizeof kept);
-    return code == ERR_OK ? put_in_place(rotation, rotation->next_file, rotation->key_file) : code;
+    if (code == ERR_OK && !file_rename(rotation->next_file, rotation->key_file))
+        code = error_set(&rotation->err, ERR_IO, "%s cannot be replaced: %s", rotation->key_file,
+                         strerror(errno));
+    return code;
 }
 
 static enum error_code cancel(struct rotation *rotation, const char *argument)
@@ -257,10 +244,10 @@ static enum error_code cancel(struct rotation *rotation, const char *argument)
     (void)argument;
     rotation->files.count = 1;
     code = cuts_nobody_off(rotation, &rotation->files);
-    if (code == ERR_OK && unlink(rotation->next_file) != 0 && errno != ENOENT)
+    if (code == ERR_OK && !file_remove(rotation->next_file))
         code = error_set(&rotation->err, ERR_IO, "%s cannot be removed: %s", rotation->next_file,
                          strerror(errno));
-    return code == ERR_OK ? sync_folder(rotation) : code;
+    return code;
 }
 
 typedef enum error_code key_change(struct rotation *rotation, const char *argument);

@@ -1,16 +1,11 @@
 #include "client/setup/certificate.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <glob.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <pwd.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
-
-#include "common/base/io.h"
 
 /* Applications see this certificate too. Every driver supports RSA, and a longer key slows each login. */
 #define KEY_BITS 2048
@@ -57,29 +52,23 @@ static bool sign(X509 *certificate, EVP_PKEY *key, const char *name)
            X509_set_pubkey(certificate, key) && X509_sign(certificate, key, EVP_sha256()) > 0;
 }
 
-static enum error_code save(const char *path, const struct passwd *owner, const X509 *certificate,
-                            const EVP_PKEY *key, struct error *err)
+static enum error_code save_pem(const char *path, const struct passwd *user, const X509 *certificate,
+                                const EVP_PKEY *key, struct error *err)
 {
-    char scratch[SETUP_PATH_BYTES + 8];
-    enum error_code code = ERR_OK;
-    BIO *out;
-    int fd;
+    struct file_order order = {.mode = 0600, .owner = &(struct file_owner){user->pw_uid, user->pw_gid}};
+    BIO *pem = BIO_new(BIO_s_secmem()); /* wiped when it is freed */
+    enum error_code code;
+    char *bytes;
 
-    snprintf(scratch, sizeof scratch, "%s.new", path);
-    unlink(scratch);
-    fd = open(scratch, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    out = fd >= 0 ? BIO_new_fd(fd, BIO_NOCLOSE) : NULL;
-    if (out && PEM_write_bio_X509(out, certificate) &&
-        PEM_write_bio_PrivateKey(out, key, NULL, NULL, 0, NULL, NULL) &&
-        fchown(fd, owner->pw_uid, owner->pw_gid) == 0 && fchmod(fd, 0600) == 0 && fsync(fd) == 0 &&
-        rename(scratch, path) == 0) {
-        io_sync_folder_of(path);
+    if (pem && PEM_write_bio_X509(pem, certificate) &&
+        PEM_write_bio_PrivateKey(pem, key, NULL, NULL, 0, NULL, NULL)) {
+        order.size = (size_t)BIO_get_mem_data(pem, &bytes);
+        order.data = bytes;
+        code = file_replace(path, &order, err);
     } else {
-        code = error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
-        unlink(scratch);
+        code = error_set(err, ERR_NO_MEMORY, "out of memory for %s", path);
     }
-    BIO_free(out);
-    io_close(&fd);
+    BIO_free(pem);
     return code;
 }
 
@@ -95,7 +84,7 @@ enum error_code certificate_create(const char *path, const char *user, const cha
     key = EVP_RSA_gen(KEY_BITS);
     certificate = X509_new();
     if (key && certificate && sign(certificate, key, name[0] ? name : "mha4rdb"))
-        code = save(path, owner, certificate, key, err);
+        code = save_pem(path, owner, certificate, key, err);
     else
         code = error_set(err, ERR_IO, "%s: OpenSSL cannot generate a key and a certificate", path);
     X509_free(certificate);

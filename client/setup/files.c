@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <libgen.h>
 #include <limits.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -13,23 +14,6 @@
 #include <unistd.h>
 
 #include "common/base/io.h"
-
-enum error_code file_read(const char *path, struct text *out, struct error *err)
-{
-    char part[4096];
-    ssize_t size;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-
-    if (fd < 0)
-        return error_set(err, ERR_IO, "%s cannot be read: %s", path, strerror(errno));
-    text_add(out, "%s", "");
-    while ((size = read(fd, part, sizeof part)) > 0)
-        text_add_bytes(out, part, (size_t)size);
-    close(fd);
-    if (size < 0)
-        return error_set(err, ERR_IO, "%s cannot be read: %s", path, strerror(errno));
-    return out->failed ? error_set(err, ERR_NO_MEMORY, "out of memory for %s", path) : ERR_OK;
-}
 
 enum error_code file_read_line(const char *path, char *out, size_t size, struct error *err)
 {
@@ -46,29 +30,13 @@ enum error_code file_read_line(const char *path, char *out, size_t size, struct 
     return code;
 }
 
-/* One that is replaced keeps its owner and mode: somebody may have set them. */
-static bool fill(int fd, const char *path, const char *content, enum file_manner manner)
-{
-    const struct group *group = manner == FILE_SECRET ? getgrnam("mha4rdb") : NULL;
-    struct stat facts = {.st_gid = group ? group->gr_gid : 0, .st_mode = manner == FILE_SECRET ? 0640 : 0644};
-    size_t size = strlen(content);
-
-    errno = 0;
-    if (stat(path, &facts) != 0 && manner == FILE_SECRET && !group)
-        return false;
-    errno = 0;
-    return write(fd, content, size) == (ssize_t)size && fchown(fd, facts.st_uid, facts.st_gid) == 0 &&
-           fchmod(fd, facts.st_mode & 07777) == 0 && fsync(fd) == 0;
-}
-
-/* As that of MySQL's options, which its own RPM may lack. The server's user reads it, whatever our umask. */
-static void make_folder(const char *path)
+/* As that of MySQL's options, which its own RPM may lack. The server's user reads it. */
+static void make_folder_of(const char *path)
 {
     char folder[PATH_MAX];
 
-    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
-    if (mkdir(folder, 0755) == 0)
-        chmod(folder, 0755);
+    snprintf(folder, sizeof folder, "%s", path);
+    file_make_folder(dirname(folder), 0755, NULL);
 }
 
 /* PostgreSQL's user owns the folder of its configuration, and must not send root to somebody else's file. */
@@ -82,8 +50,9 @@ static bool is_foreign_link(const char *path)
 
 enum error_code file_write(const char *path, const char *content, enum file_manner manner, struct error *err)
 {
-    char real[PATH_MAX], scratch[PATH_MAX + 16];
-    int fd, number;
+    const struct group *group = manner == FILE_SECRET ? getgrnam("mha4rdb") : NULL;
+    struct stat facts = {.st_gid = group ? group->gr_gid : 0, .st_mode = manner == FILE_SECRET ? 0640 : 0644};
+    char real[PATH_MAX];
 
     if (is_foreign_link(path))
         return error_set(err, ERR_REFUSED,
@@ -91,22 +60,18 @@ enum error_code file_write(const char *path, const char *content, enum file_mann
                          path, path);
     if (!realpath(path, real))
         snprintf(real, sizeof real, "%s", path);
-    snprintf(scratch, sizeof scratch, "%s.new", real);
-    make_folder(scratch);
-    unlink(scratch);
-    fd = open(scratch, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0)
+    /* One that is replaced keeps its owner and mode: somebody may have set them. */
+    if (stat(real, &facts) != 0 && manner == FILE_SECRET && !group)
+        return error_set(err, ERR_IO,
+                         "%s cannot be written: there is no group mha4rdb; install the package first", path);
+    make_folder_of(real);
+    const struct file_order order = {.data = content,
+                                     .size = strlen(content),
+                                     .mode = facts.st_mode & 07777,
+                                     .owner = &(struct file_owner){facts.st_uid, facts.st_gid}};
+    if (file_replace(real, &order, NULL) != ERR_OK)
         return error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
-    if (fill(fd, real, content, manner) && rename(scratch, real) == 0) {
-        close(fd);
-        io_sync_folder_of(real);
-        return ERR_OK;
-    }
-    number = errno;
-    close(fd);
-    unlink(scratch);
-    return error_set(err, ERR_IO, "%s cannot be written: %s", path,
-                     number ? strerror(number) : "there is no group mha4rdb; install the package first");
+    return ERR_OK;
 }
 
 bool file_is_same(const char *a, const char *b)
@@ -137,7 +102,7 @@ enum error_code file_restrict(const char *path, const char *user, struct error *
         return ERR_OK;
     if (!reader)
         return error_set(err, ERR_IO, "%s cannot be written: there is no user %s", path, user);
-    make_folder(path);
+    make_folder_of(path);
     fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd < 0 || fchown(fd, (uid_t)-1, reader->pw_gid) != 0 || fchmod(fd, 0640) != 0)
         code = error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));

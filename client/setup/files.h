@@ -2,8 +2,7 @@
 #ifndef MHA_CLIENT_SETUP_FILES_H
 #define MHA_CLIENT_SETUP_FILES_H
 
-#include "common/base/error.h"
-#include "common/base/text.h"
+#include "common/base/file.h"
 
 #define FILES_CONFIGURATION "/etc/mha4rdb"
 #define FILES_AGENT FILES_CONFIGURATION "/agent.conf"
@@ -18,12 +17,10 @@ enum file_manner {
     FILE_SECRET, /* root and group mha4rdb, 0640 */
 };
 
-/* ERR_IO, and `out` as it was: it cannot be read. */
-enum error_code file_read(const char *path, struct text *out, struct error *err);
-/* Its first line, as the programs read a key or a password: without a byte-order mark. */
+/* A file's first line, as the programs read a key or a password: without a byte-order mark. */
 enum error_code file_read_line(const char *path, char *out, size_t size, struct error *err);
-/* In place whole, and on disk: a reader sees the old file or the new one. A link stays one. The folder is
- * made if it is not there. */
+/* As file_replace, for an operator's file: a link stays one, and a file that exists keeps its owner and mode.
+ * The folder is made if it is not there. ERR_IO; ERR_REFUSED: a user's link leads to somebody else's file. */
 enum error_code file_write(const char *path, const char *content, enum file_manner manner, struct error *err);
 /* Whether both exist and are one file, following links. */
 bool file_is_same(const char *a, const char *b);

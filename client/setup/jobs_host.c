@@ -266,9 +266,8 @@ enum error_code jobs_host_switch_off(const struct jobs_host *host, bool delete_d
     if (exists(host->file) || unit_is_in_use(host->unit))
         code = run_capture(ARGV("systemctl", "disable", "--now", host->unit), NULL, COMMAND_MS, NULL, err);
     systemctl("reset-failed", host, NULL);
-    if (code == ERR_OK && rename(host->file, host->aside) != 0 && errno != ENOENT)
+    if (code == ERR_OK && !file_rename(host->file, host->aside) && errno != ENOENT)
         code = error_set(err, ERR_IO, "%s cannot be renamed: %s", host->file, strerror(errno));
-    io_sync_folder_of(host->aside);
     jobs_host_data_dir(host, data_dir, sizeof data_dir);
     if (code == ERR_OK && delete_data)
         code = delete_store(data_dir, err);
@@ -299,7 +298,7 @@ enum error_code jobs_host_leave(const char *cluster, bool last, bool dry_run, FI
         return ERR_OK;
     if (jobs_host_switch_off(&host, !last, err) != ERR_OK)
         return err->code;
-    if (last && rename(data_dir, aside) != 0)
+    if (last && !file_rename(data_dir, aside))
         return error_set(err, ERR_IO, "%s cannot be renamed: %s; save it, and run mhactl job off --delete",
                          data_dir, strerror(errno));
     if (host.arbiter) { /* it keeps nothing of a cluster that has gone */

@@ -43,30 +43,29 @@ static enum error_code add_line(const char *line, struct error *err)
     return done ? ERR_OK : error_set(err, ERR_IO, "%s cannot be written: %s", LIST, strerror(errno));
 }
 
-static enum error_code make_folder(struct error *err)
+static enum error_code make_log_folder(struct error *err)
 {
-    if (mkdir(SETUP_UNDO_LOG, 0700) != 0 && errno != EEXIST)
+    if (!file_make_folder(SETUP_UNDO_LOG, 0700, NULL))
         return error_set(err, ERR_IO, "%s cannot be created: %s", SETUP_UNDO_LOG, strerror(errno));
     return ERR_OK;
 }
 
 /* Owner and mode, too: it may hold secrets. */
-static enum error_code copy(const char *from, const char *to, struct error *err)
+static enum error_code copy_file(const char *from, const char *to, struct error *err)
 {
     struct text content = {0};
     struct stat facts;
     enum error_code code = file_read(from, &content, err);
-    int fd = -1;
 
-    if (code == ERR_OK) {
-        unlink(to);
-        fd = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-        if (fd < 0 || write(fd, content.data, content.size) != (ssize_t)content.size ||
-            stat(from, &facts) != 0 || fchown(fd, facts.st_uid, facts.st_gid) != 0 ||
-            fchmod(fd, facts.st_mode & 07777) != 0 || fsync(fd) != 0)
-            code = error_set(err, ERR_IO, "%s cannot be written: %s", to, strerror(errno));
-    }
-    io_close(&fd);
+    if (code == ERR_OK && stat(from, &facts) != 0)
+        code = error_set(err, ERR_IO, "%s cannot be read: %s", from, strerror(errno));
+    if (code == ERR_OK)
+        code = file_replace(to,
+                            &(struct file_order){.data = content.data,
+                                                 .size = content.size,
+                                                 .mode = facts.st_mode & 07777,
+                                                 .owner = &(struct file_owner){facts.st_uid, facts.st_gid}},
+                            err);
     text_free(&content);
     return code;
 }
@@ -75,7 +74,7 @@ enum error_code undo_log_file(const char *path, struct error *err)
 {
     char made[SETUP_PATH_BYTES + 16], kept[SETUP_PATH_BYTES + 16], target[2 * SETUP_PATH_BYTES];
     bool there = access(path, F_OK) == 0;
-    enum error_code code = make_folder(err);
+    enum error_code code = make_log_folder(err);
 
     snprintf(made, sizeof made, "made %s", path);
     snprintf(kept, sizeof kept, "kept %s", path);
@@ -83,7 +82,7 @@ enum error_code undo_log_file(const char *path, struct error *err)
         return code;
     copy_path(path, target, sizeof target);
     if (there)
-        code = copy(path, target, err);
+        code = copy_file(path, target, err);
     strcat(there ? kept : made, "\n");
     return code == ERR_OK ? add_line(there ? kept : made, err) : code;
 }
@@ -99,7 +98,7 @@ bool undo_log_made(const char *path)
 enum error_code undo_log_unit(const char *unit, struct error *err)
 {
     char line[SETUP_PATH_BYTES + 16];
-    enum error_code code = make_folder(err);
+    enum error_code code = make_log_folder(err);
 
     snprintf(line, sizeof line, "unit %s", unit);
     if (code != ERR_OK || is_listed(line))

@@ -6,10 +6,10 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/edit.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
 #include "common/base/run.h"
@@ -67,7 +67,7 @@ static enum error_code link_authority(const struct runner *runner, struct error 
     if (readlink(path.text, old.text, sizeof old.text - 1) > 0 && strcmp(old.text, target) == 0)
         return ERR_OK;
     unlink(fresh.text);
-    if (symlink(target, fresh.text) != 0 || rename(fresh.text, path.text) != 0)
+    if (symlink(target, fresh.text) != 0 || !file_rename(fresh.text, path.text))
         return error_set(err, ERR_IO, "cannot create %s: %s", path.text, strerror(errno));
     return ERR_OK;
 }
@@ -91,7 +91,7 @@ static enum error_code write_remote(const struct runner *runner, struct error *e
 
 static enum error_code make_folder(const char *path, struct error *err)
 {
-    if (mkdir(path, 0700) == 0 ? io_sync_folder_of(path) : errno == EEXIST)
+    if (file_make_folder(path, 0700, NULL))
         return ERR_OK;
     return error_set(err, ERR_IO, "cannot create %s: %s", path, strerror(errno));
 }

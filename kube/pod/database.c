@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/note.h"
@@ -168,15 +169,16 @@ static enum error_code create(const struct kube_pod *pod, const struct pod_serve
     int fd;
 
     /* The right to continue a repository goes with the data that was restored from it. */
-    if (run_quietly(NULL, ARGV("rm", "-rf", NEW_DATA, RUNNER_STATE, GALERA_FILE), err) != ERR_OK ||
-        (server->engine->galera && volume_write(GALERA_FILE, "", err) != ERR_OK) ||
+    for (const char *const *path = ARGV(NEW_DATA, RUNNER_STATE, GALERA_FILE); *path; path++)
+        if (!file_remove_tree(*path))
+            return error_set(err, ERR_IO, "cannot remove %s: %s", *path, strerror(errno));
+    if ((server->engine->galera && volume_write(GALERA_FILE, "", err) != ERR_OK) ||
         volume_write(ORIGIN_FILE, object_text(origin, ""), err) != ERR_OK ||
         (restores && restore(err) != ERR_OK) || build(pod, server, restores, err) != ERR_OK ||
         note_series(server, err) != ERR_OK || volume_write(POD_APPLICATION_PENDING, "", err) != ERR_OK)
         return err->code;
     fd = open(NEW_DATA, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || syncfs(fd) != 0 || rename(NEW_DATA, POD_SERVER_DATA) != 0 ||
-        !io_sync_folder_of(POD_SERVER_DATA))
+    if (fd < 0 || syncfs(fd) != 0 || !file_rename(NEW_DATA, POD_SERVER_DATA))
         code = error_set(err, ERR_IO, "cannot create " POD_SERVER_DATA ": %s", strerror(errno));
     io_close(&fd);
     return code;

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/io.h"
+#include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/note.h"
 #include "common/base/program.h"
@@ -94,7 +94,7 @@ static enum error_code discard_store(const struct kube_pod *pod, struct error *e
         return ERR_OK;
     log_notice("the group has been formed again, so this volume's Raft state is discarded");
     for (size_t i = 0; code == ERR_OK && i < found.gl_pathc; i++)
-        if (unlink(found.gl_pathv[i]) != 0 || !io_sync_folder_of(found.gl_pathv[i]))
+        if (!file_remove(found.gl_pathv[i]))
             code = error_set(err, ERR_IO, "cannot remove %s: %s", found.gl_pathv[i], strerror(errno));
     globfree(&found);
     return code;

@@ -10,7 +10,7 @@
 
 #include "backup/kind.h"
 #include "backup/postgres/kept.h"
-#include "common/base/io.h"
+#include "common/base/file.h"
 #include "common/base/note.h"
 
 #define CONTROL "global/pg_control"
@@ -86,7 +86,7 @@ static void test_a_whole_control_file_at_every_moment(void)
     CU_ASSERT_EQUAL(inode_of(CONTROL), synced_name);
     note_read(CONTROL, found, sizeof found);
     CU_ASSERT_STRING_EQUAL(found, CONTENTS);
-    CU_ASSERT(io_remove_tree(directory));
+    CU_ASSERT(file_remove_tree(directory));
 }
 
 int main(void)
