@@ -64,6 +64,24 @@ def wrong_process_starts() -> list[str]:
             [f"{path} starts no process; take it out of STARTS_PROCESSES" for path in sorted(STARTS_PROCESSES - starting)])
 
 
+# The files that may rename or walk a tree with nftw, and why common/base/file.h does not serve them.
+RENAMERS = {
+    "common/base/file.c": "it is the one way",
+    "common/store/files_posix.c": "the store decides when to sync, and is tested on a simulated disk",
+    "backup/repository/directory.c": "it streams to a share, and follows no link anywhere in a path",
+    "backup/restore/kept.c": "the rename is its commit, even if the sync then fails",
+    "backup/mysql/restore.c": "it moves a whole data directory's entries, and syncs once",
+    "jobs/desk/audit.c": "the event loop must not wait for a sync",
+}
+
+
+def private_renames() -> list[str]:
+    call = re.compile(r"(?<![\w>.])(?:rename(?:at2?)?|nftw)\((?!\d\))")
+    callers = {str(path) for path in sources("*.[ch]") if call.search(path.read_text())}
+    return ([f"{path} calls rename or nftw; use common/base/file.h" for path in sorted(callers - set(RENAMERS))] +
+            [f"{path} no longer renames; remove it from RENAMERS in tests/layout.py" for path in sorted(set(RENAMERS) - callers)])
+
+
 def unknown_folders() -> list[str]:
     folders = {path.parts[0] for pattern in ("*/*.c", "*/*/*.c") for path in pathlib.Path().glob(pattern)}
     return [f"{folder}/ is not in USES of tests/layout.py" for folder in sorted(folders - {*USES, "tests", "build"})]
@@ -78,6 +96,7 @@ def symbols_defined_twice(objects: list[pathlib.Path]) -> list[str]:
 def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
+    problems += private_renames()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 
