@@ -133,20 +133,26 @@ static size_t packed_bytes(const Mha__Finding *finding)
     return mha__finding__get_packed_size(finding) + FRAME_BYTES;
 }
 
+static bool is_dropped_first(const Mha__Finding *finding)
+{
+    return !finding->fatal && !finding_is(finding->name, FINDING_SETTING);
+}
+
 void findings_shorten(struct findings *list, size_t count_max, size_t bytes_max)
 {
+    const Mha__Finding *kept = findings_first_fatal(list);
     size_t bytes = 0, dropped[2] = {0, 0}; /* warnings, fatal ones */
 
     for (size_t i = 0; i < list->count; i++)
         bytes += packed_bytes(list->items[i]);
     if (list->count <= count_max && bytes <= bytes_max)
         return;
-    for (int fatal = 0; fatal <= 1; fatal++)
+    for (int round = 0; round < 2; round++)
         for (size_t i = list->count;
              i-- > 0 && (list->count >= count_max || bytes + NOTICE_BYTES > bytes_max);)
-            if ((bool)list->items[i]->fatal == (bool)fatal) {
+            if (round == 0 ? is_dropped_first(list->items[i]) : list->items[i] != kept) {
                 bytes -= packed_bytes(list->items[i]);
-                dropped[fatal]++;
+                dropped[list->items[i]->fatal != 0]++;
                 findings_remove(list, i);
             }
     finding_add(list, FOUND(FINDING_LIST_INCOMPLETE), NO_REMEDY,

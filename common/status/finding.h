@@ -213,9 +213,10 @@ void finding_add(struct findings *list, const struct finding *found, const char 
 /* A copy of what `node` found; a finding that names nobody is about `node`. */
 void findings_take(struct findings *list, const char *node, const Mha__Finding *finding);
 void findings_remove(struct findings *list, size_t index);
-/* For a message of limited size; `bytes_max` counts the findings as they are packed. The last warnings go first,
- * and fatal findings only when no warning is left. If any have gone, the list ends with FINDING_LIST_INCOMPLETE,
- * which counts towards both limits. */
+/* For a message of limited size; `bytes_max` counts the findings as they are packed. The last warnings go
+ * first, apart from settings, some of which raise doubts about the data. Then the last findings of any kind go,
+ * but never the first fatal one. If any have gone, the list ends with FINDING_LIST_INCOMPLETE, which counts
+ * towards both limits. */
 void findings_shorten(struct findings *list, size_t count_max, size_t bytes_max);
 void findings_free(struct findings *list); /* it can be used again */
 

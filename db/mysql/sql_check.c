@@ -412,7 +412,7 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
 {
     struct session *session = &adapter->sessions[CONN_CHECK];
     const char *file = adapter->settings->password_file;
-    char password[DB_TEXT_BYTES] = "", remedy[512];
+    char password[DB_TEXT_BYTES] = "", remedy[REMEDY_BYTES];
     enum error_code code = file[0] ? password_read(file, password, sizeof password, err) : ERR_OK;
 
     if (code != ERR_OK) {

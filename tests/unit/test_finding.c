@@ -82,6 +82,20 @@ static void test_fatal_findings_go_last(void)
     findings_free(&found);
 }
 
+/* The agent raises doubts about the data from some settings that are only warnings. */
+static void test_settings_outlast_later_findings(void)
+{
+    for (unsigned i = 0; i < 2; i++)
+        finding_add(&found, FOUND(FINDING_SETTING, .subject = "zero_damaged_pages"), "", "it is on");
+    add_many(5, true, "");
+    findings_shorten(&found, 4, ANY_BYTES);
+    CU_ASSERT_STRING_EQUAL(found.items[1]->subject, "zero_damaged_pages");
+    CU_ASSERT_STRING_EQUAL(found.items[2]->problem, "fatal 0");
+    findings_shorten(&found, 3, ANY_BYTES);
+    CU_ASSERT_STRING_EQUAL(found.items[1]->problem, "fatal 0");
+    findings_free(&found);
+}
+
 static void test_list_fits_its_message(void)
 {
     char remedy[REMEDY_BYTES];
@@ -124,6 +138,7 @@ int main(void)
     CU_ADD_TEST(suite, test_remedy_is_whole_or_absent);
     CU_ADD_TEST(suite, test_warnings_go_first);
     CU_ADD_TEST(suite, test_fatal_findings_go_last);
+    CU_ADD_TEST(suite, test_settings_outlast_later_findings);
     CU_ADD_TEST(suite, test_list_fits_its_message);
     CU_ADD_TEST(suite, test_incomplete_list_proves_nothing);
     CU_basic_set_mode(CU_BRM_NORMAL);
