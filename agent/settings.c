@@ -1,7 +1,6 @@
 #include "agent/settings.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "agent/cluster/brake.h"
@@ -9,21 +8,6 @@
 #include "db/server_place.h"
 
 #define GALERA_NODE_NAME_MAX 31
-
-static void read_vip(struct config_file *file, const config_setting_t *root, struct agent_settings *out)
-{
-    static const char *const keys[] = {"address", "socket", "change_socket", VIP_SETTINGS_KEYS, NULL};
-    const config_setting_t *vip = config_get_group(file, root, "vip", false);
-
-    if (!vip)
-        return;
-    vip_settings_read(file, vip, out->vip_address, &out->vips);
-    config_get_string(file, vip, "socket", "/run/mha4rdb-vipd/vipd.sock", out->vip_socket,
-                      sizeof out->vip_socket);
-    config_get_string(file, vip, "change_socket", "/run/mha4rdb-vip.sock", out->vip_change_socket,
-                      sizeof out->vip_change_socket);
-    config_finish_group(file, vip, keys);
-}
 
 /* Where a problem of one key of the database group stands. */
 static const config_setting_t *database_member(const config_setting_t *root, const char *key)
@@ -86,18 +70,6 @@ static void check_accounts(struct config_file *file, const config_setting_t *roo
         if (!out->group.nodes[i].arbiter)
             check_account(file, root, &out->database, out->group.nodes[i].name);
     check_account(file, root, &out->database, DB_STANDBY_NAME);
-}
-
-static bool read_choice(struct config_file *file, const config_setting_t *root, const char *key,
-                        const char *usual, const char *other)
-{
-    char text[32] = "";
-
-    config_get_string(file, root, key, usual, text, sizeof text);
-    if (!file->failed && strcmp(text, usual) != 0 && strcmp(text, other) != 0)
-        config_fail(file, config_setting_get_member(root, key), "\"%s\" is \"%s\"; write \"%s\" or \"%s\"",
-                    key, text, usual, other);
-    return strcmp(text, other) == 0;
 }
 
 /* MySQL copies itself (CLONE), PostgreSQL by one command, MariaDB by two and a port of the program
@@ -233,91 +205,88 @@ static void check_takeover_bound(struct config_file *file, const config_setting_
                     out->takeover_most_ms, BRAKE_BOUND_MIN_MS);
 }
 
-static void read_all(struct config_file *file, struct agent_settings *out)
+static void check_across_keys(const struct setting_reading *at)
 {
-    static const char *const keys[] = {GROUP_SETTINGS_KEYS,
-                                       "data_dir",
-                                       "control_socket",
-                                       "operate_socket",
-                                       "observe_socket",
-                                       "hooks_socket",
-                                       "remote_socket",
-                                       "remote_admin",
-                                       "listen",
-                                       "log_level",
-                                       "vip",
-                                       "database",
-                                       "switchover_timeout_ms",
-                                       "pause_length_ms",
-                                       "takeover_most_ms",
-                                       "durability",
-                                       "lag_most_ms",
-                                       "rejoin",
-                                       "rebuild",
-                                       TRACE_SETTINGS_KEYS,
-                                       NULL};
-    const config_setting_t *root = config_root_setting(&file->config);
-    const config_setting_t *database;
+    struct agent_settings *out = at->record;
 
-    config_finish_group(file, root, keys);
-    group_settings_read(file, root, &out->group);
-    config_get_string(file, root, "data_dir", AGENT_DATA_DIR, out->data_dir, sizeof out->data_dir);
-    config_get_string(file, root, "control_socket", "/run/mha4rdb/agent.sock", out->control_socket,
-                      sizeof out->control_socket);
-    config_get_string(file, root, "operate_socket", "/run/mha4rdb-operate/operate.sock", out->operate_socket,
-                      sizeof out->operate_socket);
-    config_get_string(file, root, "remote_socket", "/run/mha4rdb-remote/remote.sock", out->remote_socket,
-                      sizeof out->remote_socket);
-    config_get_bool(file, root, "remote_admin", false, &out->remote_admin);
-    config_get_string(file, root, "observe_socket", "/run/mha4rdb-observe/observe.sock", out->observe_socket,
-                      sizeof out->observe_socket);
-    config_get_string(file, root, "hooks_socket", "/run/mha4rdb-hooks/hooks.sock", out->hooks_socket,
-                      sizeof out->hooks_socket);
-    config_get_string(file, root, "listen", "", out->listen, sizeof out->listen);
-    config_get_log_level(file, root, &out->log_level);
-    trace_settings_read(file, root, &out->trace);
-    read_vip(file, root, out);
-    out->switchover_timeout_ms = config_get_unsigned(file, root, "switchover_timeout_ms", 10000, 100, 600000);
-    out->pause_length_ms = config_get_unsigned(file, root, "pause_length_ms", 60000, 1000, 600000);
-    out->takeover_most_ms = config_get_unsigned(file, root, "takeover_most_ms", 0, 0, BRAKE_BOUND_MAX_MS);
-    out->durability_available = read_choice(file, root, "durability", "quorum", "available");
-    out->lag_most_ms = config_get_unsigned(file, root, "lag_most_ms", 10000, 0, 3600000);
-    out->rejoin_auto = read_choice(file, root, "rejoin", "manual", "auto");
-    rebuild_settings_read(file, root, &out->rebuild);
-    database = config_get_group(file, root, "database", true);
-    if (database)
-        db_settings_read(file, database, &out->database);
     snprintf(out->database.node, sizeof out->database.node, "%s", out->group.node);
-    if (file->failed)
-        return;
     if (out->durability_available && out->database.kind->galera)
-        config_fail(file, config_place(root, "durability"),
-                    "durability = \"available\" has no meaning for Galera; remove it");
+        setting_fail_at(at, "durability", "durability = \"available\" has no meaning for Galera; remove it");
     if (out->database.kind->galera && strlen(out->group.node) > GALERA_NODE_NAME_MAX)
-        config_fail(file, config_place(root, "node"),
-                    "Galera cuts a node's name after %d characters; choose a shorter one",
-                    GALERA_NODE_NAME_MAX);
-    check_takeover_bound(file, root, out);
-    check_nodes(file, root, out);
-    check_accounts(file, root, out);
-    for (unsigned i = 0; i < out->group.node_count; i++) {
-        const struct group_node *node = &out->group.nodes[i];
-        if (strcmp(node->name, out->group.node) != 0)
-            continue;
-        if (node->arbiter)
-            config_fail(
-                file, config_setting_get_member(root, "node"),
-                "\"%s\" is the arbiter; it runs mha4rdb-arbiter, an agent needs the name of a data node",
-                node->name);
-        if (out->listen[0] == '\0')
-            memcpy(out->listen, node->address, sizeof out->listen);
-    }
-    config_show_default(file, root, "listen", out->listen);
-    check_rebuild(file, root, out);
-    check_vip(file, root, out);
-    check_server_place(file, root, out);
-    agent_settings_doubt(file, out);
+        setting_fail_at(at, "node", "Galera cuts a node's name after %d characters; choose a shorter one",
+                        GALERA_NODE_NAME_MAX);
+    check_takeover_bound(at->file, at->group, out);
+    check_nodes(at->file, at->group, out);
+    check_accounts(at->file, at->group, out);
+    if (group_settings_self(&out->group)->arbiter)
+        setting_fail_at(
+            at, "node",
+            "\"%s\" is the arbiter; it runs mha4rdb-arbiter, an agent needs the name of a data node",
+            out->group.node);
+    check_rebuild(at->file, at->group, out);
+    check_vip(at->file, at->group, out);
+    check_server_place(at->file, at->group, out);
+    agent_settings_doubt(at->file, out);
 }
+
+/* Before "listen" is read, as its default, and afterwards, for a file that has "". */
+static void listen_at_own_address(const struct setting_reading *at)
+{
+    struct agent_settings *out = at->record;
+
+    if (!out->listen[0])
+        memcpy(out->listen, group_settings_self(&out->group)->address, sizeof out->listen);
+}
+
+static bool has_commit_rule(const void *record)
+{
+    return !((const struct agent_settings *)record)->database.kind->galera;
+}
+
+static bool may_lose_writes(const void *record)
+{
+    return ((const struct agent_settings *)record)->durability_available;
+}
+
+static bool has_brake(const void *record)
+{
+    return !((const struct agent_settings *)record)->database.kind->no_brake;
+}
+
+#define AT(member) SETTING_FIELD(struct agent_settings, member)
+const struct setting agent_setting_rows[] = {
+    {NULL, SETTING_PART, AT(group), .rows = group_setting_rows, .check = listen_at_own_address},
+    {"data_dir", SETTING_TEXT, AT(data_dir), .text = AGENT_DATA_DIR},
+    {"control_socket", SETTING_TEXT, AT(control_socket), .text = "/run/mha4rdb/agent.sock"},
+    {"operate_socket", SETTING_TEXT, AT(operate_socket), .text = "/run/mha4rdb-operate/operate.sock"},
+    {"remote_socket", SETTING_TEXT, AT(remote_socket), .text = "/run/mha4rdb-remote/remote.sock"},
+    {"remote_admin", SETTING_BOOL, AT(remote_admin)},
+    {"observe_socket", SETTING_TEXT, AT(observe_socket), .text = "/run/mha4rdb-observe/observe.sock"},
+    {"hooks_socket", SETTING_TEXT, AT(hooks_socket), .text = "/run/mha4rdb-hooks/hooks.sock"},
+    {"listen", SETTING_TEXT, AT(listen), .check = listen_at_own_address},
+    SETTING_LOG_LEVEL(struct agent_settings),
+    {NULL, SETTING_PART, AT(trace), .rows = trace_setting_rows},
+    {"vip", SETTING_GROUP, .rows = vip_setting_rows, .flags = SETTING_FATAL, .print = vip_settings_print,
+     .differs = "the virtual IP would change with the primary"},
+    {"switchover_timeout_ms", SETTING_NUMBER, AT(switchover_timeout_ms), .fallback = 10000, .min = 100,
+     .max = 600000, .flags = SETTING_INHERITED},
+    {"pause_length_ms", SETTING_NUMBER, AT(pause_length_ms), .fallback = 60000, .min = 1000, .max = 600000,
+     .flags = SETTING_INHERITED},
+    {"takeover_most_ms", SETTING_NUMBER, AT(takeover_most_ms), .max = BRAKE_BOUND_MAX_MS,
+     .applies = has_brake, .flags = SETTING_INHERITED | SETTING_IF_CHANGED | SETTING_OTHER_IS_SAFER,
+     .differs = "how long a takeover may take depends on which node is the primary"},
+    {"durability", SETTING_CHOICE, AT(durability_available), .words = {"quorum", "available"},
+     .applies = has_commit_rule, .flags = SETTING_INHERITED | SETTING_FATAL | SETTING_DEFAULT_IS_SAFER,
+     .differs = "the durability of commits would change with the primary"},
+    {"lag_most_ms", SETTING_NUMBER, AT(lag_most_ms), .fallback = 10000, .max = 3600000,
+     .applies = may_lose_writes, .flags = SETTING_INHERITED,
+     .differs = "what a failover may lose depends on which node is promoted"},
+    {"rejoin", SETTING_CHOICE, AT(rejoin_auto), .words = {"manual", "auto"}, .flags = SETTING_INHERITED,
+     .differs = "how a returning node rejoins depends on which node it is"},
+    REBUILD_SETTINGS(offsetof(struct agent_settings, rebuild)),
+    DB_SETTINGS(offsetof(struct agent_settings, database)),
+    {.flags = SETTING_STRAYS_FIRST, .check = check_across_keys},
+};
 
 static bool is_packaged(const char *command, const char *script)
 {
@@ -331,61 +300,26 @@ bool agent_settings_copies(const struct agent_settings *settings)
            is_packaged(settings->rebuild.receive, "mariadb-receive");
 }
 
-/* All of it that must be the same on all data nodes, as group_settings_describe does; of the settings that can
- * be replicated, those `in_force`. */
-static void agent_settings_describe(const struct agent_settings *settings,
-                                    const struct policy_settings *in_force, struct text *out)
-{
-    group_settings_describe(&settings->group, out);
-    if (settings->vip_address[0]) {
-        text_add(out, "vip={ address = \"%s\";", settings->vip_address);
-        vip_settings_describe(&settings->vips, out);
-        text_add(out, " }\n");
-    } else {
-        text_add(out, "vip=none\n");
-    }
-    text_add(out, "kind=\"%s\"\nreplication_user=\"%s\"\nreplication_tls=%s\n", settings->database.kind->name,
-             settings->database.replication_user, settings->database.replication_tls ? "true" : "false");
-    if (settings->database.kind->syncs_each_event)
-        text_add(out, "sync_received=%s\n", settings->database.unsynced ? "false" : "true");
-    if (settings->database.kind->galera)
-        text_add(out, "several_writers=%s\n", settings->database.several_writers ? "true" : "false");
-    text_add(out, "durability=\"%s\"\nrejoin=\"%s\"\n",
-             in_force->durability_available ? "available" : "quorum",
-             in_force->rejoin_auto ? "auto" : "manual");
-    if (in_force->durability_available)
-        text_add(out, "lag_most_ms=%u\n", dynamic_value(in_force, DYNAMIC_LAG_MAX_MS));
-    if (!settings->database.kind->no_brake)
-        text_add(out, "takeover_most_ms=%u\n", settings->takeover_most_ms);
-}
-
 enum error_code agent_settings_read(const char *path, struct agent_settings *out, struct error *err)
 {
-    struct config_file file;
-
     memset(out, 0, sizeof *out);
-    if (config_file_open(&file, path, err) == ERR_OK)
-        read_all(&file, out);
-    return config_file_close(&file);
+    return settings_read_file(path, agent_setting_rows, out, err);
 }
 
 void agent_settings_describe_now(const struct agent_settings *settings,
                                  const struct policy_settings *in_force, const char *path, struct text *out)
 {
-    struct agent_settings *now = malloc(sizeof *now), *told = malloc(sizeof *told);
+    struct agent_settings now, told = *settings;
     struct error err;
 
-    if (now && told && agent_settings_read(path, now, &err) == ERR_OK) {
-        *told = *settings;
-        told->group.node_count = now->group.node_count;
-        memcpy(told->group.nodes, now->group.nodes, sizeof told->group.nodes);
-        settings = told;
+    if (agent_settings_read(path, &now, &err) == ERR_OK) {
+        told.group.node_count = now.group.node_count;
+        memcpy(told.group.nodes, now.group.nodes, sizeof told.group.nodes);
     }
-    agent_settings_describe(settings, in_force, out);
-    if (now)
-        explicit_bzero(now, sizeof *now);
-    if (told)
-        explicit_bzero(told, sizeof *told);
-    free(now);
-    free(told);
+    told.durability_available = in_force->durability_available;
+    told.rejoin_auto = in_force->rejoin_auto;
+    told.lag_most_ms = dynamic_value(in_force, DYNAMIC_LAG_MAX_MS);
+    settings_describe(agent_setting_rows, &told, out);
+    explicit_bzero(&now, sizeof now);
+    explicit_bzero(&told, sizeof told);
 }

@@ -21,32 +21,35 @@ struct agent_settings {
     char observe_socket[GROUP_PATH_BYTES];
     char remote_socket[GROUP_PATH_BYTES];
     char hooks_socket[GROUP_PATH_BYTES]; /* of mha4rdb-hooks; "": nobody is asked */
-    bool remote_admin;                   /* default false */
-    char listen[GROUP_ADDRESS_BYTES];    /* default: the own address in nodes */
+    bool remote_admin;
+    char listen[GROUP_ADDRESS_BYTES]; /* default: the own address in nodes */
     enum log_level log_level;
     char vip_address[VIP_ADDRESS_BYTES]; /* "": no virtual IP */
     struct vip_settings vips;            /* the other addresses */
     char vip_socket[GROUP_PATH_BYTES];
     char vip_change_socket[GROUP_PATH_BYTES];
     struct db_settings database;
-    unsigned switchover_timeout_ms; /* 100 .. 600000, default 10000 */
-    bool durability_available;      /* "quorum", the default, or "available" */
-    unsigned lag_most_ms;           /* with "available": 0 .. 3600000, default 10000 */
-    bool rejoin_auto;               /* "manual", the default, or "auto" */
+    unsigned switchover_timeout_ms;
+    bool durability_available;
+    unsigned lag_most_ms;
+    bool rejoin_auto;
     struct rebuild_settings rebuild;
-    unsigned pause_length_ms;  /* 1000 .. 600000, default 60000 */
-    unsigned takeover_most_ms; /* cluster/brake.h; 0, the default: no bound */
+    unsigned pause_length_ms;
+    unsigned takeover_most_ms; /* cluster/brake.h; 0: no bound */
     /* What is no reason not to start, "file:line: problem; remedy"; "": nothing */
     char mistake[ERROR_TEXT_BYTES];
 };
+
+/* Reading, -T, `mhactl check`, `join` and `mhactl config` all go by this table. */
+extern const struct setting agent_setting_rows[];
 
 /* MariaDB's copies are made by the packaged scripts, mariadb-donate and mariadb-receive: named, or by all
  * appearances behind `mha4rdb-rebuild connect`. What other commands need is not known here, nor where one
  * searches that sets a PATH. */
 bool agent_settings_copies(const struct agent_settings *settings);
 
-/* Likewise, with `nodes` as the file has them now: they count at the next start, and `mhactl member save`
- * writes them while the agent runs. */
+/* settings_describe of what is `in_force`, with `nodes` as the file has them now: they count at the next
+ * start, and `mhactl member save` writes them while the agent runs. */
 void agent_settings_describe_now(const struct agent_settings *settings,
                                  const struct policy_settings *in_force, const char *path, struct text *out);
 

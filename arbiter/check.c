@@ -121,7 +121,7 @@ static void pass_settings(const struct arbiter_cluster *cluster, struct text *ou
         told.node_count = now->node_count;
         memcpy(told.nodes, now->nodes, sizeof told.nodes);
     }
-    group_settings_describe(&told, out);
+    settings_describe(group_setting_rows, &told, out);
     explicit_bzero(&told, sizeof told);
 }
 

@@ -23,90 +23,82 @@ const struct group_settings *arbiter_settings_find(const struct arbiter_settings
     return found ? *found : NULL;
 }
 
-static void read_cluster(struct config_file *file, const config_setting_t *setting,
-                         struct arbiter_settings *out)
+/* Makes room for all of them. */
+static void check_cluster_count(const struct setting_reading *at)
 {
-    static const char *const known[] = {GROUP_SETTINGS_KEYS, NULL};
-    struct group_settings *cluster = &out->clusters[out->cluster_count];
+    struct arbiter_settings *out = at->record;
+    int count = config_setting_length(at->given);
 
-    if (!config_setting_is_group(setting)) {
-        config_fail(file, setting,
-                    "an element of \"clusters\" must be a group; write { cluster = \"...\"; ... }");
-        return;
-    }
-    group_settings_read(file, setting, cluster);
-    config_finish_group(file, setting, known);
-    if (file->failed)
-        return;
-    for (unsigned i = 0; i < cluster->node_count; i++)
-        if (strcmp(cluster->nodes[i].name, cluster->node) == 0 && !cluster->nodes[i].arbiter)
-            config_fail(file, config_setting_get_member(setting, "node"),
+    if (count == 0)
+        setting_fail(at, "\"clusters\" is empty; add the cluster that this arbiter votes for");
+    else if (count > ARBITER_CLUSTERS_MAX)
+        setting_fail(at, "one arbiter serves at most %d clusters, not %d; give the others another arbiter",
+                     ARBITER_CLUSTERS_MAX, count);
+    else if (!out->clusters && !(out->clusters = calloc((size_t)count, sizeof *out->clusters)))
+        setting_fail(at, "no memory for %d clusters; name fewer", count);
+}
+
+static void check_cluster(const struct setting_reading *at)
+{
+    const struct group_settings *cluster = at->record;
+
+    if (!group_settings_self(cluster)->arbiter)
+        setting_fail_at(at, "node",
                         "\"%s\" is a data node of cluster \"%s\", and this program hosts no database; name "
-                        "the arbiter, or "
-                        "add arbiter = true to it in \"nodes\"",
+                        "the arbiter, or add arbiter = true to it in \"nodes\"",
                         cluster->node, cluster->cluster);
     if (strcmp(cluster->cluster, ".") == 0 || strcmp(cluster->cluster, "..") == 0)
         config_flag(
-            file, config_place(setting, "cluster"),
+            at->file, config_place(at->group, "cluster"),
             "a cluster named \"%s\" cannot have a directory of its own in data_dir; choose another name",
             cluster->cluster);
+}
+
+static const struct setting cluster_rows[] = {
+    {.type = SETTING_PART, .rows = group_setting_rows},
+    {.check = check_cluster},
+};
+
+static void read_cluster(const struct setting_reading *at, const config_setting_t *setting)
+{
+    struct arbiter_settings *out = at->record;
+    struct group_settings *cluster;
+
+    check_cluster_count(at);
+    if (!config_setting_is_group(setting))
+        config_fail(at->file, setting,
+                    "an element of \"clusters\" must be a group; write { cluster = \"...\"; ... }");
+    if (at->file->failed)
+        return;
+    cluster = &out->clusters[out->cluster_count++];
+    settings_read(at->file, setting, cluster_rows, cluster);
     if (arbiter_settings_find(out, cluster->cluster))
-        config_fail(file, config_place(setting, "cluster"),
+        config_fail(at->file, config_place(setting, "cluster"),
                     "cluster \"%s\" is listed twice; name each cluster once", cluster->cluster);
     else if (!tsearch(cluster, &out->by_name, arbiter_compare_names))
-        config_fail(file, setting, "out of memory");
-    out->cluster_count++;
+        config_fail(at->file, setting, "out of memory");
 }
 
-static void read_clusters(struct config_file *file, const config_setting_t *root,
-                          struct arbiter_settings *out)
+static void check_listen(const struct setting_reading *at)
 {
-    const config_setting_t *clusters = config_get_list(file, root, "clusters", true);
-    int count = clusters ? config_setting_length(clusters) : 0;
-
-    if (file->failed)
-        return;
-    if (count == 0) {
-        config_fail(file, clusters, "\"clusters\" is empty; add the cluster that this arbiter votes for");
-        return;
-    }
-    if (count > ARBITER_CLUSTERS_MAX) {
-        config_fail(file, clusters,
-                    "one arbiter serves at most %d clusters, not %d; give the others another arbiter",
-                    ARBITER_CLUSTERS_MAX, count);
-        return;
-    }
-    out->clusters = calloc((size_t)count, sizeof *out->clusters);
-    if (!out->clusters) {
-        config_fail(file, clusters, "no memory for %d clusters; name fewer", count);
-        return;
-    }
-    for (int i = 0; i < count && !file->failed; i++)
-        read_cluster(file, config_setting_get_elem(clusters, (unsigned)i), out);
-}
-
-static void read_root(struct config_file *file, struct arbiter_settings *out)
-{
-    static const char *const known[] = {
-        "listen", "data_dir", "control_socket", "log_level", "clusters", TRACE_SETTINGS_KEYS, NULL};
-    const config_setting_t *root = config_root_setting(&file->config);
     char host[GROUP_ADDRESS_BYTES];
     unsigned port;
 
-    config_get_string(file, root, "listen", NULL, out->listen, sizeof out->listen);
-    if (!file->failed && (!config_parse_address(out->listen, host, sizeof host, &port) || port == 0))
-        config_fail(file, config_setting_get_member(root, "listen"),
-                    "\"%s\" is not an address to listen on; write host:port or [v6]:port", out->listen);
-    config_check_address(file, config_place(root, "listen"), out->listen);
-    config_get_string(file, root, "data_dir", "/var/lib/mha4rdb/arbiter", out->data_dir,
-                      sizeof out->data_dir);
-    config_get_string(file, root, "control_socket", "/run/mha4rdb/arbiter.sock", out->control_socket,
-                      sizeof out->control_socket);
-    config_get_log_level(file, root, &out->log_level);
-    trace_settings_read(file, root, &out->trace);
-    read_clusters(file, root, out);
-    config_finish_group(file, root, known);
+    if (!config_parse_address(at->text, host, sizeof host, &port) || port == 0)
+        setting_fail(at, "\"%s\" is not an address to listen on; write host:port or [v6]:port", at->text);
+    config_check_address(at->file, at->given, at->text);
 }
+
+#define AT(member) SETTING_FIELD(struct arbiter_settings, member)
+static const struct setting rows[] = {
+    {"listen", SETTING_TEXT, AT(listen), .flags = SETTING_REQUIRED, .check = check_listen},
+    {"data_dir", SETTING_TEXT, AT(data_dir), .text = "/var/lib/mha4rdb/arbiter"},
+    {"control_socket", SETTING_TEXT, AT(control_socket), .text = "/run/mha4rdb/arbiter.sock"},
+    SETTING_LOG_LEVEL(struct arbiter_settings),
+    {NULL, SETTING_PART, AT(trace), .rows = trace_setting_rows},
+    {"clusters", SETTING_LIST, .flags = SETTING_REQUIRED, .each = read_cluster, .check = check_cluster_count},
+    {0},
+};
 
 enum error_code arbiter_settings_read(const char *path, struct arbiter_settings *out, struct error *err)
 {
@@ -115,7 +107,7 @@ enum error_code arbiter_settings_read(const char *path, struct arbiter_settings 
     memset(out, 0, sizeof *out);
     snprintf(out->path, sizeof out->path, "%s", path);
     if (config_file_open_large(&file, path, ARBITER_FILE_MB_MAX, err) == ERR_OK)
-        read_root(&file, out);
+        settings_read(&file, config_root_setting(&file.config), rows, out);
     return config_file_close(&file);
 }
 

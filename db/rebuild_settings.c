@@ -10,22 +10,14 @@ bool rebuild_reads_log_files(const struct rebuild_settings *settings)
            !program_path_find(NULL, settings->mysqlbinlog[0] ? settings->mysqlbinlog : "mysqlbinlog", NULL);
 }
 
-void rebuild_settings_read(struct config_file *file, const config_setting_t *root,
-                           struct rebuild_settings *out)
-{
-    static const char *const keys[] = {"donate", "receive", "mysqlbinlog", "binlog_dir",
-                                       "port",   "rate_mb", "timeout_s",   NULL};
-    const config_setting_t *group = config_get_group(file, root, "rebuild", false);
-
-    *out = (struct rebuild_settings){.port = 7421, .timeout_s = 300};
-    if (!group)
-        return;
-    config_get_string(file, group, "donate", "", out->donate, sizeof out->donate);
-    config_get_string(file, group, "receive", "", out->receive, sizeof out->receive);
-    config_get_string(file, group, "mysqlbinlog", "", out->mysqlbinlog, sizeof out->mysqlbinlog);
-    config_get_string(file, group, "binlog_dir", "", out->binlog_dir, sizeof out->binlog_dir);
-    out->port = config_get_unsigned(file, group, "port", out->port, 1, 65535);
-    out->rate_mb = config_get_unsigned(file, group, "rate_mb", 0, 0, 100000);
-    out->timeout_s = config_get_unsigned(file, group, "timeout_s", out->timeout_s, 10, 86400);
-    config_finish_group(file, group, keys);
-}
+#define AT(member) SETTING_FIELD(struct rebuild_settings, member)
+const struct setting rebuild_setting_rows[] = {
+    {"donate", SETTING_TEXT, AT(donate)},
+    {"receive", SETTING_TEXT, AT(receive)},
+    {"mysqlbinlog", SETTING_TEXT, AT(mysqlbinlog)},
+    {"binlog_dir", SETTING_TEXT, AT(binlog_dir)},
+    {"port", SETTING_NUMBER, AT(port), .fallback = 7421, .min = 1, .max = 65535},
+    {"rate_mb", SETTING_NUMBER, AT(rate_mb), .max = 100000},
+    {"timeout_s", SETTING_NUMBER, AT(timeout_s), .fallback = 300, .min = 10, .max = 86400},
+    {0},
+};

@@ -15,14 +15,17 @@ struct rebuild_settings {
     /* The program that reads a binary log; "": mysqlbinlog or, of MariaDB, mariadb-binlog, on the path. */
     char mysqlbinlog[DB_PATH_BYTES];
     char binlog_dir[DB_PATH_BYTES]; /* MySQL: where its log can be read without that program; or "" */
-    unsigned port;                  /* the donor listens there, 1 .. 65535, default 7421 */
-    unsigned rate_mb;               /* MB a second at most, 0 .. 100000; 0, the default: no limit */
-    unsigned timeout_s;             /* without any progress; 10 .. 86400, default 300 */
+    unsigned port;                  /* the donor listens there */
+    unsigned rate_mb;               /* MB a second at most; 0: no limit */
+    unsigned timeout_s;             /* without any progress */
 };
 
-/* Problems go into `file`. Without the group, `out` has the defaults. */
-void rebuild_settings_read(struct config_file *file, const config_setting_t *root,
-                           struct rebuild_settings *out);
+extern const struct setting rebuild_setting_rows[];
+/* The row of the group, for a record that has a struct rebuild_settings at `where`. */
+#define REBUILD_SETTINGS(where)                                                                             \
+    {                                                                                                       \
+        "rebuild", SETTING_GROUP, .offset = (where), .flags = SETTING_IMPLIED, .rows = rebuild_setting_rows \
+    }
 
 /* Whether MySQL's log is read from binlog_dir: that is accessible, and mysqlbinlog is not installed. */
 bool rebuild_reads_log_files(const struct rebuild_settings *settings);

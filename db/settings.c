@@ -7,18 +7,6 @@
 #include "db/host_name.h"
 #include "db/password.h"
 
-/* The first line of the file that `key` names; an absent key leaves "" (unix_socket authentication). */
-static void read_password(struct config_file *file, const config_setting_t *group, const char *key,
-                          bool required, char path[DB_PATH_BYTES], char *out, size_t size)
-{
-    struct error err;
-
-    path[0] = out[0] = '\0';
-    config_get_string(file, group, key, required ? NULL : "", path, DB_PATH_BYTES);
-    if (!file->failed && path[0] && password_read(path, out, size, &err) != ERR_OK)
-        config_fail(file, config_setting_get_member(group, key), "%s", err.text);
-}
-
 bool db_accounts_per_node(const struct db_settings *settings)
 {
     return strstr(settings->replication_user, "%n") != NULL;
@@ -71,206 +59,204 @@ bool db_replication_node(const struct db_settings *settings, const char *user, c
     return true;
 }
 
-/* "%n" at most once, and no other "%": the accounts of two nodes must differ and be told apart. */
-static void check_replication_user(struct config_file *file, const config_setting_t *group,
-                                   const struct db_settings *out)
-{
-    const config_setting_t *at = config_setting_get_member(group, "replication_user");
-    const char *percent = strchr(out->replication_user, '%');
+/* ---- the keys ---- */
 
-    if (file->failed)
+static void take_kind(const struct setting_reading *at)
+{
+    struct db_settings *out = at->record;
+    char known[64];
+
+    out->kind = db_kind_find(at->text);
+    if (out->kind) {
+        out->port = out->kind->port;
         return;
-    if (percent && (percent[1] != 'n' || strchr(percent + 1, '%')))
-        config_fail(file, at,
-                    "\"replication_user\" is \"%s\"; \"%%n\" stands for the node's name, may appear once, "
-                    "and no other %% is allowed, as in \"mha4rdb_%%n\"",
-                    out->replication_user);
-    else if (strcmp(out->replication_user, "%n") == 0)
-        config_fail(file, at,
-                    "\"replication_user\" is \"%%n\" alone, and accounts of other programs could be mistaken "
-                    "for those of nodes; write something before it, as in \"mha4rdb_%%n\"");
-    else if (strcmp(out->user, out->replication_user) == 0)
-        config_fail(file, at,
-                    "\"replication_user\" and \"user\" are the same account; replication needs one of its "
-                    "own, with nothing but "
-                    "REPLICATION SLAVE");
-    else if (strlen(out->replication_user) > out->kind->user_bytes_max)
-        config_fail(file, at, "\"replication_user\" has %zu characters; the server accepts at most %u",
-                    strlen(out->replication_user), out->kind->user_bytes_max);
+    }
+    db_kind_names(known, sizeof known);
+    setting_fail(at, "\"kind\" is \"%s\"; the supported kinds are: %s", at->text, known);
 }
 
-static void check_host(struct config_file *file, const config_setting_t *group, const struct db_settings *out)
+static const struct db_kind *kind_of(const void *record)
 {
-    const config_setting_t *at = config_setting_get_member(group, "host");
-    const char *colon = strchr(out->host, ':'), *last = strrchr(out->host, ':');
-    struct ip_address number;
-    bool numeric = ip_address_parse(out->host, &number);
+    return ((const struct db_settings *)record)->kind;
+}
 
-    if (file->failed)
-        return;
+static void print_kind(const void *record, struct text *out)
+{
+    text_add(out, "\"%s\"", kind_of(record)->name);
+}
+
+static void check_socket(const struct setting_reading *at)
+{
+    const char *prefix = kind_of(at->record)->socket_prefix, *name = strrchr(at->text, '/');
+
+    if (at->text[0] != '/' || strlen(at->text) > 107) /* sun_path of unix(7) */
+        setting_fail(
+            at,
+            "\"socket\" must be an absolute path of at most 107 characters; take it from SELECT @@socket");
+    else if (prefix && (strncmp(name + 1, prefix, strlen(prefix)) != 0 || !name[1 + strlen(prefix)] ||
+                        name[1 + strlen(prefix) + strspn(name + 1 + strlen(prefix), "0123456789")]))
+        setting_fail(
+            at, "\"socket\" must name the socket's file, not only its folder, as in \"/run/postgresql/%s%u\"",
+            prefix, kind_of(at->record)->port);
+}
+
+static void resolve_host(const struct setting_reading *at)
+{
+    const char *host = at->field, *colon, *last;
+    struct ip_address number;
+    bool numeric;
+
+    db_resolve_host(at->file, at->given, at->field);
+    colon = strchr(host, ':');
+    last = strrchr(host, ':');
+    numeric = ip_address_parse(host, &number);
     if (colon && (strstr(colon, "]:") || !strchr(colon + 1, ':')))
-        config_fail(file, at,
-                    "\"host\" is \"%s\"; write the port as a setting of its own: host = \"%.*s\"; port = %s;",
-                    out->host, (int)(last - out->host), out->host, last + 1);
+        setting_fail(
+            at, "\"host\" is \"%s\"; write the port as a setting of its own: host = \"%.*s\"; port = %s;",
+            host, (int)(last - host), host, last + 1);
     else if (numeric && ip_address_is_any(&number))
-        config_fail(file, at,
-                    "\"host\" is \"%s\", which a server can listen on but clients cannot connect to; give "
-                    "the address at which the other nodes reach its server",
-                    out->host);
+        setting_fail(at,
+                     "\"host\" is \"%s\", which a server can listen on but clients cannot connect to; give "
+                     "the address at which the other nodes reach its server",
+                     host);
     else if (numeric ? ip_address_needs_zone(&number) : colon && strchr(colon, '%'))
-        config_fail(file, at,
-                    "\"host\" is \"%s\", a link-local address, which other hosts cannot use as it is; give a "
-                    "global or unique local one",
-                    out->host);
+        setting_fail(
+            at,
+            "\"host\" is \"%s\", a link-local address, which other hosts cannot use as it is; give a "
+            "global or unique local one",
+            host);
     else if (!numeric)
-        config_fail(file, at, "\"host\" is \"%s\"; use an IP address or this host's name", out->host);
+        setting_fail(at, "\"host\" is \"%s\"; use an IP address or this host's name", host);
+}
+
+/* Without a file the password stays "", for unix_socket authentication. */
+static void read_password(const struct setting_reading *at)
+{
+    struct db_settings *out = at->record;
+    char *password = at->field == out->password_file ? out->password : out->replication_password;
+    struct error err;
+
+    if (at->text[0] && password_read(at->text, password, DB_TEXT_BYTES, &err) != ERR_OK)
+        setting_fail(at, "%s", err.text);
+}
+
+/* "%n" at most once, and no other "%": the accounts of two nodes must differ and be told apart. */
+static void check_replication_user(const struct setting_reading *at)
+{
+    const struct db_settings *out = at->record;
+    const char *percent = strchr(at->text, '%');
+
+    if (percent && (percent[1] != 'n' || strchr(percent + 1, '%')))
+        setting_fail(at,
+                     "\"replication_user\" is \"%s\"; \"%%n\" stands for the node's name, may appear once, "
+                     "and no other %% is allowed, as in \"mha4rdb_%%n\"",
+                     at->text);
+    else if (strcmp(at->text, "%n") == 0)
+        setting_fail(at, "\"replication_user\" is \"%%n\" alone, and accounts of other programs could be "
+                         "mistaken for those of nodes; write something before it, as in \"mha4rdb_%%n\"");
+    else if (strcmp(out->user, at->text) == 0)
+        setting_fail(at, "\"replication_user\" and \"user\" are the same account; replication needs one of "
+                         "its own, with nothing but REPLICATION SLAVE");
+    else if (strlen(at->text) > out->kind->user_bytes_max)
+        setting_fail(at, "\"replication_user\" has %zu characters; the server accepts at most %u",
+                     strlen(at->text), out->kind->user_bytes_max);
 }
 
 /* A file that names only the one timeout says how long every server is waited for. */
-static void read_timeouts(struct config_file *file, const config_setting_t *group, struct db_settings *out)
+static void pass_on_probe_timeout(const struct setting_reading *at)
 {
-    bool named = group && config_setting_get_member(group, "probe_timeout_ms");
+    struct db_settings *out = at->record;
 
-    out->probe_timeout_ms =
-        config_get_unsigned(file, group, "probe_timeout_ms", 2000, DB_TIMEOUT_MIN_MS, DB_TIMEOUT_MAX_MS);
-    out->standstill_timeout_ms =
-        config_get_unsigned(file, group, "standstill_timeout_ms", named ? out->probe_timeout_ms : 1000,
-                            DB_TIMEOUT_MIN_MS, DB_TIMEOUT_MAX_MS);
+    if (at->given)
+        out->standstill_timeout_ms = out->probe_timeout_ms;
+}
+
+static void cap_standstill_timeout(const struct setting_reading *at)
+{
+    struct db_settings *out = at->record;
+
     if (out->standstill_timeout_ms > out->probe_timeout_ms)
         out->standstill_timeout_ms = out->probe_timeout_ms;
 }
 
-static void read_kind(struct config_file *file, const config_setting_t *group, struct db_settings *out)
+static bool has_accounts(const void *record)
 {
-    char name[32], known[64];
-
-    config_get_string(file, group, "kind", NULL, name, sizeof name);
-    out->kind = db_kind_find(name);
-    if (out->kind)
-        return;
-    db_kind_names(known, sizeof known);
-    config_fail(file, config_setting_get_member(group, "kind"),
-                "\"kind\" is \"%s\"; the supported kinds are: %s", name, known);
-    out->kind = db_kind_that_waits(DB_WAITS_ONE);
+    return !kind_of(record)->replicates_without_account;
 }
 
-static void check_socket_name(struct config_file *file, const config_setting_t *group,
-                              const struct db_settings *out)
+static bool syncs_each_event(const void *record)
 {
-    const char *prefix = out->kind->socket_prefix, *name = strrchr(out->socket, '/');
-
-    if (file->failed || !prefix)
-        return;
-    if (strncmp(name + 1, prefix, strlen(prefix)) != 0 || !name[1 + strlen(prefix)] ||
-        name[1 + strlen(prefix) + strspn(name + 1 + strlen(prefix), "0123456789")])
-        config_fail(
-            file, config_setting_get_member(group, "socket"),
-            "\"socket\" must name the socket's file, not only its folder, as in \"/run/postgresql/%s%u\"",
-            prefix, out->kind->port);
+    return kind_of(record)->syncs_each_event;
 }
 
-static void refuse_key(struct config_file *file, const config_setting_t *group, const struct db_settings *out,
-                       const char *key)
+static bool is_galera(const void *record)
 {
-    const config_setting_t *at = group ? config_setting_get_member(group, key) : NULL;
-
-    if (at)
-        config_fail(file, at, "\"%s\" has no meaning for %s; remove it", key, out->kind->words.product);
+    return kind_of(record)->galera;
 }
 
-static void read_replication(struct config_file *file, const config_setting_t *group, struct db_settings *out)
+static bool cuts_unacknowledged(const void *record)
 {
-    if (out->kind->replicates_without_account) {
-        refuse_key(file, group, out, "replication_user");
-        refuse_key(file, group, out, "replication_password_file");
-        refuse_key(file, group, out, "replication_tls");
-        return;
-    }
-    config_get_string(file, group, "replication_user", NULL, out->replication_user,
-                      sizeof out->replication_user);
-    check_replication_user(file, group, out);
-    read_password(file, group, "replication_password_file", true, out->replication_password_file,
-                  out->replication_password, sizeof out->replication_password);
-    config_get_bool(file, group, "replication_tls", false, &out->replication_tls);
+    return kind_of(record)->cuts_unacknowledged;
 }
 
-static void read_sync_received(struct config_file *file, const config_setting_t *group,
-                               struct db_settings *out)
+static bool promotes_by_command(const void *record)
 {
-    const config_setting_t *at = group ? config_setting_get_member(group, "sync_received") : NULL;
-    bool syncs = true;
-
-    if (out->kind->syncs_each_event)
-        config_get_bool(file, group, "sync_received", true, &syncs);
-    else if (at)
-        config_fail(file, at, "\"sync_received\" is for MySQL only, and has no meaning for %s; remove it",
-                    out->kind->words.product);
-    out->unsynced = !syncs;
+    return kind_of(record)->promotes_by_command;
 }
 
-void db_settings_read(struct config_file *file, const config_setting_t *group, struct db_settings *out)
+static void refuse_key(const struct setting_reading *at)
 {
-    static const char *const known[] = {
-        "kind",
-        "socket",
-        "host",
-        "port",
-        "user",
-        "password_file",
-        "replication_user",
-        "replication_password_file",
-        "replication_tls",
-        "sync_received",
-        "several_writers",
-        "probe_interval_ms",
-        "probe_timeout_ms",
-        "standstill_timeout_ms",
-        "start",
-        "start_to_follow",
-        "promote",
-        "stop",
-        "kill",
-        "command_timeout_ms",
-        NULL,
-    };
-
-    memset(out, 0, sizeof *out);
-    read_kind(file, group, out);
-    config_get_string(file, group, "socket", NULL, out->socket, sizeof out->socket);
-    /* sun_path of unix(7) holds 107 characters */
-    if (!file->failed && (out->socket[0] != '/' || strlen(out->socket) > 107))
-        config_fail(
-            file, config_setting_get_member(group, "socket"),
-            "\"socket\" must be an absolute path of at most 107 characters; take it from SELECT @@socket");
-    check_socket_name(file, group, out);
-    config_get_string(file, group, "host", NULL, out->host, sizeof out->host);
-    out->port = config_get_unsigned(file, group, "port", out->kind->port, 1, 65535);
-    config_get_string(file, group, "user", NULL, out->user, sizeof out->user);
-    read_password(file, group, "password_file", false, out->password_file, out->password,
-                  sizeof out->password);
-    db_resolve_host(file, config_place(group, "host"), out->host);
-    check_host(file, group, out);
-    read_replication(file, group, out);
-    read_sync_received(file, group, out);
-    if (out->kind->galera)
-        config_get_bool(file, group, "several_writers", false, &out->several_writers);
-    else
-        refuse_key(file, group, out, "several_writers");
-    out->probe_interval_ms = config_get_unsigned(file, group, "probe_interval_ms", 250, 10, 60000);
-    read_timeouts(file, group, out);
-    config_get_string(file, group, "start", NULL, out->start, sizeof out->start);
-    /* The sample's command for that, left in by mistake, would start a server of another kind. */
-    if (!out->kind->cuts_unacknowledged)
-        snprintf(out->start_to_follow, sizeof out->start_to_follow, "%s", out->start);
-    else
-        config_get_string(file, group, "start_to_follow", NULL, out->start_to_follow,
-                          sizeof out->start_to_follow);
-    if (out->kind->promotes_by_command)
-        config_get_string(file, group, "promote", NULL, out->promote, sizeof out->promote);
-    else
-        refuse_key(file, group, out, "promote");
-    config_get_string(file, group, "stop", NULL, out->stop, sizeof out->stop);
-    config_get_string(file, group, "kill", NULL, out->kill, sizeof out->kill);
-    out->command_timeout_ms = config_get_unsigned(file, group, "command_timeout_ms", 60000, 1000, 600000);
-    config_finish_group(file, group, known);
+    if (at->given)
+        setting_fail(at, "\"%s\" %shas no meaning for %s; remove it", at->row->key,
+                     at->row->applies == syncs_each_event ? "is for MySQL only, and " : "",
+                     kind_of(at->record)->words.product);
 }
+
+/* The sample's own command for that, left in by mistake, would start a server of another kind. */
+static void use_start_command(const struct setting_reading *at)
+{
+    struct db_settings *out = at->record;
+
+    memcpy(out->start_to_follow, out->start, sizeof out->start_to_follow);
+}
+
+#define AT(member) SETTING_FIELD(struct db_settings, member)
+#define ONLY_IF(test) .applies = test, .instead = refuse_key
+const struct setting db_setting_rows[] = {
+    {"kind", SETTING_WORD, .size = 32, .flags = SETTING_REQUIRED | SETTING_FATAL, .check = take_kind,
+     .print = print_kind, .differs = "they cannot replicate from each other"},
+    {"socket", SETTING_TEXT, AT(socket), .flags = SETTING_REQUIRED, .check = check_socket},
+    {"host", SETTING_TEXT, AT(host), .flags = SETTING_REQUIRED, .check = resolve_host},
+    {"port", SETTING_NUMBER, AT(port), .min = 1, .max = 65535},
+    {"user", SETTING_TEXT, AT(user), .flags = SETTING_REQUIRED},
+    {"password_file", SETTING_TEXT, AT(password_file), .check = read_password},
+    {"replication_user", SETTING_TEXT, AT(replication_user), ONLY_IF(has_accounts),
+     .flags = SETTING_REQUIRED | SETTING_INHERITED | SETTING_FATAL, .check = check_replication_user,
+     .differs = "a replica could not log in, or its acknowledgements would not be told apart"},
+    {"replication_password_file", SETTING_TEXT, AT(replication_password_file), ONLY_IF(has_accounts),
+     .flags = SETTING_REQUIRED, .check = read_password},
+    {"replication_tls", SETTING_BOOL, AT(replication_tls), ONLY_IF(has_accounts), .flags = SETTING_INHERITED,
+     .differs = "whether replication is encrypted depends on the node"},
+    {"sync_received", SETTING_BOOL, AT(unsynced), ONLY_IF(syncs_each_event), .fallback = true,
+     .flags = SETTING_NEGATED | SETTING_INHERITED | SETTING_IF_CHANGED | SETTING_DEFAULT_IS_SAFER,
+     .differs = "the commit rate, and what survives a power cut, depend on which node is the replica"},
+    {"several_writers", SETTING_BOOL, AT(several_writers), ONLY_IF(is_galera),
+     .flags = SETTING_INHERITED | SETTING_FATAL,
+     .differs = "a bootstrap might not wait for a node that has acknowledged writes"},
+    {"probe_interval_ms", SETTING_NUMBER, AT(probe_interval_ms), .fallback = 250, .min = 10, .max = 60000,
+     .flags = SETTING_INHERITED},
+    {"probe_timeout_ms", SETTING_NUMBER, AT(probe_timeout_ms), .fallback = 2000, .min = DB_TIMEOUT_MIN_MS,
+     .max = DB_TIMEOUT_MAX_MS, .flags = SETTING_INHERITED, .check = pass_on_probe_timeout},
+    {"standstill_timeout_ms", SETTING_NUMBER, AT(standstill_timeout_ms), .fallback = 1000,
+     .min = DB_TIMEOUT_MIN_MS, .max = DB_TIMEOUT_MAX_MS, .flags = SETTING_INHERITED,
+     .check = cap_standstill_timeout},
+    {"start", SETTING_TEXT, AT(start), .flags = SETTING_REQUIRED},
+    {"start_to_follow", SETTING_TEXT, AT(start_to_follow), .applies = cuts_unacknowledged,
+     .instead = use_start_command, .flags = SETTING_REQUIRED},
+    {"promote", SETTING_TEXT, AT(promote), ONLY_IF(promotes_by_command), .flags = SETTING_REQUIRED},
+    {"stop", SETTING_TEXT, AT(stop), .flags = SETTING_REQUIRED},
+    {"kill", SETTING_TEXT, AT(kill), .flags = SETTING_REQUIRED},
+    {"command_timeout_ms", SETTING_NUMBER, AT(command_timeout_ms), .fallback = 60000, .min = 1000,
+     .max = 600000},
+    {0},
+};

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "common/base/config.h"
+#include "common/base/setting.h"
 #include "db/kind.h"
 
 #define DB_TEXT_BYTES 256
@@ -41,16 +41,16 @@ struct db_settings {
     bool replication_tls; /* replicas demand TLS of their source */
     bool unsynced;        /* sync_received = false: a replica acknowledges what it has not synced yet */
     bool several_writers; /* Galera: every ready server accepts writes; the virtual IP still follows one */
-    unsigned probe_interval_ms;             /* 10 .. 60000, default 250 */
-    unsigned probe_timeout_ms;              /* 100 .. 600000, default 2000 */
-    unsigned standstill_timeout_ms;         /* the same, default 1000; probe_timeout_ms at most */
+    unsigned probe_interval_ms;
+    unsigned probe_timeout_ms;
+    unsigned standstill_timeout_ms;         /* probe_timeout_ms at most */
     char start[DB_COMMAND_BYTES];           /* start in place */
     char start_to_follow[DB_COMMAND_BYTES]; /* start so that the unacknowledged tail is cut */
     char promote[DB_COMMAND_BYTES];         /* makes a standby the primary, where no statement does */
     char stop[DB_COMMAND_BYTES];
     char kill[DB_COMMAND_BYTES]; /* SIGKILL, returns when the process is gone */
-    unsigned command_timeout_ms; /* 1000 .. 600000, default 60000 */
-    const char *lock_path;       /* in the dbworker: its notes lie beside this file; else NULL */
+    unsigned command_timeout_ms;
+    const char *lock_path; /* in the dbworker: its notes lie beside this file; else NULL */
 };
 
 /* What the column `node` of an epoch record holds: "db1@shop". Release 0.2.0 wrote only the node's name. */
@@ -71,8 +71,13 @@ static inline bool db_distinguishes_nodes(const struct db_settings *settings)
     return settings->kind->waits == DB_WAITS_NAMED || settings->kind->galera ||
            db_accounts_per_node(settings);
 }
-/* Reads `group` (the "database" group); problems go into `file` (config.h). Password files are read here: one
- * that others than its owner and group may read is a problem. */
-void db_settings_read(struct config_file *file, const config_setting_t *group, struct db_settings *out);
+
+/* Password files are read with these rows: one that others than its owner and group may read is a problem. */
+extern const struct setting db_setting_rows[];
+/* The row of the group, for a record that has a struct db_settings at `where`. */
+#define DB_SETTINGS(where)                                                                               \
+    {                                                                                                    \
+        "database", SETTING_GROUP, .offset = (where), .flags = SETTING_REQUIRED, .rows = db_setting_rows \
+    }
 
 #endif

@@ -41,30 +41,23 @@ static bool parse_arguments(int argc, char **argv, struct arguments *out)
     return optind == argc && out->fd > 2;
 }
 
-/* The agent has checked the whole file; here only what the worker uses is read. */
-static enum error_code read_settings(const char *path, struct db_settings *settings, char *node,
-                                     size_t node_size, struct error *err)
+/* A level that is not known is no reason to leave a server unwatched. */
+static void use_log_level(const struct setting_reading *at)
 {
-    struct config_file file;
+    enum log_level level;
 
-    if (config_file_open(&file, path, err) == ERR_OK) {
-        const config_setting_t *root = config_root_setting(&file.config);
-        config_setting_t *database;
-        char level[16];
-        enum log_level parsed;
-
-        config_get_string(&file, root, "node", NULL, node, node_size);
-        config_get_string(&file, root, "log_level", "info", level, sizeof level);
-        if (!file.failed && log_level_parse(level, &parsed))
-            log_set_level(parsed);
-        database = config_get_group(&file, root, "database", true);
-        if (database)
-            db_settings_read(&file, database, settings);
-        snprintf(settings->node, sizeof settings->node, "%s", node);
-        config_get_string(&file, root, "cluster", "", settings->cluster, sizeof settings->cluster);
-    }
-    return config_file_close(&file);
+    if (log_level_parse(at->text, &level))
+        log_set_level(level);
 }
+
+/* The agent has checked the whole file; here only what the worker uses is read. */
+static const struct setting setting_rows[] = {
+    {"node", SETTING_TEXT, SETTING_FIELD(struct db_settings, node), .flags = SETTING_REQUIRED},
+    {"log_level", SETTING_WORD, .size = 16, .text = "info", .check = use_log_level},
+    DB_SETTINGS(0),
+    {"cluster", SETTING_TEXT, SETTING_FIELD(struct db_settings, cluster)},
+    {.flags = SETTING_PARTIAL},
+};
 
 /* One worker per database: waits until an earlier one has finished its fence. */
 static bool take_lock(const char *path)
@@ -90,9 +83,8 @@ static bool take_lock(const char *path)
 int dbworker_main(int argc, char **argv, const struct dbworker_adapter *adapters)
 {
     struct arguments arguments;
-    struct db_settings settings;
+    struct db_settings settings = {0};
     struct error err = {0};
-    char node[DB_TEXT_BYTES];
     int type;
     socklen_t size = sizeof type;
 
@@ -110,7 +102,7 @@ int dbworker_main(int argc, char **argv, const struct dbworker_adapter *adapters
     signal(SIGPIPE, SIG_IGN);
     signal(SIGINT, SIG_IGN); /* a Ctrl-C for the agent: it decides */
     signal(SIGHUP, SIG_IGN);
-    if (read_settings(arguments.config_path, &settings, node, sizeof node, &err) != ERR_OK) {
+    if (settings_read_file(arguments.config_path, setting_rows, &settings, &err) != ERR_OK) {
         log_error("%s", err.text);
         return 2;
     }
@@ -125,5 +117,5 @@ int dbworker_main(int argc, char **argv, const struct dbworker_adapter *adapters
     if (arguments.lock_path && !take_lock(arguments.lock_path))
         return 1;
     log_never_wait();
-    return worker_run(adapters->adapter, &settings, node, arguments.fd, arguments.lock_path);
+    return worker_run(adapters->adapter, &settings, settings.node, arguments.fd, arguments.lock_path);
 }

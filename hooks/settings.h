@@ -15,7 +15,7 @@ struct hook_settings {
     enum hook_kind on;
     enum hook_style style;
     char run[HOOKS_PATH_BYTES];
-    unsigned timeout_ms; /* 100 .. 600000, default 10000 */
+    unsigned timeout_ms;
 };
 
 struct hooks_settings {

@@ -29,6 +29,7 @@ struct jobs_settings {
     char path[GROUP_PATH_BYTES]; /* of jobs.conf */
     char cluster[GROUP_NAME_BYTES];
     bool on_arbiter;
+    unsigned port; /* between the members */
     /* The cluster's, with the queue's port in each address. Its name ends in ".jobs", so that no agent is ever
      * taken for a member. */
     struct group_settings group;

@@ -3,22 +3,22 @@
 #include <stdio.h>
 #include <string.h>
 
+#define AT(member) SETTING_FIELD(struct run_settings, member)
+static const struct setting rows[] = {
+    {NULL, SETTING_PART, AT(group), .rows = group_setting_rows},
+    {"data_dir", SETTING_TEXT, AT(data_dir), .text = AGENT_DATA_DIR},
+    SETTING_LOG_LEVEL(struct run_settings),
+    REBUILD_SETTINGS(offsetof(struct run_settings, rebuild)),
+    DB_SETTINGS(offsetof(struct run_settings, database)),
+    {.flags = SETTING_PARTIAL},
+};
+
 enum error_code run_settings_read(const char *path, struct run_settings *out, struct error *err)
 {
-    struct config_file file;
+    enum error_code code;
 
     memset(out, 0, sizeof *out);
-    if (config_file_open(&file, path, err) == ERR_OK) {
-        const config_setting_t *root = config_root_setting(&file.config);
-        const config_setting_t *database = config_get_group(&file, root, "database", true);
-
-        group_settings_read(&file, root, &out->group);
-        config_get_string(&file, root, "data_dir", AGENT_DATA_DIR, out->data_dir, sizeof out->data_dir);
-        config_get_log_level(&file, root, &out->log_level);
-        rebuild_settings_read(&file, root, &out->rebuild);
-        if (database)
-            db_settings_read(&file, database, &out->database);
-        snprintf(out->database.node, sizeof out->database.node, "%s", out->group.node);
-    }
-    return config_file_close(&file);
+    code = settings_read_file(path, rows, out, err);
+    snprintf(out->database.node, sizeof out->database.node, "%s", out->group.node);
+    return code;
 }

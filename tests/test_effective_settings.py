@@ -22,3 +22,10 @@ def test_a_sample_shows_what_it_always_has(name):
     if os.environ.get("MHA_UPDATE_GOLDEN"):
         (GOLDEN / f"{name}.txt").write_text(done.stdout)
     assert done.stdout == (GOLDEN / f"{name}.txt").read_text()
+
+
+@pytest.mark.parametrize("allow", ['"192.0.2.0/24"', '["192.0.2.0/24", "2001:db8::/32"]'])
+def test_the_networks_that_may_reach_the_queue_are_shown(allow):
+    shown = show(BUILD, "jobs", "beanstalk = { allow = %s; };" % allow).stdout
+    assert '"192.0.2.0/24"' in shown
+    assert show(BUILD, "jobs", shown).returncode == 0

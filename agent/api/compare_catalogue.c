@@ -8,7 +8,7 @@
 
 #define NAME_BYTES 64
 
-struct setting {
+struct server_setting {
     char name[NAME_BYTES], value[CATALOGUE_VALUE_BYTES];
 };
 
@@ -20,7 +20,7 @@ static const Mha__CheckFacts *facts_of(const struct compare_node *node)
 }
 
 /* Reads the next "name=value" line at *at that fits. false: there is none. */
-static bool next_setting(const char **at, struct setting *out)
+static bool next_setting(const char **at, struct server_setting *out)
 {
     while (**at) {
         const char *line = *at;
@@ -35,7 +35,7 @@ static bool next_setting(const char **at, struct setting *out)
     return false;
 }
 
-static bool find_setting(const char *report, const char *name, struct setting *out)
+static bool find_setting(const char *report, const char *name, struct server_setting *out)
 {
     while (next_setting(&report, out))
         if (strcmp(out->name, name) == 0)
@@ -54,7 +54,8 @@ static const struct compare_node *reference_of(const struct compare_input *input
     return found;
 }
 
-static void word_remedy(enum catalogue_server server, const struct setting *wanted, char out[REMEDY_BYTES])
+static void word_remedy(enum catalogue_server server, const struct server_setting *wanted,
+                        char out[REMEDY_BYTES])
 {
     if (strpbrk(wanted->value, "'\"\\"))
         snprintf(out, REMEDY_BYTES, "give %s the same value on all members", wanted->name);
@@ -74,12 +75,12 @@ static const char *shown(const char *value)
 }
 
 static void compare_equal(const struct compare_node *node, const struct compare_node *reference,
-                          const struct setting *mine, const struct catalogue_group *group,
+                          const struct server_setting *mine, const struct catalogue_group *group,
                           struct findings *out)
 {
     const Mha__CheckFacts *facts = facts_of(node), *theirs = facts_of(reference);
     char remedy[REMEDY_BYTES];
-    struct setting wanted;
+    struct server_setting wanted;
 
     if (strcmp(facts->server_kind, theirs->server_kind) != 0 ||
         !find_setting(theirs->server_settings, mine->name, &wanted) || strcmp(mine->value, wanted.value) == 0)
@@ -124,7 +125,8 @@ static const char *first_unheard(const char *addresses, enum catalogue_server se
 }
 
 static void check_listens(const struct compare_node *node, enum catalogue_server server,
-                          const struct setting *mine, const struct compare_input *input, struct findings *out)
+                          const struct server_setting *mine, const struct compare_input *input,
+                          struct findings *out)
 {
     bool postgresql = server == CATALOGUE_POSTGRESQL;
     const char *vip = may_listen_at(mine->value, server, input->vip) ? NULL : input->vip;
@@ -158,7 +160,7 @@ void compare_catalogue(const struct compare_input *input, struct findings *out)
     for (unsigned i = 0; i < input->count; i++) {
         const struct compare_node *node = &input->nodes[i];
         const Mha__CheckFacts *facts = facts_of(node);
-        struct setting mine;
+        struct server_setting mine;
         for (const char *at = facts ? facts->server_settings : ""; next_setting(&at, &mine);) {
             enum catalogue_server server = server_of(facts);
             const struct catalogue_group *group = catalogue_find(server, mine.name);

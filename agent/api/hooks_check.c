@@ -30,9 +30,9 @@ static bool names_hooks(const char *path)
     bool named = true;
 
     if (config_file_open(&file, path, &err) == ERR_OK) {
-        const config_setting_t *list =
-            config_get_list(&file, config_root_setting(&file.config), "hooks", false);
-        named = file.failed || (list && config_setting_length(list) > 0);
+        const config_setting_t *list = config_lookup(&file.config, "hooks");
+
+        named = list && (!config_setting_is_list(list) || config_setting_length(list) > 0);
     }
     config_file_close(&file);
     return named;

@@ -10,7 +10,7 @@
 #include "db/galera_handover.h"
 #include "db/password.h"
 
-#define SETTINGS_MAX 24
+#define INHERITED_MAX 24 /* as many as a host that joins takes */
 #define VALUE_BYTES 300
 
 struct join_settings {
@@ -29,9 +29,9 @@ struct join_settings {
     char certificate[GALERA_CERTIFICATE_BYTES];
     unsigned count;
     char why[ERROR_TEXT_BYTES];
-    char values[SETTINGS_MAX][VALUE_BYTES];
-    Mha__JoinSetting settings[SETTINGS_MAX];
-    Mha__JoinSetting *setting_pointers[SETTINGS_MAX];
+    char values[INHERITED_MAX][VALUE_BYTES];
+    Mha__JoinSetting settings[INHERITED_MAX];
+    Mha__JoinSetting *setting_pointers[INHERITED_MAX];
 };
 
 static void __attribute__((format(printf, 3, 4)))

@@ -2,17 +2,14 @@
 #ifndef MHA_VIP_SETTINGS_H
 #define MHA_VIP_SETTINGS_H
 
-#include "common/base/config.h"
 #include "common/base/ip_address.h"
-#include "common/base/text.h"
+#include "common/base/setting.h"
 
 #define VIP_ADDRESS_BYTES 64
 /* With the first address, as many as one vipd holds. */
 #define VIP_ADDITIONAL_MAX 7
 #define VIP_READERS_MAX 8
 #define VIP_ADDRESSES_MAX (1 + VIP_ADDITIONAL_MAX + VIP_READERS_MAX)
-
-#define VIP_SETTINGS_KEYS "additional", "readers", "reader_lag_most_ms", "readers_fall_back", "bgp"
 
 /* As ip_address_print writes them, so that equal texts are equal addresses. */
 struct vip_list {
@@ -28,13 +25,11 @@ struct vip_settings {
     bool bgp;               /* this host announces its addresses by BGP, so it needs a session */
 };
 
-/* Reads `address` into `first`, and the keys above. No address may be named twice. */
-void vip_settings_read(struct config_file *file, const config_setting_t *group, char first[VIP_ADDRESS_BYTES],
-                       struct vip_settings *out);
+/* The keys of the group; their record is struct agent_settings. No address may be named twice. */
+extern const struct setting vip_setting_rows[];
 /* The key of the list that has `host`, in any spelling; NULL: neither has. */
 const char *vip_settings_key_of(const struct vip_settings *settings, const char *host);
-/* What must be the same on all database hosts, as it would stand in the group, each with a space before it.
- * Nothing for a single address. */
-void vip_settings_describe(const struct vip_settings *settings, struct text *out);
+/* Of that record: what must be the same on all database hosts, as a group, or "none". */
+void vip_settings_print(const void *record, struct text *out);
 
 #endif

@@ -67,127 +67,105 @@ static bool exists(const char *path)
     return access(path, F_OK) == 0 || errno != ENOENT;
 }
 
-/* `value` has the default. */
-static void read_text(struct config_file *file, const char *key, char *value, size_t size)
+static void check_repository(const struct setting_reading *at)
 {
-    char fallback[DB_COMMAND_BYTES];
+    struct backup_settings *out = at->record;
+    const char *problem = repository_problem(at->text);
 
-    snprintf(fallback, sizeof fallback, "%s", value);
-    config_get_string(file, config_root_setting(&file->config), key, fallback, value, size);
+    out->configured = at->text[0];
+    if (out->configured && problem)
+        setting_fail(at, "repository: %s", problem);
 }
 
-static void read_path(struct config_file *file, const char *key, char value[BACKUP_PATH_BYTES])
+static void check_path(const struct setting_reading *at)
 {
-    bool optional = !value[0];
-
-    read_text(file, key, value, BACKUP_PATH_BYTES);
-    if (value[0] != '/' && (value[0] || !optional))
-        config_fail(file, config_place(config_root_setting(&file->config), key),
-                    "%s must be an absolute path", key);
+    if (at->text[0] != '/')
+        setting_fail(at, "%s must be an absolute path", at->row->key);
 }
 
-static void read_copy_at(struct config_file *file, const config_setting_t *root, struct backup_settings *out)
+static void check_optional_path(const struct setting_reading *at)
 {
+    if (at->text[0])
+        check_path(at);
+}
+
+static void take_copy_at(const struct setting_reading *at)
+{
+    struct backup_settings *out = at->record;
     char text[sizeof out->copy_at_text];
     struct error why;
     struct tm parts = {0};
     const char *rest;
 
-    read_text(file, "copy_at", out->copy_at_text, sizeof out->copy_at_text);
     strcpy(text, out->copy_at_text);
     rest = strptime(text, "%H:%M", &parts);
     if (rest && !rest[0])
         snprintf(text, sizeof text, "%d %d * * *", parts.tm_min, parts.tm_hour);
     if (!strpbrk(text, " \t@"))
-        config_fail(file, config_place(root, "copy_at"),
-                    "copy_at is not a time of day; write it like \"02:00\"");
+        setting_fail(at, "copy_at is not a time of day; write it like \"02:00\"");
     else if (cron_parse(text, &out->copy_at, &why) != ERR_OK)
-        config_fail(file, config_place(root, "copy_at"), "copy_at: %s", why.text);
+        setting_fail(at, "copy_at: %s", why.text);
 }
 
-static enum error_code read_backup_file(struct backup_settings *out, struct error *err)
+#define AT(member) SETTING_FIELD(struct backup_settings, member)
+static const struct setting rows[] = {
+    {"repository", SETTING_TEXT, AT(repository), .check = check_repository},
+    {"identity", SETTING_TEXT, AT(identity)},
+    {"key_file", SETTING_TEXT, AT(key_file), .check = check_path},
+    {"rclone_config", SETTING_TEXT, AT(rclone_config), .check = check_path},
+    {"ca_file", SETTING_TEXT, AT(ca_file), .check = check_optional_path},
+    {"copy_at", SETTING_TEXT, AT(copy_at_text), .text = "02:00", .check = take_copy_at},
+    {"interval_s", SETTING_NUMBER, AT(interval_s), .fallback = 10, .min = 1, .max = 3600},
+    {"keep_days", SETTING_NUMBER, AT(keep_days), .fallback = 14, .min = 1, .max = 3660},
+    {"keep_monthly", SETTING_NUMBER, AT(keep_monthly), .max = 1200},
+    {"verify_days", SETTING_NUMBER, AT(verify_days), .fallback = 7, .max = 366},
+    {"timeout_s", SETTING_NUMBER, AT(timeout_s), .fallback = 60, .min = 1, .max = 86400},
+    {"state_dir", SETTING_TEXT, AT(state_dir), .text = "/var/lib/mha4rdb/backup", .check = check_path},
+    {"verify_dir", SETTING_TEXT, AT(verify_dir), .check = check_optional_path},
+    {"clone_dir", SETTING_TEXT, AT(clone_dir), .check = check_optional_path},
+    {"server_programs", SETTING_TEXT, AT(server_programs), .check = check_optional_path},
+    {"donate", SETTING_TEXT, AT(donate)},
+    {"server_user", SETTING_TEXT, AT(server_user)},
+    {0},
+};
+
+static void choose_observe_socket(const struct setting_reading *at)
 {
-    static const char *const keys[] = {
-        "repository", "key_file",     "rclone_config",   "identity",    "interval_s", "copy_at",
-        "keep_days",  "keep_monthly", "verify_days",     "timeout_s",   "state_dir",  "verify_dir",
-        "clone_dir",  "donate",       "server_programs", "server_user", "ca_file",    NULL};
-    struct config_file file;
+    struct backup_settings *out = at->record;
 
-    if (config_file_open(&file, out->path, err) == ERR_OK) {
-        const config_setting_t *root = config_root_setting(&file.config);
-        const char *problem;
-
-        read_text(&file, "repository", out->repository, sizeof out->repository);
-        out->configured = out->repository[0];
-        if (out->configured && (problem = repository_problem(out->repository)))
-            config_fail(&file, config_place(root, "repository"), "repository: %s", problem);
-        read_text(&file, "identity", out->identity, sizeof out->identity);
-        read_path(&file, "key_file", out->key_file);
-        read_path(&file, "rclone_config", out->rclone_config);
-        read_path(&file, "ca_file", out->ca_file);
-        read_copy_at(&file, root, out);
-        out->interval_s = config_get_unsigned(&file, root, "interval_s", out->interval_s, 1, 3600);
-        out->keep_days = config_get_unsigned(&file, root, "keep_days", out->keep_days, 1, 3660);
-        out->keep_monthly = config_get_unsigned(&file, root, "keep_monthly", out->keep_monthly, 0, 1200);
-        out->verify_days = config_get_unsigned(&file, root, "verify_days", out->verify_days, 0, 366);
-        out->timeout_s = config_get_unsigned(&file, root, "timeout_s", out->timeout_s, 1, 86400);
-        read_path(&file, "state_dir", out->state_dir);
-        read_path(&file, "verify_dir", out->verify_dir);
-        read_path(&file, "clone_dir", out->clone_dir);
-        read_path(&file, "server_programs", out->server_programs);
-        read_text(&file, "donate", out->donate, sizeof out->donate);
-        read_text(&file, "server_user", out->server_user, sizeof out->server_user);
-        config_finish_group(&file, root, keys);
-    }
-    return config_file_close(&file);
+    if (!out->observe_socket[0]) /* switched off */
+        memcpy(out->observe_socket, out->control_socket, sizeof out->observe_socket);
 }
 
-static enum error_code read_agent_file(struct backup_settings *out, struct error *err)
-{
-    struct config_file file;
-
-    if (config_file_open(&file, out->agent_path, err) == ERR_OK) {
-        const config_setting_t *root = config_root_setting(&file.config);
-        const config_setting_t *database = config_get_group(&file, root, "database", true);
-
-        if (database)
-            db_settings_read(&file, database, &out->database);
-        config_get_string(&file, root, "cluster", NULL, out->cluster, sizeof out->cluster);
-        config_get_string(&file, root, "node", NULL, out->database.node, sizeof out->database.node);
-        read_text(&file, "data_dir", out->data_dir, sizeof out->data_dir);
-        read_text(&file, "control_socket", out->control_socket, sizeof out->control_socket);
-        read_text(&file, "observe_socket", out->observe_socket, sizeof out->observe_socket);
-        if (!out->observe_socket[0]) /* switched off */
-            memcpy(out->observe_socket, out->control_socket, sizeof out->observe_socket);
-        config_get_log_level(&file, root, &out->log_level);
-        rebuild_settings_read(&file, root, &out->rebuild);
-    }
-    return config_file_close(&file);
-}
+static const struct setting agent_rows[] = {
+    DB_SETTINGS(offsetof(struct backup_settings, database)),
+    {"cluster", SETTING_TEXT, AT(cluster), .flags = SETTING_REQUIRED},
+    {"node", SETTING_TEXT, AT(database.node), .flags = SETTING_REQUIRED},
+    {"data_dir", SETTING_TEXT, AT(data_dir), .text = AGENT_DATA_DIR},
+    {"control_socket", SETTING_TEXT, AT(control_socket), .text = CONTROL_SOCKET},
+    {"observe_socket", SETTING_TEXT, AT(observe_socket), .text = "/run/mha4rdb-observe/observe.sock",
+     .check = choose_observe_socket},
+    SETTING_LOG_LEVEL(struct backup_settings),
+    REBUILD_SETTINGS(offsetof(struct backup_settings, rebuild)),
+    {.flags = SETTING_PARTIAL},
+};
 
 enum error_code backup_settings_read(const char *path, struct backup_settings *out, struct error *err)
 {
     enum error_code code = ERR_OK;
 
-    *out = (struct backup_settings){
-        .interval_s = 10,
-        .copy_at_text = "02:00",
-        .keep_days = 14,
-        .verify_days = 7,
-        .timeout_s = 60,
-        .state_dir = "/var/lib/mha4rdb/backup",
-        .data_dir = AGENT_DATA_DIR,
-        .control_socket = CONTROL_SOCKET,
-        .observe_socket = "/run/mha4rdb-observe/observe.sock",
-        .log_level = LOG_LEVEL_INFO,
-    };
+    *out = (struct backup_settings){.log_level = LOG_LEVEL_INFO};
+    settings_default(rows, out);
+    settings_default(agent_rows, out);
     snprintf(out->path, sizeof out->path, "%s", path);
     backup_settings_beside(out, "agent.conf", out->agent_path);
     backup_settings_beside(out, "backup.key", out->key_file);
     backup_settings_beside(out, "rclone.conf", out->rclone_config);
     if (exists(path))
-        code = read_backup_file(out, err);
+        code = settings_read_file(path, rows, out, err);
     config_show(NULL); /* -T is about backup.conf */
     out->member = exists(out->agent_path);
-    return code == ERR_OK && out->member ? read_agent_file(out, err) : code;
+    if (code == ERR_OK && out->member)
+        code = settings_read_file(out->agent_path, agent_rows, out, err);
+    return code;
 }

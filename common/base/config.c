@@ -2,13 +2,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/config_show.h"
 #include "common/base/config_text.h"
 #include "common/base/io.h"
 #include "common/base/text.h"
@@ -27,35 +25,6 @@ void config_be_strict(void)
 void config_show(FILE *out)
 {
     show_on = out;
-}
-
-static void show(struct config_file *file, const config_setting_t *group, const char *key,
-                 const config_setting_t *setting, const char *value)
-{
-    if (file->shown && !file->failed)
-        config_shown_add(file->shown, group, key, setting, value);
-}
-
-static void show_string(struct config_file *file, const config_setting_t *group, const char *key,
-                        const config_setting_t *setting, const char *value)
-{
-    struct text text = {0};
-
-    if (!file->shown)
-        return;
-    text_add(&text, "\"");
-    for (; *value; value++)
-        text_add(&text, strchr("\\\"", *value) ? "\\%c" : "%c", *value);
-    text_add(&text, "\"");
-    show(file, group, key, setting, text.data ? text.data : "\"\"");
-    text_free(&text);
-}
-
-void config_show_default(struct config_file *file, const config_setting_t *group, const char *key,
-                         const char *value)
-{
-    if (!config_setting_get_member(group, key))
-        show_string(file, group, key, NULL, value);
 }
 
 /* All of it, NUL-terminated, from malloc; NULL with errno. libconfig itself would end the process where a
@@ -140,9 +109,8 @@ enum error_code config_file_open_large(struct config_file *file, const char *pat
     size_t size;
     char *text, *normalised;
 
-    *file = (struct config_file){.path = path, .err = err, .strict = all_strict};
+    *file = (struct config_file){.path = path, .err = err, .shows = show_on, .strict = all_strict};
     config_init(&file->config);
-    file->shown = show_on ? config_shown_new() : NULL;
     text = read_text(path, (size_t)mb_max * MB, &size);
     if (!text) {
         file->failed = true;
@@ -201,12 +169,10 @@ enum error_code config_file_close(struct config_file *file)
     text_free(&file->places);
     if (file->warned)
         has_warned = true;
-    if (file->shown && !file->failed) {
-        fprintf(show_on, "# %s\n", file->path);
-        config_shown_print(file->shown, config_root_setting(&file->config), show_on);
-    }
-    config_shown_free(file->shown);
-    file->shown = NULL;
+    if (file->shows && !file->failed)
+        fprintf(show_on, "# %s\n%s%s", file->path, file->shown.data ?: "",
+                file->shown.failed ? "# incomplete: out of memory\n" : "");
+    text_free(&file->shown);
     config_destroy(&file->config);
     return !file->failed ? ERR_OK : file->err ? file->err->code : ERR_INVALID;
 }
@@ -297,178 +263,6 @@ void config_warn(struct config_file *file, const config_setting_t *at, const cha
     log_warning("%s:%d: %s", file->path, (int)config_setting_source_line(at), text);
 }
 
-/* NULL when absent; a required one that is absent is a problem. */
-static config_setting_t *find(struct config_file *file, const config_setting_t *group, const char *key,
-                              bool required)
-{
-    config_setting_t *setting;
-
-    if (file->failed)
-        return NULL;
-    setting = config_setting_get_member(group, key);
-    if (!setting && required) {
-        const char *name = config_setting_name(group);
-        config_fail(file, group, "\"%s\" is missing%s%s%s; add it, see mha4rdb.conf(5)", key,
-                    name ? " in \"" : "", name ? name : "", name ? "\"" : "");
-    }
-    return setting;
-}
-
-void config_get_string(struct config_file *file, const config_setting_t *group, const char *key,
-                       const char *fallback, char *out, size_t size)
-{
-    config_setting_t *setting = find(file, group, key, fallback == NULL);
-    const char *text = fallback;
-
-    if (file->failed)
-        return;
-    if (setting) {
-        if (config_setting_type(setting) != CONFIG_TYPE_STRING) {
-            config_fail(file, setting, "\"%s\" must be a string; write %s = \"...\";", key, key);
-            return;
-        }
-        text = config_setting_get_string(setting);
-        if (*text == '\0' && fallback == NULL) {
-            config_fail(file, setting, "\"%s\" is empty; give it a value", key);
-            return;
-        }
-    }
-    if (strlen(text) >= size) {
-        config_fail(file, setting, "\"%s\" is longer than %zu characters; shorten it", key, size - 1);
-        return;
-    }
-    if (setting && config_text_is_padded(text))
-        config_warn(file, setting,
-                    "\"%s\" begins or ends with a space, which is part of its value; remove the space", key);
-    memcpy(out, text, strlen(text) + 1);
-    show_string(file, group, key, setting, text);
-}
-
-void config_get_int(struct config_file *file, const config_setting_t *group, const char *key, bool required,
-                    long long fallback, long long least, long long most, long long *out)
-{
-    config_setting_t *setting = find(file, group, key, required);
-    long long value = fallback;
-    char text[32];
-
-    if (file->failed)
-        return;
-    if (setting) {
-        int type = config_setting_type(setting);
-        if (type != CONFIG_TYPE_INT && type != CONFIG_TYPE_INT64) {
-            config_fail(file, setting, "\"%s\" must be a whole number from %lld to %lld%s", key, least, most,
-                        type == CONFIG_TYPE_STRING ? ", without quotes" : "");
-            return;
-        }
-        value = config_setting_get_int64(setting);
-        if (value == LLONG_MAX || value == LLONG_MIN) { /* or beyond */
-            config_fail(file, setting, "\"%s\" is out of range; it must be from %lld to %lld", key, least,
-                        most);
-            return;
-        }
-        if (value < least || value > most) {
-            config_fail(file, setting, "\"%s\" is %lld; it must be from %lld to %lld", key, value, least,
-                        most);
-            return;
-        }
-    }
-    *out = value;
-    snprintf(text, sizeof text, "%lld", value);
-    show(file, group, key, setting, text);
-}
-
-unsigned config_get_unsigned(struct config_file *file, const config_setting_t *group, const char *key,
-                             unsigned fallback, unsigned least, unsigned most)
-{
-    long long value = fallback;
-
-    config_get_int(file, group, key, false, fallback, least, most, &value);
-    return (unsigned)value;
-}
-
-void config_get_bool(struct config_file *file, const config_setting_t *group, const char *key, bool fallback,
-                     bool *out)
-{
-    config_setting_t *setting = find(file, group, key, false);
-
-    if (file->failed)
-        return;
-    if (setting && config_setting_type(setting) != CONFIG_TYPE_BOOL) {
-        config_fail(file, setting, "\"%s\" must be true or false%s", key,
-                    config_setting_type(setting) == CONFIG_TYPE_STRING ? ", without quotes" : "");
-        return;
-    }
-    *out = setting ? config_setting_get_bool(setting) : fallback;
-    show(file, group, key, setting, *out ? "true" : "false");
-}
-
-void config_get_log_level(struct config_file *file, const config_setting_t *group, enum log_level *out)
-{
-    char level[16] = "";
-
-    config_get_string(file, group, "log_level", "info", level, sizeof level);
-    if (!file->failed && !log_level_parse(level, out))
-        config_fail(file, config_setting_get_member(group, "log_level"),
-                    "\"log_level\" is \"%s\"; write one of error, warning, notice, info, debug", level);
-}
-
-config_setting_t *config_get_group(struct config_file *file, const config_setting_t *group, const char *key,
-                                   bool required)
-{
-    config_setting_t *setting = find(file, group, key, required);
-
-    if (setting && !config_setting_is_group(setting)) {
-        config_fail(file, setting, "\"%s\" must be a group; write %s = { ... };", key, key);
-        return NULL;
-    }
-    show(file, group, key, setting, NULL);
-    return setting;
-}
-
-config_setting_t *config_get_list(struct config_file *file, const config_setting_t *group, const char *key,
-                                  bool required)
-{
-    config_setting_t *setting = find(file, group, key, required);
-
-    if (setting && !config_setting_is_list(setting)) {
-        config_fail(file, setting, "\"%s\" must be a list; write %s = ( { ... }, { ... } );", key, key);
-        return NULL;
-    }
-    show(file, group, key, setting, NULL);
-    return setting;
-}
-
-unsigned config_strings_count(const config_setting_t *strings)
-{
-    return !strings ? 0 : config_setting_is_aggregate(strings) ? (unsigned)config_setting_length(strings) : 1;
-}
-
-const char *config_strings_at(const config_setting_t *strings, unsigned i)
-{
-    if (config_setting_is_group(strings))
-        return NULL;
-    return config_setting_is_aggregate(strings) ? config_setting_get_string_elem(strings, (int)i)
-                                                : config_setting_get_string(strings);
-}
-
-const config_setting_t *config_get_strings(struct config_file *file, const config_setting_t *group,
-                                           const char *key)
-{
-    const config_setting_t *setting = find(file, group, key, false);
-
-    for (unsigned i = 0; i < config_strings_count(setting); i++)
-        if (!config_strings_at(setting, i)) {
-            config_fail(file, setting, "\"%s\" must be a list of strings; write %s = [\"...\", \"...\"];",
-                        key, key);
-            return NULL;
-        }
-    if (setting && !config_setting_is_aggregate(setting))
-        show_string(file, group, key, setting, config_strings_at(setting, 0));
-    else
-        show(file, group, key, setting, NULL);
-    return setting;
-}
-
 static void note_places(struct config_file *file, const config_setting_t *group, const char *const *known)
 {
     const config_setting_t *parent = config_setting_parent(group);
@@ -482,10 +276,9 @@ static void note_places(struct config_file *file, const config_setting_t *group,
         text_add(&file->places, "\n%s%s", *known, end);
 }
 
-void config_finish_group(struct config_file *file, const config_setting_t *group, const char *const *known)
+void config_find_stray(struct config_file *file, const config_setting_t *group, const char *const *known)
 {
-    if (group)
-        note_places(file, group, known);
+    note_places(file, group, known);
     for (int i = 0; !file->failed && !file->stray && i < config_setting_length(group); i++) {
         const config_setting_t *setting = config_setting_get_elem(group, (unsigned)i);
         const char *name = config_setting_name(setting);

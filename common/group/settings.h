@@ -2,7 +2,7 @@
 #ifndef MHA_GROUP_SETTINGS_H
 #define MHA_GROUP_SETTINGS_H
 
-#include "common/base/config.h"
+#include "common/base/setting.h"
 #include "common/base/text.h"
 #include "common/group/group.h"
 #include "common/net/net.h"
@@ -27,22 +27,18 @@ struct trace_settings {
     uint64_t bytes_max;
 };
 
-#define TRACE_SETTINGS_KEYS "trace", "trace_mb"
-void trace_settings_read(struct config_file *file, const config_setting_t *root, struct trace_settings *out);
+extern const struct setting trace_setting_rows[];
 
-/* The keys that this group owns, for config_finish_group; a caller appends its own. */
-#define GROUP_SETTINGS_KEYS "cluster", "node", "key_file", "profile", "heartbeat_ms", "election_ms", "nodes"
-
-/* Reads them from `group`; problems go into `file`. Checks: names are [A-Za-z0-9_.-], each once; addresses
- * parse, each once; `node` is one of `nodes`; an odd number of voters of 1, 3, 5, 7 (two data nodes need an
- * arbiter); the key file is readable and sound. */
+/* Checks: names are [A-Za-z0-9_.-], each once; addresses parse, each once; `node` is one of `nodes`; an odd
+ * number of voters of 1, 3, 5, 7 (two data nodes need an arbiter); the key file is readable and sound. */
+extern const struct setting group_setting_rows[];
+/* Reads those rows from `group`, whatever other keys it has; problems go into `file`. */
 void group_settings_read(struct config_file *file, const config_setting_t *group, struct group_settings *out);
+
+/* The element of `nodes` that `node` names; never NULL once they were read without a problem. */
+const struct group_node *group_settings_self(const struct group_settings *settings);
 
 /* The profile that has these times; NULL: none. */
 const char *group_profile_name(uint64_t heartbeat_us, uint64_t election_us);
-
-/* All of it that must be the same on all members, as "name=value" lines for CheckFacts (control.proto): the
- * values as the file has them, the nodes in the order of their names. */
-void group_settings_describe(const struct group_settings *settings, struct text *out);
 
 #endif

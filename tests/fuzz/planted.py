@@ -15,7 +15,7 @@ PLANTED = {
     "beanstalk": ("jobs/beanstalk/parse.c", "if (parser->in_long_line || line_size", "if (line_size"),
     "binlog": ("backup/base/span.h", "bool overrun = size > span->size;", "bool overrun = false;"),
     "cluster": ("agent/cluster/codec_parts.c", "|| message->n_members > CLUSTER_SYNC_MAX", ""),
-    "config": ("common/base/config.c", "if (strlen(text) >= size) {", "if (strlen(text) > size) {"),
+    "config": ("common/base/setting.c", "if (strlen(text) >= size)", "if (strlen(text) > size)"),
     "dbworker": ("agent/dbworker.c", "    waiting->id = 0;\n", ""),
     "frames": ("common/net/frames.c", "length == 0 || length > frame_max", "length > frame_max"),
     "gate": ("common/status/view.c", "if (view->now_us >= view->status->primary_until_us)", "if (0)"),

@@ -1,4 +1,5 @@
-/* common/base/config: every mistake in a file is named with its line and its remedy; the first one sticks. */
+/* common/base/config and setting: every mistake in a file is named with its line and its remedy; the first one
+ * sticks. */
 #include <CUnit/Basic.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -6,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/config.h"
+#include "common/base/setting.h"
 
 static char path[] = "/tmp/mha4rdb-test-config-XXXXXX";
 static struct error err;
@@ -58,47 +59,113 @@ static void test_files(void)
     config_file_close(&file);
 }
 
-static void test_good(void)
-{
-    static const char *const known[] = {"name", "count", "big", "on", "group", "list", NULL};
-    struct config_file file;
-    const config_setting_t *root;
-    char name[16] = "", other[16] = "";
-    long long count = 0, big = 0, fallback = 0;
-    bool on = false, off = true;
+struct record {
+    char name[8], other[16];
+    int64_t count;
+    uint64_t big, wait_us;
+    unsigned number;
+    bool on, off, inverse, second;
+    unsigned elements;
+    struct inner {
+        unsigned size;
+    } given, absent, implied;
+};
 
-    CU_ASSERT_EQUAL(open_text(&file, "name = \"db1\";\ncount = -3;\nbig = 5000000000L;\non = true;\n"
-                                     "group = { };\nlist = ( 1, 2 );\n"),
-                    ERR_OK);
-    root = config_root_setting(&file.config);
-    config_get_string(&file, root, "name", NULL, name, sizeof name);
-    config_get_string(&file, root, "absent", "else", other, sizeof other);
-    config_get_int(&file, root, "count", true, 0, -5, 5, &count);
-    config_get_int(&file, root, "big", true, 0, 0, 10000000000, &big);
-    config_get_int(&file, root, "absent", false, 12, 0, 100, &fallback);
-    config_get_bool(&file, root, "on", false, &on);
-    config_get_bool(&file, root, "absent", false, &off);
-    CU_ASSERT_PTR_NOT_NULL(config_get_group(&file, root, "group", true));
-    CU_ASSERT_PTR_NOT_NULL(config_get_list(&file, root, "list", true));
-    CU_ASSERT_PTR_NULL(config_get_group(&file, root, "absent", false));
-    CU_ASSERT_PTR_NULL(config_get_list(&file, root, "absent", false));
-    config_finish_group(&file, root, known);
-    CU_ASSERT_FALSE(file.failed || file.stray);
-    CU_ASSERT_STRING_EQUAL(name, "db1");
-    CU_ASSERT_STRING_EQUAL(other, "else");
-    CU_ASSERT_EQUAL(count, -3);
-    CU_ASSERT_EQUAL(big, 5000000000);
-    CU_ASSERT_EQUAL(fallback, 12);
-    CU_ASSERT_TRUE(on);
-    CU_ASSERT_FALSE(off);
-    config_file_close(&file);
+#define AT(member) SETTING_FIELD(struct record, member)
+#define REQUIRED .flags = SETTING_REQUIRED
+
+static const struct setting inner_rows[] = {
+    {"size", SETTING_NUMBER, SETTING_FIELD(struct inner, size), .fallback = 4, .max = 9,
+     .differs = "it does"},
+    {0},
+};
+
+static void count_element(const struct setting_reading *at, const config_setting_t *element)
+{
+    ((struct record *)at->record)->elements += (unsigned)config_setting_get_int(element);
 }
 
-enum ask { ASK_STRING, ASK_INT, ASK_BOOL, ASK_GROUP, ASK_LIST, ASK_FINISH };
+static bool is_off(const void *record)
+{
+    return ((const struct record *)record)->off;
+}
+
+static const struct setting good_rows[] = {
+    {"name", SETTING_TEXT, AT(name), REQUIRED, .differs = "it does"},
+    {"other", SETTING_TEXT, AT(other), .text = "else"},
+    {"count", SETTING_NUMBER, AT(count), REQUIRED, .min = -5, .max = 5},
+    {"big", SETTING_NUMBER, AT(big), REQUIRED, .max = 10000000000},
+    {"wait_ms", SETTING_NUMBER, AT(wait_us), .unit = 1000, .fallback = 12, .max = 100, .differs = "it does"},
+    {"number", SETTING_NUMBER, AT(number), .fallback = 1, .max = 100},
+    {"on", SETTING_BOOL, AT(on), .applies = is_off, .differs = "it does"},
+    {"off", SETTING_BOOL, AT(off)},
+    {"inverse", SETTING_BOOL, AT(inverse), .fallback = true, .flags = SETTING_NEGATED, .differs = "it does"},
+    {"which", SETTING_CHOICE, AT(second), .words = {"first", "second"}, .differs = "it does"},
+    {"group", SETTING_GROUP, AT(given), REQUIRED, .rows = inner_rows},
+    {"absent", SETTING_GROUP, AT(absent), .rows = inner_rows},
+    {"implied", SETTING_GROUP, AT(implied), .flags = SETTING_IMPLIED, .rows = inner_rows},
+    {"list", SETTING_LIST, REQUIRED, .each = count_element},
+    {"no_list", SETTING_LIST, .each = count_element},
+    {0},
+};
+
+static void read_good(struct record *out)
+{
+    struct config_file file;
+
+    CU_ASSERT_EQUAL(open_text(&file, "name = \"db1\";\ncount = -3;\nbig = 5000000000L;\non = true;\n"
+                                     "which = \"second\";\ngroup = { size = 0; };\nlist = ( 1, 2 );\n"),
+                    ERR_OK);
+    settings_read(&file, config_root_setting(&file.config), good_rows, out);
+    CU_ASSERT_EQUAL(config_file_close(&file), ERR_OK);
+}
+
+static void test_good(void)
+{
+    struct record record = {.number = 77};
+
+    read_good(&record);
+    CU_ASSERT_STRING_EQUAL(record.name, "db1");
+    CU_ASSERT_STRING_EQUAL(record.other, "else");
+    CU_ASSERT_EQUAL(record.count, -3);
+    CU_ASSERT_EQUAL(record.big, 5000000000);
+    CU_ASSERT_EQUAL(record.wait_us, 12000);
+    CU_ASSERT_EQUAL(record.number, 77); /* what the field held is its default */
+    CU_ASSERT_TRUE(record.on && record.second);
+    CU_ASSERT_FALSE(record.off || record.inverse);
+    CU_ASSERT(record.given.size == 0 && record.absent.size == 0 && record.implied.size == 4);
+    CU_ASSERT_EQUAL(record.elements, 3);
+}
+
+static void test_walking(void)
+{
+    struct setting_entry size = settings_find(good_rows, "implied.size"),
+                         wait = settings_find(good_rows, "wait_ms");
+    struct record record = {0};
+    struct text text = {0};
+
+    read_good(&record);
+    CU_ASSERT_EQUAL(setting_get(&size, &record), 4);
+    setting_set(&size, &record, 7);
+    setting_set(&wait, &record, 30);
+    CU_ASSERT(record.implied.size == 7 && record.wait_us == 30000);
+    settings_describe(good_rows, &record, &text); /* "on" does not apply */
+    CU_ASSERT_STRING_EQUAL(
+        text.data, "name=\"db1\"\nwait_ms=30\ninverse=true\nwhich=\"second\"\nsize=0\nsize=0\nsize=7\n");
+    text_free(&text);
+}
+
+enum ask { ASK_STRING, ASK_INT, ASK_BOOL, ASK_GROUP, ASK_LIST };
 
 static void test_mistakes(void)
 {
-    static const char *const known[] = {"key", "a", NULL};
+    static const struct setting asked[] = {
+        [ASK_STRING] = {"key", SETTING_TEXT, AT(name), REQUIRED},
+        [ASK_INT] = {"key", SETTING_NUMBER, AT(number), REQUIRED, .min = 1, .max = 10},
+        [ASK_BOOL] = {"key", SETTING_BOOL, AT(on)},
+        [ASK_GROUP] = {"key", SETTING_GROUP, AT(given), REQUIRED, .rows = inner_rows},
+        [ASK_LIST] = {"key", SETTING_LIST, REQUIRED, .each = count_element},
+    };
     static const struct {
         const char *text;
         enum ask ask;
@@ -117,31 +184,17 @@ static void test_mistakes(void)
         {"key = 1;", ASK_GROUP, 1, "must be a group; write key = { ... };"},
         {"key = ( );", ASK_GROUP, 1, "must be a group"},
         {"key = { };", ASK_LIST, 1, "must be a list; write key = ( { ... }, { ... } );"},
-        {"a = 1;\nkey = 2;\nkeyy = 3;", ASK_FINISH, 3,
+        {"a = 1;\nkey = 2;\nkeyy = 3;", ASK_INT, 3,
          "\"keyy\" is not a known setting; remove it or correct its spelling"},
     };
 
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct config_file file;
-        const config_setting_t *root;
-        char text[8];
-        long long number;
-        bool flag;
+        const struct setting rows[] = {{"a", SETTING_NUMBER, AT(big), .max = 1}, asked[cases[i].ask], {0}};
+        struct record record = {0};
 
         CU_ASSERT_EQUAL_FATAL(open_text(&file, cases[i].text), ERR_OK);
-        root = config_root_setting(&file.config);
-        if (cases[i].ask == ASK_STRING)
-            config_get_string(&file, root, "key", NULL, text, sizeof text);
-        else if (cases[i].ask == ASK_INT)
-            config_get_int(&file, root, "key", true, 0, 1, 10, &number);
-        else if (cases[i].ask == ASK_BOOL)
-            config_get_bool(&file, root, "key", false, &flag);
-        else if (cases[i].ask == ASK_GROUP)
-            (void)config_get_group(&file, root, "key", true);
-        else if (cases[i].ask == ASK_LIST)
-            (void)config_get_list(&file, root, "key", true);
-        else
-            config_finish_group(&file, root, known);
+        settings_read(&file, config_root_setting(&file.config), rows, &record);
         config_file_close(&file);
         assert_problem(&file, cases[i].line, cases[i].says);
     }
@@ -149,25 +202,26 @@ static void test_mistakes(void)
 
 static void test_missing(void)
 {
+    static const struct setting rows[] = {
+        {"socket", SETTING_TEXT, AT(name), REQUIRED},
+        {"port", SETTING_NUMBER, AT(number), REQUIRED, .min = 1, .max = 10},
+        {0},
+    };
     struct config_file file;
-    const config_setting_t *group;
-    char text[8] = "same";
-    long long number = 3;
+    struct record record = {.name = "same", .number = 3};
 
-    CU_ASSERT_EQUAL_FATAL(open_text(&file, "a = 1;\ndatabase = {\n  b = 2;\n};\n"), ERR_OK);
-    group = config_get_group(&file, config_root_setting(&file.config), "database", true);
-    config_get_string(&file, group, "socket", NULL, text, sizeof text);
+    CU_ASSERT_EQUAL_FATAL(open_text(&file, "a = 1;\ndatabase = {\n  port = 2;\n};\n"), ERR_OK);
+    settings_read(&file, config_lookup(&file.config, "database"), rows, &record);
     assert_problem(&file, 2, "\"socket\" is missing in \"database\"; add it");
     /* the first problem sticks, and nothing is touched after it */
-    config_get_int(&file, group, "port", true, 0, 1, 10, &number);
     config_fail(&file, NULL, "another");
     assert_problem(&file, 2, "\"socket\" is missing");
-    CU_ASSERT_STRING_EQUAL(text, "same");
-    CU_ASSERT_EQUAL(number, 3);
+    CU_ASSERT_STRING_EQUAL(record.name, "same");
+    CU_ASSERT_EQUAL(record.number, 3);
     config_file_close(&file);
 
     CU_ASSERT_EQUAL_FATAL(open_text(&file, "a = 1;\n"), ERR_OK);
-    config_get_int(&file, config_root_setting(&file.config), "port", true, 0, 1, 10, &number);
+    setting_read(&file, config_root_setting(&file.config), &rows[1], &record);
     CU_ASSERT_TRUE(file.failed);
     CU_ASSERT_PTR_NOT_NULL(strstr(err.text, path));
     CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "\"port\" is missing; add it"));
@@ -257,6 +311,7 @@ int main(void)
     suite = CU_add_suite("config", make_file, remove_file);
     CU_add_test(suite, "files that cannot be read", test_files);
     CU_add_test(suite, "a good file", test_good);
+    CU_add_test(suite, "walking a table", test_walking);
     CU_add_test(suite, "every mistake names its line and remedy", test_mistakes);
     CU_add_test(suite, "missing settings", test_missing);
     CU_add_test(suite, "problems that a reader finds", test_own_problems);

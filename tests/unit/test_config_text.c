@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/config.h"
+#include "common/base/setting.h"
 
 static char path[] = "/tmp/mha4rdb-test-text-XXXXXX";
 static struct error err;
@@ -127,35 +127,48 @@ static void test_explained(void)
     }
 }
 
+struct shown {
+    char name[64], computed[8];
+    unsigned wait_ms;
+    bool tls;
+};
+
+#define AT(member) SETTING_FIELD(struct shown, member)
+static const struct setting group_rows[] = {
+    {"wait_ms", SETTING_NUMBER, AT(wait_ms), .fallback = 7, .min = 1, .max = 10},
+    {"tls", SETTING_BOOL, AT(tls), .fallback = true},
+    {0},
+};
+
+static void read_second(const struct setting_reading *at, const config_setting_t *element)
+{
+    if (config_setting_index(element) == 1)
+        setting_read(at->file, element, &group_rows[0], &(struct shown){0});
+}
+
 /* A file that means what was taken, with the defaults marked. */
 static void test_shown(void)
 {
-    static const char *const known[] = {"name", "wait_ms", "tls",      "group",
-                                        "list", "absent",  "computed", NULL};
-    char printed[1024] = "", expected[1024], text[64];
+    static const struct setting rows[] = {
+        {"name", SETTING_TEXT, AT(name), .flags = SETTING_REQUIRED},
+        {"group", SETTING_GROUP, .rows = group_rows},
+        {"computed", SETTING_TEXT, AT(computed)},
+        {"absent", SETTING_GROUP, .rows = group_rows},
+        {"list", SETTING_LIST, .each = read_second},
+        {0},
+    };
+    char printed[1024] = "", expected[1024];
     FILE *out = fmemopen(printed, sizeof printed, "w");
-    const config_setting_t *root, *group, *list;
+    struct shown record = {.computed = "x"};
     struct config_file file;
-    long long number;
-    bool flag;
 
     config_show(out);
     CU_ASSERT_EQUAL(
         open_bytes(&file, BYTES("group = { wait_ms = 5 }; name = \"a \\\"b\\\\\"; list = ({}, {})")), ERR_OK);
-    root = config_root_setting(&file.config);
-    config_get_string(&file, root, "name", NULL, text, sizeof text);
-    group = config_get_group(&file, root, "group", true);
-    config_get_int(&file, group, "wait_ms", true, 0, 1, 10, &number);
-    config_get_bool(&file, group, "tls", true, &flag);
-    config_get_string(&file, root, "computed", "", text, sizeof text);
-    config_show_default(&file, root, "computed", "x");
-    config_get_group(&file, root, "absent", false);
-    list = config_get_list(&file, root, "list", true);
-    config_get_int(&file, config_setting_get_elem(list, 1), "wait_ms", false, 7, 1, 10, &number);
-    config_finish_group(&file, root, known);
+    settings_read(&file, config_root_setting(&file.config), rows, &record);
     config_file_close(&file);
     CU_ASSERT_EQUAL(open_bytes(&file, BYTES("name = 5")), ERR_OK); /* a file with a mistake is not shown */
-    config_get_string(&file, config_root_setting(&file.config), "name", NULL, text, sizeof text);
+    settings_read(&file, config_root_setting(&file.config), rows, &record);
     config_file_close(&file);
     config_show(NULL);
     fclose(out);

@@ -71,8 +71,8 @@ static enum error_code read_with(const char *replace)
     memset(&err, 0, sizeof err);
     code = config_file_open(&file, config_path, &err);
     if (code == ERR_OK) {
-        db_settings_read(&file, config_get_group(&file, config_root_setting(&file.config), "database", true),
-                         &settings);
+        memset(&settings, 0, sizeof settings);
+        setting_read(&file, config_root_setting(&file.config), &(struct setting)DB_SETTINGS(0), &settings);
     }
     return config_file_close(&file);
 }

@@ -80,7 +80,7 @@ static uint64_t founders(unsigned size, bool arbiter, unsigned ordinal, bool for
     pod.plan = json_pack("{si sb sb}", "size", size, "arbiter", arbiter, "formed", formed);
     read_group(is_member, &group);
     digest = formation_digest(group.nodes, group.node_count);
-    group_settings_describe(&group, &described); /* what `mhactl check` compares */
+    settings_describe(group_setting_rows, &group, &described); /* what `mhactl check` compares */
     CU_ASSERT_EQUAL(strstr(described.data, "nodes=") != NULL, digest != 0);
     text_free(&described);
     return digest;

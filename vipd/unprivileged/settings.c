@@ -7,10 +7,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/config.h"
+#include "common/base/setting.h"
 
 #define DEFAULT_SOCKET "/run/mha4rdb-vipd/vipd.sock"
-#define DEFAULT_PEER "mha4rdb"
 #define DEFAULT_RUN_AS "mha4rdb-vipd"
 #define USER_BYTES 64
 
@@ -52,27 +51,38 @@ static bool find_user(const char *text, uid_t *uid, gid_t *gid)
     return true;
 }
 
-static void read_users(struct config_file *file, const config_setting_t *root, struct vipd_settings *out)
+static void take_peer(const struct setting_reading *at)
 {
-    char peer[USER_BYTES] = "", run_as[USER_BYTES] = "";
+    struct vipd_settings *out = at->record;
     gid_t ignored;
 
-    config_get_string(file, root, "peer_user", DEFAULT_PEER, peer, sizeof peer);
-    config_get_string(file, root, "run_as", "", run_as, sizeof run_as);
-    if (file->failed)
-        return;
-    if (!find_user(peer, &out->peer_uid, &ignored))
-        config_fail(file, config_place(root, "peer_user"),
-                    "there is no user \"%s\"; name the user that the agent runs as in peer_user", peer);
-    if (run_as[0] == '\0') {
-        out->change_user = find_user(DEFAULT_RUN_AS, &out->run_as_uid, &out->run_as_gid);
-        config_show_default(file, root, "run_as", out->change_user ? DEFAULT_RUN_AS : "");
-        return;
-    }
-    out->change_user = out->run_as_named = true;
-    if (!find_user(run_as, &out->run_as_uid, &out->run_as_gid))
-        config_fail(file, config_place(root, "run_as"),
-                    "there is no user \"%s\"; create it or name another in run_as", run_as);
+    if (!find_user(at->text, &out->peer_uid, &ignored))
+        setting_fail(at, "there is no user \"%s\"; name the user that the agent runs as in peer_user",
+                     at->text);
+}
+
+static void take_run_as(const struct setting_reading *at)
+{
+    struct vipd_settings *out = at->record;
+
+    out->run_as_named = at->given && at->text[0];
+    out->change_user =
+        find_user(out->run_as_named ? at->text : DEFAULT_RUN_AS, &out->run_as_uid, &out->run_as_gid);
+    if (out->run_as_named && !out->change_user)
+        setting_fail(at, "there is no user \"%s\"; create it or name another in run_as", at->text);
+}
+
+static bool has_default_user(const void *record)
+{
+    (void)record;
+    return getpwnam(DEFAULT_RUN_AS) != NULL;
+}
+
+static void read_without_default(const struct setting_reading *at)
+{
+    setting_read(at->file, at->group,
+                 &(struct setting){at->row->key, SETTING_WORD, .size = USER_BYTES, .check = take_run_as},
+                 at->record);
 }
 
 static bool can_be_held(const struct ip_address *address)
@@ -83,11 +93,10 @@ static bool can_be_held(const struct ip_address *address)
            memcmp(address->bytes, "\xff\xff\xff\xff", 4) != 0;
 }
 
-/* `text` loses its prefix length. */
-static bool read_prefixed(struct config_file *file, const config_setting_t *at, char *text,
-                          struct vipd_address_settings *out)
+static void take_address(const struct setting_reading *at)
 {
-    char *slash = strchr(text, '/'), *end = NULL;
+    struct vipd_address_settings *out = at->record;
+    char text[SETTING_WORD_BYTES], *slash = strchr(strcpy(text, at->text), '/'), *end = NULL;
     unsigned long length = 0;
     unsigned most;
 
@@ -99,91 +108,90 @@ static bool read_prefixed(struct config_file *file, const config_setting_t *at, 
     ip_address_parse(text, &out->address);
     most = 8 * ip_address_size(&out->address);
     out->prefix_length = (unsigned)length;
+    out->line = config_setting_source_line(at->given);
     if (strchr(text, '%') || ip_address_needs_zone(&out->address))
-        config_fail(file, at, "%s is link-local or has a zone; give a global or unique local address", text);
+        setting_fail(at, "%s is link-local or has a zone; give a global or unique local address", text);
     else if (!most)
-        config_fail(file, at,
-                    "\"%s\" is not an IP address; write for example 192.0.2.10/32 or 2001:db8::10/128", text);
+        setting_fail(at, "\"%s\" is not an IP address; write for example 192.0.2.10/32 or 2001:db8::10/128",
+                     text);
     else if (!end)
-        config_fail(file, at, "\"%s\" has no prefix length; write for example %s/%u", text, text, most);
+        setting_fail(at, "\"%s\" has no prefix length; write for example %s/%u", text, text, most);
     else if (*end != '\0' || length < 1 || length > most)
-        config_fail(file, at, "\"%s\" is not a prefix length; it must be from 1 to %u", slash + 1, most);
+        setting_fail(at, "\"%s\" is not a prefix length; it must be from 1 to %u", slash + 1, most);
     else if (!can_be_held(&out->address))
-        config_fail(file, at, "%s cannot be a host's address; give one that clients can reach", text);
-    return !file->failed;
+        setting_fail(at, "%s cannot be a host's address; give one that clients can reach", text);
+    else
+        ip_address_print(&out->address, out->text);
 }
 
-static void read_address(struct config_file *file, const config_setting_t *group, struct vipd_settings *out)
+static void check_interface(const struct setting_reading *at)
 {
-    static const char *const known[] = {"address", "interface", NULL};
-    struct vipd_address_settings *address = &out->addresses[out->address_count];
-    char text[IP_ADDRESS_TEXT_BYTES + 32] = "";
-    const config_setting_t *at;
+    if (strpbrk(at->text, " \t\r\n/")) /* the kernel allows none of these */
+        config_flag(at->file, at->given,
+                    "\"%s\" cannot be an interface's name; write it as `ip link` shows it", at->text);
+}
 
-    if (!config_setting_is_group(group)) {
-        config_fail(file, group,
+static const struct setting address_rows[] = {
+    {"address", SETTING_WORD, .size = IP_ADDRESS_TEXT_BYTES + 32, .flags = SETTING_REQUIRED,
+     .check = take_address},
+    {"interface", SETTING_TEXT, SETTING_FIELD(struct vipd_address_settings, interface),
+     .flags = SETTING_REQUIRED, .check = check_interface},
+    {0},
+};
+
+static void check_address_count(const struct setting_reading *at)
+{
+    int count = config_setting_length(at->given);
+
+    if (count < 1 || count > VIPD_ADDRESSES_MAX)
+        setting_fail(at, "\"addresses\" has %d entries; it must have 1 to %d", count, VIPD_ADDRESSES_MAX);
+}
+
+static void read_address(const struct setting_reading *at, const config_setting_t *group)
+{
+    struct vipd_settings *out = at->record;
+    struct vipd_address_settings *address = &out->addresses[out->address_count];
+
+    check_address_count(at);
+    if (!config_setting_is_group(group))
+        config_fail(at->file, group,
                     "each entry of \"addresses\" must be a group; write { address = \"192.0.2.10/32\"; "
                     "interface = \"eth0\"; }");
+    if (at->file->failed)
         return;
-    }
-    config_get_string(file, group, "address", NULL, text, sizeof text);
-    config_get_string(file, group, "interface", NULL, address->interface, sizeof address->interface);
-    config_finish_group(file, group, known);
-    if (file->failed)
-        return;
-    if (strpbrk(address->interface, " \t\r\n/")) /* the kernel allows none of these */
-        config_flag(file, config_place(group, "interface"),
-                    "\"%s\" cannot be an interface's name; write it as `ip link` shows it",
-                    address->interface);
-    at = config_place(group, "address");
-    if (!read_prefixed(file, at, text, address))
-        return;
-    address->line = config_setting_source_line(at);
-    ip_address_print(&address->address, address->text);
+    settings_read(at->file, group, address_rows, address);
     for (unsigned i = 0; i < out->address_count; i++)
-        if (ip_address_equal(&out->addresses[i].address, &address->address)) {
-            config_fail(file, at, "%s is listed twice; remove one", address->text);
-            return;
-        }
+        if (ip_address_equal(&out->addresses[i].address, &address->address))
+            config_fail(at->file, config_place(group, "address"), "%s is listed twice; remove one",
+                        address->text);
     out->address_count++;
 }
 
-static void read_all(struct config_file *file, struct vipd_settings *out)
+static void check_socket(const struct setting_reading *at)
 {
-    static const char *const known[] = {"socket", "peer_user", "run_as", "log_level", "addresses", NULL};
-    const config_setting_t *root = config_root_setting(&file->config);
-    config_setting_t *list;
-
-    config_get_string(file, root, "socket", DEFAULT_SOCKET, out->socket, sizeof out->socket);
-    config_get_log_level(file, root, &out->log_level);
-    list = config_get_list(file, root, "addresses", true);
-    config_finish_group(file, root, known);
-    if (file->failed)
-        return;
-    if (out->socket[0] != '/')
-        config_fail(file, config_place(root, "socket"),
-                    "\"socket\" must be an absolute path; write for example %s", DEFAULT_SOCKET);
-    if (config_setting_length(list) < 1 || config_setting_length(list) > VIPD_ADDRESSES_MAX) {
-        config_fail(file, list, "\"addresses\" has %d entries; it must have 1 to %d",
-                    config_setting_length(list), VIPD_ADDRESSES_MAX);
-        return;
-    }
-    for (int i = 0; i < config_setting_length(list) && !file->failed; i++)
-        read_address(file, config_setting_get_elem(list, (unsigned)i), out);
-    if (!file->failed)
-        read_users(file, root, out);
+    if (at->text[0] != '/')
+        setting_fail(at, "\"socket\" must be an absolute path; write for example %s", DEFAULT_SOCKET);
 }
+
+static const struct setting rows[] = {
+    {"socket", SETTING_TEXT, SETTING_FIELD(struct vipd_settings, socket), .text = DEFAULT_SOCKET,
+     .check = check_socket},
+    SETTING_LOG_LEVEL(struct vipd_settings),
+    {"addresses", SETTING_LIST, .flags = SETTING_REQUIRED, .each = read_address,
+     .check = check_address_count},
+    {"peer_user", SETTING_WORD, .size = USER_BYTES, .text = "mha4rdb", .check = take_peer},
+    {"run_as", SETTING_WORD, .size = USER_BYTES, .text = DEFAULT_RUN_AS, .check = take_run_as,
+     .applies = has_default_user, .instead = read_without_default},
+    {.flags = SETTING_STRAYS_FIRST},
+};
 
 enum error_code vipd_settings_read(const char *path, struct vipd_settings *out, struct error *err)
 {
-    struct config_file file;
     enum error_code code;
 
     memset(out, 0, sizeof *out);
     code = check_owner(path, err);
     if (code != ERR_OK)
         return code;
-    if (config_file_open(&file, path, err) == ERR_OK)
-        read_all(&file, out);
-    return config_file_close(&file);
+    return settings_read_file(path, rows, out, err);
 }
