@@ -7,6 +7,7 @@
 
 #include "agent/api/compare_catalogue.h"
 #include "agent/api/compare_parts.h"
+#include "agent/settings.h"
 
 #define VALUE_BYTES 512
 #define DIGITS "0123456789"
@@ -166,31 +167,6 @@ static void compare_programs(const struct compare_input *input, struct findings 
 
 /* ---- settings that must be the same ---- */
 
-/* Where it stands in the program's file, and what becomes of a difference. */
-static const struct setting {
-    const char *name;
-    const char *group;
-    bool fatal;
-    const char *why;
-} settings[] = {
-    {"nodes", "", true, "a member that starts with an empty data directory could form a second group"},
-    {"kind", ", database", true, "they cannot replicate from each other"},
-    {"vip", "", true, "the virtual IP would change with the primary"},
-    {"replication_user", ", database", true,
-     "a replica could not log in, or its acknowledgements would not be told apart"},
-    {"several_writers", ", database", true,
-     "a bootstrap might not wait for a node that has acknowledged writes"},
-    {"durability", "", true, "the durability of commits would change with the primary"},
-    {"heartbeat_ms", "", false, "how quickly a failure is noticed depends on which node is the leader"},
-    {"election_ms", "", false, "how quickly a failure is noticed depends on which node is the leader"},
-    {"lag_most_ms", "", false, "what a failover may lose depends on which node is promoted"},
-    {"takeover_most_ms", "", false, "how long a takeover may take depends on which node is the primary"},
-    {"rejoin", "", false, "how a returning node rejoins depends on which node it is"},
-    {"replication_tls", ", database", false, "whether replication is encrypted depends on the node"},
-    {"sync_received", ", database", false,
-     "the commit rate, and what survives a power cut, depend on which node is the replica"},
-};
-
 static bool value_of(const char *text, const char *name, char value[VALUE_BYTES])
 {
     size_t length = strlen(name);
@@ -208,20 +184,22 @@ static bool value_of(const char *text, const char *name, char value[VALUE_BYTES]
 
 /* Breaks a tie between two values: the one that promises more; else what the
  * primary has, for clients and replicas use that now. */
-static bool goes_before(const struct compare_input *input, const char *name, const struct compare_node *node,
-                        const char *value)
+static bool goes_before(const struct compare_input *input, const struct setting *row,
+                        const struct compare_node *node, const char *value)
 {
-    if (strcmp(name, "durability") == 0)
-        return strstr(value, "quorum") != NULL;
-    if (strcmp(name, "sync_received") == 0)
-        return strcmp(value, "true") == 0;
-    if (strcmp(name, "takeover_most_ms") == 0)
-        return strcmp(value, "0") != 0;
-    return strcmp(node->name, input->primary) == 0;
+    struct text fallback = {0};
+    bool is_default;
+
+    if (!(row->flags & (SETTING_DEFAULT_IS_SAFER | SETTING_OTHER_IS_SAFER)))
+        return strcmp(node->name, input->primary) == 0;
+    setting_print_default(row, &fallback);
+    is_default = fallback.data && strcmp(value, fallback.data) == 0;
+    text_free(&fallback);
+    return row->flags & SETTING_DEFAULT_IS_SAFER ? is_default : !is_default;
 }
 
 /* The value that most nodes have. */
-static const struct compare_node *usual(const struct compare_input *input, const char *name,
+static const struct compare_node *usual(const struct compare_input *input, const struct setting *row,
                                         char value[VALUE_BYTES])
 {
     const struct compare_node *best = NULL;
@@ -231,13 +209,13 @@ static const struct compare_node *usual(const struct compare_input *input, const
     for (unsigned i = 0; i < input->count; i++) {
         const Mha__CheckFacts *facts = facts_of(&input->nodes[i]);
         unsigned same = 0;
-        if (!facts || !value_of(facts->settings, name, mine))
+        if (!facts || !value_of(facts->settings, row->key, mine))
             continue;
         for (unsigned k = 0; k < input->count; k++) {
             const Mha__CheckFacts *theirs = facts_of(&input->nodes[k]);
-            same += theirs && value_of(theirs->settings, name, other) && strcmp(mine, other) == 0;
+            same += theirs && value_of(theirs->settings, row->key, other) && strcmp(mine, other) == 0;
         }
-        if (same > most || (same == most && goes_before(input, name, &input->nodes[i], mine))) {
+        if (same > most || (same == most && goes_before(input, row, &input->nodes[i], mine))) {
             most = same;
             best = &input->nodes[i];
             memcpy(value, mine, VALUE_BYTES);
@@ -246,46 +224,48 @@ static const struct compare_node *usual(const struct compare_input *input, const
     return best;
 }
 
-/* The list of the nodes is told in another form than a file has it, and "none" is no value at all. */
-static bool value_is_to_paste(const char *name)
-{
-    return strcmp(name, "nodes") != 0 && strcmp(name, "vip") != 0;
-}
-
-static void compare_setting(const struct compare_input *input, const struct setting *setting,
+static void compare_setting(const struct compare_input *input, const struct setting_entry *entry,
                             struct findings *out)
 {
+    const struct setting *row = entry->row;
     char expected[VALUE_BYTES] = "", value[VALUE_BYTES], remedy[REMEDY_BYTES * 2];
-    const struct compare_node *right = usual(input, setting->name, expected);
+    const struct compare_node *right = usual(input, row, expected);
 
     for (unsigned i = 0; right && i < input->count; i++) {
         const struct compare_node *node = &input->nodes[i];
         const Mha__CheckFacts *facts = facts_of(node);
         const char *program = node->arbiter ? "arbiter" : "agent";
-        if (!facts || !value_of(facts->settings, setting->name, value) || strcmp(value, expected) == 0)
+        const char *group = node->arbiter ? "clusters" : entry->group;
+        if (!facts || !value_of(facts->settings, row->key, value) || strcmp(value, expected) == 0)
             continue;
         /* it is right for the server that is there, which is the wrong one: compare_servers */
-        if (strcmp(setting->name, "kind") == 0 &&
-            strcmp(facts->server_kind, facts_of(right)->server_kind) != 0)
+        if (strcmp(row->key, "kind") == 0 && strcmp(facts->server_kind, facts_of(right)->server_kind) != 0)
             continue;
-        if (value_is_to_paste(setting->name))
-            snprintf(remedy, sizeof remedy, "in %s.conf%s: %s = %s;   (and a restart of mha4rdb-%s%s)",
-                     program, node->arbiter ? ", clusters" : setting->group, setting->name, expected, program,
+        /* Lists and groups are told in another form than a file has them. */
+        if (row->type != SETTING_LIST && row->type != SETTING_GROUP)
+            snprintf(remedy, sizeof remedy, "in %s.conf%s%s: %s = %s;   (and a restart of mha4rdb-%s%s)",
+                     program, group[0] ? ", " : "", group, row->key, expected, program,
                      node->arbiter ? "" : ", in mhactl pause");
         else
-            snprintf(remedy, sizeof remedy, "make %s in %s.conf the same as on %s", setting->name, program,
+            snprintf(remedy, sizeof remedy, "make %s in %s.conf the same as on %s", row->key, program,
                      right->name);
         finding_add(out,
-                    FOUND(FINDING_SETTINGS_DIFFER, .node = node->name, .subject = setting->name,
-                          .fatal = setting->fatal),
-                    remedy, "it is %s, and %s on %s: %s", value, expected, right->name, setting->why);
+                    FOUND(FINDING_SETTINGS_DIFFER, .node = node->name, .subject = row->key,
+                          .fatal = row->flags & SETTING_FATAL),
+                    remedy, "it is %s, and %s on %s: %s", value, expected, right->name, row->differs);
     }
 }
 
+/* The fatal ones first. */
 static void compare_settings(const struct compare_input *input, struct findings *out)
 {
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
-        compare_setting(input, &settings[i], out);
+    struct setting_entry entries[SETTINGS_MAX];
+    unsigned count = settings_list(agent_setting_rows, entries);
+
+    for (int fatal = 1; fatal >= 0; fatal--)
+        for (unsigned i = 0; i < count; i++)
+            if (entries[i].row->differs && !!(entries[i].row->flags & SETTING_FATAL) == fatal)
+                compare_setting(input, &entries[i], out);
 }
 
 /* ---- settings of the servers that must be no smaller on a replica; any node may become one ---- */

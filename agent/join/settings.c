@@ -1,3 +1,4 @@
+#include <assert.h>
 #include <openssl/crypto.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 #include "db/password.h"
 
 #define INHERITED_MAX 24 /* as many as a host that joins takes */
+#define NAME_BYTES 64
 #define VALUE_BYTES 300
 
 struct join_settings {
@@ -29,7 +31,7 @@ struct join_settings {
     char certificate[GALERA_CERTIFICATE_BYTES];
     unsigned count;
     char why[ERROR_TEXT_BYTES];
-    char values[INHERITED_MAX][VALUE_BYTES];
+    char names[INHERITED_MAX][NAME_BYTES], values[INHERITED_MAX][VALUE_BYTES];
     Mha__JoinSetting settings[INHERITED_MAX];
     Mha__JoinSetting *setting_pointers[INHERITED_MAX];
 };
@@ -40,11 +42,13 @@ add(struct join_settings *all, const char *name, const char *format, ...)
     Mha__JoinSetting *setting = &all->settings[all->count];
     va_list arguments;
 
+    assert(all->count < INHERITED_MAX);
     mha__join_setting__init(setting);
     va_start(arguments, format);
     vsnprintf(all->values[all->count], VALUE_BYTES, format, arguments);
     va_end(arguments);
-    setting->name = (char *)name;
+    setting->name = all->names[all->count];
+    snprintf(setting->name, NAME_BYTES, "%s", name);
     setting->value = all->values[all->count];
     all->setting_pointers[all->count++] = setting;
 }
@@ -61,32 +65,34 @@ static void add_times(struct join_settings *all, const struct group_settings *gr
     add(all, "election_ms", "%llu", (unsigned long long)group->election_us / 1000);
 }
 
-static void add_replication(struct join_settings *all, const struct agent_settings *settings)
+static bool is_inherited(const struct setting_entry *entry, const struct agent_settings *settings)
 {
-    add(all, "durability", "\"%s\"", settings->durability_available ? "available" : "quorum");
-    if (settings->durability_available)
-        add(all, "lag_most_ms", "%u", settings->lag_most_ms);
-    if (settings->takeover_most_ms) /* else left out, as an older host does not know it */
-        add(all, "takeover_most_ms", "%u", settings->takeover_most_ms);
-    add(all, "database.replication_user", "\"%s\"", settings->database.replication_user);
-    add(all, "database.replication_tls", "%s", settings->database.replication_tls ? "true" : "false");
-    if (settings->database.unsynced) /* only then: an older host does not know the key */
-        add(all, "database.sync_received", "false");
+    const struct setting *row = entry->row;
+
+    return row->flags & SETTING_INHERITED && setting_applies(entry, settings) &&
+           !(row->flags & SETTING_IF_CHANGED && setting_get(entry, settings) == row->fallback);
 }
 
-static void add_database_hosts(struct join_settings *all, const struct agent_settings *settings)
+static void add_inherited(struct join_settings *all, const struct agent_settings *settings,
+                          Mha__JoinReply *reply)
 {
-    add(all, "rejoin", "\"%s\"", settings->rejoin_auto ? "auto" : "manual");
-    add(all, "switchover_timeout_ms", "%u", settings->switchover_timeout_ms);
-    add(all, "pause_length_ms", "%u", settings->pause_length_ms);
-    if (settings->database.kind->galera)
-        add(all, "database.several_writers", "%s", settings->database.several_writers ? "true" : "false");
-    else
-        add_replication(all, settings);
-    add(all, "database.probe_interval_ms", "%u", settings->database.probe_interval_ms);
-    /* Both: a file that names the first alone sets the second by it. */
-    add(all, "database.probe_timeout_ms", "%u", settings->database.probe_timeout_ms);
-    add(all, "database.standstill_timeout_ms", "%u", settings->database.standstill_timeout_ms);
+    struct setting_entry entries[SETTINGS_MAX];
+
+    for (unsigned i = 0, count = settings_list(agent_setting_rows, entries); i < count; i++) {
+        const struct setting_entry *entry = &entries[i];
+        struct text value = {0};
+        char name[NAME_BYTES];
+
+        if (!is_inherited(entry, settings))
+            continue;
+        snprintf(name, sizeof name, "%s%s%s", entry->group, entry->group[0] ? "." : "", entry->row->key);
+        setting_print(entry, settings, &value);
+        if (value.failed)
+            reply->error = (char *)"the agent is out of memory";
+        else
+            add(all, name, "%s", value.data);
+        text_free(&value);
+    }
 }
 
 /* As the files have them now: somebody may have changed them since the agent began. */
@@ -155,12 +161,6 @@ static void add_vips(struct join_settings *all, const struct agent *agent, Mha__
     reply->vip_routed = all->vips[0].routed;
     reply->other_vips = all->vip_pointers + 1;
     reply->n_other_vips = all->vip_count - 1;
-    if (vips->bgp)
-        add(all, "vip.bgp", "true");
-    if (!vips->readers.count)
-        return;
-    add(all, "vip.reader_lag_most_ms", "%u", vips->reader_lag_most_ms);
-    add(all, "vip.readers_fall_back", "%s", vips->readers_fall_back ? "true" : "false");
 }
 
 static ProtobufCBinaryData read_file(const char *path, char *buffer, size_t size)
@@ -208,7 +208,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
         add_vips(all, agent, reply);
         reply->server_kind = (char *)settings->database.kind->name;
         reply->gives_configuration = true;
-        add_database_hosts(all, settings);
+        add_inherited(all, settings, reply);
         add_passwords(all, &settings->database, reply);
     }
     reply->n_settings = all->count;

@@ -9,6 +9,7 @@
 
 #include "agent/settings.h"
 #include "capture.h"
+#include "client/setup/setup.h"
 
 static char dir[] = "/tmp/mha-agent-settings-XXXXXX";
 static char conf[128], key_path[128], password_path[128];
@@ -141,6 +142,34 @@ static void test_choices(void)
     CU_ASSERT_EQUAL(settings.rebuild.rate_mb, 50);
     CU_ASSERT_STRING_EQUAL(settings.rebuild.mysqlbinlog, "/opt/mysql/bin/mysqlbinlog");
     CU_ASSERT_EQUAL(settings.rebuild.timeout_s, 20);
+}
+
+/* Other releases compare these lines with their own, as text. */
+static void test_what_members_compare(void)
+{
+    struct agent_settings settings;
+    struct error err = {0};
+    struct text text = {0};
+
+    CU_ASSERT_EQUAL_FATAL(read_with(13, "durability = \"available\";", &settings, &err), ERR_OK);
+    settings_describe(agent_setting_rows, &settings, &text);
+    CU_ASSERT_STRING_EQUAL(text.data,
+                           "heartbeat_ms=100\nelection_ms=1000\n"
+                           "nodes=(arb 192.0.2.13:7420 arbiter, db1 192.0.2.11:7420, db2 192.0.2.12:7420)\n"
+                           "vip={ address = \"192.0.2.10\"; }\ntakeover_most_ms=0\n"
+                           "durability=\"available\"\nlag_most_ms=10000\nrejoin=\"manual\"\n"
+                           "kind=\"mariadb\"\nreplication_user=\"r\"\nreplication_tls=false\n");
+    text_free(&text);
+}
+
+static void test_a_joining_host_has_room_for_all_it_inherits(void)
+{
+    struct setting_entry entries[SETTINGS_MAX];
+    unsigned inherited = 2; /* the two times */
+
+    for (unsigned i = 0, count = settings_list(agent_setting_rows, entries); i < count; i++)
+        inherited += (entries[i].row->flags & SETTING_INHERITED) != 0;
+    CU_ASSERT(inherited > 2 && inherited <= SETUP_SETTINGS_MAX);
 }
 
 /* Only of the packaged scripts it is known what they need, and where they search. */
@@ -457,6 +486,8 @@ int main(void)
     CU_add_test(suite, "several addresses", test_several_addresses);
     CU_add_test(suite, "typed by hand", test_typed_by_hand);
     CU_add_test(suite, "choices", test_choices);
+    CU_add_test(suite, "what members compare", test_what_members_compare);
+    CU_add_test(suite, "what a host inherits", test_a_joining_host_has_room_for_all_it_inherits);
     CU_add_test(suite, "who copies MariaDB", test_who_copies);
     CU_add_test(suite, "three data nodes, MySQL", test_three_data_nodes);
     CU_add_test(suite, "mistakes are named", test_mistakes);
