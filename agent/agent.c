@@ -197,18 +197,11 @@ static void pass_settings(struct agent *agent)
     const struct agent_settings *settings = agent->settings;
     struct step_facts *facts = &agent->step.facts;
 
-    facts->settings =
-        (struct policy_settings){.heartbeat_us = settings->group.heartbeat_us,
-                                 .election_us = settings->group.election_us,
-                                 .probe_timeout_us = MS_TO_US(settings->database.probe_timeout_ms),
-                                 .standstill_timeout_us = MS_TO_US(settings->database.standstill_timeout_ms),
-                                 .has_vip = settings->vip_address[0] != '\0',
-                                 .kind = settings->database.kind,
-                                 .durability_available = settings->durability_available,
-                                 .lag_most_us = MS_TO_US(settings->lag_most_ms),
-                                 .rejoin_auto = settings->rejoin_auto,
-                                 .switchover_timeout_us = MS_TO_US(settings->switchover_timeout_ms),
-                                 .pause_length_us = MS_TO_US(settings->pause_length_ms)};
+    facts->settings = (struct policy_settings){.heartbeat_us = settings->group.heartbeat_us,
+                                               .election_us = settings->group.election_us,
+                                               .has_vip = settings->vip_address[0] != '\0',
+                                               .kind = settings->database.kind};
+    dynamic_from_file(settings, &facts->settings);
     facts->database_host = settings->database.host;
     facts->database_port = settings->database.port;
     facts->program_version = MHA_VERSION;

@@ -305,21 +305,3 @@ enum error_code agent_settings_read(const char *path, struct agent_settings *out
     memset(out, 0, sizeof *out);
     return settings_read_file(path, agent_setting_rows, out, err);
 }
-
-void agent_settings_describe_now(const struct agent_settings *settings,
-                                 const struct policy_settings *in_force, const char *path, struct text *out)
-{
-    struct agent_settings now, told = *settings;
-    struct error err;
-
-    if (agent_settings_read(path, &now, &err) == ERR_OK) {
-        told.group.node_count = now.group.node_count;
-        memcpy(told.group.nodes, now.group.nodes, sizeof told.group.nodes);
-    }
-    told.durability_available = in_force->durability_available;
-    told.rejoin_auto = in_force->rejoin_auto;
-    told.lag_most_ms = dynamic_value(in_force, DYNAMIC_LAG_MAX_MS);
-    settings_describe(agent_setting_rows, &told, out);
-    explicit_bzero(&now, sizeof now);
-    explicit_bzero(&told, sizeof told);
-}

@@ -40,18 +40,14 @@ struct agent_settings {
     char mistake[ERROR_TEXT_BYTES];
 };
 
-/* Reading, -T, `mhactl check`, `join` and `mhactl config` all go by this table. */
+/* Reading, -T, `mhactl check`, `join` and `mhactl config` all go by this table. The limits of a
+ * dynamic setting also decide which entries of the log are valid: changing them needs a feature level. */
 extern const struct setting agent_setting_rows[];
 
 /* MariaDB's copies are made by the packaged scripts, mariadb-donate and mariadb-receive: named, or by all
  * appearances behind `mha4rdb-rebuild connect`. What other commands need is not known here, nor where one
  * searches that sets a PATH. */
 bool agent_settings_copies(const struct agent_settings *settings);
-
-/* settings_describe of what is `in_force`, with `nodes` as the file has them now: they count at the next
- * start, and `mhactl member save` writes them while the agent runs. */
-void agent_settings_describe_now(const struct agent_settings *settings,
-                                 const struct policy_settings *in_force, const char *path, struct text *out);
 
 /* ERR_INVALID or ERR_IO with "file:line: problem; remedy". */
 enum error_code agent_settings_read(const char *path, struct agent_settings *out, struct error *err);

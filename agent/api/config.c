@@ -1,6 +1,7 @@
 #include "agent/api/config.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "agent/api/requests/table.h"
 
@@ -124,6 +125,21 @@ const struct request_kind request_config = {
     .accept = accept_config,
     .outcome_seen = config_seen,
 };
+
+void api_config_describe(const struct agent *agent, struct text *out)
+{
+    struct agent_settings now, told = *agent->settings;
+    struct error err;
+
+    if (agent_settings_read(agent->config_path, &now, &err) == ERR_OK) {
+        told.group.node_count = now.group.node_count;
+        memcpy(told.group.nodes, now.group.nodes, sizeof told.group.nodes);
+    }
+    dynamic_to_file(&agent->step.input.settings, &told);
+    settings_describe(agent_setting_rows, &told, out);
+    explicit_bzero(&now, sizeof now);
+    explicit_bzero(&told, sizeof told);
+}
 
 void api_config_status(const struct agent *agent, struct config_status *storage, Mha__StatusReply *out)
 {

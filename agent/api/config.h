@@ -5,6 +5,10 @@
 
 #include "agent/agent.h"
 
+/* settings_describe of what is in force, with `nodes` as the file has them now: they count at the next start,
+ * and `mhactl member save` writes them while the agent runs. */
+void api_config_describe(const struct agent *agent, struct text *out);
+
 /* What StatusReply.settings points to. */
 struct config_status {
     Mha__SettingStatus settings[DYNAMIC_COUNT], *pointers[DYNAMIC_COUNT];

@@ -7,6 +7,7 @@
 
 #include "agent/api/address_check.h"
 #include "agent/api/compare.h"
+#include "agent/api/config.h"
 #include "agent/api/hooks_check.h"
 #include "agent/api/jobs.h"
 #include "agent/api/jobs_check.h"
@@ -385,7 +386,7 @@ static void answer(struct local_check *check)
     char vip_text[VIP_ADDRESS_BYTES + VIP_INTERFACE_BYTES + 16];
 
     group_report_facts(agent->group, check->regular ? NULL : agent->settings->data_dir, &told, &facts);
-    agent_settings_describe_now(agent->settings, &agent->step.input.settings, agent->config_path, &settings);
+    api_config_describe(agent, &settings);
     facts.node = (char *)agent->settings->group.node;
     facts.server_id = check->server_id;
     facts.server_limits = check->limits;

@@ -5,22 +5,26 @@
 #include <string.h>
 #include <strings.h>
 
-#include "agent/cluster/policy.h"
-#include "common/base/text.h"
+#include "agent/settings.h"
 
-static const struct row {
+#define POLICY(member) SETTING_FIELD(struct policy_settings, member)
+static const struct {
     const char *name;
-    const char *words[2]; /* for 0 and 1; NULL: milliseconds */
-    uint32_t least, most;
+    size_t offset, size; /* a bool, or microseconds */
 } rows[DYNAMIC_COUNT] = {
-    [DYNAMIC_DURABILITY] = {"durability", {"quorum", "available"}, 0, 1},
-    [DYNAMIC_LAG_MAX_MS] = {"lag_most_ms", {NULL}, 0, 3600000},
-    [DYNAMIC_REJOIN] = {"rejoin", {"manual", "auto"}, 0, 1},
-    [DYNAMIC_SWITCHOVER_TIMEOUT_MS] = {"switchover_timeout_ms", {NULL}, 100, 600000},
-    [DYNAMIC_PAUSE_LENGTH_MS] = {"pause_length_ms", {NULL}, 1000, 600000},
-    [DYNAMIC_PROBE_TIMEOUT_MS] = {"database.probe_timeout_ms", {NULL}, 100, 600000},
-    [DYNAMIC_STANDSTILL_TIMEOUT_MS] = {"database.standstill_timeout_ms", {NULL}, 100, 600000},
+    [DYNAMIC_DURABILITY] = {"durability", POLICY(durability_available)},
+    [DYNAMIC_LAG_MAX_MS] = {"lag_most_ms", POLICY(lag_most_us)},
+    [DYNAMIC_REJOIN] = {"rejoin", POLICY(rejoin_auto)},
+    [DYNAMIC_SWITCHOVER_TIMEOUT_MS] = {"switchover_timeout_ms", POLICY(switchover_timeout_us)},
+    [DYNAMIC_PAUSE_LENGTH_MS] = {"pause_length_ms", POLICY(pause_length_us)},
+    [DYNAMIC_PROBE_TIMEOUT_MS] = {"database.probe_timeout_ms", POLICY(probe_timeout_us)},
+    [DYNAMIC_STANDSTILL_TIMEOUT_MS] = {"database.standstill_timeout_ms", POLICY(standstill_timeout_us)},
 };
+
+static struct setting_entry entry_of(enum dynamic_setting which)
+{
+    return settings_find(agent_setting_rows, rows[which].name);
+}
 
 const char *dynamic_name(enum dynamic_setting which)
 {
@@ -29,13 +33,17 @@ const char *dynamic_name(enum dynamic_setting which)
 
 bool dynamic_is_valid(uint32_t which, uint32_t value)
 {
-    return which < DYNAMIC_COUNT && value >= rows[which].least && value <= rows[which].most;
+    const struct setting *row = which < DYNAMIC_COUNT ? entry_of(which).row : NULL;
+
+    return row && (row->type == SETTING_CHOICE ? value <= 1 : value >= row->min && value <= row->max);
 }
 
 void dynamic_text(enum dynamic_setting which, uint32_t value, char text[DYNAMIC_TEXT_BYTES])
 {
-    if (rows[which].words[0])
-        snprintf(text, DYNAMIC_TEXT_BYTES, "%s", rows[which].words[value != 0]);
+    const struct setting *row = entry_of(which).row;
+
+    if (row->type == SETTING_CHOICE)
+        snprintf(text, DYNAMIC_TEXT_BYTES, "%s", row->words[value != 0]);
     else
         snprintf(text, DYNAMIC_TEXT_BYTES, "%u", value);
 }
@@ -79,7 +87,7 @@ static bool parse_ms(const char *text, uint64_t *ms)
     return false;
 }
 
-static bool parse_value(const struct row *row, const char *typed, uint32_t *value)
+static bool parse_value(const struct setting *row, const char *typed, uint32_t *value)
 {
     static const char around[] = " \t\r\n\"';"; /* as copied from a line of agent.conf */
     char text[32];
@@ -92,11 +100,11 @@ static bool parse_value(const struct row *row, const char *typed, uint32_t *valu
     if (length >= sizeof text)
         return false;
     snprintf(text, sizeof text, "%.*s", (int)length, typed);
-    if (row->words[0]) {
+    if (row->type == SETTING_CHOICE) {
         *value = strcasecmp(text, row->words[1]) == 0;
         return *value || strcasecmp(text, row->words[0]) == 0;
     }
-    if (!parse_ms(text, &ms) || ms < row->least || ms > row->most)
+    if (!parse_ms(text, &ms) || (long long)ms < row->min || (long long)ms > row->max)
         return false;
     *value = (uint32_t)ms;
     return true;
@@ -106,24 +114,25 @@ bool dynamic_parse(struct dynamic_change *change, const char *name, const char *
                    size_t error_size)
 {
     int which = find_name(name);
-    const struct row *row;
+    const struct setting *row;
 
     if (which < 0) {
         explain_name(name, error, error_size);
         return false;
     }
-    row = &rows[which];
+    row = entry_of(which).row;
     if (dynamic_has(change->to.set | change->unset, (enum dynamic_setting)which)) {
-        snprintf(error, error_size, "%s is named twice", row->name);
+        snprintf(error, error_size, "%s is named twice", rows[which].name);
         return false;
     }
     if (value && !parse_value(row, value, &change->to.values[which])) {
-        if (row->words[0])
-            snprintf(error, error_size, "%s is \"%s\" or \"%s\", not \"%.40s\"", row->name, row->words[0],
-                     row->words[1], value);
+        if (row->type == SETTING_CHOICE)
+            snprintf(error, error_size, "%s is \"%s\" or \"%s\", not \"%.40s\"", rows[which].name,
+                     row->words[0], row->words[1], value);
         else
-            snprintf(error, error_size, "%s is a whole number of milliseconds from %u to %u, not \"%.40s\"",
-                     row->name, row->least, row->most, value);
+            snprintf(error, error_size,
+                     "%s is a whole number of milliseconds from %lld to %lld, not \"%.40s\"",
+                     rows[which].name, row->min, row->max, value);
         return false;
     }
     *(value ? &change->to.set : &change->unset) |= 1u << which;
@@ -164,40 +173,50 @@ void dynamic_describe(const struct dynamic_change *change, char *text, size_t si
 
 /* ---- in force ---- */
 
-static void override_us(const struct dynamic_settings *dynamic, enum dynamic_setting which, uint64_t *us)
+uint32_t dynamic_value(const struct policy_settings *settings, enum dynamic_setting which)
 {
-    if (dynamic_has(dynamic->set, which))
-        *us = dynamic->values[which] * UINT64_C(1000);
+    const void *field = (const char *)settings + rows[which].offset;
+
+    return rows[which].size == sizeof(bool) ? *(const bool *)field
+                                            : (uint32_t)(*(const uint64_t *)field / 1000);
+}
+
+static void set_value(struct policy_settings *settings, enum dynamic_setting which, uint32_t value)
+{
+    void *field = (char *)settings + rows[which].offset;
+
+    if (rows[which].size == sizeof(bool))
+        *(bool *)field = value;
+    else
+        *(uint64_t *)field = value * UINT64_C(1000);
+}
+
+void dynamic_from_file(const struct agent_settings *file, struct policy_settings *out)
+{
+    for (unsigned i = 0; i < DYNAMIC_COUNT; i++) {
+        struct setting_entry entry = entry_of(i);
+
+        set_value(out, i, (uint32_t)setting_get(&entry, file));
+    }
+}
+
+void dynamic_to_file(const struct policy_settings *settings, struct agent_settings *out)
+{
+    for (unsigned i = 0; i < DYNAMIC_COUNT; i++) {
+        struct setting_entry entry = entry_of(i);
+
+        setting_set(&entry, out, dynamic_value(settings, i));
+    }
 }
 
 void dynamic_override(const struct dynamic_settings *dynamic, struct policy_settings *settings)
 {
-    if (dynamic_has(dynamic->set, DYNAMIC_DURABILITY))
-        settings->durability_available = dynamic->values[DYNAMIC_DURABILITY];
-    if (dynamic_has(dynamic->set, DYNAMIC_REJOIN))
-        settings->rejoin_auto = dynamic->values[DYNAMIC_REJOIN];
-    override_us(dynamic, DYNAMIC_LAG_MAX_MS, &settings->lag_most_us);
-    override_us(dynamic, DYNAMIC_SWITCHOVER_TIMEOUT_MS, &settings->switchover_timeout_us);
-    override_us(dynamic, DYNAMIC_PAUSE_LENGTH_MS, &settings->pause_length_us);
-    override_us(dynamic, DYNAMIC_PROBE_TIMEOUT_MS, &settings->probe_timeout_us);
     /* As in the file: the one timeout, given alone, is for every kind of hang. */
-    override_us(dynamic, DYNAMIC_PROBE_TIMEOUT_MS, &settings->standstill_timeout_us);
-    override_us(dynamic, DYNAMIC_STANDSTILL_TIMEOUT_MS, &settings->standstill_timeout_us);
+    if (dynamic_has(dynamic->set, DYNAMIC_PROBE_TIMEOUT_MS))
+        set_value(settings, DYNAMIC_STANDSTILL_TIMEOUT_MS, dynamic->values[DYNAMIC_PROBE_TIMEOUT_MS]);
+    for (unsigned which = 0; which < DYNAMIC_COUNT; which++)
+        if (dynamic_has(dynamic->set, which))
+            set_value(settings, which, dynamic->values[which]);
     if (settings->standstill_timeout_us > settings->probe_timeout_us)
         settings->standstill_timeout_us = settings->probe_timeout_us;
-}
-
-uint32_t dynamic_value(const struct policy_settings *settings, enum dynamic_setting which)
-{
-    const uint64_t values[DYNAMIC_COUNT] = {
-        [DYNAMIC_DURABILITY] = settings->durability_available,
-        [DYNAMIC_LAG_MAX_MS] = settings->lag_most_us / 1000,
-        [DYNAMIC_REJOIN] = settings->rejoin_auto,
-        [DYNAMIC_SWITCHOVER_TIMEOUT_MS] = settings->switchover_timeout_us / 1000,
-        [DYNAMIC_PAUSE_LENGTH_MS] = settings->pause_length_us / 1000,
-        [DYNAMIC_PROBE_TIMEOUT_MS] = settings->probe_timeout_us / 1000,
-        [DYNAMIC_STANDSTILL_TIMEOUT_MS] = settings->standstill_timeout_us / 1000,
-    };
-
-    return (uint32_t)values[which];
 }

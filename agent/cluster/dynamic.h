@@ -1,9 +1,8 @@
 /* dynamic.h - the settings that an operator changes for the whole cluster while it runs (`mhactl config`).
  *
  * They are kept in the replicated state, so every data node has the same ones at the same place in the log,
- * and each takes precedence over its namesake in agent.conf. Names, words and limits are those of that file.
- * Pure.
- */
+ * and each takes precedence over its namesake in agent.conf. Words and limits are those of its row there
+ * (agent/settings.c). Pure. */
 #ifndef MHA_CLUSTER_DYNAMIC_H
 #define MHA_CLUSTER_DYNAMIC_H
 
@@ -13,13 +12,13 @@
 
 /* The numbers are stored (cluster.proto, Setting.number): add at the end, with a feature level. */
 enum dynamic_setting {
-    DYNAMIC_DURABILITY, /* 0: quorum, 1: available */
-    DYNAMIC_LAG_MAX_MS,
-    DYNAMIC_REJOIN, /* 0: manual, 1: auto */
-    DYNAMIC_SWITCHOVER_TIMEOUT_MS,
-    DYNAMIC_PAUSE_LENGTH_MS,
-    DYNAMIC_PROBE_TIMEOUT_MS,
-    DYNAMIC_STANDSTILL_TIMEOUT_MS,
+    DYNAMIC_DURABILITY = 0, /* 0: quorum, 1: available */
+    DYNAMIC_LAG_MAX_MS = 1,
+    DYNAMIC_REJOIN = 2, /* 0: manual, 1: auto */
+    DYNAMIC_SWITCHOVER_TIMEOUT_MS = 3,
+    DYNAMIC_PAUSE_LENGTH_MS = 4,
+    DYNAMIC_PROBE_TIMEOUT_MS = 5,
+    DYNAMIC_STANDSTILL_TIMEOUT_MS = 6,
 };
 #define DYNAMIC_COUNT (DYNAMIC_STANDSTILL_TIMEOUT_MS + 1)
 #define DYNAMIC_TEXT_BYTES 16
@@ -35,6 +34,7 @@ struct dynamic_change {
     uint32_t unset; /* bits: these are the files' again */
 };
 
+struct agent_settings;
 struct policy_settings;
 
 static inline bool dynamic_has(uint32_t bits, enum dynamic_setting which)
@@ -59,6 +59,9 @@ bool dynamic_is_applied(const struct dynamic_settings *settings, const struct dy
 /* "durability = quorum, rejoin as in agent.conf" */
 void dynamic_describe(const struct dynamic_change *change, char *text, size_t size);
 
+/* Copy all of these settings between the file's form and the policy's. */
+void dynamic_from_file(const struct agent_settings *file, struct policy_settings *out);
+void dynamic_to_file(const struct policy_settings *settings, struct agent_settings *out);
 /* Makes the settings in force of those of a file. */
 void dynamic_override(const struct dynamic_settings *dynamic, struct policy_settings *settings);
 uint32_t dynamic_value(const struct policy_settings *settings, enum dynamic_setting which);
