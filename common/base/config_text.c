@@ -6,149 +6,11 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/config_token.h"
 #include "common/base/text.h"
 
-#define BLANKS " \t\r\n\f"
-#define WORD_END BLANKS "{}()[]=:;,\"'#"
 #define DEPTH_MAX 16
 #define SHOWN_MAX 60 /* of what stands in the file */
-
-enum token_kind {
-    TOKEN_END,
-    TOKEN_WORD, /* a name, a number, true, or what should have been in quotes */
-    TOKEN_STRING,
-    TOKEN_MARK,         /* one of {}()[]=:;, */
-    TOKEN_OTHER_QUOTES, /* '...' or typographic ones */
-    TOKEN_INVISIBLE,
-};
-
-struct token {
-    enum token_kind kind;
-    const char *start;
-    size_t length;
-    int line, last_line;
-    bool closed; /* a string */
-};
-
-struct scan {
-    const char *at;
-    int line;
-};
-
-/* Bytes of a character that looks like a space, or like nothing, and is no blank; 0: it is another one. */
-static size_t invisible(const char *at)
-{
-    static const char *const characters[] = {
-        "\xc2\xa0",     /* no-break space */
-        "\xe2\x80\xaf", /* narrow no-break space */
-        "\xe2\x80\x8b", /* zero-width space */
-        "\xe2\x80\x89", /* thin space */
-        "\xe3\x80\x80", /* ideographic space */
-        "\xef\xbb\xbf", /* byte-order mark, or zero-width no-break space */
-    };
-
-    for (unsigned i = 0; i < sizeof characters / sizeof characters[0]; i++)
-        if (strncmp(at, characters[i], strlen(characters[i])) == 0)
-            return strlen(characters[i]);
-    return *at > '\0' && (*at < ' ' || *at == '\x7f') && !strchr(BLANKS, *at);
-}
-
-/* Bytes of a quotation mark that is none here. */
-static size_t other_quote(const char *at)
-{
-    unsigned char last = at[0] && at[1] ? (unsigned char)at[2] : 0;
-
-    if (*at == '\'')
-        return 1;
-    if (strncmp(at, "\xe2\x80", 2) == 0 && last >= 0x98 && last <= 0x9f) /* U+2018 to U+201F */
-        return 3;
-    if (strncmp(at, "\xc2\xab", 2) == 0 || strncmp(at, "\xc2\xbb", 2) == 0)
-        return 2;
-    return strncmp(at, "\xef\xbc\x82", 3) == 0 ? 3 : 0;
-}
-
-static void skip_blanks(struct scan *scan)
-{
-    for (;;) {
-        const char *end = scan->at;
-
-        if (*end == '#' || strncmp(end, "//", 2) == 0) {
-            end += strcspn(end, "\n");
-        } else if (strncmp(end, "/*", 2) == 0) {
-            end = strstr(end + 2, "*/");
-            end = end ? end + 2 : strchr(scan->at, '\0');
-        } else {
-            end += strspn(end, BLANKS);
-        }
-        if (end == scan->at)
-            return;
-        for (; scan->at < end; scan->at++)
-            scan->line += *scan->at == '\n';
-    }
-}
-
-static const char *end_of_string(const char *at, bool *closed)
-{
-    for (at++; *at && *at != '"'; at++)
-        if (*at == '\\' && at[1])
-            at++;
-    *closed = *at == '"';
-    return *closed ? at + 1 : at;
-}
-
-/* Up to the next such mark on the line, or the line's end. */
-static const char *end_of_other_quotes(const char *at)
-{
-    for (at += other_quote(at); *at && *at != '\n' && *at != ';'; at++)
-        if (other_quote(at))
-            return at + other_quote(at);
-    return at;
-}
-
-static const char *end_of_word(const char *at)
-{
-    while (*at && !strchr(WORD_END, *at) && !invisible(at) && !other_quote(at))
-        at++;
-    return at;
-}
-
-static struct token next_token(struct scan *scan)
-{
-    struct token token = {.closed = true};
-    const char *end;
-
-    skip_blanks(scan);
-    token.start = scan->at;
-    token.line = scan->line;
-    end = scan->at + 1;
-    if (*scan->at == '\0') {
-        end = scan->at;
-    } else if (*scan->at == '"') {
-        token.kind = TOKEN_STRING;
-        end = end_of_string(scan->at, &token.closed);
-    } else if (invisible(scan->at)) {
-        token.kind = TOKEN_INVISIBLE;
-        end = scan->at + invisible(scan->at);
-    } else if (other_quote(scan->at)) {
-        token.kind = TOKEN_OTHER_QUOTES;
-        end = end_of_other_quotes(scan->at);
-    } else if (strchr(WORD_END, *scan->at)) {
-        token.kind = TOKEN_MARK;
-    } else {
-        token.kind = TOKEN_WORD;
-        end = end_of_word(scan->at);
-    }
-    token.length = (size_t)(end - scan->at);
-    for (; scan->at < end; scan->at++)
-        scan->line += *scan->at == '\n';
-    token.last_line = scan->line;
-    return token;
-}
-
-static bool is_mark(const struct token *token, const char *marks)
-{
-    return token->kind == TOKEN_MARK && strchr(marks, *token->start);
-}
 
 __attribute__((format(printf, 3, 4))) static void set_mistake(struct config_mistake *out, int line,
                                                               const char *format, ...)
@@ -209,7 +71,7 @@ static bool is_cut(const struct token *token)
 char *config_text_normalise(const char *text)
 {
     struct token before = {.kind = TOKEN_MARK, .start = ";"};
-    struct scan scan = {text, 1};
+    struct token_scan scan = {text, 1};
     char *out, *to;
 
     text += text_mark_size(text);
@@ -218,11 +80,11 @@ char *config_text_normalise(const char *text)
     if (!out)
         return NULL;
     for (;;) {
-        struct token token = next_token(&scan);
-        struct scan ahead = scan;
-        struct token after = token.kind == TOKEN_END ? token : next_token(&ahead);
-        bool ends_nothing = (is_mark(&token, ",") && is_mark(&after, ")]")) ||
-                            (is_mark(&token, ";") && is_mark(&before, ";"));
+        struct token token = token_next(&scan);
+        struct token_scan ahead = scan;
+        struct token after = token.kind == TOKEN_END ? token : token_next(&ahead);
+        bool ends_nothing = (token_is_mark(&token, ",") && token_is_mark(&after, ")]")) ||
+                            (token_is_mark(&token, ";") && token_is_mark(&before, ";"));
 
         memcpy(to, text, (size_t)(token.start - text)); /* blanks and comments */
         to += token.start - text;
@@ -242,13 +104,13 @@ char *config_text_normalise(const char *text)
 /* ---- what can still be made out ---- */
 
 /* A quote that is left open spoils only its own line. */
-static struct token next_token_in_line(struct scan *scan)
+static struct token next_token_in_line(struct token_scan *scan)
 {
-    struct token token = next_token(scan);
+    struct token token = token_next(scan);
 
     if (token.kind == TOKEN_STRING && (!token.closed || token.last_line > token.line)) {
         token.kind = TOKEN_OTHER_QUOTES;
-        *scan = (struct scan){token.start + strcspn(token.start, "\n"), token.line};
+        *scan = (struct token_scan){token.start + strcspn(token.start, "\n"), token.line};
     }
     return token;
 }
@@ -262,18 +124,18 @@ static bool is_word(const struct token *token, const char *word)
 /* A group counts at any depth: one above it may never have been closed. */
 const char *config_text_find_string(const char *text, const char *group, const char *key, size_t *length)
 {
-    struct scan scan = {text + text_mark_size(text), 1};
+    struct token_scan scan = {text + text_mark_size(text), 1};
     struct token name = {0}, before = {0}, token;
     int depth = 0, wanted_depth = group[0] ? -1 : 0;
 
     for (; (token = next_token_in_line(&scan)).kind != TOKEN_END; name = before, before = token) {
-        bool is_value = is_mark(&before, "=:");
+        bool is_value = token_is_mark(&before, "=:");
 
-        if (is_mark(&token, "{(")) {
+        if (token_is_mark(&token, "{(")) {
             depth++;
             if (is_value && is_word(&name, group))
                 wanted_depth = depth;
-        } else if (is_mark(&token, "})") && depth > 0) {
+        } else if (token_is_mark(&token, "})") && depth > 0) {
             if (depth-- == wanted_depth)
                 wanted_depth = -1;
         } else if (token.kind == TOKEN_STRING && is_value && depth == wanted_depth && is_word(&name, key)) {
@@ -290,16 +152,16 @@ const char *config_text_find_string(const char *text, const char *group, const c
 bool config_text_find_duplicate(const char *text, struct config_mistake *out)
 {
     struct token open[256], before = {0}, token; /* each open brace, followed by the names in it */
-    struct scan scan = {text, 1};
+    struct token_scan scan = {text, 1};
     unsigned count = 0;
 
-    for (; count < sizeof open / sizeof open[0] && (token = next_token(&scan)).kind != TOKEN_END;
+    for (; count < sizeof open / sizeof open[0] && (token = token_next(&scan)).kind != TOKEN_END;
          before = token) {
-        if (is_mark(&token, "{"))
+        if (token_is_mark(&token, "{"))
             open[count++] = token;
-        while (is_mark(&token, "}") && count > 0 && open[--count].kind == TOKEN_WORD)
+        while (token_is_mark(&token, "}") && count > 0 && open[--count].kind == TOKEN_WORD)
             continue;
-        if (!is_mark(&token, "=:") || before.kind != TOKEN_WORD)
+        if (!token_is_mark(&token, "=:") || before.kind != TOKEN_WORD)
             continue;
         for (unsigned i = count; i-- > 0 && open[i].kind == TOKEN_WORD;)
             if (open[i].length == before.length && memcmp(open[i].start, before.start, before.length) == 0) {
@@ -314,14 +176,14 @@ bool config_text_find_duplicate(const char *text, struct config_mistake *out)
 
 bool config_text_is_padded(const char *value)
 {
-    const char *word = value + strspn(value, BLANKS), *end = word + strcspn(word, BLANKS);
+    const char *word = value + strspn(value, TOKEN_BLANKS), *end = word + strcspn(word, TOKEN_BLANKS);
 
-    return (word > value || *end) && end[strspn(end, BLANKS)] == '\0';
+    return (word > value || *end) && end[strspn(end, TOKEN_BLANKS)] == '\0';
 }
 
 /* Where the reading stands: within brackets, and what belongs there next. */
 struct reading {
-    struct scan scan;
+    struct token_scan scan;
     struct config_mistake *out;
     struct {
         char bracket;
@@ -336,7 +198,7 @@ struct reading {
 
 static struct token take(struct reading *reading)
 {
-    struct token token = next_token(&reading->scan);
+    struct token token = token_next(&reading->scan);
 
     if (token.kind == TOKEN_STRING && !reading->long_string &&
         (!token.closed || token.last_line > token.line))
@@ -357,7 +219,7 @@ static bool in_list(const struct reading *reading)
 /* What can be wrong anywhere. */
 static bool explain_odd(struct reading *reading, const struct token *token)
 {
-    size_t quote = other_quote(token->start);
+    size_t quote = token_other_quote(token->start);
 
     if (token->kind == TOKEN_INVISIBLE) {
         set_mistake(reading->out, token->line,
@@ -368,7 +230,7 @@ static bool explain_odd(struct reading *reading, const struct token *token)
     } else if (token->kind == TOKEN_OTHER_QUOTES) {
         size_t inner = token->length - quote;
         for (size_t i = quote; i < token->length; i++)
-            if (other_quote(token->start + i)) {
+            if (token_other_quote(token->start + i)) {
                 inner = i - quote;
                 break;
             }
@@ -433,17 +295,17 @@ static bool read_value(struct reading *reading, struct token *token)
 
     if (explain_odd(reading, token))
         return false;
-    if (token->kind == TOKEN_END || is_mark(token, ";,})]=:") ||
+    if (token->kind == TOKEN_END || token_is_mark(token, ";,})]=:") ||
         (!in_list(reading) && token->kind == TOKEN_WORD && token->line > name->last_line)) {
         set_mistake(reading->out, name->line, "\"%.*s\" has no value%s; give it one, or remove it",
-                    shown(name), name->start, is_mark(token, "=:") ? " after its first =" : "");
+                    shown(name), name->start, token_is_mark(token, "=:") ? " after its first =" : "");
         return false;
     }
     if (token->kind == TOKEN_WORD && !is_value(token)) {
         explain_word(reading, token);
         return false;
     }
-    if (is_mark(token, "{([")) {
+    if (token_is_mark(token, "{([")) {
         if (reading->depth == DEPTH_MAX)
             return false;
         reading->open[reading->depth].bracket = *token->start;
@@ -482,7 +344,7 @@ static bool read_close(struct reading *reading, struct token *token)
 /* name = */
 static bool read_name(struct reading *reading, struct token *token)
 {
-    bool section = is_mark(token, "[");
+    bool section = token_is_mark(token, "[");
     struct token word = *token;
 
     if (explain_odd(reading, token))
@@ -502,7 +364,7 @@ static bool read_name(struct reading *reading, struct token *token)
     }
     reading->name = *token;
     *token = take(reading);
-    if (is_mark(token, "=:")) {
+    if (token_is_mark(token, "=:")) {
         *token = take(reading);
         return true;
     }
@@ -515,7 +377,7 @@ static bool read_name(struct reading *reading, struct token *token)
 
 static bool read_next(struct reading *reading, struct token *token)
 {
-    if (is_mark(token, "})]"))
+    if (token_is_mark(token, "})]"))
         return read_close(reading, token);
     if (!in_list(reading))
         return read_name(reading, token) && read_value(reading, token);
@@ -526,18 +388,18 @@ static bool read_next(struct reading *reading, struct token *token)
 static bool read_separator(struct reading *reading, struct token *token)
 {
     if (!in_list(reading)) {
-        if (is_mark(token, ";,"))
+        if (token_is_mark(token, ";,"))
             *token = take(reading);
         return true;
     }
-    if (is_mark(token, ",")) {
+    if (token_is_mark(token, ",")) {
         *token = take(reading);
         return true;
     }
-    if (is_mark(token, "})]") || token->kind == TOKEN_END || explain_odd(reading, token))
+    if (token_is_mark(token, "})]") || token->kind == TOKEN_END || explain_odd(reading, token))
         return !reading->out->text[0];
     set_mistake(reading->out, token->line, "a comma belongs between the elements of a list; write one %s",
-                is_mark(token, ";") ? "instead of the semicolon" : "before this one");
+                token_is_mark(token, ";") ? "instead of the semicolon" : "before this one");
     return false;
 }
 

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/config_token.h"
+
 /* ---- both ---- */
 
 struct span {
@@ -55,68 +57,33 @@ static void put_aligned(struct text *text, struct span span, const char *value)
 
 /* ---- libconfig ---- */
 
-/* Behind blanks and comments. */
-static size_t skip_blanks(const char *text, size_t at)
+static struct token token_at(const char *at)
 {
-    for (;;) {
-        const char *end;
+    return token_next(&(struct token_scan){.at = at});
+}
 
-        at += strspn(text + at, " \t\r\n\f");
-        if (text[at] == '#' || strncmp(text + at, "//", 2) == 0) {
-            at += strcspn(text + at, "\n");
-        } else if (strncmp(text + at, "/*", 2) == 0) {
-            end = strstr(text + at + 2, "*/");
-            at = end ? (size_t)(end - text) + 2 : at + strlen(text + at);
-        } else {
-            return at;
-        }
+static struct token token_after(struct token token)
+{
+    return token_at(token.start + token.length);
+}
+
+/* The value that begins with `token`: a scalar, strings that stand side by side, or all that is in a pair of
+ * brackets. */
+static struct span value_at(const char *text, struct token token)
+{
+    struct span span = {(size_t)(token.start - text), (size_t)(token.start - text)};
+    int depth = 0;
+
+    while (token.kind != TOKEN_END && (depth > 0 || !token_is_mark(&token, ";,})]"))) {
+        bool is_string = token.kind == TOKEN_STRING;
+
+        depth += token_is_mark(&token, "{([") - token_is_mark(&token, "})]");
+        span.end = (size_t)(token.start - text) + token.length;
+        token = token_after(token);
+        if (depth == 0 && !(is_string && token.kind == TOKEN_STRING))
+            break;
     }
-}
-
-static size_t skip_string(const char *text, size_t at)
-{
-    for (at++; text[at] && text[at] != '"'; at++)
-        if (text[at] == '\\' && text[at + 1])
-            at++;
-    return text[at] ? at + 1 : at;
-}
-
-/* Behind a value: a scalar, strings that stand side by side, or all that is in a pair of brackets. */
-static size_t skip_value(const char *text, size_t at)
-{
-    size_t end = at, depth = 0;
-
-    while (text[at]) {
-        if (text[at] == '"') {
-            at = skip_string(text, at);
-        } else if (strchr("{([", text[at])) {
-            depth++;
-            at++;
-        } else if (strchr("})]", text[at])) {
-            if (depth == 0)
-                return end;
-            depth--;
-            at++;
-            if (depth == 0)
-                return at;
-        } else if (depth == 0 && (text[at] == ';' || text[at] == ',')) {
-            return end;
-        } else {
-            at++;
-        }
-        end = at;
-        at = skip_blanks(text, at);
-        if (depth == 0 && text[end - 1] != '"' && at != end)
-            return end;
-        if (depth == 0 && text[end - 1] == '"' && text[at] != '"')
-            return end;
-    }
-    return end;
-}
-
-static bool is_name(char c)
-{
-    return isalnum((unsigned char)c) || strchr("_-*", c) != NULL;
+    return span;
 }
 
 struct found {
@@ -126,109 +93,86 @@ struct found {
     bool read;        /* the whole group was understood: it is not there */
 };
 
-/* An element of the list that begins at `at`, "(". */
-static bool find_element(const char *text, size_t at, unsigned number, struct span *out)
+/* `value` is a list, and becomes its element. */
+static bool find_element(const char *text, unsigned long number, struct span *value)
 {
-    at = skip_blanks(text, at + 1);
-    while (text[at] && text[at] != ')') {
-        size_t end = skip_value(text, at);
+    struct token mark = token_at(text + value->begin);
 
-        if (number-- == 0) {
-            *out = (struct span){at, end};
-            return true;
-        }
-        at = skip_blanks(text, end);
-        if (text[at] == ',')
-            at = skip_blanks(text, at + 1);
-        else if (at == end)
-            return false;
+    for (const char *before = "("; token_is_mark(&mark, before); before = ",") {
+        *value = value_at(text, token_after(mark));
+        if (number-- == 0)
+            return value->end > value->begin;
+        mark = token_at(text + value->end);
     }
     return false;
 }
 
-static bool find(const char *text, const char *path, struct found *out)
+static bool find_setting(const char *text, const char *path, struct found *out)
 {
-    size_t at = skip_blanks(text, text_mark_size(text));
+    struct token name = token_at(text + text_mark_size(text));
 
     *out = (struct found){0};
-    while (text[at] && text[at] != '}') {
-        size_t begin = at, length = 0, wanted = strcspn(path, ".");
+    while (name.kind != TOKEN_END && !token_is_mark(&name, "}")) {
+        struct token equals = token_after(name);
         struct span value;
 
-        while (text[at + length] && is_name(text[at + length]))
-            length++;
-        at = skip_blanks(text, at + length);
-        if (length == 0 || (text[at] != '=' && text[at] != ':'))
+        if (name.kind != TOKEN_WORD || !token_is_mark(&equals, "=:"))
             return false; /* not a file that the programs accept */
-        value.begin = skip_blanks(text, at + 1);
-        value.end = skip_value(text, value.begin);
-        if (length == wanted && strncmp(text + begin, path, length) == 0) {
-            path += length;
-            while (path[0] == '.' && isdigit((unsigned char)path[1])) {
-                char *end;
-                unsigned long number = strtoul(path + 1, &end, 10);
-                if (text[value.begin] != '(' || !find_element(text, value.begin, (unsigned)number, &value))
-                    return false;
-                path = end;
-            }
-            if (path[0] == '\0') {
-                out->setting = (struct span){begin, value.end};
-                out->value = value;
-                return true;
-            }
-            if (text[value.begin] != '{')
-                return false;
-            path++;
-            at = skip_blanks(text, value.begin + 1);
+        value = value_at(text, token_after(equals));
+        if (name.length != strcspn(path, ".") || strncmp(name.start, path, name.length) != 0) {
+            name = token_at(text + value.end);
+            while (token_is_mark(&name, ";,")) /* the programs overlook a second one */
+                name = token_after(name);
             continue;
         }
-        at = skip_blanks(text, value.end);
-        while (text[at] == ';' || text[at] == ',') /* the programs overlook a second one */
-            at = skip_blanks(text, at + 1);
+        path += name.length;
+        for (char *end; path[0] == '.' && isdigit((unsigned char)path[1]); path = end)
+            if (!find_element(text, strtoul(path + 1, &end, 10), &value))
+                return false;
+        if (path[0] == '\0') {
+            out->setting = (struct span){(size_t)(name.start - text), value.end};
+            out->value = value;
+            return true;
+        }
+        if (text[value.begin] != '{')
+            return false;
+        path++;
+        name = token_at(text + value.begin + 1);
     }
     out->read = true;
     if (!strchr(path, '.'))
-        out->group_end = at;
+        out->group_end = (size_t)(name.start - text);
     return false;
 }
 
 bool conf_get(const char *text, const char *name, char *value, size_t size)
 {
     struct found found;
+    struct token first;
     struct span span;
 
-    if (!find(text, name, &found))
+    if (!find_setting(text, name, &found))
         return false;
     span = found.value;
-    if (text[span.begin] == '"' && skip_string(text, span.begin) == span.end)
+    first = token_at(text + span.begin);
+    if (first.kind == TOKEN_STRING && first.closed && first.length == span.end - span.begin)
         span = (struct span){span.begin + 1, span.end - 1};
     return snprintf(value, size, "%.*s", (int)(span.end - span.begin), text + span.begin) < (int)size;
 }
 
-/* Equal except for blanks and comments, and for what may stand behind the last element. */
-static bool is_same(const char *a, struct span span, const char *b)
+/* Equal except for blanks and comments. */
+static bool is_same_value(const char *text, struct span span, const char *value)
 {
-    size_t i = span.begin, k = 0;
+    struct token old = token_at(text + span.begin), new = token_at(value);
 
-    for (;;) {
-        i = skip_blanks(a, i);
-        k = skip_blanks(b, k);
-        if (i >= span.end || !b[k])
-            return i >= span.end && !b[k];
-        if (a[i] == '"' && b[k] == '"') {
-            size_t end = skip_string(a, i), other = skip_string(b, k);
-            if (end - i != other - k || strncmp(a + i, b + k, end - i) != 0)
-                return false;
-            i = end;
-            k = other;
-        } else if (a[i++] != b[k++]) {
+    for (; old.start < text + span.end; old = token_after(old), new = token_after(new))
+        if (old.length != new.length || memcmp(old.start, new.start, old.length) != 0)
             return false;
-        }
-    }
+    return new.kind == TOKEN_END;
 }
 
 /* A new setting as the last one of its group. */
-static void add(struct text *text, const char *name, const char *value, size_t group_end)
+static void add_setting(struct text *text, const char *name, const char *value, size_t group_end)
 {
     const char *last = strrchr(name, '.');
     struct text line = {0};
@@ -258,10 +202,10 @@ void conf_set(struct text *text, const char *name, const char *value)
         text_add(text, "%s", "");
     if (text->failed)
         return;
-    if (!find(text->data, name, &found)) {
+    if (!find_setting(text->data, name, &found)) {
         if (found.read && (found.group_end || !strchr(name, '.')))
-            add(text, name, value, found.group_end);
-    } else if (!is_same(text->data, found.value, value)) {
+            add_setting(text, name, value, found.group_end);
+    } else if (!is_same_value(text->data, found.value, value)) {
         put_aligned(text, found.value, value);
     }
 }
@@ -285,7 +229,7 @@ void conf_remove(struct text *text, const char *name)
     struct found found;
     struct span span;
 
-    if (!text->data || !find(text->data, name, &found))
+    if (!text->data || !find_setting(text->data, name, &found))
         return;
     span = found.setting;
     if (text->data[span.end] == ';' || text->data[span.end] == ',')
@@ -304,24 +248,24 @@ void conf_remove(struct text *text, const char *name)
 
 bool conf_next_element(const char *text, const char *list, struct conf_element *element)
 {
-    size_t mark = skip_blanks(text, element->end), at;
+    struct token mark = token_at(text + element->end), first;
     struct found found;
+    struct span span;
 
-    if (element->end == 0 && find(text, list, &found))
-        mark = found.value.begin;
-    if (text[mark] != (element->end ? ',' : '('))
+    if (element->end == 0 && find_setting(text, list, &found))
+        mark = token_at(text + found.value.begin);
+    first = token_after(mark);
+    if (!token_is_mark(&mark, element->end ? "," : "(") || !token_is_mark(&first, "{"))
         return false;
-    at = skip_blanks(text, mark + 1);
-    if (text[at] != '{')
-        return false;
-    *element = (struct conf_element){at, skip_value(text, at), element->end ? mark : 0};
+    span = value_at(text, first);
+    *element = (struct conf_element){span.begin, span.end, element->end ? (size_t)(mark.start - text) : 0};
     return true;
 }
 
 void conf_set_element(struct text *text, const struct conf_element *element, const char *value)
 {
     struct span span = {element->begin, element->end};
-    size_t next = skip_blanks(text->data, span.end), indent = span.begin, rest;
+    size_t next = (size_t)(token_at(text->data + span.end).start - text->data), indent = span.begin, rest;
     bool last = text->data[next] != ',';
 
     if (value) {

@@ -57,6 +57,8 @@ static void test_conf_get(void)
     CU_ASSERT(!conf_get(conf, "list.2.name", value, sizeof value));
     CU_ASSERT(!conf_get(conf, "vip.address.more", value, sizeof value));
     CU_ASSERT(!conf_get("= ; {", "node", value, sizeof value));
+    CU_ASSERT(conf_get("a = 1// isn't {\nb = 2/* 3 */;", "b", value, sizeof value));
+    CU_ASSERT_STRING_EQUAL(value, "2");
 }
 
 static void test_conf_set(void)
