@@ -3,12 +3,14 @@
 the gate's routes (mha4rdb-gate(8)) and its metrics (mha4rdb-metrics(7)), which the
 alerts and the dashboard ask for, the events and variables of hooks (mha4rdb-hooks(8)), the findings with their levels, and the health texts
 (docs/troubleshooting.md). The README's figures are those of docs/figures.md, and links lead somewhere.
-Part of `make lint`; prints what is missing where."""
+Part of `make lint`; prints what is missing where. Its argument is the folder with the programs."""
 
 import glob
 import os
 import re
 import sys
+
+import check_settings
 
 missing = []
 
@@ -21,25 +23,6 @@ def read(path):
 def compare(what, code, where, manual):
     missing.extend(f"{what} {name} is not in {where}" for name in sorted(code - manual))
     missing.extend(f"{what} {name} is in {where} alone" for name in sorted(manual - code))
-
-
-def keys():
-    """In lists named `keys` or `known`, and in macros for those that several files share."""
-    found = set()
-    for path in glob.glob("**/settings.[ch]", recursive=True) + ["db/rebuild_settings.c"]:
-        text = read(path)
-        for body in re.findall(r"static const char \*const (?:keys|known)\[\] = \{(.*?)\};", text, re.S):
-            found |= set(re.findall(r'"(\w+)"', body))
-        for body in re.findall(r"#define \w+_SETTINGS_KEYS((?:.*\\\n)*.*)", text):
-            found |= set(re.findall(r'"(\w+)"', body))
-    return found
-
-
-def documented_keys():
-    """The tags of lists; `arbiter = true` and its like stand in the sentence that says what an element of `nodes` has."""
-    text = read("man/mha4rdb.conf.5")
-    found = {name for tag in re.findall(r"\.It Cm ([^\n]*)", text) for name in re.findall(r"(?:^|, )(\w+)", tag.split("=")[0].strip())}
-    return found | {name for name in re.findall(r"\.Cm (\w+)", text) if name in ("name", "address", "arbiter", "joins", "interface")}
 
 
 def check_metrics():
@@ -154,7 +137,7 @@ def check_links():
                 missing.append(f"{page} has a link to {file}#{anchor}, which leads nowhere")
 
 
-compare("the key", keys(), "mha4rdb.conf(5)", documented_keys())
+missing.extend(check_settings.differences(sys.argv[1], read("man/mha4rdb.conf.5")))
 check_metrics()
 check_routes()
 check_hooks()

@@ -42,6 +42,6 @@ lint-man:
 	@echo "  LINT  mandoc"
 	$(Q)mandoc -Tlint -W warning $(MAN_PAGES)
 
-lint-manual:
+lint-manual: $(patsubst %,$(BUILD)/mha4rdb-%,agent arbiter backup gate hooks jobs vipd)
 	@echo "  LINT  the manual against the code's tables"
-	$(Q)python3 packaging/check-manual.py
+	$(Q)python3 -B packaging/check-manual.py $(BUILD)
