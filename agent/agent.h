@@ -105,11 +105,11 @@ struct agent {
     /* only for the status */
     struct former_names former;
     struct failing failing_ops[DB_OPS], failing_start;
-    uint64_t checks_made;             /* of the own server (api/server_check.h) */
-    struct verdict_findings findings; /* of all members (api/regular.h) */
+    uint64_t checks_made;             /* of the own server (api/check/server_check.h) */
+    struct verdict_findings findings; /* of all members (api/check/regular.h) */
     struct settled settled;
-    struct backups *backups; /* api/backups.h; the api owns it */
-    struct jobs_link *jobs;  /* api/jobs.h; likewise */
+    struct backups *backups; /* api/links/backups.h; the api owns it */
+    struct jobs_link *jobs;  /* api/links/jobs.h; likewise */
     bool makes_backups;
     const char *archived,
         *archive_error; /* this host's BackupState.position and its error; NULL: no backups */

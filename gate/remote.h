@@ -2,7 +2,7 @@
  *
  * A client with a personal key (common/net/client_key.h) speaks the control protocol here, one request at a
  * time, and gets what this host's agent answers at its remote_socket. This program names the requester; the
- * agent decides what it may do (agent/api/listeners.h). So nothing here can do more than the agent allows:
+ * agent decides what it may do (agent/api/access/listeners.h). So nothing here can do more than the agent allows:
  * where unauthenticated clients arrive there is no secret but the client key, and no admin authority. */
 #ifndef MHA_GATE_REMOTE_H
 #define MHA_GATE_REMOTE_H

@@ -52,7 +52,7 @@ static int check(const struct hooks_settings *settings, const char *config)
     return status;
 }
 
-/* Until this process ends. `mhactl check` tells by it that the file is in force (agent/api/hooks_check.h). */
+/* Until this process ends. `mhactl check` tells by it that the file is in force (agent/api/check/hooks_check.h). */
 static void lock_config(const char *path)
 {
     struct flock lock = {.l_type = F_RDLCK, .l_whence = SEEK_SET};

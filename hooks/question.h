@@ -1,7 +1,7 @@
 /* question.h - the agent's question before a planned switchover, from its coming to the answer.
  *
  * The agent asks at a socket that is there only while this program runs and has a hook for it
- * (agent/api/switchover_hooks.h is the other side). It is answered within the time that those hooks have,
+ * (agent/api/links/switchover_hooks.h is the other side). It is answered within the time that those hooks have,
  * whatever they, or others that still run, do. Only root and the agent's own user are heard. */
 #ifndef MHA_HOOKS_QUESTION_H
 #define MHA_HOOKS_QUESTION_H

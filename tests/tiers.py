@@ -87,7 +87,7 @@ PATHS = {
     "agent/cluster/restore.*": "sim agent backup",
     "agent/cluster/*": "sim agent",
     "agent/galera/*": "sim galera",
-    "agent/api/jobs.*": "jobs",
+    "agent/api/*/jobs.*": "jobs",
     "agent/api/*": "agent client",
     "agent/join/*": "client",
     "agent/rebuild/*": "rebuild",

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/api/backups.h"
-#include "agent/api/listeners.h"
-#include "agent/api/local_check.h"
+#include "agent/api/access/listeners.h"
+#include "agent/api/check/local_check.h"
+#include "agent/api/links/backups.h"
 #include "agent/api/parts.h"
 #include "agent/api/reach.h"
 #include "agent/api/requests/table.h"

@@ -4,7 +4,10 @@
  *   requests/      what each kind of request needs and does; start with kind.h
  *   parts.c        what they are served with
  *   forward.c      requests to other members, with deadlines
- *   listeners.c    the sockets, and who may ask what on them */
+ *   access/        the sockets, who may ask what on them, and the audit trail
+ *   status/        the status, and changes to it
+ *   check/         what a node finds about itself, and asking all nodes; compare/ sets them side by side
+ *   links/         to the other programs of this host, and to a rebuild's donor */
 #ifndef MHA_API_API_H
 #define MHA_API_API_H
 
@@ -16,7 +19,7 @@ struct api;
 enum error_code api_start(struct agent *agent, struct api **out, struct error *err);
 void api_free(struct api *api);
 
-/* ---- status.c ---- */
+/* ---- status/status.c ---- */
 
 /* A StatusReply of what this agent knows; free with api_status_free. NULL: no memory.
  * `asked_us`: when the replicas were asked to probe for it (fresh_status.h); 0: they were not. */

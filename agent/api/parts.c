@@ -1,7 +1,7 @@
 #include "agent/api/parts.h"
 
-#include "agent/api/backups.h"
-#include "agent/api/jobs.h"
+#include "agent/api/links/backups.h"
+#include "agent/api/links/jobs.h"
 
 bool api_parts_start(struct api_parts *parts)
 {

@@ -2,12 +2,12 @@
 #ifndef MHA_API_PARTS_H
 #define MHA_API_PARTS_H
 
-#include "agent/api/check.h"
-#include "agent/api/donor.h"
-#include "agent/api/fresh_status.h"
+#include "agent/api/check/check.h"
+#include "agent/api/links/donor.h"
+#include "agent/api/links/switchover_hooks.h"
 #include "agent/api/requests/vip.h"
-#include "agent/api/switchover_hooks.h"
-#include "agent/api/watch.h"
+#include "agent/api/status/fresh_status.h"
+#include "agent/api/status/watch.h"
 #include "agent/join/join.h"
 
 #define CONFIRMATIONS_MAX 16

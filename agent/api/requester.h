@@ -3,7 +3,7 @@
 #define MHA_API_REQUESTER_H
 
 #include "agent/agent.h"
-#include "agent/api/role.h"
+#include "agent/api/access/role.h"
 #include "common/net/control.h"
 
 struct requester {

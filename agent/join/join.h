@@ -9,7 +9,7 @@
 #ifndef MHA_JOIN_JOIN_H
 #define MHA_JOIN_JOIN_H
 
-#include "agent/api/check.h"
+#include "agent/api/check/check.h"
 #include "agent/api/forward.h"
 #include "agent/api/requester.h"
 #include "join.pb-c.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/api/jobs.h"
+#include "agent/api/links/jobs.h"
 #include "agent/join/join.h"
 #include "common/base/note.h"
 #include "db/galera_handover.h"

@@ -1,6 +1,6 @@
 /* watch.h - what the agent of this host says, kept for the gate and the hooks.
  *
- * Asks at the agent's public socket (agent/api/watch.h) for the next snapshot, always, and comes back by
+ * Asks at the agent's public socket (agent/api/status/watch.h) for the next snapshot, always, and comes back by
  * itself after an agent's end. What was heard last stays, with its time: its users judge how long it stays
  * valid (view.h). */
 #ifndef MHA_STATUS_WATCH_H

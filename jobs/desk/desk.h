@@ -1,4 +1,4 @@
-/* desk.h - where the agent hands in mhactl's requests (agent/api/jobs.h). What only reads is answered from this
+/* desk.h - where the agent hands in mhactl's requests (agent/api/links/jobs.h). What only reads is answered from this
  * member's state. A change goes through the log, and is answered once it is committed. */
 #ifndef MHA_JOBS_DESK_DESK_H
 #define MHA_JOBS_DESK_DESK_H

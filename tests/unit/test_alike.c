@@ -1,7 +1,7 @@
 /* What a joining host takes over from the primary, and how hosts are compared afterwards. */
 #include <CUnit/Basic.h>
 
-#include "agent/api/compare.h"
+#include "agent/api/compare/compare.h"
 #include "client/setup/carry.h"
 #include "db/access_rules.h"
 #include "db/mysql/sql_check_alike.h"

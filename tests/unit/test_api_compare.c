@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/api/compare.h"
+#include "agent/api/compare/compare.h"
 #include "agent/vip/settings.h"
 
 enum { DB1, DB2, ARB, COUNT };

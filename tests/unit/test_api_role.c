@@ -2,9 +2,9 @@
 #include <CUnit/Basic.h>
 #include <string.h>
 
-#include "agent/api/audit.h"
+#include "agent/api/access/audit.h"
+#include "agent/api/access/role.h"
 #include "agent/api/requests/table.h"
-#include "agent/api/role.h"
 
 static enum role needed(Mha__ControlRequest__BodyCase what)
 {

@@ -1,5 +1,5 @@
 /* How the job queue is shown: in the status, the metrics and the findings. */
-#include "agent/api/jobs_check.h"
+#include "agent/api/check/jobs_check.h"
 #include "common/base/text.h"
 #include "common/status/jobs_verdict.h"
 #include "common/status/json.h"

@@ -1,6 +1,6 @@
 /* Health, the next failure and redundancy agree with each other in every combination of troubles; and what is
  * shown of findings and failures, when. */
-#include "agent/api/lasting.h"
+#include "agent/api/check/lasting.h"
 #include "agent/cluster/failing.h"
 #include "agent/cluster/verdict.h"
 #include "common/group/group.h"

@@ -1,5 +1,5 @@
 /* backup.c - the report of this host's mha4rdb-backup. */
-#include "agent/api/backups.h"
+#include "agent/api/links/backups.h"
 #include "agent/api/parts.h"
 #include "agent/api/requests/table.h"
 

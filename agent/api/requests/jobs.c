@@ -1,5 +1,5 @@
 /* jobs.c - all that mhactl asks of mha4rdb-jobs. */
-#include "agent/api/jobs.h"
+#include "agent/api/links/jobs.h"
 
 #include <stdio.h>
 

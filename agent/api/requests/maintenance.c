@@ -1,7 +1,7 @@
 /* maintenance.c - `mhactl maintenance`. */
 #include <stdio.h>
 
-#include "agent/api/audit.h"
+#include "agent/api/access/audit.h"
 #include "agent/api/requests/table.h"
 
 static void describe_maintenance(const Mha__ControlRequest *asked, char *text, size_t size)

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "agent/api/audit.h"
+#include "agent/api/access/audit.h"
 #include "agent/api/requests/table.h"
 
 static void describe_restore(const Mha__ControlRequest *asked, char *text, size_t size)

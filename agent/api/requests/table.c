@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "agent/api/audit.h"
+#include "agent/api/access/audit.h"
 
 #define ROW(body, kind) [MHA__CONTROL_REQUEST__BODY_##body] = &kind,
 

@@ -1,0 +1,197 @@
+#include "agent/api/links/backups.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/status/public_text.h"
+
+#define SECOND_US 1000000u
+#define GONE_S 6 /* the program reports every 5 s */
+#define TEXTS 10
+#define TEXT_BYTES 512
+
+struct kept {
+    uint64_t node, taken_us;
+    Mha__BackupState state; /* points into `texts` */
+    char texts[TEXTS][TEXT_BYTES];
+};
+
+struct backups {
+    struct agent *agent;
+    char path[PATH_MAX]; /* of backup.conf */
+    uint64_t looked_us;
+    uint64_t on_since_us, primary_since_us, failing_since_us, unverified_since_us; /* 0: not so */
+    struct kept own, members[POLICY_NODES_MAX];
+    char archived[VERIFY_POSITION_BYTES];
+};
+
+static void keep(struct kept *kept, const Mha__BackupState *given)
+{
+    Mha__BackupState *state = &kept->state;
+    char **texts[TEXTS] = {&state->repository,    &state->identity,   &state->position,
+                           &state->archive_error, &state->copy_error, &state->verify_error,
+                           &state->prune_error,   &state->phase,      &state->gap,
+                           &state->uncovered};
+
+    *state = *given;
+    state->base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&mha__backup_state__descriptor);
+    if (strlen(state->position) >= TEXT_BYTES)
+        state->position = (char *)""; /* a part of it would be another position */
+    for (unsigned i = 0; i < TEXTS; i++) {
+        public_text(*texts[i], kept->texts[i], TEXT_BYTES);
+        *texts[i] = kept->texts[i];
+    }
+    kept->taken_us = clock_now_us();
+}
+
+static void track(uint64_t *since_us, bool is_so)
+{
+    if (!is_so)
+        *since_us = 0;
+    else if (!*since_us)
+        *since_us = clock_now_us();
+}
+
+static uint64_t seconds_since(uint64_t since_us)
+{
+    return since_us ? (clock_now_us() - since_us) / SECOND_US : 0;
+}
+
+static void own_state(const struct backups *backups, Mha__BackupState *out)
+{
+    *out = backups->own.state;
+    out->now_us = clock_wall_us();
+    out->unverified_s = seconds_since(backups->unverified_since_us);
+    out->silent_s = seconds_since(backups->own.taken_us ? backups->own.taken_us : backups->on_since_us);
+    out->primary_s = seconds_since(backups->primary_since_us);
+    out->failing_s = seconds_since(backups->failing_since_us);
+    out->unsettled = backups->primary_since_us && backups->agent->settled.position.count == 0;
+}
+
+static void forget_own(struct backups *backups)
+{
+    mha__backup_state__init(&backups->own.state);
+    backups->own.taken_us = backups->failing_since_us = backups->unverified_since_us = 0;
+    backups->archived[0] = '\0';
+}
+
+static void look_for_file(struct backups *backups)
+{
+    struct agent *agent = backups->agent;
+    bool reports = backups->own.taken_us && seconds_since(backups->own.taken_us) < GONE_S;
+
+    agent->makes_backups = reports || access(backups->path, F_OK) == 0;
+    if (!agent->makes_backups)
+        forget_own(backups);
+    agent->archived = agent->makes_backups ? backups->archived : NULL;
+    agent->archive_error = agent->makes_backups ? backups->own.state.archive_error : NULL;
+    track(&backups->on_since_us, agent->makes_backups);
+}
+
+static void tell_members(const struct backups *backups)
+{
+    struct agent *agent = backups->agent;
+    Mha__AgentMessage message = MHA__AGENT_MESSAGE__INIT;
+    Mha__BackupState state;
+    uint8_t bytes[TEXTS * TEXT_BYTES + 512];
+
+    agent_gather(agent);
+    settled_update(&agent->settled, &agent->step.tracker, &agent->step.input);
+    own_state(backups, &state);
+    message.body_case = MHA__AGENT_MESSAGE__BODY_BACKUP;
+    message.backup = &state;
+    if (mha__agent_message__get_packed_size(&message) <= sizeof bytes)
+        group_send(agent->group, 0, bytes, mha__agent_message__pack(&message, bytes));
+}
+
+void backups_step(struct backups *backups)
+{
+    const struct agent *agent = backups->agent;
+    const struct policy_input *input = &agent->step.input;
+
+    track(&backups->primary_since_us,
+          agent->makes_backups && strcmp(policy_node_role(input, input->self), "primary") == 0);
+    if (input->now_us < backups->looked_us + SECOND_US)
+        return;
+    backups->looked_us = input->now_us;
+    look_for_file(backups);
+    if (agent->makes_backups && group_formed(agent->group))
+        tell_members(backups);
+}
+
+void backups_take_own(struct backups *backups, const Mha__BackupState *state)
+{
+    Mha__BackupState *own = &backups->own.state;
+    uint64_t archived_us = strcmp(own->identity, state->identity) == 0 ? own->archived_us : 0;
+
+    if (strcmp(own->identity, state->identity) != 0 || own->line != state->line ||
+        own->copied_us != state->copied_us || strcmp(own->phase, state->phase) != 0)
+        backups->looked_us = 0; /* other hosts wait for these */
+    if (state->repository[0] || state->archive_error[0]) {
+        keep(&backups->own, state);
+        snprintf(backups->archived, sizeof backups->archived, "%s", state->position);
+        if (!own->archived_us)
+            own->archived_us = archived_us; /* a program that has just restarted does not know yet */
+        track(&backups->failing_since_us, own->archive_error[0]);
+        track(&backups->unverified_since_us, own->copied_us && !own->verified_us);
+    } else if (backups->own.taken_us) {
+        forget_own(backups);
+        backups->on_since_us = 0;
+    }
+    look_for_file(backups);
+    agent_wake(backups->agent);
+}
+
+void backups_take_member(struct backups *backups, uint64_t from, const Mha__BackupState *state)
+{
+    struct kept *kept = &backups->members[0];
+
+    for (unsigned i = 1; i < POLICY_NODES_MAX && kept->node != from; i++)
+        if (backups->members[i].node == from || backups->members[i].taken_us < kept->taken_us)
+            kept = &backups->members[i];
+    kept->node = from;
+    keep(kept, state);
+}
+
+bool backups_state(const struct backups *backups, const struct policy_node *node, Mha__BackupState *out)
+{
+    if (!node->report || !node->report->makes_backups)
+        return false;
+    if (node->self) {
+        own_state(backups, out);
+        return true;
+    }
+    mha__backup_state__init(out);
+    for (unsigned i = 0; i < POLICY_NODES_MAX; i++)
+        if (backups->members[i].node == node->id) {
+            *out = backups->members[i].state;
+            out->now_us += clock_now_us() - backups->members[i].taken_us;
+        }
+    return true;
+}
+
+struct backups *backups_new(struct agent *agent)
+{
+    struct backups *backups = calloc(1, sizeof *backups);
+    const char *slash = strrchr(agent->config_path, '/');
+
+    if (!backups)
+        return NULL;
+    backups->agent = agent;
+    snprintf(backups->path, sizeof backups->path, "%.*sbackup.conf",
+             slash ? (int)(slash - agent->config_path) + 1 : 0, agent->config_path);
+    forget_own(backups);
+    look_for_file(backups);
+    return backups;
+}
+
+void backups_free(struct backups *backups)
+{
+    if (backups)
+        backups->agent->archived = backups->agent->archive_error = NULL;
+    free(backups);
+}
