@@ -140,6 +140,7 @@ PATHS = {
     "tests/machines/*": "",
     "tests/spin/*": "",
     "tests/*deleting.*": "",
+    "tests/golden/*": "",  # the core compares them
     "tests/*": ALL,
     "Makefile": ALL,
     ".ci/*": ALL,
