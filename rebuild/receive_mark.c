@@ -17,6 +17,9 @@ enum error_code receive_mark(const struct receive *receive, struct error *err)
     char path[1024], text[512];
 
     marker_path(receive, path, sizeof path);
+    /* A second marker would need room, and the unfinished copy may have filled the disk. */
+    if (receive_is_marked(receive) && file_sync_folder_of(path))
+        return ERR_OK;
     snprintf(text, sizeof text,
              "A rebuild from %s began to replace this node's database and did not finish.\n"
              "The data may be incomplete. The agent does not use it; the next rebuild starts from the "
