@@ -53,7 +53,7 @@ static enum error_code remove_all(const struct scratch *scratch, const char *con
 {
     char root[PATH_MAX];
     int length = snprintf(root, sizeof root, "%s/.", scratch->order->directory);
-    FTS *walk = fts_open((char *[]){root, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL);
+    FTS *walk = fts_open((char *[]){root, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     FTSENT *entry;
     enum error_code code = ERR_OK;
 
