@@ -66,11 +66,12 @@ class Story(Backups):
         assert first.acked > began, "a row from after the target is still there"
         self.base, self.since = to, first.acked
         self.is_whole()
-        return {key for key in owed if key < first.key}
+        return owed - (found - to)  # not by their keys: statements that wait side by side are answered in any order
 
     def is_whole(self):
         self.writes_go_on()
-        assert not self.acknowledged() - self.rows()
+        missing = sorted(self.acknowledged() - self.rows())
+        assert not missing, [ack for ack in self.cluster.writes().acks if ack.key in missing][:20]
 
     def over(self, node, arguments, to, outage_ms=RESTART_MS):
         began = wire.now_ns()
