@@ -1,8 +1,8 @@
 """What `mhactl check` can find, how each of it comes about on real servers, and where its remedy is tried.
 
-HARM holds one entry for each finding (common/status/finding.h) whose remedy is carried out on a whole cluster by test_remedies.py, and SETTINGS one for
-each row of the tables of wanted variables. What is wrong with hosts and members is in remedies_hosts.py. The end of this file says where the
-others are tried."""
+HARM holds one entry for each finding (common/status/finding.h) whose remedy is carried out on a whole cluster by test_remedies.py, and
+SETTINGS one for each row of the tables of wanted variables. What is wrong with hosts and members is in remedies_hosts.py. The end of this file
+says where the others are tried."""
 
 import ast
 import glob
@@ -42,7 +42,8 @@ def known_findings():
 def findings_without_remedy():
     """Those that have NO_REMEDY wherever they are reported."""
     bare = {}
-    for path in (path for folder in ("agent", "common", "db", "dbworker") for path in glob.glob(os.path.join(REPOSITORY, folder, "**/*.c"), recursive=True)):
+    folders = ("agent", "common", "db", "dbworker")
+    for path in (path for folder in folders for path in glob.glob(os.path.join(REPOSITORY, folder, "**/*.c"), recursive=True)):
         with open(path) as f:
             for constant, none in re.findall(r"\bFINDING_(\w+)(\),\s+NO_REMEDY\b)?", f.read()):
                 bare[constant] = bare.get(constant, True) and bool(none)
