@@ -44,6 +44,8 @@ struct rebuild_child {
     uint64_t recipient_gone_us;  /* since then it has not been connected; 0: it is */
     rebuild_donor_answer answer; /* NULL: given */
     void *answer_context;
+    unsigned donation_rate_mb;
+    bool donates_again; /* `answer` is owed by a new process, once this one has ended */
 };
 
 /* ---- a process ---- */
@@ -199,6 +201,31 @@ static void receiver_ended(struct rebuild_child *child)
         child->callbacks.done(child->context, done ? NULL : child->failed);
 }
 
+static enum error_code start_donation(struct rebuild_child *child, const char *to, struct error *err)
+{
+    struct rebuild_line line = {.verb = REBUILD_DONATE, .donor = to, .rate_mb = child->donation_rate_mb};
+    enum error_code code = process_start(child, &child->donation, "donate", err);
+
+    if (code != ERR_OK)
+        return code;
+    snprintf(child->donation.other, sizeof child->donation.other, "%s", to);
+    log_notice("%s asks for a copy of this node's database", to);
+    if (!process_send(&child->donation, &line))
+        process_hang_up(&child->donation);
+    return ERR_OK;
+}
+
+static void donate_again(struct rebuild_child *child)
+{
+    char to[NODE_BYTES];
+    struct error err;
+
+    memcpy(to, child->donation.other, sizeof to);
+    child->donates_again = false;
+    if (start_donation(child, to, &err) != ERR_OK)
+        give_answer(child, NULL, err.text);
+}
+
 static void on_ended(void *context)
 {
     struct process *process = context;
@@ -216,7 +243,9 @@ static void on_ended(void *context)
         log_notice("%s has received a copy of this node's database", process->other);
     else
         log_warning("the copy for %s: %s", process->other, process->why);
-    if (child->answer)
+    if (child->donates_again)
+        donate_again(child);
+    else if (child->answer)
         give_answer(child, NULL, process->why[0] ? process->why : "the donor exited immediately");
 }
 
@@ -350,23 +379,25 @@ bool rebuild_child_has_database(const struct rebuild_child *child)
 enum error_code rebuild_child_donate(struct rebuild_child *child, const char *to, unsigned rate_mb,
                                      rebuild_donor_answer answer, void *context, struct error *err)
 {
-    struct rebuild_line line = {.verb = REBUILD_DONATE, .donor = to, .rate_mb = rate_mb};
-    enum error_code code;
+    bool busy = process_runs(&child->donation);
 
     if (process_runs(&child->receiver) || rebuild_child_unfinished(child))
         return error_set(err, ERR_BUSY, "the donor is being rebuilt itself; choose another one");
-    if (process_runs(&child->donation))
+    if (busy && (child->answer || strcmp(child->donation.other, to) != 0))
         return error_set(err, ERR_BUSY, "the donor is sending a copy to %s; try again when that is done",
                          child->donation.other);
-    code = process_start(child, &child->donation, "donate", err);
-    if (code != ERR_OK)
-        return code;
-    snprintf(child->donation.other, sizeof child->donation.other, "%s", to);
+    child->donation_rate_mb = rate_mb;
+    if (busy) {
+        /* A node receives one copy at a time, so nobody reads the earlier one any more. */
+        child->donates_again = true;
+        process_hang_up(&child->donation);
+    } else {
+        enum error_code code = start_donation(child, to, err);
+        if (code != ERR_OK)
+            return code;
+    }
     child->answer = answer;
     child->answer_context = context;
-    log_notice("%s asks for a copy of this node's database", to);
-    if (!process_send(&child->donation, &line))
-        process_hang_up(&child->donation);
     return ERR_OK;
 }
 

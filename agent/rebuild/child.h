@@ -101,7 +101,7 @@ typedef void (*rebuild_donor_answer)(void *context, const char *message, const c
 
 /* Be the donor of the node `to`. ERR_BUSY: this node is donor of another one already, or is rebuilt itself;
  * ERR_IO. Afterwards the child serves one recipient that has the cluster's key and the token, or ends by
- * itself. */
+ * itself. A copy that is still under way to `to` is stopped first. */
 enum error_code rebuild_child_donate(struct rebuild_child *child, const char *to, unsigned rate_mb,
                                      rebuild_donor_answer answer, void *context, struct error *err);
 /* The node that this one is the donor for; NULL: none. */

@@ -270,6 +270,24 @@ static void test_donation(void)
     rebuild_child_free(child);
 }
 
+/* Its agent has restarted, and the first copy has not noticed yet that nobody reads it. */
+static void test_recipient_asks_again(void)
+{
+    struct error err;
+
+    begin("slow");
+    CU_ASSERT_EQUAL(rebuild_child_donate(child, "db1", 0, on_answer, NULL, &err), ERR_OK);
+    run();
+    CU_ASSERT_EQUAL(rebuild_child_donate(child, "db3", 0, on_answer, NULL, &err), ERR_BUSY);
+    CU_ASSERT_EQUAL_FATAL(rebuild_child_donate(child, "db1", 0, on_answer, NULL, &err), ERR_OK);
+    answered[0] = '\0';
+    run();
+    CU_ASSERT_EQUAL(answers, 2);
+    CU_ASSERT_STRING_EQUAL(answered, "192.0.2.1:7421 " TOKEN);
+    CU_ASSERT_STRING_EQUAL(rebuild_child_donating_to(child), "db1");
+    rebuild_child_free(child);
+}
+
 static void test_donor_and_recipient_exclude_each_other(void)
 {
     struct error err;
@@ -303,6 +321,7 @@ int main(int argc, char **argv)
     CU_add_test(suite, "cancel", test_cancel);
     CU_add_test(suite, "unfinished", test_unfinished);
     CU_add_test(suite, "donation", test_donation);
+    CU_add_test(suite, "a recipient asks again", test_recipient_asks_again);
     CU_add_test(suite, "donor and recipient", test_donor_and_recipient_exclude_each_other);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures() + CU_get_number_of_suites_failed();
