@@ -6,6 +6,7 @@
 
 #include "agent/api/api.h"
 #include "common/base/config.h"
+#include "common/base/loop.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
 #include "common/group/verify.h"
@@ -76,7 +77,7 @@ static int run(struct agent_settings *settings, const char *config_path, const c
     api_free(api);
     agent_free(&agent);
     program_forget_signals(&signals);
-    event_base_free(base);
+    loop_free_base(base);
     return status;
 }
 

@@ -5,6 +5,7 @@
 
 #include "arbiter/arbiter.h"
 #include "arbiter/ask.h"
+#include "common/base/loop.h"
 #include "common/base/memory.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
@@ -98,7 +99,7 @@ static int run(struct arbiter_settings *settings)
     else
         status = serve(base, settings);
     program_forget_signals(&signals);
-    event_base_free(base);
+    loop_free_base(base);
     return status;
 }
 

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <string.h>
 
+#include "common/base/loop.h"
 #include "common/base/memory.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
@@ -101,8 +102,7 @@ static int run(const struct gate_settings *settings, bool for_remote)
     gate_server_free(server);
     status_watch_free(watch);
     program_forget_signals(&signals);
-    if (base)
-        event_base_free(base);
+    loop_free_base(base);
     return status;
 }
 

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/loop.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
 #include "common/base/trust.h"
@@ -84,8 +85,7 @@ static int run(const struct hooks_settings *settings)
     }
     runner_close(runner);
     program_forget_signals(&signals);
-    if (base)
-        event_base_free(base);
+    loop_free_base(base);
     return status;
 }
 

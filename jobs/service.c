@@ -451,6 +451,6 @@ int jobs_service_run(const struct jobs_settings *settings)
     loop_free_event(&service.drain);
     loop_free_event(&service.work);
     timer_free(service.timer);
-    event_base_free(service.base);
+    loop_free_base(service.base);
     return service.exit_status;
 }

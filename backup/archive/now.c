@@ -5,6 +5,7 @@
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
 #include "common/base/clock.h"
+#include "common/base/loop.h"
 #include "common/base/program.h"
 #include "common/net/control_client.h"
 #include "common/status/watch.h"
@@ -104,6 +105,6 @@ enum error_code backup_now(struct command *command, struct error *err)
     }
     program_forget_signals(&signals);
     status_watch_free(now.watch);
-    event_base_free(base);
+    loop_free_base(base);
     return err->code;
 }

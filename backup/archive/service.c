@@ -373,7 +373,7 @@ enum error_code backup_serve(struct command *command, struct error *err)
     loop_free_event(&hangup);
     loop_free_event(&service.tick);
     status_watch_free(service.watch);
-    event_base_free(service.base);
+    loop_free_base(service.base);
     if (service.sightings != MAP_FAILED)
         munmap(service.sightings, sizeof *service.sightings);
     return code;

@@ -19,4 +19,14 @@ static inline void loop_free_event(struct event **event)
     *event = NULL;
 }
 
+/* After all its events. A freed bufferevent lives until its deferred callback has run, which event_base_free
+ * alone would never let it do. */
+static inline void loop_free_base(struct event_base *base)
+{
+    if (!base)
+        return;
+    event_base_loop(base, EVLOOP_NONBLOCK);
+    event_base_free(base);
+}
+
 #endif
