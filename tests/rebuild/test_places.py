@@ -62,7 +62,7 @@ def test_a_table_outside(make_node):
 
 def test_a_table_that_has_just_been_imported(pair):
     """The redo log has the deletion of its first file and nothing of the import, so mariadb-backup takes the table for dropped.
-    Its own checkpoint comes too late only on a slow disk, so it is switched off here, by an option that the client does not know."""
+    An option that only mariadb-backup knows must not cost the checkpoint that prevents this."""
     primary, replica = pair
     server, folder = primary.server, os.path.join(primary.server.data, "shop")
     server.query("CREATE TABLE shop.imported LIKE shop.orders")
@@ -72,7 +72,7 @@ def test_a_table_that_has_just_been_imported(pair):
         for ending in ".ibd", ".cfg":
             give(shutil.copy(f"{folder}/orders{ending}", f"{folder}/imported{ending}"), SERVER_UID)
     server.query("ALTER TABLE shop.imported IMPORT TABLESPACE")
-    donation = primary.donate(replica, donate=f"{LIBEXEC}/mariadb-donate --user=root --socket={server.socket} --skip-innodb-log-checkpoint-now")
+    donation = primary.donate(replica, donate=f"{LIBEXEC}/mariadb-donate --user=root --socket={server.socket} --parallel=2")
     replica.receive(primary, offer=donation.wait("offer")).done()
     assert sorted(row["v"] for row in replica.server.query("SELECT v FROM shop.imported")) == list(range(20))
 
