@@ -21,12 +21,12 @@ static inline void loop_free_event(struct event **event)
 
 /* After all its events. A freed bufferevent lives until its deferred callback has run, which event_base_free
  * alone would never let it do. */
-static inline void loop_free_base(struct event_base *base)
+static inline void loop_free_base(struct event_base *loop)
 {
-    if (!base)
+    if (!loop)
         return;
-    event_base_loop(base, EVLOOP_NONBLOCK);
-    event_base_free(base);
+    event_base_loop(loop, EVLOOP_NONBLOCK);
+    event_base_free(loop);
 }
 
 #endif
