@@ -172,7 +172,7 @@ $(BUILD)/mha4rdb-dbworker-postgresql: $(BUILD)/dbworker/postgres/main.o $(DBWORK
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -lm -pthread
 $(BUILD)/mha4rdb-rebuild-postgresql: $(BUILD)/rebuild/postgres/main.o $(POSTGRES_LIB) $(REBUILD_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -lz -pthread
-$(BUILD)/mariadb-trim-binlog: $(call objects,db/mysql/trim) $(patsubst %,$(BUILD)/common/base/%.o,log error hint secret)
+$(BUILD)/mariadb-trim-binlog: $(call objects,db/mysql/trim) $(patsubst %,$(BUILD)/common/base/%.o,log error secret)
 	$(link) -lz
 $(BUILD)/mha4rdb-rebuild: $(BUILD)/rebuild/mysql/main.o $(REBUILD_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lz -pthread

@@ -14,7 +14,7 @@
 #define CLUSTERS_NAMED_MAX 20
 #define DESCRIPTORS_OF_PROCESS 128 /* sockets to listen on, their clients, files that are being read */
 #define DESCRIPTORS_OF_CLUSTER 5   /* its log, and two connections with each database host */
-#define RELOAD "systemctl reload mha4rdb-arbiter"
+#define RELOAD(when) REMEDY(REMEDY_RESTART_SERVICE, "systemctl reload mha4rdb-arbiter", .condition = when)
 
 static void put_findings(Mha__ControlReply *reply, const struct findings *found)
 {
@@ -30,14 +30,15 @@ static void check_process(const struct arbiter *arbiter, struct findings *out)
     unsigned needed = DESCRIPTORS_OF_PROCESS + DESCRIPTORS_OF_CLUSTER * arbiter->cluster_count;
 
     if (arbiter->mistake.code)
-        finding_add(out, FOUND(FINDING_ARBITER_FILE), RELOAD "   (once that is corrected)",
+        finding_add(out, FOUND(FINDING_ARBITER_FILE), RELOAD("once that is corrected"),
                     "the arbiter runs with its earlier settings, and cannot reload: %s",
                     arbiter->mistake.text);
     if (needed > arbiter_descriptors_max())
-        finding_add(out, FOUND(FINDING_ARBITER_LIMIT),
-                    "systemctl edit mha4rdb-arbiter   (raise LimitNOFILE, then restart it)",
-                    "the arbiter may open %llu files, and needs %u when all its clusters are connected",
-                    (unsigned long long)arbiter_descriptors_max(), needed);
+        finding_add(
+            out, FOUND(FINDING_ARBITER_LIMIT),
+            REMEDY(REMEDY_READ_LOG, "systemctl edit mha4rdb-arbiter   (raise LimitNOFILE, then restart it)"),
+            "the arbiter may open %llu files, and needs %u when all its clusters are connected",
+            (unsigned long long)arbiter_descriptors_max(), needed);
 }
 
 /* ---- on the control socket ---- */
@@ -52,13 +53,14 @@ static unsigned check_clusters(const struct arbiter *arbiter, struct findings *o
     {
         connected += cluster->group && group_is_connected(cluster->group);
         if (cluster->trouble[0] && failed++ < CLUSTERS_NAMED_MAX)
-            finding_add(out, FOUND(FINDING_ARBITER_CLUSTER), RELOAD "   (once that is corrected)",
+            finding_add(out, FOUND(FINDING_ARBITER_CLUSTER), RELOAD("once that is corrected"),
                         "the arbiter does not vote in \"%s\": %s", cluster->settings.cluster,
                         cluster->trouble);
     }
     if (failed > CLUSTERS_NAMED_MAX)
-        finding_add(out, FOUND(FINDING_ARBITER_CLUSTER), "journalctl -u mha4rdb-arbiter -p err",
-                    "nor in %u more", failed - CLUSTERS_NAMED_MAX);
+        finding_add(out, FOUND(FINDING_ARBITER_CLUSTER),
+                    REMEDY(REMEDY_READ_LOG, "journalctl -u mha4rdb-arbiter -p err"), "nor in %u more",
+                    failed - CLUSTERS_NAMED_MAX);
     return connected;
 }
 
@@ -73,7 +75,7 @@ void arbiter_answer_request(struct arbiter *arbiter, const struct arbiter_questi
 
     check_process(arbiter, &found);
     if (outdated)
-        finding_add(&found, FOUND(FINDING_ARBITER_FILE), RELOAD,
+        finding_add(&found, FOUND(FINDING_ARBITER_FILE), RELOAD(NULL),
                     "%s has changes for cluster \"%s\" that are not in force", arbiter->settings->path,
                     outdated);
     for (size_t i = 0; i < found.count; i++)

@@ -13,6 +13,7 @@
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/loop.h"
+#include "common/base/remedy.h"
 
 #define QUESTIONS_MAX (4 * ARBITER_CLUSTERS_MAX)
 #define STEP_CLUSTERS 500 /* about a millisecond */
@@ -115,9 +116,8 @@ static enum error_code check_fixed(const struct arbiter_settings *present,
     if (!key)
         return ERR_OK;
     return error_set(err, ERR_REFUSED,
-                     "%s: \"%s\" has changed, which needs a restart; change it back, or run: systemctl "
-                     "restart mha4rdb-arbiter",
-                     present->path, key);
+                     "%s: \"%s\" has changed, which needs a restart; change it back, or run: %s",
+                     present->path, key, REMEDY(REMEDY_RESTART_SERVICE, "systemctl restart mha4rdb-arbiter"));
 }
 
 static void end_reading(struct arbiter *arbiter)

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/hint.h"
+#include "common/base/remedy.h"
 #include "common/status/json.h"
 #include "gate/health.h"
 #include "gate/metrics.h"
@@ -76,11 +76,12 @@ static const struct {
 /* Old news is none: a graph that goes on with the last values hides that the agent is gone. */
 static bool refuse_stale(const struct status_view *view, struct gate_answer *out)
 {
-    char text[256] = "the agent does not respond: systemctl status mha4rdb-agent";
+    char text[256];
 
     if (status_view_is_fresh(view))
         return false;
-    hint_adapt(text, sizeof text, "");
+    snprintf(text, sizeof text, "the agent does not respond: %s",
+             REMEDY(REMEDY_READ_LOG, "systemctl status mha4rdb-agent"));
     answer_text(out, 503, text);
     return true;
 }

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/hint.h"
 #include "common/base/secret.h"
 
 enum error_code error_set(struct error *err, enum error_code code, const char *format, ...)
@@ -16,7 +15,6 @@ enum error_code error_set(struct error *err, enum error_code code, const char *f
         length = vsnprintf(err->text, sizeof err->text, format, args);
         va_end(args);
         secret_hide(err->text, length >= (int)sizeof err->text);
-        hint_adapt(err->text, sizeof err->text, "");
         err->code = code;
     }
     return code;

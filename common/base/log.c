@@ -10,7 +10,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/base/hint.h"
 #include "common/base/secret.h"
 
 #define LOG_LINE_BYTES 2048
@@ -91,7 +90,6 @@ static void log_line(enum log_level level, const char *format, va_list args)
     int written = vsnprintf(line + used, sizeof line - used - 1, format, args);
     if (written > 0) {
         secret_hide(line + used, (size_t)written >= sizeof line - used - 1);
-        hint_adapt(line + used, sizeof line - used - 1, "");
         used += strlen(line + used);
     }
     for (size_t i = 0; i < used; i++)

@@ -11,8 +11,11 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/remedy.h"
 
 #define LENGTH_BYTES 4
+#define AGENT_STATUS "systemctl status mha4rdb-agent"
+#define AGENT_LOG "journalctl -u mha4rdb-agent"
 
 struct control_client {
     int fd;
@@ -37,14 +40,13 @@ static enum error_code connect_failed(const char *path, int number, struct error
     switch (number) {
     case ENOENT:
         return error_set(err, ERR_IO,
-                         "%s: no such socket. Is the agent running? See `systemctl status mha4rdb-agent`, or "
-                         "name another socket with -s",
-                         path);
+                         "%s: no such socket. Is the agent running? See `%s`, or name another socket with -s",
+                         path, REMEDY(REMEDY_READ_LOG, AGENT_STATUS));
     case ECONNREFUSED:
-        return error_set(err, ERR_IO,
-                         "%s: nothing is listening on this socket: the agent was stopped or has crashed; see "
-                         "`systemctl status mha4rdb-agent` and `journalctl -u mha4rdb-agent`",
-                         path);
+        return error_set(
+            err, ERR_IO,
+            "%s: nothing is listening on this socket: the agent was stopped or has crashed; see `%s`", path,
+            REMEDY(REMEDY_READ_LOG, AGENT_STATUS "` and `" AGENT_LOG));
     case EACCES:
     case EPERM:
         return error_set(err, ERR_IO,
@@ -54,9 +56,8 @@ static enum error_code connect_failed(const char *path, int number, struct error
     case EAGAIN:
         return error_set(
             err, ERR_TIMEOUT,
-            "%s: the connection was not accepted in time: the agent is stopped or overloaded; see "
-            "`systemctl status mha4rdb-agent`",
-            path);
+            "%s: the connection was not accepted in time: the agent is stopped or overloaded; see `%s`", path,
+            REMEDY(REMEDY_READ_LOG, AGENT_STATUS));
     case ENOTSOCK:
     case EPROTOTYPE:
         return error_set(err, ERR_IO, "%s: this is not a control socket; name the agent's socket with -s",
@@ -129,9 +130,9 @@ static enum error_code wait_for(const struct control_client *connection, short e
             return ERR_OK;
         if (count == 0 && ms == 0)
             return error_set(err, ERR_TIMEOUT,
-                             "%s: timeout: the agent is hung or the request needs more time; see `systemctl "
-                             "status mha4rdb-agent`, or wait longer with --timeout",
-                             connection->path);
+                             "%s: timeout: the agent is hung or the request needs more time; see `%s`, or "
+                             "wait longer with --timeout",
+                             connection->path, REMEDY(REMEDY_READ_LOG, AGENT_STATUS));
         if (count < 0 && errno != EINTR)
             return error_set(err, ERR_IO, "%s: cannot wait for the response: %s", connection->path,
                              strerror(errno));
@@ -142,8 +143,8 @@ static enum error_code broken(const struct control_client *connection, const cha
 {
     return error_set(err, ERR_IO,
                      "%s: the connection closed without a response (%s): the agent was stopped or refused "
-                     "the request; see `journalctl -u mha4rdb-agent`",
-                     connection->path, why);
+                     "the request; see `%s`",
+                     connection->path, why, REMEDY(REMEDY_READ_LOG, AGENT_LOG));
 }
 
 /* Sends all of `data` (POLLOUT), or fills it (POLLIN). */

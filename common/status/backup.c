@@ -14,10 +14,11 @@
 #define ARCHIVE_SLACK_S 30
 #define COPY_SLACK_S (12 * HOUR_S) /* a copy's age counts from its beginning */
 
-#define READ_JOURNAL "journalctl -u mha4rdb-backup   "
+#define READ_JOURNAL "journalctl -u mha4rdb-backup"
+#define RESTART_SERVICE "systemctl restart mha4rdb-backup"
 #define COPY_NOW "mhactl backup now"
 #define VERIFY_NOW "mhactl backup verify"
-#define AFTER_THE_CAUSE "   (once the cause is removed)"
+#define AFTER_THE_CAUSE "once the cause is removed"
 
 static bool is_heard(const Mha__NodeStatus *node)
 {
@@ -136,14 +137,16 @@ static void judge_errors(struct search *search, const Mha__NodeStatus *node)
     const Mha__BackupState *state = node->backup;
 
     if (state->archive_error[0] && state->failing_s >= BACKUP_GRACE_S)
-        finding_add(search->out, FOUND(FINDING_BACKUP_ARCHIVE, .node = node->name),
-                    READ_JOURNAL "(remove the cause; the service keeps trying)", "%s: %s",
-                    node == status_primary(search->status) ? "archiving fails"
-                                                           : "this host could not archive after a failover",
-                    state->archive_error);
+        finding_add(
+            search->out, FOUND(FINDING_BACKUP_ARCHIVE, .node = node->name),
+            REMEDY(REMEDY_READ_LOG, READ_JOURNAL, node->name, "remove the cause; the service keeps trying"),
+            "%s: %s",
+            node == status_primary(search->status) ? "archiving fails"
+                                                   : "this host could not archive after a failover",
+            state->archive_error);
     if (state->copy_error[0])
-        finding_add(search->out, FOUND(FINDING_BACKUP_COPY, .node = node->name), COPY_NOW AFTER_THE_CAUSE,
-                    "the last full copy failed: %s", state->copy_error);
+        finding_add(search->out, FOUND(FINDING_BACKUP_COPY, .node = node->name),
+                    COPY_NOW "   (" AFTER_THE_CAUSE ")", "the last full copy failed: %s", state->copy_error);
     /* Every host repeats a failure that is recorded in the repository. */
     if (state->verify_error[0] &&
         (node == reference || strcmp(state->verify_error, reference->backup->verify_error) != 0))
@@ -152,7 +155,7 @@ static void judge_errors(struct search *search, const Mha__NodeStatus *node)
                     "the last verification failed: %s", state->verify_error);
     if (state->prune_error[0])
         finding_add(search->out, FOUND(FINDING_BACKUP_PRUNE, .node = node->name),
-                    "systemctl restart mha4rdb-backup" AFTER_THE_CAUSE,
+                    REMEDY(REMEDY_RESTART_SERVICE, RESTART_SERVICE, node->name, AFTER_THE_CAUSE),
                     "old backups could not be removed: %s", state->prune_error);
 }
 
@@ -183,9 +186,10 @@ static void judge_host(struct search *search, const Mha__NodeStatus *node)
     }
     if (!is_current(node)) {
         finding_add(search->out, FOUND(FINDING_BACKUP_SILENT, .node = node->name),
-                    "systemctl enable mha4rdb-backup && systemctl restart mha4rdb-backup   (if it does "
-                    "not start, "
-                    "journalctl -u mha4rdb-backup says why)",
+                    REMEDY(REMEDY_READ_LOG,
+                           "systemctl enable mha4rdb-backup && " RESTART_SERVICE
+                           "   (if it does not start, " READ_JOURNAL " says why)",
+                           node->name),
                     "mha4rdb-backup has not reported for %s%s", state->repository[0] ? "" : "at least ",
                     span(state->silent_s).text);
         return;
@@ -203,7 +207,8 @@ static void judge_host(struct search *search, const Mha__NodeStatus *node)
                                   state->keep_monthly != reference->backup->keep_monthly))
         finding_add(
             search->out, FOUND(FINDING_BACKUP_DIFFERS, .node = node->name),
-            "systemctl restart mha4rdb-backup   (once backup.conf is the same on all hosts)",
+            REMEDY(REMEDY_RESTART_SERVICE, RESTART_SERVICE, node->name,
+                   "once backup.conf is the same on all hosts"),
             "keep_days and keep_monthly are %u and %u here, but %u and %u on %s; whichever host is the "
             "primary removes backups by its own settings",
             state->keep_days, state->keep_monthly, reference->backup->keep_days,
@@ -223,7 +228,8 @@ static void judge_archive(struct search *search)
         return;
     finding_add(search->out, FOUND(FINDING_BACKUP_BEHIND, .node = primary->name),
                 state->unsettled ? "mhactl status   (the primary must lead, and hear from its sync set)"
-                                 : READ_JOURNAL "(deal with this host's other backup findings first)",
+                                 : REMEDY(REMEDY_READ_LOG, READ_JOURNAL, primary->name,
+                                          "deal with this host's other backup findings first"),
                 "the archive is %s%s behind%s", archived->at_us ? "" : "at least ",
                 span(archived->at_us ? archived->age_s : state->primary_s).text,
                 state->unsettled ? ": the agent knows of no position that is safe from a failover" : "");
@@ -260,7 +266,7 @@ static void judge_coverage(struct search *search)
                     "the current data cannot be restored until there is a new full copy, because %s",
                     state->gap);
     if (state->incomplete)
-        finding_add(search->out, FOUND(FINDING_BACKUP_UNCOVERED), COPY_NOW AFTER_THE_CAUSE,
+        finding_add(search->out, FOUND(FINDING_BACKUP_UNCOVERED), COPY_NOW "   (" AFTER_THE_CAUSE ")",
                     "the backups do not cover %s", state->uncovered);
 }
 

@@ -6,11 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/hint.h"
 #include "common/base/secret.h"
 
 #define PROBLEM_BYTES 1280
-#define HINT_BYTES 512   /* by which a remedy can grow in a pod */
 #define FRAME_BYTES 4    /* a finding's tag and length in a message */
 #define NOTICE_BYTES 160 /* the finding that ends a shortened list, packed */
 
@@ -79,16 +77,13 @@ static Mha__Finding *copy_finding(Mha__Finding finding)
 void findings_take(struct findings *list, const char *node, const Mha__Finding *finding)
 {
     Mha__Finding shown = MHA__FINDING__INIT, *copy = NULL;
-    char remedy[REMEDY_BYTES + HINT_BYTES];
 
     shown.name = finding->name;
     shown.node = finding->node[0] ? finding->node : (char *)node;
     shown.subject = finding->subject;
     shown.problem = finding->problem;
-    shown.remedy =
-        strcpy(remedy, strlen(finding->remedy) < REMEDY_BYTES - 1 ? finding->remedy : REMEDY_TOO_LONG);
+    shown.remedy = strlen(finding->remedy) < REMEDY_BYTES - 1 ? finding->remedy : (char *)REMEDY_TOO_LONG;
     shown.fatal = finding->fatal;
-    hint_adapt(remedy, sizeof remedy, shown.node);
     if (list->count < list->room || grow_list(list))
         copy = copy_finding(shown);
     if (copy)

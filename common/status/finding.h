@@ -15,6 +15,7 @@
 #include <stddef.h>
 
 #include "common/base/error.h"
+#include "common/base/remedy.h"
 #include "dbworker.pb-c.h"
 
 /* clang-format off */
@@ -181,9 +182,8 @@ bool finding_is(const char *name, enum finding_id what);
 
 /* ---- what a check has found ---- */
 
-/* Put a remedy together in a buffer of this size. One that fills it may have been cut, and half a statement
+/* Put a remedy together in a buffer of REMEDY_BYTES. One that fills it may have been cut, and half a statement
  * must not be pasted, so the list has REMEDY_TOO_LONG instead. */
-#define REMEDY_BYTES 1024
 #define REMEDY_TOO_LONG "(too long to be shown)"
 /* In place of the remedy, for a finding that only describes its cause. */
 #define NO_REMEDY ""
@@ -206,8 +206,8 @@ struct findings {
     bool incomplete; /* no memory: something was left out */
 };
 
-/* `remedy`: a statement or a line to paste; what follows three spaces is for the reader. It is adapted to where the
- * program runs (hint.h). Secrets are hidden in the problem (secret.h). */
+/* `remedy`: a statement or a line to paste; what follows three spaces is for the reader. One that names systemd
+ * comes from REMEDY(). Secrets are hidden in the problem (secret.h). */
 void finding_add(struct findings *list, const struct finding *found, const char *remedy, const char *problem,
                  ...) __attribute__((format(printf, 4, 5)));
 /* A copy of what `node` found; a finding that names nobody is about `node`. */

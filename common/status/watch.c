@@ -6,6 +6,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
+#include "common/base/remedy.h"
 #include "common/base/repeat.h"
 #include "common/net/frames.h"
 #include "common/status/dial.h"
@@ -46,8 +47,8 @@ static void come_again(struct status_watch *watch, const char *why)
         bufferevent_free(watch->bev);
     watch->bev = NULL;
     if (repeat_is_due(&watch->complaint, clock_now_us(), why))
-        log_warning("%s: the agent does not respond: %s; see `systemctl status mha4rdb-agent`", watch->path,
-                    why);
+        log_warning("%s: the agent does not respond: %s; see `%s`", watch->path, why,
+                    REMEDY(REMEDY_READ_LOG, "systemctl status mha4rdb-agent"));
     loop_add_after(watch->again, MS_TO_US(AGAIN_MS));
 }
 

@@ -70,6 +70,7 @@ static enum error_code check_start(struct pg_check *check)
 {
     int64_t in_cluster = 0;
     enum error_code code = ERR_OK;
+    char remedy[REMEDY_BYTES];
 
     if (!check->request->booted_writable)
         return ERR_OK;
@@ -82,9 +83,11 @@ static enum error_code check_start(struct pg_check *check)
         return code;
     if (code == ERR_OK && !in_cluster && next_start_is_closed())
         return ERR_OK;
-    finding_add(check->out, FOUND(FINDING_BOOTS_WRITABLE, .subject = "start", .fatal = in_cluster),
-                "start it only by its unit, or after /usr/libexec/mha4rdb/postgresql-before-start DATADIR   "
-                "(systemctl cat shows whether the unit runs that; this finding stays until the next start)",
+    snprintf(remedy, sizeof remedy,
+             "start it only by its unit, or after /usr/libexec/mha4rdb/postgresql-before-start DATADIR   "
+             "(%s; this finding stays until the next start)",
+             REMEDY(REMEDY_READ_LOG, "systemctl cat shows whether the unit runs that"));
+    finding_add(check->out, FOUND(FINDING_BOOTS_WRITABLE, .subject = "start", .fatal = in_cluster), remedy,
                 "it was started as a primary, without postgresql-before-start: %s",
                 in_cluster ? "such a server acknowledges writes while another node is the primary"
                            : "harmless before the cluster's first start, but later starts must run it");

@@ -5,6 +5,7 @@
 
 #include "agent/api/compare/compare.h"
 #include "agent/vip/settings.h"
+#include "tests/unit/pod_pretend.h"
 
 enum { DB1, DB2, ARB, COUNT };
 
@@ -184,6 +185,37 @@ static void test_not_heard(void)
     replies[DB2].error = s("it is being stopped");
     replies[DB2].facts = NULL;
     EXPECT("db2", true, "check", "it is being stopped");
+}
+
+static void expect_remedy(const char *on_host, const char *in_pod)
+{
+    for (int pod = 1; pod >= 0; pod--) {
+        pod_pretend(pod ? "db1" : NULL);
+        compare_nodes(&input, &found);
+        CU_ASSERT_EQUAL_FATAL(found.count, 1);
+        CU_ASSERT_STRING_EQUAL(found.items[0]->remedy, pod ? in_pod : on_host);
+        findings_free(&found);
+    }
+}
+
+static void test_remedies_in_a_pod(void)
+{
+    make_healthy();
+    replies[DB2].error = s("it is being stopped");
+    replies[DB2].facts = NULL;
+    expect_remedy("mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
+                  "mhactl check   (once more; if it persists, kubectl -n web logs db2)");
+    nodes[DB2].reply = NULL;
+    expect_remedy("ssh db2 systemctl start mha4rdb-agent   (and systemctl status mha4rdb-agent there)",
+                  "kubectl -n web logs db2");
+    nodes[DB2].other_key = true;
+    expect_remedy(
+        "scp /etc/mha4rdb/shop.key db2:/etc/mha4rdb/shop.key && ssh db2 systemctl restart mha4rdb-agent",
+        "kubectl -n web delete pod db2");
+    nodes[ARB].reply = NULL;
+    nodes[ARB].other_key = true;
+    expect_remedy("scp db2:/etc/mha4rdb/shop.key /etc/mha4rdb/shop.key && systemctl restart mha4rdb-agent",
+                  "kubectl -n web delete pod db1");
 }
 
 /* Who copies its key to whom: the one that differs from most never gives its own away. */
@@ -507,6 +539,7 @@ int main(void)
     CU_ADD_TEST(suite, test_healthy);
     CU_ADD_TEST(suite, test_not_heard);
     CU_ADD_TEST(suite, test_keys);
+    CU_ADD_TEST(suite, test_remedies_in_a_pod);
     CU_ADD_TEST(suite, test_partial_cut);
     CU_ADD_TEST(suite, test_server_ids);
     CU_ADD_TEST(suite, test_servers);

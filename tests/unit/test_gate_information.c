@@ -1,5 +1,6 @@
 /* What the gate tells of the cluster: in mhactl's JSON, Patroni's and orchestrator's, and in metrics. */
 #include "tests/unit/gate_fixture.h"
+#include "tests/unit/pod_pretend.h"
 
 #define JSON "application/json"
 #define METRICS "text/plain; version=0.0.4; charset=utf-8"
@@ -208,6 +209,10 @@ static void test_stale(void)
         expect_text("/api/leader-check", 404, "Not leader");
         view.status = NULL;
     }
+    pod_pretend("db1");
+    expect_text("/status", 503, "the agent does not respond: kubectl -n web logs db1\n");
+    pod_pretend(NULL);
+    expect_text("/status", 503, "the agent does not respond: systemctl status mha4rdb-agent\n");
     /* its right to be the primary ends before that */
     stand_beside(0);
     view.now_us = view.status->primary_until_us;

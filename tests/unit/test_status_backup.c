@@ -4,6 +4,7 @@
 #include "common/status/finding.h"
 #include "common/status/public_text.h"
 #include "tests/unit/gate_fixture.h"
+#include "tests/unit/pod_pretend.h"
 
 #define HOUR 3600
 #define DAY 86400
@@ -150,6 +151,46 @@ static void test_overdue(void)
     FAULTS("verify@db1");
 }
 
+static void expect_remedy(enum finding_id what, const char *on_host, const char *in_pod)
+{
+    for (int pod = 1; pod >= 0; pod--) {
+        struct findings found = {0};
+
+        pod_pretend(pod ? "db1" : NULL);
+        backup_find_faults(&it.status, &found);
+        CU_ASSERT_FATAL(findings_have(&found, what));
+        CU_ASSERT_STRING_EQUAL(found.items[findings_find(&found, what)]->remedy, pod ? in_pod : on_host);
+        findings_free(&found);
+    }
+}
+
+/* In a pod a remedy names the member's pod, and keeps its condition. */
+static void test_remedies(void)
+{
+    begin();
+    db2.prune_error = s("Permission denied");
+    expect_remedy(FINDING_BACKUP_PRUNE, "systemctl restart mha4rdb-backup   (once the cause is removed)",
+                  "kubectl -n web delete pod db2   (once the cause is removed)");
+    db2.keep_days = 90;
+    expect_remedy(FINDING_BACKUP_DIFFERS,
+                  "systemctl restart mha4rdb-backup   (once backup.conf is the same on all hosts)",
+                  "kubectl -n web delete pod db2   (once backup.conf is the same on all hosts)");
+    db2.archive_error = s("the server has gone");
+    db2.failing_s = BACKUP_GRACE_S;
+    expect_remedy(FINDING_BACKUP_ARCHIVE,
+                  "journalctl -u mha4rdb-backup   (remove the cause; the service keeps trying)",
+                  "kubectl -n web logs db2   (remove the cause; the service keeps trying)");
+    db1.archived_us = ago(600);
+    expect_remedy(FINDING_BACKUP_BEHIND,
+                  "journalctl -u mha4rdb-backup   (deal with this host's other backup findings first)",
+                  "kubectl -n web logs db1   (deal with this host's other backup findings first)");
+    db2.silent_s = BACKUP_GRACE_S;
+    expect_remedy(FINDING_BACKUP_SILENT,
+                  "systemctl enable mha4rdb-backup && systemctl restart mha4rdb-backup   (if it does not "
+                  "start, journalctl -u mha4rdb-backup says why)",
+                  "kubectl -n web logs db2");
+}
+
 static void test_shown(void)
 {
     struct ctl ctl = {0};
@@ -208,6 +249,7 @@ static void add(CU_pSuite suite)
     CU_ADD_TEST(suite, test_failover);
     CU_ADD_TEST(suite, test_clocks);
     CU_ADD_TEST(suite, test_overdue);
+    CU_ADD_TEST(suite, test_remedies);
     CU_ADD_TEST(suite, test_shown);
     CU_ADD_TEST(suite, test_public_text);
 }

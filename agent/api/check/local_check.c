@@ -104,13 +104,25 @@ static bool is_postgresql(const struct agent *agent)
     return strcmp(agent->settings->database.kind->name, "postgresql") == 0;
 }
 
+static const char *server_log_command(const struct agent *agent)
+{
+    const struct db_kind *kind = agent->settings->database.kind;
+
+    if (kind->programs)
+        return "journalctl -n 50 -u mha4rdb-opengauss   (and the server's own log)";
+    if (is_postgresql(agent))
+        return "journalctl -n 50 -u 'postgresql*'   (the server's own unit; its log says why: in "
+               "/var/log/postgresql, or in log/ of its data directory)";
+    return kind->mariadb ? "journalctl -n 50 -u mariadb   (the server's own unit; its error log says why)"
+                         : "journalctl -n 50 -u mysql   (the server's own unit; its error log says why)";
+}
+
 /* Why, as far as its worker knows; the rest stands in the server's own journal. */
 static void report_down(struct local_check *check)
 {
     const struct agent *agent = check->agent;
     const Mha__DbObservation *db = agent->step.input.db;
     const struct db_kind *kind = agent->settings->database.kind;
-    const char *unit = kind->mariadb ? "mariadb" : "mysql";
     uint64_t self = agent->step.input.self->id;
     bool lost = db->log_lost && agent->state.primary.node != self;
     bool needed = !primary_serves(agent) || cluster_sync_find(&agent->state.sync, self);
@@ -134,15 +146,8 @@ static void report_down(struct local_check *check)
                  agent->settings->group.node);
     else if (db->galera && db->galera->phase != MHA__GALERA_PHASE__GALERA_STOPPED && !db->galera->error[0])
         snprintf(remedy, sizeof remedy, "mhactl status   (it says what the server is waiting for)");
-    else if (kind->programs)
-        snprintf(remedy, sizeof remedy, "journalctl -n 50 -u mha4rdb-opengauss   (and the server's own log)");
-    else if (is_postgresql(agent))
-        snprintf(remedy, sizeof remedy,
-                 "journalctl -n 50 -u 'postgresql*'   (the server's own unit; its log says why: in "
-                 "/var/log/postgresql, or in log/ of its data directory)");
     else
-        snprintf(remedy, sizeof remedy,
-                 "journalctl -n 50 -u %s   (the server's own unit; its error log says why)", unit);
+        snprintf(remedy, sizeof remedy, "%s", REMEDY(REMEDY_READ_LOG, server_log_command(agent)));
     if (policy_maintenance(&check->agent->state, check->agent->step.input.self->id)) {
         snprintf(remedy, sizeof remedy, "mhactl maintenance %s off   (once the work is done)",
                  check->agent->step.input.self->name);
@@ -157,6 +162,8 @@ static void report_down(struct local_check *check)
 /* `reply` NULL: there is none, for the reason `why`. */
 static void take_result(struct local_check *check, const Mha__DbReply *reply, const char *why)
 {
+    char remedy[REMEDY_BYTES];
+
     if (reply) {
         for (size_t i = 0; i < reply->n_findings; i++)
             findings_take(&check->findings, "", reply->findings[i]);
@@ -168,8 +175,7 @@ static void take_result(struct local_check *check, const Mha__DbReply *reply, co
     } else if (check->agent->step.input.db && check->agent->step.input.db->state == MHA__DB_STATE__DB_DOWN) {
         report_down(check);
     } else {
-        finding_add(&check->findings, FOUND(FINDING_SERVER_NOT_CHECKED),
-                    "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
+        finding_add(&check->findings, FOUND(FINDING_SERVER_NOT_CHECKED), compare_retry_remedy(NULL, remedy),
                     "its server could not be checked: %s", why);
     }
 }
@@ -224,9 +230,12 @@ static void ask_worker(struct local_check *check)
     struct error err;
 
     if (now_us >= check->deadline_us) {
+        char remedy[REMEDY_BYTES];
+
         check->part = WORKER_DONE;
-        finding_add(&check->findings, FOUND(FINDING_SERVER_NOT_CHECKED),
-                    "mhactl status   (and journalctl -u mha4rdb-agent)",
+        snprintf(remedy, sizeof remedy, "mhactl status   (and %s)",
+                 REMEDY(REMEDY_READ_LOG, "journalctl -u mha4rdb-agent"));
+        finding_add(&check->findings, FOUND(FINDING_SERVER_NOT_CHECKED), remedy,
                     "its server could not be checked: mha4rdb-dbworker is %s",
                     agent->worker ? "busy" : "not running");
         return;

@@ -54,6 +54,8 @@ void compare_alike(const struct compare_input *input, struct findings *out);
     "mhactl status   (after correcting the cause: the agent retries at least once a minute)"
 /* For a vipd that is not connected; `why` as vip_state.reason has it. */
 const char *compare_vipd_remedy(const char *why);
+/* For a node (NULL: this one) that could not be checked. Returns `remedy`. */
+const char *compare_retry_remedy(const char *node, char remedy[REMEDY_BYTES]);
 
 /* "10.11.6-MariaDB-log", "8.4.3": the series (major * 100 + minor) and the patch level. false: no version. */
 bool compare_version(const char *text, unsigned *series, unsigned *patch);

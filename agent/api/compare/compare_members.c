@@ -46,7 +46,8 @@ static void report_own_key(const struct compare_input *input, const struct keys 
     snprintf(remedy, sizeof remedy, "scp %s:%s %s && systemctl restart %s", keys->other->name,
              input->key_file, input->key_file, program_of(keys->self));
     finding_add(
-        out, FOUND(FINDING_OWN_KEY, .node = keys->self->name), remedy,
+        out, FOUND(FINDING_OWN_KEY, .node = keys->self->name),
+        REMEDY(REMEDY_RESTART_SERVICE, remedy, keys->self->name),
         "it has another key than %u of the %u members: it cannot take part, and they were not checked",
         keys->others, input->count);
 }
@@ -54,9 +55,10 @@ static void report_own_key(const struct compare_input *input, const struct keys 
 static void report_other_key(const struct compare_input *input, const struct keys *keys,
                              const struct compare_node *node, struct findings *out)
 {
+    bool ours_is_right = keys->same * 2 > input->count;
     char remedy[REMEDY_BYTES];
 
-    if (keys->same * 2 > input->count)
+    if (ours_is_right)
         snprintf(remedy, sizeof remedy, "scp %s %s:%s && ssh %s systemctl restart %s", input->key_file,
                  node->name, input->key_file, node->name, program_of(node));
     else
@@ -64,7 +66,8 @@ static void report_other_key(const struct compare_input *input, const struct key
                  "sha256sum %s   (on every member: where it differs from the majority, copy their file and "
                  "restart the agent or arbiter)",
                  input->key_file);
-    finding_add(out, FOUND(FINDING_OTHER_KEY, .node = node->name), remedy,
+    finding_add(out, FOUND(FINDING_OTHER_KEY, .node = node->name),
+                ours_is_right ? REMEDY(REMEDY_RESTART_SERVICE, remedy, node->name) : remedy,
                 "it does not respond and was not checked: %s", node->trouble);
 }
 
@@ -74,8 +77,8 @@ static void report_silence(const struct compare_node *node, struct findings *out
 
     snprintf(remedy, sizeof remedy, "ssh %s systemctl start %s   (and systemctl status %s there)", node->name,
              program_of(node), program_of(node));
-    finding_add(out, FOUND(FINDING_MEMBER_SILENT, .node = node->name), remedy,
-                "it does not respond and was not checked: %s",
+    finding_add(out, FOUND(FINDING_MEMBER_SILENT, .node = node->name),
+                REMEDY(REMEDY_READ_LOG, remedy, node->name), "it does not respond and was not checked: %s",
                 node->trouble[0] ? node->trouble : "the cause is unknown");
 }
 
@@ -94,10 +97,18 @@ static void report_one_way(const struct compare_node *self, const struct compare
                 to == silent ? silent->trouble : "");
 }
 
+const char *compare_retry_remedy(const char *node, char remedy[REMEDY_BYTES])
+{
+    snprintf(remedy, REMEDY_BYTES, "mhactl check   (once more; if it persists, %s)",
+             REMEDY(REMEDY_READ_LOG, "journalctl -n 50 -u mha4rdb-agent there", node));
+    return remedy;
+}
+
 static void compare_presence(const struct compare_input *input, struct findings *out)
 {
     struct keys keys = count_keys(input);
     bool odd = has_odd_key(input, &keys);
+    char remedy[REMEDY_BYTES];
 
     if (odd)
         report_own_key(input, &keys, out);
@@ -105,8 +116,8 @@ static void compare_presence(const struct compare_input *input, struct findings 
         const struct compare_node *node = &input->nodes[i];
         if (node->reply && node->reply->error[0])
             finding_add(out, FOUND(FINDING_MEMBER_NOT_CHECKED, .node = node->name),
-                        "mhactl check   (once more; if it persists, journalctl -n 50 -u mha4rdb-agent there)",
-                        "it could not be checked: %s", node->reply->error);
+                        compare_retry_remedy(node->name, remedy), "it could not be checked: %s",
+                        node->reply->error);
         else if (!node->reply && keys.self && (node->only_calls || node->only_answers))
             report_one_way(keys.self, node, out);
         else if (!node->reply && !node->other_key)
