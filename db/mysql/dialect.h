@@ -22,12 +22,8 @@ bool dialect_cuts_when_acknowledging(struct dialect dialect);
 /* A MariaDB that has the wait which mha4rdb_guard calls (MDEV-33551). */
 bool dialect_takes_guard(struct dialect dialect);
 
-/* The oldest servers that are understood. */
-#define DIALECT_MARIADB_MIN 100600
+/* The oldest MySQL that is understood, well enough to be told that it is too old (db/profile.h). */
 #define DIALECT_MYSQL_MIN 80026
-/* The oldest whose applier starts with the sample's configuration: until then replica_preserve_commit_order
- * needs a replica_parallel_type that is not the default (MySQL 8.0 Reference Manual, 19.1.6.3). */
-#define DIALECT_MYSQL_SAMPLE 80027
 
 enum statement {
     /* session */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "db/mysql/mysqld.h"
+#include "db/profile.h"
 
 /* ---- variables and start ---- */
 
@@ -172,12 +173,16 @@ static enum error_code check_own_events(struct session *session, struct findings
 
 void mysqld_check_version(unsigned long version, struct findings *out)
 {
-    if (version < DIALECT_MYSQL_SAMPLE)
-        finding_add(
-            out, FOUND(FINDING_VERSION), "upgrade to MySQL 8.0.27 or a later 8.0   (replicas first)",
-            "it is 8.0.%lu, whose applier does not start with replica_preserve_commit_order = ON unless "
-            "replica_parallel_type = LOGICAL_CLOCK",
-            version % 100);
+    const char *needed = db_profile_upgrade(&db_mysql, (unsigned)version);
+    char remedy[REMEDY_BYTES];
+
+    if (!needed)
+        return;
+    snprintf(remedy, sizeof remedy, "upgrade to MySQL %s or a later 8.0   (replicas first)", needed);
+    finding_add(out, FOUND(FINDING_VERSION), remedy,
+                "it is 8.0.%lu, whose applier does not start with replica_preserve_commit_order = ON unless "
+                "replica_parallel_type = LOGICAL_CLOCK",
+                version % 100);
 }
 
 /* For a bulk load, and forgotten, over restarts too. */

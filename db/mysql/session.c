@@ -12,6 +12,7 @@
 
 #include "common/base/clock.h"
 #include "db/mysql/connection.h"
+#include "db/profile.h"
 
 #define STATEMENT_BYTES 16384
 /* The library's timeouts: backstops behind the main thread's own deadlines. */
@@ -189,12 +190,14 @@ static enum error_code check_server(const struct session *session, struct error 
 {
     bool mariadb = session->dialect.kind == DIALECT_MARIADB;
     bool wanted = session->settings->kind->mariadb;
+    const struct db_profile *profile = wanted ? &db_mariadb : &db_mysql;
+    unsigned least = wanted ? db_profile_number(profile->oldest[0]) : DIALECT_MYSQL_MIN;
     const char *info = mysql_get_server_info(session->mysql);
 
-    if (mariadb == wanted && session->dialect.version >= (mariadb ? DIALECT_MARIADB_MIN : DIALECT_MYSQL_MIN))
+    if (mariadb == wanted && session->dialect.version >= least)
         return ERR_OK;
-    return error_set(err, ERR_REFUSED, "the server is %s; %s or later is needed", info ? info : "unknown",
-                     wanted ? "MariaDB 10.6" : "MySQL 8.0.27");
+    return error_set(err, ERR_REFUSED, "the server is %s; %s %s or later is needed", info ? info : "unknown",
+                     profile->product, profile->oldest[0]);
 }
 
 enum error_code session_try_connect(struct session *session, struct error *err)

@@ -7,6 +7,7 @@
 
 #include "db/postgres/check_host.h"
 #include "db/postgres/rule.h"
+#include "db/profile.h"
 
 /* ---- the server ---- */
 
@@ -31,8 +32,8 @@ static enum error_code ask_server(struct pg_check *check)
 /* false: too old for the other questions. */
 static bool check_version(struct pg_check *check)
 {
-    static const unsigned least[] = {150013, 160009, 170005};
-    unsigned major = check->version / 10000;
+    unsigned major = check->version / 10000, minor = check->version % 10000;
+    const char *needed = db_profile_upgrade(&db_postgresql, major * 10000 + minor * 100);
     char remedy[REMEDY_BYTES];
 
     if (major < 15) {
@@ -43,13 +44,10 @@ static bool check_version(struct pg_check *check)
                     "it is PostgreSQL %u, where only a superuser could do what the agent does", major);
         return false;
     }
-    for (size_t i = 0; i < sizeof least / sizeof least[0]; i++) {
-        if (major != least[i] / 10000 || check->version >= least[i])
-            continue;
-        snprintf(remedy, sizeof remedy, "upgrade to PostgreSQL %u.%u or later", major, least[i] % 10000);
+    if (needed) {
+        snprintf(remedy, sizeof remedy, "upgrade to PostgreSQL %s or later", needed);
         finding_add(check->out, FOUND(FINDING_VERSION), remedy,
-                    "it is %u.%u: commits just after its start might not wait for a standby", major,
-                    check->version % 10000);
+                    "it is %u.%u: commits just after its start might not wait for a standby", major, minor);
     }
     return true;
 }

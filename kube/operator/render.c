@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/group/settings.h"
+#include "db/kind.h"
 #include "kube/api/client.h"
 #include "kube/operator/objects.h"
 #include "kube/operator/plan.h"
@@ -85,15 +86,25 @@ static void add_families(json_t *values, const struct cluster *cluster)
                              second[0] ? "RequireDualStack" : "SingleStack"));
 }
 
+static json_t *describe_engine(const struct db_profile *engine)
+{
+    int port;
+
+    if (!engine)
+        return NULL;
+    port = (int)db_kind_find(engine->name)->port;
+    return json_pack("{s:s s:i s:o}", "image", engine->image, "port", port, "portText",
+                     json_sprintf("%d", port));
+}
+
 static json_t *make_values(const struct cluster *cluster, json_t *plan)
 {
     json_t *spec = json_copy(cluster->spec), *clients = object_at(spec, "networkPolicy.clients");
     json_t *values =
         json_pack("{s:s s:s s:o s:O s:{s:{s:s}}}", "name", cluster->name, "namespace", cluster->namespace,
                   "spec", spec, "plan", plan, "selector", "matchLabels", KUBE_CLUSTER_LABEL, cluster->name);
-    json_auto_t *known = fill("engines", values);
 
-    object_put(values, "engine", json_incref(object_at(known, object_text(spec, "engine"))));
+    object_put(values, "engine", describe_engine(engine_of(spec)));
     object_put(values, "planText", object_dump(plan));
     object_put(values, "founding", make_founding(cluster, plan));
     object_put(values, "figures", json_incref(object_at(cluster->memory, "figures")));

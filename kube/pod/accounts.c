@@ -21,9 +21,10 @@ static void add_quoted(struct text *out, char quote, const char *escaped, const 
 }
 
 /* In `sql`, ?1 is the first value as a string, ^1 as a name, and ~1 as the name of a database in MySQL's GRANT. */
-static void add_sql(struct text *out, const struct engine *engine, const char *sql, const char *const *values)
+static void add_sql(struct text *out, const struct db_profile *engine, const char *sql,
+                    const char *const *values)
 {
-    bool postgresql = engine->id == CATALOGUE_POSTGRESQL;
+    bool postgresql = engine == &db_postgresql;
 
     for (; *sql; sql++) {
         char form = *sql;
@@ -98,11 +99,11 @@ void configure_accounts(const char *cluster, const struct pod_server *server, co
     const struct pod_passwords *passwords = &server->passwords;
     struct text sql = {0};
 
-    if (server->engine->id == CATALOGUE_POSTGRESQL)
+    if (server->engine == &db_postgresql)
         text_add(&sql, "%s", replace_postgresql);
     else
         text_add(&sql, MYSQL_SESSION "SET SESSION sql_log_bin = 0;\n%s%s", replace ? replace_mysql : "",
-                 server->engine->id == CATALOGUE_MYSQL ? more_mysql : more_mariadb);
+                 server->engine == &db_mysql ? more_mysql : more_mariadb);
     add_sample(&sql, cluster, sample);
     out->failed |= sql.failed;
     if (!sql.failed)
@@ -147,10 +148,10 @@ static const char only_if_open[] =
 void configure_application(const json_t *spec, enum configure_step step, const char *password,
                            struct text *out)
 {
-    const struct engine *engine = engine_of(spec);
-    bool postgresql = engine->id == CATALOGUE_POSTGRESQL;
+    const struct db_profile *engine = engine_of(spec);
+    bool postgresql = engine == &db_postgresql;
 
-    if (engine->id == CATALOGUE_MARIADB)
+    if (engine->catalogue == CATALOGUE_MARIADB)
         text_add(out, "%s", only_if_open);
     text_add(out, "%s",
              postgresql ? session_postgresql : MYSQL_SESSION "SET SESSION lock_wait_timeout = 5;\n");

@@ -58,9 +58,9 @@ static bool is_listed(const char *patterns, const char *name, bool shortened)
     return false;
 }
 
-static bool is_fixed(const struct engine *engine, const char *name)
+static bool is_fixed(const struct db_profile *engine, const char *name)
 {
-    enum catalogue_server id = engine->id;
+    enum catalogue_server id = engine->catalogue;
     const unsigned ours = CATALOGUE_MANAGED | CATALOGUE_REQUIRED | CATALOGUE_LISTENS;
     /* MariaDB takes any unambiguous beginning of an option's name. */
     bool shortened = id == CATALOGUE_MARIADB && !catalogue_classes(id, name);
@@ -78,7 +78,7 @@ static bool is_fixed(const struct engine *engine, const char *name)
            is_fixed(engine, strchr(name, '_') + 1);
 }
 
-static enum error_code check_setting(const struct engine *engine, const char *key, const json_t *value,
+static enum error_code check_setting(const struct db_profile *engine, const char *key, const json_t *value,
                                      struct error *err)
 {
     char name[NAME_BYTES] = "";
@@ -149,7 +149,7 @@ static unsigned heartbeat_ms(const json_t *spec)
 
 enum error_code configure_check(const json_t *spec, struct error *err)
 {
-    const struct engine *engine = engine_of(spec);
+    const struct db_profile *engine = engine_of(spec);
     const char *key;
     json_t *value;
 
@@ -165,7 +165,7 @@ enum error_code configure_check(const json_t *spec, struct error *err)
         if (check_setting(engine, key, value, err) != ERR_OK)
             return ERR_INVALID;
     }
-    if (engine->id == CATALOGUE_POSTGRESQL)
+    if (engine == &db_postgresql)
         return check_name(spec, "application.user", "mha4rdb* postgres pg_* public none", 63, err)
                    ?: check_name(spec, "application.database", "postgres template[01]", 63, err);
     return check_name(spec, "application.user", "mha4rdb* root mysql.* mariadb.sys public", 32, err)
@@ -209,8 +209,16 @@ static void add_nodes(const struct kube_pod *pod, bool is_member, struct text *o
     text_add(out, "\n);\n");
 }
 
-static void add_agent(const struct kube_pod *pod, const struct engine *engine, struct text *out)
+static void add_agent(const struct kube_pod *pod, const struct db_profile *engine, struct text *out)
 {
+    static const char *const rebuild[] = {
+        [CATALOGUE_MARIADB] =
+            "donate = \"env MYSQL_HOME=" KUBE_ETC " mariadb-donate --user=" POD_COPY_USER "\"; "
+            "receive = \"mariadb-receive --datadir=" POD_SERVER_DATA "\";",
+        [CATALOGUE_MYSQL] = "binlog_dir = \"" POD_SERVER_DATA "\";",
+        [CATALOGUE_POSTGRESQL] = "receive = \"postgresql-receive --datadir=" POD_SERVER_DATA "\";",
+    };
+
     text_add(out,
              "data_dir = \"" POD_AGENT_DATA "\";\n"
              "observe_socket = \"" KUBE_OBSERVE_SOCKET "\";\n"
@@ -224,20 +232,22 @@ static void add_agent(const struct kube_pod *pod, const struct engine *engine, s
              "    start = \"" POD_SELF " server start\";\n"
              "    stop = \"" POD_SELF " server stop\";\n"
              "    kill = \"" POD_SELF " server kill\";\n",
-             engine->name, engine->socket, pod->address);
+             engine->name, engine_socket(engine), pod->address);
     if (engine->galera) {
         text_add(out, "};\nrejoin = \"auto\";\n");
         return;
     }
     text_add(out,
-             "    replication_user = \"mha4rdb_%s\";\n"
+             "    replication_user = \"%s\";\n"
              "    replication_password_file = \"" KUBE_SECRETS "/replication.password\";\n%s"
              "};\n"
              "rejoin = \"auto\";\n"
              "rebuild = { %s };\n",
-             engine->id == CATALOGUE_POSTGRESQL ? "replication" : "%n",
-             engine->id == CATALOGUE_MARIADB ? "    start_to_follow = \"" POD_SELF " server follow\";\n" : "",
-             engine->rebuild);
+             engine->replication_user,
+             engine->catalogue == CATALOGUE_MARIADB ? "    start_to_follow = \"" POD_SELF
+                                                      " server follow\";\n"
+                                                    : "",
+             rebuild[engine->catalogue]);
 }
 
 /* The key stays in the read-only Secret: a rotated copy would be lost with the pod. */
@@ -289,7 +299,7 @@ static void add_settings(const json_t *spec, const struct pod_server *server, st
             text_append(text, sizeof text, "%s%s", text[strspn(text, " ")] ? ", " : "", server->guard);
         if (is_listed("wsrep?provider?options", key, false))
             snprintf(text, sizeof text, GALERA_DEFAULT_OPTIONS ";%s", json_string_value(value));
-        configure_quoted(key, text, server->engine->id == CATALOGUE_POSTGRESQL ? '\'' : '"', out);
+        configure_quoted(key, text, server->engine == &db_postgresql ? '\'' : '"', out);
     }
 }
 
@@ -318,7 +328,7 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
     char id[16];
 
     text_add(out, "%s\n# In a pod\n", sample);
-    if (server->engine->id == CATALOGUE_POSTGRESQL) {
+    if (server->engine == &db_postgresql) {
         add_postgresql(pod->spec, server, out);
         add_settings(pod->spec, server, out);
         return;
@@ -330,7 +340,7 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
         option_set(out, "server_id", id);
     text_add(out, "[mysqld]\ndatadir = " POD_SERVER_DATA "\nsocket = " POD_MYSQL_SOCKET "\nport = 3306\n"
                   "pid_file = " KUBE_RUN "/mysqld.pid\nrelay_log = relay\nskip_log_error\n");
-    if (server->engine->id == CATALOGUE_MYSQL) /* the image's folder is read-only, if it exists */
+    if (server->engine == &db_mysql) /* the image's folder is read-only, if it exists */
         text_add(out, "secure_file_priv = NULL\n");
     if (server->has_plugins)
         text_add(out, "plugin_dir = " POD_PLUGINS "\n");
@@ -341,7 +351,7 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
         text_add(out, "binlog_expire_logs_seconds = %d\n", BINLOG_SECONDS);
     add_settings(pod->spec, server, out);
     text_add(out, "\n[client]\nsocket = " POD_MYSQL_SOCKET "\n");
-    if (server->engine->id == CATALOGUE_MARIADB) {
+    if (server->engine->catalogue == CATALOGUE_MARIADB) {
         text_add(out, "[mariadb-backup]\n");
         configure_option("password", server->passwords.agent, out);
     }

@@ -13,7 +13,7 @@ struct pod_passwords {
 
 /* What was found in the pod. */
 struct pod_server {
-    const struct engine *engine;
+    const struct db_profile *engine;
     unsigned version;   /* as engine_read_version */
     char guard[128];    /* the path of mha4rdb_guard for that version; "": we have none */
     bool has_plugins;   /* MariaDB: POD_PLUGINS has the image's plugins and our guard */

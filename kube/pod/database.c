@@ -111,7 +111,7 @@ static enum error_code build_postgresql(const char *accounts, bool restored, str
 static enum error_code build(const struct kube_pod *pod, const struct pod_server *server, bool restored,
                              struct error *err)
 {
-    enum catalogue_server id = server->engine->id;
+    enum catalogue_server id = server->engine->catalogue;
     struct text accounts = {0};
     char sample[65536];
     enum error_code code = volume_read_sample(server->engine->accounts_sample, sample, sizeof sample, err);
@@ -150,7 +150,7 @@ static enum error_code note_series(const struct pod_server *server, struct error
     char text[16];
 
     snprintf(text, sizeof text, "%u\n", server->version / 100);
-    return server->engine->id == CATALOGUE_MARIADB ? volume_write(SERIES_FILE, text, err) : ERR_OK;
+    return server->engine->catalogue == CATALOGUE_MARIADB ? volume_write(SERIES_FILE, text, err) : ERR_OK;
 }
 
 /* New; NULL: this pod is not to restore anything. */
@@ -200,7 +200,8 @@ static enum error_code check_data(const struct pod_server *server, struct error 
     unsigned major = read_number(POD_SERVER_DATA "/PG_VERSION"), series = read_number(SERIES_FILE);
     bool galera = access(GALERA_FILE, F_OK) == 0;
 
-    for (const struct engine *other = engines; other->name; other++) {
+    for (const struct db_profile *const *each = db_profiles; *each; each++) {
+        const struct db_profile *other = *each;
         char path[PATH_MAX];
         struct stat found;
 
@@ -261,18 +262,19 @@ enum error_code volume_prepare_database(const struct kube_pod *pod, const struct
     char socket_lock[PATH_MAX];
 
     /* The numbers in an earlier container's lock files may now be those of other processes. */
-    snprintf(socket_lock, sizeof socket_lock, "%s.lock", server->engine->socket);
+    snprintf(socket_lock, sizeof socket_lock, "%s.lock", engine_socket(server->engine));
     unlink(socket_lock);
     unsetenv("MYSQL_HOME");
     if (access(POD_SERVER_DATA, F_OK) != 0 && errno == ENOENT)
         return create(pod, server, err);
     if (check_data(server, err) != ERR_OK || check_origin(pod, err) != ERR_OK)
         return err->code;
-    if (server->engine->id == CATALOGUE_POSTGRESQL) {
+    if (server->engine == &db_postgresql) {
         unlink(POD_SERVER_DATA "/postmaster.pid");
         chmod(POD_SERVER_DATA, 0700); /* fsGroup opens everything to the group */
         chmod(POD_SERVER_DATA "/mha4rdb.pgpass", 0600);
-    } else if (server->engine->id == CATALOGUE_MARIADB && read_number(SERIES_FILE) != server->version / 100) {
+    } else if (server->engine->catalogue == CATALOGUE_MARIADB &&
+               read_number(SERIES_FILE) != server->version / 100) {
         upgrade_mariadb(server);
     }
     return ERR_OK;

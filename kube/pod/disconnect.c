@@ -35,7 +35,7 @@ static bool run_client(const char *const *argv, int in, int out)
 int disconnect_main(int argc, char **argv)
 {
     static struct kube_pod pod;
-    const struct engine *engine = engine_enter(&pod);
+    const struct db_profile *engine = engine_enter(&pod);
     int statements;
     bool postgresql, well;
 
@@ -46,7 +46,7 @@ int disconnect_main(int argc, char **argv)
     alarm(TIMEOUT_S);
     if (!pod_server_accepts(engine))
         return 0;
-    postgresql = engine->id == CATALOGUE_POSTGRESQL;
+    postgresql = engine == &db_postgresql;
     statements = io_memory_file("statements", "");
     well =
         statements >= 0 && run_client(postgresql ? ARGV(POD_SELF, "sql", "-Atc", list_postgresql, "postgres")

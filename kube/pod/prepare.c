@@ -56,8 +56,8 @@ static enum error_code check_image(const json_t *spec, struct pod_server *server
 
 static enum error_code find_version(struct pod_server *server, struct error *err)
 {
-    const struct engine *engine = server->engine;
-    bool postgresql = engine->id == CATALOGUE_POSTGRESQL;
+    const struct db_profile *engine = server->engine;
+    bool postgresql = engine == &db_postgresql;
     struct pod_job job = {.output.quiet = true};
 
     if (pod_job_run(&job,
@@ -98,7 +98,7 @@ static void gather_plugins(struct pod_server *server)
     glob_t found = {0};
     bool linked;
 
-    if (server->engine->id != CATALOGUE_MARIADB || server->engine->galera)
+    if (server->engine != &db_mariadb)
         return;
     if (pod_job_run(&job, ARGV("/bin/sh", "-c", ask, server->engine->server), &ignored) != ERR_OK ||
         job.output.last[0] != '/') {
@@ -132,7 +132,7 @@ static enum error_code write_server_files(const struct kube_pod *pod, const stru
     if (volume_read_sample(server->engine->settings_sample, sample, sizeof sample, err) != ERR_OK)
         return err->code;
     configure_server(pod, server, sample, &text);
-    if (server->engine->id != CATALOGUE_POSTGRESQL)
+    if (server->engine != &db_postgresql)
         return volume_update(POD_MYSQL_OPTIONS, &text, NULL, err);
     return volume_update(KUBE_ETC "/postgresql.conf", &text, NULL, err)
                ?: volume_write(KUBE_ETC "/pg_hba.conf", configure_hba, err)

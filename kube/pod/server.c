@@ -30,23 +30,23 @@
 #define KILL_AGAIN_MS 5
 #define STOP_AGAIN_MS 1000 /* a server that is still starting may miss the signal */
 
-bool pod_server_accepts(const struct engine *engine)
+bool pod_server_accepts(const struct db_profile *engine)
 {
-    struct pollfd greeting = {.fd = io_connect(engine->socket, SOCK_STREAM), .events = POLLIN};
+    struct pollfd greeting = {.fd = io_connect(engine_socket(engine), SOCK_STREAM), .events = POLLIN};
     char byte;
-    bool accepts = greeting.fd >= 0 && (engine->id == CATALOGUE_POSTGRESQL ||
+    bool accepts = greeting.fd >= 0 && (engine == &db_postgresql ||
                                         (poll(&greeting, 1, 5000) > 0 && read(greeting.fd, &byte, 1) == 1));
 
     io_close(&greeting.fd);
     return accepts;
 }
 
-enum error_code pod_server_before_start(const struct engine *engine, struct error *err)
+enum error_code pod_server_before_start(const struct db_profile *engine, struct error *err)
 {
     struct pod_job job = {0};
     enum error_code code;
 
-    if (engine->id == CATALOGUE_POSTGRESQL)
+    if (engine == &db_postgresql)
         return pod_job_run(&job, ARGV("postgresql-before-start", POD_SERVER_DATA), err);
     /* As on hosts, this one's failure is no reason not to try. */
     code = pod_job_run(
@@ -79,7 +79,7 @@ static void reap_orphans(pid_t server)
         waitpid(info.si_pid, NULL, 0);
 }
 
-static enum error_code run_server(const struct engine *engine, bool follow, struct error *err)
+static enum error_code run_server(const struct db_profile *engine, bool follow, struct error *err)
 {
     char program[PATH_MAX], user[16];
     const char *argv[] = {program, SERVER_OPTIONS, NULL, NULL, NULL};
@@ -88,7 +88,7 @@ static enum error_code run_server(const struct engine *engine, bool follow, stru
 
     if (!program_path_find(NULL, engine->server, program))
         return error_set(err, ERR_IO, "the image has no %s", engine->server);
-    if (engine->id == CATALOGUE_POSTGRESQL) {
+    if (engine == &db_postgresql) {
         argv[1] = "-D";
         argv[2] = POD_SERVER_DATA;
     } else if (follow) { /* see packaging/systemd/mariadb-follow */
@@ -107,7 +107,7 @@ static enum error_code run_server(const struct engine *engine, bool follow, stru
     return pod_job_finish(&job, err);
 }
 
-static int keep(const struct engine *engine, bool follow, int lock)
+static int keep(const struct db_profile *engine, bool follow, int lock)
 {
     /* The caller's own output ends with the command, which may be a `kubectl exec`. */
     int log = open("/proc/1/fd/2", O_WRONLY | O_APPEND | O_CLOEXEC);
@@ -133,7 +133,7 @@ static int keep(const struct engine *engine, bool follow, int lock)
 /* ---- the commands ---- */
 
 /* Galera's server starts only when the agent tells the launcher to. */
-static bool has_started(const struct engine *engine)
+static bool has_started(const struct db_profile *engine)
 {
     int fd;
 
@@ -143,7 +143,7 @@ static bool has_started(const struct engine *engine)
     return fd >= 0 && close(fd) == 0;
 }
 
-static enum error_code start(const struct engine *engine, bool follow, int lock, struct error *err)
+static enum error_code start(const struct db_profile *engine, bool follow, int lock, struct error *err)
 {
     char why[ERROR_TEXT_BYTES];
     pid_t own = 0;
@@ -179,14 +179,14 @@ static bool close_mysql(pid_t keeper)
     return server && pod_job_run(&(struct pod_job){0}, ARGV("mysqld-stop"), NULL) == ERR_OK;
 }
 
-static void end(const struct engine *engine, int number, int lock)
+static void end(const struct db_profile *engine, int number, int lock)
 {
     struct server_process keeper;
 
     server_process_init(&keeper);
     if (!server_process_attach(&keeper, find_keeper(lock)))
         return;
-    if (number != SIGKILL && engine->id == CATALOGUE_MYSQL && !close_mysql(keeper.pid))
+    if (number != SIGKILL && engine == &db_mysql && !close_mysql(keeper.pid))
         number = SIGKILL;
     do
         server_process_signal_children(keeper.pid, number);
@@ -199,7 +199,7 @@ static void end(const struct engine *engine, int number, int lock)
 int server_main(int argc, char **argv)
 {
     static struct kube_pod pod;
-    const struct engine *engine = engine_enter(&pod);
+    const struct db_profile *engine = engine_enter(&pod);
     const char *verb = argc == 2 ? argv[1] : "";
     struct error err = {0};
     int lock;
@@ -209,7 +209,7 @@ int server_main(int argc, char **argv)
     if ((lock = open(KEEPER_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600)) < 0)
         error_set(&err, ERR_IO, "cannot open " KEEPER_LOCK ": %s", strerror(errno));
     else if (strcmp(verb, "start") == 0 || strcmp(verb, "follow") == 0)
-        start(engine, strcmp(verb, "follow") == 0 && engine->id == CATALOGUE_MARIADB, lock, &err);
+        start(engine, strcmp(verb, "follow") == 0 && engine->catalogue == CATALOGUE_MARIADB, lock, &err);
     else if (strcmp(verb, "stop") == 0)
         end(engine, engine->stop_signal, lock);
     else if (strcmp(verb, "kill") == 0)

@@ -9,9 +9,9 @@
 #define SERVER_OPTIONS "--defaults-extra-file=" POD_MYSQL_OPTIONS
 
 /* Whether it has finished starting, as far as its socket shows. May wait for a moment. */
-bool pod_server_accepts(const struct engine *engine);
+bool pod_server_accepts(const struct db_profile *engine);
 /* Runs the script that must precede every start. */
-enum error_code pod_server_before_start(const struct engine *engine, struct error *err);
+enum error_code pod_server_before_start(const struct db_profile *engine, struct error *err);
 /* An option file for a MySQL or MariaDB client. */
 void pod_server_login(const char *user, const char *password, struct text *out);
 

@@ -41,7 +41,8 @@ static enum error_code log_in_as_root(char *option, size_t size, struct error *e
 }
 
 /* Becomes `command`, followed by the user's arguments. */
-static int exec_as_superuser(const struct engine *engine, const char *const *command, int argc, char **argv)
+static int exec_as_superuser(const struct db_profile *engine, const char *const *command, int argc,
+                             char **argv)
 {
     const char **words = calloc((size_t)argc + COMMAND_WORDS_MAX, sizeof *words), **next = words;
     char option[64] = "";
@@ -50,7 +51,7 @@ static int exec_as_superuser(const struct engine *engine, const char *const *com
     if (!words)
         return PROGRAM_EXIT_FATAL;
     *next++ = *command++;
-    if (engine->id != CATALOGUE_POSTGRESQL) {
+    if (engine != &db_postgresql) {
         *next++ = option;
         *next++ = "--max-allowed-packet=1G"; /* only the server's limit counts */
     }
@@ -59,7 +60,7 @@ static int exec_as_superuser(const struct engine *engine, const char *const *com
     memcpy(next, argv + 1, (size_t)(argc - 1) * sizeof *words);
     setenv("MYSQL_HISTFILE", "/dev/null", 0); /* there is no home to write to */
     setenv("PSQL_HISTORY", "/dev/null", 0);
-    if (engine->id == CATALOGUE_POSTGRESQL || log_in_as_root(option, sizeof option, &err) == ERR_OK) {
+    if (engine == &db_postgresql || log_in_as_root(option, sizeof option, &err) == ERR_OK) {
         execvp(words[0], (char *const *)words);
         error_set(&err, ERR_IO, "cannot run %s: %s", words[0], strerror(errno));
     }
@@ -71,28 +72,28 @@ static int exec_as_superuser(const struct engine *engine, const char *const *com
 int sql_main(int argc, char **argv)
 {
     static struct kube_pod pod;
-    const struct engine *engine = engine_enter(&pod);
+    const struct db_profile *engine = engine_enter(&pod);
 
     if (!engine)
         return PROGRAM_EXIT_USAGE;
     /* A fence ends the session. After a reconnect, MariaDB's root could write on what is now a replica. */
     return exec_as_superuser(
-        engine, ARGV(engine->client, engine->id == CATALOGUE_POSTGRESQL ? "--no-psqlrc" : "--skip-reconnect"),
-        argc, argv);
+        engine, ARGV(engine->client, engine == &db_postgresql ? "--no-psqlrc" : "--skip-reconnect"), argc,
+        argv);
 }
 
 int dump_main(int argc, char **argv)
 {
     static struct kube_pod pod;
-    const struct engine *engine = engine_enter(&pod);
+    const struct db_profile *engine = engine_enter(&pod);
     const char *database;
 
     if (!engine)
         return PROGRAM_EXIT_USAGE;
     database = object_text(pod.spec, "application.database");
-    if (engine->id == CATALOGUE_MARIADB)
+    if (engine->catalogue == CATALOGUE_MARIADB)
         return exec_as_superuser(engine, ARGV("mariadb-dump", DUMP_OPTIONS, database), argc, argv);
-    if (engine->id == CATALOGUE_MYSQL) /* with GTIDs, its import would bypass replication */
+    if (engine == &db_mysql) /* with GTIDs, its import would bypass replication */
         return exec_as_superuser(engine, ARGV("mysqldump", DUMP_OPTIONS, "--set-gtid-purged=OFF", database),
                                  argc, argv);
     setenv("PGDATABASE", database, 1);
@@ -110,13 +111,13 @@ static enum error_code run_client(struct pod_job *job, const char *const *argv, 
 
 static enum error_code try_login(const json_t *spec, const char *password, struct error *err)
 {
-    const struct engine *engine = engine_of(spec);
+    const struct db_profile *engine = engine_of(spec);
     const char *user = object_text(spec, "application.user"),
                *database = object_text(spec, "application.database");
     struct text login = {0};
     enum error_code code;
 
-    if (engine->id == CATALOGUE_POSTGRESQL) {
+    if (engine == &db_postgresql) {
         setenv("PGPASSWORD", password, 1);
         setenv("PGDATABASE", database, 1); /* as an argument it could be a connection string */
         code = run_client(&(struct pod_job){0}, ARGV(engine->client, "-Xw", "-U", user, "-c", "SELECT"), err);
@@ -142,7 +143,7 @@ static enum error_code run_step(const json_t *spec, enum configure_step step, co
     job.input = sql.data;
     code = sql.failed ? error_set(err, ERR_NO_MEMORY, "out of memory")
                       : run_client(&job,
-                                   engine_of(spec)->id == CATALOGUE_POSTGRESQL
+                                   engine_of(spec) == &db_postgresql
                                        ? ARGV(POD_SELF, "sql", "-qAt", "-v", "ON_ERROR_STOP=1", "postgres")
                                        : ARGV(POD_SELF, "sql", "--binary-mode"),
                                    err);

@@ -132,7 +132,7 @@ static void test_the_fence_begins_early_enough(void)
 
 static void test_every_statement_has_a_text(void)
 {
-    static const struct dialect dialects[] = {{DIALECT_MARIADB, DIALECT_MARIADB_MIN},
+    static const struct dialect dialects[] = {{DIALECT_MARIADB, 100600},
                                               {DIALECT_MARIADB, 110800},
                                               {DIALECT_MYSQL, DIALECT_MYSQL_MIN},
                                               {DIALECT_MYSQL, 90704}};

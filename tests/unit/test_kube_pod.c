@@ -277,9 +277,9 @@ static void test_galera_refusals(void)
 
 static void test_tools_for_backups(void)
 {
-    for (const struct engine *engine = engines; engine->name; engine++)
+    for (const struct db_profile *const *each = db_profiles, *engine; (engine = *each); each++)
         for (const char *const *section = ARGV("backup", "restore"); *section; section++) {
-            const char *tool = engine->id == CATALOGUE_MARIADB ? " setsid" : " tar";
+            const char *tool = engine->catalogue == CATALOGUE_MARIADB ? " setsid" : " tar";
             char names[512];
 
             begin(engine->name);
@@ -293,7 +293,7 @@ static void test_tools_for_backups(void)
 
 static void test_accounts(void)
 {
-    for (const struct engine *engine = engines; engine->name; engine++) {
+    for (const struct db_profile *const *each = db_profiles, *engine; (engine = *each); each++) {
         const char *text = sample(engine->accounts_sample);
 
         for (const char *at = text; (at = strpbrk(at, "?^~")); at++) /* it would be taken for a placeholder */
@@ -308,13 +308,13 @@ static void test_accounts(void)
              *part; part++)
             LACKS(out.data, *part);
         if (!engine->galera)
-            HAS(out.data, engine->id == CATALOGUE_POSTGRESQL ? "ALTER ROLE mha4rdb_replication"
-                                                             : "TO 'mha4rdb_shop-6'@'%'");
+            HAS(out.data,
+                engine == &db_postgresql ? "ALTER ROLE mha4rdb_replication" : "TO 'mha4rdb_shop-6'@'%'");
     }
     begin("mysql");
     configure_application(pod.spec, CONFIGURE_SET_UP, "it's", &out);
     HAS(out.data, "IDENTIFIED BY 'it''s';\nGRANT ALL ON `my\\_db`.* TO 'app'@'%';");
-    for (const struct engine *engine = engines; engine->name; engine++) {
+    for (const struct db_profile *const *each = db_profiles, *engine; (engine = *each); each++) {
         begin(engine->name);
         configure_application(pod.spec, CONFIGURE_PASSWORD, "it's", &out);
         HAS(out.data, "'it''s';");
@@ -337,7 +337,12 @@ static void test_versions(void)
     CU_ASSERT_EQUAL(version_of("mysql", "mysqld  Ver 5.7.44 for Linux"), 0);
     CU_ASSERT_EQUAL(version_of("mysql", "mysqld  Ver 10.11.6-MariaDB for Linux"), 0);
     CU_ASSERT_EQUAL(version_of("mariadb", "mariadbd  Ver 11.4.5-MariaDB-ubu2404 for Linux"), 110405);
-    CU_ASSERT_EQUAL(version_of("postgresql", "postgres (PostgreSQL) 17.2 (Debian 17.2-1)"), 170200);
+    CU_ASSERT_EQUAL(version_of("postgresql", "postgres (PostgreSQL) 17.5 (Debian 17.5-1)"), 170500);
+    CU_ASSERT_EQUAL(version_of("postgresql", "postgres (PostgreSQL) 17.2 (Debian 17.2-1)"), 0);
+    CU_ASSERT_EQUAL(version_of("postgresql", "postgres (PostgreSQL) 16.2"), 0);
+    CU_ASSERT_STRING_EQUAL(err.text, "the image has postgresql 16.2; set spec.image to 16.9 or later");
+    CU_ASSERT_EQUAL(version_of("postgresql", "postgres (PostgreSQL) 15.13"), 151300);
+    CU_ASSERT_EQUAL(version_of("postgresql", "postgres (PostgreSQL) 18beta1"), 180000);
     CU_ASSERT_EQUAL(version_of("postgresql", "postgres (PostgreSQL) 14.9"), 0);
 }
 
