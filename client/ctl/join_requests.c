@@ -23,10 +23,6 @@ enum ctl_exit join_fail(const struct joining *joining, const struct error *err)
 static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mha__JoinReply **reply,
                            struct error *err)
 {
-    static const char *const kinds[] = {[SETUP_NO_SERVER] = "",
-                                        [SETUP_MARIADB] = "mariadb",
-                                        [SETUP_MYSQL] = "mysql",
-                                        [SETUP_POSTGRESQL] = "postgresql"};
     Mha__JoinRequest request = MHA__JOIN_REQUEST__INIT;
     enum error_code failed;
 
@@ -38,7 +34,7 @@ static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mh
     request.name = (char *)joining->spec.node;
     request.address = (char *)joining->own_address;
     request.arbiter = joining->arbiter;
-    request.server_kind = (char *)kinds[joining->here.server];
+    request.server_kind = (char *)(joining->here.server ? joining->here.server->name : "");
     request.server_version = (char *)joining->here.version;
     request.program_version = (char *)MHA_VERSION;
     failed = join_ask(&joining->listener, &request, reply, err);

@@ -27,12 +27,12 @@
 
 /* Beyond its facts, and in the spelling of the primary's values. */
 static const char *const questions[] = {
-    [SETUP_MARIADB] = PLUGINS,
-    [SETUP_MYSQL] = PLUGINS
+    [CATALOGUE_MARIADB] = PLUGINS,
+    [CATALOGUE_MYSQL] = PLUGINS
     "SELECT PLUGIN_NAME, IF(PLUGIN_STATUS = 'ACTIVE', 'ON', 'OFF') FROM information_schema.PLUGINS"
     " WHERE PLUGIN_NAME = 'mysql_native_password';\n"
     "SELECT CONCAT('auto ', VARIABLE_NAME), '' FROM performance_schema.persisted_variables;\n",
-    [SETUP_POSTGRESQL] =
+    [CATALOGUE_POSTGRESQL] =
         "SELECT 'plugin_dir', setting FROM pg_config WHERE name = 'PKGLIBDIR';\n"
         "SELECT name, translate(CASE WHEN source = 'client' OR setting = '(disabled)' THEN boot_val"
         " ELSE current_setting(name) END, E'\\n', ' ') FROM pg_settings s WHERE NOT EXISTS"
@@ -43,7 +43,7 @@ static const char *const questions[] = {
 static enum error_code ask_own(const struct setup_host *host, const struct server_facts *facts,
                                struct server_facts *own, struct error *err)
 {
-    if (facts->asked && server_ask(host, questions[host->server], &own->variables, err) != ERR_OK)
+    if (facts->asked && server_ask(host, questions[host->server->catalogue], &own->variables, err) != ERR_OK)
         return err->code;
     text_add(&own->variables, "%s", facts->variables.data ? facts->variables.data : "");
     return own->variables.failed ? error_set(err, ERR_NO_MEMORY, "no memory for the server's settings")
@@ -114,7 +114,7 @@ static enum error_code check_needs(struct carry *carry, const struct server_fact
 static enum error_code plan_time_zone(struct setup_plan *plan, const struct carry *carry, struct error *err)
 {
     static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/_+-";
-    bool mariadb = plan->host.server == SETUP_MARIADB;
+    bool mariadb = plan->host.server == &db_mariadb;
     char zone[80], file[128], question[160];
     struct text text = {0};
 
@@ -165,7 +165,7 @@ static void plan_carried(struct setup_plan *plan, const char *why, const char *p
     if (!step->before)
         step->before = strdup("");
     if (secret)
-        step->reader = plan->host.server == SETUP_POSTGRESQL ? plan->host.postgresql.owner : "mysql";
+        step->reader = plan->host.server == &db_postgresql ? plan->host.postgresql.owner : "mysql";
 }
 
 static enum error_code plan_include(struct setup_plan *plan, const char *path, struct error *err)
@@ -199,7 +199,7 @@ static void plan_hidden(struct setup_plan *plan, const struct text *lines)
 static enum error_code plan_settings(struct setup_plan *plan, struct carry *carry, const char *path,
                                      struct error *err)
 {
-    bool postgresql = plan->host.server == SETUP_POSTGRESQL;
+    bool postgresql = plan->host.server == &db_postgresql;
     struct text text = {0};
 
     plan_hidden(plan, &carry->hidden);
@@ -274,7 +274,6 @@ static enum error_code decide(struct setup_plan *plan, const struct words *prima
                               const struct server_facts *facts, const char *path, struct carry *carry,
                               struct error *err)
 {
-    enum setup_server server = plan->host.server;
     struct server_facts own = {0};
     struct text earlier = {0}, ours = {0};
     enum error_code code = ask_own(&plan->host, facts, &own, err);
@@ -283,13 +282,13 @@ static enum error_code decide(struct setup_plan *plan, const struct words *prima
     name_file(&plan->host, PRIVATE, hidden);
     file_read(path, &earlier, NULL);
     file_read(hidden, &earlier, NULL);
-    if (code == ERR_OK && server != SETUP_POSTGRESQL)
-        code = file_read_sample(plan->options_sample, &ours, err);
-    const struct carry_host host = {.server = carry_server(server),
+    if (code == ERR_OK && plan->profile != &db_postgresql)
+        code = file_read_sample(plan->profile->settings_sample, &ours, err);
+    const struct carry_host host = {.server = plan->profile->catalogue,
                                     .variables = own.variables.data,
                                     .earlier = earlier.data ? earlier.data : "",
                                     .ours = ours.data ? ours.data : "",
-                                    .galera = plan->galera,
+                                    .galera = plan->profile->galera,
                                     .memory_mb = configuration_memory_mb()};
     if (code == ERR_OK)
         code = carry_decide(primary, &host, carry, err);
@@ -317,7 +316,7 @@ static enum error_code plan_all(struct setup_plan *plan, const struct words *pri
     }
     if (plan_time_zone(plan, carry, err) != ERR_OK || plan_settings(plan, carry, path, err) != ERR_OK)
         return err->code;
-    if (host->server == SETUP_POSTGRESQL) {
+    if (host->server == &db_postgresql) {
         plan_rules(plan, words_find(primary, CONFIGURATION_HBA), host->postgresql.hba_file);
         plan_rules(plan, words_find(primary, CONFIGURATION_IDENT), host->postgresql.ident_file);
     }

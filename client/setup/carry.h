@@ -45,7 +45,6 @@ void carry_free(struct carry *carry);
 void carry_render_options(const struct setup_spec *spec, struct text *options);
 /* The server's port once the plan has been carried out. */
 unsigned carry_port(const struct setup_spec *spec, const struct setup_host *host);
-enum catalogue_server carry_server(enum setup_server server);
 
 /* ---- planning (carry.c) ---- */
 

@@ -19,13 +19,6 @@ struct setting {
     bool earlier;          /* this host's value may be from the file that is now written again */
 };
 
-enum catalogue_server carry_server(enum setup_server server)
-{
-    return server == SETUP_POSTGRESQL ? CATALOGUE_POSTGRESQL
-           : server == SETUP_MARIADB  ? CATALOGUE_MARIADB
-                                      : CATALOGUE_MYSQL;
-}
-
 static const char *name_of(const struct word *word)
 {
     size_t length = strlen(CONFIGURATION_DEFAULT);
@@ -271,7 +264,7 @@ void carry_render_options(const struct setup_spec *spec, struct text *options)
         const char *name = name_of(&primary.list[i]), *value = primary.list[i].value;
         /* All of these are numbers, ON or OFF. */
         if (value && value[0] && !value[strspn(value, "0123456789ONF")] &&
-            catalogue_carry(carry_server(spec->server), name, value) == CARRY_VALUE)
+            catalogue_carry(spec->server->catalogue, name, value) == CARRY_VALUE)
             option_set(options, name, value);
     }
     words_free(&primary);

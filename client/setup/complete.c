@@ -181,7 +181,7 @@ static enum error_code check_node(const struct setup_spec *spec, const struct se
     if (strcmp(spec->node, "standby") == 0)
         return error_set(err, ERR_INVALID,
                          "a database host cannot be called \"standby\": choose another name with --node");
-    if (host->server == SETUP_MYSQL && strlen("mha4rdb_") + strlen(spec->node) > MYSQL_ACCOUNT_MAX)
+    if (host->server == &db_mysql && strlen("mha4rdb_") + strlen(spec->node) > MYSQL_ACCOUNT_MAX)
         return error_set(err, ERR_INVALID,
                          "the name \"%s\" is too long for MySQL, as part of the account name mha4rdb_%s: "
                          "choose a shorter one with --node",
@@ -193,9 +193,9 @@ static enum error_code check_node(const struct setup_spec *spec, const struct se
  * them here nobody could follow this host once it is the primary. */
 static enum error_code check_accounts(const struct setup_spec *spec, struct error *err)
 {
-    const char *ours =
-        spec->server == SETUP_POSTGRESQL ? "\"" POSTGRESQL_REPLICATION_USER "\"" : "\"mha4rdb_%n\"";
+    char ours[SETUP_NAME_BYTES];
 
+    snprintf(ours, sizeof ours, "\"%s\"", spec->server->replication_user);
     for (unsigned i = 0; i < spec->setting_count; i++)
         if (strcmp(spec->settings[i].name, "database.replication_user") == 0 &&
             strcmp(spec->settings[i].value, ours) != 0)
@@ -252,9 +252,9 @@ enum error_code setup_complete(struct setup_spec *spec, const struct setup_host 
     if (!spec->node[0])
         snprintf(spec->node, sizeof spec->node, "%s", host->node);
     spec->ipv6 = strchr(host->address, ':') != NULL;
-    if (spec->server != SETUP_NO_SERVER && spec->role != SETUP_ARBITER && spec->server != host->server)
+    if (spec->server && spec->role != SETUP_ARBITER && spec->server != host->server)
         return error_set(err, ERR_REFUSED, "the cluster runs %s, but this host has %s: they must be the same",
-                         setup_server_name(spec->server), setup_server_name(host->server));
+                         spec->server->product, host->server->product);
     spec->server = host->server;
     if (spec->node_count == 0) {
         spec->node_count = 1;
@@ -264,7 +264,7 @@ enum error_code setup_complete(struct setup_spec *spec, const struct setup_host 
     code = check_name("the cluster's name", spec->cluster, err);
     if (code == ERR_OK)
         code = check_node(spec, host, err);
-    if (code == ERR_OK && !host->agent_configured)
+    if (code == ERR_OK && spec->server && !host->agent_configured)
         code = check_accounts(spec, err);
     return code == ERR_OK && spec->role != SETUP_ARBITER ? check_vips(spec, host, err) : code;
 }

@@ -79,7 +79,7 @@ static enum error_code check_started(const struct setup_host *host, const struct
     struct error second;
     enum error_code code;
 
-    if (host->server != SETUP_MYSQL)
+    if (host->server != &db_mysql)
         return ERR_OK;
     code = server_ask(host, "SHOW GLOBAL VARIABLES;", &facts.variables, err);
     if (code == ERR_OK && (code = settings_check_plugins(host->server, &facts, err)) != ERR_OK) {

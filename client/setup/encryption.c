@@ -17,10 +17,7 @@
 
 static bool generates_certificate(const struct setup_host *host)
 {
-    unsigned major = 0, minor = 0;
-
-    sscanf(host->version, "%u.%u", &major, &minor);
-    return host->server == SETUP_MYSQL || major > 11 || (major == 11 && minor >= 4);
+    return host->server == &db_mysql || db_profile_number(host->version) >= 110400;
 }
 
 static bool option_is(const char *help, const char *name, const char *expected)
@@ -47,7 +44,7 @@ void encryption_read_options(const char *help, struct setup_host *host)
     /* An older MariaDB says ssl = FALSE by default, until it is given a certificate. */
     host->tls.turned_off =
         (option_is(help, "ssl", "FALSE") && (host->tls.configured || generates_certificate(host))) ||
-        (host->server == SETUP_MYSQL && option_is(help, "tls-version", ""));
+        (host->server == &db_mysql && option_is(help, "tls-version", ""));
     if (find_setting(help, "datadir", folder, sizeof folder) && stat(folder, &facts) == 0 &&
         facts.st_uid != 0)
         owner = getpwuid(facts.st_uid);
@@ -70,7 +67,7 @@ static bool offers_now(const struct setup_host *host, const struct server_facts 
     server_variable(facts, "have_ssl", have, sizeof have); /* MySQL 8.4 has dropped it */
     if (have[0] && strcmp(have, "YES") != 0)
         return false;
-    if (host->server == SETUP_MYSQL)
+    if (host->server == &db_mysql)
         return certificate && is_set(facts, "tls_version");
     return certificate || generates_certificate(host);
 }
@@ -112,7 +109,7 @@ static bool is_possible(const struct setup_host *host)
     struct error ignored; /* the plan asks again, and reports it */
     bool possible;
 
-    if (host->server == SETUP_POSTGRESQL)
+    if (host->server == &db_postgresql)
         return true;
     facts.asked =
         host->runs && server_ask(host, "SHOW GLOBAL VARIABLES;", &facts.variables, &ignored) == ERR_OK;

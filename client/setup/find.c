@@ -16,40 +16,13 @@
 
 /* ---- the server's program ---- */
 
-enum setup_server find_version(const char *text, char *version, size_t size)
+enum error_code find_check_version(const struct db_profile *server, const char *version, struct error *err)
 {
-    const char *at = strstr(text, "Ver ");
+    const char *needed = db_profile_upgrade(server, db_profile_number(version));
 
-    version[0] = '\0';
-    if (!at)
-        return SETUP_NO_SERVER;
-    snprintf(version, size, "%.*s", (int)strspn(at + 4, "0123456789."), at + 4);
-    return strstr(text, "MariaDB") ? SETUP_MARIADB : SETUP_MYSQL;
-}
-
-const char *setup_server_name(enum setup_server server)
-{
-    return server == SETUP_POSTGRESQL ? "PostgreSQL" : server == SETUP_MARIADB ? "MariaDB" : "MySQL";
-}
-
-static const char *least_version(enum setup_server server, int major)
-{
-    if (server == SETUP_POSTGRESQL)
-        return major <= 15 ? "15.13" : major == 16 ? "16.9" : "17.5";
-    return server == SETUP_MARIADB ? "10.6" : "8.0.27";
-}
-
-enum error_code find_check_version(enum setup_server server, const char *version, struct error *err)
-{
-    const char *least = least_version(server, atoi(version));
-    unsigned has[3] = {0}, wants[3] = {0};
-
-    sscanf(version, "%u.%u.%u", &has[0], &has[1], &has[2]);
-    sscanf(least, "%u.%u.%u", &wants[0], &wants[1], &wants[2]);
-    for (int i = 0; i < 3 && has[i] <= wants[i]; i++)
-        if (has[i] < wants[i])
-            return error_set(err, ERR_REFUSED, "the server here is %s %s: %s or later is needed",
-                             setup_server_name(server), version, least);
+    if (needed)
+        return error_set(err, ERR_REFUSED, "the server here is %s %s: %s or later is needed", server->product,
+                         version, needed);
     return ERR_OK;
 }
 
@@ -158,8 +131,8 @@ static enum error_code read_unit(const char *block, struct setup_host *host, cha
             host->unit, host->unit);
     code = run_capture(ARGV(program, "--version"), NULL, RUN_QUERY_MS, &version, err);
     if (code == ERR_OK)
-        host->server = find_version(version.data, host->version, sizeof host->version);
-    if (code == ERR_OK && host->server == SETUP_NO_SERVER)
+        host->server = db_profile_identify(version.data, host->version);
+    if (code == ERR_OK && !host->server)
         code = error_set(err, ERR_REFUSED, "%s --version printed no version: %.*s", program,
                          (int)strcspn(version.data, "\n"), version.data);
     text_free(&version);
@@ -196,14 +169,14 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
 /* ---- its option files ---- */
 
 static const struct place {
-    enum setup_server server;
+    const struct db_profile *server;
     const char *folder;
     const char *includer;
 } places[] = {
-    {SETUP_MARIADB, "/etc/mysql/mariadb.conf.d", "/etc/mysql/my.cnf"},
-    {SETUP_MYSQL, "/etc/mysql/mysql.conf.d", "/etc/mysql/my.cnf"},
-    {SETUP_MARIADB, "/etc/my.cnf.d", "/etc/my.cnf"},
-    {SETUP_MYSQL, "/etc/my.cnf.d", "/etc/my.cnf"},
+    {&db_mariadb, "/etc/mysql/mariadb.conf.d", "/etc/mysql/my.cnf"},
+    {&db_mysql, "/etc/mysql/mysql.conf.d", "/etc/mysql/my.cnf"},
+    {&db_mariadb, "/etc/my.cnf.d", "/etc/my.cnf"},
+    {&db_mysql, "/etc/my.cnf.d", "/etc/my.cnf"},
 };
 
 /* MySQL's own RPM has /etc/my.cnf, which includes nothing, and no folder. */
@@ -301,7 +274,7 @@ static enum error_code find_settings(const char *program, struct setup_host *hos
         host->port = (unsigned)strtoul(port, NULL, 10);
     if (code == ERR_OK)
         encryption_read_options(help.data, host);
-    if (code == ERR_OK && host->server == SETUP_MARIADB)
+    if (code == ERR_OK && host->server == &db_mariadb)
         galera_find(help.data, host);
     text_free(&help);
     return code;
@@ -378,7 +351,7 @@ static enum error_code find_new_server(const char *wanted, struct setup_host *ho
     struct text units = {0};
     enum error_code code = find_mysql(&mysql, err);
     bool supported = access("/usr/libexec/mha4rdb/postgresql-unit", F_OK) == 0,
-         has_mysql = mysql.server != SETUP_NO_SERVER;
+         has_mysql = mysql.server != NULL;
     unsigned count = 0, chosen = 0;
 
     if (has_mysql)

@@ -4,8 +4,6 @@
 
 #include "client/setup/setup.h"
 
-/* Parses "mariadbd  Ver 10.11.6-MariaDB for ...". SETUP_NO_SERVER: neither, or no such text. */
-enum setup_server find_version(const char *text, char *version, size_t size);
 /* The mariadbd or mysqld that a unit starts, through whatever wrapper: the one that its ExecStart names, else
  * its main process, else the one in a usual folder. `unit`: its properties Id, ExecStart and MainPID, as
  * `systemctl show` prints them. Files are looked for below `root` ("" but in tests). false: there is none. */
@@ -21,7 +19,7 @@ struct find_candidate {
 enum error_code find_choose(const struct find_candidate *candidates, unsigned count, const char *wanted,
                             unsigned *chosen, struct error *err);
 /* ERR_REFUSED: too old. */
-enum error_code find_check_version(enum setup_server server, const char *version, struct error *err);
+enum error_code find_check_version(const struct db_profile *server, const char *version, struct error *err);
 /* host->options_file and ->options_includer, from what stands below `root` ("" but in tests). ERR_REFUSED:
  * there is no folder for option files, as far as can be seen. */
 enum error_code find_options_folder(const char *root, struct setup_host *host, struct error *err);

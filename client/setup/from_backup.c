@@ -67,15 +67,6 @@ static struct arguments make_arguments(const char *verb, const char *argument,
     return arguments;
 }
 
-static const char *kind_name(const struct setup_spec *spec, const struct setup_host *host)
-{
-    if (spec->galera.on)
-        return "galera";
-    return host->server == SETUP_POSTGRESQL ? "postgresql"
-           : host->server == SETUP_MARIADB  ? "mariadb"
-                                            : "mysql";
-}
-
 static enum error_code start_restore(const struct arguments *arguments, int out, struct run *restore,
                                      struct error *err)
 {
@@ -125,7 +116,7 @@ static enum error_code check_case(const struct setup_host *host, const char *pla
 enum error_code source_check(const struct backup_source *source, const struct setup_spec *spec,
                              const struct setup_host *host, FILE *out, struct error *err)
 {
-    struct arguments arguments = make_arguments("for-setup", kind_name(spec, host), source, spec);
+    struct arguments arguments = make_arguments("for-setup", setup_profile(spec, host)->name, source, spec);
     struct text plan = {0};
     struct error said;
     const char *cause;
@@ -133,7 +124,7 @@ enum error_code source_check(const struct backup_source *source, const struct se
 
     arguments.words[arguments.count] = "--check";
     code = run_capture(arguments.words, NULL, INT_MAX, &plan, &said);
-    if (code == ERR_OK && host->server == SETUP_MARIADB && host->runs && spec->role == SETUP_FIRST)
+    if (code == ERR_OK && host->server == &db_mariadb && host->runs && spec->role == SETUP_FIRST)
         code = check_case(host, plan.data, &said);
     if (code == ERR_OK && out)
         fprintf(out, "# replace the server's files with the backup\n%s\n", plan.data);
@@ -151,7 +142,7 @@ enum error_code source_start_seeding(const struct backup_source *source, const s
     struct arguments arguments = make_arguments("for-join", spec->node, source, spec);
     int fd;
 
-    if (host->server == SETUP_POSTGRESQL) /* its agent may be restarting it */
+    if (host->server == &db_postgresql) /* its agent may be restarting it */
         add_option(&arguments, "--datadir", host->postgresql.data);
     if (start_restore(&arguments, STDERR_FILENO, restore, err) != ERR_OK)
         return err->code;
@@ -261,7 +252,7 @@ static enum error_code check_server(const struct setup_spec *spec, const struct 
     if (setup_plan(spec, host, &plan, err) != ERR_OK)
         return err->code;
     setup_plan_free(plan);
-    if (host->server != SETUP_POSTGRESQL)
+    if (host->server != &db_postgresql)
         return check_mysql_empty(host, datadir, err);
     memcpy(datadir, host->postgresql.data, SETUP_PATH_BYTES);
     return postgresql_check_empty(spec, host, err);
@@ -270,7 +261,7 @@ static enum error_code check_server(const struct setup_spec *spec, const struct 
 /* Debian's my.cnf may point at MariaDB's files, with which MySQL would not start again. The plan corrects that too late for us. */
 static enum error_code select_option_files(struct setup_host *host, struct error *err)
 {
-    if (host->server != SETUP_MYSQL || strcmp(host->options_includer, "/etc/mysql/my.cnf") != 0)
+    if (host->server != &db_mysql || strcmp(host->options_includer, "/etc/mysql/my.cnf") != 0)
         return ERR_OK;
     host->options_includer[0] = '\0';
     return run_capture(ARGV("update-alternatives", "--set", "my.cnf", "/etc/mysql/mysql.cnf"), NULL,
@@ -280,7 +271,7 @@ static enum error_code select_option_files(struct setup_host *host, struct error
 static enum error_code replace_files(const struct backup_source *source, const struct setup_spec *spec,
                                      struct setup_host *host, struct attempt *attempt, struct error *err)
 {
-    struct arguments arguments = make_arguments("for-setup", kind_name(spec, host), source, spec);
+    struct arguments arguments = make_arguments("for-setup", setup_profile(spec, host)->name, source, spec);
     struct run restoring;
     struct error ignored;
 
@@ -312,7 +303,7 @@ static enum error_code drop_accounts(const struct setup_host *host, struct error
         "SELECT format('ALTER ROLE %I NOLOGIN PASSWORD NULL', rolname) FROM pg_roles "
         "WHERE rolname ~ '^mha4rdb(_|$)' AND rolreplication \\gexec\n";
 
-    return server_ask(host, host->server == SETUP_POSTGRESQL ? postgresql : mysql, NULL, err);
+    return server_ask(host, host->server == &db_postgresql ? postgresql : mysql, NULL, err);
 }
 
 static enum error_code check_attempt(const struct backup_source *source, const struct setup_spec *spec,

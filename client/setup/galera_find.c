@@ -131,7 +131,7 @@ enum error_code galera_ask(struct setup_host *host, struct error *err)
     struct text rows = {0};
     enum error_code code;
 
-    if (host->server != SETUP_MARIADB || !host->runs || geteuid() != 0) /* setup_plan asks for root */
+    if (host->server != &db_mariadb || !host->runs || geteuid() != 0) /* setup_plan asks for root */
         return ERR_OK;
     code = server_ask(host, questions, &rows, err);
     if (code == ERR_OK && rows.data)
@@ -167,9 +167,9 @@ void galera_write_description(const struct setup_galera *galera, struct text *li
 static enum error_code check_choices(const struct setup_host *host, const struct galera_choices *choices,
                                      bool on, struct error *err)
 {
-    if (choices->galera && host->server != SETUP_MARIADB)
+    if (choices->galera && host->server != &db_mariadb)
         return error_set(err, ERR_REFUSED, "--galera needs MariaDB, but this host has %s",
-                         setup_server_name(host->server));
+                         host->server->product);
     if (on && host->agent_configured && !host->galera.member)
         return error_set(err, ERR_REFUSED,
                          "this host is already set up, without Galera: run `mhactl leave` first");

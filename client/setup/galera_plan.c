@@ -304,10 +304,10 @@ void galera_plan_server(struct setup_plan *plan, const struct rendering *renderi
 enum error_code galera_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err)
 {
     struct text options = {0}, accounts = {0};
-    enum error_code code = file_read_sample("galera.cnf", &options, err);
+    enum error_code code = file_read_sample(db_galera.settings_sample, &options, err);
 
     if (code == ERR_OK)
-        code = file_read_sample("accounts-galera.sql", &accounts, err);
+        code = file_read_sample(db_galera.accounts_sample, &accounts, err);
     if (code == ERR_OK)
         galera_plan_server(plan, rendering, &(struct galera_samples){options.data, accounts.data});
     text_free(&options);

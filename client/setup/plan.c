@@ -108,8 +108,8 @@ static enum error_code check_server(const struct setup_spec *spec, const struct 
                          "this server is a replica, and would become writable alongside its primary: run "
                          "`mhactl setup` on the primary's host, and then `mhactl join` here. If this one is "
                          "now the primary, stop its replication first: %s",
-                         host->server == SETUP_MARIADB ? "STOP SLAVE; RESET SLAVE ALL"
-                                                       : "STOP REPLICA; RESET REPLICA ALL");
+                         host->server == &db_mariadb ? "STOP SLAVE; RESET SLAVE ALL"
+                                                     : "STOP REPLICA; RESET REPLICA ALL");
     server_variable(facts, "wsrep_on", value, sizeof value);
     if (strcasecmp(value, "ON") == 0)
         return error_set(err, ERR_REFUSED,
@@ -141,8 +141,7 @@ static void plan_accounts(struct setup_plan *plan, const struct rendering *rende
     }
     if (*code != ERR_OK || (all && rendering->host->agent_configured))
         return;
-    *code = file_read_sample(rendering->host->server == SETUP_MARIADB ? "accounts.sql" : "accounts-mysql.sql",
-                             &text, err);
+    *code = file_read_sample(plan->profile->accounts_sample, &text, err);
     if (*code == ERR_OK) {
         render_accounts(rendering, &text);
         plan_add(plan, STEP_STATEMENTS, "create the accounts for the agent and for replication", "", &text);
@@ -165,7 +164,7 @@ static void plan_units(struct setup_plan *plan, const struct setup_host *host)
 
     if (unit_is(host->unit, "UnitFileState", "enabled"))
         plan_disable(plan, host->unit, "", "the agent starts the server from now on");
-    for (const char *const *socket = sockets; host->server == SETUP_MARIADB && *socket; socket++)
+    for (const char *const *socket = sockets; host->server == &db_mariadb && *socket; socket++)
         if (unit_is_in_use(*socket))
             plan_disable(plan, *socket, " --now",
                          "otherwise any client could start a server that the agent has stopped");
@@ -242,7 +241,7 @@ static enum error_code plan_mysql(struct setup_plan *plan, const struct renderin
 {
     static const char *const rebuilds[] = {"mha4rdb-donate.socket", "mha4rdb-receive.socket", NULL};
     const struct setup_host *host = rendering->host;
-    bool mariadb = host->server == SETUP_MARIADB;
+    bool mariadb = host->server == &db_mariadb;
     struct text options = {0};
     enum error_code code = ERR_OK;
 
@@ -253,8 +252,8 @@ static enum error_code plan_mysql(struct setup_plan *plan, const struct renderin
     if (code == ERR_OK)
         code = encryption_plan(plan, rendering, err);
     if (code == ERR_OK)
-        code = plan_file(plan, rendering, host->options_file, plan->options_sample, render_options_file,
-                         "the server's options", &options, err);
+        code = plan_file(plan, rendering, host->options_file, plan->profile->settings_sample,
+                         render_options_file, "the server's options", &options, err);
     plan_includer(plan, host, err, &code); /* a server that is to read a folder does not start without it */
     if (code == ERR_OK && !unit_is("mha4rdb-agent.service", "ActiveState", "active")) {
         plan_settings(plan, rendering, options.data);
@@ -285,12 +284,11 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
     static const char *const programs[] = {"mha4rdb-vipd.service", "mha4rdb-agent.service",
                                            "mha4rdb-nodes.path", NULL};
     static const char *const rebuilds[] = {POSTGRESQL_RECEIVE_SOCKET, NULL};
-    bool postgresql = plan->host.server == SETUP_POSTGRESQL;
+    bool postgresql = plan->host.server == &db_postgresql;
     bool galera = rendering->spec->galera.on;
-    const char *sample = postgresql ? "agent-postgresql.conf" : galera ? "agent-galera.conf" : "agent.conf";
     unsigned files = plan->count, changed;
-    enum error_code code =
-        plan_file(plan, rendering, FILES_AGENT, sample, render_agent, "the agent's configuration", NULL, err);
+    enum error_code code = plan_file(plan, rendering, FILES_AGENT, plan->profile->agent_sample, render_agent,
+                                     "the agent's configuration", NULL, err);
 
     if (code == ERR_OK)
         code = plan_file(plan, rendering, FILES_VIPD, "vipd.conf", render_vipd_file,
@@ -325,10 +323,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
     if (!plan)
         return error_set(err, ERR_NO_MEMORY, "no memory for a plan");
     plan->host = *host;
-    plan->galera = spec->galera.on;
-    plan->options_sample = spec->galera.on                 ? "galera.cnf"
-                           : host->server == SETUP_MARIADB ? "mariadb.cnf"
-                                                           : "mysql.cnf";
+    plan->profile = setup_profile(spec, host);
     if (!host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0)
         code = error_set(err, ERR_REFUSED,
                          "this host was a member of a cluster (%s): run `mhactl leave` to clear that",
@@ -337,7 +332,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
         code = error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
     else if (!host->agent_configured)
         code = setup_arbiter_check_beside(spec, err);
-    if (code == ERR_OK && host->server != SETUP_POSTGRESQL && host->runs && !answers_nothing)
+    if (code == ERR_OK && host->server != &db_postgresql && host->runs && !answers_nothing)
         code = setup_server_probe(host, &facts, err);
     settings_check_families(spec, &facts);
     plan->holds_data = !facts.asked || facts.databases > 0;

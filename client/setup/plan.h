@@ -34,8 +34,7 @@ struct step {
 struct setup_plan {
     struct setup_host host;
     struct server_login primary;
-    const char *options_sample; /* of MariaDB and MySQL */
-    bool galera;
+    const struct db_profile *profile; /* as setup_profile; NULL in a plan for leaving */
     unsigned count;
     struct step steps[PLAN_STEPS_MAX];
     bool failed; /* no memory */

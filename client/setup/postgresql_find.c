@@ -180,7 +180,7 @@ enum error_code postgresql_find(const char *unit, struct setup_host *host, struc
 
     if (geteuid() != 0)
         return error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
-    host->server = SETUP_POSTGRESQL;
+    host->server = &db_postgresql;
     snprintf(host->unit, sizeof host->unit, "%s", unit);
     host->runs = unit_is(unit, "ActiveState", "active");
     if (!locate(unit, folder, server))
@@ -203,5 +203,5 @@ enum error_code postgresql_find(const char *unit, struct setup_host *host, struc
 
 bool postgresql_is_gone(const struct setup_host *host)
 {
-    return host->server == SETUP_POSTGRESQL && !host->postgresql.config_file[0];
+    return host->server == &db_postgresql && !host->postgresql.config_file[0];
 }

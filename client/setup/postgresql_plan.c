@@ -292,7 +292,7 @@ static enum error_code plan_accounts(struct setup_plan *plan, const struct setup
 {
     struct text text = {0};
 
-    if (file_read_sample("accounts-postgresql.sql", &text, err) != ERR_OK)
+    if (file_read_sample(db_postgresql.accounts_sample, &text, err) != ERR_OK)
         return err->code;
     postgresql_render_accounts(spec, &text);
     plan_add(plan, STEP_STATEMENTS, "create the roles for the agent and for replication", "", &text);
@@ -317,7 +317,7 @@ static enum error_code plan_settings(struct setup_plan *plan, const struct rende
                                "%s exists, and does not load the guard: move it away, so that setup can "
                                "write its own",
                                host->options_file);
-    if (file_read_sample("postgresql.conf", &text, err) != ERR_OK)
+    if (file_read_sample(db_postgresql.settings_sample, &text, err) != ERR_OK)
         return err->code;
     postgresql_render_settings(rendering, certificate ? CERTIFICATE_FILE : NULL, &text);
     text_add_bytes(settings, text.data, text.size);

@@ -75,15 +75,15 @@ static void set_port(const struct setup_host *host, unsigned number, struct text
 
     snprintf(port, sizeof port, "%u", number);
     conf_set(text, "database.port", port);
-    if (host->server == SETUP_POSTGRESQL && number != host->port) /* .s.PGSQL.5432 */
+    if (host->server == &db_postgresql && number != host->port) /* .s.PGSQL.5432 */
         set_format(text, "database.socket", "%.*s.%u", (int)(strrchr(host->socket, '.') - host->socket),
                    host->socket, number);
 }
 
 static void set_database(const struct setup_host *host, unsigned number, struct text *text)
 {
-    if (host->server == SETUP_MYSQL) /* the other kinds have samples of their own */
-        conf_set_string(text, "database.kind", "mysql");
+    if (host->server == &db_mysql) /* the other kinds have samples of their own */
+        conf_set_string(text, "database.kind", db_mysql.name);
     conf_set_string(text, "database.socket", host->socket);
     conf_set_string(text, "database.host", host->address);
     set_port(host, number, text);
@@ -91,7 +91,7 @@ static void set_database(const struct setup_host *host, unsigned number, struct 
     set_format(text, "database.stop", "systemctl stop %s", host->unit);
     set_format(text, "database.kill", "systemctl kill --signal=KILL %s; systemctl stop %s", host->unit,
                host->unit);
-    if (host->server == SETUP_MYSQL) {
+    if (host->server == &db_mysql) {
         conf_remove(text, "database.start_to_follow");
         drop_lines(text, "    # With MySQL, which has no start_to_follow", 4);
         conf_remove(text, "rebuild.donate");
@@ -207,7 +207,7 @@ static unsigned long choose_server_id(const struct rendering *rendering)
 
     server_variable(rendering->facts, "server_id", value, sizeof value);
     number = strtoul(value, NULL, 10);
-    if (number > (differs ? 0u : 1u) && !copied && (host->server == SETUP_MYSQL || number <= SERVER_ID_MAX))
+    if (number > (differs ? 0u : 1u) && !copied && (host->server == &db_mysql || number <= SERVER_ID_MAX))
         return number;
     number = number_of_host(rendering);
     return number > 1 ? number : number | 0x10000u;
@@ -279,7 +279,7 @@ void render_options(const struct rendering *rendering, struct text *text)
     keep_larger(rendering->facts, "replica_parallel_workers", text);
     /* Accounts that name hosts would be refused. */
     if (rendering->facts->named.size || goes_on_resolving(rendering->facts))
-        option_set(text, "skip_name_resolve", rendering->host->server == SETUP_MARIADB ? "0" : "OFF");
+        option_set(text, "skip_name_resolve", rendering->host->server == &db_mariadb ? "0" : "OFF");
     carry_render_options(rendering->spec, text);
 }
 

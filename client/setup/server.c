@@ -79,15 +79,15 @@ enum error_code server_ask_primary(const struct setup_host *host, const struct s
 enum error_code server_ask(const struct setup_host *host, const char *statements, struct text *rows,
                            struct error *err)
 {
-    const char *client = host->server == SETUP_MARIADB ? "mariadb" : "mysql";
     char socket[SETUP_PATH_BYTES + 16];
     enum error_code code;
 
-    if (host->server == SETUP_POSTGRESQL)
+    if (host->server == &db_postgresql)
         return ask_postgresql(host, statements, rows, err);
     snprintf(socket, sizeof socket, "--socket=%s", host->socket);
-    code = run_capture(ARGV(client, socket, "--batch", "--skip-column-names", "--connect-timeout=5"),
-                       statements, ASK_MS, rows, err);
+    code = run_capture(
+        ARGV(host->server->client, socket, "--batch", "--skip-column-names", "--connect-timeout=5"),
+        statements, ASK_MS, rows, err);
     if (code == ERR_REFUSED && (strstr(err->text, "ERROR 1045") || strstr(err->text, "ERROR 1698")))
         return error_prefix(err,
                             "the server denies access to root: run this as root; if the server's root has a "
@@ -98,8 +98,8 @@ enum error_code server_ask(const struct setup_host *host, const char *statements
 /* Whether it is a replica, one that is stopped or fails to connect, too: each row of the answer is a source.
  */
 static const char *const source_questions[] = {
-    [SETUP_MARIADB] = "SHOW ALL SLAVES STATUS;\n",
-    [SETUP_MYSQL] = "SELECT Host FROM mysql.slave_master_info WHERE Host <> '';\n",
+    [CATALOGUE_MARIADB] = "SHOW ALL SLAVES STATUS;\n",
+    [CATALOGUE_MYSQL] = "SELECT Host FROM mysql.slave_master_info WHERE Host <> '';\n",
 };
 
 static const char questions[] =
@@ -159,7 +159,7 @@ enum error_code setup_server_probe(const struct setup_host *host, struct server_
     enum error_code code = server_ask(host, "SHOW GLOBAL VARIABLES;", &facts->variables, err);
 
     if (code == ERR_OK)
-        code = server_ask(host, source_questions[host->server], &sources, err);
+        code = server_ask(host, source_questions[host->server->catalogue], &sources, err);
     facts->replicates = sources.size > 0;
     if (code == ERR_OK)
         code = server_ask(host, questions, &rows, err);

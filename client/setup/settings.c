@@ -72,7 +72,7 @@ void settings_check_families(const struct setup_spec *spec, struct server_facts 
     if (!facts->wildcard_ipv6 && (spec->ipv6 || vips_have_family(spec, AF_INET6)))
         facts->deaf_to = "IPv6";
     /* MySQL's listener on "::" takes both families, and so does systemd's. */
-    else if (!facts->wildcard_ipv4 && spec->server == SETUP_MARIADB && strcmp(bound, "::") == 0 &&
+    else if (!facts->wildcard_ipv4 && spec->server == &db_mariadb && strcmp(bound, "::") == 0 &&
              (!spec->ipv6 || vips_have_family(spec, AF_INET)))
         facts->deaf_to = "IPv4";
     facts->listens_everywhere = !facts->deaf_to;
@@ -102,14 +102,14 @@ static void compare_address(const struct server_facts *facts, struct text *resta
         need_restart(restart, "it accepts only local connections");
 }
 
-enum error_code settings_check_plugins(enum setup_server server, const struct server_facts *facts,
+enum error_code settings_check_plugins(const struct db_profile *server, const struct server_facts *facts,
                                        struct error *err)
 {
     char master[8], slave[8];
 
     server_variable(facts, "rpl_semi_sync_master_enabled", master, sizeof master);
     server_variable(facts, "rpl_semi_sync_slave_enabled", slave, sizeof slave);
-    if (server != SETUP_MYSQL || (!master[0] && !slave[0]))
+    if (server != &db_mysql || (!master[0] && !slave[0]))
         return ERR_OK;
     return error_set(
         err, ERR_REFUSED,
@@ -168,9 +168,9 @@ static void load_guard(struct text *now)
 }
 
 /* Many a replica is open, and its clients read only. In a cluster that would be a second writer. */
-static void close_replica(enum setup_server server, const struct server_facts *facts, struct text *now)
+static void close_replica(const struct db_profile *server, const struct server_facts *facts, struct text *now)
 {
-    const char *name = server == SETUP_MARIADB ? "read_only" : "super_read_only";
+    const char *name = server == &db_mariadb ? "read_only" : "super_read_only";
     char value[64];
 
     server_variable(facts, name, value, sizeof value);
@@ -179,15 +179,15 @@ static void close_replica(enum setup_server server, const struct server_facts *f
 }
 
 /* NULL: it is set while the server runs. */
-static const char *reason_to_restart(const struct known *setting, enum setup_server server,
+static const char *reason_to_restart(const struct known *setting, const struct db_profile *server,
                                      const struct server_facts *facts)
 {
-    if (server == SETUP_MYSQL && facts->replicates && strcmp(setting->name, "binlog_format") == 0)
+    if (server == &db_mysql && facts->replicates && strcmp(setting->name, "binlog_format") == 0)
         return "its binlog_format cannot be changed while it replicates";
     return setting->restart;
 }
 
-void settings_compare(const char *options, enum setup_server server, const struct server_facts *facts,
+void settings_compare(const char *options, const struct db_profile *server, const struct server_facts *facts,
                       struct text *now, struct text *restart)
 {
     for (unsigned i = 0; i < sizeof known / sizeof known[0]; i++) {
@@ -214,7 +214,7 @@ void settings_compare(const char *options, enum setup_server server, const struc
             text_add(now, "SET GLOBAL %s = '%s';\n", setting->name, wanted);
     }
     compare_address(facts, restart);
-    if (server == SETUP_MYSQL)
+    if (server == &db_mysql)
         compare_plugins(facts, now, restart);
     else if (facts->lacks_guard && strstr(options, "mha4rdb_guard"))
         load_guard(now);

@@ -29,6 +29,7 @@
 
 #include "common/base/error.h"
 #include "db/galera_handover.h"
+#include "db/profile.h"
 
 #define SETUP_NAME_BYTES 64
 #define SETUP_ADDRESS_BYTES 280 /* host:port */
@@ -48,10 +49,6 @@ enum setup_role {
     SETUP_DATABASE, /* one that joins */
     SETUP_ARBITER,  /* knows neither passwords nor the address */
 };
-
-enum setup_server { SETUP_NO_SERVER, SETUP_MARIADB, SETUP_MYSQL, SETUP_POSTGRESQL };
-
-const char *setup_server_name(enum setup_server server); /* "MariaDB" */
 
 struct setup_node {
     char name[SETUP_NAME_BYTES];
@@ -102,7 +99,7 @@ struct setup_spec {
     unsigned vip_count;                    /* 0 for an arbiter */
     struct setup_vip vips[SETUP_VIPS_MAX]; /* the first is vip.address */
     bool ipv6;                             /* this host talks to the members by IPv6; from setup_complete */
-    enum setup_server server;              /* SETUP_NO_SERVER: what is there */
+    const struct db_profile *server;       /* NULL: what is there */
     char key[SETUP_SECRET_BYTES];          /* 64 hexadecimal digits; "": a new one (SETUP_FIRST only) */
     /* The passwords of "mha4rdb" and "mha4rdb_%n", the same on all database hosts. "": new ones (SETUP_FIRST
      * only), of 32 characters. */
@@ -143,14 +140,14 @@ struct setup_galera_host {
 
 /* What is there. */
 struct setup_host {
-    char node[SETUP_NAME_BYTES];      /* the host's name up to the first dot */
-    char address[SETUP_NAME_BYTES];   /* `own`, or its address on the way to `toward` */
-    char interface[SETUP_NAME_BYTES]; /* and the interface */
-    unsigned prefix;                  /* the length of that subnet */
-    bool agent_configured;            /* agent.conf exists */
-    enum setup_server server;
-    char version[SETUP_NAME_BYTES]; /* "10.11.6", as the program says; "": no server */
-    char unit[SETUP_NAME_BYTES];    /* "mariadb.service" */
+    char node[SETUP_NAME_BYTES];         /* the host's name up to the first dot */
+    char address[SETUP_NAME_BYTES];      /* `own`, or its address on the way to `toward` */
+    char interface[SETUP_NAME_BYTES];    /* and the interface */
+    unsigned prefix;                     /* the length of that subnet */
+    bool agent_configured;               /* agent.conf exists */
+    const struct db_profile *server;     /* NULL: none. A node of Galera has db_mariadb */
+    char version[PROFILE_VERSION_BYTES]; /* "10.11.6", as the program says; "": no server */
+    char unit[SETUP_NAME_BYTES];         /* "mariadb.service" */
     bool runs;
     struct {
         bool configured, turned_off;     /* in its option files: a certificate; skip_ssl or the like */
@@ -163,6 +160,13 @@ struct setup_host {
     struct setup_postgresql postgresql; /* zeros for the other servers */
     struct setup_galera_host galera;
 };
+
+/* The cluster's kind, on a database host. */
+static inline const struct db_profile *setup_profile(const struct setup_spec *spec,
+                                                     const struct setup_host *host)
+{
+    return spec->galera.on ? &db_galera : host->server;
+}
 
 /* Examines this host. `toward`: an address that the cluster uses: the virtual one, or a member's; "": the
  * network does not matter. `own`: the one of its addresses that the host is to use; "": that on the way there.

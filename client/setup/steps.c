@@ -66,7 +66,7 @@ void plan_persist(struct setup_plan *plan, const char *why, struct text *stateme
     char path[2 * SETUP_PATH_BYTES] = "";
     struct text before = {0};
 
-    if (plan->host.server == SETUP_POSTGRESQL)
+    if (plan->host.server == &db_postgresql)
         snprintf(path, sizeof path, "%s/postgresql.auto.conf", plan->host.postgresql.data);
     plan_add(plan, STEP_STATEMENTS, why, path, statements);
     if (!plan->failed && path[0] && file_read(path, &before, NULL) == ERR_OK)
@@ -158,10 +158,10 @@ void setup_print(const struct setup_plan *plan, FILE *out)
             print_text(step->text, "    ", out);
             break;
         case STEP_STATEMENTS:
-            if (plan->host.server == SETUP_POSTGRESQL)
+            if (plan->host.server == &db_postgresql)
                 fprintf(out, "psql, as %s:\n", plan->host.postgresql.owner);
             else
-                fprintf(out, "%s, as root:\n", plan->host.server == SETUP_MARIADB ? "mariadb" : "mysql");
+                fprintf(out, "%s, as root:\n", plan->host.server->client);
             print_text(step->text, "    ", out);
             break;
         case STEP_CERTIFICATE:

@@ -106,7 +106,7 @@ static enum error_code put_back(void *context, const char *path, const char *cop
         return ERR_OK; /* 0.2.0 also listed an arbiter's files, which go with their clusters */
     if (strcmp(path, CERTIFICATE_FILE) == 0 && certificate_stays_in_use(plan, path))
         return ERR_OK;
-    if (plan->host.server == SETUP_POSTGRESQL && !strstr(path, FILES_CONFIGURATION "/") &&
+    if (plan->host.server == &db_postgresql && !strstr(path, FILES_CONFIGURATION "/") &&
         !strstr(path, "/etc/systemd/"))
         return ERR_OK; /* the server's own files: postgresql_plan_open */
     if (strstr(path, CARRY_SUFFIX ".cnf"))
@@ -146,7 +146,7 @@ static void remove_manual(struct setup_plan *plan, const char *conf)
     for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++)
         if (files[i][0] && access(files[i], F_OK) == 0)
             put_back(plan, files[i], NULL, NULL);
-    if (plan->host.unit[0] && plan->host.server != SETUP_POSTGRESQL)
+    if (plan->host.unit[0] && plan->host.server != &db_postgresql)
         enable(plan, plan->host.unit, NULL);
 }
 
@@ -167,7 +167,7 @@ static void open_server(struct setup_plan *plan, const struct server_facts *fact
 {
     static const char *const rules[] = {"rpl_semi_sync_master_enabled", "rpl_semi_sync_slave_enabled",
                                         "rpl_semi_sync_source_enabled", "rpl_semi_sync_replica_enabled"};
-    bool mariadb = plan->host.server == SETUP_MARIADB;
+    bool mariadb = plan->host.server == &db_mariadb;
     struct text text = {0};
     char value[16];
 
@@ -211,7 +211,7 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     const struct undo_log_visitor visitor = {put_back, enable, plan};
     struct server_facts facts = {0};
     enum error_code code = ERR_OK;
-    bool database = conf != NULL, postgresql = plan->host.server == SETUP_POSTGRESQL;
+    bool database = conf != NULL, postgresql = plan->host.server == &db_postgresql;
     bool galera = plan->host.galera.member, opens = database && !postgresql;
 
     if (postgresql)

@@ -155,13 +155,13 @@ static struct setup_spec spec(void)
     };
 }
 
-static const struct setup_host mariadb = {.server = SETUP_MARIADB,
+static const struct setup_host mariadb = {.server = &db_mariadb,
                                           .unit = "mariadb.service",
                                           .socket = "/run/x.sock",
                                           .address = "10.1.2.4",
                                           .prefix = 24,
                                           .port = 3307};
-static const struct setup_host mysql = {.server = SETUP_MYSQL,
+static const struct setup_host mysql = {.server = &db_mysql,
                                         .unit = "mysqld.service",
                                         .socket = "/var/lib/mysql/mysql.sock",
                                         .address = "10.1.2.4",
@@ -349,7 +349,7 @@ static void test_options_of_a_new_server(void)
     render_options(&rendering, &text);
     check_option(&text, "server_id", "4");
     check_option(&text, "log_bin", "mysql-bin");
-    settings_compare(text.data, SETUP_MARIADB, &facts, &now, &restart);
+    settings_compare(text.data, &db_mariadb, &facts, &now, &restart);
     check_text(&now, "SET GLOBAL server_id = 4;\nSET GLOBAL sync_binlog = 1;\n");
     check_text(&restart,
                "it has no binary log, it does not log what it replicates, it listens on only one address");
@@ -373,10 +373,10 @@ static void test_options_of_one_that_replicates(void)
     check_option(&text, "server_id", "77");
     check_option(&text, "log_bin", "/var/log/mysql/bin");
     check_option(&text, "skip_name_resolve", "0");
-    settings_compare(text.data, SETUP_MARIADB, &facts, &now, &restart);
+    settings_compare(text.data, &db_mariadb, &facts, &now, &restart);
     check_text(&now, "SET GLOBAL binlog_format = 'ROW';\n");
     facts.lacks_guard = true;
-    settings_compare(text.data, SETUP_MARIADB, &facts, &now, &restart);
+    settings_compare(text.data, &db_mariadb, &facts, &now, &restart);
     CU_ASSERT(now.data && strstr(now.data, "\nINSTALL SONAME 'mha4rdb_guard.so';\n"));
     CU_ASSERT_EQUAL(restart.size, 0);
     text_free(&now);
@@ -429,7 +429,7 @@ static void test_a_pair(void)
         struct text text = sample("mariadb.cnf"), now = {0}, restart = {0};
         render_options(&rendering, &text);
         check_option(&text, "server_id", "1");
-        settings_compare(text.data, SETUP_MARIADB, facts, &now, &restart);
+        settings_compare(text.data, &db_mariadb, facts, &now, &restart);
         if (i)
             check_text(&now, "SET GLOBAL read_only = 1;\n");
         CU_ASSERT_EQUAL(now.size, 0);
@@ -451,7 +451,7 @@ static void test_plugins(void)
                     "bind_address\t*\nsuper_read_only\tOFF\n")};
     struct text options = sample("mysql.cnf"), now = {0}, restart = {0};
 
-    settings_compare(options.data, SETUP_MYSQL, &facts, &now, &restart);
+    settings_compare(options.data, &db_mysql, &facts, &now, &restart);
     check_text(&now, "SET @closed = @@GLOBAL.super_read_only;\nSET GLOBAL super_read_only = OFF;\n"
                      "SET SESSION sql_log_bin = 0;\n"
                      "INSTALL PLUGIN rpl_semi_sync_replica SONAME 'semisync_replica.so';\n"
@@ -460,7 +460,7 @@ static void test_plugins(void)
     check_text(&restart, "its binlog_format cannot be changed while it replicates");
     facts.replicates = false;
     facts.databases = 0;
-    settings_compare(options.data, SETUP_MYSQL, &facts, &now, &restart);
+    settings_compare(options.data, &db_mysql, &facts, &now, &restart);
     check_text(&now, "SET GLOBAL binlog_format = 'ROW';\n");
     check_text(&restart, "it has not loaded the plugins for semi-synchronous replication and cloning");
     text_free(&options);
@@ -473,13 +473,13 @@ static void test_old_plugins(void)
     struct server_facts facts = {.asked = true, .variables = text_of("rpl_semi_sync_slave_enabled\tOFF\n")};
     struct error err;
 
-    CU_ASSERT_EQUAL(settings_check_plugins(SETUP_MARIADB, &facts, &err), ERR_OK);
-    CU_ASSERT_EQUAL_FATAL(settings_check_plugins(SETUP_MYSQL, &facts, &err), ERR_REFUSED);
+    CU_ASSERT_EQUAL(settings_check_plugins(&db_mariadb, &facts, &err), ERR_OK);
+    CU_ASSERT_EQUAL_FATAL(settings_check_plugins(&db_mysql, &facts, &err), ERR_REFUSED);
     CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "UNINSTALL PLUGIN rpl_semi_sync_slave;"));
     CU_ASSERT_PTR_NULL(strstr(err.text, "UNINSTALL PLUGIN rpl_semi_sync_master"));
     text_free(&facts.variables);
     facts.variables = text_of("rpl_semi_sync_replica_enabled\tON\n");
-    CU_ASSERT_EQUAL(settings_check_plugins(SETUP_MYSQL, &facts, &err), ERR_OK);
+    CU_ASSERT_EQUAL(settings_check_plugins(&db_mysql, &facts, &err), ERR_OK);
     text_free(&facts.variables);
 }
 
@@ -503,7 +503,7 @@ static enum error_code start_server_with(const char *variable, bool runs, struct
     fprintf(files[1], "#!/bin/sh\necho '%s\tOFF'\n", variable);
     fclose(files[0]);
     fclose(files[1]);
-    *plan = (struct setup_plan){.host = {.server = SETUP_MYSQL, .unit = "db", .runs = runs}};
+    *plan = (struct setup_plan){.host = {.server = &db_mysql, .unit = "db", .runs = runs}};
     plan_add_command(plan, STEP_RESTART, "", "systemctl start db");
     plan_add_command(plan, STEP_COMMAND, "", "systemctl start agent");
     setenv("PATH", folder, 1);
@@ -537,23 +537,22 @@ static void test_old_plugins_of_a_stopped_server(void)
 
 static void test_versions(void)
 {
-    char version[32];
+    char version[PROFILE_VERSION_BYTES];
     struct error err;
 
-    CU_ASSERT_EQUAL(
-        find_version("mariadbd  Ver 10.11.6-MariaDB-0+deb12u1 for debian-linux-gnu", version, sizeof version),
-        SETUP_MARIADB);
+    CU_ASSERT_PTR_EQUAL(
+        db_profile_identify("mariadbd  Ver 10.11.6-MariaDB-0+deb12u1 for debian-linux-gnu", version),
+        &db_mariadb);
     CU_ASSERT_STRING_EQUAL(version, "10.11.6");
-    CU_ASSERT_EQUAL(
-        find_version("/usr/sbin/mysqld  Ver 8.0.36 for Linux on x86_64 (MySQL)", version, sizeof version),
-        SETUP_MYSQL);
-    CU_ASSERT_EQUAL(find_version("nothing", version, sizeof version), SETUP_NO_SERVER);
-    CU_ASSERT_EQUAL(find_check_version(SETUP_MARIADB, "10.5.20", &err), ERR_REFUSED);
-    CU_ASSERT_EQUAL(find_check_version(SETUP_MARIADB, "10.6.1", &err), ERR_OK);
-    CU_ASSERT_EQUAL(find_check_version(SETUP_MARIADB, "11.4.2", &err), ERR_OK);
-    CU_ASSERT_EQUAL(find_check_version(SETUP_MYSQL, "8.0.26", &err), ERR_REFUSED);
-    CU_ASSERT_EQUAL(find_check_version(SETUP_MYSQL, "8.0.27", &err), ERR_OK);
-    CU_ASSERT_EQUAL(find_check_version(SETUP_MYSQL, "9.7.0", &err), ERR_OK);
+    CU_ASSERT_PTR_EQUAL(
+        db_profile_identify("/usr/sbin/mysqld  Ver 8.0.36 for Linux on x86_64 (MySQL)", version), &db_mysql);
+    CU_ASSERT_PTR_EQUAL(db_profile_identify("nothing", version), NULL);
+    CU_ASSERT_EQUAL(find_check_version(&db_mariadb, "10.5.20", &err), ERR_REFUSED);
+    CU_ASSERT_EQUAL(find_check_version(&db_mariadb, "10.6.1", &err), ERR_OK);
+    CU_ASSERT_EQUAL(find_check_version(&db_mariadb, "11.4.2", &err), ERR_OK);
+    CU_ASSERT_EQUAL(find_check_version(&db_mysql, "8.0.26", &err), ERR_REFUSED);
+    CU_ASSERT_EQUAL(find_check_version(&db_mysql, "8.0.27", &err), ERR_OK);
+    CU_ASSERT_EQUAL(find_check_version(&db_mysql, "9.7.0", &err), ERR_OK);
 }
 
 static void put(const char *root, const char *path, const char *content)
@@ -637,40 +636,40 @@ static void test_program_of_a_unit(void)
 static void test_option_folders(void)
 {
     static const struct {
-        enum setup_server server;
+        const struct db_profile *server;
         const char *folders[3], *file, *content, *expected, *includer, *refusal;
     } layouts[] = {
-        {SETUP_MARIADB,
+        {&db_mariadb,
          {"/etc/mysql", "/etc/mysql/mariadb.conf.d"},
          "/etc/mysql/my.cnf",
          "!includedir /etc/mysql/conf.d/\n!includedir /etc/mysql/mariadb.conf.d/\n",
          "/etc/mysql/mariadb.conf.d/zz-mha4rdb.cnf",
          "",
          NULL},
-        {SETUP_MYSQL,
+        {&db_mysql,
          {"/etc/mysql", "/etc/mysql/mysql.conf.d"},
          "/etc/mysql/my.cnf",
          "!includedir /etc/mysql/mariadb.conf.d/\n",
          "/etc/mysql/mysql.conf.d/zz-mha4rdb.cnf",
          "/etc/mysql/my.cnf",
          NULL},
-        {SETUP_MARIADB,
+        {&db_mariadb,
          {"/etc/my.cnf.d"},
          "/etc/my.cnf",
          "!includedir /etc/my.cnf.d\n",
          "/etc/my.cnf.d/zz-mha4rdb.cnf",
          "",
          NULL},
-        {SETUP_MYSQL, {0}, "/etc/my.cnf", "[mysqld]\n", "/etc/my.cnf.d/zz-mha4rdb.cnf", "/etc/my.cnf", NULL},
+        {&db_mysql, {0}, "/etc/my.cnf", "[mysqld]\n", "/etc/my.cnf.d/zz-mha4rdb.cnf", "/etc/my.cnf", NULL},
         /* written by hand, or by a configuration manager */
-        {SETUP_MARIADB,
+        {&db_mariadb,
          {"/etc/mysql", "/etc/mysql/mariadb.conf.d"},
          "/etc/mysql/my.cnf",
          "[mysqld]\n!includedir /etc/mysql/conf.d/\n",
          "/etc/mysql/mariadb.conf.d/zz-mha4rdb.cnf",
          "/etc/mysql/my.cnf",
          "!includedir /etc/mysql/mariadb.conf.d"},
-        {SETUP_MYSQL,
+        {&db_mysql,
          {"/etc/mysql", "/etc/mysql/mysql.conf.d"},
          "/etc/mysql/my.cnf",
          "[mysqld]\n",

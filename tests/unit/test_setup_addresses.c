@@ -77,7 +77,7 @@ static enum error_code set_up(const char *const *vips, const char *const *reader
     has("2001:db8::11/64", "eth0", OWN_STATIC);
     has("198.51.100.11/25", "bond0.7", OWN_STATIC);
     host = (struct setup_host){
-        .address = "192.0.2.11", .prefix = 24, .interface = "eth0", .server = SETUP_MARIADB};
+        .address = "192.0.2.11", .prefix = 24, .interface = "eth0", .server = &db_mariadb};
     spec = (struct setup_spec){.node_count = 2,
                                .nodes = {{"one", "192.0.2.11:7420"}, {"arb", "[2001:db8::13]:7420", true}}};
     err = (struct error){0};
@@ -269,9 +269,9 @@ static bool restarts(const char *bound, bool ipv4, bool ipv6, const char *reason
     bool same;
 
     text_add(&facts.variables, "bind_address\t%s\n", bound);
-    spec.server = SETUP_MARIADB;
+    spec.server = &db_mariadb;
     settings_check_families(&spec, &facts);
-    settings_compare("", SETUP_MARIADB, &facts, &now, &restart);
+    settings_compare("", &db_mariadb, &facts, &now, &restart);
     same = strcmp(restart.data ?: "", reason) == 0;
     text_free(&now);
     text_free(&restart);

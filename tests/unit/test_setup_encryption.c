@@ -19,26 +19,26 @@
 static void test_states(void)
 {
     static const struct {
-        enum setup_server server;
+        const struct db_profile *server;
         const char *version, *help, *variables; /* no variables: it is stopped */
         enum encryption_state state;
     } cases[] = {
-        {SETUP_MARIADB, "10.11.6", OFF NONE, NULL, ENCRYPTION_NO_CERTIFICATE},
-        {SETUP_MARIADB, "10.11.6", OFF NONE, "have_ssl\tDISABLED\n", ENCRYPTION_NO_CERTIFICATE},
-        {SETUP_MARIADB, "11.2.1", ON NONE, "have_ssl\tYES\nssl_cert\t\n", ENCRYPTION_NO_CERTIFICATE},
-        {SETUP_MARIADB, "10.11.6", ON OWN, NULL, ENCRYPTION_OFFERED},
-        {SETUP_MARIADB, "10.11.6", OFF NONE, "have_ssl\tYES\nssl_cert\t/from/unit\n", ENCRYPTION_OFFERED},
-        {SETUP_MARIADB, "10.11.6", ON OWN, "have_ssl\tDISABLED\n", ENCRYPTION_AFTER_RESTART},
-        {SETUP_MARIADB, "10.11.6", OFF OWN, NULL, ENCRYPTION_TURNED_OFF},
-        {SETUP_MARIADB, "10.6.1", ON OWN, "have_ssl\tDISABLED\nssl_cert\t/bad\n", ENCRYPTION_TURNED_OFF},
-        {SETUP_MARIADB, "11.4.2", ON NONE, "have_ssl\tYES\nssl_cert\t\n", ENCRYPTION_OFFERED},
-        {SETUP_MARIADB, "12.0.1", ON NONE, NULL, ENCRYPTION_OFFERED},
-        {SETUP_MARIADB, "11.8.1", OFF NONE, NULL, ENCRYPTION_TURNED_OFF},
-        {SETUP_MYSQL, "8.0.36", ON NONE, NULL, ENCRYPTION_OFFERED},
-        {SETUP_MYSQL, "8.0.36", ON NONE, "have_ssl\tDISABLED\n", ENCRYPTION_TURNED_OFF},
-        {SETUP_MYSQL, "8.4.0", NONE, "ssl_cert\ta.pem\ntls_version\tTLSv1.3\n", ENCRYPTION_OFFERED},
-        {SETUP_MYSQL, "8.4.0", NONE, "ssl_cert\ta.pem\ntls_version\t\n", ENCRYPTION_TURNED_OFF},
-        {SETUP_MYSQL, "8.4.0", "tls-version   \n" NONE, NULL, ENCRYPTION_TURNED_OFF},
+        {&db_mariadb, "10.11.6", OFF NONE, NULL, ENCRYPTION_NO_CERTIFICATE},
+        {&db_mariadb, "10.11.6", OFF NONE, "have_ssl\tDISABLED\n", ENCRYPTION_NO_CERTIFICATE},
+        {&db_mariadb, "11.2.1", ON NONE, "have_ssl\tYES\nssl_cert\t\n", ENCRYPTION_NO_CERTIFICATE},
+        {&db_mariadb, "10.11.6", ON OWN, NULL, ENCRYPTION_OFFERED},
+        {&db_mariadb, "10.11.6", OFF NONE, "have_ssl\tYES\nssl_cert\t/from/unit\n", ENCRYPTION_OFFERED},
+        {&db_mariadb, "10.11.6", ON OWN, "have_ssl\tDISABLED\n", ENCRYPTION_AFTER_RESTART},
+        {&db_mariadb, "10.11.6", OFF OWN, NULL, ENCRYPTION_TURNED_OFF},
+        {&db_mariadb, "10.6.1", ON OWN, "have_ssl\tDISABLED\nssl_cert\t/bad\n", ENCRYPTION_TURNED_OFF},
+        {&db_mariadb, "11.4.2", ON NONE, "have_ssl\tYES\nssl_cert\t\n", ENCRYPTION_OFFERED},
+        {&db_mariadb, "12.0.1", ON NONE, NULL, ENCRYPTION_OFFERED},
+        {&db_mariadb, "11.8.1", OFF NONE, NULL, ENCRYPTION_TURNED_OFF},
+        {&db_mysql, "8.0.36", ON NONE, NULL, ENCRYPTION_OFFERED},
+        {&db_mysql, "8.0.36", ON NONE, "have_ssl\tDISABLED\n", ENCRYPTION_TURNED_OFF},
+        {&db_mysql, "8.4.0", NONE, "ssl_cert\ta.pem\ntls_version\tTLSv1.3\n", ENCRYPTION_OFFERED},
+        {&db_mysql, "8.4.0", NONE, "ssl_cert\ta.pem\ntls_version\t\n", ENCRYPTION_TURNED_OFF},
+        {&db_mysql, "8.4.0", "tls-version   \n" NONE, NULL, ENCRYPTION_TURNED_OFF},
     };
     const struct setup_spec joining = {
         .role = SETUP_DATABASE, .setting_count = 1, .settings = {{"database.replication_tls", "true"}}};

@@ -32,7 +32,7 @@ static void begin(enum setup_role role, bool node, struct galera_choices choices
                                          {.name = "two", .address = "10.0.0.2:7420"},
                                          {.name = "arb", .address = "10.0.0.3:7420", .arbiter = true}},
                                .galera = {.uuid = "same", .certificate = "THE KEY"}};
-    host = (struct setup_host){.server = SETUP_MARIADB,
+    host = (struct setup_host){.server = &db_mariadb,
                                .unit = "mariadb.service",
                                .runs = true,
                                .address = "10.0.0.2",
@@ -210,7 +210,7 @@ static void test_choices(void)
     host.agent_configured = true;
     CU_ASSERT(galera_apply_choices(&spec, &host, &(struct galera_choices){.galera = true}, &err) &&
               strstr(err.text, "mhactl leave"));
-    host.server = SETUP_MYSQL;
+    host.server = &db_mysql;
     CU_ASSERT(galera_apply_choices(&spec, &host, &(struct galera_choices){.galera = true}, &err) &&
               strstr(err.text, "needs MariaDB"));
 }

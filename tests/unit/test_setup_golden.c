@@ -66,7 +66,7 @@ static void answer(const char *word, const char *rows)
 }
 
 /* The first host has IPv4 and no encryption. One that joins has IPv6, more addresses and awkward passwords. */
-static void begin(enum setup_role role, enum setup_server server)
+static void begin(enum setup_role role, const struct db_profile *server)
 {
     static const struct setup_spec first = {.role = SETUP_FIRST,
                                             .cluster = "mall",
@@ -99,33 +99,33 @@ static void begin(enum setup_role role, enum setup_server server)
         .setting_count = 2,
         .settings = {{"database.replication_tls", "true"}, {"profile", "\"fast\""}}};
     static const struct setup_host hosts[] = {
-        [SETUP_MARIADB] = {.version = "10.11.6",
-                           .unit = "mariadb.service",
-                           .tls.user = "maria",
-                           .socket = "/run/maria/maria.sock",
-                           .options_file = "/etc/mysql/mariadb.conf.d/zz-mha4rdb.cnf",
-                           .port = 3307,
-                           .galera = {.datadir = "/var/lib/maria", .provider = "/lib/galera.so"}},
-        [SETUP_MYSQL] = {.version = "8.4.3",
-                         .unit = "mysqld.service",
-                         .tls.user = "mysql",
-                         .socket = "/var/lib/mysql/mysql.sock",
-                         .options_file = "/etc/my.cnf.d/zz-mha4rdb.cnf",
-                         .options_includer = "/etc/my.cnf",
-                         .port = 3308},
-        [SETUP_POSTGRESQL] = {.version = "17.6",
-                              .unit = "postgresql@17-mall.service",
-                              .socket = "/run/postgresql/.s.PGSQL.5433",
-                              .options_file = PG_ETC "/mha4rdb.conf",
-                              .port = 5433,
-                              .postgresql = {"postgres", PROGRAMS, "/var/lib/pg", PG_ETC "/postgresql.conf",
-                                             PG_ETC "/pg_hba.conf", PG_ETC "/pg_ident.conf",
-                                             PG_ETC "/start.conf"}},
+        [CATALOGUE_MARIADB] = {.version = "10.11.6",
+                               .unit = "mariadb.service",
+                               .tls.user = "maria",
+                               .socket = "/run/maria/maria.sock",
+                               .options_file = "/etc/mysql/mariadb.conf.d/zz-mha4rdb.cnf",
+                               .port = 3307,
+                               .galera = {.datadir = "/var/lib/maria", .provider = "/lib/galera.so"}},
+        [CATALOGUE_MYSQL] = {.version = "8.4.3",
+                             .unit = "mysqld.service",
+                             .tls.user = "mysql",
+                             .socket = "/var/lib/mysql/mysql.sock",
+                             .options_file = "/etc/my.cnf.d/zz-mha4rdb.cnf",
+                             .options_includer = "/etc/my.cnf",
+                             .port = 3308},
+        [CATALOGUE_POSTGRESQL] = {.version = "17.6",
+                                  .unit = "postgresql@17-mall.service",
+                                  .socket = "/run/postgresql/.s.PGSQL.5433",
+                                  .options_file = PG_ETC "/mha4rdb.conf",
+                                  .port = 5433,
+                                  .postgresql = {"postgres", PROGRAMS, "/var/lib/pg",
+                                                 PG_ETC "/postgresql.conf", PG_ETC "/pg_hba.conf",
+                                                 PG_ETC "/pg_ident.conf", PG_ETC "/start.conf"}},
     };
 
     CU_ASSERT_FATAL(mount_empty("/etc/answers"));
     spec = role == SETUP_FIRST ? first : joining;
-    host = hosts[server];
+    host = hosts[server->catalogue];
     spec.server = host.server = server;
     host.runs = true;
     host.prefix = spec.vips[0].prefix;
@@ -160,11 +160,11 @@ static void compare_plan(const char *name)
 
 static void test_mariadb(void)
 {
-    begin(SETUP_FIRST, SETUP_MARIADB);
+    begin(SETUP_FIRST, &db_mariadb);
     answer("GLOBAL VARIABLES", "server_id\t1\nlog_bin\tOFF\nmax_connections\t151\n");
     compare_plan("setup_mariadb.txt");
 
-    begin(SETUP_DATABASE, SETUP_MARIADB);
+    begin(SETUP_DATABASE, &db_mariadb);
     spec.configuration = "max_connections=500 slave_parallel_threads=16";
     answer("GLOBAL VARIABLES",
            "server_id\t7\nlog_bin\tON\nlog_bin_basename\t/logs/bin\nmax_connections\t151\n"
@@ -175,14 +175,14 @@ static void test_mariadb(void)
 
 static void test_mysql(void)
 {
-    begin(SETUP_FIRST, SETUP_MYSQL);
+    begin(SETUP_FIRST, &db_mysql);
     host.prefix = 26;
     answer("GLOBAL VARIABLES", "server_id\t7\nlog_bin\tON\nlog_bin_basename\t/var/lib/mysql/old\n"
                                "datadir\t/var/lib/mysql/\nreplica_parallel_workers\t64\n");
     answer("PROCESSLIST", "database\nnamed\tapp\tweb1\n");
     compare_plan("setup_mysql.txt");
 
-    begin(SETUP_DATABASE, SETUP_MYSQL);
+    begin(SETUP_DATABASE, &db_mysql);
     spec.configuration = "max_connections=500";
     host.runs = false;
     compare_plan("join_mysql.txt");
@@ -190,12 +190,12 @@ static void test_mysql(void)
 
 static void test_galera(void)
 {
-    begin(SETUP_FIRST, SETUP_MARIADB);
+    begin(SETUP_FIRST, &db_mariadb);
     spec.setting_count = 0;
     spec.galera = (struct setup_galera){.on = true, .name = "mall", .port = 4567, .created = true};
     compare_plan("setup_galera.txt");
 
-    begin(SETUP_DATABASE, SETUP_MARIADB);
+    begin(SETUP_DATABASE, &db_mariadb);
     spec.settings[0] = (struct setup_setting){"database.several_writers", "true"};
     spec.galera = (struct setup_galera){
         .on = true, .name = "mall", .port = 4567, .created = true, .encrypted = true, .certificate = "PEM\n"};
@@ -208,7 +208,7 @@ static void test_galera_takeover(void)
     int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     struct sockaddr_in address = {.sin_family = AF_INET};
 
-    begin(SETUP_FIRST, SETUP_MARIADB);
+    begin(SETUP_FIRST, &db_mariadb);
     address.sin_port = htons(host.port);
     CU_ASSERT_FATAL(bind(listener, (struct sockaddr *)&address, sizeof address) == 0 &&
                     listen(listener, 1) == 0);
@@ -222,7 +222,7 @@ static void test_galera_takeover(void)
 
 static void test_postgresql(void)
 {
-    begin(SETUP_FIRST, SETUP_POSTGRESQL);
+    begin(SETUP_FIRST, &db_postgresql);
     strcpy(spec.agent_password, "it's \"a\\b\"");
     answer("server standbys",
            "server guard\t1\nport\t5433\nwal_level\tminimal\nwal_keep_size\t4096\n"
@@ -231,7 +231,7 @@ static void test_postgresql(void)
     answer("pg_tablespace_location", "/home/fast 100%\n");
     compare_plan("setup_postgresql.txt");
 
-    begin(SETUP_DATABASE, SETUP_POSTGRESQL);
+    begin(SETUP_DATABASE, &db_postgresql);
     spec.configuration =
         "work_mem=64MB file:pg_hba.conf=\"host all app all md5\\x0a\" file:pg_ident.conf=\"\"";
     answer("server standbys", "server guard\t1\nserver standby\t1\nserver schema\t1\nserver slot\told\n"

@@ -123,10 +123,10 @@ static void test_choice(void)
 
 static void test_versions(void)
 {
-    CU_ASSERT_EQUAL(find_check_version(SETUP_POSTGRESQL, "14.20", NULL), ERR_REFUSED);
-    CU_ASSERT_EQUAL(find_check_version(SETUP_POSTGRESQL, "15.13", NULL), ERR_OK);
-    CU_ASSERT_EQUAL(find_check_version(SETUP_POSTGRESQL, "16.8", NULL), ERR_REFUSED);
-    CU_ASSERT_EQUAL(find_check_version(SETUP_POSTGRESQL, "18.0", NULL), ERR_OK);
+    CU_ASSERT_EQUAL(find_check_version(&db_postgresql, "14.20", NULL), ERR_REFUSED);
+    CU_ASSERT_EQUAL(find_check_version(&db_postgresql, "15.13", NULL), ERR_OK);
+    CU_ASSERT_EQUAL(find_check_version(&db_postgresql, "16.8", NULL), ERR_REFUSED);
+    CU_ASSERT_EQUAL(find_check_version(&db_postgresql, "18.0", NULL), ERR_OK);
 }
 
 int main(void)

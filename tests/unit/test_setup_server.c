@@ -13,7 +13,7 @@ static char folder[] = "/tmp/mha-setup-XXXXXX", script[64], calls[64];
 /* pg_isready does `refusal` the first two times. psql answers with the number of those calls. */
 static int calls_until_asked(const char *refusal)
 {
-    const struct setup_host host = {.server = SETUP_POSTGRESQL};
+    const struct setup_host host = {.server = &db_postgresql};
     FILE *file = fopen(script, "w");
     struct text rows = {0};
     struct error err;
