@@ -5,6 +5,7 @@
 #include "client/setup/notice.h"
 #include "common/base/config.h"
 #include "common/base/edit.h"
+#include "db/accounts.h"
 
 #define PEM GALERA_CERTIFICATE_FILE
 #define NODE_NAME_MAX 31                /* a view cuts longer ones, and a joiner is known only by its name */
@@ -209,17 +210,16 @@ void galera_plan_forget_copy(struct setup_plan *plan)
 /* The other nodes get them from Galera. */
 static void plan_accounts(struct setup_plan *plan, const struct rendering *rendering, const char *sample)
 {
-    const char *copies = strstr(sample, "-- For whole copies"),
-               *rest = copies ? strstr(copies, "\n\n") : NULL;
-    char account[SETUP_NAME_BYTES + 4];
+    const char *copies = strstr(sample, ACCOUNTS_SYSTEM_USER), *rest = copies ? strstr(copies, "\n\n") : NULL;
     struct text text = {0};
 
-    if (rest && !gets_our_options(rendering->host)) /* its operator has an account for those */
-        text_add(&text, "%.*s%s", (int)(copies - sample), sample, rest + 2);
-    else
+    if (rest && !gets_our_options(rendering->host)) { /* its operator has an account for whole copies */
+        while (copies > sample && strncmp(copies, "\n\n", 2) != 0)
+            copies--;
+        text_add(&text, "%.*s%s", (int)(copies - sample), sample, rest);
+    } else {
         text_add(&text, "%s", sample);
-    snprintf(account, sizeof account, "'%s'@", rendering->host->tls.user);
-    text_replace(&text, "'mysql'@", account);
+    }
     render_accounts(rendering, &text);
     plan_add(plan, STEP_STATEMENTS, "create the agent's account", "", &text);
 }

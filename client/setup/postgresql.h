@@ -41,8 +41,6 @@ void postgresql_remove_marked(struct text *text);
 void postgresql_render_accounts(const struct setup_spec *spec, struct text *text);
 /* The drop-in of mha4rdb-postgresql-receive@.service. `folders`: what it may write to, one a line. */
 void postgresql_render_receive(const struct setup_host *host, const char *folders, struct text *text);
-/* As an SQL string, with standard_conforming_strings on. */
-void postgresql_add_literal(struct text *text, const char *value);
 
 /* ---- plans (postgresql_plan.c, postgresql_undo.c) ---- */
 

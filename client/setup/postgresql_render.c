@@ -7,10 +7,13 @@
 #include "client/setup/vips.h"
 #include "common/base/edit.h"
 #include "common/base/secret.h"
+#include "db/accounts.h"
 
 #define VALUE_BYTES 4096
 #define LIBRARIES "shared_preload_libraries"
 #define SENDERS_LEAST 8 /* `mhactl check` warns below this, and likewise for slots */
+
+static const struct db_quoting literal = {"'", "'", ""}; /* with standard_conforming_strings on */
 
 static const char *next_line(const char *line)
 {
@@ -24,19 +27,6 @@ static void replace_text(struct text *text, struct text *with)
     with->failed = with->failed || text->failed;
     text_free(text);
     *text = *with;
-}
-
-static void add_doubling(struct text *text, const char *value, const char *special)
-{
-    for (; *value; value++)
-        text_add(text, "%.*s%c", strchr(special, *value) ? 1 : 0, value, *value);
-}
-
-void postgresql_add_literal(struct text *text, const char *value)
-{
-    text_add(text, "'");
-    add_doubling(text, value, "'");
-    text_add(text, "'");
 }
 
 /* ---- mha4rdb.conf ---- */
@@ -65,9 +55,9 @@ static bool read_setting(const char *line, char name[SETUP_NAME_BYTES], char val
 
 static void add_setting(struct text *text, const char *name, const char *value)
 {
-    text_add(text, "%s = '", name);
-    add_doubling(text, value, "'\\");
-    text_add(text, "'\n");
+    text_add(text, "%s = ", name);
+    db_add_quoted(text, &(struct db_quoting){"'", "'\\", ""}, value);
+    text_add(text, "\n");
 }
 
 static double megabytes(const char *value)
@@ -168,7 +158,7 @@ static void add_list(struct text *text, char *list)
         element += strspn(element, " \t\"");
         for (char *end = strchr(element, '\0'); end > element && strchr(" \t\"", end[-1]);)
             *--end = '\0';
-        postgresql_add_literal(text, element);
+        db_add_quoted(text, &literal, element);
         text_add(text, "%s", list ? ", " : "");
     }
 }
@@ -189,7 +179,7 @@ void postgresql_compare(const char *settings, const struct server_facts *facts, 
         if (strcmp(name, LIBRARIES) == 0)
             add_list(statements, value);
         else
-            postgresql_add_literal(statements, value);
+            db_add_quoted(statements, &literal, value);
         text_add(statements, ";\n");
     }
 }
@@ -259,37 +249,37 @@ void postgresql_render_start(const char *mode, struct text *text)
 
 /* ---- the roles, and the unit of rebuilds ---- */
 
-static void set_password(struct text *text, const char *placeholder, const char *password)
+/* secret_hide knows only how MySQL quotes it. */
+static bool keep_quoted_secret(const char *password)
 {
-    struct text literal = {0};
+    struct text quoted = {0};
+    bool kept;
 
-    postgresql_add_literal(&literal, password);
-    text->failed = text->failed || literal.failed;
-    if (!literal.failed) {
-        if (strchr(password, '\''))
-            secret_keep(literal.data);
-        text_replace(text, placeholder, literal.data);
-    }
-    text_free(&literal);
+    db_add_quoted(&quoted, &literal, password);
+    kept = !quoted.failed;
+    if (kept && strchr(password, '\''))
+        secret_keep(quoted.data);
+    text_free(&quoted);
+    return kept;
 }
 
 void postgresql_render_accounts(const struct setup_spec *spec, struct text *text)
 {
-    struct text out = {0};
+    const struct db_accounts accounts = {.quoting = &literal,
+                                         .agent_password = spec->agent_password,
+                                         .replication_password = spec->replication_password};
+    struct text out = {.failed = !keep_quoted_secret(spec->agent_password) ||
+                                 !keep_quoted_secret(spec->replication_password)};
 
-    text_replace(text, "\nCREATE ROLE mha4rdb", "\nALTER ROLE mha4rdb");
-    set_password(text, "'password one'", spec->agent_password);
-    set_password(text, "'password two'", spec->replication_password);
-    text_add(&out,
-             "BEGIN;\n"
-             "SET synchronous_commit = local;\n"
-             "SET password_encryption = 'scram-sha-256';\n"
-             "DROP SCHEMA IF EXISTS mha4rdb CASCADE;\n"
-             "SELECT 'CREATE ROLE ' || name FROM unnest('{mha4rdb, " POSTGRESQL_REPLICATION_USER
-             "}'::text[]) name WHERE to_regrole(name) IS NULL \\gexec\n"
-             "GRANT CONNECT ON DATABASE postgres TO mha4rdb, " POSTGRESQL_REPLICATION_USER ";\n"
-             "%sCOMMIT;\n",
-             text->data ? text->data : "");
+    text_add(&out, "BEGIN;\n"
+                   "SET synchronous_commit = local;\n"
+                   "SET password_encryption = 'scram-sha-256';\n"
+                   "DROP SCHEMA IF EXISTS mha4rdb CASCADE;\n"
+                   "SELECT 'CREATE ROLE ' || name FROM unnest('{mha4rdb, " POSTGRESQL_REPLICATION_USER
+                   "}'::text[]) name WHERE to_regrole(name) IS NULL \\gexec\n"
+                   "GRANT CONNECT ON DATABASE postgres TO mha4rdb, " POSTGRESQL_REPLICATION_USER ";\n");
+    db_accounts_render(&accounts, text->data ?: "", text->size, &out);
+    text_add(&out, "COMMIT;\n");
     replace_text(text, &out);
 }
 

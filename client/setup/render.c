@@ -8,6 +8,7 @@
 #include "client/setup/vips.h"
 #include "common/base/config.h"
 #include "common/base/edit.h"
+#include "db/accounts.h"
 
 #define SERVER_ID_MAX 131071u /* MariaDB's limit for a node that may stand by */
 
@@ -56,13 +57,14 @@ static void set_settings(const struct setup_spec *spec, const char *prefix, stru
     }
 }
 
-/* The sample shows the commands for both servers: one of them as a comment. */
-static void drop_lines(struct text *text, const char *first, unsigned count)
+/* The sample follows MariaDB's commands with MySQL's, as a comment. */
+static void drop_other_commands(struct text *text)
 {
-    char *begin = text->data ? strstr(text->data, first) : NULL, *end = begin;
+    char *kill = text->data ? strstr(text->data, "\n    kill = ") : NULL;
+    char *begin = kill ? strchrnul(kill + 1, '\n') : NULL, *end = begin;
 
-    while (end && count-- > 0 && *end)
-        end += strcspn(end, "\n") + (strchr(end, '\n') != NULL);
+    while (end && strncmp(end, "\n    #", 6) == 0)
+        end = strchrnul(end + 1, '\n');
     if (begin) {
         memmove(begin, end, strlen(end) + 1);
         text->size = strlen(text->data);
@@ -93,7 +95,7 @@ static void set_database(const struct setup_host *host, unsigned number, struct 
                host->unit);
     if (host->server == &db_mysql) {
         conf_remove(text, "database.start_to_follow");
-        drop_lines(text, "    # With MySQL, which has no start_to_follow", 4);
+        drop_other_commands(text);
         conf_remove(text, "rebuild.donate");
         conf_remove(text, "rebuild.receive");
     }
@@ -334,108 +336,39 @@ static void render_host_part(const struct rendering *rendering, char *out, size_
     text_append(out, size, "%%");
 }
 
-/* The lines in which `word` stands, from the first to the last of them. */
-static bool find_lines(const char *text, const char *word, size_t *begin, size_t *end)
-{
-    const char *first = strstr(text, word), *last = first, *next;
-
-    if (!first)
-        return false;
-    while ((next = strstr(last + 1, word)))
-        last = next;
-    while (first > text && first[-1] != '\n')
-        first--;
-    *begin = (size_t)(first - text);
-    *end = (size_t)(last - text) + strcspn(last, "\n") + 1;
-    return true;
-}
-
-/* The sample's lines for db1, once for each database host; those for db2 go. */
-static void render_nodes(const struct setup_spec *spec, struct text *text)
-{
-    struct text all = {0};
-    size_t begin, end, second, behind;
-
-    if (!text->data || !find_lines(text->data, "'mha4rdb_db1'", &begin, &end) ||
-        !find_lines(text->data, "'mha4rdb_db2'", &second, &behind))
-        return;
-    text_add_bytes(&all, text->data, begin);
-    for (unsigned i = 0; i < spec->node_count; i++) {
-        struct text lines = {0};
-        char account[SETUP_NAME_BYTES + 16];
-
-        if (spec->nodes[i].arbiter)
-            continue;
-        text_add_bytes(&lines, text->data + begin, end - begin);
-        snprintf(account, sizeof account, "'mha4rdb_%s'", spec->nodes[i].name);
-        text_replace(&lines, "'mha4rdb_db1'", account);
-        text_add(&all, "%s", lines.data ? lines.data : "");
-        all.failed = all.failed || lines.failed;
-        text_free(&lines);
-    }
-    text_add(&all, "%s", text->data + behind);
-    all.failed = all.failed || text->failed;
-    free(text->data);
-    *text = all;
-}
-
-#define QUOTED_BYTES (2 * SETUP_SECRET_BYTES + 2)
-
-/* As a string of a statement: an operator's own password may have a quote in it. */
-static const char *quote(const char *secret, char out[QUOTED_BYTES])
-{
-    char *to = out;
-
-    *to++ = '\'';
-    for (; *secret; secret++) {
-        if (strchr("'\"\\", *secret))
-            *to++ = '\\';
-        *to++ = *secret;
-    }
-    strcpy(to, "'");
-    return out;
-}
-
 /* CREATE USER IF NOT EXISTS leaves the password of one that is there. */
-static void set_passwords(const struct rendering *rendering, struct text *text)
+static void add_new_passwords(const struct server_facts *facts, const struct db_accounts *accounts,
+                              struct text *out)
 {
-    struct text lines = {0};
-    char quoted[QUOTED_BYTES];
-    size_t begin, end;
-
-    for (const char *line = rendering->facts->accounts.data; line && *line; line += strcspn(line, "\n") + 1) {
+    for (const char *line = facts->accounts.data; line && *line; line += strcspn(line, "\n") + 1) {
         size_t user = strcspn(line, "\t"), host = strcspn(line, "\n") - user - 1;
-        const char *password = user == strlen("mha4rdb") ? rendering->spec->agent_password
-                                                         : rendering->spec->replication_password;
-        text_add(&lines, "ALTER USER '%.*s'@'%.*s' IDENTIFIED BY %s;\n", (int)user, line, (int)host,
-                 line + user + 1, quote(password, quoted));
-    }
-    if (lines.size && text->data && find_lines(text->data, "SET SESSION sql_log_bin = 1;", &begin, &end)) {
-        struct text all = {0};
-        text_add_bytes(&all, text->data, begin);
-        text_add(&all, "%s%s", lines.data, text->data + begin);
-        all.failed = all.failed || text->failed || lines.failed;
-        free(text->data);
-        *text = all;
-    }
-    text_free(&lines);
-}
 
-static void replace_quoted(struct text *text, const char *from, const char *to)
-{
-    char quoted[QUOTED_BYTES];
-
-    text_replace(text, from, quote(to, quoted));
+        text_add(out, "ALTER USER '%.*s'@'%.*s' IDENTIFIED BY ", (int)user, line, (int)host, line + user + 1);
+        db_add_quoted(out, accounts->quoting,
+                      user == strlen("mha4rdb") ? accounts->agent_password : accounts->replication_password);
+        text_add(out, ";\n");
+    }
 }
 
 void render_accounts(const struct rendering *rendering, struct text *text)
 {
-    char host_part[2 * IP_ADDRESS_TEXT_BYTES];
+    static const struct db_quoting quoting = {"'", "", "'\"\\"}; /* as secret_hide expects it */
+    const struct setup_spec *spec = rendering->spec;
+    const char *nodes[SETUP_NODES_MAX + 1] = {0}, **node = nodes;
+    char hosts[2 * IP_ADDRESS_TEXT_BYTES];
+    const struct db_accounts accounts = {&quoting, spec->agent_password,      spec->replication_password,
+                                         hosts,    rendering->host->tls.user, nodes};
+    const char *sample = text->data ?: "",
+               *logged = strstr(sample, "SET SESSION sql_log_bin = 1;") ?: strchr(sample, '\0');
+    struct text out = {.failed = text->failed};
 
-    render_host_part(rendering, host_part, sizeof host_part);
-    render_nodes(rendering->spec, text);
-    replace_quoted(text, "'192.0.2.%'", host_part);
-    replace_quoted(text, "'password one'", rendering->spec->agent_password);
-    replace_quoted(text, "'password two'", rendering->spec->replication_password);
-    set_passwords(rendering, text);
+    render_host_part(rendering, hosts, sizeof hosts);
+    for (unsigned i = 0; i < spec->node_count; i++)
+        if (!spec->nodes[i].arbiter)
+            *node++ = spec->nodes[i].name;
+    db_accounts_render(&accounts, sample, (size_t)(logged - sample), &out);
+    add_new_passwords(rendering->facts, &accounts, &out);
+    db_accounts_render(&accounts, logged, strlen(logged), &out);
+    text_free(text);
+    *text = out;
 }

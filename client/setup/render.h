@@ -21,7 +21,7 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
 void render_arbiter(const struct rendering *rendering, bool sample, struct text *text);
 void render_vipd(const struct rendering *rendering, struct text *text);
 void render_options(const struct rendering *rendering, struct text *text);
-/* From accounts.sql or accounts-mysql.sql. Accounts that are there get the spec's passwords. */
+/* From the accounts_sample of MariaDB, Galera or MySQL. Accounts that are there get the spec's passwords. */
 void render_accounts(const struct rendering *rendering, struct text *text);
 
 #endif

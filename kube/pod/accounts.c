@@ -1,7 +1,8 @@
 /* The SQL of configure.h. */
+#include <stdio.h>
 #include <string.h>
 
-#include "common/base/edit.h"
+#include "db/accounts.h"
 #include "kube/api/object.h"
 #include "kube/pod/configure.h"
 
@@ -9,57 +10,52 @@
     "SET NAMES utf8mb4;\nSET SESSION sql_mode = '', autocommit = 1, sql_log_off = 1, long_query_time = " \
     "31536000;\n"
 
-static void add_quoted(struct text *out, char quote, const char *escaped, const char *value)
+static const char forms[] = "?^~";
+
+/* By the place in `forms`. */
+static const struct db_quoting *quotings_of(const struct db_profile *engine)
 {
-    text_add(out, "%c", quote);
-    for (; *value; value++) {
-        if (*value == quote || strchr(escaped, *value))
-            text_add(out, "%c", *value == quote ? quote : '\\');
-        text_add(out, "%c", *value);
-    }
-    text_add(out, "%c", quote);
+    static const struct db_quoting mysql[] = {{"'", "'\\", ""}, {"`", "`", ""}, {"`", "`", "_%"}};
+    static const struct db_quoting postgresql[] = {{"E'", "'\\", ""}, {"\"", "\"", ""}};
+
+    return engine == &db_postgresql ? postgresql : mysql;
 }
 
 /* In `sql`, ?1 is the first value as a string, ^1 as a name, and ~1 as the name of a database in MySQL's GRANT. */
 static void add_sql(struct text *out, const struct db_profile *engine, const char *sql,
                     const char *const *values)
 {
-    bool postgresql = engine == &db_postgresql;
-
     for (; *sql; sql++) {
-        char form = *sql;
+        const char *form = strchr(forms, *sql);
 
-        if (!strchr("?^~", form) || sql[1] < '1' || sql[1] > '3') {
+        if (!form || sql[1] < '1' || sql[1] > '3')
             text_add_bytes(out, sql, 1);
-        } else if (form == '?') {
-            text_add(out, "%s", postgresql ? "E" : "");
-            add_quoted(out, '\'', "\\", values[*++sql - '1']);
-        } else {
-            add_quoted(out, postgresql ? '"' : '`', form == '~' ? "_%" : "", values[*++sql - '1']);
-        }
+        else
+            db_add_quoted(out, &quotings_of(engine)[form - forms], values[*++sql - '1']);
     }
 }
 
 /* Without comments and empty lines, at which the servers' bootstrap modes would split it. */
-static void add_sample(struct text *out, const char *cluster, const char *sample)
+static void add_sample(struct text *out, const char *cluster, const struct pod_server *server,
+                       const char *sample)
 {
-    for (size_t length; *sample; sample += length + (sample[length] == '\n')) {
-        const char *node;
+    char names[KUBE_PODS_MAX][2 * KUBE_NAME_BYTES];
+    const char *nodes[KUBE_PODS_MAX + 1] = {0};
+    const struct db_accounts accounts = {.quoting = quotings_of(server->engine),
+                                         .agent_password = server->passwords.agent,
+                                         .replication_password = server->passwords.replication,
+                                         .hosts = "%",
+                                         .nodes = nodes};
 
-        length = strcspn(sample, "\n");
-        node = memmem(sample, length, "db1'@", 5);
-        if (!length || strncmp(sample, "--", 2) == 0 || memmem(sample, length, "db2'@", 5))
-            continue;
-        if (!node)
-            text_add(out, "%.*s\n", (int)length, sample);
-        for (unsigned i = 0; node && i < KUBE_PODS_MAX; i++)
-            text_add(out, "%.*s%s-%u%.*s\n", (int)(node - sample), sample, cluster, i,
-                     (int)strcspn(node + 3, "\n"), node + 3);
+    for (unsigned i = 0; i < KUBE_PODS_MAX; i++) {
+        snprintf(names[i], sizeof names[i], "%s-%u", cluster, i);
+        nodes[i] = names[i];
     }
-    text_replace(out, "'192.0.2.%'", "'%'");
-    text_replace(out, "'password one'", "?1");
-    text_replace(out, "'password two'", "?2");
-    text_replace(out, "\nCREATE ROLE mha4rdb", "\nALTER ROLE mha4rdb");
+    for (size_t length; *(sample += strspn(sample, "\n")); sample += length) {
+        length = strcspn(sample, "\n");
+        if (strncmp(sample, "--", 2) != 0)
+            db_accounts_render(&accounts, sample, length + (sample[length] == '\n'), out);
+    }
 }
 
 static const char replace_postgresql[] =
@@ -96,20 +92,18 @@ static const char more_mariadb[] =
 void configure_accounts(const char *cluster, const struct pod_server *server, const char *sample,
                         bool replace, struct text *out)
 {
-    const struct pod_passwords *passwords = &server->passwords;
-    struct text sql = {0};
+    const struct db_profile *engine = server->engine;
+    const char *const passwords[] = {server->passwords.agent, server->passwords.replication,
+                                     server->passwords.root};
 
-    if (server->engine == &db_postgresql)
-        text_add(&sql, "%s", replace_postgresql);
-    else
-        text_add(&sql, MYSQL_SESSION "SET SESSION sql_log_bin = 0;\n%s%s", replace ? replace_mysql : "",
-                 server->engine == &db_mysql ? more_mysql : more_mariadb);
-    add_sample(&sql, cluster, sample);
-    out->failed |= sql.failed;
-    if (!sql.failed)
-        add_sql(out, server->engine, sql.data,
-                (const char *const[]){passwords->agent, passwords->replication, passwords->root});
-    text_free(&sql);
+    if (engine == &db_postgresql) {
+        add_sql(out, engine, replace_postgresql, passwords);
+    } else {
+        text_add(out, MYSQL_SESSION "SET SESSION sql_log_bin = 0;\n");
+        add_sql(out, engine, replace ? replace_mysql : "", passwords);
+        add_sql(out, engine, engine == &db_mysql ? more_mysql : more_mariadb, passwords);
+    }
+    add_sample(out, cluster, server, sample);
 }
 
 static const char session_postgresql[] =

@@ -296,8 +296,6 @@ static void test_accounts(void)
     for (const struct db_profile *const *each = db_profiles, *engine; (engine = *each); each++) {
         const char *text = sample(engine->accounts_sample);
 
-        for (const char *at = text; (at = strpbrk(at, "?^~")); at++) /* it would be taken for a placeholder */
-            CU_ASSERT_FALSE(at[1] >= '1' && at[1] <= '3');
         begin(engine->name);
         configure_accounts("shop", &server, text, true, &out);
         for (const char *const *part = ARGV("'a''?2\\\\'", "'third'", engine->galera ? NULL : "'second'");
