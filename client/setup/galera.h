@@ -45,17 +45,18 @@ struct galera_samples {
 /* The steps and notices for a server that has passed galera_check_host, and that no agent has run yet. */
 void galera_plan_server(struct setup_plan *plan, const struct rendering *rendering,
                         const struct galera_samples *samples);
-/* The same, with the installed samples. ERR_IO. */
+/* All steps for its server, with the installed samples (kind.h). */
 enum error_code galera_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err);
 /* For a server that runs without Galera. With an earlier SST's marks, the launcher would take its data for the
  * remains of that copy, and wipe them. */
 void galera_plan_forget_copy(struct setup_plan *plan);
 
-/* ---- the way back (galera_undo.c) ---- */
+/* ---- the way back (galera_undo.c; kind.h) ---- */
 
-/* Once the agent has stopped, while our option file is still there. */
-void galera_plan_release(struct setup_plan *plan);
-/* Once that file is gone. Returns whether the server is standalone then, and still has to be opened. */
+enum error_code galera_plan_close(struct setup_plan *plan, struct server_facts *facts, struct error *err);
+enum error_code galera_plan_release(struct setup_plan *plan, const char *agent_conf, struct error *err);
+void galera_plan_open(struct setup_plan *plan, const struct server_facts *facts);
+/* The first part of that. Returns whether the server is standalone then, and still has to be opened. */
 bool galera_plan_return(struct setup_plan *plan);
 
 #endif

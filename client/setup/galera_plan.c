@@ -1,7 +1,9 @@
 /* How a server becomes a Galera node under an agent. */
 #include <string.h>
 
+#include "client/setup/carry.h"
 #include "client/setup/galera.h"
+#include "client/setup/mysql.h"
 #include "client/setup/notice.h"
 #include "common/base/config.h"
 #include "common/base/edit.h"
@@ -301,7 +303,8 @@ void galera_plan_server(struct setup_plan *plan, const struct rendering *renderi
                          "systemctl stop %s", host->unit);
 }
 
-enum error_code galera_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err)
+static enum error_code plan_from_samples(struct setup_plan *plan, const struct rendering *rendering,
+                                         struct error *err)
 {
     struct text options = {0}, accounts = {0};
     enum error_code code = file_read_sample(db_galera.settings_sample, &options, err);
@@ -313,4 +316,15 @@ enum error_code galera_plan(struct setup_plan *plan, const struct rendering *ren
     text_free(&options);
     text_free(&accounts);
     return code;
+}
+
+enum error_code galera_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err)
+{
+    enum error_code code = carry_plan(plan, rendering->spec, rendering->facts, NULL, err);
+
+    setup_mysql_plan_units(plan,
+                           rendering->host); /* first: a boot must not start it with half of its options */
+    if (code == ERR_OK && !rendering->host->galera.managed)
+        code = plan_from_samples(plan, rendering, err);
+    return code == ERR_OK ? setup_mysql_plan_includer(plan, rendering->host, err) : code;
 }

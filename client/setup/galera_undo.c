@@ -1,5 +1,6 @@
 /* How a Galera node gets along without its agent. */
 #include "client/setup/galera.h"
+#include "client/setup/mysql.h"
 #include "client/setup/notice.h"
 #include "common/base/edit.h"
 
@@ -15,10 +16,17 @@ static void recover(struct setup_plan *plan)
     plan_add_command(plan, STEP_COMMAND, "let the server recover", "systemctl start %s", plan->host.unit);
 }
 
-void galera_plan_release(struct setup_plan *plan)
+enum error_code galera_plan_close(struct setup_plan *plan, struct server_facts *facts, struct error *err)
+{
+    (void)facts;
+    return plan->host.runs ? galera_ask(&plan->host, err) : ERR_OK;
+}
+
+enum error_code galera_plan_release(struct setup_plan *plan, const char *agent_conf, struct error *err)
 {
     const struct setup_host *host = &plan->host;
 
+    (void)agent_conf, (void)err;
     if (host->galera.options != GALERA_OPTIONS_THEIRS || !host->runs)
         plan_add_command(plan, STEP_COMMAND, "stop the server", "systemctl stop %s", host->unit);
     /* It would end by itself, but perhaps only after the server's next start. */
@@ -26,6 +34,7 @@ void galera_plan_release(struct setup_plan *plan)
                      "systemctl stop mha4rdb-member.service");
     if (host->galera.options == GALERA_OPTIONS_OURS && !host->runs)
         recover(plan);
+    return ERR_OK;
 }
 
 bool galera_plan_return(struct setup_plan *plan)
@@ -51,4 +60,10 @@ bool galera_plan_return(struct setup_plan *plan)
     plan_notice(plan, "All nodes share the agents' account. Once the last host has left: DROP USER "
                       "mha4rdb@localhost");
     return false;
+}
+
+void galera_plan_open(struct setup_plan *plan, const struct server_facts *facts)
+{
+    if (galera_plan_return(plan))
+        setup_mysql_plan_standalone(plan, facts);
 }

@@ -53,11 +53,12 @@ enum error_code postgresql_probe(const struct setup_host *host, struct server_fa
 enum error_code postgresql_check_empty(const struct setup_spec *spec, const struct setup_host *host,
                                        struct error *err);
 /* The steps that prepare the server for its agent. ERR_REFUSED: it cannot become a member as it is. */
-enum error_code postgresql_plan(struct setup_plan *plan, const struct setup_spec *spec, struct error *err);
+enum error_code postgresql_plan(struct setup_plan *plan, const struct rendering *rendering,
+                                struct error *err);
 /* A step that drops `slot` at plan->primary, if it is there, as soon as it is unused. */
 void postgresql_plan_drop_slot(struct setup_plan *plan, const char *slot);
 /* The steps of leaving that come before the services are disabled, and those that come after. */
-void postgresql_plan_close(struct setup_plan *plan);
+enum error_code postgresql_plan_close(struct setup_plan *plan, struct server_facts *facts, struct error *err);
 enum error_code postgresql_plan_open(struct setup_plan *plan, const char *agent_conf, struct error *err);
 
 #endif

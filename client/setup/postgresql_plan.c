@@ -456,7 +456,8 @@ static enum error_code plan_server(struct setup_plan *plan, const struct renderi
     return code;
 }
 
-enum error_code postgresql_plan(struct setup_plan *plan, const struct setup_spec *spec, struct error *err)
+static enum error_code plan_unless_managed(struct setup_plan *plan, const struct setup_spec *spec,
+                                           struct error *err)
 {
     const struct setup_host *host = &plan->host;
     struct server_facts facts = {0};
@@ -476,5 +477,15 @@ enum error_code postgresql_plan(struct setup_plan *plan, const struct setup_spec
     if (code == ERR_OK)
         code = plan_server(plan, &(struct rendering){.spec = spec, .host = host, .facts = &facts}, err);
     server_facts_free(&facts);
+    return code;
+}
+
+enum error_code postgresql_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err)
+{
+    static const char *const rebuilds[] = {POSTGRESQL_RECEIVE_SOCKET, NULL};
+    enum error_code code = plan_unless_managed(plan, rendering->spec, err);
+
+    if (code == ERR_OK)
+        plan_enable(plan, rebuilds, "enable the socket that rebuilds use");
     return code;
 }

@@ -68,17 +68,19 @@ static bool has_database(const struct setup_host *host)
 
 /* The restart ends any commit that still waits for a standby, which lifting the rule would acknowledge. It
  * comes while the unit still runs postgresql-before-start, without which a standby may not start. */
-void postgresql_plan_close(struct setup_plan *plan)
+enum error_code postgresql_plan_close(struct setup_plan *plan, struct server_facts *facts, struct error *err)
 {
+    (void)facts, (void)err;
     if (!has_database(&plan->host))
-        return;
+        return ERR_OK;
     if (access(SETUP_STORE "/identity", F_OK) != 0) {
         if (!plan->host.runs)
             plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
-        return;
+        return ERR_OK;
     }
     plan_add_command(plan, STEP_COMMAND, "stop the agent", "systemctl stop mha4rdb-agent.service");
     plan_add_command(plan, STEP_COMMAND, "restart the server", "systemctl restart %s", plan->host.unit);
+    return ERR_OK;
 }
 
 /* Does the cluster go on without this host? Its slot there is left to the agent, because a successor of the

@@ -2,8 +2,10 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "client/setup/plan.h"
+#include "client/setup/units.h"
 #include "common/base/secret.h"
 
 void plan_add(struct setup_plan *plan, enum step_kind kind, const char *why, const char *path,
@@ -73,6 +75,39 @@ void plan_persist(struct setup_plan *plan, const char *why, struct text *stateme
         plan->steps[plan->count - 1].before = before.data;
     else
         text_free(&before);
+}
+
+enum error_code plan_file(struct setup_plan *plan, const struct rendering *rendering, const char *path,
+                          const char *sample, renderer render, const char *why, struct text *content,
+                          struct error *err)
+{
+    bool there = access(path, F_OK) == 0;
+    struct text text = {0}, old = {0};
+    enum error_code code = there ? file_read(path, &text, err) : file_read_sample(sample, &text, err);
+
+    if (code == ERR_OK) {
+        if (there)
+            text_add(&old, "%s", text.data);
+        render(rendering, !there, &text);
+        if (content && !text.failed)
+            text_add(content, "%s", text.data);
+        if (text.failed || !there || strcmp(old.data, text.data) != 0)
+            plan_add(plan, STEP_FILE, why, path, &text);
+    }
+    text_free(&text);
+    text_free(&old);
+    return code;
+}
+
+void plan_enable(struct setup_plan *plan, const char *const *units, const char *why)
+{
+    char list[512] = "";
+
+    for (; *units; units++)
+        if (!unit_is(*units, "UnitFileState", "enabled") || !unit_is(*units, "ActiveState", "active"))
+            text_append(list, sizeof list, " %s", *units);
+    if (list[0])
+        plan_add_command(plan, STEP_COMMAND, why, "systemctl enable --now%s", list);
 }
 
 void setup_plan_free(struct setup_plan *plan)

@@ -8,7 +8,7 @@
 #include "client/setup/carry.h"
 #include "client/setup/certificate.h"
 #include "client/setup/from_backup.h"
-#include "client/setup/galera.h"
+#include "client/setup/kind.h"
 #include "client/setup/notice.h"
 #include "client/setup/plan.h"
 #include "client/setup/postgresql.h"
@@ -150,46 +150,6 @@ static void remove_manual(struct setup_plan *plan, const char *conf)
         enable(plan, plan->host.unit, NULL);
 }
 
-/* ---- the server ---- */
-
-/* For a server that was stopped when the plan was made, and could not list them. */
-static const char drop_accounts[] =
-    "SET SESSION group_concat_max_len = 1000000;\n"
-    "SELECT GROUP_CONCAT(QUOTE(User), '@', QUOTE(Host)) INTO @accounts\n"
-    "    FROM " SERVER_OUR_ACCOUNTS ";\n"
-    "SET @statement = IF(@accounts IS NULL, 'DO 0', CONCAT('DROP USER ', @accounts));\n"
-    "PREPARE drop_accounts FROM @statement;\n"
-    "EXECUTE drop_accounts;\n";
-
-/* The schema mha4rdb stays: its rows are part of the history that this server would bring back to a cluster.
- */
-static void open_server(struct setup_plan *plan, const struct server_facts *facts)
-{
-    static const char *const rules[] = {"rpl_semi_sync_master_enabled", "rpl_semi_sync_slave_enabled",
-                                        "rpl_semi_sync_source_enabled", "rpl_semi_sync_replica_enabled"};
-    bool mariadb = plan->host.server == &db_mariadb;
-    struct text text = {0};
-    char value[16];
-
-    text_add(&text, "%s",
-             mariadb ? "STOP SLAVE;\nRESET SLAVE ALL;\n"
-                     : "SET GLOBAL super_read_only = 0;\nSTOP REPLICA;\nRESET REPLICA ALL;\n");
-    for (unsigned i = 0; i < sizeof rules / sizeof rules[0]; i++) {
-        server_variable(facts, rules[i], value, sizeof value);
-        if (value[0]) /* MySQL has it by a plugin */
-            text_add(&text, "SET GLOBAL %s = 0;\n", rules[i]);
-    }
-    if (plan->host.galera.member) /* should it still be a node, the other agents need their account */
-        text_add(&text, "SET SESSION wsrep_on = OFF;\n");
-    text_add(&text, "SET SESSION sql_log_bin = 0;\n%s", facts->asked ? "" : drop_accounts);
-    for (const char *line = facts->accounts.data; line && *line; line += strcspn(line, "\n") + 1) {
-        size_t user = strcspn(line, "\t"), host = strcspn(line, "\n") - user - 1;
-        text_add(&text, "DROP USER IF EXISTS '%.*s'@'%.*s';\n", (int)user, line, (int)host, line + user + 1);
-    }
-    text_add(&text, "SET SESSION sql_log_bin = 1;\nSET GLOBAL read_only = 0;\n");
-    plan_add(plan, STEP_STATEMENTS, "make the server standalone and writable; its data is kept", "", &text);
-}
-
 /* ---- all of it ---- */
 
 /* The last step on `path` becomes the last of all. */
@@ -210,23 +170,13 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
 {
     const struct undo_log_visitor visitor = {put_back, enable, plan};
     struct server_facts facts = {0};
-    enum error_code code = ERR_OK;
-    bool database = conf != NULL, postgresql = plan->host.server == &db_postgresql;
-    bool galera = plan->host.galera.member, opens = database && !postgresql;
+    const struct setup_kind *kind =
+        conf ? setup_kind_of(plan->host.galera.member ? &db_galera : plan->host.server) : NULL;
+    enum error_code code = kind ? kind->close(plan, &facts, err) : ERR_OK;
 
-    if (postgresql)
-        postgresql_plan_close(plan);
-    else if (galera && plan->host.runs)
-        code = galera_ask(&plan->host, err);
-    else if (database && plan->host.runs)
-        code = setup_server_probe(&plan->host, &facts, err);
     stop_programs(plan);
-    if (postgresql)
-        code = postgresql_plan_open(plan, conf, err);
-    else if (galera)
-        galera_plan_release(plan);
-    else if (database && !plan->host.runs) /* crash recovery needs the binary log, which our options name */
-        plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
+    if (code == ERR_OK && kind)
+        code = kind->release(plan, conf, err);
     forget_group(plan);
     forget_repository(plan);
     if (code == ERR_OK && access(SETUP_UNDO_LOG, F_OK) == 0)
@@ -234,13 +184,8 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     /* Also where setup came later, and kept only what it has changed then. */
     if (code == ERR_OK && !undo_log_made(FILES_AGENT))
         remove_manual(plan, conf);
-    if (code == ERR_OK && galera)
-        opens = galera_plan_return(plan);
-    else if (code == ERR_OK && opens && !plan->host.runs)
-        plan_add_command(plan, STEP_COMMAND, "restart the server with its own options",
-                         "systemctl restart %s", plan->host.unit);
-    if (code == ERR_OK && opens)
-        open_server(plan, &facts);
+    if (code == ERR_OK && kind && kind->open)
+        kind->open(plan, &facts);
     /* By that file a leave that goes on where another one failed knows that there is a server to open. */
     move_to_end(plan, FILES_AGENT);
     if (code == ERR_OK && plan->failed)

@@ -220,7 +220,7 @@ static bool plan_leave(void)
     struct setup_plan *plan = new_plan();
     bool standalone;
 
-    galera_plan_release(plan);
+    CU_ASSERT_EQUAL(galera_plan_release(plan, "", NULL), ERR_OK);
     standalone = galera_plan_return(plan);
     show(plan);
     return standalone;
