@@ -82,6 +82,23 @@ def private_renames() -> list[str]:
             [f"{path} no longer renames; remove it from RENAMERS in tests/layout.py" for path in sorted(set(RENAMERS) - callers)])
 
 
+# These may only fall. What differs between servers belongs in db/profile.c, db/kind.c or a server's own folder, and new logic in C.
+SERVER_TESTS = 140
+LIBEXEC_LINES = 2034
+
+
+def risen_counts() -> list[str]:
+    test = re.compile(r"[!=]= (?:&db_|CATALOGUE_)(?:mariadb|galera|mysql|postgresql)\b"
+                      r"|(?:kind|engine|profile)->(?:galera|mariadb)\b|galera\.on\b", re.I)
+    general = [path for path in sources("*.[ch]") if not {"db", "mysql", "postgres", "galera"} & set(path.parts)]
+    tests = sum(len(test.findall(path.read_text())) for path in general)
+    lines = sum(path.read_text().count("\n") for path in pathlib.Path("packaging/libexec").iterdir())
+    counts = (("SERVER_TESTS", SERVER_TESTS, tests, "tests of the kind of server outside the servers' folders"),
+              ("LIBEXEC_LINES", LIBEXEC_LINES, lines, "lines in packaging/libexec"))
+    return [f"there are {count} {what}; " + (f"{most} is the most" if count > most else f"lower {name} in tests/layout.py")
+            for name, most, count, what in counts if count != most]
+
+
 def unknown_folders() -> list[str]:
     folders = {path.parts[0] for pattern in ("*/*.c", "*/*/*.c") for path in pathlib.Path().glob(pattern)}
     return [f"{folder}/ is not in USES of tests/layout.py" for folder in sorted(folders - {*USES, "tests", "build"})]
@@ -96,7 +113,7 @@ def symbols_defined_twice(objects: list[pathlib.Path]) -> list[str]:
 def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
-    problems += private_renames()
+    problems += private_renames() + risen_counts()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 
