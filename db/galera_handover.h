@@ -3,7 +3,7 @@
 #ifndef MHA_DB_GALERA_HANDOVER_H
 #define MHA_DB_GALERA_HANDOVER_H
 
-/* One line of words, which only mhactl interprets (client/setup/galera.h). */
+/* One line of words, which only mhactl interprets (client/setup/galera/galera.h). */
 #define GALERA_DESCRIPTION_FILE "/etc/mha4rdb/galera.cluster"
 #define GALERA_DESCRIPTION_BYTES 1024
 

@@ -8,10 +8,10 @@
 
 #include "client/ctl/ctl.h"
 #include "client/setup/arbiter.h"
-#include "client/setup/files.h"
-#include "client/setup/garbd.h"
+#include "client/setup/galera/garbd.h"
+#include "client/setup/host/files.h"
+#include "client/setup/host/units.h"
 #include "client/setup/render.h"
-#include "client/setup/units.h"
 #include "common/base/config.h"
 #include "common/base/io.h"
 #include "common/base/ip_address.h"

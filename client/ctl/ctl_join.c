@@ -4,8 +4,8 @@
 #include "client/ctl/arbiter_host.h"
 #include "client/ctl/joining.h"
 #include "client/setup/arbiter.h"
-#include "client/setup/galera.h"
-#include "client/setup/garbd.h"
+#include "client/setup/galera/galera.h"
+#include "client/setup/galera/garbd.h"
 #include "client/setup/notice.h"
 #include "client/setup/plan.h"
 

@@ -5,10 +5,10 @@
 #include "client/ctl/arbiter_host.h"
 #include "client/ctl/verbs.h"
 #include "client/setup/arbiter.h"
-#include "client/setup/files.h"
+#include "client/setup/host/files.h"
+#include "client/setup/host/units.h"
 #include "client/setup/jobs_host.h"
 #include "client/setup/setup.h"
-#include "client/setup/units.h"
 #include "common/base/clock.h"
 #include "common/base/text.h"
 

@@ -7,7 +7,7 @@
 #include "client/ctl/table.h"
 #include "client/ctl/verbs.h"
 #include "client/setup/arbiter.h"
-#include "client/setup/files.h"
+#include "client/setup/host/files.h"
 #include "common/base/io.h"
 
 #define NODES_NOTE "/run/mha4rdb/nodes" /* mha4rdb-nodes.path watches it */

@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "client/ctl/verbs.h"
-#include "client/setup/files.h"
-#include "client/setup/vip_edit.h"
+#include "client/setup/host/files.h"
+#include "client/setup/vip/edit.h"
 #include "common/base/ip_address.h"
 #include "common/base/run.h"
 

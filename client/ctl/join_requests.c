@@ -3,9 +3,9 @@
 #include <unistd.h>
 
 #include "client/ctl/joining.h"
-#include "client/setup/galera.h"
+#include "client/setup/galera/galera.h"
 #include "client/setup/plan.h"
-#include "client/setup/vips.h"
+#include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
 
 #define ENTER_US (60 * 1000000ull)

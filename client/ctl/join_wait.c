@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "client/ctl/joining.h"
-#include "client/setup/garbd.h"
-#include "client/setup/vips.h"
+#include "client/setup/galera/garbd.h"
+#include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
 #include "common/status/finding.h"
 

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/setup/files.h"
+#include "client/setup/host/files.h"
 #include "client/setup/render.h"
 
 #define LIST_BEGIN "clusters = ("

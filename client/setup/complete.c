@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "client/ctl/ctl.h"
-#include "client/setup/files.h"
-#include "client/setup/postgresql.h"
-#include "client/setup/vips.h"
+#include "client/setup/host/files.h"
+#include "client/setup/postgres/postgresql.h"
+#include "client/setup/vip/vips.h"
 #include "common/base/edit.h"
 #include "common/base/secret.h"
 

@@ -3,11 +3,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/setup/certificate.h"
 #include "client/setup/encryption.h"
+#include "client/setup/host/certificate.h"
+#include "client/setup/mysql/settings.h"
 #include "client/setup/plan.h"
 #include "client/setup/server.h"
-#include "client/setup/settings.h"
 #include "common/base/run.h"
 
 #define COMMAND_MS 120000 /* a first start of MySQL makes its data directory */

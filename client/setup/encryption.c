@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/setup/certificate.h"
-#include "client/setup/find.h"
+#include "client/setup/host/certificate.h"
+#include "client/setup/mysql/mysql.h"
 #include "client/setup/notice.h"
 #include "common/base/edit.h"
 #include "common/base/text.h"

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "client/setup/plan.h"
-#include "client/setup/postgresql.h"
+#include "client/setup/postgres/postgresql.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
 #include "db/restore_socket.h"

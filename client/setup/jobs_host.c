@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "client/setup/arbiter.h"
-#include "client/setup/files.h"
-#include "client/setup/units.h"
+#include "client/setup/host/files.h"
+#include "client/setup/host/units.h"
 #include "common/base/io.h"
 #include "common/base/run.h"
 #include "common/group/membership.h"

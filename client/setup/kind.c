@@ -1,8 +1,8 @@
 #include "client/setup/kind.h"
 
-#include "client/setup/galera.h"
-#include "client/setup/mysql.h"
-#include "client/setup/postgresql.h"
+#include "client/setup/galera/galera.h"
+#include "client/setup/mysql/mysql.h"
+#include "client/setup/postgres/postgresql.h"
 
 const struct setup_kind *setup_kind_of(const struct db_profile *profile)
 {

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/setup/files.h"
+#include "client/setup/host/files.h"
 #include "client/setup/render.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"

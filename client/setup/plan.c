@@ -7,8 +7,8 @@
 
 #include "client/setup/arbiter.h"
 #include "client/setup/kind.h"
+#include "client/setup/mysql/settings.h"
 #include "client/setup/render.h"
-#include "client/setup/settings.h"
 #include "common/base/text.h"
 
 /* ---- files ---- */

@@ -3,7 +3,7 @@
 #ifndef MHA_CLIENT_SETUP_PLAN_H
 #define MHA_CLIENT_SETUP_PLAN_H
 
-#include "client/setup/files.h"
+#include "client/setup/host/files.h"
 #include "client/setup/server.h"
 #include "client/setup/setup.h"
 

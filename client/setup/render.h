@@ -20,8 +20,5 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
 /* Of a text with one cluster; arbiter.h handles files with several. */
 void render_arbiter(const struct rendering *rendering, bool sample, struct text *text);
 void render_vipd(const struct rendering *rendering, struct text *text);
-void render_options(const struct rendering *rendering, struct text *text);
-/* From the accounts_sample of MariaDB, Galera or MySQL. Accounts that are there get the spec's passwords. */
-void render_accounts(const struct rendering *rendering, struct text *text);
 
 #endif

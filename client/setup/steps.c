@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/host/units.h"
 #include "client/setup/plan.h"
-#include "client/setup/units.h"
 #include "common/base/secret.h"
 
 void plan_add(struct setup_plan *plan, enum step_kind kind, const char *why, const char *path,

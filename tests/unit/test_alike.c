@@ -2,7 +2,7 @@
 #include <CUnit/Basic.h>
 
 #include "agent/api/compare/compare.h"
-#include "client/setup/carry.h"
+#include "client/setup/carry/carry.h"
 #include "db/access_rules.h"
 #include "db/mysql/sql_check_alike.h"
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "client/ctl/verbs.h"
-#include "client/setup/files.h"
+#include "client/setup/host/files.h"
 #include "client_situation.h"
 #include "mounts.h"
 

@@ -9,7 +9,7 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
-#include "client/setup/files.h"
+#include "client/setup/host/files.h"
 #include "common/base/file.h"
 #include "mounts.h"
 

@@ -8,11 +8,12 @@
 #include <unistd.h>
 
 #include "client/setup/arbiter.h"
-#include "client/setup/files.h"
 #include "client/setup/find.h"
+#include "client/setup/host/files.h"
+#include "client/setup/mysql/mysql.h"
+#include "client/setup/mysql/settings.h"
 #include "client/setup/plan.h"
 #include "client/setup/render.h"
-#include "client/setup/settings.h"
 #include "common/base/edit.h"
 
 static struct text text_of(const char *content)

@@ -5,11 +5,12 @@
 
 #include "client/ctl/endpoints.h"
 #include "client/ctl/join_exchange.h"
-#include "client/setup/files.h"
-#include "client/setup/postgresql.h"
+#include "client/setup/host/files.h"
+#include "client/setup/mysql/mysql.h"
+#include "client/setup/mysql/settings.h"
+#include "client/setup/postgres/postgresql.h"
 #include "client/setup/render.h"
-#include "client/setup/settings.h"
-#include "client/setup/vips.h"
+#include "client/setup/vip/vips.h"
 #include "common/base/edit.h"
 
 #define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})

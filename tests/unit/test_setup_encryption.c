@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/setup/certificate.h"
 #include "client/setup/encryption.h"
+#include "client/setup/host/certificate.h"
 #include "client/setup/notice.h"
 
 #define NONE "ssl-cert   (No default value)\nssl-key   (No default value)\n"

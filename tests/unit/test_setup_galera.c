@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "client/ctl/ctl.h"
-#include "client/setup/galera.h"
-#include "client/setup/garbd.h"
+#include "client/setup/galera/galera.h"
+#include "client/setup/galera/garbd.h"
 
 #define FORGET_COPY "--chdir=/data rm -rf mha4rdb.sst .sst sst_in_progress"
 #define NODE                                                                                              \

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "client/setup/find.h"
-#include "client/setup/postgresql.h"
+#include "client/setup/postgres/postgresql.h"
 
 #define HAS(text, part) CU_ASSERT_PTR_NOT_NULL(strstr((text).data, part))
 #define LACKS(text, part) CU_ASSERT_PTR_NULL(strstr((text).data, part))

@@ -1,7 +1,7 @@
 /* A change of the virtual IP: root's rule, one host's steps, and the cluster's. */
 #include "agent/cluster/vip.h"
 #include "agent/vip/change.h"
-#include "client/setup/vip_rule.h"
+#include "client/setup/vip/rule.h"
 #include "tests/unit/policy_fixture.h"
 
 #define OLD "192.0.2.10"
