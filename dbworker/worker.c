@@ -1,6 +1,7 @@
 #include "dbworker/worker.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -67,6 +68,14 @@ static void take_timeouts(struct worker *worker, const Mha__DbTimeouts *timeouts
     worker->settings.standstill_timeout_ms = timeouts->standstill_timeout_ms;
 }
 
+static void take_source_rows(struct worker *worker, uint64_t rows)
+{
+    uint64_t now_us = clock_now_us();
+
+    log_debug("backlog: source_rows %" PRIu64 " %" PRIu64, now_us, rows);
+    backlog_note_source_rows(&worker->backlog, rows, now_us);
+}
+
 static void handle_request(struct worker *worker, const Mha__DbRequest *request)
 {
     switch (request->body_case) {
@@ -95,7 +104,7 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
         worker_want_brake(worker, request->brake->delay_us);
         break;
     case MHA__DB_REQUEST__BODY_SOURCE_ROWS:
-        backlog_note_source_rows(&worker->backlog, request->source_rows->open_rows, clock_now_us());
+        take_source_rows(worker, request->source_rows->open_rows);
         break;
     case MHA__DB_REQUEST__BODY_FENCE:
         worker_fence(worker, request->fence->reason, request->id);

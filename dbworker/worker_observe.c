@@ -1,7 +1,9 @@
 /* Probes the server, and what follows from what they show. */
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "dbworker/task.h"
 #include "dbworker/worker.h"
 
@@ -128,6 +130,16 @@ static void note_probe_answered(struct worker *worker)
     worker_probe_answered(worker);
 }
 
+/* All that the prediction reads of a probe, for `make bench PARTS=busy RECORD=...`. */
+static void log_backlog_probe(const struct probe_result *probed, uint64_t began_us)
+{
+    log_debug("backlog: probe %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64
+              " %" PRIu64 " %d %d %d",
+              began_us, probed->received_log, probed->applied_log, probed->relay_log_bytes,
+              probed->relay_log_applied, probed->rows_changed, probed->applier_delay_s, probed->applying,
+              probed->drained, probed->log_is_compressed);
+}
+
 static void see_server_up(struct worker *worker)
 {
     struct worker_probe *probe = worker->probe;
@@ -149,6 +161,8 @@ static void see_server_up(struct worker *worker)
     worker->view_is_old = false;
     if (first)
         backlog_restart(&worker->backlog);
+    if (worker->probed.has_source)
+        log_backlog_probe(&worker->probed, probe->began_us);
     backlog_update(&worker->backlog, &worker->probed, probe->began_us);
     worker_see_records(worker, first);
     worker_see_galera(worker);

@@ -8,6 +8,7 @@
  * The prediction is frozen. Its rules are heuristics that affect each other, and its result steers switchovers and
  * the brake. A new rule, or another value for a constant, needs a recording of a real server's probes for which the
  * prediction misses the real outage by more than a factor of two without the change, and does not with it.
+ * docs/testing.md, "Recorded probes", says how to make one; tests/unit/test_backlog_replay.c replays them all.
  *
  * Code outside this folder includes only this header. */
 #ifndef MHA_DBWORKER_BACKLOG_H

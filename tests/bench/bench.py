@@ -117,6 +117,7 @@ def main():
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None,
                            help="of `probe`, some of %s; of `busy`, some of %s" % (", ".join(probe.LOADS), ", ".join(busy.LOADS)))
+    arguments.add_argument("--record", metavar="FOLDER", help="`busy` keeps the probes before each lost host there, with the outage")
     arguments.add_argument("--seconds", type=int, default=6, help="of each measurement of the cost and the log")
     options = arguments.parse_args()
     if set(options.servers) - set(SERVERS):
@@ -127,7 +128,7 @@ def main():
     options.parts += ["ipv6", "readers"] * ("addresses" in options.parts)
     drivers = clients.available(options.drivers) if {"events", "ipv6"} & set(options.parts) else []
     by_address = addresses.Bench(options.events, options.rounds, drivers)
-    under_load = busy.Bench(options.loads, options.events, options.rounds)
+    under_load = busy.Bench(options.loads, options.events, options.rounds, options.record)
     costs, rests, probes, requests, restores = [], [], {}, {}, {}
     unsynced = {}
     try:

@@ -21,6 +21,7 @@ import time
 
 import events
 import light
+import recording
 from bed import host
 from bed.cluster import Cluster, sleep_ms
 from bed.host import BedError
@@ -43,7 +44,7 @@ CASES = {("oltp", "switchover"): {"mariadb": 192, "mysql": 131, "postgresql": 14
 PREDICTED_EVENT = "host_cut"  # what takeover_ms is about
 PREDICTION_FACTOR = 2
 
-Round = collections.namedtuple("Round", "waited_ms predicted_ms lost")  # predicted_ms: None if the status did not know
+Round = collections.namedtuple("Round", "waited_ms predicted_ms lost inputs")  # predicted_ms: None if the status did not know
 
 
 class Sysbench:
@@ -134,17 +135,20 @@ def wait_caught_up(cluster):
     return primary
 
 
-def one_round(cluster, load, name):
+def one_round(cluster, load, name, record=False):
     event, old = events.EVENTS[name], wait_caught_up(cluster)
+    recorder = recording.Recorder(cluster.other(old)) if record else None
     with light.LightClient(cluster.client, lambda: light.to_vip(cluster)) as client, LOADS[load](cluster, old):
         if not cluster.has_vip(old):
             raise BedError("the load alone made the primary change\n" + cluster.describe())
         # the status can take a moment, in which the backlog shrinks
         predicted_ms = (cluster.status(old) or {}).get("takeover_ms") if name == PREDICTED_EVENT else None
+        if recorder:
+            recorder.stop()
         waited_ms = client.wait_through(lambda: event.begin(cluster, old, cluster.other(old)))
     lost = client.lost(cluster.wait_primary(120).server)
     event.end(cluster, old)
-    return Round(waited_ms, predicted_ms, lost)
+    return Round(waited_ms, predicted_ms, lost, recorder and recorder.inputs())
 
 
 def ratio(found):
@@ -168,8 +172,9 @@ def prediction_cells(rounds):
 
 
 class Bench:
-    def __init__(self, loads, names, count):
+    def __init__(self, loads, names, count, folder=None):
         self.loads, self.names, self.count = loads or list(LOADS), names, count
+        self.folder = folder  # for recordings
         self.found, self.problems = {}, []  # (server, load, event) -> [Round]
 
     def cases(self):
@@ -180,7 +185,8 @@ class Bench:
     def measure(self, server):
         cases, kind = self.cases(), SERVERS[server].KIND
         with host.Run("release", "bench") as run:
-            cluster = Cluster(run, kind=kind, server_class=SERVERS[server], server_extra=SIZES[kind])
+            cluster = Cluster(run, kind=kind, server_class=SERVERS[server], server_extra=SIZES[kind],
+                              log_level="debug" if self.folder else "info")
             cluster.begin(writer=False)
             fill(cluster)
             try:
@@ -197,7 +203,10 @@ class Bench:
     def measure_case(self, cluster, server, load, name):
         rounds = self.found[server, load, name] = []
         for number in range(1, self.count + 1):
-            rounds.append(one_round(cluster, load, name))
+            record = self.folder and name == PREDICTED_EVENT
+            rounds.append(one_round(cluster, load, name, record))
+            if record:
+                recording.save(self.folder, "%s-%s" % (server, load), "%s, %s" % (name_of(server), LOADS[load].__doc__), rounds[-1])
             print("bench: busy server=%s load=%s event=%s round=%d %s" % (server, load, name, number, words(name, rounds[-1])), flush=True)
         self.note(server, ["%s, %s: %d acknowledged rows are lost" % (load, name, found.lost) for found in rounds if found.lost])
 
