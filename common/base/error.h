@@ -35,4 +35,13 @@ enum error_code error_set(struct error *err, enum error_code code, const char *f
 enum error_code error_prefix(struct error *err, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
+/* The way to pass a failure up: returns the call's code from the calling function, unless it is ERR_OK.
+ * A function that has something to release writes `if (code == ERR_OK) code = ...` before its clean-up. */
+#define TRY(call)                           \
+    do {                                    \
+        enum error_code try_code_ = (call); \
+        if (try_code_ != ERR_OK)            \
+            return try_code_;               \
+    } while (0)
+
 #endif
