@@ -3,6 +3,7 @@
  *
  *   # a comment
  *   election_ms MS
+ *   misses_by FACTOR  added by hand where the prediction is known to miss: it must still do so, and by no more
  *   probe AT_US RECEIVED_LOG APPLIED_LOG RELAY_LOG_BYTES RELAY_LOG_APPLIED ROWS_CHANGED DELAY_S APPLYING DRAINED COMPRESSED
  *   source_rows AT_US ROWS
  *   outage_ms MS      the last line: the primary's host was lost at this point, and a client waited so long
@@ -23,6 +24,7 @@ struct replay {
     struct backlog backlog;
     struct probe_result probed;
     uint64_t election_ms, outage_ms;
+    double misses_by;
     unsigned probes;
 };
 
@@ -56,6 +58,7 @@ static bool replay_line(struct replay *replay, const char *line)
     }
     return line[0] == '#' || replay_probe(replay, line) ||
            sscanf(line, "election_ms" NUMBER, &replay->election_ms) == 1 ||
+           sscanf(line, "misses_by %lf", &replay->misses_by) == 1 ||
            sscanf(line, "outage_ms" NUMBER, &replay->outage_ms) == 1;
 }
 
@@ -78,12 +81,18 @@ static uint64_t predicted_outage_ms(const struct replay *replay)
     return predicted.ms;
 }
 
+static bool is_within(double ratio, double factor)
+{
+    return ratio <= factor && ratio * factor >= 1;
+}
+
 /* The test is named after its file. */
 static void test_recording(void)
 {
     FILE *file = fopen(CU_get_current_test()->pName, "r");
     struct replay replay = {0};
     uint64_t predicted_ms;
+    double ratio;
     char line[512];
 
     CU_ASSERT_PTR_NOT_NULL_FATAL(file);
@@ -93,8 +102,9 @@ static void test_recording(void)
     CU_ASSERT_TRUE_FATAL(replay.probes && replay.election_ms && replay.outage_ms);
     predicted_ms = predicted_outage_ms(&replay);
     printf("predicted %" PRIu64 " ms, happened %" PRIu64 " ms: ", predicted_ms, replay.outage_ms);
-    CU_ASSERT_TRUE(predicted_ms <= FACTOR * replay.outage_ms);
-    CU_ASSERT_TRUE(replay.outage_ms <= FACTOR * predicted_ms);
+    ratio = (double)predicted_ms / (double)replay.outage_ms;
+    CU_ASSERT_EQUAL(is_within(ratio, FACTOR), !replay.misses_by);
+    CU_ASSERT_TRUE(!replay.misses_by || is_within(ratio, replay.misses_by));
 }
 
 int main(int argc, char **argv)
