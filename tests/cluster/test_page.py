@@ -64,6 +64,7 @@ def resident_kb(host):
         return int(re.search(r"VmRSS:\s+(\d+)", f.read()).group(1))
 
 
+@pytest.mark.full
 def test_who_watches_is_in_nobodys_way(make_cluster):
     cluster = cluster_with_gates(make_cluster)
     cluster.begin()

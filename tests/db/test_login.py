@@ -134,6 +134,7 @@ def test_a_worker_ends_though_its_account_is_not_mended(make_server, make_worker
     assert seen["left_alone"] and server.process.poll() is None
 
 
+@pytest.mark.full
 def test_the_replicas_account(apart):
     """As long as the receiver is connected nothing else shows it."""
     first, second = apart
@@ -143,6 +144,7 @@ def test_the_replicas_account(apart):
     assert seen["receiving"] and "mha4rdb_n2" in seen["trouble"] and f"{second.dir}/replication" in seen["trouble"]
 
 
+@pytest.mark.full
 def test_an_account_that_is_not_needed_yet(apart):
     """A node that has just come stands by, and the primary makes its own account once it is to acknowledge."""
     first, second = apart

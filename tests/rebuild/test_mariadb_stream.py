@@ -217,6 +217,7 @@ def test_a_copy_is_made_ready_in_the_memory_that_is_free(pair):
     assert 96 < int(given) < available
 
 
+@pytest.mark.full
 @pytest.mark.kinds("mariadb")
 @pytest.mark.parametrize("name, slow", [("sync", '*" -f "*'), ("rm", "*-new\\ *-gone\\ *")])
 def test_steps_that_say_nothing(pair, name, slow):

@@ -305,6 +305,7 @@ def phases(job):
     return [words["name"] for _, verb, words in job.lines if verb == "phase"]
 
 
+@pytest.mark.full
 @pytest.mark.kinds("mysql")
 @pytest.mark.parametrize("call, seconds, phase", [("unlink", 7, "dropping"), ("fdatasync", 1.7, "syncing")])
 def test_a_stage_that_moves_no_bytes(pair, call, seconds, phase):
