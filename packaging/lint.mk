@@ -25,7 +25,7 @@ lint-format:
 # cppcheck reads no system headers, so it is told that jansson's macros are loops.
 lint-c:
 	@echo "  LINT  cppcheck"
-	$(Q)cppcheck --quiet --error-exitcode=1 --inline-suppr --std=c11 --language=c -j 2 -D_GNU_SOURCE '-DMHA_VERSION=""' \
+	$(Q)$(if $(C_SOURCES),,:) cppcheck --quiet --error-exitcode=1 --inline-suppr --std=c11 --language=c -j 2 -D_GNU_SOURCE '-DMHA_VERSION=""' \
 		'-Djson_array_foreach(a,i,v)=while (json_next(a, &i, &v))' \
 		'-Djson_object_foreach(o,k,v)=while (json_next(o, &k, &v))' '-Djson_object_foreach_safe(o,n,k,v)=while (json_next(o, &n, &k, &v))' \
 		--enable=warning,performance,portability --suppressions-list=packaging/cppcheck.txt -I. $(C_SOURCES)

@@ -1,4 +1,4 @@
-# The packages under a real systemd: see tests/machines/machines.py. Not part of `make check`: it fetches a Debian system first.
+# The packages under a real systemd: see tests/machines/machines.py. They fetch a Debian system the first time.
 
 .PHONY: machines machines-ready machines-operations machines-units
 

@@ -1,28 +1,38 @@
 """`make check`, `make check-full` and `make check-report`: runs what tiers.py selects, one part after the other, and records the results.
 
 A part is one call of make. A part that fails does not keep the others from running, unless it is the build.
+Tests on hosts spend much of their time waiting, so `make check` gives what they leave of the processors to the parts in BACKGROUND.
 """
 
 import argparse
+import contextlib
 import hashlib
 import json
 import os
 import re
 import shlex
+import signal
 import subprocess
 import sys
+import threading
 import time
 
 import tiers
 
 RESULTS = tiers.ROOT / "build/check"
 MAIN = ("origin/main", "main")
-SLICE_S, CHECK_S, EVERY_SUITE_S = 30 * 60, 15 * 60, 45 * 60  # the budgets, on 2 cores
+SLICE_S, CHECK_S, EVERY_SUITE_S = 30 * 60, 15 * 60, 60 * 60  # the budgets, on 2 cores
 TURNS = 6  # a multiple of every number of kinds that a test can have
 # The checkout may belong to another user than root, who runs this.
 ANY_OWNER = {"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "safe.directory", "GIT_CONFIG_VALUE_0": "*"}
 
 BUILD = {"build": "check-build"}
+# These measure no time, and build nothing that a test on hosts runs.
+BACKGROUND = ("self", "lint", "packages", "seeds")
+# These wait for them, since they share files of the release build.
+AFTER_BACKGROUND = ("mutants", "kube", "systemd")
+# The scheduler may share time equally between sessions, whatever the priority of their processes.
+LOWEST_PRIORITY = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"', "sh"]
 RELEASES = (tiers.ROOT / "tests/cluster/upgrade/RELEASES").read_text().split()
 
 
@@ -62,19 +72,25 @@ SLICES = {
 }
 
 
-def check_parts(suites, mutants):
+def check_parts(suites, mutants, sources=None):
+    """sources: the C files for cppcheck; None: all."""
     pick = "--suites=" + ",".join(["core", *suites])
-    parts = {**BUILD, "self": "check-self", "lint": "check-lint", "unit": "VARIANT=san unit-quick",
-             "seeds": "soak FIRST=1 SEEDS=%d" % (1500 if "sim" in suites else 300)}
-    if "sim" in suites:
-        parts["unit-slow"] = "VARIANT=san unit-slow"
-    if mutants:
-        parts["mutants"] = "mutants " + shlex.quote("MUTANTS=" + " ".join(mutants))
-    parts["last-release"] = "check-build-last-release"
-    parts.update(on_hosts(pick, "vip", *["vip-release"] * ("vipd" in suites), "db", "rebuild", "cluster"))
-    if "packaging" in suites:
-        parts["packages"] = "packages-check"  # last: it builds mhactl with another version, which leaves the other programs out of date
-    return parts
+    lint = "check-lint" + ("" if sources is None else " " + shlex.quote("C_SOURCES=" + " ".join(sources)))
+    parts = {  # each with whether it is wanted
+        "build": ("check-build check-build-last-release check-build-seeds", True),
+        "self": ("check-self", True),
+        "lint": (lint, True),
+        "packages": ("packages-check", "packaging" in suites),
+        "seeds": ("soak FIRST=1 SEEDS=%d" % (1500 if "sim" in suites else 300), True),
+        "unit": ("VARIANT=san unit-quick", True),
+        "unit-slow": ("VARIANT=san unit-slow", "sim" in suites),
+        **{part: (arguments, part != "tests/vip-release" or "vipd" in suites)
+           for part, arguments in on_hosts(pick, "vip-release", "vip", "db", "rebuild", "cluster").items()},
+        "mutants": ("mutants " + shlex.quote("MUTANTS=" + " ".join(mutants)), mutants),
+        "kube": ("kube-quick", "kube" in suites),
+        "systemd": ("machines SETUP=1 TESTS=fresh", "systemd" in suites),
+    }
+    return {part: arguments for part, (arguments, wanted) in parts.items() if wanted}
 
 
 # ---- what has changed ----
@@ -134,6 +150,14 @@ def choose(root, base, named, turn=0):
     return why, mutants_of(root, paths), sentence
 
 
+def sources_to_lint(root, base, named):
+    """The changed C files; None, for all, if a header or what configures cppcheck has changed, or if changes are not asked about."""
+    paths = None if named else changes(root, base)[0]
+    if paths is None or any(path.endswith(".h") or path in ("packaging/cppcheck.txt", "packaging/lint.mk") for path in paths):
+        return None
+    return [path for path in paths if path.endswith(".c") and (root / path).exists()]
+
+
 def turn_of(root):
     return int(git(root, "rev-parse", "HEAD") or "0", 16) % TURNS
 
@@ -152,12 +176,43 @@ def state_of(root):
 # ---- running ----
 
 
-def make(arguments, environment):
-    """Whether it succeeds. Of the calling make it gets the variables, but no options: with -j or -i, results would mean something else."""
+def start_make(arguments, environment, prefix=(), **options):
+    """Of the calling make it gets the variables, but no options: with -j or -i, results would mean something else."""
     variables = re.search(r"(?:^| )(-- .*)", os.environ.get("MAKEFLAGS", ""))
     inherited = {name: value for name, value in os.environ.items() if name not in ("MHA_CASES", "MHA_TURN", "MFLAGS")}
     environment = {**inherited, **ANY_OWNER, "MAKEFLAGS": variables[1] if variables else "", **environment}
-    return subprocess.run(["make", "--no-print-directory", *shlex.split(arguments)], cwd=tiers.ROOT, env=environment).returncode == 0
+    return subprocess.Popen([*prefix, "make", "--no-print-directory", *shlex.split(arguments)], cwd=tiers.ROOT, env=environment, **options)
+
+
+def make(arguments, environment):
+    """Whether it succeeds."""
+    with start_make(arguments, environment) as process:
+        return process.wait() == 0
+
+
+class Background(threading.Thread):
+    """Calls run_part(part, make) for one part after the other, with a make that has the lowest priority and prints when it ends."""
+
+    def __init__(self, parts, run_part):
+        super().__init__(daemon=True)
+        self.parts, self.run_part, self.process = parts, run_part, None
+
+    def run(self):
+        while self.parts:
+            self.run_part(self.parts.pop(0), self.make)
+
+    def make(self, arguments, environment):
+        self.process = start_make(arguments, environment, LOWEST_PRIORITY, start_new_session=True, stdin=subprocess.DEVNULL,
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+        print("\n" + self.process.communicate()[0], end="", flush=True)
+        return self.process.returncode == 0
+
+    def cancel(self):
+        """Ctrl-C does not reach another session."""
+        self.parts.clear()
+        if self.process and self.process.returncode is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(self.process.pid, signal.SIGTERM)
 
 
 def recorded(name):
@@ -170,11 +225,24 @@ def tests_file(name, part):
     return RESULTS / name / (part.replace("/", "-") + ".jsonl")
 
 
-def run(name, parts, state, results, environment):
+def run(name, parts, state, results, environment, background=()):
     """Runs the parts that `results` does not show as passed in this state. Returns the results, which are also on disk after each part."""
-    def store():
-        (RESULTS / name / "parts.new").write_text(json.dumps(results, indent=1))
-        (RESULTS / name / "parts.new").replace(RESULTS / name / "parts.json")
+    storing = threading.Lock()
+
+    def store(**more):
+        with storing:
+            results.update(more)
+            (RESULTS / name / "parts.new").write_text(json.dumps(results, indent=1))
+            (RESULTS / name / "parts.new").replace(RESULTS / name / "parts.json")
+
+    def run_part(part, make=make):
+        print("== %s: %s (make %s)" % (name, part, parts[part]), flush=True)
+        tests_file(name, part).unlink(missing_ok=True)
+        began = time.monotonic()
+        passed = make(parts[part], {**environment, "MHA_RESULTS": str(tests_file(name, part))})
+        store(**{part: {"state": state, "passed": passed, "seconds": round(time.monotonic() - began)}})
+        print("== %s: %s %s in %s" % (name, part, "passed" if passed else "FAILED", clock(results[part]["seconds"])), flush=True)
+        return passed
 
     (RESULTS / name).mkdir(parents=True, exist_ok=True)
     results = {part: result for part, result in results.items() if part in parts and state and result["state"] == state and result["passed"]}
@@ -183,18 +251,20 @@ def run(name, parts, state, results, environment):
         return results
     results.pop("build", None)  # another commit may have been built since
     store()
-    for part, arguments in parts.items():
-        if part in results:
-            continue
-        print("== %s: %s (make %s)" % (name, part, arguments), flush=True)
-        tests_file(name, part).unlink(missing_ok=True)
-        began = time.monotonic()
-        passed = make(arguments, {**environment, "MHA_RESULTS": str(tests_file(name, part))})
-        results[part] = {"state": state, "passed": passed, "seconds": round(time.monotonic() - began)}
-        store()
-        print("== %s: %s %s in %s" % (name, part, "passed" if passed else "FAILED", clock(results[part]["seconds"])), flush=True)
-        if part == "build" and not passed:
-            break
+    if "build" in parts and not run_part("build"):
+        return results
+    left = [part for part in parts if part not in results]
+    beside = Background([part for part in left if part in background], run_part)
+    beside.start()
+    try:
+        for part in left:
+            if part in AFTER_BACKGROUND:
+                beside.join()
+            if part not in background:
+                run_part(part)
+        beside.join()
+    finally:
+        beside.cancel()
     return results
 
 
@@ -208,9 +278,9 @@ def tests_of(name, parts):
     return [json.loads(line) for file in files if file.exists() for line in file.read_text().splitlines()]
 
 
-def summary(name, parts, state, results, budget_s=SLICE_S):
-    """Prints a line for each part; whether all have passed in this state."""
-    seconds, good = sum(result["seconds"] for result in results.values()), True
+def summary(name, parts, state, results, budget_s=SLICE_S, took_s=None):
+    """Prints a line for each part; whether all have passed in this state. took_s: if parts ran side by side."""
+    seconds, good = took_s or sum(result["seconds"] for result in results.values()), True
     print("%-22s %6s%s" % (name, clock(seconds), "  over its budget of " + clock(budget_s) if seconds > budget_s else ""))
     for part in parts:
         result = results.get(part)
@@ -231,7 +301,11 @@ def check(options):
     if not turn.isdigit():
         sys.exit("check: TURN=%s is not a number" % turn)
     suites, mutants, sentence = choose(tiers.ROOT, options.base, options.suites.split(), int(turn))
-    parts, state = check_parts(suites, mutants), state_of(tiers.ROOT)
+    if os.geteuid():
+        suites = {suite: why for suite, why in suites.items() if suite not in tiers.NEED_ROOT}
+        sentence += "; the suites %s need root" % " and ".join(tiers.NEED_ROOT)
+    parts = check_parts(suites, mutants, sources_to_lint(tiers.ROOT, options.base, options.suites))
+    state, began = state_of(tiers.ROOT), time.monotonic()
     header = ["check: " + sentence, "  %-12s always" % "core", *("  %-12s %s" % (s, "changed" if s == why else why) for s, why in suites.items()),
               "check: not selected: %s" % (" ".join(s for s in tiers.SUITES if s not in suites) or "nothing"),
               "check: TURN=%s chooses the server for tests that take turns; TURN=%d runs the other half" % (turn, int(turn) ^ 1)]
@@ -239,9 +313,10 @@ def check(options):
     if options.command == "plan":
         print("\n".join("  make " + arguments for arguments in parts.values()))
         return True
-    results = run("check", parts, state, {}, {"MHA_TURN": turn})
+    results = run("check", parts, state, {}, {"MHA_TURN": turn}, BACKGROUND)
     print("\n".join(["", *header]))
-    return summary("check", parts, state, results, EVERY_SUITE_S if set(tiers.SUITES) <= set(suites) else CHECK_S)
+    budget_s = EVERY_SUITE_S if set(tiers.SUITES) - set(tiers.NEED_ROOT) <= set(suites) else CHECK_S
+    return summary("check", parts, state, results, budget_s, round(time.monotonic() - began))
 
 
 def full(options):
@@ -276,6 +351,7 @@ def main():
     for option in ("base", "suites", "turn", "slices"):
         parser.add_argument("--" + option, default="")
     options = parser.parse_args()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # the background ends with it
     return 0 if commands[options.command](options) else 1
 
 

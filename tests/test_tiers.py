@@ -8,6 +8,7 @@ import shlex
 import shutil
 import subprocess
 import sys
+import time
 
 import pytest
 
@@ -113,6 +114,8 @@ def test_make_has_every_target():
     ("db/kind.c", {"mysql", "postgres"}), ("dbworker/worker.c", {"mysql", "postgres", "galera"}), ("dbworker/mysql/main.c", {"mysql", "galera"}),
     ("packaging/libexec/mariadb-receive", {"packaging", "mysql", "postgres", "rebuild", "backup", "galera"}),
     ("agent/cluster/restore.c", {"sim", "agent", "backup"}), ("gate/page/page.js", {"gate"}), ("README.md", set()),
+    ("kube/operator/next.c", {"kube"}), ("chart/values.yaml", {"kube"}), ("client/setup/plan.c", {"client", "systemd"}),
+    ("packaging/systemd/generator", {"packaging", "systemd"}),
     ("unknown/part.c", EVERY_SUITE), ("common/new/part.c", EVERY_SUITE), ("tests/cluster/bed/host.py", EVERY_SUITE),
     ("tests/cluster/scenarios/test_deaths.py", {"tests/cluster/scenarios/test_deaths.py"})])
 def test_a_path_selects(path, suites):
@@ -181,6 +184,21 @@ def test_a_changed_file_runs_its_mutants(clone):
     assert run_tiers.choose(clone, "", [])[1] == []
     write(clone, "common/raft/vote.c")
     assert run_tiers.choose(clone, "", [])[1] == ["07-vote"]
+
+
+def test_cppcheck_reads_what_has_changed(clone):
+    assert run_tiers.sources_to_lint(clone, "", "") == []
+    write(clone, "vipd/main.c")
+    git(clone, "rm", "gate/main.c")
+    assert run_tiers.sources_to_lint(clone, "", "") == ["vipd/main.c"]
+    assert run_tiers.sources_to_lint(clone, "", "all") is None and run_tiers.sources_to_lint(clone, "no-such-commit", "") is None
+    write(clone, "vipd/lease.h")
+    assert run_tiers.sources_to_lint(clone, "", "") is None
+
+
+def test_all_suites_try_kubernetes_and_systemd():
+    assert {"kube", "systemd"} <= set(run_tiers.check_parts(run_tiers.choose(ROOT, "", ["all"])[0], []))
+    assert not {"kube", "systemd"} & set(run_tiers.check_parts({}, []))
 
 
 def test_the_turns_of_all_suites_run_each_mutant_once():
@@ -262,9 +280,28 @@ def test_a_slice_goes_on_where_it_failed(one_slice, clone):
     assert one_slice() == (True, ["compile", "one", "two"])
 
 
+def test_the_background_runs_beside_the_others_at_the_lowest_priority(one_slice, clone):
+    """Neither of `lint` and `hosts` can end without the other: they meet at a named pipe."""
+    write(clone, "Makefile", """compile:\n\tmkfifo build/pipe
+lint:\n\techo >build/pipe; chrt -p $$$$ >build/priority; false
+seeds:\n\ttouch build/seeds
+hosts:\n\ttimeout 30 cat build/pipe
+kube:\n\ttest -e build/seeds
+""")
+    results = run_tiers.run("check", {"build": "compile", **{part: part for part in ("lint", "seeds", "hosts", "kube")}}, "state", {}, {},
+                            run_tiers.BACKGROUND)
+    assert {part for part, result in results.items() if result["passed"]} == {"build", "seeds", "hosts", "kube"}
+    assert results == run_tiers.recorded("check") and "lint" in results
+    assert "SCHED_IDLE" in (clone / "build/priority").read_text()
+
+
 @pytest.mark.parametrize("suites, marked", [("core", True), ("all", False)])
 def test_a_check_over_its_budget_is_marked(monkeypatch, capsys, suites, marked):
-    monkeypatch.setattr(run_tiers, "run", lambda _name, _parts, state, *_: {"build": {"state": state, "passed": True, "seconds": 16 * 60}})
+    def run(*_):
+        later = time.monotonic() + 16 * 60
+        monkeypatch.setattr(time, "monotonic", lambda: later)
+        return {}
+    monkeypatch.setattr(run_tiers, "run", run)
     run_tiers.check(argparse.Namespace(command="check", base="", suites=suites, turn="0"))
     assert ("over its budget of 15:00" in capsys.readouterr().out) == marked
 

@@ -10,7 +10,7 @@ PICK =
 TIERS = env PYTHONDONTWRITEBYTECODE=1 $(PYTHON) tests/run_tiers.py
 TIERS_CHOICE = --base='$(BASE)' --suites='$(SUITES)' --turn='$(TURN)'
 
-.PHONY: check-plan check-full check-report check-build check-build-last-release check-build-releases check-self check-lint
+.PHONY: check-plan check-full check-report check-build check-build-last-release check-build-seeds check-build-releases check-self check-lint
 
 # Each part is a make of its own, which reads the Makefile again: what `test-deps` has just installed is found only then.
 check: test-deps servers ## the core tests, and the suites of what has changed (BASE=commit; SUITES=all or their names; TURN=0 or 1)
@@ -25,12 +25,18 @@ check-full: full-deps servers ## every test, in slices; goes on where it was sto
 check-report: ## the results of all slices, and the table of scenarios
 	@$(TIERS) report
 
+# -g1 is enough for stack traces, and is a fifth quicker to compile.
+CHECK_MAKE = $(MAKE) --no-print-directory $(PARALLEL) CFLAGS='-g1 $(CFLAGS)'
+
 check-build:
-	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release programs library bed image $(PROMETHEUS) build/tools/bird
-	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=san programs bed tests
+	@$(CHECK_MAKE) VARIANT=release programs library bed image $(PROMETHEUS) build/tools/bird
+	@$(CHECK_MAKE) VARIANT=san programs bed tests
 
 check-build-last-release:
 	@$(MAKE) --no-print-directory $(PARALLEL) last-release
+
+check-build-seeds:
+	@$(CHECK_MAKE) $(SIM_RANDOM)
 
 check-build-releases:
 	@$(MAKE) --no-print-directory $(PARALLEL) releases

@@ -56,10 +56,13 @@ SUITES = {
     "group": ("cluster/test_keys.py", "cluster/test_members.py", "cluster/test_trace.py", "cluster/scenarios/*::test_27_",
               "cluster/scenarios/test_votes.py", "cluster/scenarios/test_replaced.py", "cluster/test_arbiter.py"),
     "bed": ("cluster/test_bed.py", "cluster/test_scenario_table.py"),
-    # these two are targets of make alone
+    # these are targets of make alone
     "sim": (),
     "packaging": (),
+    "kube": (),
+    "systemd": (),
 }
+NEED_ROOT = ("kube", "systemd")
 ALL = " ".join(SUITES)
 
 # The suites that a change selects: the first pattern that matches counts. A path that none matches selects all.
@@ -78,6 +81,8 @@ PATHS = {
     "db/opengauss/*": "postgres",
     "db/position/*": "mysql postgres sim",
     "db/rebuild_*": "rebuild",
+    "db/profile.*": "mysql postgres kube systemd",
+    "db/accounts.*": "kube systemd",
     "db/*": "mysql postgres",
     "dbworker/mysql/*": "mysql galera",
     "dbworker/postgres/*": "postgres",
@@ -89,7 +94,7 @@ PATHS = {
     "agent/galera/*": "sim galera",
     "agent/api/*/jobs.*": "jobs",
     "agent/api/*": "agent client",
-    "agent/join/*": "client",
+    "agent/join/*": "client systemd",
     "agent/rebuild/*": "rebuild",
     "agent/vip/*": "vipd",
     "agent/*": "agent",
@@ -98,9 +103,10 @@ PATHS = {
     "gate/*": "gate",
     "hooks/*": "hooks",
     "jobs/*": "jobs",
-    "kube/*": "",  # its unit tests are in the core, and Kubernetes itself is in the slices kube-*
-    "chart/*": "",
-    "mha4rdb.yaml": "",
+    "kube/*": "kube",
+    "chart/*": "kube",
+    "mha4rdb.yaml": "kube",
+    "client/setup/*": "client systemd",
     "client/lib/*": "packaging",
     "client/ctl/*job*": "jobs",
     "client/ctl/ctl_schedule.c": "jobs",
@@ -109,6 +115,9 @@ PATHS = {
     "proto/*": ALL,
     "packaging/libexec/*": "packaging mysql postgres rebuild backup galera",
     "packaging/samples/*": "packaging mysql postgres rebuild",
+    "packaging/systemd/*": "packaging systemd",
+    "packaging/deb/*": "packaging systemd",
+    "packaging/image.*": "kube",
     "packaging/monitoring/*": "packaging gate",
     "packaging/build-packages.txt": ALL,
     "packaging/*": "packaging",
@@ -136,8 +145,8 @@ PATHS = {
     "tests/bench/*": "",
     "tests/chaos/*": "",
     "tests/fuzz/*": "",
-    "tests/kube/*": "",
-    "tests/machines/*": "",
+    "tests/kube/*": "kube",
+    "tests/machines/*": "systemd",
     "tests/spin/*": "",
     "tests/*deleting.*": "",
     "tests/golden/*": "",  # the core compares them
