@@ -109,7 +109,7 @@ static enum error_code keep_rate(struct rebuild_run *run, uint64_t began_us, uin
 }
 
 static enum error_code pump(struct rebuild_run *run, const struct run *command, struct net_stream *stream,
-                            uint64_t total_bytes, struct error *err)
+                            struct census *census, uint64_t total_bytes, struct error *err)
 {
     char *bytes = malloc(READ_BYTES);
     uint64_t began_us = clock_now_us(), sent = 0;
@@ -125,6 +125,8 @@ static enum error_code pump(struct rebuild_run *run, const struct run *command, 
                                     : error_set(err, ERR_IO, "rebuild.donate: %s", strerror(errno));
             continue;
         }
+        if (census)
+            run->kind->stream_see(census, bytes, (size_t)got);
         code = chunks_write(stream, bytes, (size_t)got, err);
         sent += (uint64_t)got;
         run_progress(run, sent, total_bytes);
@@ -137,7 +139,9 @@ static enum error_code pump(struct rebuild_run *run, const struct run *command, 
 
 static enum error_code serve(struct rebuild_run *run, struct net_stream *stream, struct error *err)
 {
-    uint64_t total_bytes = run->kind->stream_bytes ? run->kind->stream_bytes(&run->settings->database) : 0;
+    const struct db_settings *database = &run->settings->database;
+    uint64_t total_bytes = 0;
+    struct census *census = run->kind->stream_begin ? run->kind->stream_begin(database, &total_bytes) : NULL;
     struct run command = {0};
     struct run_order order = {.argv = ARGV_SHELL(run->settings->rebuild.donate),
                               .in = RUN_NULL,
@@ -152,12 +156,16 @@ static enum error_code serve(struct rebuild_run *run, struct net_stream *stream,
     }
     io_close(&order.kept_file);
     if (code == ERR_OK)
-        code = pump(run, &command, stream, total_bytes, err);
+        code = pump(run, &command, stream, census, total_bytes, err);
     if (code == ERR_OK)
         code = run_wait_for_child(run, &command, UINT64_MAX, err);
     run_stop(&command);
     if (code == ERR_OK && command.result.status != 0)
         code = error_set(err, ERR_IO, "rebuild.donate %s: %s", command.result.how, command.result.cause);
+    if (code == ERR_OK && census) /* the recipient replaces nothing before it hears of the end */
+        code = run->kind->stream_check(census, database, err);
+    if (census)
+        run->kind->stream_free(census);
     run_lives(run);
     if (code == ERR_OK)
         return chunks_end(stream, NULL, err);

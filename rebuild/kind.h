@@ -15,6 +15,7 @@
 #include "db/position/position.h"
 #include "db/settings.h"
 
+struct census;
 struct rebuild_run;
 struct receive;
 struct save_parts;
@@ -93,9 +94,16 @@ struct rebuild_kind {
      * right position, and receive->own is connected. After an error: what replaces files has put the old ones
      * back, unmarked, where that could be done. */
     enum error_code (*copy)(struct receive *receive, struct error *err);
-    /* A donor's stream: about how many bytes will come; 0: not known. NULL: the servers copy by themselves.
-     */
-    uint64_t (*stream_bytes)(const struct db_settings *settings);
+
+    /* ---- a donor's stream (donate.h); NULL where the servers copy by themselves ---- */
+
+    /* Begins a census of what the stream contains; NULL: no memory. *bytes: about how many will come; 0: not known. */
+    struct census *(*stream_begin)(const struct db_settings *settings, uint64_t *bytes);
+    void (*stream_see)(struct census *census, const char *bytes, size_t size);
+    /* After the whole stream. ERR_REFUSED: it lacks some of the server's data. */
+    enum error_code (*stream_check)(struct census *census, const struct db_settings *settings,
+                                    struct error *err);
+    void (*stream_free)(struct census *census);
 
     /* ---- from a backup (restored.h) ---- */
 

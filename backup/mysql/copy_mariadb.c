@@ -5,6 +5,7 @@
 
 #include "backup/base/task.h"
 #include "backup/mysql/copy.h"
+#include "backup/mysql/coverage.h"
 #include "backup/mysql/donor.h"
 #include "db/mysql/mariadb.h"
 #include "db/mysql/query.h"
@@ -87,7 +88,7 @@ enum error_code copy_stream_mariadb(const struct backup_settings *settings, stru
     enum error_code code;
 
     *request = (struct donor_request){.verb = "backup", .folder = "", .census = &census, .locks = true};
-    census_begin(&census, &settings->database);
+    coverage_begin(&census, &settings->database);
     code = stream_writer_open(repository, line, manifest, COPY_STREAM, &request->writer, err);
     if (code == ERR_OK) {
         task_phase("copying", bytes);
@@ -95,7 +96,7 @@ enum error_code copy_stream_mariadb(const struct backup_settings *settings, stru
     }
     stream_writer_free(request->writer);
     if (code == ERR_OK)
-        census_finish(&census, &settings->database, manifest);
+        coverage_finish(&census, &settings->database, manifest);
     census_free(&census);
     request->census = NULL;
     return code;

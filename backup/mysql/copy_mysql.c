@@ -9,6 +9,7 @@
 
 #include "backup/base/task.h"
 #include "backup/mysql/copy.h"
+#include "backup/mysql/coverage.h"
 #include "backup/mysql/donor.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -197,7 +198,7 @@ enum error_code copy_by_clone(const struct backup_settings *settings, struct rep
         if (code == ERR_OK)
             code = copy_end(settings, &own, manifest, err);
         if (code == ERR_OK) {
-            census_finish(&(struct census){0}, &settings->database, manifest);
+            coverage_finish(&(struct census){0}, &settings->database, manifest);
             code = store(&cloning, repository, line, manifest, err);
         }
         code = clean_up(&cloning, code, err);

@@ -11,6 +11,7 @@
 #include "backup/mysql/pump.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "db/mysql/census.h"
 
 #define DONATE "mha4rdb-rebuild connect /run/mha4rdb-copy.sock"
 #define REPORT "\nmha4rdb: report\n"
@@ -35,7 +36,7 @@ static enum error_code pass_on(const struct donor_request *request, struct unsen
 
     unsent->size -= size;
     if (request->census)
-        census_see(request->census, unsent->bytes, size, unsent->size);
+        census_see(request->census, unsent->bytes, size);
     memmove(unsent->bytes, unsent->bytes + size, unsent->size);
     return code;
 }

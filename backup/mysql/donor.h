@@ -5,10 +5,11 @@
 #ifndef MHA_BACKUP_MYSQL_DONOR_H
 #define MHA_BACKUP_MYSQL_DONOR_H
 
-#include "backup/mysql/census.h"
 #include "backup/repository/repository.h"
 
 #define DONOR_REPORT_BYTES 8192
+
+struct census;
 
 struct donor_request {
     const char *verb, *folder; /* as mysql-donate takes them */

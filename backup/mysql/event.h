@@ -2,7 +2,7 @@
 #ifndef MHA_BACKUP_MYSQL_EVENT_H
 #define MHA_BACKUP_MYSQL_EVENT_H
 
-#include "backup/base/span.h"
+#include "common/base/span.h"
 #include "db/position/position.h"
 
 #define BINLOG_MAGIC "\xfe\x62\x69\x6e"

@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "backup/base/span.h"
 #include "common/base/error.h"
+#include "common/base/span.h"
 
 #define WAL_HEADER_BYTES 24
 #define WAL_CRC_OFFSET 20

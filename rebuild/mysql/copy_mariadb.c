@@ -3,26 +3,57 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "db/mysql/census.h"
 #include "rebuild/mysql/rebuild.h"
 #include "rebuild/stream_copy.h"
 
 #define ASK_AGAIN_US 2000000u
+#define DONOR_READ_S 30u
 
-/* About what will come: the files of InnoDB. 0: not known. */
-uint64_t copy_mariadb_bytes(const struct db_settings *settings)
+/* What will come is mostly the files of InnoDB. */
+struct census *copy_mariadb_begin(const struct db_settings *settings, uint64_t *bytes)
 {
+    struct census *census = calloc(1, sizeof *census);
     struct query own;
-    struct error ignored;
     char text[32] = "";
 
-    if (query_connect_own(&own, settings, 30, &ignored) != ERR_OK)
-        return 0;
-    if (query_text(&own, text, sizeof text, &ignored,
-                   "SELECT COALESCE(SUM(FILE_SIZE), 0) FROM information_schema.INNODB_SYS_TABLESPACES") !=
-        ERR_OK)
-        text[0] = '\0';
+    if (census && query_connect_own(&own, settings, DONOR_READ_S, &census->error) == ERR_OK) {
+        query_text(&own, text, sizeof text, &census->error,
+                   "SELECT COALESCE(SUM(FILE_SIZE), 0) FROM information_schema.INNODB_SYS_TABLESPACES");
+        census_begin(census, &own);
+        query_close(&own);
+    }
+    *bytes = strtoull(text, NULL, 10);
+    return census;
+}
+
+/* A copy that cannot be checked is almost certainly good, and may be the cluster's only way to a second node. */
+enum error_code copy_mariadb_check(struct census *census, const struct db_settings *settings,
+                                   struct error *err)
+{
+    struct query own = {0};
+    enum error_code code = census->error.code;
+
+    if (code == ERR_OK)
+        code = query_connect_own(&own, settings, DONOR_READ_S, &census->error);
+    if (code == ERR_OK)
+        code = census_finish(census, &own);
     query_close(&own);
-    return strtoull(text, NULL, 10);
+    if (code != ERR_OK)
+        log_warning("cannot check that the copy has every table: %s", census->error.text);
+    else if (census->lost[0])
+        return error_set(
+            err, ERR_REFUSED,
+            "mariadb-backup left out %s.ibd, as it does after IMPORT TABLESPACE until the next checkpoint; "
+            "run SET GLOBAL innodb_log_checkpoint_now = ON on the donor and try again",
+            census->lost);
+    return ERR_OK;
+}
+
+void copy_mariadb_free(struct census *census)
+{
+    census_free(census);
+    free(census);
 }
 
 static enum error_code data_folder(struct query *own, char *out, size_t size, struct error *err)

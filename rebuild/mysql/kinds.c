@@ -1,3 +1,4 @@
+#include "db/mysql/census.h"
 #include "rebuild/mysql/rebuild.h"
 
 /* What both servers do alike. */
@@ -17,7 +18,10 @@ const struct rebuild_kind rebuild_mariadb = {
     COMMON_MEMBERS,
     .check_errant = compare_branch,
     .copy = copy_mariadb,
-    .stream_bytes = copy_mariadb_bytes,
+    .stream_begin = copy_mariadb_begin,
+    .stream_see = census_see,
+    .stream_check = copy_mariadb_check,
+    .stream_free = copy_mariadb_free,
 };
 
 const struct rebuild_kind rebuild_mysql = {

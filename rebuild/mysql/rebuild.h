@@ -54,7 +54,10 @@ enum error_code binlog_write_raw(struct rebuild_run *run, const struct save_part
 
 /* copy_mariadb.c */
 enum error_code copy_mariadb(struct receive *receive, struct error *err);
-uint64_t copy_mariadb_bytes(const struct db_settings *settings);
+struct census *copy_mariadb_begin(const struct db_settings *settings, uint64_t *bytes);
+enum error_code copy_mariadb_check(struct census *census, const struct db_settings *settings,
+                                   struct error *err);
+void copy_mariadb_free(struct census *census);
 
 /* copy_mysql.c */
 enum error_code copy_mysql(struct receive *receive, struct error *err);

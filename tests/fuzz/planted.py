@@ -13,7 +13,7 @@ import sys
 PLANTED = {
     "agent": ("agent/cluster/follow.c", 'policy_shut(input, output, "this node is not the leader");', "policy_db_op(input, output, DB_OP_OPEN);"),
     "beanstalk": ("jobs/beanstalk/parse.c", "if (parser->in_long_line || line_size", "if (line_size"),
-    "binlog": ("backup/base/span.h", "bool overrun = size > span->size;", "bool overrun = false;"),
+    "binlog": ("common/base/span.h", "bool overrun = size > span->size;", "bool overrun = false;"),
     "cluster": ("agent/cluster/codec_parts.c", "|| message->n_members > CLUSTER_SYNC_MAX", ""),
     "config": ("common/base/setting.c", "if (strlen(text) >= size)", "if (strlen(text) > size)"),
     "dbworker": ("agent/dbworker.c", "    waiting->id = 0;\n", ""),

@@ -11,6 +11,7 @@ import threading
 import time
 
 import pymysql
+import pytest
 
 from sql_server import AGENT_PASSWORD, AGENT_USER, BUILD, REPLICATION_PASSWORD, REPLICATION_USER, ROOT, SERVER_UID, free_port
 
@@ -304,6 +305,17 @@ def diverge(node):
         cursor.execute("UPDATE shop.orders SET v = 777003 WHERE v = 3")
         cursor.execute("DELETE FROM shop.orders WHERE v = 4")
     node.close()
+
+
+def start_on_a_slow_disk(node, call, seconds):
+    """Each such call for one of the larger files takes so long."""
+    library = os.path.join(node.dir, "slowdisk.so")
+    subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library, os.path.join(os.path.dirname(__file__), "slowdisk.c")], check=True)
+    node.server.stop()
+    with pytest.MonkeyPatch.context() as environment:
+        for name, value in {"LD_PRELOAD": library, "SLOWDISK_CALL": call, "SLOWDISK_US": str(int(seconds * 1e6))}.items():
+            environment.setenv(name, value)
+        node.start()
 
 
 class Load(threading.Thread):

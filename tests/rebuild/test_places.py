@@ -60,23 +60,6 @@ def test_a_table_outside(make_node):
     assert os.listdir(os.path.join(outside, "shop")) == ["orders.ibd"]
 
 
-def test_a_table_that_has_just_been_imported(pair):
-    """The redo log has the deletion of its first file and nothing of the import, so mariadb-backup takes the table for dropped.
-    An option that only mariadb-backup knows must not cost the checkpoint that prevents this."""
-    primary, replica = pair
-    server, folder = primary.server, os.path.join(primary.server.data, "shop")
-    server.query("CREATE TABLE shop.imported LIKE shop.orders")
-    server.query("ALTER TABLE shop.imported DISCARD TABLESPACE")
-    with server.root() as cursor:
-        cursor.execute("FLUSH TABLES shop.orders FOR EXPORT")
-        for ending in ".ibd", ".cfg":
-            give(shutil.copy(f"{folder}/orders{ending}", f"{folder}/imported{ending}"), SERVER_UID)
-    server.query("ALTER TABLE shop.imported IMPORT TABLESPACE")
-    donation = primary.donate(replica, donate=f"{LIBEXEC}/mariadb-donate --user=root --socket={server.socket} --parallel=2")
-    replica.receive(primary, offer=donation.wait("offer")).done()
-    assert sorted(row["v"] for row in replica.server.query("SELECT v FROM shop.imported")) == list(range(20))
-
-
 def test_folders_that_are_no_databases_stay(make_node):
     """The binary log, temporary files and keys in folders of their own below the data directory: without them the server does not start.
     Nor is a file touched that somebody else has put there."""

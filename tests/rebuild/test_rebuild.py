@@ -9,7 +9,7 @@ import zlib
 
 import pytest
 
-from node import Load, diverge, fill, values
+from node import Load, diverge, fill, start_on_a_slow_disk, values
 from sql_server import SERVER_UID, give
 
 
@@ -288,17 +288,6 @@ def test_the_donor_stands_still(pair):
     assert time.monotonic() - begin > 9
     replica.receive(primary).done()
     assert values(replica) == values(primary)
-
-
-def start_on_a_slow_disk(node, call, seconds):
-    """Each such call for one of the larger files takes so long."""
-    library = os.path.join(node.dir, "slowdisk.so")
-    subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library, os.path.join(os.path.dirname(__file__), "slowdisk.c")], check=True)
-    node.server.stop()
-    with pytest.MonkeyPatch.context() as environment:
-        for name, value in {"LD_PRELOAD": library, "SLOWDISK_CALL": call, "SLOWDISK_US": str(int(seconds * 1e6))}.items():
-            environment.setenv(name, value)
-        node.start()
 
 
 def phases(job):

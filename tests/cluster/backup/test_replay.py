@@ -320,6 +320,20 @@ def test_what_mariadb_backup_leaves_out_is_named(make_cluster):
 
 
 @full
+def test_an_import_that_a_copy_lacks_is_named(make_cluster):
+    """The copy's account may not ask for a checkpoint."""
+    def prepare(cluster):
+        node = cluster.data[0]
+        settings.socket_unit(node, "copy", ["/bin/sh", node.host.program("mysql-donate"), "--user=copier", "--socket=" + node.server.socket])
+
+    site = Site(make_cluster, "mariadb", prepare=prepare)
+    site.sql("CREATE USER copier@localhost", "GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR ON *.* TO copier@localhost")
+    import_tablespace(site, "item", "imported")
+    site.begin()
+    assert site.wait_fault("backup-uncovered") == "the backups do not cover the rows of shop.imported (InnoDB)"
+
+
+@full
 @both
 def test_a_filtered_log_is_named(make_cluster, kind):
     site = Site(make_cluster, kind)

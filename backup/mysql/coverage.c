@@ -1,26 +1,18 @@
-#include "backup/mysql/census.h"
+#include "backup/mysql/coverage.h"
 
-#include <stdlib.h>
-#include <sys/param.h>
+#include <stdio.h>
+#include <string.h>
 
-#include "backup/base/span.h"
 #include "backup/mysql/copy.h"
 #include "backup/uncovered.h"
-#include "common/base/digest.h"
 #include "db/mysql/connection.h"
-#include "db/mysql/query.h"
 
-#define CHUNK_MAGIC "XBSTCK01"
-#define CHUNK_ENDS_FILE 'E'
 #define TABLES \
     " FROM information_schema.TABLES WHERE " COPY_OF_USERS " AND LEFT(TABLE_SCHEMA, 9) <> '#mysql50#'"
 #define PATH \
     "CONCAT(BINARY CONVERT(TABLE_SCHEMA USING filename), '/', BINARY CONVERT(TABLE_NAME USING filename))"
 
-enum mark { EXISTED, HAS_DEFINITION, HAS_ROWS };
-
 /* Lists of words, each between spaces. */
-static const char without_rows[] = " par isl TRG TRN opt del MYI MAI ARM CSM dnx ";
 static const char without_files[] = " BLACKHOLE MRG_MyISAM ROCKSDB SEQUENCE ";
 static const char kept_elsewhere[] = " MEMORY FEDERATED SPIDER S3 SPHINX OQGRAPH ";
 
@@ -32,98 +24,34 @@ static bool is_among(const char *list, const char *word)
     return strcasestr(list, spaced) != NULL;
 }
 
-/* `path` ends with DATABASE/TABLE, and perhaps a partition and an extension. The server adds "@@@" to a name that
- * Windows reserves. */
-static uint64_t digest_of(const char *path, enum mark mark)
-{
-    const char *table = strrchr(path, '/') ?: path, *database = memrchr(path, '/', (size_t)(table - path));
-    const char *end = table + strcspn(table, ".#");
-    uint64_t digest = digest_number(DIGEST_BEGIN, mark);
-
-    for (const char *at = database ? database + 1 : path; at < end; at++)
-        if (strncmp(at, "@@@", 3) == 0)
-            at += 2;
-        else
-            digest = digest_bytes(digest, at, 1);
-    return digest;
-}
-
-static void note(struct census *census, const char *path, enum mark mark)
-{
-    uint64_t digest = digest_of(path, mark);
-
-    text_add_bytes(&census->marks, (const char *)&digest, sizeof digest);
-}
-
-static int by_value(const void *left, const void *right)
-{
-    uint64_t a = *(const uint64_t *)left, b = *(const uint64_t *)right;
-
-    return (a > b) - (a < b);
-}
-
-static bool has(const struct census *census, const char *path, enum mark mark)
-{
-    uint64_t digest = digest_of(path, mark);
-
-    return census->marks.size &&
-           bsearch(&digest, census->marks.data, census->marks.size / sizeof digest, sizeof digest, by_value);
-}
-
-static enum error_code note_all(struct census *census, struct query *sql, const char *question,
-                                enum mark mark)
-{
-    MYSQL_RES *result;
-    MYSQL_ROW row;
-    enum error_code code = query_ask(sql, false, &result, &census->error, "%s", question);
-
-    while (code == ERR_OK && (row = mysql_fetch_row(result)))
-        note(census, row[0] ?: "", mark);
-    mysql_free_result(result);
-    return code;
-}
-
-void census_begin(struct census *census, const struct db_settings *database)
+void coverage_begin(struct census *census, const struct db_settings *database)
 {
     struct query sql;
 
-    if (query_connect_own(&sql, database, COPY_READ_S, &census->error) == ERR_OK)
-        note_all(census, &sql, "SELECT " PATH TABLES, EXISTED);
-    query_close(&sql);
-}
-
-/* A chunk begins with the magic word, flags, its type, and the length and text of a path. */
-void census_see(struct census *census, const char *bytes, size_t size, size_t more)
-{
-    const char *end = bytes + size + MIN(more, strlen(CHUNK_MAGIC) - 1);
-
-    for (const char *at = bytes; (at = memmem(at, (size_t)(end - at), CHUNK_MAGIC, strlen(CHUNK_MAGIC)));
-         at++) {
-        struct span chunk = {(const uint8_t *)at, (size_t)(bytes + size + more - at), false}, name;
-        char path[1024];
-        const char *extension;
-
-        span_take(&chunk, strlen(CHUNK_MAGIC) + 1);
-        if (span_number(&chunk, 1) != CHUNK_ENDS_FILE)
-            continue;
-        name = span_take(&chunk, span_number(&chunk, 4));
-        snprintf(path, sizeof path, "%.*s", (int)name.size, name.data);
-        if ((extension = strrchr(path, '.')) && !is_among(without_rows, extension + 1))
-            note(census, path, strcmp(extension, ".frm") == 0 ? HAS_DEFINITION : HAS_ROWS);
+    if (query_connect_own(&sql, database, COPY_READ_S, &census->error) == ERR_OK) {
+        census_begin(census, &sql);
+        census_list(census, &sql, "SELECT " PATH TABLES);
     }
+    query_close(&sql);
 }
 
 enum { NAME, ENGINE, FILE_PATH, STAYS_LOCAL };
 
+static bool lacks_rows(const struct census *census, const char *path, const char *engine)
+{
+    if (strcmp(engine, "InnoDB") == 0)
+        return census_has(census, path, CENSUS_LOST);
+    return census_has(census, path, CENSUS_LISTED) && !census_has(census, path, CENSUS_ROWS) &&
+           !is_among(without_files, engine) && !is_among(kept_elsewhere, engine);
+}
+
 /* What is missing comes first, so that it is named even in a list that is cut short. */
 static void name_missing(const struct census *census, MYSQL_ROW row, struct manifest *manifest)
 {
-    if (!has(census, row[FILE_PATH], EXISTED))
-        return;
-    if (!has(census, row[FILE_PATH], HAS_DEFINITION))
+    if (census_has(census, row[FILE_PATH], CENSUS_LISTED) &&
+        !census_has(census, row[FILE_PATH], CENSUS_DEFINITION))
         uncovered_add(manifest, true, "%s (mariadb-backup left it out)", row[NAME]);
-    else if (row[ENGINE] && !has(census, row[FILE_PATH], HAS_ROWS) && !is_among(without_files, row[ENGINE]) &&
-             !is_among(kept_elsewhere, row[ENGINE]))
+    else if (row[ENGINE] && lacks_rows(census, row[FILE_PATH], row[ENGINE]))
         uncovered_add(manifest, true, "the rows of %s (%s)", row[NAME], row[ENGINE]);
 }
 
@@ -182,7 +110,7 @@ static enum error_code check_sight(struct census *census, struct query *sql, con
     return census->error.code;
 }
 
-void census_finish(struct census *census, const struct db_settings *database, struct manifest *manifest)
+void coverage_finish(struct census *census, const struct db_settings *database, struct manifest *manifest)
 {
     struct error *err = &census->error;
     struct query sql = {0};
@@ -191,19 +119,9 @@ void census_finish(struct census *census, const struct db_settings *database, st
     code = code ?: query_run(&sql, err, "SET NAMES utf8mb4");
     code = code ?: name_filters(census, &sql, manifest);
     if (!code && sql.mariadb)
-        code = note_all(census, &sql, "SELECT NAME FROM information_schema.INNODB_SYS_TABLES WHERE SPACE = 0",
-                        HAS_ROWS);
-    if (!code && census->marks.failed)
-        code = error_set(err, ERR_NO_MEMORY, "out of memory");
-    if (census->marks.size)
-        qsort(census->marks.data, census->marks.size / sizeof(uint64_t), sizeof(uint64_t), by_value);
+        code = census_finish(census, &sql);
     code = code ?: name_tables(census, &sql, database->kind->galera, manifest);
     if (code ?: check_sight(census, &sql, database->user))
         uncovered_add(manifest, false, "perhaps tables that could not be listed (%s)", err->text);
     query_close(&sql);
-}
-
-void census_free(struct census *census)
-{
-    text_free(&census->marks);
 }

@@ -1,6 +1,6 @@
 /* span.h - reads bytes from the front of a buffer, and never past its end. Pure. */
-#ifndef MHA_BACKUP_BASE_SPAN_H
-#define MHA_BACKUP_BASE_SPAN_H
+#ifndef MHA_BASE_SPAN_H
+#define MHA_BASE_SPAN_H
 
 #include <stdbool.h>
 #include <stddef.h>
