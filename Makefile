@@ -278,7 +278,7 @@ $(BUILD)/tests/unit/test_backup_kept: %: %.o $(POSTGRES_LIB) $(BACKUP_LIB) $(DB_
 $(BUILD)/tests/sim/test_%: $(BUILD)/tests/sim/test_%.o $(BUILD)/vipd/lease.o $(PERMIT_O) $(POSTGRES_VALUES_O) $(SIM_LIB) $(JOBS_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz -Wl,--wrap=getrandom
 
-tests: $(UNIT_TESTS) $(SIM_TESTS)
+tests: $(UNIT_TESTS) $(SIM_TESTS) $(BUILD)/mha4rdb-kube
 
 unit: $(UNIT_TESTS) ## run the unit tests of this VARIANT
 	@$(call side_by_side,$(UNIT_TESTS))

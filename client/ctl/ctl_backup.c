@@ -49,14 +49,14 @@ enum ctl_exit ctl_hand_over(const struct ctl *ctl, const char *command, int argc
         words[count++] = file;
     }
     words[count++] = command;
-    for (int i = 0; i < argc; i++)
-        words[count++] = argv[i];
-    if (ctl->reason) {
+    if (ctl->reason) { /* before the arguments, which may contain "--" */
         words[count++] = "--reason";
         words[count++] = ctl->reason;
     }
     if (ctl->json)
-        words[count] = "--output=json";
+        words[count++] = "--output=json";
+    for (int i = 0; i < argc; i++)
+        words[count++] = argv[i];
     execv(path, (char *const *)words);
     return ctl_fail(ctl, CTL_USAGE, "mhactl: %s cannot be run: %s\n", path, strerror(errno));
 }

@@ -67,8 +67,7 @@ static enum ctl_exit watch(struct ctl *ctl, const char *name)
 static enum ctl_exit rebuild_node(struct ctl *ctl, const struct command_line *line)
 {
     Mha__RebuildRequest rebuild = MHA__REBUILD_REQUEST__INIT;
-    const char *node =
-        line->word_count && !option_is_given(line, "node") ? line->words[0] : option_text(line, "node");
+    const char *node = line->word_count ? line->words[0] : option_text(line, "node");
     const char *donor = option_text(line, "donor"), *rate = option_value(line, "rate");
     char *datadir = option_value(line, "datadir");
     bool from_backup = option_is_given(line, "from-backup"), discard = option_is_given(line, "discard");
@@ -79,6 +78,9 @@ static enum ctl_exit rebuild_node(struct ctl *ctl, const struct command_line *li
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl rebuild: --rate %s: give megabytes per second, from 1 to %d\n", rate,
                         RATE_MAX_MB);
+    if (option_is_given(line, "node") && strcmp(option_value(line, "node"), node) != 0)
+        return ctl_fail(ctl, CTL_USAGE, "mhactl reinit: both %s and %s are named; give one node\n", node,
+                        option_value(line, "node"));
     if (node[0] == '\0')
         return ctl_fail(ctl, CTL_USAGE, "mhactl rebuild: name the node to rebuild: --node NODE\n");
     if (cancel && (donor[0] || rate || watched || from_backup || discard))
@@ -130,7 +132,7 @@ const struct ctl_verb ctl_rebuild = {&usage, VERB_ASKS, .run = rebuild_node};
 
 /* As `patronictl reinit` is typed: the node without an option. */
 static const struct usage_option reinit_options[] = {
-    {"node", "NODE", .help = "rebuild this node instead", .offers = OFFER_NODES}, {0}};
+    {"node", "NODE", .help = "as for rebuild; it must name the same node", .offers = OFFER_NODES}, {0}};
 
 static const struct usage reinit_usage = {
     .name = "reinit",

@@ -24,6 +24,7 @@ bool program_read_options(struct program *program, int argc, char **argv, int *e
     static const struct option options[] = {{"verify-store", required_argument, NULL, OPTION_VERIFY_STORE},
                                             {0}};
     char letters[sizeof "c:tTVh" + 2 * OWN_OPTIONS_MAX] = "c:tTVh";
+    const char *store = NULL;
     int option;
 
     assert(program->own_count <= OWN_OPTIONS_MAX);
@@ -45,8 +46,8 @@ bool program_read_options(struct program *program, int argc, char **argv, int *e
             program->check_only = true;
             break;
         case OPTION_VERIFY_STORE:
-            *exit_status = program->verify_store(optarg, stdout, stderr);
-            return false;
+            store = optarg;
+            break;
         case 'V':
             printf("%s %s\n", program->name, MHA_VERSION);
             return false;
@@ -61,11 +62,14 @@ bool program_read_options(struct program *program, int argc, char **argv, int *e
             return false;
         }
     }
+    if (optind < argc) {
+        fprintf(stderr, "%s: unexpected argument \"%s\"\n%s", program->name, argv[optind], program->usage);
+        *exit_status = PROGRAM_EXIT_USAGE;
+        return false;
+    }
     if (program->check_only)
         config_be_strict();
-    if (optind == argc)
-        return true;
-    fprintf(stderr, "%s: unexpected argument \"%s\"\n%s", program->name, argv[optind], program->usage);
-    *exit_status = PROGRAM_EXIT_USAGE;
-    return false;
+    if (store)
+        *exit_status = program->verify_store(store, stdout, stderr);
+    return !store;
 }

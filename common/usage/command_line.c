@@ -162,9 +162,7 @@ enum error_code command_line_read(struct command_line *line, const struct usage 
 
         if (only_words || argument[0] != '-' || (!argument[1] && usage->place == WORD_OPTIONAL))
             code = read_word(&reader, err);
-        else if (ends_options && rules->like_getopt)
-            break;
-        else if (ends_options && usage->place == WORDS_ANYWHERE)
+        else if (ends_options && (rules->like_getopt || usage->place == WORDS_ANYWHERE))
             only_words = true;
         else
             code = read_option(&reader, argument, err);

@@ -14,7 +14,7 @@ struct command_line_rules {
     /* Further options, ending with name NULL; NULL: none. A command's own one of the same name hides it. */
     const struct usage_option *common;
     /* All commands of a program whose users rely on the manners of getopt(3), ending with NULL; else NULL. A
-     * name may then be cut short while no other option of theirs begins alike, "--" ends the command line,
+     * name may then be cut short while no other option of theirs begins alike, only words follow "--",
      * and no value may be empty. */
     const struct usage *const *like_getopt;
 };

@@ -32,15 +32,13 @@ static bool run_client(const char *const *argv, int in, int out)
     return client.result.status == 0;
 }
 
-int disconnect_main(int argc, char **argv)
+int disconnect_main(void)
 {
     static struct kube_pod pod;
     const struct db_profile *engine = engine_enter(&pod);
     int statements;
     bool postgresql, well;
 
-    (void)argc;
-    (void)argv;
     if (!engine)
         return PROGRAM_EXIT_USAGE;
     alarm(TIMEOUT_S);

@@ -344,15 +344,13 @@ static void turn(evutil_socket_t number, short what, void *context)
     wind_down(pod);
 }
 
-int pod_main(int argc, char **argv)
+int pod_main(void)
 {
     static struct pod pod = {.lock = -1};
     static struct program_signals signals;
     static struct event *timer, *child;
     struct error err;
 
-    (void)argc;
-    (void)argv;
     if (getpid() != 1) { /* or the server would outlive the volume's lock */
         log_error("this command must be process 1 of its container; do not set shareProcessNamespace");
         return PROGRAM_EXIT_USAGE;

@@ -18,7 +18,7 @@
 /* Locks the volume, runs `prepare`, and keeps the reporter, the agent or arbiter, the gate and the backup
  * service running. They all get the environment of engine_set_environment. On SIGTERM the backup service
  * archives once more while the pod still serves. Then the agent hands over, the server stops, and the reporter goes last. */
-int pod_main(int argc, char **argv);
+int pod_main(void);
 /* Checks the image and the volume, writes the configuration, and initialises or restores an empty volume. */
 int prepare_main(int argc, char **argv);
 /* start | follow | stop | kill: the commands of agent.conf. Each returns when it is done. */
@@ -31,7 +31,7 @@ int sql_main(int argc, char **argv);
 /* [ARGUMENT...]: becomes the server's dump tool, which prints the application's database as SQL. */
 int dump_main(int argc, char **argv);
 /* Ends the sessions of clients on the network, unless the server is writable. */
-int disconnect_main(int argc, char **argv);
+int disconnect_main(void);
 /* FOLDER [--rclone]: copies KUBE_PROGRAMS there, and adds the pod's `hosts` and `passwd`. */
 int install_main(int argc, char **argv);
 

@@ -189,6 +189,10 @@ int application_main(int argc, char **argv)
     char password[DB_TEXT_BYTES], proof[KUBE_PROOF_BYTES];
     struct error err;
 
+    if (!may_write && (argc != 2 || strcmp(argv[1], "check") != 0)) {
+        fputs("usage: mha4rdb-kube application check|ensure\n", stderr);
+        return PROGRAM_EXIT_USAGE;
+    }
     if (!engine_enter(&pod))
         return PROGRAM_EXIT_USAGE;
     alarm(APPLICATION_TIMEOUT_S);

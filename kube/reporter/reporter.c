@@ -175,14 +175,12 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
     }
 }
 
-int reporter_main(int argc, char **argv)
+int reporter_main(void)
 {
     static struct kube_pod pod;
     pthread_t publisher;
     struct error err;
 
-    (void)argc;
-    (void)argv;
     if (kube_pod_read(&pod, &err) != ERR_OK) {
         log_error("%s", err.text);
         return PROGRAM_EXIT_USAGE;

@@ -4,6 +4,6 @@
 #ifndef MHA_KUBE_REPORTER_REPORTER_H
 #define MHA_KUBE_REPORTER_REPORTER_H
 
-int reporter_main(int argc, char **argv);
+int reporter_main(void);
 
 #endif

@@ -261,7 +261,11 @@ static void test_how_lines_are_read(void)
         {"config set a -5 b = 1 -ojson", " a -5 b = 1 output=json"},
         {"config set a=1 b --accept-data-loss", NULL},
         {"config unset a b -ojson", " a b output=json"},
-        {"restore --ov --t=latest -- --yes", " to=latest over="},
+        {"restore --ov --t=latest --", " to=latest over="},
+        {"restore --ov --t=latest -- --yes", NULL},
+        {"backup prune -- --check", NULL},
+        {"backup release --yes -- 1", " 1 yes="},
+        {"backup release 1 -- 2", NULL},
         {"restore --c shop", NULL}, /* --check begins alike */
         {"restore --to=", NULL},
         {"restore -o json", NULL},
