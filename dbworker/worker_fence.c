@@ -26,12 +26,17 @@ struct worker_fence {
     uint64_t kill_remains_us; /* it was stopped: when it is killed if it is still there; 0: never */
     struct task task;
     enum fence_job job;
-    unsigned job_number; /* of the fence that the job under way, or the last, is for */
-    /* the job's argument and results */
+    unsigned job_number;  /* of the fence that the job under way, or the last, is for */
     uint64_t deadline_us; /* when SIGKILL takes over */
-    enum error_code code;
+    enum error_code code; /* why the gentle rung has failed; ERR_OK: it has not, so far */
     struct error error;
-    char expelled[PROBE_TEXT_BYTES];
+    /* The thread's while a job runs, and that may outlast its deadline and its fence. */
+    struct {
+        uint64_t deadline_us;
+        enum error_code code;
+        struct error error;
+        char expelled[PROBE_TEXT_BYTES];
+    } call;
 };
 
 static void fence_ended(struct worker *worker, const char *how);
@@ -67,7 +72,7 @@ static void fence_job(void *context)
     struct worker *worker = context;
     struct worker_fence *fence = worker->fence;
 
-    fence->code = worker->kind->fence(worker->adapter, fence->deadline_us, &fence->error);
+    fence->call.code = worker->kind->fence(worker->adapter, fence->call.deadline_us, &fence->call.error);
 }
 
 static void prepare_fence_job(void *context)
@@ -85,8 +90,9 @@ static void expel_job(void *context)
     struct worker_fence *fence = worker->fence;
     struct error ignored;
 
-    if (worker->kind->expel(worker->adapter, fence->expelled, sizeof fence->expelled, &ignored) != ERR_OK)
-        fence->expelled[0] = '\0';
+    if (worker->kind->expel(worker->adapter, fence->call.expelled, sizeof fence->call.expelled, &ignored) !=
+        ERR_OK)
+        fence->call.expelled[0] = '\0';
 }
 
 void worker_expel(struct worker *worker)
@@ -124,6 +130,7 @@ static void run_fence_job(struct worker *worker)
     fence->job = FENCE_JOB_FENCE;
     fence->job_number = worker->permit.fence_number;
     fence->code = ERR_OK;
+    fence->call.deadline_us = fence->deadline_us;
     task_run(&fence->task, fence_job, worker);
 }
 
@@ -133,7 +140,7 @@ static void on_fence_done(void *context)
     struct worker_fence *fence = worker->fence;
 
     if (fence->job == FENCE_JOB_EXPEL)
-        worker_note_expelled(worker, fence->expelled);
+        worker_note_expelled(worker, fence->call.expelled);
     if (!worker->permit.fencing)
         return;
     if (fence->job != FENCE_JOB_FENCE || fence->job_number != worker->permit.fence_number) {
@@ -141,6 +148,8 @@ static void on_fence_done(void *context)
         run_fence_job(worker);
         return;
     }
+    fence->code = fence->call.code;
+    fence->error = fence->call.error;
     if (fence->code == ERR_OK && worker_log_is_off(worker))
         fence->code = error_set(&fence->error, ERR_REFUSED, "%s", worker_hang_text(worker));
     if (fence->code != ERR_OK) {
