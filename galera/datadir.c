@@ -245,11 +245,7 @@ uint64_t datadir_bytes(const struct server_options *options, time_t since)
 /* Most are missing at most starts, and a sync for each would add to the outage. */
 static enum error_code remove_file(const char *path, struct error *err)
 {
-    struct stat status;
-
-    if (lstat(path, &status) != 0 && errno == ENOENT)
-        return ERR_OK;
-    return file_remove(path) ? ERR_OK : cannot("remove", path, err);
+    return file_remove_if_present(path) ? ERR_OK : cannot("remove", path, err);
 }
 
 enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,

@@ -66,10 +66,14 @@ bool file_rename(const char *from, const char *to)
     return rename(from, to) == 0 && file_sync_folder_of(to) && file_sync_folder_of(from);
 }
 
-/* Also syncs if it is missing: an earlier attempt may have ended between the two steps. */
 bool file_remove(const char *path)
 {
     return (unlink(path) == 0 || errno == ENOENT) && (file_sync_folder_of(path) || errno == ENOENT);
+}
+
+bool file_remove_if_present(const char *path)
+{
+    return unlink(path) == 0 ? file_sync_folder_of(path) : errno == ENOENT;
 }
 
 /* ---- writing ---- */

@@ -38,8 +38,10 @@ int file_open_scratch(const char *folder);
 
 /* Synced. It replaces what is at `to`. If only a sync fails, the file has its new name. */
 bool file_rename(const char *from, const char *to);
-/* Synced. It may be missing. */
+/* Synced, even if it is missing: an earlier attempt may have ended between the removal and the sync. */
 bool file_remove(const char *path);
+/* Syncs only if the file was there. For one that is usually missing, where a sync would delay others. */
+bool file_remove_if_present(const char *path);
 /* For a name that was made or removed in another way. */
 bool file_sync_folder_of(const char *path);
 

@@ -191,6 +191,18 @@ static void test_rename_and_remove(void)
     CU_ASSERT(!file_remove("folder") && exists("folder/c"));
 }
 
+static void test_remove_if_present(void)
+{
+    begin();
+    make("b c");
+    CU_ASSERT(file_remove_if_present("missing") && file_remove_if_present("missing/too"));
+    CU_ASSERT_STRING_EQUAL(syncs, "");
+    CU_ASSERT(file_remove_if_present("b") && !exists("b"));
+    CU_ASSERT_STRING_EQUAL(syncs, "folder 0;");
+    sync_failure.folder = EIO;
+    FAILS(file_remove_if_present("c"), EIO);
+}
+
 static void test_a_scratch_file_has_no_name(void)
 {
     int fd;
@@ -332,6 +344,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_failed_replace_leaves_the_old_file);
     CU_ADD_TEST(suite, test_a_folder_that_cannot_be_synced);
     CU_ADD_TEST(suite, test_rename_and_remove);
+    CU_ADD_TEST(suite, test_remove_if_present);
     CU_ADD_TEST(suite, test_a_scratch_file_has_no_name);
     CU_ADD_TEST(suite, test_make_folders);
     CU_ADD_TEST(suite, test_a_tree_goes_but_not_what_its_links_lead_to);
