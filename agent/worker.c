@@ -7,7 +7,6 @@
 #include "agent/agent.h"
 #include "agent/cluster/takeover_time.h"
 #include "common/base/clock.h"
-#include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/note.h"
@@ -26,8 +25,7 @@ enum error_code agent_note_unsynced(struct agent *agent, struct error *err)
     unsynced->noted = access(path, F_OK) == 0 || errno != ENOENT;
     if (!unsynced->wanted)
         return ERR_OK;
-    /* One that exists needs no room on the disk. */
-    if (unsynced->noted ? !file_sync_folder_of(path) : !note_write_public(path, "sync_received = false\n"))
+    if (!note_mark(path, "sync_received = false\n", 0644))
         return error_set(err, ERR_IO, "cannot write %s, which sync_received = false needs: %s", path,
                          strerror(errno));
     unsynced->noted = true;

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "common/base/file.h"
+#include "common/base/note.h"
 #include "rebuild/receive.h"
 
 static void marker_path(const struct receive *receive, char *out, size_t size)
@@ -17,15 +18,14 @@ enum error_code receive_mark(const struct receive *receive, struct error *err)
     char path[1024], text[512];
 
     marker_path(receive, path, sizeof path);
-    /* A second marker would need room, and the unfinished copy may have filled the disk. */
-    if (receive_is_marked(receive) && file_sync_folder_of(path))
-        return ERR_OK;
     snprintf(text, sizeof text,
              "A rebuild from %s began to replace this node's database and did not finish.\n"
              "The data may be incomplete. The agent does not use it; the next rebuild starts from the "
              "beginning.\n",
              receive->restored.fd >= 0 ? "a backup" : receive->run->order.donor);
-    return save_file(path, text, err);
+    if (!note_mark(path, text, 0600))
+        return error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
+    return ERR_OK;
 }
 
 enum error_code receive_unmark(const struct receive *receive, struct error *err)

@@ -11,6 +11,7 @@
 
 #include "client/setup/host/files.h"
 #include "common/base/file.h"
+#include "common/base/note.h"
 #include "mounts.h"
 
 #define FAILS(call, cause) CU_ASSERT(!(call) && errno == (cause))
@@ -203,6 +204,16 @@ static void test_remove_if_present(void)
     FAILS(file_remove_if_present("c"), EIO);
 }
 
+static void test_a_marker_is_written_once_and_always_synced(void)
+{
+    begin();
+    CU_ASSERT(note_mark("a", "x", 0600) && note_mark("a", "other", 0644));
+    CU_ASSERT(holds("a", "x") && (facts_of("a").st_mode & 0777) == 0600);
+    CU_ASSERT_STRING_EQUAL(syncs, "file 0;folder 1;folder 1;");
+    sync_failure.folder = EIO;
+    FAILS(note_mark("a", "x", 0600), EIO);
+}
+
 static void test_a_scratch_file_has_no_name(void)
 {
     int fd;
@@ -345,6 +356,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_folder_that_cannot_be_synced);
     CU_ADD_TEST(suite, test_rename_and_remove);
     CU_ADD_TEST(suite, test_remove_if_present);
+    CU_ADD_TEST(suite, test_a_marker_is_written_once_and_always_synced);
     CU_ADD_TEST(suite, test_a_scratch_file_has_no_name);
     CU_ADD_TEST(suite, test_make_folders);
     CU_ADD_TEST(suite, test_a_tree_goes_but_not_what_its_links_lead_to);
