@@ -273,8 +273,7 @@ void relay_stop(struct relay *relay)
         bufferevent_rate_limit_group_free(relay->group);
     if (relay->rate)
         ev_token_bucket_cfg_free(relay->rate);
-    if (relay->base)
-        event_base_free(relay->base);
+    loop_free_base(relay->base);
     io_close(&relay->stop_fd);
     free(relay);
 }

@@ -11,6 +11,7 @@
 
 #include "common/base/config.h"
 #include "common/base/io.h"
+#include "common/base/loop.h"
 #include "common/net/dial.h"
 #include "common/net/frames.h"
 #include "common/net/internal.h"
@@ -25,7 +26,7 @@
 #define HOST_BYTES 256
 
 struct net_stream {
-    struct event_base *base; /* `net` wants one; it never runs */
+    struct event_base *base; /* `net` wants one; no event is ever added to it */
     struct net *net;
     struct net_group *group;
     struct tls_peer peer;
@@ -344,8 +345,7 @@ void net_stream_free(struct net_stream *stream)
     SSL_free(stream->ssl);
     net_group_free(stream->group);
     net_free(stream->net);
-    if (stream->base)
-        event_base_free(stream->base);
+    loop_free_base(stream->base);
     close(stream->fd);
     free(stream);
 }
