@@ -25,7 +25,7 @@ static const struct {
     {"priority", "priority 0 for ", LEVEL_OPERATIONS},
     {"trust", "the end of the doubt about ", LEVEL_DOUBT},
     {"rebuild", "a rebuild of ", LEVEL_FIRST},
-    {"donate", "something that this version does not know", 0},
+    {"donate", "a copy of the database", 0},
     {"restore", "a restore on  to ", LEVEL_OPERATIONS},
     {"config", "a change of settings ()", LEVEL_SETTINGS},
     {"vip", "a change of the virtual IP to ", LEVEL_OPERATIONS},
@@ -45,11 +45,11 @@ static bool is_complete(const struct request_kind *kind, const Mha__ControlReque
 {
     bool has_words = kind->words || kind->words_of;
 
-    if (kind->accept)
-        return !kind->answer && kind->outcome_seen && has_words && role_needed(request) > ROLE_OBSERVER;
     if (kind->answer)
-        return has_words || (!kind->role_of && kind->role == ROLE_OBSERVER);
-    return kind->answer_agent && kind->role == ROLE_ADMIN;
+        return !kind->accept && (has_words || (!kind->role_of && kind->role == ROLE_OBSERVER));
+    /* It is forwarded, and answer_agent would take a client's request for an agent's. */
+    return !kind->answer_agent && kind->accept && kind->outcome_seen && has_words &&
+           role_needed(request) > ROLE_OBSERVER;
 }
 
 static void test_each_request_has_its_row(void)

@@ -80,4 +80,17 @@ static void answer_donate(struct api_parts *parts, const struct requester *reque
     donor_answer(parts->donor, requester, asked->donate);
 }
 
-const struct request_kind request_donate = {.role = ROLE_ADMIN, .answer_agent = answer_donate};
+/* Forwarded like a command, it would reach the leader as an agent's, and could end a copy that is under way. */
+static void refuse_donate(struct api_parts *parts, const struct requester *requester,
+                          const Mha__ControlRequest *asked)
+{
+    (void)asked;
+    requester_reply_text(parts->agent, requester, "only an agent may ask for a copy; use mhactl rebuild", "");
+}
+
+const struct request_kind request_donate = {
+    .role = ROLE_ADMIN,
+    .words = "a copy of the database",
+    .answer = refuse_donate,
+    .answer_agent = answer_donate,
+};
