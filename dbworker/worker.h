@@ -247,7 +247,7 @@ bool worker_diagnose(struct worker *worker);
 bool worker_knows_disks(const struct worker *worker);
 /* After a probe: ask the log, or let a transaction follow those that wait, where that is due. */
 void worker_ask_log(struct worker *worker);
-/* The receiver has begun anew: worker_ask_log is to acknowledge again what the server holds. */
+/* The receiver has restarted: worker_ask_log is to acknowledge again what the server holds. */
 void worker_resend_ack(struct worker *worker);
 /* By its last answer, the binary log is off although it is configured. */
 bool worker_log_is_off(const struct worker *worker);

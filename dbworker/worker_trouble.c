@@ -112,7 +112,7 @@ void worker_note_trouble(struct worker *worker, Mha__DbTrouble kind, const char 
 
 /* ---- the probe's own writes ---- */
 
-/* Not every probe writes: what the last write was told holds until the next one. */
+/* Not every probe writes: the result of the last write holds until the next one. */
 void worker_see_write(struct worker *worker, bool probe_wrote)
 {
     struct worker_trouble *trouble = worker->trouble;

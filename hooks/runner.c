@@ -25,7 +25,7 @@ struct runner {
     struct event *check_timer;
     struct hook_state state;
     struct next_wait wait;
-    struct next next;        /* what is being told */
+    struct next next;        /* what is being announced */
     struct hook_event event; /* kind HOOK_NONE: nothing */
     unsigned position;       /* in the settings' list */
     unsigned question;       /* with HOOK_BEFORE_SWITCHOVER: which one it is about */

@@ -1,4 +1,4 @@
-"""-T of every sample is what tests/golden/settings has: the keys, their order and their defaults. MHA_UPDATE_GOLDEN=1 records them anew."""
+"""-T of every sample is what tests/golden/settings has: the keys, their order and their defaults. MHA_UPDATE_GOLDEN=1 records them again."""
 
 import os
 import pathlib

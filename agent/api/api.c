@@ -46,7 +46,7 @@ struct api {
 
 /* ---- pending commands ---- */
 
-/* NULL: the requester has been told why. */
+/* NULL: the requester has had a reply with the reason. */
 static struct pending *new_pending(struct api *api, const struct requester *requester,
                                    const Mha__ControlRequest *asked)
 {
@@ -285,7 +285,7 @@ static void step_deferred(struct api *api, struct pending *pending, uint64_t now
     if (control_request_uid(waited.requester.request) == (uid_t)-1) {
         finish_pending(pending, "it was interrupted while it waited for the feature level", "");
     } else if (now_us >= waited.deadline_us || api->agent->state.level >= waited.level) {
-        pending->stage = PENDING_NONE; /* it begins anew, from the state as it is now */
+        pending->stage = PENDING_NONE; /* it starts again, from the present state */
         route_command(api, &waited.requester, waited.outcome->asked);
         outcome_free(waited.outcome);
     }

@@ -36,8 +36,8 @@ extern const struct ctl_task ctl_tasks[]; /* ends with title NULL */
 
 /* Counts through the verbs, each followed by its commands; NULL after the last. */
 const struct ctl_verb *ctl_verb_at(unsigned index);
-/* The verb or command that the first one or two words name; *used says how many. NULL: there is none, as
- * ctl->err was told. */
+/* The verb or command that the first one or two words name; *used says how many. NULL: there is none,
+ * as already explained on ctl->err. */
 const struct ctl_verb *ctl_find_verb(const struct ctl *ctl, int argc, char **argv, int *used);
 
 /* They may stand before the verb and behind it. The list ends with name NULL. */

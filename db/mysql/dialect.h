@@ -22,7 +22,7 @@ bool dialect_cuts_when_acknowledging(struct dialect dialect);
 /* A MariaDB that has the wait which mha4rdb_guard calls (MDEV-33551). */
 bool dialect_takes_guard(struct dialect dialect);
 
-/* The oldest MySQL that is understood, well enough to be told that it is too old (db/profile.h). */
+/* The oldest MySQL that is understood, well enough to report that it is too old (db/profile.h). */
 #define DIALECT_MYSQL_MIN 80026
 
 enum statement {

@@ -179,7 +179,7 @@ static enum error_code add_if_used(struct query *own, const char *name, char *li
 }
 
 /* A database that was made with sql_log_bin = 0, or before the server became a replica, is in no log from which it
- * could be saved. It cannot be told from one that the cluster has dropped meanwhile. */
+ * could be saved. It looks the same as one that the cluster has dropped meanwhile. */
 enum error_code compare_databases(struct receive *receive, struct error *err)
 {
     static const char question[] = "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA";

@@ -1,4 +1,4 @@
-/* Compares a text with a golden file. MHA_UPDATE_GOLDEN=1 in the environment writes the file anew; read the
+/* Compares a text with a golden file. MHA_UPDATE_GOLDEN=1 in the environment rewrites the file; read the
  * difference before you commit it. */
 #ifndef MHA_UNIT_GOLDEN_H
 #define MHA_UNIT_GOLDEN_H

@@ -241,7 +241,7 @@ static void compare_setting(const struct compare_input *input, const struct sett
         /* it is right for the server that is there, which is the wrong one: compare_servers */
         if (strcmp(row->key, "kind") == 0 && strcmp(facts->server_kind, facts_of(right)->server_kind) != 0)
             continue;
-        /* Lists and groups are told in another form than a file has them. */
+        /* Lists and groups are not reported in the syntax of a file. */
         if (row->type != SETTING_LIST && row->type != SETTING_GROUP)
             snprintf(remedy, sizeof remedy, "in %s.conf%s%s: %s = %s;   (and a restart of mha4rdb-%s%s)",
                      program, group[0] ? ", " : "", group, row->key, expected, program,

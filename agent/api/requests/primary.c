@@ -122,7 +122,7 @@ static bool judge_switchover(struct agent *agent, const char *to, uint64_t lengt
                                                   sizeof out->error);
 }
 
-/* The node that it would go to now. false: it would be refused, and the requester has been told why. */
+/* The node that it would go to now. false: it would be refused, and the reply says why. */
 static bool find_target(struct agent *agent, const struct requester *requester,
                         const Mha__ControlRequest *asked, uint64_t *target)
 {
@@ -223,7 +223,7 @@ static bool accept_failover(struct agent *agent, const Mha__ControlRequest *aske
                                     "--accept-data-loss, or use mhactl switchover");
     if (!proposal_find_node(out, agent, failover->to, &node))
         return false;
-    if (failover->explain) /* what is at stake is told even if it would be refused */
+    if (failover->explain) /* what is at stake is explained even if it would be refused */
         policy_mode(input)->explain_force(input, node, out->message, sizeof out->message);
     out->traced = (struct policy_request){
         .kind = POLICY_REQUEST_FAILOVER, .node = node, .old_primary_is_off = failover->old_primary_is_off};
