@@ -1,5 +1,5 @@
 /* kind.h - what differs between the servers, as far as anybody but an adapter has to know. One row per
- * server; a new one is a row here and a folder beside db/mysql/. */
+ * server; docs/design.md lists what else a new one needs. */
 #ifndef MHA_DB_KIND_H
 #define MHA_DB_KIND_H
 
