@@ -1,4 +1,4 @@
-/* dialect.h - the text of every statement that the worker sends, to whichever server, in one table.
+/* dialect.h - the text of every statement that the worker sends, in one table for each server.
  *
  * A text has places for arguments: $1..$9 are put in as they are (numbers, positions, identifiers made here),
  * ?1..?9 are escaped and quoted by the session that sends it. A statement that was spelt differently in an

@@ -668,8 +668,8 @@ def test_a_server_that_is_told_to_go_while_commits_wait(pair):
 
 def test_the_sessions_are_asked_for_where_they_will_be(server):
     """MySQL means to remove information_schema.PROCESSLIST; every question to it can be put to the other table."""
-    with open(os.path.join(ROOT, "db/mysql/dialect.c")) as f:
-        rows = re.findall(r"\{STATEMENT_\w+, MYSQL,(.*?)\},\n", f.read(), re.DOTALL)
+    with open(os.path.join(ROOT, "db/mysql/mysqld_statements.c")) as f:
+        rows = re.findall(r"\{STATEMENT_\w+, \w+,(.*?)\},\n", f.read(), re.DOTALL)
     texts = ["".join(re.findall(r'"((?:[^"\\]|\\.)*)"', row)) for row in rows]
     asked = [text for text in texts if "information_schema.PROCESSLIST" in text]
     assert len(asked) > 8
