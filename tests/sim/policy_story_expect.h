@@ -1,4 +1,4 @@
-/* policy_story_expect.h - between policy_story.c, policy_story_expect.c and policy_story_trace.c. */
+/* policy_story_expect.h - between policy_story.c and the files policy_story_*.c. */
 #ifndef MHA_SIM_POLICY_STORY_EXPECT_H
 #define MHA_SIM_POLICY_STORY_EXPECT_H
 
@@ -12,6 +12,13 @@ struct policy_story {
     struct cluster *cluster;
     struct policy_watch *watch;
 };
+
+struct policy_story_command {
+    const char *name; /* NULL ends a table */
+    unsigned words_min;
+    bool (*run)(struct policy_story *story, unsigned count, char **words);
+};
+extern const struct policy_story_command policy_story_faults[];
 
 bool policy_story_host(struct policy_story *story, const char *name, unsigned *host);
 /* The command `expect`. */
