@@ -9,7 +9,7 @@
 #include "common/base/clock.h"
 #include "common/group/facts.h"
 #include "common/group/keys.h"
-#include "common/status/health_text.h"
+#include "common/status/node_health.h"
 #include "control.pb-c.h"
 
 #define SENTENCE_BYTES 1024
@@ -49,7 +49,10 @@ static void describe_member(const struct arbiter_cluster *cluster, const struct 
     node->heard_ms_ago = !member.self && member.heard_us ? (now_us - member.heard_us) / 1000 : 0;
     node->role = member.arbiter ? (char *)"arbiter" : (char *)"unknown";
     node->leader = member.id != 0 && member.id == raft->leader;
-    node->health = member.trouble[0] ? (char *)member.trouble : (char *)HEALTH_OK;
+    if (member.trouble[0])
+        node_set_health(node, HEALTH_UNREACHABLE, member.trouble);
+    else
+        node_set_health(node, HEALTH_OK, NULL);
     if (member.self)
         node->program_version = (char *)MHA_VERSION;
 }

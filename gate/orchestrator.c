@@ -4,8 +4,8 @@
 
 #include "common/base/ip_address.h"
 #include "common/status/drained.h"
-#include "common/status/health_text.h"
 #include "common/status/json.h"
+#include "common/status/node_health.h"
 #include "common/status/place.h"
 #include "common/status/priority.h"
 #include "common/status/status.h"
@@ -247,8 +247,8 @@ static void draw_node(FILE *out, const Mha__StatusReply *status, const Mha__Node
 {
     const Mha__DbObservation *database = node->database;
     bool stopped = is_up(node) && database->source[0] && !replicates(node);
-    bool well = is_up(node) && (health_is_ok(node->health) ||
-                                (is_housekeeping(database) && strcmp(node->health, database->trouble) == 0));
+    enum health_cause cause = node_health_cause(node);
+    bool well = is_up(node) && (cause == HEALTH_OK || cause == HEALTH_HOUSEKEEPING);
     char place[PLACE_BYTES], lag[32], between = width ? '|' : ',';
 
     name_place(node, branch(status, node), place);

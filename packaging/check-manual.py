@@ -80,15 +80,14 @@ def check_findings():
 
 
 def check_health():
-    """The texts that the two functions choose from are documented, and the code has each text that is. `...` stands for any part."""
+    """The causes' texts and the kinds of trouble are documented, and the code has each text that is. `...` stands for any part."""
     rows = re.findall(r"^\| (`.*?) \|", section("docs/troubleshooting.md", "Health"), re.M)
     documented = set(re.findall(r"`(.*?)`", " ".join(rows)))
     paths = [path for folder in ("agent", "client", "common", "db", "dbworker") for path in glob.glob(f"{folder}/**/*.[ch]", recursive=True)]
     code = re.sub(r'"\s+"', "", "".join(map(read, paths)))
-    for function in ("policy_node_health", "status_trouble_name"):
-        body = re.search(rf"^const char \*{function}\([^;{{]*\{{\n(.*?)^\}}", code, re.M | re.S).group(1)
-        texts = set(re.findall(r'"(.*?)"', body)) - {""}
-        missing.extend(f'the health text "{text}" is not in docs/troubleshooting.md' for text in sorted(texts - documented))
+    kinds = re.search(r"^const char \*status_trouble_name\([^;{]*\{\n(.*?)^\}", code, re.M | re.S).group(1)
+    texts = set(re.findall(r'"(.*?)"', kinds) + re.findall(r'CAUSE\(\w+, "[\w-]+", \w+, "(.*?)"\)', code)) - {""}
+    missing.extend(f'the health text "{text}" is not in docs/troubleshooting.md' for text in sorted(texts - documented))
     missing.extend(f'the health text "{text}" is in docs/troubleshooting.md alone'
                    for text in sorted(documented) if any(part.strip(" .") not in code for part in text.split("...")))
 

@@ -82,6 +82,14 @@ def private_renames() -> list[str]:
             [f"{path} no longer renames; remove it from RENAMERS in tests/layout.py" for path in sorted(set(RENAMERS) - callers)])
 
 
+def health_comparisons() -> list[str]:
+    """Programs decide by the cause of a member's health. Only node_health.c reads the text."""
+    compares = re.compile(r'\b(?:str\w*(?:cmp|str)|memcmp|object_is)\([^;&|?{]*(?:\bhealth\b(?!"|->(?!text))|_health\(|member, "health")'
+                          r'|\bnode_health_(?:reads|mentions)\([^,;]*,\s*["A-Z]')
+    return [f"{path} compares a health text; ask node_health_cause() of common/status/node_health.h" for path in sources("*.[ch]")
+            if str(path) != "common/status/node_health.c" and compares.search(path.read_text())]
+
+
 # These may only fall. What differs between servers belongs in db/profile.c, db/kind.c or a server's own folder, and new logic in C.
 SERVER_TESTS = 124
 LIBEXEC_LINES = 2036
@@ -113,7 +121,7 @@ def symbols_defined_twice(objects: list[pathlib.Path]) -> list[str]:
 def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
-    problems += private_renames() + risen_counts()
+    problems += private_renames() + health_comparisons() + risen_counts()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 

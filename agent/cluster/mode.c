@@ -2,13 +2,6 @@
 
 #include "agent/cluster/policy_internal.h"
 
-static const char *health(const struct policy_input *input, const struct policy_node *node, char *text,
-                          size_t size)
-{
-    (void)text, (void)size;
-    return policy_node_health(input, node);
-}
-
 static bool in_sync(const struct policy_input *input, const struct policy_node *node)
 {
     return cluster_sync_find(&input->state->sync, node->id) != NULL;
@@ -32,7 +25,7 @@ static const struct policy_mode replication_mode = {
     .request_init = policy_request_init,
     .explain_force = policy_explain_force,
     .summary = policy_summary,
-    .health = health,
+    .node_health = policy_node_health,
     .in_sync = in_sync,
     .stops_without = stops_without,
     .takeover = "a member of the sync set takes over, nothing is lost",

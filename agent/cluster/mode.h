@@ -20,9 +20,7 @@ struct policy_mode {
     void (*explain_force)(const struct policy_input *input, uint64_t to, char *text, size_t size);
 
     void (*summary)(const struct policy_input *input, char *text, size_t size);
-    /* As policy_node_health; the result may also point to `text`. */
-    const char *(*health)(const struct policy_input *input, const struct policy_node *node, char *text,
-                          size_t size);
+    struct node_health (*node_health)(const struct policy_input *input, const struct policy_node *node);
     /* Commits reach it before they are acknowledged. */
     bool (*in_sync)(const struct policy_input *input, const struct policy_node *node);
 

@@ -41,6 +41,7 @@
 #include "agent.pb-c.h"
 #include "agent/cluster/state.h"
 #include "common/raft/raft.h"
+#include "common/status/node_health.h"
 #include "db/kind.h"
 #include "db/order.h"
 #include "db/position/position.h"
@@ -421,8 +422,8 @@ void policy_explain_level(const struct policy_input *input, char *text, size_t s
 
 const struct policy_node *policy_find_named(const struct policy_input *input, const char *name); /* or NULL */
 const char *policy_node_role(const struct policy_input *input, const struct policy_node *node);
-/* "ok" or what is wrong, in a few words; may point into the input or to static text. */
-const char *policy_node_health(const struct policy_input *input, const struct policy_node *node);
+/* As far as its agent and its server tell; verdict.h adds the other causes. */
+struct node_health policy_node_health(const struct policy_input *input, const struct policy_node *node);
 bool policy_node_reachable(const struct policy_input *input, const struct policy_node *node);
 /* The GTIDs of its server, or of the primary's, were reset by hand, and it has not been copied since: the
  * same GTIDs name different transactions on the two. The primary's last report counts, however old. Also

@@ -6,41 +6,49 @@
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/restore.h"
 #include "common/base/text.h"
-#include "common/status/drained.h"
-#include "common/status/health_text.h"
 #include "common/status/writes_hang.h"
 
-const char *policy_node_health(const struct policy_input *input, const struct policy_node *node)
+/* In the dbworker's words, if it has any. */
+static struct node_health health_of_server(const Mha__DbObservation *db, enum health_cause otherwise)
+{
+    bool housekeeping = db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
+
+    if (!db->trouble[0])
+        return health_of(otherwise);
+    return health_with_text(housekeeping ? HEALTH_HOUSEKEEPING : HEALTH_SERVER_TROUBLE, db->trouble);
+}
+
+struct node_health policy_node_health(const struct policy_input *input, const struct policy_node *node)
 {
     const Mha__DbObservation *db;
 
     if (!policy_node_reachable(input, node))
-        return node->heard_us ? "unreachable" : "never seen";
+        return health_of(node->heard_us ? HEALTH_UNREACHABLE : HEALTH_NEVER_SEEN);
     if (node->arbiter)
-        return HEALTH_OK;
+        return health_of(HEALTH_OK);
     if (policy_is_too_old(node))
-        return "its mha4rdb is older than the cluster's";
+        return health_of(HEALTH_PROGRAM_OLDER);
     db = policy_fresh_db(input, node);
     if (!db)
-        return "no report";
+        return health_of(HEALTH_NO_REPORT);
     if (node->report && node->report->durability_available != input->settings.durability_available)
-        return "its durability setting differs from this node's";
+        return health_of(HEALTH_DURABILITY_DIFFERS);
     if (policy_restore_obstacle(input, node))
-        return policy_restore_obstacle(input, node);
+        return health_with_text(HEALTH_RESTORE, policy_restore_obstacle(input, node));
     switch (db->state) {
     case MHA__DB_STATE__DB_DOWN:
-        return policy_maintenance(input->state, node->id) ? HEALTH_STOPPED_FOR_MAINTENANCE : "database down";
+        return health_of(policy_maintenance(input->state, node->id) ? HEALTH_MAINTENANCE
+                                                                    : HEALTH_SERVER_DOWN);
     case MHA__DB_STATE__DB_HUNG:
-        return "database hangs";
+        return health_of(HEALTH_SERVER_HANGS);
     case MHA__DB_STATE__DB_REFUSED:
-        return db->trouble[0] ? db->trouble : "database refuses our account";
+        return health_of_server(db, HEALTH_ACCOUNT_REFUSED);
     case MHA__DB_STATE__DB_UP:
         if (policy_gtid_resets_differ(input, db) && !policy_needs_copy(db, policy_last_of_primary(input)))
-            return db->tells_numbers ? "its GTIDs are not the primary's: reset by hand"
-                                     : "its mha4rdb is too old to tell whether its GTIDs are the primary's";
-        return db->trouble[0] ? db->trouble : HEALTH_OK;
+            return health_of(db->tells_numbers ? HEALTH_NUMBERS_RESET : HEALTH_NUMBERS_UNTOLD);
+        return health_of_server(db, HEALTH_OK);
     default:
-        return "database not seen yet";
+        return health_of(HEALTH_SERVER_UNSEEN);
     }
 }
 
@@ -69,15 +77,13 @@ static void why_writes_wait(const struct policy_input *input, const struct polic
     for (unsigned i = 0; i < input->state->sync.count; i++) {
         const struct policy_node *node = policy_find_node(input, input->state->sync.members[i].node);
         const Mha__DbObservation *db;
-        const char *health;
+        struct node_health health;
         if (!node || node == primary)
             continue;
         db = policy_fresh_db(input, node);
         health = policy_node_health(input, node);
-        if (db && health == db->trouble && db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING)
-            health = HEALTH_OK; /* that holds no acknowledgement up */
-        if (!health_is_ok(health))
-            snprintf(text, size, "%s: %.200s", node->name, health);
+        if (health_level_of(health.cause) > HEALTH_LEVEL_NOTE)
+            snprintf(text, size, "%s: %.200s", node->name, health.text);
         else if (!db || !db->receiving)
             snprintf(text, size, "%s does not receive from it", node->name);
         else if (!db->acknowledging)
@@ -160,7 +166,7 @@ static void summarise(const struct policy_input *input, char *text, size_t size)
     else if (policy_fresh_db(input, primary)->state != MHA__DB_STATE__DB_UP)
         snprintf(text, size,
                  "%s is the primary, but its agent cannot confirm that it accepts writes: %.300s.",
-                 primary->name, policy_node_health(input, primary));
+                 primary->name, policy_node_health(input, primary).text);
     else if (writes_wait(input, primary, text, size))
         return;
     else if (state->sync.acks == 0 && input->settings.durability_available)

@@ -9,7 +9,6 @@
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/vip.h"
 #include "common/status/finding.h"
-#include "common/status/health_text.h"
 
 /* What the sentences are made of. Arrays are as the input's nodes. */
 struct assessment {
@@ -18,7 +17,7 @@ struct assessment {
     const struct policy_node *primary; /* NULL: none */
     unsigned voters, heard, successors;
     bool successor[POLICY_NODES_MAX];
-    char fault[POLICY_NODES_MAX][VERDICT_HEALTH_BYTES / 2]; /* "": none that counts */
+    char fault[POLICY_NODES_MAX][HEALTH_TEXT_BYTES / 2]; /* "": none that counts */
     bool endangers[POLICY_NODES_MAX];       /* the fault may cost a takeover, and not only a rebuild */
     const char *obstacle[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
 };
@@ -108,7 +107,7 @@ static bool describe_vip_trouble(const struct policy_input *input, const struct 
 }
 
 /* One that is ahead in a change of the address is not at fault. */
-static void describe_other_vip(const struct policy_input *input, const struct policy_node *node, char *text,
+static bool describe_other_vip(const struct policy_input *input, const struct policy_node *node, char *text,
                                size_t size)
 {
     const char *used = policy_vip_in_service(input);
@@ -122,44 +121,47 @@ static void describe_other_vip(const struct policy_input *input, const struct po
     else if (node->report && policy_vip_lacking(node->report->vip, served))
         append(text, size, "VIP: it would not take %s, which its agent.conf does not name",
                policy_vip_lacking(node->report->vip, served));
+    return text[0] != '\0';
 }
 
-/* Returns whether it is well, or has only troubles that no takeover depends on. */
-static bool describe_health(const struct policy_input *input, const struct policy_node *node,
-                            const char *fault, bool endangers, char *text, size_t size)
+/* A cause without a text does not apply. */
+static void add_cause(struct node_health *health, enum health_cause cause, const char *text)
 {
-    char words[POLICY_WHY_BYTES];
-    const char *seen = policy_mode(input)->health(input, node, words, sizeof words);
-    const char *more = endangers ? fault : failing_of(input, node);
-    const Mha__DbObservation *db = policy_fresh_db(input, node);
-    bool housekeeping =
-        db && seen == db->trouble && db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
-    char suspicion[POLICY_WHY_BYTES];
+    if (!text[0])
+        return;
+    append(health->text, sizeof health->text, "%s%s", health->text[0] ? "; " : "", text);
+    if (health_level_of(cause) > health_level_of(health->cause))
+        health->cause = cause;
+}
 
-    if (housekeeping)
-        seen = HEALTH_OK;
-    if (health_is_ok(seen) && policy_is_suspect(input, node, suspicion, sizeof suspicion))
-        seen = suspicion;
-    if (health_is_ok(seen) && policy_doubt(input, node))
-        seen = DOUBT_HEALTH;
-    if (!health_is_ok(seen))
-        append(text, size, "%.500s%s%s", seen, more[0] ? "; " : "", more);
-    else if (more[0])
-        append(text, size, "%s", more);
-    else if (!describe_vip_trouble(input, node, text, size))
-        describe_other_vip(input, node, text, size);
-    if (text[0]) {
-        if (fault[0] && !endangers)
-            append(text, size, "; %s", fault);
-        return false;
-    }
-    if (fault[0] || housekeeping)
-        append(text, size, "%.500s", fault[0] ? fault : db->trouble);
-    else if (node->report && node->report->vip && node->report->vip->helper_lost)
-        append(text, size, "VIP: " VERDICT_HELPER_LOST "; systemctl restart mha4rdb-vipd");
-    else
-        append(text, size, HEALTH_OK);
-    return true;
+static struct node_health judge_health(const struct policy_input *input, const struct policy_node *node,
+                                       const char *fault, bool endangers)
+{
+    struct node_health seen = policy_mode(input)->node_health(input, node), all = {.cause = HEALTH_OK};
+    const char *failing = failing_of(input, node);
+    char suspicion[POLICY_WHY_BYTES], vip[HEALTH_TEXT_BYTES] = "";
+
+    seen.text[500] = '\0'; /* to leave room for a fault */
+    if (health_level_of(seen.cause) > HEALTH_LEVEL_NOTE)
+        add_cause(&all, seen.cause, seen.text);
+    else if (policy_is_suspect(input, node, suspicion, sizeof suspicion))
+        add_cause(&all, HEALTH_DATA_SUSPECT, suspicion);
+    else if (policy_doubt(input, node))
+        add_cause(&all, HEALTH_DATA_IN_DOUBT, DOUBT_HEALTH);
+    add_cause(&all, failing[0] ? HEALTH_FAILING : HEALTH_FATAL_FINDING, endangers ? fault : failing);
+    if (all.cause == HEALTH_OK && describe_vip_trouble(input, node, vip, sizeof vip))
+        add_cause(&all, HEALTH_VIP_TROUBLE, vip);
+    if (all.cause == HEALTH_OK && describe_other_vip(input, node, vip, sizeof vip))
+        add_cause(&all, HEALTH_VIP_DIFFERS, vip);
+    if (!endangers)
+        add_cause(&all, HEALTH_REBUILD_TOOL, fault);
+    if (all.cause == HEALTH_OK && seen.cause == HEALTH_OK && node->report && node->report->vip &&
+        node->report->vip->helper_lost)
+        add_cause(&all, HEALTH_VIP_HELPER_LOST,
+                  "VIP: " VERDICT_HELPER_LOST "; systemctl restart mha4rdb-vipd");
+    if (all.cause == HEALTH_OK)
+        add_cause(&all, seen.cause, seen.text);
+    return all;
 }
 
 /* A primary's trouble may be one that replicas depend on, such as a log that they cannot read. Locks, a
@@ -171,11 +173,11 @@ static bool is_unsound(const Mha__DbObservation *db)
             db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED);
 }
 
-static const char *obstacle_of(const struct policy_input *input, const struct policy_node *node, bool well,
-                               const char *health)
+static const char *obstacle_of(const struct policy_input *input, const struct policy_node *node,
+                               const struct node_health *health)
 {
-    if (!well)
-        return health;
+    if (health_level_of(health->cause) > HEALTH_LEVEL_NOTE)
+        return health->text;
     if (policy_never_promoted(input, node))
         return "its priority is \"never\"";
     if (!policy_mode(input)->in_sync(input, node) && !policy_may_lose(input))
@@ -382,16 +384,15 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
         all.voters += !node->learner;
         all.heard += !node->learner && policy_node_reachable(input, node);
         all.endangers[i] = describe_fault(input, findings, node, all.fault[i], sizeof all.fault[i]);
-        bool well = describe_health(input, node, all.fault[i], all.endangers[i], out->health[i],
-                                    sizeof out->health[i]);
+        out->health[i] = judge_health(input, node, all.fault[i], all.endangers[i]);
         if (node == all.primary && !all.endangers[i] &&
             (is_unsound(policy_fresh_db(input, node)) || policy_doubt(input, node))) {
-            snprintf(all.fault[i], sizeof all.fault[i], "%s", out->health[i]);
+            snprintf(all.fault[i], sizeof all.fault[i], "%s", out->health[i].text);
             all.endangers[i] = true;
         }
         if (node == all.primary || node->arbiter)
             continue;
-        all.obstacle[i] = obstacle_of(input, node, well, out->health[i]);
+        all.obstacle[i] = obstacle_of(input, node, &out->health[i]);
         all.successor[i] = !all.obstacle[i];
         all.successors += all.successor[i];
     }

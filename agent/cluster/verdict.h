@@ -2,7 +2,7 @@
  * it. All three come from one pure function, so that they cannot contradict each other:
  *
  *   - the cluster is redundant only if every sentence of `if_one_fails` is a harmless one;
- *   - a member whose health is not "ok" is no successor, unless no takeover depends on its trouble;
+ *   - a member whose health is worse than a note is no successor;
  *   - a fault of a member that takes part is in its health, in `if_one_fails` and in `redundancy_lost`.
  *
  * A fault is a fatal finding of the regular check, a missing tool of a rebuild, or an operation that keeps
@@ -13,7 +13,6 @@
 
 #include "agent/cluster/takeover_time.h"
 
-#define VERDICT_HEALTH_BYTES 1024
 #define VERDICT_HELPER_LOST                                                                              \
     "a helper of mha4rdb-vipd does not run, so clients may wait for their own timeouts when an address " \
     "moves"
@@ -25,8 +24,8 @@ struct verdict_findings {
 };
 
 struct verdict {
-    char health[POLICY_NODES_MAX][VERDICT_HEALTH_BYTES]; /* as the input's nodes: "ok", or what is wrong */
-    unsigned successors;                                 /* members that could take over now */
+    struct node_health health[POLICY_NODES_MAX]; /* as the input's nodes */
+    unsigned successors;                         /* members that could take over now */
     struct takeover_time takeover;
     char redundancy_lost[2048]; /* why one more failure could stop the service; "": it could not */
     char if_one_fails[8192];    /* a line for each member that is heard */

@@ -159,8 +159,7 @@ void galera_explain_force(const struct policy_input *input, uint64_t to, char *t
 /* ---- summary.c ---- */
 
 void galera_summary(const struct policy_input *input, char *text, size_t size);
-const char *galera_health(const struct policy_input *input, const struct policy_node *node, char *text,
-                          size_t size);
+struct node_health galera_health(const struct policy_input *input, const struct policy_node *node);
 const char *galera_stops_without(const struct policy_input *input, const struct policy_node *node);
 const char *galera_stalls_without(const struct policy_input *input, const struct policy_node *node);
 

@@ -116,13 +116,13 @@ static void describe_running(const struct policy_input *input, const struct poli
         text_append(text, size, "%" PRIu64 " write sets behind", state->receive_queue);
 }
 
-const char *galera_health(const struct policy_input *input, const struct policy_node *node, char *text,
-                          size_t size)
+struct node_health galera_health(const struct policy_input *input, const struct policy_node *node)
 {
     const Mha__GaleraState *state = galera_state(input, node);
-    const char *general = policy_node_health(input, node);
+    struct node_health general = policy_node_health(input, node);
+    char text[POLICY_WHY_BYTES] = "";
+    const size_t size = sizeof text;
 
-    text[0] = '\0';
     if (!state || policy_is_too_old(node) || policy_is_being_restored(input, node))
         return general;
     if (state->phase == MHA__GALERA_PHASE__GALERA_RECOVERING)
@@ -139,10 +139,10 @@ const char *galera_health(const struct policy_input *input, const struct policy_
              (state->inconsistent || !policy_has_trouble(policy_fresh_db(input, node))))
         describe_running(input, node, text, size);
     if (state->failed_starts && state->phase != MHA__GALERA_PHASE__GALERA_RUNNING) {
-        text_append(text, size, "%s", text[0] ? "" : general);
+        text_append(text, size, "%s", text[0] ? "" : general.text);
         describe_failures(input, state, text, size);
     }
-    return text[0] ? text : general;
+    return text[0] ? health_with_text(HEALTH_GALERA_NOT_READY, text) : general;
 }
 
 /* Any member can hold all commits up: by its silence until it is evicted, or through flow control. */
@@ -154,12 +154,10 @@ static void describe_stall(const struct policy_input *input, const struct policy
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         const Mha__GaleraState *state = galera_state(input, node);
-        char words[POLICY_WHY_BYTES];
         if (!galera_view_has(galera_state(input, writer)->view, node))
             continue;
         if (!galera_is_synced(input, node))
-            text_append(text, size, "; %s: %.60s", node->name,
-                        galera_health(input, node, words, sizeof words));
+            text_append(text, size, "; %s: %.60s", node->name, galera_health(input, node).text);
         else if (state->receive_queue)
             text_append(text, size, "; %s has %" PRIu64 " write sets to apply", node->name,
                         state->receive_queue);

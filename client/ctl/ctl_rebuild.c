@@ -3,7 +3,7 @@
 
 #include "client/ctl/verbs.h"
 #include "common/status/galera.h"
-#include "common/status/health_text.h"
+#include "common/status/node_health.h"
 
 #define RATE_MAX_MB 100000
 /* The control socket answers questions and tells nothing by itself: so often is asked how far it is. */
@@ -28,9 +28,10 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
     if (exclusion) {
         snprintf(text, size, "%s",
                  !node->self && !node->reachable ? "its agent is unreachable"
-                 : node_galera(node) ? (health_is_ok(node->health) ? "its server is running" : node->health)
-                 : node->in_sync     ? "waiting for it to leave the sync set"
-                                     : "between two steps");
+                 : node_galera(node)
+                     ? (node_health_cause(node) == HEALTH_OK ? "its server is running" : node->health)
+                 : node->in_sync ? "waiting for it to leave the sync set"
+                                 : "between two steps");
         return REBUILD_GOES_ON;
     }
     if (node->rebuild && node->rebuild->failed[0]) {

@@ -11,7 +11,7 @@
 #include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
 #include "common/base/shell.h"
-#include "common/status/health_text.h"
+#include "common/status/node_health.h"
 
 #define SERVES_US (60 * 1000000ull)
 #define GALERA_SERVES_US (300 * 1000000ull) /* the agent has yet to start its server */
@@ -52,7 +52,7 @@ static void mention_health(struct ctl *ctl, const Mha__StatusReply *status)
 {
     const Mha__NodeStatus *node = status_find_name(status, status->self);
 
-    if (node && !health_is_ok(node->health))
+    if (node && node_health_cause(node) != HEALTH_OK)
         fprintf(ctl->out, "However: %s; see mhactl check.\n", node->health);
 }
 

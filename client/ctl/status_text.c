@@ -8,10 +8,9 @@
 #include "common/base/text.h"
 #include "common/status/addresses.h"
 #include "common/status/backup.h"
-#include "common/status/drained.h"
 #include "common/status/galera.h"
-#include "common/status/health_text.h"
 #include "common/status/jobs_verdict.h"
+#include "common/status/node_health.h"
 #include "common/status/priority.h"
 
 #define POSITION_WIDTH 32
@@ -356,20 +355,16 @@ static const char *short_health(const Mha__NodeStatus *node)
     const char *kind = node->database ? status_trouble_name(node->database->trouble_kind) : "";
 
     if (!node->database || strlen(node->health) <= HEALTH_WIDTH ||
-        strcmp(node->health, node->database->trouble) != 0)
+        !node_health_reads(node, node->database->trouble))
         return node->health[0] ? node->health : "unknown";
     return kind[0] ? kind : "see the notes";
-}
-
-static bool is_stopped_on_purpose(const Mha__NodeStatus *node)
-{
-    return strcmp(node->health, HEALTH_STOPPED_FOR_MAINTENANCE) == 0;
 }
 
 /* A fault stands whole in the notes, so its beginning will do. */
 static void show_health(struct table *nodes, unsigned column, const Mha__NodeStatus *node)
 {
     const char *health = short_health(node);
+    enum health_level level = health_level_of(node_health_cause(node));
     int length = (int)strlen(health);
     bool cut = length > HEALTH_WIDTH && (node->n_findings || node->failing[0] || node_galera(node));
 
@@ -377,9 +372,9 @@ static void show_health(struct table *nodes, unsigned column, const Mha__NodeSta
         for (length = HEALTH_WIDTH - 3; length > 0 && health[length] != ' ';)
             length--;
     table_set(nodes, column,
-              health_is_ok(health)          ? CTL_GREEN
-              : is_stopped_on_purpose(node) ? CTL_YELLOW
-                                            : CTL_RED,
+              level == HEALTH_LEVEL_NONE      ? CTL_GREEN
+              : level == HEALTH_LEVEL_PLANNED ? CTL_YELLOW
+                                              : CTL_RED,
               "%.*s%s", length, health, cut ? "..." : "");
 }
 
@@ -446,8 +441,9 @@ static void note_database(const struct ctl *ctl, bool *any, const Mha__StatusRep
 {
     const Mha__DbObservation *database = node->database;
     const char *kind = status_trouble_name(database->trouble_kind);
+    bool in_table = node_health_reads(node, database->trouble) && strlen(node->health) <= HEALTH_WIDTH;
 
-    if (database->trouble[0] && (kind[0] || strcmp(database->trouble, short_health(node)) != 0))
+    if (database->trouble[0] && (kind[0] || !in_table))
         show_note(ctl, any, node->name, "%s%s%s", kind, kind[0] ? ": " : "", database->trouble);
     else if (kind[0])
         show_note(ctl, any, node->name, "%s", kind);
@@ -618,17 +614,17 @@ static void print_notes(const struct ctl *ctl, const Mha__StatusReply *status)
 
         if (node_galera(node) && strlen(short_health(node)) > HEALTH_WIDTH && !node->n_findings)
             show_note(ctl, &any, node->name, "%s", node->health);
-        if (node->database && !is_stopped_on_purpose(node) && !galera_down)
+        if (node->database && node_health_cause(node) != HEALTH_MAINTENANCE && !galera_down)
             note_database(ctl, &any, status, node);
         if (node->database)
             note_receiver(ctl, &any, status, node);
         note_faults(ctl, &any, node);
         note_rebuild(ctl, &any, status, node);
-        if (node->vip && node->vip->trouble[0] && !strstr(node->health, node->vip->trouble))
+        if (node->vip && node->vip->trouble[0] && !node_health_mentions(node, node->vip->trouble))
             show_note(ctl, &any, node->name, "VIP: %s", node->vip->trouble);
         note_readers(ctl, &any, node);
         /* a primary that serves waits for something all the time: a replica to come back, say */
-        if (is_data(node) && node->waiting_for[0] && strcmp(node->waiting_for, node->health) != 0 &&
+        if (is_data(node) && node->waiting_for[0] && !node_health_reads(node, node->waiting_for) &&
             (!primary || !status_is_serving(status)))
             note_waiting(ctl, &any, node);
     }

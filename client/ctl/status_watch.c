@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "client/ctl/ctl.h"
+#include "common/status/node_health.h"
 
 #define AGAIN_US 500000 /* after an answer that did not come */
 #define CLEAR "\033[H\033[2J"
@@ -12,7 +13,7 @@
 static bool same_node(const Mha__NodeStatus *a, const Mha__NodeStatus *b)
 {
     return a->id == b->id && strcmp(a->name, b->name) == 0 && strcmp(a->role, b->role) == 0 &&
-           strcmp(a->health, b->health) == 0 && a->in_sync == b->in_sync && a->reachable == b->reachable &&
+           node_health_reads(a, b->health) && a->in_sync == b->in_sync && a->reachable == b->reachable &&
            a->leader == b->leader && a->voter == b->voter;
 }
 

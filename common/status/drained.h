@@ -6,9 +6,6 @@
 
 #include "control.pb-c.h"
 
-/* NodeStatus.health of a server that is down during maintenance, which is not a fault. */
-#define HEALTH_STOPPED_FOR_MAINTENANCE "stopped for maintenance"
-
 /* An operator has taken it out of service, for maintenance or for good: it may go at any moment. */
 static inline bool node_is_drained(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {

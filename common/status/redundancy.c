@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/text.h"
-#include "common/status/health_text.h"
+#include "common/status/node_health.h"
 #include "common/status/status.h"
 
 static bool has_spare_vote(const Mha__StatusReply *status, char *why, size_t size)
@@ -32,7 +32,7 @@ static const char *obstacle(const Mha__StatusReply *status, const Mha__NodeStatu
     if (!node->self && !node->reachable)
         return node->health[0] ? node->health : "unreachable";
     if (!node->in_sync && !status->durability_available)
-        return health_is_ok(node->health) ? "it is not in the sync set" : node->health;
+        return node_health_cause(node) == HEALTH_OK ? "it is not in the sync set" : node->health;
     if (!node->promotable)
         return node->waiting_for[0] ? node->waiting_for : node->health;
     if (status->vip[0] && !node->vip)

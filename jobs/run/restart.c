@@ -14,7 +14,7 @@
 #include "common/status/drained.h"
 #include "common/status/finding.h"
 #include "common/status/galera.h"
-#include "common/status/health_text.h"
+#include "common/status/node_health.h"
 #include "common/status/status.h"
 
 #define REASON "rolling restart"
@@ -175,9 +175,9 @@ static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
         bool replicates = node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && node != status_primary(status);
 
         snprintf(why, WHY_BYTES, "%s: %s", node->name,
-                 node_is_drained(status, node) ? "out of service"
-                 : health_is_ok(node->health)  ? "it is catching up"
-                                               : node->health);
+                 node_is_drained(status, node)          ? "out of service"
+                 : node_health_cause(node) == HEALTH_OK ? "it is catching up"
+                                                        : node->health);
         if ((!node->self && !node->reachable) ||
             (replicates && (node_is_drained(status, node) || !follows(status, node->database) ||
                             galera_not_ready(status, node, false))))

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/text.h"
-#include "common/status/health_text.h"
+#include "common/status/node_health.h"
 
 #define US_PER_S 1000000ll
 
@@ -223,7 +223,8 @@ static const char *find_trouble(const struct seat *seat)
         return "its claim was deleted, so its data is lost when the pod ends";
     if (seat->member && seat->joiner && seat_has_joined(seat))
         return "its volume has lost the member's identity; to replace it, delete its claim and its pod";
-    if (object_at(seat->member, "inComponent") && !health_is_ok(object_text(seat->member, "health")))
+    if (object_at(seat->member, "inComponent") &&
+        health_cause_of_text(object_text(seat->member, "health")) != HEALTH_OK)
         return object_text(seat->member, "health");
     return "";
 }

@@ -2,7 +2,7 @@
 
 #include <stdarg.h>
 
-#include "common/status/health_text.h"
+#include "common/status/node_health.h"
 #include "kube/operator/render.h"
 
 __attribute__((format(printf, 5, 6))) static bool choose(struct next *out, enum next_verb verb,
@@ -178,7 +178,7 @@ static bool may_update(const struct cluster *cluster, const json_t *plan, const 
     if (!seat_is_ready(seat) && !object_flag(seat->member, "well"))
         return cluster_primary(cluster) && all_others_vote(cluster, seat) && !is_stalled(cluster, plan);
     return may_act(cluster, seat) &&
-           (is_redundant(cluster) || !health_is_ok(object_text(seat->member, "health")));
+           (is_redundant(cluster) || health_cause_of_text(object_text(seat->member, "health")) != HEALTH_OK);
 }
 
 static bool update(const struct cluster *cluster, const json_t *plan, struct next *out)

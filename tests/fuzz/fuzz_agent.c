@@ -213,7 +213,7 @@ static void look(void)
                "the summary ends");
     for (unsigned i = 0; i < NODES; i++)
         FUZZ_CHECK(policy_node_role(&w.input, &w.nodes[i]) &&
-                       mode->health(&w.input, &w.nodes[i], error, sizeof error),
+                       mode->node_health(&w.input, &w.nodes[i]).text[0],
                    "each node has a role and a health");
     mode->has_successor(&w.input);
     for (uint64_t to = 0; to <= NODES; to++) {

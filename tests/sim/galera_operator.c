@@ -31,8 +31,7 @@ static bool read_status(struct cluster *cluster, unsigned host, struct reading *
     agent_summary(cluster, host, out->summary, sizeof out->summary, text, sizeof text);
     for (unsigned i = 0; i < input->node_count; i++) {
         char *health = out->health[cluster_host_of(input->nodes[i].id)];
-        snprintf(health, sizeof out->health[0], "%s",
-                 galera_mode.health(input, &input->nodes[i], text, sizeof text));
+        snprintf(health, sizeof out->health[0], "%s", galera_mode.node_health(input, &input->nodes[i]).text);
         galera_mode.explain_force(input, input->nodes[i].id, text, sizeof text);
         if (!out->summary[0] || !health[0] || !text[0])
             world_violate(cluster->world, "rule: the status on %s has a gap",

@@ -203,7 +203,7 @@ static void test_health_names_what_blocks_a_recovery(void)
     all_stopped("abc");
     servers[B].phase = MHA__GALERA_PHASE__GALERA_RECOVERING;
     servers[B].error = (char *)"another server is using it";
-    CU_ASSERT(strstr(galera_health(&w.input, &w.nodes[B - 1], why, sizeof why), servers[B].error) != NULL);
+    CU_ASSERT(strstr(galera_health(&w.input, &w.nodes[B - 1]).text, servers[B].error) != NULL);
 }
 
 static void test_a_joiner_adds_no_redundancy(void)
@@ -223,7 +223,7 @@ static void test_a_long_ist_is_left_alone(void)
     a_serves("ab");
     servers[B].primary = servers[B].ready = false;
     servers[B].local_state = WSREP_JOINING;
-    CU_ASSERT_STRING_EQUAL(galera_health(&w.input, &w.nodes[B - 1], why, sizeof why),
+    CU_ASSERT_STRING_EQUAL(galera_health(&w.input, &w.nodes[B - 1]).text,
                            "joining Galera's Primary component");
     CU_ASSERT(!orders(C, MHA__GALERA_ACTION__GALERA_JOIN));
     turn_of(B);
@@ -503,9 +503,7 @@ static void test_donors(void)
 
 static bool health_has(unsigned id, const char *words)
 {
-    char text[1024];
-
-    return strstr(galera_health(&w.input, &w.nodes[id - 1], text, sizeof text), words) != NULL;
+    return strstr(galera_health(&w.input, &w.nodes[id - 1]).text, words) != NULL;
 }
 
 /* ... and a rebuild gives it a whole copy. */

@@ -68,13 +68,14 @@ static bool agrees(unsigned count, const enum trouble troubles[])
 
     for (uint64_t id = A; id <= count; id++) {
         enum trouble trouble = troubles[id];
-        const char *health = verdict.health[id - 1];
+        const char *health = verdict.health[id - 1].text;
         bool ok = strcmp(health, "ok") == 0;
         well_replicas += id != A && ok && trouble != APPLIER && trouble != NOT_PROMOTABLE;
         if (trouble == FINDING || trouble == FAILING)
             fine &= strstr(health, causes[id]) && strstr(verdict.if_one_fails, causes[id]) &&
                     strstr(verdict.redundancy_lost, causes[id]) &&
                     !strstr(verdict.if_one_fails, "nothing is lost");
+        fine &= ok == (verdict.health[id - 1].cause == HEALTH_OK);
         if (trouble == NO_VIP)
             fine &= strstr(health, causes[id]) != NULL;
         if (trouble == WELL || trouble == MAINTENANCE)
@@ -133,7 +134,7 @@ static void test_the_address_cannot_be_taken(void)
     all_well();
     w.vip_b.trouble = (char *)"eth0 is down";
     judge();
-    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "VIP: eth0 is down");
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1].text, "VIP: eth0 is down");
     CU_ASSERT_PTR_NOT_NULL(
         strstr(verdict.if_one_fails, "If a fails: no other node is fit to take over; b: VIP: eth0 is down."));
     CU_ASSERT_STRING_EQUAL(verdict.redundancy_lost, "no node could take over from a; b: VIP: eth0 is down");
@@ -146,7 +147,7 @@ static void test_another_address_would_be_taken(void)
     w.vip.address = (char *)"192.0.2.10";
     w.vip_b.address = (char *)"192.0.2.50";
     judge();
-    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1],
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1].text,
                            "VIP: it would take 192.0.2.50, but clients use 192.0.2.10");
     CU_ASSERT_EQUAL(verdict.successors, 0);
     w.state.vip = (struct cluster_vip){1, "192.0.2.50", 1, {A}};
@@ -154,7 +155,7 @@ static void test_another_address_would_be_taken(void)
     CU_ASSERT_EQUAL(verdict.successors, 1);
     w.report[B].vip = NULL;
     judge();
-    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "VIP: it would take none, but clients use 192.0.2.10");
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1].text, "VIP: it would take none, but clients use 192.0.2.10");
 }
 
 static void test_a_server_that_lacks_what_was_counted_on(void)
@@ -162,7 +163,7 @@ static void test_a_server_that_lacks_what_was_counted_on(void)
     all_well();
     w.report[B].shortfall = (char *)"0-1-99";
     judge();
-    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.health[B - 1], "0-1-99"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(verdict.health[B - 1].text, "0-1-99"));
     CU_ASSERT_PTR_NOT_NULL(strstr(verdict.redundancy_lost, "0-1-99"));
     CU_ASSERT_EQUAL(verdict.successors, 0);
 }
@@ -193,12 +194,27 @@ static void test_housekeeping_is_no_obstacle(void)
     w.db[B].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_HOUSEKEEPING;
     w.db[B].trouble = (char *)"the WAL archive lacks a segment";
     judge();
-    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "the WAL archive lacks a segment");
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1].text, "the WAL archive lacks a segment");
     CU_ASSERT_EQUAL(verdict.successors, 1);
     w.vip_b.trouble = (char *)"eth0 is down";
     judge();
-    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "VIP: eth0 is down");
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1].text, "VIP: eth0 is down");
     CU_ASSERT_EQUAL(verdict.successors, 0);
+}
+
+static void test_the_worst_cause_leads(void)
+{
+    all_well();
+    sync_is(1, 0);
+    w.db[B].state = MHA__DB_STATE__DB_DOWN;
+    w.state.exclusions[w.state.exclusion_count++] = (struct cluster_exclusion){
+        .id = 1, .node = B, .kind = MHA__ASIDE_KIND__ASIDE_DRAIN, .reason = "maintenance"};
+    judge();
+    CU_ASSERT_EQUAL(verdict.health[B - 1].cause, HEALTH_MAINTENANCE);
+    w.report[B].failing = (char *)"cause-b";
+    judge();
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1].text, "stopped for maintenance; cause-b");
+    CU_ASSERT_EQUAL(verdict.health[B - 1].cause, HEALTH_FAILING);
 }
 
 static void test_a_message_of_several_lines(void)
@@ -261,7 +277,7 @@ static void test_a_tool_of_a_rebuild_is_missing(void)
     finding_add(&found, FOUND(FINDING_TABLES_WITHOUT_KEY, .node = "b"), "", "another warning");
     judge();
     findings_free(&found);
-    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1], "rebuild: cause-b");
+    CU_ASSERT_STRING_EQUAL(verdict.health[B - 1].text, "rebuild: cause-b");
     CU_ASSERT_EQUAL(verdict.successors, 1);
     CU_ASSERT_PTR_NOT_NULL(strstr(verdict.redundancy_lost, "cause-b"));
     CU_ASSERT_PTR_NOT_NULL(strstr(verdict.if_one_fails, "cause-b"));
@@ -293,6 +309,7 @@ int main(void)
         {"housekeeping is no obstacle", test_housekeeping_is_no_obstacle},
         {"a tool of a rebuild is missing", test_a_tool_of_a_rebuild_is_missing},
         {"trouble of the primary", test_trouble_of_the_primary},
+        {"the worst cause leads", test_the_worst_cause_leads},
         {"a message of several lines", test_a_message_of_several_lines},
         {"findings must last", test_findings_must_last},
         {"operations that keep failing", test_operations_that_keep_failing},

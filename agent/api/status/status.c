@@ -82,8 +82,11 @@ static void fill_verdict(const struct agent *agent, uint64_t asked_us, struct st
     storage->reply.if_one_fails = storage->verdict.if_one_fails;
     for (unsigned i = 0; i < input->node_count; i++) {
         Mha__NodeStatus *node = &storage->nodes[i];
-        if (!node->health[0])
-            node->health = storage->verdict.health[i];
+        const struct node_health *health = &storage->verdict.health[i];
+        struct group_member member;
+        group_member_at(agent->group, i, &member);
+        node_set_health(node, health->cause,
+                        !node->self && !node->reachable && member.trouble[0] ? member.trouble : health->text);
         node->findings = &storage->findings[used];
         for (size_t k = 0; k < agent->findings.count && used < LASTING_MAX; k++)
             if (verdict_counts(input, &input->nodes[i], agent->findings.items[k])) {
@@ -181,8 +184,6 @@ Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
         storage->pointers[i] = &storage->nodes[i];
         group_member_at(agent->group, i, &member);
         storage->nodes[i].address = (char *)member.address;
-        if (!node->self && !storage->nodes[i].reachable && member.trouble[0])
-            storage->nodes[i].health = (char *)member.trouble;
         storage->nodes[i].voter = member.voter;
         voters += member.voter;
         reachable += member.voter && storage->nodes[i].reachable;
