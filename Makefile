@@ -253,6 +253,8 @@ $(filter $(BUILD)/tests/unit/test_kube_%,$(UNIT_TESTS)): %: %.o $(KUBE_LIB) $(DB
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lcurl -ljansson -pthread
 $(filter $(BUILD)/tests/unit/test_jobs_%,$(UNIT_TESTS)): %: %.o $(JOBS_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson -lz
+$(BUILD)/tests/unit/test_status_views: %: %.o $(KUBE_LIB) $(GATE_LIB) $(CLIENT_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
+	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) -lcurl -ljansson -lz -lm -pthread
 $(BUILD)/tests/unit/test_galera_policy: %: %.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(filter $(BUILD)/tests/unit/test_vipd_%,$(filter-out %_client,$(UNIT_TESTS))): %: %.o $(VIPD_LIB) $(COMMON_LIB)

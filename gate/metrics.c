@@ -170,12 +170,13 @@ static void write_faults(struct writer *writer, const Mha__StatusReply *status)
         const Mha__NodeStatus *node = status->nodes[i];
         if (node->failing[0])
             sample_fault(writer, node->name, "operation");
-        for (size_t k = 0; k < node->n_findings; k++) {
+        for (size_t k = 0; node_finding_at(node, k); k++) {
+            const char *name = node_finding_at(node, k)->name;
             size_t first = 0;
-            while (strcmp(node->findings[first]->name, node->findings[k]->name) != 0)
+            while (strcmp(node_finding_at(node, first)->name, name) != 0)
                 first++;
             if (first == k) /* Prometheus takes no series twice */
-                sample_fault(writer, node->name, node->findings[k]->name);
+                sample_fault(writer, node->name, name);
         }
     }
 }

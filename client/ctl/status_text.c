@@ -563,10 +563,8 @@ static void note_faults(const struct ctl *ctl, bool *any, const Mha__NodeStatus 
 {
     if (node->failing[0])
         show_note(ctl, any, node->name, "%s", node->failing);
-    for (size_t i = 0; i < node->n_findings; i++)
-        note_finding(ctl, any, node->name, node->findings[i]);
-    if (node->doubt)
-        note_finding(ctl, any, node->name, node->doubt);
+    for (size_t i = 0; node_finding_at(node, i); i++)
+        note_finding(ctl, any, node->name, node_finding_at(node, i));
 }
 
 static void note_backups_and_jobs(const struct ctl *ctl, bool *any, const Mha__StatusReply *status)

@@ -140,6 +140,13 @@ static const char *name_in(const char *const *names, size_t count, unsigned valu
     return value < count && names[value] ? names[value] : other;
 }
 
+const Mha__Finding *node_finding_at(const Mha__NodeStatus *node, size_t index)
+{
+    if (index < node->n_findings)
+        return node->findings[index];
+    return index == node->n_findings ? node->doubt : NULL;
+}
+
 const char *status_kind_name(Mha__MemberKind kind)
 {
     return kind == MHA__MEMBER_KIND__MEMBER_ARBITER ? "arbiter" : "data";

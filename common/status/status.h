@@ -37,6 +37,8 @@ bool status_is_fine(const Mha__StatusReply *status);
 bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size);
 /* Members other than the primary that could take over now, as the configured durability demands. */
 unsigned status_count_successors(const Mha__StatusReply *status);
+/* Those of the regular check, then the doubt about its data. NULL: there are no more. */
+const Mha__Finding *node_finding_at(const Mha__NodeStatus *node, size_t index);
 const char *status_kind_name(Mha__MemberKind kind);
 const char *status_change_name(Mha__ChangeKind kind);
 const char *status_database_name(Mha__DbState state);

@@ -147,10 +147,8 @@ static json_t *findings_to_json(const Mha__NodeStatus *node)
 {
     json_t *array = json_array();
 
-    for (size_t i = 0; i < node->n_findings; i++)
-        json_array_append_new(array, finding_to_json(node->findings[i]));
-    if (node->doubt)
-        json_array_append_new(array, finding_to_json(node->doubt));
+    for (size_t i = 0; node_finding_at(node, i); i++)
+        json_array_append_new(array, finding_to_json(node_finding_at(node, i)));
     return array;
 }
 
