@@ -31,6 +31,16 @@ static enum error_code file_error(const char *path, const char *participle, int 
     return ERR_IO;
 }
 
+bool file_read_small(const char *path, char *out, size_t size)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    ssize_t count = fd < 0 ? -1 : read(fd, out, size - 1);
+
+    io_close(&fd);
+    out[count > 0 ? count : 0] = '\0';
+    return count > 0;
+}
+
 enum error_code file_read(const char *path, struct text *out, struct error *err)
 {
     char part[4096];

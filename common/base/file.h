@@ -27,6 +27,8 @@ struct file_order {
 
 /* Appends all of it to `out`, whose data is then not NULL. It follows a link. ERR_IO, ERR_NO_MEMORY. */
 enum error_code file_read(const char *path, struct text *out, struct error *err);
+/* What one read(2) gives, as a string: for the files of /proc and /sys. false, with "": unreadable or empty. */
+bool file_read_small(const char *path, char *out, size_t size);
 
 /* Writes PATH.new and renames it, so a reader sees the whole of the old file or of the new one, and other hard
  * links keep the old one. One writer at a time. ERR_IO: the old file is intact, unless it was the folder that

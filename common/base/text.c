@@ -1,5 +1,6 @@
 #include "common/base/text.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -91,17 +92,48 @@ void text_append(char *buffer, size_t size, const char *format, ...)
     va_end(arguments);
 }
 
-void text_add_hex(struct text *text, const void *data, size_t size)
+char *text_print(char out[SPRINTF_BYTES], const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(out, SPRINTF_BYTES, format, arguments);
+    va_end(arguments);
+    return out;
+}
+
+bool text_refuse(char *why, size_t size, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(why, size, format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+void text_to_hex(char *out, const void *data, size_t size)
 {
     static const char digits[] = "0123456789abcdef";
     const unsigned char *bytes = data;
+    for (size_t i = 0; i < size; i++) {
+        *out++ = digits[bytes[i] >> 4];
+        *out++ = digits[bytes[i] & 15];
+    }
+    *out = '\0';
+}
+
+void text_add_hex(struct text *text, const void *data, size_t size)
+{
     if (!reserve(text, 2 * size))
         return;
-    for (size_t i = 0; i < size; i++) {
-        text->data[text->size++] = digits[bytes[i] >> 4];
-        text->data[text->size++] = digits[bytes[i] & 15];
-    }
-    text->data[text->size] = '\0';
+    text_to_hex(text->data + text->size, data, size);
+    text->size += 2 * size;
+}
+
+void text_make_printable(char *text, char replacement)
+{
+    for (; *text; text++)
+        if ((unsigned char)*text < ' ' || *text == 0x7f)
+            *text = replacement;
 }
 
 static bool is_plain(char c)
@@ -131,6 +163,45 @@ void text_add_value(struct text *text, const char *value)
 }
 
 /* ---- reading ---- */
+
+const char *text_after(const char *text, const char *prefix)
+{
+    return text && strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+bool text_has_any(const char *text, const char *const *parts)
+{
+    while (*parts && !strstr(text, *parts))
+        parts++;
+    return *parts != NULL;
+}
+
+const char *text_next_line(const char *line)
+{
+    line += strcspn(line, "\n");
+    return line + (*line == '\n');
+}
+
+bool text_find_value(const char *lines, const char *name, char separator, char *value, size_t size)
+{
+    for (; lines && *lines; lines = text_next_line(lines)) {
+        const char *rest = text_after(lines, name);
+        if (rest && *rest == separator) {
+            snprintf(value, size, "%.*s", (int)strcspn(rest + 1, "\n"), rest + 1);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool text_parse_number(const char *text, uint64_t max, uint64_t *out)
+{
+    if (!text || !*text || text[strspn(text, "0123456789")])
+        return false;
+    errno = 0;
+    *out = strtoull(text, NULL, 10);
+    return errno == 0 && *out <= max;
+}
 
 static int digit(char c)
 {

@@ -28,6 +28,30 @@ void text_add_value(struct text *text, const char *value);
 /* For a buffer of fixed size: to the end of the string in it, cut to fit. */
 void text_append(char *buffer, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
+/* A path or a short text to pass to a function, cut to fit. It lasts until the end of the enclosing block, and
+ * an `if` or a loop is a block even without braces. Not for secrets, which need a buffer that can be wiped. */
+#define SPRINTF(...) text_print((char[SPRINTF_BYTES]){0}, __VA_ARGS__)
+#define SPRINTF_BYTES (4096 + 512) /* more than any path */
+char *text_print(char out[SPRINTF_BYTES], const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Fills `why`, and returns false. */
+bool text_refuse(char *why, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* `out` takes 2 * size + 1 bytes. */
+void text_to_hex(char *out, const void *data, size_t size);
+/* Replaces each control character. */
+void text_make_printable(char *text, char replacement);
+
+/* What follows `prefix`. NULL: `text` does not begin with it, or is NULL. */
+const char *text_after(const char *text, const char *prefix);
+/* Whether it contains one of `parts`, which ends with NULL. */
+bool text_has_any(const char *text, const char *const *parts);
+/* After the last line this is the end of the text. */
+const char *text_next_line(const char *line);
+/* The rest of the first line that begins with `name` and `separator`, cut to fit. false, with `value` unchanged:
+ * there is none, or `lines` is NULL. */
+bool text_find_value(const char *lines, const char *name, char separator, char *value, size_t size);
+/* Decimal digits and nothing else. false: also for NULL, and for a number above `max`. */
+bool text_parse_number(const char *text, uint64_t max, uint64_t *out);
+
 /* The value of a hexadecimal digit; -1: it is none. */
 int text_hex_digit(char c);
 /* The size of a byte-order mark at the beginning, which some editors write there; 0: there is none. */
