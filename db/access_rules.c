@@ -96,19 +96,13 @@ void access_rules_read(const char *file, const char *const *own_roles, struct te
     text_free(&rule);
 }
 
-const char *access_rules_next(const char *rule)
-{
-    rule += strcspn(rule, "\n");
-    return rule + (*rule == '\n');
-}
-
 const char *access_rules_missing(const char *rules, const char *others)
 {
-    for (; *rules; rules = access_rules_next(rules)) {
+    for (; *rules; rules = text_next_line(rules)) {
         size_t length = strcspn(rules, "\n") + 1;
         const char *other = others;
         while (*other && strncmp(other, rules, length) != 0)
-            other = access_rules_next(other);
+            other = text_next_line(other);
         if (!*other)
             return rules;
     }

@@ -16,8 +16,6 @@
 void access_rules_read(const char *file, const char *const *own_roles, struct text *out);
 /* The first line at or after `rules` that `others` lacks; NULL: none. */
 const char *access_rules_missing(const char *rules, const char *others);
-/* The line after this one. */
-const char *access_rules_next(const char *rule);
 /* The length of what may be shown of a line: all but its checksum. */
 int access_rules_shown(const char *rule);
 

@@ -18,11 +18,6 @@ void db_add_quoted(struct text *out, const struct db_quoting *quoting, const cha
     text_add(out, "%s", strchr(quoting->open, '\0') - 1);
 }
 
-static bool begins_with(const char *text, const char *word)
-{
-    return strncmp(text, word, strlen(word)) == 0;
-}
-
 /* In one pass, so that no value is taken for a hole. */
 static void fill_holes(const struct db_accounts *accounts, const char *node_account, const char *at,
                        const char *end, struct text *out)
@@ -38,7 +33,7 @@ static void fill_holes(const struct db_accounts *accounts, const char *node_acco
       *hole;
 
     while (at < end) {
-        for (hole = holes; hole->example && !(hole->value && begins_with(at, hole->example));)
+        for (hole = holes; hole->example && !(hole->value && text_after(at, hole->example));)
             hole++;
         if (hole->example)
             db_add_quoted(out, accounts->quoting, hole->value);
@@ -46,12 +41,6 @@ static void fill_holes(const struct db_accounts *accounts, const char *node_acco
             text_add_bytes(out, at, 1);
         at += hole->example ? strlen(hole->example) : 1;
     }
-}
-
-static const char *next_line(const char *line)
-{
-    line += strcspn(line, "\n");
-    return line + (*line == '\n');
 }
 
 static bool line_has(const char *line, const char *word)
@@ -64,15 +53,15 @@ void db_accounts_render(const struct db_accounts *accounts, const char *sample, 
     for (const char *line = sample, *next; line < sample + size; line = next) {
         char account[256];
 
-        next = next_line(line);
+        next = text_next_line(line);
         if (line_has(line, FIRST_NODE)) {
             while (next < sample + size && line_has(next, FIRST_NODE))
-                next = next_line(next);
+                next = text_next_line(next);
             for (const char *const *node = accounts->nodes; *node; node++) {
                 snprintf(account, sizeof account, "mha4rdb_%s", *node);
                 fill_holes(accounts, account, line, next, out);
             }
-        } else if (begins_with(line, CREATE_ROLE)) {
+        } else if (text_after(line, CREATE_ROLE)) {
             text_add(out, "ALTER ROLE ");
             fill_holes(accounts, NULL, line + strlen(CREATE_ROLE), next, out);
         } else if (!line_has(line, SECOND_NODE)) {

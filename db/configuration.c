@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "common/base/file.h"
+
 void configuration_add(struct text *configuration, const char *key, const char *value)
 {
     text_add(configuration, " %s=", key);
@@ -27,13 +29,9 @@ void configuration_add_setting(struct text *configuration, enum catalogue_server
 
 uint64_t configuration_memory_mb(void)
 {
-    FILE *file = fopen("/proc/meminfo", "re");
+    char text[64];
     uint64_t kb;
 
-    if (!file)
-        return 0;
-    if (fscanf(file, "MemTotal: %" SCNu64, &kb) != 1)
-        kb = 0;
-    fclose(file);
-    return kb / 1024;
+    file_read_small("/proc/meminfo", text, sizeof text);
+    return sscanf(text, "MemTotal: %" SCNu64, &kb) == 1 ? kb / 1024 : 0;
 }

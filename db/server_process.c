@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "common/base/digest.h"
+#include "common/base/file.h"
 #include "common/base/io.h"
 
 #define CHILDREN_MAX 1000
@@ -118,18 +119,6 @@ enum server_listening server_process_locate(const char *socket_path, pid_t *pid)
     return listening;
 }
 
-static bool read_small_file(const char *path, char *out, size_t size)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t n = fd < 0 ? -1 : read(fd, out, size - 1);
-
-    io_close(&fd);
-    if (n <= 0)
-        return false;
-    out[n] = '\0';
-    return true;
-}
-
 /* proc_pid_status(5). A process gives back its memory before it closes its files, and has no VmSize then;
  * Threads comes after that. */
 static bool shows_a_dead_process(const char *status)
@@ -145,8 +134,8 @@ static uint64_t read_incarnation(pid_t pid)
     uint64_t value;
 
     snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-    if (!read_small_file(path, stat, sizeof stat) ||
-        !read_small_file("/proc/sys/kernel/random/boot_id", boot, sizeof boot))
+    if (!file_read_small(path, stat, sizeof stat) ||
+        !file_read_small("/proc/sys/kernel/random/boot_id", boot, sizeof boot))
         return 0;
     /* proc(5): the command in field 2 may hold anything; field 22 is the start time, field 3 follows the last
      * ')' */
@@ -209,7 +198,7 @@ bool server_process_is_dead(const struct server_process *process)
     if (!server_process_lives(process))
         return true;
     snprintf(path, sizeof path, "/proc/%d/status", (int)process->pid);
-    return read_small_file(path, status, sizeof status) && shows_a_dead_process(status);
+    return file_read_small(path, status, sizeof status) && shows_a_dead_process(status);
 }
 
 char server_process_state(pid_t pid, const char *thread, uint64_t *faults)
@@ -220,7 +209,7 @@ char server_process_state(pid_t pid, const char *thread, uint64_t *faults)
     snprintf(path, sizeof path, "/proc/%d%s%.16s/stat", (int)pid, thread ? "/task/" : "",
              thread ? thread : "");
     /* the command before it may hold anything */
-    end = read_small_file(path, stat, sizeof stat) ? strrchr(stat, ')') : NULL;
+    end = file_read_small(path, stat, sizeof stat) ? strrchr(stat, ')') : NULL;
     *faults = 0;
     if (end)
         sscanf(end, ") %c %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu64, &state, faults);
@@ -233,7 +222,7 @@ pid_t server_process_parent(pid_t pid)
     const char *line;
 
     snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
-    line = read_small_file(path, status, sizeof status) ? strstr(status, "\nPPid:") : NULL;
+    line = file_read_small(path, status, sizeof status) ? strstr(status, "\nPPid:") : NULL;
     return line ? atoi(line + strlen("\nPPid:")) : 0;
 }
 
@@ -299,7 +288,7 @@ void server_process_command(pid_t pid, char *out, size_t size)
 
     snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
     memset(out, 0, size);
-    read_small_file(path, out, size - 1);
+    file_read_small(path, out, size - 1);
 }
 
 bool server_process_is_stopped(pid_t pid)
@@ -319,7 +308,7 @@ bool server_process_lost_log(const char *socket_path, char *out, size_t size)
     if (!slash || snprintf(path, sizeof path, "%.*s/" SERVER_LOST_LOG_NOTE, (int)(slash - socket_path),
                            socket_path) >= (int)sizeof path)
         return false;
-    if (!read_small_file(path, note, sizeof note))
+    if (!file_read_small(path, note, sizeof note))
         return false;
     note[strcspn(note, "\n")] = '\0';
     snprintf(out, size, "%s", note);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/file.h"
 #include "common/base/program_path.h"
 #include "common/base/run.h"
 
@@ -88,14 +89,9 @@ static uint64_t started_us(pid_t pid)
 {
     char text[1024];
     const char *field;
-    FILE *file;
 
-    snprintf(text, sizeof text, "/proc/%d/stat", (int)pid);
-    file = fopen(text, "re");
-    if (!file)
-        return 0;
-    field = fgets(text, sizeof text, file) ? strrchr(text, ')') : NULL;
-    fclose(file);
+    file_read_small(SPRINTF("/proc/%d/stat", (int)pid), text, sizeof text);
+    field = strrchr(text, ')');
     for (int i = 2; field && i < 22; i++)
         field = strchr(field + 1, ' ');
     return field ? (strtoull(field, NULL, 10) + 1) * 1000000 / (uint64_t)sysconf(_SC_CLK_TCK) : 0;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/note.h"
 
@@ -15,15 +16,8 @@
 /* "": not to be had; then nothing is kept. */
 static void read_boot_id(char out[BOOT_ID_BYTES])
 {
-    FILE *file = fopen("/proc/sys/kernel/random/boot_id", "re");
-
-    out[0] = '\0';
-    if (!file)
-        return;
-    if (!fgets(out, BOOT_ID_BYTES, file))
-        out[0] = '\0';
+    file_read_small("/proc/sys/kernel/random/boot_id", out, BOOT_ID_BYTES);
     out[strcspn(out, "\n")] = '\0';
-    fclose(file);
 }
 
 void pause_note_open(struct pause_note *note, const char *lock_path)

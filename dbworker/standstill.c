@@ -6,6 +6,7 @@
 #include <sys/sysmacros.h>
 #include <time.h>
 
+#include "common/base/file.h"
 #include "db/server_process.h"
 
 /* Between two samples; what is more is this program's own standstill. */
@@ -73,20 +74,12 @@ static bool is_in_disk_wait(pid_t pid, const void *unused)
  * without a device of its own (NFS, btrfs, ZFS), of which nothing is known. */
 static bool add_completed(dev_t disk, uint64_t *sum)
 {
-    char path[64];
+    char text[512];
     uint64_t reads, writes, flushes = 0;
-    int found = 0;
-    FILE *file;
 
-    snprintf(path, sizeof path, "/sys/dev/block/%u:%u/stat", major(disk), minor(disk));
-    file = fopen(path, "re");
-    if (file) {
-        found = fscanf(file,
-                       "%" SCNu64 " %*s %*s %*s %" SCNu64 " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu64,
-                       &reads, &writes, &flushes);
-        fclose(file);
-    }
-    if (found < 2)
+    file_read_small(SPRINTF("/sys/dev/block/%u:%u/stat", major(disk), minor(disk)), text, sizeof text);
+    if (sscanf(text, "%" SCNu64 " %*s %*s %*s %" SCNu64 " %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu64,
+               &reads, &writes, &flushes) < 2)
         return false;
     *sum += reads + writes + flushes;
     return true;

@@ -46,15 +46,10 @@ static void keep_first(char kept[SERVER_LOG_TEXT_BYTES], const char *text)
         snprintf(kept, SERVER_LOG_TEXT_BYTES, "%.*s", (int)size, text);
 }
 
-static const char *behind(const char *text, const char *beginning)
-{
-    return text && strncmp(text, beginning, strlen(beginning)) == 0 ? text + strlen(beginning) : NULL;
-}
-
 /* What follows the time, the thread and `level`; NULL: the line has another level, or none. */
 static const char *message_of(const char *line, const char *level)
 {
-    return behind(behind(line, "WSREP_SST: ") ?: line + strspn(line, "0123456789-: "), level);
+    return text_after(text_after(line, "WSREP_SST: ") ?: line + strspn(line, "0123456789-: "), level);
 }
 
 static void see_error(struct server_log *log, const char *line)
@@ -68,7 +63,7 @@ static void see_error(struct server_log *log, const char *line)
     if (!text)
         return;
     if (!log->has_clients &&
-        (strcmp(text, "Aborting") == 0 || (behind(text, "WSREP: ") && strstr(text, "Need to abort"))))
+        (strcmp(text, "Aborting") == 0 || (text_after(text, "WSREP: ") && strstr(text, "Need to abort"))))
         log->aborts = true;
     keep_first(log->error, text);
     if (strcasestr(line, "wsrep_sst"))
@@ -84,7 +79,7 @@ static void see_transfer(struct server_log *log, const char *text)
 
     if (asked && strstr(asked, "Selected ") && !log->has_clients)
         take_member(strstr(asked, "Selected "), log->donor);
-    if (behind(text, "Shifting ") && strstr(text, "-> DONOR/DESYNCED"))
+    if (text_after(text, "Shifting ") && strstr(text, "-> DONOR/DESYNCED"))
         log->script_error[0] = '\0';
     if (sent && failure)
         snprintf(log->donor_error, sizeof log->donor_error, "%s",
@@ -98,13 +93,14 @@ static void see_transfer(struct server_log *log, const char *text)
 /* `note` and `galera`: the line's message if it is a note, and if that is Galera's; else NULL. */
 static void see_start(struct server_log *log, const char *line, const char *note, const char *galera)
 {
-    const char *position = behind(galera, "Recovered position: ");
+    const char *position = text_after(galera, "Recovered position: ");
 
     if (position)
         log->recovered = wsrep_position_parse(position, &log->position);
-    if (behind(galera, "Server status change") && strstr(galera, "-> initializing") && !log->script_error[0])
+    if (text_after(galera, "Server status change") && strstr(galera, "-> initializing") &&
+        !log->script_error[0])
         log->engines_started = true;
-    if (!log->engines_started && behind(line, "mkdir: ") && strstr(line, "/.sst"))
+    if (!log->engines_started && text_after(line, "mkdir: ") && strstr(line, "/.sst"))
         log->copy_barred = true;
     log->synced_early = log->synced;
     if (note && strstr(note, ": ready for connections")) {
@@ -116,9 +112,9 @@ static void see_start(struct server_log *log, const char *line, const char *note
 static void see_line(struct server_log *log, const char *line)
 {
     const char *note = message_of(line, "[Note] ");
-    const char *galera = behind(note, "WSREP: "), *warning = message_of(line, "[Warning] WSREP: ");
+    const char *galera = text_after(note, "WSREP: "), *warning = message_of(line, "[Warning] WSREP: ");
 
-    if (behind(galera, "Synchronized with group"))
+    if (text_after(galera, "Synchronized with group"))
         log->synced = true;
     if (note && strstr(note, "): Normal shutdown"))
         log->shuts_down = true;

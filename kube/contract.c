@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/note.h"
+#include "common/base/text.h"
 #include "common/status/json.h"
 
 #define NOTE_PATH KUBE_RUN "/%s.note"
@@ -50,8 +51,7 @@ void kube_password_proof(const char *cluster_key, const char *password, char pro
 
     HMAC(EVP_sha256(), cluster_key, (int)strlen(cluster_key), (const uint8_t *)password, strlen(password),
          digest, NULL);
-    for (unsigned i = 0; i < KUBE_PROOF_BYTES / 2; i++)
-        snprintf(proof + 2 * i, 3, "%02x", digest[i]);
+    text_to_hex(proof, digest, KUBE_PROOF_BYTES / 2);
 }
 
 const char *kube_family_of(const char *address)

@@ -43,8 +43,7 @@ static enum error_code make_token(char token[REBUILD_TOKEN_BYTES], struct error 
 
     if (getrandom(bytes, sizeof bytes, 0) != (ssize_t)sizeof bytes)
         return error_set(err, ERR_IO, "no random numbers: %s", strerror(errno));
-    for (size_t i = 0; i < sizeof bytes; i++)
-        snprintf(token + 2 * i, 3, "%02x", bytes[i]);
+    text_to_hex(token, bytes, sizeof bytes);
     return ERR_OK;
 }
 

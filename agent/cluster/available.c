@@ -85,11 +85,10 @@ bool policy_lags_little(const struct policy_input *input, const struct policy_no
                  policy_node_name(input, input->state->primary.node));
         return policy_refuse_to_lose(input, node, why, size, missing);
     }
-    if (lag_us > input->settings.lag_most_us) {
-        snprintf(why, size, "it lags behind %s by %llu ms, more than lag_most_ms allows",
-                 policy_node_name(input, input->state->primary.node), (unsigned long long)(lag_us / 1000));
-        return false;
-    }
+    if (lag_us > input->settings.lag_most_us)
+        return text_refuse(why, size, "it lags behind %s by %llu ms, more than lag_most_ms allows",
+                           policy_node_name(input, input->state->primary.node),
+                           (unsigned long long)(lag_us / 1000));
     return true;
 }
 

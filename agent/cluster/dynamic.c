@@ -121,10 +121,8 @@ bool dynamic_parse(struct dynamic_change *change, const char *name, const char *
         return false;
     }
     row = entry_of(which).row;
-    if (dynamic_has(change->to.set | change->unset, (enum dynamic_setting)which)) {
-        snprintf(error, error_size, "%s is named twice", rows[which].name);
-        return false;
-    }
+    if (dynamic_has(change->to.set | change->unset, (enum dynamic_setting)which))
+        return text_refuse(error, error_size, "%s is named twice", rows[which].name);
     if (value && !parse_value(row, value, &change->to.values[which])) {
         if (row->type == SETTING_CHOICE)
             snprintf(error, error_size, "%s is \"%s\" or \"%s\", not \"%.40s\"", rows[which].name,

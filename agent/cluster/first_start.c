@@ -244,31 +244,23 @@ bool policy_request_init(const struct policy_input *input, uint64_t node, bool d
     const struct policy_node *chosen = policy_find_node(input, node), *other;
     struct position_missing missing;
 
-    if (input->raft->role != RAFT_LEADER || !input->raft->ready) {
-        snprintf(error, size, "%s is not the leader now; try again", input->self->name);
-        return false;
-    }
-    if (input->state->primary.node) {
-        snprintf(error, size, "the cluster is already initialised: %s is the primary; use mhactl switchover",
-                 policy_node_name(input, input->state->primary.node));
-        return false;
-    }
-    if (!chosen || chosen->arbiter || chosen->learner) {
-        snprintf(error, size, "no voting data node has that name; see mhactl status");
-        return false;
-    }
-    if (!policy_node_reachable(input, chosen) || !ready_db(input, chosen)) {
-        snprintf(error, size, "%s is not usable: its %s", chosen->name,
-                 policy_node_reachable(input, chosen) ? "database is not up" : "agent is unreachable");
-        return false;
-    }
-    if (!discard_others && (other = awaited_node(input)) != NULL) {
-        snprintf(error, size,
-                 "the position of %s is unknown: bring it up, or add --discard-others: its errant "
-                 "transactions are then %s when it returns",
-                 other->name, input->settings.kind->begins_as_copy ? "discarded" : "saved");
-        return false;
-    }
+    if (input->raft->role != RAFT_LEADER || !input->raft->ready)
+        return text_refuse(error, size, "%s is not the leader now; try again", input->self->name);
+    if (input->state->primary.node)
+        return text_refuse(error, size,
+                           "the cluster is already initialised: %s is the primary; use mhactl switchover",
+                           policy_node_name(input, input->state->primary.node));
+    if (!chosen || chosen->arbiter || chosen->learner)
+        return text_refuse(error, size, "no voting data node has that name; see mhactl status");
+    if (!policy_node_reachable(input, chosen) || !ready_db(input, chosen))
+        return text_refuse(error, size, "%s is not usable: its %s", chosen->name,
+                           policy_node_reachable(input, chosen) ? "database is not up"
+                                                                : "agent is unreachable");
+    if (!discard_others && (other = awaited_node(input)) != NULL)
+        return text_refuse(error, size,
+                           "the position of %s is unknown: bring it up, or add --discard-others: its errant "
+                           "transactions are then %s when it returns",
+                           other->name, input->settings.kind->begins_as_copy ? "discarded" : "saved");
     if (!discard_others && (other = not_contained(input, chosen, &missing)) != NULL) {
         bool copies = input->settings.kind->begins_as_copy;
         bool unnumbered = !copies && cannot_be_compared(ready_db(input, other));

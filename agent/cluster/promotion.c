@@ -32,12 +32,6 @@
  * On MySQL a GRANT among them locks the agent out for good, so it cannot lower the rule. */
 #define OLD_RULE_TIMEOUT_FACTOR 5u
 
-static bool refuse(char *why, size_t size, const char *text)
-{
-    snprintf(why, size, "%s", text);
-    return false;
-}
-
 static bool is_suspect(const struct policy_input *input, const struct policy_node *node)
 {
     char why[POLICY_WHY_BYTES];
@@ -190,11 +184,11 @@ static bool refuse_suspect(const struct policy_input *input, const struct policy
 {
     if (node->id != input->state->primary.node)
         return policy_refuse_to_lose(input, node, why, why_size, seen);
-    snprintf(why, why_size,
-             "%s; fenced: it may lack acknowledged writes. Run mhactl failover --to NODE to see the loss "
-             "before adding --accept-data-loss",
-             seen);
-    return false;
+    return text_refuse(
+        why, why_size,
+        "%s; fenced: it may lack acknowledged writes. Run mhactl failover --to NODE to see the loss "
+        "before adding --accept-data-loss",
+        seen);
 }
 
 bool policy_promotable(const struct policy_input *input, const struct policy_node *node, char *why,
@@ -207,35 +201,31 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
 
     why[0] = '\0';
     if (node->arbiter)
-        return refuse(why, why_size, "an arbiter hosts no database");
+        return text_refuse(why, why_size, "an arbiter hosts no database");
     if (!db || db->state == MHA__DB_STATE__DB_UNKNOWN)
-        return refuse(why, why_size, "its database has not been seen yet");
-    if (db->state != MHA__DB_STATE__DB_UP) {
-        snprintf(why, why_size, "its database is not usable: %s", db->trouble[0] ? db->trouble : "down");
-        return false;
-    }
+        return text_refuse(why, why_size, "its database has not been seen yet");
+    if (db->state != MHA__DB_STATE__DB_UP)
+        return text_refuse(why, why_size, "its database is not usable: %s",
+                           db->trouble[0] ? db->trouble : "down");
     if (state->primary.node == 0)
-        return refuse(why, why_size, "the cluster has no primary yet: the first start chooses one");
+        return text_refuse(why, why_size, "the cluster has no primary yet: the first start chooses one");
     if (policy_is_leaving(node))
-        return refuse(why, why_size, "its agent is being stopped");
+        return text_refuse(why, why_size, "its agent is being stopped");
     if (policy_is_too_old(node))
-        return refuse(why, why_size,
-                      "its mha4rdb is older than the cluster's: install the version that the others run");
-    if (policy_disk_trouble(db) && !(state->force.id && state->force.node == node->id)) {
-        snprintf(why, why_size, "%s", policy_disk_trouble(db));
-        return false;
-    }
-    if (policy_stopped_short(input, db)) {
-        snprintf(why, why_size, "what it received cannot be applied: %.120s",
-                 db->trouble[0] ? db->trouble : "its applier is stopped");
-        return false;
-    }
+        return text_refuse(
+            why, why_size,
+            "its mha4rdb is older than the cluster's: install the version that the others run");
+    if (policy_disk_trouble(db) && !(state->force.id && state->force.node == node->id))
+        return text_refuse(why, why_size, "%s", policy_disk_trouble(db));
+    if (policy_stopped_short(input, db))
+        return text_refuse(why, why_size, "what it received cannot be applied: %.120s",
+                           db->trouble[0] ? db->trouble : "its applier is stopped");
     if (policy_kept_out(input, node, why, why_size) || policy_priority_forbids(input, node, why, why_size))
         return false;
     if (state->restore.stopped && policy_restore_is_ready(input, node))
         return true;
     if (state->restore.stopped || policy_is_being_restored(input, node))
-        return refuse(why, why_size, "a backup is being restored");
+        return text_refuse(why, why_size, "a backup is being restored");
     if (state->force.id && state->force.node == node->id)
         return true;
     if (policy_is_suspect(input, node, seen, sizeof seen))
@@ -277,11 +267,11 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
     const Mha__DbObservation *old = old_primary_whole(input);
     if (old && policy_has_all_of(db, old, old->executed))
         return true;
-    snprintf(why, why_size,
-             "its database or replication has restarted, and may have lost acknowledged writes that it had "
-             "not applied: the data on %s is needed",
-             policy_node_name(input, state->primary.node));
-    return false;
+    return text_refuse(
+        why, why_size,
+        "its database or replication has restarted, and may have lost acknowledged writes that it had "
+        "not applied: the data on %s is needed",
+        policy_node_name(input, state->primary.node));
 }
 
 /* Prefers a node that may campaign now to one just restarted; then the higher rank; then the one that holds more. */
@@ -370,9 +360,9 @@ bool policy_positions_heard(const struct policy_input *input, const struct polic
         return true;
     if (policy_may_fail_back(input, input->self, old_primary_fenced(input)))
         return true;
-    snprintf(why, why_size, "positions of %u of the %u other sync members are needed, %u reported%s",
-             r.needed, r.others, r.heard, old ? "; the old primary holds writes that this node lacks" : "");
-    return false;
+    return text_refuse(why, why_size,
+                       "positions of %u of the %u other sync members are needed, %u reported%s", r.needed,
+                       r.others, r.heard, old ? "; the old primary holds writes that this node lacks" : "");
 }
 
 /* Its own word is needed, too: it must hear what makes it promotable, or the leadership would come back. */

@@ -512,20 +512,13 @@ void policy_keep_exclusions(struct policy_tracker *tracker, const struct policy_
 
 /* ---- what operators ask for ---- */
 
-static bool fail(char *error, size_t size, const char *format, const char *name, const char *detail)
-{
-    snprintf(error, size, format, name, detail);
-    return false;
-}
-
 static bool open_here(const struct policy_input *input, char *error, size_t size)
 {
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, size, "%s is not the leader now; try again%s", input->self->name, "");
+        return text_refuse(error, size, "%s is not the leader now; try again", input->self->name);
     if (!policy_serving_here(input) || !input->state->primary.opened || !input->db || !input->db->open)
-        return fail(error, size,
-                    "there is no writable primary now, and a rebuild needs one; see mhactl status%s%s", "",
-                    "");
+        return text_refuse(error, size,
+                           "there is no writable primary now, and a rebuild needs one; see mhactl status");
     return true;
 }
 
@@ -535,23 +528,23 @@ static bool may_exclude(const struct policy_input *input, uint64_t node, char *e
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, node);
 
     if (!found || found->arbiter)
-        return fail(error, size, "no data node of that name; see mhactl status%s%s", "", "");
+        return text_refuse(error, size, "no data node of that name; see mhactl status");
     if (node == input->state->primary.node)
-        return fail(error, size, "%s is the primary: move it first with mhactl switchover%s", found->name,
-                    "");
+        return text_refuse(error, size, "%s is the primary: move it first with mhactl switchover",
+                           found->name);
     if (exclusion && cluster_exclusion_maintained(exclusion))
-        return fail(error, size, "%s is in maintenance; to end that, run: mhactl maintenance %s off",
-                    found->name, found->name);
+        return text_refuse(error, size, "%s is in maintenance; to end that, run: mhactl maintenance %s off",
+                           found->name, found->name);
     if (exclusion)
-        return fail(
+        return text_refuse(
             error, size, "%s is already %s, run: mhactl rebuild --node NODE --cancel", found->name,
             exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN
                 ? "drained; to end that"
                 : "being rebuilt: wait for that to finish. Only if it may be left without usable data");
     if (input->state->restore.node == node)
-        return fail(error, size, "a restore is under way on %s; wait for its outcome%s", found->name, "");
+        return text_refuse(error, size, "a restore is under way on %s; wait for its outcome", found->name);
     if (input->state->switchover.id && input->state->switchover.to == node)
-        return fail(error, size, "a switchover to %s is under way; wait for its outcome%s", found->name, "");
+        return text_refuse(error, size, "a switchover to %s is under way; wait for its outcome", found->name);
     return true;
 }
 
@@ -572,25 +565,27 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
         (!can_take_over(input, target) && !may_exclude(input, node, error, error_size)))
         return false;
     if (policy_kept_in_place(target))
-        return fail(error, error_size,
-                    "%s has the only copy of the kept data, from an undo that was given up; mhactl status "
-                    "has the remedy%s",
-                    target->name, "");
+        return text_refuse(
+            error, error_size,
+            "%s has the only copy of the kept data, from an undo that was given up; mhactl status "
+            "has the remedy",
+            target->name);
     if (input->settings.kind->words.rebuild_by_hand)
-        return fail(error, error_size, "%s must be rebuilt by hand: %s", target->name,
-                    input->settings.kind->words.rebuild_by_hand);
+        return text_refuse(error, error_size, "%s must be rebuilt by hand: %s", target->name,
+                           input->settings.kind->words.rebuild_by_hand);
     if (!policy_node_reachable(input, target))
-        return fail(error, error_size, "%s is unreachable; is its agent running?%s", target->name, "");
+        return text_refuse(error, error_size, "%s is unreachable; is its agent running?", target->name);
     if (policy_is_too_old(target))
-        return fail(error, error_size,
-                    "%s cannot do that: its mha4rdb is older than the cluster's; install the version that "
-                    "the others run%s",
-                    target->name, "");
+        return text_refuse(
+            error, error_size,
+            "%s cannot do that: its mha4rdb is older than the cluster's; install the version that "
+            "the others run",
+            target->name);
     if (donor && (!from || from->arbiter || donor == node))
-        return fail(error, error_size, "the donor must be another data node%s%s", "", "");
+        return text_refuse(error, error_size, "the donor must be another data node");
     if (donor && donor != input->state->primary.node && !follows_primary(input, from))
-        return fail(error, error_size, "%s cannot be the donor: %s", from->name,
-                    policy_doubt(input, from) ? DOUBT_HEALTH : "it is not caught up with the primary");
+        return text_refuse(error, error_size, "%s cannot be the donor: %s", from->name,
+                           policy_doubt(input, from) ? DOUBT_HEALTH : "it is not caught up with the primary");
     *command = (struct cluster_command){.kind = COMMAND_EXCLUSION,
                                         .node = node,
                                         .aside = MHA__ASIDE_KIND__ASIDE_REBUILD,
@@ -606,12 +601,12 @@ bool policy_request_cancel(const struct policy_input *input, uint64_t node, stru
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, node);
 
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
+        return text_refuse(error, error_size, "%s is not the leader now; try again", input->self->name);
     if (!exclusion)
-        return fail(error, error_size, "no rebuild of %s is under way%s", policy_node_name(input, node), "");
+        return text_refuse(error, error_size, "no rebuild of %s is under way", policy_node_name(input, node));
     if (exclusion->cancelled)
-        return fail(error, error_size, "the rebuild of %s is being cancelled already%s",
-                    policy_node_name(input, node), "");
+        return text_refuse(error, error_size, "the rebuild of %s is being cancelled already",
+                           policy_node_name(input, node));
     *command = (struct cluster_command){.kind = COMMAND_EXCLUSION_CANCEL, .id = exclusion->id};
     return true;
 }

@@ -3,12 +3,6 @@
 
 #include "agent/cluster/policy_internal.h"
 
-static bool fail(char *error, size_t size, const char *format, const char *name, const char *detail)
-{
-    snprintf(error, size, format, name, detail);
-    return false;
-}
-
 void policy_end_switchover(const struct policy_input *input, struct policy_output *output,
                            const char *outcome, const char *detail)
 {
@@ -226,12 +220,12 @@ bool policy_end_force(struct policy_tracker *tracker, const struct policy_input 
 static bool serving_leader(const struct policy_input *input, char *error, size_t size)
 {
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, size, "%s is not the leader now; try again%s", input->self->name, "");
+        return text_refuse(error, size, "%s is not the leader now; try again", input->self->name);
     if (input->state->restore.id)
-        return fail(error, size, "a restore is under way on %s; wait for its outcome%s",
-                    policy_node_name(input, input->state->restore.node), "");
+        return text_refuse(error, size, "a restore is under way on %s; wait for its outcome",
+                           policy_node_name(input, input->state->restore.node));
     if (!policy_serving_here(input) || !input->state->primary.opened)
-        return fail(error, size, "there is no writable primary now; see mhactl status%s%s", "", "");
+        return text_refuse(error, size, "there is no writable primary now; see mhactl status");
     return true;
 }
 
@@ -243,18 +237,20 @@ static bool fail_for_no_successor(const struct policy_input *input, char *error,
             node->id ? cluster_exclusion_find(input->state, node->id) : NULL;
 
         if (exclusion && cluster_exclusion_maintained(exclusion))
-            return fail(error, error_size,
-                        "no node may be promoted: %s is in maintenance (to end that: mhactl maintenance %s "
-                        "off); see mhactl status for each node's reason",
-                        node->name, node->name);
+            return text_refuse(
+                error, error_size,
+                "no node may be promoted: %s is in maintenance (to end that: mhactl maintenance %s "
+                "off); see mhactl status for each node's reason",
+                node->name, node->name);
         if (policy_never_promoted(input, node))
-            return fail(error, error_size,
-                        "no node may be promoted: the priority of %s is \"never\" (to change that: mhactl "
-                        "priority %s 1); see mhactl status for each node's reason",
-                        node->name, node->name);
+            return text_refuse(
+                error, error_size,
+                "no node may be promoted: the priority of %s is \"never\" (to change that: mhactl "
+                "priority %s 1); see mhactl status for each node's reason",
+                node->name, node->name);
     }
-    return fail(error, error_size, "no node may be promoted; see mhactl status for each node's reason%s%s",
-                "", "");
+    return text_refuse(error, error_size,
+                       "no node may be promoted; see mhactl status for each node's reason");
 }
 
 /* A replica that stands by is chosen only for its rank, as it has to join the sync set first. */
@@ -276,12 +272,12 @@ bool policy_may_switch_over(const struct policy_input *input, char *error, size_
     if (!serving_leader(input, error, error_size))
         return false;
     if (input->state->switchover.id)
-        return fail(error, error_size, "a switchover to %s is under way; wait for it%s",
-                    policy_node_name(input, input->state->switchover.to), "");
+        return text_refuse(error, error_size, "a switchover to %s is under way; wait for it",
+                           policy_node_name(input, input->state->switchover.to));
     /* A later leader may promote nobody but its holder: the writes would stop, and come back here. */
     if (input->state->pause.id)
-        return fail(error, error_size, "a pause keeps %s the primary; end it first with mhactl resume%s",
-                    policy_node_name(input, input->state->pause.holder), "");
+        return text_refuse(error, error_size, "a pause keeps %s the primary; end it first with mhactl resume",
+                           policy_node_name(input, input->state->pause.holder));
     return true;
 }
 
@@ -297,16 +293,16 @@ bool policy_request_switchover(const struct policy_input *input, uint64_t to, ui
     if (!target && !to)
         return fail_for_no_successor(input, error, error_size);
     if (!target)
-        return fail(error, error_size, "no node of that name; see mhactl status%s%s", "", "");
+        return text_refuse(error, error_size, "no node of that name; see mhactl status");
     if (target->self)
-        return fail(error, error_size, "%s is the primary already%s", target->name, "");
+        return text_refuse(error, error_size, "%s is the primary already", target->name);
     /* First the reason that lasts: the agent and the database of such a node come and go. */
     if (policy_kept_out(input, target, why, sizeof why))
-        return fail(error, error_size, "%s cannot become the primary: %s", target->name, why);
+        return text_refuse(error, error_size, "%s cannot become the primary: %s", target->name, why);
     if (!policy_node_reachable(input, target))
-        return fail(error, error_size, "%s is unreachable; is its agent running?%s", target->name, "");
+        return text_refuse(error, error_size, "%s is unreachable; is its agent running?", target->name);
     if (!policy_promotable(input, target, why, sizeof why) && !may_join(input, target))
-        return fail(error, error_size, "%s cannot become the primary: %s", target->name, why);
+        return text_refuse(error, error_size, "%s cannot become the primary: %s", target->name, why);
     *command = (struct cluster_command){
         .kind = COMMAND_SWITCHOVER, .node = target->id, .epoch = input->raft->term, .timeout_us = timeout_us};
     return true;
@@ -321,64 +317,68 @@ bool policy_request_failover(const struct policy_input *input, uint64_t to, bool
     char why[POLICY_WHY_BYTES];
 
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
+        return text_refuse(error, error_size, "%s is not the leader now; try again", input->self->name);
     if (input->state->primary.node == 0)
-        return fail(error, error_size, "the cluster has not had its first start yet; see mhactl status%s%s",
-                    "", "");
+        return text_refuse(error, error_size,
+                           "the cluster has not had its first start yet; see mhactl status");
     if (input->state->force.id &&
         !(input->state->force.node == to && old_primary_is_off && !input->state->force.old_primary_is_off))
-        return fail(error, error_size, "a forced failover to %s is under way; wait for its outcome%s",
-                    policy_node_name(input, input->state->force.node), "");
+        return text_refuse(error, error_size, "a forced failover to %s is under way; wait for its outcome",
+                           policy_node_name(input, input->state->force.node));
     if (policy_serving_here(input) && input->db &&
         (input->db->open || (input->state->switchover.id && input->db->state == MHA__DB_STATE__DB_UP)))
-        return fail(error, error_size, "%s is the primary and is serving; use mhactl switchover%s",
-                    input->self->name, "");
+        return text_refuse(error, error_size, "%s is the primary and is serving; use mhactl switchover",
+                           input->self->name);
     if (policy_serving_here(input) && target == input->self)
-        return fail(error, error_size, "%s is the primary and is about to accept writes; see mhactl status%s",
-                    input->self->name, "");
+        return text_refuse(error, error_size,
+                           "%s is the primary and is about to accept writes; see mhactl status",
+                           input->self->name);
     if (!target || target->arbiter)
-        return fail(error, error_size, "no data node of that name; see mhactl status%s%s", "", "");
+        return text_refuse(error, error_size, "no data node of that name; see mhactl status");
     if (policy_priority_forbids(input, target, why, sizeof why))
-        return fail(error, error_size, "%s cannot become the primary: %s", target->name, why);
+        return text_refuse(error, error_size, "%s cannot become the primary: %s", target->name, why);
     if (target->learner)
-        return fail(error, error_size,
-                    "%s has no vote yet, so it cannot lead; wait until mhactl member list shows that it "
-                    "votes%s",
-                    target->name, "");
+        return text_refuse(
+            error, error_size,
+            "%s has no vote yet, so it cannot lead; wait until mhactl member list shows that it "
+            "votes",
+            target->name);
     if (cluster_exclusion_find(input->state, to) &&
         cluster_exclusion_maintained(cluster_exclusion_find(input->state, to)))
-        return fail(error, error_size, "%s is in maintenance; end that first with mhactl maintenance %s off",
-                    target->name, target->name);
+        return text_refuse(error, error_size,
+                           "%s is in maintenance; end that first with mhactl maintenance %s off",
+                           target->name, target->name);
     if (cluster_exclusion_find(input->state, to) && !cluster_sync_find(&input->state->sync, to))
-        return fail(
+        return text_refuse(
             error, error_size,
             "%s is being rebuilt or is drained. Cancelling a rebuild that has begun copying leaves no usable "
             "data: check mhactl status, and only then run: mhactl rebuild --node %s --cancel",
             target->name, target->name);
     if (!policy_node_reachable(input, target) || !db || db->state != MHA__DB_STATE__DB_UP)
-        return fail(error, error_size, "%s is not usable: its %s", target->name,
-                    policy_node_reachable(input, target) ? "database is not up" : "agent is unreachable");
+        return text_refuse(error, error_size, "%s is not usable: its %s", target->name,
+                           policy_node_reachable(input, target) ? "database is not up"
+                                                                : "agent is unreachable");
     if (policy_is_too_old(target))
-        return fail(error, error_size,
-                    "%s cannot take over: its mha4rdb is older than the cluster's; install the version that "
-                    "the others run%s",
-                    target->name, "");
-    if (policy_stopped_short(input, db)) {
-        snprintf(error, error_size,
-                 "%s has received transactions that it cannot apply, and may have the only copy. Correct "
-                 "what stopped its applier: the agent restarts it within 16 s. Only if that is impossible, "
-                 "and you accept losing acknowledged commits: %s on its server discards them all. %s",
-                 target->name, input->settings.kind->words.throw_received_away, db->trouble);
-        return false;
-    }
+        return text_refuse(
+            error, error_size,
+            "%s cannot take over: its mha4rdb is older than the cluster's; install the version that "
+            "the others run",
+            target->name);
+    if (policy_stopped_short(input, db))
+        return text_refuse(
+            error, error_size,
+            "%s has received transactions that it cannot apply, and may have the only copy. Correct "
+            "what stopped its applier: the agent restarts it within 16 s. Only if that is impossible, "
+            "and you accept losing acknowledged commits: %s on its server discards them all. %s",
+            target->name, input->settings.kind->words.throw_received_away, db->trouble);
     /* This node's own database is fenced before it is passed over. */
     if (!old_primary_is_off && target != old && !policy_serving_here(input) &&
         !(old && policy_closed(policy_fresh_db(input, old))))
-        return fail(
+        return text_refuse(
             error, error_size,
             "the fence of the old primary %s is not confirmed, and an unreachable host may still accept "
-            "writes. Power it off, or see for yourself that it is off; only then add --old-primary-is-off%s",
-            policy_node_name(input, input->state->primary.node), "");
+            "writes. Power it off, or see for yourself that it is off; only then add --old-primary-is-off",
+            policy_node_name(input, input->state->primary.node));
     *command = (struct cluster_command){.kind = COMMAND_FORCE,
                                         .node = to,
                                         .epoch = input->state->primary.epoch,
@@ -392,11 +392,10 @@ bool policy_request_pause(const struct policy_input *input, uint64_t length_us,
     if (!serving_leader(input, error, error_size))
         return false;
     if (input->state->pause.id)
-        return fail(error, error_size, "a pause is in force already; end it first with mhactl resume%s%s", "",
-                    "");
+        return text_refuse(error, error_size, "a pause is in force already; end it first with mhactl resume");
     if (input->state->switchover.id)
-        return fail(error, error_size, "a switchover to %s is under way; wait for its outcome%s",
-                    policy_node_name(input, input->state->switchover.to), "");
+        return text_refuse(error, error_size, "a switchover to %s is under way; wait for its outcome",
+                           policy_node_name(input, input->state->switchover.to));
     *command =
         (struct cluster_command){.kind = COMMAND_PAUSE, .epoch = input->raft->term, .length_us = length_us};
     return true;
@@ -414,12 +413,13 @@ static bool other_files_keep_quorum(const struct policy_input *input, char *erro
         if (node->self || node->arbiter)
             continue;
         if (!node->report)
-            return fail(error, error_size,
-                        "%s has not reported; if its agent.conf says durability = available, %s", node->name,
-                        remedy);
+            return text_refuse(error, error_size,
+                               "%s has not reported; if its agent.conf says durability = available, %s",
+                               node->name, remedy);
         if (node->report->durability_available_in_file)
-            return fail(error, error_size, "agent.conf of %s says durability = available, with which %s",
-                        node->name, remedy);
+            return text_refuse(error, error_size,
+                               "agent.conf of %s says durability = available, with which %s", node->name,
+                               remedy);
     }
     return true;
 }
@@ -432,16 +432,16 @@ bool policy_request_settings(const struct policy_input *input, const struct poli
     struct policy_settings after = *file;
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
-        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
+        return text_refuse(error, error_size, "%s is not the leader now; try again", input->self->name);
     if (!policy_has_level(input, LEVEL_SETTINGS, error, error_size))
         return false;
     dynamic_apply(&dynamic, change);
     dynamic_override(&dynamic, &after);
     if (after.durability_available && !input->settings.durability_available && !accept_data_loss)
-        return fail(error, error_size,
-                    "with durability = available a failover may lose acknowledged writes; to accept that, "
-                    "add --accept-data-loss%s%s",
-                    "", "");
+        return text_refuse(
+            error, error_size,
+            "with durability = available a failover may lose acknowledged writes; to accept that, "
+            "add --accept-data-loss");
     if (dynamic_has(change->unset & input->state->settings.set, DYNAMIC_DURABILITY) &&
         !input->settings.durability_available && !accept_data_loss &&
         !other_files_keep_quorum(input, error, error_size))
@@ -454,15 +454,16 @@ bool policy_request_resume(const struct policy_input *input, struct cluster_comm
                            size_t error_size)
 {
     if (input->raft->role != RAFT_LEADER)
-        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
+        return text_refuse(error, error_size, "%s is not the leader now; try again", input->self->name);
     if (!input->state->pause.id)
-        return fail(error, error_size, "no pause is in force%s%s", "", "");
+        return text_refuse(error, error_size, "no pause is in force");
     /* Only the holder can tell its own enforcers that the pause is over. */
     if (!policy_paused_here(input) || !policy_serving_here(input))
-        return fail(error, error_size,
-                    "only %s can end the pause, once it is the leader and the primary again; otherwise wait "
-                    "for the pause to expire%s",
-                    policy_node_name(input, input->state->pause.holder), "");
+        return text_refuse(
+            error, error_size,
+            "only %s can end the pause, once it is the leader and the primary again; otherwise wait "
+            "for the pause to expire",
+            policy_node_name(input, input->state->pause.holder));
     *command = (struct cluster_command){.kind = COMMAND_RESUME, .id = input->state->pause.id};
     return true;
 }
@@ -488,37 +489,38 @@ static bool may_leave(const struct policy_input *input, uint64_t node, bool lost
     const char *name = policy_node_name(input, node);
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
-        return fail(error, error_size, "%s is not the leader now; try again%s", input->self->name, "");
+        return text_refuse(error, error_size, "%s is not the leader now; try again", input->self->name);
     if (node == 0)
         return true;
     if (state->primary.node == node && !lost)
-        return fail(error, error_size, "%s is the primary: move it first with mhactl switchover%s", name, "");
+        return text_refuse(error, error_size, "%s is the primary: move it first with mhactl switchover",
+                           name);
     if (cluster_sync_find(&state->sync, node) && !lost)
-        return fail(error, error_size,
-                    "%s is in the sync set and acknowledges commits; to take it out of the set safely first, "
-                    "add --drain to mhactl member remove or replace%s",
-                    name, "");
+        return text_refuse(
+            error, error_size,
+            "%s is in the sync set and acknowledges commits; to take it out of the set safely first, "
+            "add --drain to mhactl member remove or replace",
+            name);
     if (would_go_on_acknowledging(input, node))
-        return fail(error, error_size,
-                    "%s is set to replicate and would keep acknowledging commits: stop its agent and "
-                    "database, and try again%s",
-                    name, "");
+        return text_refuse(error, error_size,
+                           "%s is set to replicate and would keep acknowledging commits: stop its agent and "
+                           "database, and try again",
+                           name);
     if (state->switchover.id && state->switchover.to == node)
-        return fail(error, error_size, "a switchover to %s is under way; wait for its outcome%s", name, "");
+        return text_refuse(error, error_size, "a switchover to %s is under way; wait for its outcome", name);
     if (state->restore.node == node && !lost)
-        return fail(error, error_size, "a restore is under way on %s; wait for its outcome%s", name, "");
+        return text_refuse(error, error_size, "a restore is under way on %s; wait for its outcome", name);
     if (state->force.id && state->force.node == node)
-        return fail(error, error_size, "a forced failover to %s is under way; wait for its outcome%s", name,
-                    "");
+        return text_refuse(error, error_size, "a forced failover to %s is under way; wait for its outcome",
+                           name);
     if (state->pause.id && state->pause.holder == node && !lost)
-        return fail(error, error_size, "%s holds a pause; end it first with mhactl resume%s", name, "");
+        return text_refuse(error, error_size, "%s holds a pause; end it first with mhactl resume", name);
     if (state->pause.id && state->pause.holder == node &&
         input->now_us < input->raft->leader_since_us + state->pause.length_us)
-        return fail(error, error_size, "%s held a pause, which ends automatically; try again then%s", name,
-                    "");
+        return text_refuse(error, error_size, "%s held a pause, which ends automatically; try again then",
+                           name);
     if (input->proposal_pending && !(found && found->arbiter)) /* it may take that node into the sync set */
-        return fail(error, error_size, "another change is being committed; try again in a moment%s%s", "",
-                    "");
+        return text_refuse(error, error_size, "another change is being committed; try again in a moment");
     return true;
 }
 

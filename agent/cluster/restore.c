@@ -294,16 +294,6 @@ void policy_watch_restore(struct policy_tracker *tracker, const struct policy_in
 
 /* ---- operators ---- */
 
-__attribute__((format(printf, 3, 4))) static bool refuse(char *error, size_t size, const char *format, ...)
-{
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(error, size, format, args);
-    va_end(args);
-    return false;
-}
-
 static bool may_be_restored(const struct policy_input *input, const struct policy_node *node, char *error,
                             size_t size)
 {
@@ -311,15 +301,15 @@ static bool may_be_restored(const struct policy_input *input, const struct polic
     char why[POLICY_WHY_BYTES];
 
     if (node->learner)
-        return refuse(error, size, "%s has no vote yet, so it cannot become the primary; run this on %s",
-                      node->name, input->self->name);
+        return text_refuse(error, size, "%s has no vote yet, so it cannot become the primary; run this on %s",
+                           node->name, input->self->name);
     if (policy_priority_forbids(input, node, why, sizeof why))
-        return refuse(error, size, "%s cannot become the primary: %s", node->name, why);
+        return text_refuse(error, size, "%s cannot become the primary: %s", node->name, why);
     if (exclusion && cluster_exclusion_maintained(exclusion))
-        return refuse(error, size, "%s is in maintenance; to end that, run: mhactl maintenance %s off",
-                      node->name, node->name);
+        return text_refuse(error, size, "%s is in maintenance; to end that, run: mhactl maintenance %s off",
+                           node->name, node->name);
     if (exclusion)
-        return refuse(
+        return text_refuse(
             error, size,
             "%s is being rebuilt or is drained; wait for that to end, or run: mhactl rebuild --node "
             "%s --cancel",
@@ -350,11 +340,12 @@ static bool others_may_be_replaced(const struct policy_input *input, const struc
         if (other == node || other->arbiter || (other == primary && !serves) ||
             policy_doubts_allow_rebuild(input, other))
             continue;
-        return refuse(error, size,
-                      "%s may have acknowledged rows that no other node has, and a restore would erase them; "
-                      "dump what you need there, then run: mhactl %s %s",
-                      other->name, rebuilds ? "rebuild --node" : "trust",
-                      policy_may_hold_only_copy(input, other) || !primary ? other->name : primary->name);
+        return text_refuse(
+            error, size,
+            "%s may have acknowledged rows that no other node has, and a restore would erase them; "
+            "dump what you need there, then run: mhactl %s %s",
+            other->name, rebuilds ? "rebuild --node" : "trust",
+            policy_may_hold_only_copy(input, other) || !primary ? other->name : primary->name);
     }
     return true;
 }
@@ -368,39 +359,42 @@ bool policy_request_restore(const struct policy_input *input, uint64_t id, bool 
     bool serves = policy_serving_here(input) && state->primary.opened && input->db && input->db->open;
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
-        return refuse(error, size, "%s is not the leader now; try again", input->self->name);
+        return text_refuse(error, size, "%s is not the leader now; try again", input->self->name);
     if (!node || node->arbiter)
-        return refuse(error, size, "no data node of that name; see mhactl status");
+        return text_refuse(error, size, "no data node of that name; see mhactl status");
     if (state->primary.node == 0)
-        return refuse(error, size,
-                      "the cluster has not had its first start yet; to make a new cluster from a backup, use "
-                      "mhactl setup --from");
+        return text_refuse(
+            error, size,
+            "the cluster has not had its first start yet; to make a new cluster from a backup, use "
+            "mhactl setup --from");
     if (!policy_has_level(input, LEVEL_OPERATIONS, error, size) || !may_be_restored(input, node, error, size))
         return false;
     if (other && other != node && policy_node_reachable(input, other))
-        return refuse(error, size, "a restore is under way on %s; wait for its outcome", other->name);
+        return text_refuse(error, size, "a restore is under way on %s; wait for its outcome", other->name);
     if (state->switchover.id || state->force.id)
-        return refuse(error, size, "a change of primary is under way; wait for its outcome");
+        return text_refuse(error, size, "a change of primary is under way; wait for its outcome");
     if (state->pause.id && (serves || !(old_primary_is_off || state->pause.holder == id)))
-        return refuse(error, size, "a pause keeps %s the primary; %s",
-                      policy_node_name(input, state->pause.holder),
-                      serves ? "end it first with mhactl resume"
-                             : "run this there, or power it off and add --old-primary-is-off");
+        return text_refuse(error, size, "a pause keeps %s the primary; %s",
+                           policy_node_name(input, state->pause.holder),
+                           serves ? "end it first with mhactl resume"
+                                  : "run this there, or power it off and add --old-primary-is-off");
     if (state->galera.unmanaged && (serves || !old_primary_is_off))
-        return refuse(error, size, "Galera servers without an agent would go on with the old data; %s",
-                      serves
-                          ? "stop them, or add their hosts with mhactl invite"
-                          : "see for yourself that they are stopped, and only then add --old-primary-is-off");
+        return text_refuse(
+            error, size, "Galera servers without an agent would go on with the old data; %s",
+            serves ? "stop them, or add their hosts with mhactl invite"
+                   : "see for yourself that they are stopped, and only then add --old-primary-is-off");
     if (!serves && !without_primary)
-        return refuse(error, size,
-                      "no primary is serving now, so the last writes cannot be archived; see mhactl status, "
-                      "and try again");
+        return text_refuse(
+            error, size,
+            "no primary is serving now, so the last writes cannot be archived; see mhactl status, "
+            "and try again");
     if (!serves && !old_primary_is_off && !old_primary_is_fenced(input, node))
-        return refuse(error, size,
-                      "the fence of the old primary %s is not confirmed, and an unreachable host may still "
-                      "accept writes. Power it off, or see for yourself that it is off; only then add "
-                      "--old-primary-is-off",
-                      policy_node_name(input, state->primary.node));
+        return text_refuse(
+            error, size,
+            "the fence of the old primary %s is not confirmed, and an unreachable host may still "
+            "accept writes. Power it off, or see for yourself that it is off; only then add "
+            "--old-primary-is-off",
+            policy_node_name(input, state->primary.node));
     if (!others_may_be_replaced(input, node, serves, error, size))
         return false;
     *command = (struct cluster_command){
@@ -414,9 +408,9 @@ bool policy_request_restore_cancel(const struct policy_input *input, uint64_t no
     const struct cluster_restore *restore = &input->state->restore;
 
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
-        return refuse(error, size, "%s is not the leader now; try again", input->self->name);
+        return text_refuse(error, size, "%s is not the leader now; try again", input->self->name);
     if (!restore->id || restore->node != node || restore->stopped)
-        return refuse(error, size, "it is too late to cancel the restore");
+        return text_refuse(error, size, "it is too late to cancel the restore");
     *command = (struct cluster_command){
         .kind = COMMAND_RESTORE_END, .id = restore->id, .text = "failed: it was cancelled"};
     return true;

@@ -30,14 +30,10 @@ bool policy_request_vip(const struct policy_input *input, const char *address,
 {
     struct ip_address parsed;
 
-    if (!ip_address_parse(address, &parsed)) {
-        snprintf(error, size, "\"%.64s\" is not " IP_ADDRESS_WANTED, address);
-        return false;
-    }
-    if (obstacle(input)) {
-        snprintf(error, size, "%s", obstacle(input));
-        return false;
-    }
+    if (!ip_address_parse(address, &parsed))
+        return text_refuse(error, size, "\"%.64s\" is not " IP_ADDRESS_WANTED, address);
+    if (obstacle(input))
+        return text_refuse(error, size, "%s", obstacle(input));
     if (!policy_has_level(input, LEVEL_OPERATIONS, error, size))
         return false;
     *command = (struct cluster_command){.kind = COMMAND_VIP};

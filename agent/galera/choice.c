@@ -151,25 +151,25 @@ static bool holds_all_acknowledged(const struct policy_input *input, const struc
         if (!has_acknowledged(input, node))
             continue;
         if (data != GALERA_DATA_OURS)
-            return galera_refuse(why, size,
-                                 "%s may have had the only copy of the last writes, and %s. " ACCEPT_LOSS,
-                                 node->name, galera_data_words(data));
+            return text_refuse(why, size,
+                               "%s may have had the only copy of the last writes, and %s. " ACCEPT_LOSS,
+                               node->name, galera_data_words(data));
         if (!best || galera_waiting(input, best)->seqno < state->seqno)
-            return galera_refuse(why, size, "%s has the last writes, but its agent cannot lead now",
-                                 node->name);
+            return text_refuse(why, size, "%s has the last writes, but its agent cannot lead now",
+                               node->name);
     }
     if (!best || !policy_find_node(input, record->keeper))
-        return galera_refuse(why, size, "the last writer is no longer a member. " ACCEPT_LOSS);
+        return text_refuse(why, size, "the last writer is no longer a member. " ACCEPT_LOSS);
     if (galera_waiting(input, best)->seqno < record->seqno)
-        return galera_refuse(why, size,
-                             "the cluster had reached seqno %" PRIu64 ", but the highest now is %" PRIu64
-                             ", on %s. " ACCEPT_LOSS,
-                             record->seqno, galera_waiting(input, best)->seqno, best->name);
+        return text_refuse(why, size,
+                           "the cluster had reached seqno %" PRIu64 ", but the highest now is %" PRIu64
+                           ", on %s. " ACCEPT_LOSS,
+                           record->seqno, galera_waiting(input, best)->seqno, best->name);
     if (!flushed)
-        return galera_refuse(why, size,
-                             "all servers crashed while commits were not synced to disk (see "
-                             "innodb_flush_log_at_trx_commit); %s has the most. " ACCEPT_LOSS,
-                             best->name);
+        return text_refuse(why, size,
+                           "all servers crashed while commits were not synced to disk (see "
+                           "innodb_flush_log_at_trx_commit); %s has the most. " ACCEPT_LOSS,
+                           best->name);
     return true;
 }
 

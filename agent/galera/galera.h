@@ -22,9 +22,6 @@
 
 /* ---- nodes.c ---- */
 
-/* Fills `why`, and returns false. */
-bool galera_refuse(char *why, size_t size, const char *format, ...) __attribute__((format(printf, 3, 4)));
-
 /* As last reported within E; NULL: not known. `node` may be NULL, here and in the next three. */
 const Mha__GaleraState *galera_state(const struct policy_input *input, const struct policy_node *node);
 /* Its state, if its launcher waits, as reported in this term; else NULL. */

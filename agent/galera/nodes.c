@@ -7,16 +7,6 @@
 #include "agent/cluster/additional.h"
 #include "agent/galera/galera.h"
 
-bool galera_refuse(char *why, size_t size, const char *format, ...)
-{
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(why, size, format, args);
-    va_end(args);
-    return false;
-}
-
 const Mha__GaleraState *galera_state(const struct policy_input *input, const struct policy_node *node)
 {
     const Mha__DbObservation *db = node && !node->arbiter ? policy_fresh_db(input, node) : NULL;
@@ -144,12 +134,12 @@ bool galera_is_current(const struct policy_input *input, const struct policy_nod
     if (kept && galera_data_of(input, keeper) == GALERA_DATA_OURS && kept->seqno > seqno)
         seqno = kept->seqno;
     if (state->seqno < seqno)
-        return galera_refuse(why, size,
-                             "it has not applied everything: it is at seqno %" PRIu64
-                             ", and the cluster has reached %" PRIu64,
-                             state->seqno, seqno);
+        return text_refuse(why, size,
+                           "it has not applied everything: it is at seqno %" PRIu64
+                           ", and the cluster has reached %" PRIu64,
+                           state->seqno, seqno);
     if (node != keeper && policy_fresh_db(input, node)->written_epoch < record->epoch)
-        return galera_refuse(why, size, "it has not applied the record of epoch %" PRIu64, record->epoch);
+        return text_refuse(why, size, "it has not applied the record of epoch %" PRIu64, record->epoch);
     return true;
 }
 
@@ -165,14 +155,14 @@ bool galera_may_be_forced(const struct policy_input *input, const struct policy_
     if (policy_kept_out(input, node, why, size) || policy_priority_forbids(input, node, why, size))
         return false;
     if (!galera_can_lead(input, node))
-        return galera_refuse(why, size, "%s",
-                             node->arbiter             ? "an arbiter hosts no database"
-                             : node->learner           ? "it has no vote yet"
-                             : policy_is_too_old(node) ? "its mha4rdb is older than the cluster's"
-                             : policy_is_leaving(node) ? "its agent is being stopped"
-                                                       : "its agent is unreachable");
+        return text_refuse(why, size, "%s",
+                           node->arbiter             ? "an arbiter hosts no database"
+                           : node->learner           ? "it has no vote yet"
+                           : policy_is_too_old(node) ? "its mha4rdb is older than the cluster's"
+                           : policy_is_leaving(node) ? "its agent is being stopped"
+                                                     : "its agent is unreachable");
     if (input->state->restore.stopped || policy_is_being_restored(input, node))
-        return galera_refuse(why, size, "a backup is being restored");
+        return text_refuse(why, size, "a backup is being restored");
     return true;
 }
 
@@ -191,9 +181,9 @@ bool galera_promotable(const struct policy_input *input, const struct policy_nod
     if (!galera_is_eligible(input, node, why, size))
         return false;
     if (!galera_is_synced(input, node))
-        return galera_refuse(why, size, "its server is not synced with Galera's Primary component");
+        return text_refuse(why, size, "its server is not synced with Galera's Primary component");
     if (disk_trouble)
-        return galera_refuse(why, size, "%s", disk_trouble);
+        return text_refuse(why, size, "%s", disk_trouble);
     return galera_is_current(input, node, why, size);
 }
 

@@ -13,12 +13,12 @@ static bool may_bootstrap(const struct policy_input *input, const struct policy_
     char why[POLICY_WHY_BYTES];
 
     if (!node || node->arbiter)
-        return galera_refuse(error, size, "no data node of that name; see mhactl status");
+        return text_refuse(error, size, "no data node of that name; see mhactl status");
     if (!galera_may_be_forced(input, node, why, sizeof why))
-        return galera_refuse(error, size, "%s cannot become the primary: %s", node->name, why);
+        return text_refuse(error, size, "%s cannot become the primary: %s", node->name, why);
     if (!state || state->phase == MHA__GALERA_PHASE__GALERA_STOPPED || state->unreadable)
-        return galera_refuse(error, size, "%s is not usable: its position is unknown; see mhactl status",
-                             node->name);
+        return text_refuse(error, size, "%s is not usable: its position is unknown; see mhactl status",
+                           node->name);
     return true;
 }
 
@@ -56,7 +56,7 @@ bool galera_end_force(struct policy_tracker *tracker, const struct policy_input 
 static bool is_leader(const struct policy_input *input, char *error, size_t size)
 {
     return (input->raft->role == RAFT_LEADER && input->raft->ready) ||
-           galera_refuse(error, size, "%s is not the leader now; try again", input->self->name);
+           text_refuse(error, size, "%s is not the leader now; try again", input->self->name);
 }
 
 /* A server that is not heard may be in a Primary component of its own. */
@@ -65,14 +65,14 @@ static bool writers_are_fenced(const struct policy_input *input, char *error, si
     const struct cluster_state *state = input->state;
 
     if (galera_unmanaged(input))
-        return galera_refuse(error, size,
-                             "servers without an agent may still accept writes. See for yourself that they "
-                             "are stopped; only then add --old-primary-is-off");
+        return text_refuse(error, size,
+                           "servers without an agent may still accept writes. See for yourself that they "
+                           "are stopped; only then add --old-primary-is-off");
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         if (!node->arbiter && (node->id == state->primary.node || state->galera.several_writers) &&
             !policy_closed(policy_fresh_db(input, node)))
-            return galera_refuse(
+            return text_refuse(
                 error, size,
                 "the fence of the old primary %s is not confirmed, and an unreachable host may still accept "
                 "writes. Power it off, or see for yourself that it is off; only then add "
@@ -91,23 +91,23 @@ bool galera_request_failover(const struct policy_input *input, uint64_t to, bool
     if (!is_leader(input, error, size))
         return false;
     if (!state->galera.version)
-        return galera_refuse(error, size, "the cluster has not had its first start yet; see mhactl status");
+        return text_refuse(error, size, "the cluster has not had its first start yet; see mhactl status");
     if (state->force.id)
-        return galera_refuse(error, size, "a forced failover to %s is under way; wait for its outcome",
-                             policy_node_name(input, state->force.node));
+        return text_refuse(error, size, "a forced failover to %s is under way; wait for its outcome",
+                           policy_node_name(input, state->force.node));
     if (policy_serving_here(input) && input->db && input->db->open)
-        return galera_refuse(error, size, "%s is the primary and is serving; use mhactl switchover",
-                             input->self->name);
+        return text_refuse(error, size, "%s is the primary and is serving; use mhactl switchover",
+                           input->self->name);
     if (galera_has_component(input))
-        return galera_refuse(error, size,
-                             "Galera has a Primary component, and a bootstrap would make a second; if mhactl "
-                             "status shows that it cannot serve, stop its servers first");
+        return text_refuse(error, size,
+                           "Galera has a Primary component, and a bootstrap would make a second; if mhactl "
+                           "status shows that it cannot serve, stop its servers first");
     if (!may_bootstrap(input, target, error, size) ||
         (!old_primary_is_off && !writers_are_fenced(input, error, size)))
         return false;
     if (galera_waiting(input, target) && galera_data_of(input, target) == GALERA_DATA_NONE)
-        return galera_refuse(
-            error, size, "%s has no data; choose another node, or run: mhactl restore --over", target->name);
+        return text_refuse(error, size, "%s has no data; choose another node, or run: mhactl restore --over",
+                           target->name);
     *command = (struct cluster_command){.kind = COMMAND_FORCE,
                                         .node = to,
                                         .epoch = state->primary.epoch,
@@ -130,9 +130,9 @@ bool galera_request_init(const struct policy_input *input, uint64_t node, bool d
     if (!is_leader(input, error, size))
         return false;
     if (input->state->primary.node)
-        return galera_refuse(error, size,
-                             "the cluster is already initialised: %s is the primary; use mhactl switchover",
-                             policy_node_name(input, input->state->primary.node));
+        return text_refuse(error, size,
+                           "the cluster is already initialised: %s is the primary; use mhactl switchover",
+                           policy_node_name(input, input->state->primary.node));
     if (!may_bootstrap(input, chosen, error, size))
         return false;
     for (unsigned i = 0; i < input->node_count && !discard_others && !galera_in_component(input, chosen);
@@ -140,15 +140,15 @@ bool galera_request_init(const struct policy_input *input, uint64_t node, bool d
         const struct policy_node *other = &input->nodes[i];
         const Mha__GaleraState *theirs = galera_waiting(input, other);
         if (!other->arbiter && (!theirs || !galera_waiting(input, chosen)))
-            return galera_refuse(
+            return text_refuse(
                 error, size,
                 "the position of %s is unknown: wait until mhactl status shows it, or add --discard-others",
                 theirs ? chosen->name : other->name);
         if (theirs && other != chosen && !contains(galera_waiting(input, chosen), theirs))
-            return galera_refuse(error, size,
-                                 "%s has data that %s lacks; add --discard-others if that may be discarded "
-                                 "(nothing of it is saved)",
-                                 other->name, chosen->name);
+            return text_refuse(error, size,
+                               "%s has data that %s lacks; add --discard-others if that may be discarded "
+                               "(nothing of it is saved)",
+                               other->name, chosen->name);
     }
     *command = (struct cluster_command){.kind = COMMAND_INIT, .node = node, .discard_others = discard_others};
     return true;

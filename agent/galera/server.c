@@ -297,27 +297,27 @@ static bool may_join(const struct policy_input *input, const struct policy_node 
     if (!record->version || record->bootstrap_term || leader->report->term != input->raft->term ||
         !theirs->view || theirs->view->seqno != record->seqno || theirs->view->conf_id != record->conf_id ||
         !galera_is_current(input, leader, ignored, sizeof ignored))
-        return galera_refuse(why, size, "waiting until %s has recorded its Primary view", leader->name);
+        return text_refuse(why, size, "waiting until %s has recorded its Primary view", leader->name);
     /* Until then the others may turn out to have no majority without it. */
     if (galera_view_has(theirs->view, self))
-        return galera_refuse(why, size, "waiting until Galera has evicted its previous start");
+        return text_refuse(why, size, "waiting until Galera has evicted its previous start");
     /* A state transfer may begin by deleting its files. */
     if (self->id == record->keeper && leader->report->promotable && !input->state->pause.id)
-        return galera_refuse(why, size, "waiting until %s has taken over", leader->name);
+        return text_refuse(why, size, "waiting until %s has taken over", leader->name);
     if (needs_copy(input, self) && !galera_has_donor(input))
-        return galera_refuse(why, size, "it needs a whole copy, and the data of every donor is in doubt");
+        return text_refuse(why, size, "it needs a whole copy, and the data of every donor is in doubt");
     if (galera_rebuild_of(input, self))
         return true;
     if (galera_is_rebuilt_unasked(input, self) && data == GALERA_DATA_NONE && leader->report->promotable)
-        return galera_refuse(why, size, "waiting until %s has ordered its rebuild", leader->name);
+        return text_refuse(why, size, "waiting until %s has ordered its rebuild", leader->name);
     if (galera_join_of(input, self) == GALERA_JOIN_NONE)
-        return galera_refuse(why, size, "%s",
-                             data == GALERA_DATA_OURS ? "it needs a whole copy" : galera_data_words(data));
+        return text_refuse(why, size, "%s",
+                           data == GALERA_DATA_OURS ? "it needs a whole copy" : galera_data_words(data));
     if (galera_fork_of(input, self))
-        return galera_refuse(why, size, "waiting until %s has checked its position", leader->name);
+        return text_refuse(why, size, "waiting until %s has checked its position", leader->name);
     if (data == GALERA_DATA_OURS && input->db->galera->seqno > theirs->seqno)
-        return galera_refuse(why, size, "it is ahead of %s, at seqno %" PRIu64, leader->name,
-                             input->db->galera->seqno);
+        return text_refuse(why, size, "it is ahead of %s, at seqno %" PRIu64, leader->name,
+                           input->db->galera->seqno);
     return true;
 }
 

@@ -82,12 +82,11 @@ bool galera_request_switchover(const struct policy_input *input, uint64_t to, ui
     if (!policy_may_switch_over(input, error, size))
         return false;
     if (!target)
-        return galera_refuse(error, size,
-                             "no node may be promoted; see mhactl status for each node's reason");
+        return text_refuse(error, size, "no node may be promoted; see mhactl status for each node's reason");
     if (target->self)
-        return galera_refuse(error, size, "%s is the primary already", target->name);
+        return text_refuse(error, size, "%s is the primary already", target->name);
     if (!may_be_target(input, target, why, sizeof why))
-        return galera_refuse(error, size, "%s cannot become the primary: %s", target->name, why);
+        return text_refuse(error, size, "%s cannot become the primary: %s", target->name, why);
     *command = (struct cluster_command){
         .kind = COMMAND_SWITCHOVER, .node = target->id, .epoch = input->raft->term, .timeout_us = timeout_us};
     return true;

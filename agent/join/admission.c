@@ -244,20 +244,18 @@ bool admission_replace(struct admission *admission, const struct admission_clust
     const struct group_member *member = find_name(cluster, name);
 
     error[0] = '\0';
-    if (!member) {
-        snprintf(error, ADMISSION_TEXT_BYTES,
-                 "no member is called \"%.80s\"; see mhactl member list. If it has been removed, leave out "
-                 "--replace",
-                 name);
-        return false;
-    }
+    if (!member)
+        return text_refuse(
+            error, ADMISSION_TEXT_BYTES,
+            "no member is called \"%.80s\"; see mhactl member list. If it has been removed, leave out "
+            "--replace",
+            name);
     if (!admission_may_displace(cluster, member, error))
         return false;
-    if (member->self) {
-        snprintf(error, ADMISSION_TEXT_BYTES,
-                 "%s cannot invite its own replacement; run this on a database host that stays", name);
-        return false;
-    }
+    if (member->self)
+        return text_refuse(error, ADMISSION_TEXT_BYTES,
+                           "%s cannot invite its own replacement; run this on a database host that stays",
+                           name);
     /* With an even number, the new host may be among the members already. */
     if (cluster->count % 2 == 1 &&
         !judge_room(cluster, goes_first(member, admission->arbiter) ? member : NULL, admission->arbiter,

@@ -195,8 +195,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
 
     if (!all)
         return NULL;
-    for (unsigned i = 0; i < NET_KEY_BYTES; i++)
-        snprintf(all->key + 2 * i, 3, "%02x", group_keyring(agent->group)->keys[0][i]);
+    text_to_hex(all->key, group_keyring(agent->group)->keys[0], NET_KEY_BYTES);
     reply->cluster = (char *)settings->group.cluster;
     reply->key = all->key;
     reply->uses_jobs = agent->jobs && jobs_link_summary(agent->jobs);

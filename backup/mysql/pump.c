@@ -39,11 +39,6 @@ struct pump {
     char block[BLOCK_BYTES], spare[BLOCK_BYTES];
 };
 
-static bool begins(const char *text, const char *prefix)
-{
-    return text && strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* Under the backup's lock Galera is paused, and whoever waits for it shows no state that says so. */
 static bool pauses_galera(struct pump *pump)
 {
@@ -78,10 +73,11 @@ static void look(struct pump *pump)
     }
     pump->waiting = paused;
     while ((row = mysql_fetch_row(result))) {
-        if (!begins(row[STATE], "Waiting for backup lock"))
+        if (!text_after(row[STATE], "Waiting for backup lock"))
             continue;
-        pump->waiting |= !begins(row[INFO], "BACKUP STAGE");
-        if (begins(row[INFO], "BACKUP STAGE START") && row[TIME] && strtol(row[TIME], NULL, 10) >= RIVAL_S)
+        pump->waiting |= !text_after(row[INFO], "BACKUP STAGE");
+        if (text_after(row[INFO], "BACKUP STAGE START") && row[TIME] &&
+            strtol(row[TIME], NULL, 10) >= RIVAL_S)
             error_set(&pump->err, ERR_REFUSED,
                       "the copy gave way: a rebuild, another backup or a long statement needs the server's "
                       "backup lock");

@@ -216,32 +216,27 @@ struct watch {
     char cause[ERROR_TEXT_BYTES];
 };
 
-static const char *after(const char *line, const char *start)
-{
-    return strncmp(line, start, strlen(start)) == 0 ? line + strlen(start) : NULL;
-}
-
 static void take_line(struct pg_restore *restore, struct watch *watch, const char *line)
 {
-    const char *failure = after(line, "FATAL:  ") ?: after(line, "PANIC:  ");
-    const char *more = after(line, "DETAIL:  ") ?: after(line, "HINT:  ") ?: after(line, "CONTEXT:  ");
-    const char *end = after(line, "LOG:  redo done at ")
-                          ?: after(line, "LOG:  recovery stopping after WAL location (LSN) \"");
+    const char *failure = text_after(line, "FATAL:  ") ?: text_after(line, "PANIC:  ");
+    const char *more = text_after(line, "DETAIL:  ") ?: text_after(line, "HINT:  ") ?: text_after(line, "CONTEXT:  ");
+    const char *end = text_after(line, "LOG:  redo done at ")
+                          ?: text_after(line, "LOG:  recovery stopping after WAL location (LSN) \"");
     uint64_t lsn;
 
     watch->explaining = failure ? !watch->cause[0] : more && watch->explaining;
     if (watch->explaining)
         text_append(watch->cause, sizeof watch->cause, "%s%s", failure ? "" : "; ", failure ?: more);
-    if (watch->explaining && more && after(more, "WAL redo at "))
-        lsn_parse(after(more, "WAL redo at "), &watch->failed);
-    if (after(line, "LOG:  redo in progress") && lsn_parse(strrchr(line, ' '), &lsn) &&
+    if (watch->explaining && more && text_after(more, "WAL redo at "))
+        lsn_parse(text_after(more, "WAL redo at "), &watch->failed);
+    if (text_after(line, "LOG:  redo in progress") && lsn_parse(strrchr(line, ' '), &lsn) &&
         lsn > watch->replayed) {
         task_advance(lsn - watch->replayed);
         watch->replayed = lsn;
     }
     if (end && lsn_parse(end, &watch->replayed))
         watch->reached = watch->replayed == restore->last_record;
-    if (after(line, "LOG:  redo is not required")) /* the WAL ends with the copy's shutdown checkpoint */
+    if (text_after(line, "LOG:  redo is not required")) /* the WAL ends with the copy's shutdown checkpoint */
         watch->reached = restore->redo == restore->last_record;
     sscanf(line, "LOG:  mha4rdb: %u %63[^\n]", &restore->prepared, restore->superuser);
 }

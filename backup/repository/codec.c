@@ -1,6 +1,5 @@
 #include "backup/repository/codec.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -16,15 +15,6 @@
 static bool take(char *to, size_t size, const char *text)
 {
     return text && (size_t)snprintf(to, size, "%s", text) < size;
-}
-
-static bool parse_number(const char *text, uint64_t *out)
-{
-    if (!text || !*text || text[strspn(text, "0123456789")])
-        return false;
-    errno = 0;
-    *out = strtoull(text, NULL, 10);
-    return errno == 0;
 }
 
 static enum error_code damaged(struct error *err)
@@ -76,18 +66,18 @@ enum error_code codec_parse_head(char *text, struct piece_head *out, struct erro
 
     for (char *rest = text; rest;)
         strsep(&rest, "\n");
-    parse_number(value_of(text, end, "format"), &format);
+    text_parse_number(value_of(text, end, "format"), UINT64_MAX, &format);
     out->token = out->follows = 0;
-    parse_number(value_of(text, end, "token"), &out->token);
-    parse_number(value_of(text, end, "follows"), &out->follows);
+    text_parse_number(value_of(text, end, "token"), UINT64_MAX, &out->token);
+    text_parse_number(value_of(text, end, "follows"), UINT64_MAX, &out->follows);
     from = value_of(text, end, "from");
     to = value_of(text, end, "to");
     sound = from && to && position_parse(from, &out->from) && position_parse(to, &out->to) &&
-            parse_number(value_of(text, end, "time_us"), &out->time_us) &&
-            parse_number(value_of(text, end, "latest_us"), &out->latest_us) &&
-            parse_number(value_of(text, end, "mark"), &out->mark) &&
-            parse_number(value_of(text, end, "bytes"), &out->bytes) &&
-            parse_number(value_of(text, end, "transactions"), &out->transactions) &&
+            text_parse_number(value_of(text, end, "time_us"), UINT64_MAX, &out->time_us) &&
+            text_parse_number(value_of(text, end, "latest_us"), UINT64_MAX, &out->latest_us) &&
+            text_parse_number(value_of(text, end, "mark"), UINT64_MAX, &out->mark) &&
+            text_parse_number(value_of(text, end, "bytes"), UINT64_MAX, &out->bytes) &&
+            text_parse_number(value_of(text, end, "transactions"), UINT64_MAX, &out->transactions) &&
             take(out->detail, sizeof out->detail, value_of(text, end, "detail"));
     return check_format(format, err) ?: sound ? ERR_OK : damaged(err);
 }
@@ -193,7 +183,7 @@ enum error_code codec_parse_manifest(const char *text, struct manifest *out, str
           get_text(object, "server_version", out->server_version, sizeof out->server_version) &&
           get_number(object, "began_us", &out->began_us) && get_number(object, "ended_us", &out->ended_us) &&
           get_position(object, "from", &out->from) && get_position(object, "to", &out->to) &&
-          parse_number(json_string_value(json_object_get(object, "mark")), &out->mark) &&
+          text_parse_number(json_string_value(json_object_get(object, "mark")), UINT64_MAX, &out->mark) &&
           get_text(object, "detail", out->detail, sizeof out->detail) &&
           get_streams(json_object_get(object, "streams"), out)))
         code = damaged(err);

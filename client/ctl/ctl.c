@@ -10,6 +10,7 @@
 #include "client/ctl/endpoints.h"
 #include "client/setup/setup.h"
 #include "common/base/message.h"
+#include "common/base/text.h"
 
 enum ctl_exit ctl_fail(const struct ctl *ctl, enum ctl_exit status, const char *format, ...)
 {
@@ -23,10 +24,9 @@ enum ctl_exit ctl_fail(const struct ctl *ctl, enum ctl_exit status, const char *
 
 bool ctl_parse_number(const char *text, uint32_t most, uint32_t *out)
 {
-    char *end;
-    unsigned long value = strtoul(text, &end, 10);
+    uint64_t value;
 
-    if (*text < '0' || *text > '9' || *end != '\0' || value < 1 || value > most)
+    if (!text_parse_number(text, most, &value) || value < 1)
         return false;
     *out = (uint32_t)value;
     return true;

@@ -35,7 +35,7 @@ static enum ctl_exit list_jobs(struct ctl *ctl, const struct command_line *line)
     const Mha__JobsReply *found;
     enum ctl_exit result;
 
-    if (after && !job_parse_number(after, UINT64_MAX, &request.id))
+    if (after && !text_parse_number(after, UINT64_MAX, &request.id))
         return ctl_fail(ctl, CTL_USAGE, "mhactl job list: --after takes a job's ID\n");
     request.action = MHA__JOBS_ACTION__JOBS_LIST;
     request.state = (char *)state;
@@ -65,7 +65,7 @@ static bool read_id(const struct ctl *ctl, const struct command_line *line, Mha_
 {
     mha__jobs_request__init(request);
     request->action = action;
-    if (line->word_count == 1 && job_parse_number(line->words[0], UINT64_MAX, &request->id))
+    if (line->word_count == 1 && text_parse_number(line->words[0], UINT64_MAX, &request->id))
         return true;
     fprintf(ctl->err, "mhactl %s: give one job's ID, the number that `mhactl job list` shows\n",
             line->usage->name);

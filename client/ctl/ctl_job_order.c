@@ -19,15 +19,6 @@ const struct usage_option job_order_options[] = {
     {"primary-first", .help = "for a restart: begin with the primary"},
     {0}};
 
-bool job_parse_number(const char *text, uint64_t most, uint64_t *out)
-{
-    char *end;
-
-    errno = 0;
-    *out = strtoull(text, &end, 10);
-    return isdigit((uint8_t)text[0]) && !*end && errno == 0 && *out <= most;
-}
-
 bool job_read_time(const struct ctl *ctl, const char *command, const char *text, uint64_t *at_ms)
 {
     struct error err;
@@ -69,7 +60,7 @@ static const char *read_numbers(const struct command_line *line, struct job_orde
 
     if (tries && !ctl_parse_number(tries, UINT32_MAX, &out->order.tries))
         return "--tries takes a number from 1";
-    if (urgency && !job_parse_number(urgency, UINT32_MAX, &priority))
+    if (urgency && !text_parse_number(urgency, UINT32_MAX, &priority))
         return "--priority takes a number from 0, the most urgent, to 4294967295";
     if (time_limit && (!moment_parse_span(time_limit, &limit_us) || limit_us == 0))
         return "--time-limit takes a number with a unit, like 90s, 30m or 2h";

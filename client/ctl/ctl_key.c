@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/ctl/verbs.h"
+#include "common/base/text.h"
 #include "common/net/client_key.h"
 
 #define KEY_MODE 0640
@@ -26,8 +27,7 @@ enum error_code key_random(uint8_t key[NET_KEY_BYTES], struct error *err)
 
 void key_to_text(const uint8_t key[NET_KEY_BYTES], char text[KEY_TEXT_BYTES])
 {
-    for (unsigned i = 0; i < NET_KEY_BYTES; i++)
-        snprintf(text + 2 * i, 3, "%02x", key[i]);
+    text_to_hex(text, key, NET_KEY_BYTES);
     text[2 * NET_KEY_BYTES] = '\n';
     text[2 * NET_KEY_BYTES + 1] = '\0';
 }

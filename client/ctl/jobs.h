@@ -31,7 +31,6 @@ struct job_order {
 extern const struct usage_option job_order_options[];
 /* `line` takes those. Its words from `first` on are the verb and its arguments; they are changed. */
 bool job_order_make(struct ctl *ctl, const struct command_line *line, int first, struct job_order *out);
-bool job_parse_number(const char *text, uint64_t most, uint64_t *out); /* from 0; explains nothing */
 bool job_read_time(const struct ctl *ctl, const char *command, const char *text, uint64_t *at_ms);
 /* "-" is ctl->in. */
 bool job_read_file(const struct ctl *ctl, const char *path, size_t most, struct text *out);

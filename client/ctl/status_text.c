@@ -415,9 +415,7 @@ __attribute__((format(printf, 4, 5))) static void show_note(const struct ctl *ct
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    for (char *c = text; *c; c++) /* as in table.c */
-        if ((unsigned char)*c < ' ' || *c == 0x7f)
-            *c = '?';
+    text_make_printable(text, '?'); /* as in table.c */
     if (!*any)
         fprintf(ctl->out, "\n%sNotes%s\n", ctl_colour_on(ctl, CTL_BOLD), ctl_colour_off(ctl, CTL_BOLD));
     *any = true;

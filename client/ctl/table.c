@@ -3,6 +3,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "common/base/text.h"
+
 void table_start(struct table *table, unsigned columns, const char *const *headings)
 {
     memset(table, 0, sizeof *table);
@@ -28,10 +30,7 @@ void table_set(struct table *table, unsigned column, enum ctl_colour colour, con
     va_start(args, format);
     vsnprintf(cell, TABLE_CELL_BYTES, format, args);
     va_end(args);
-    for (; *cell; cell++) {
-        if ((unsigned char)*cell < ' ' || *cell == 0x7f)
-            *cell = '?';
-    }
+    text_make_printable(cell, '?');
     table->colours[table->rows - 1][column] = colour;
 }
 

@@ -188,18 +188,8 @@ void server_facts_free(struct server_facts *facts)
 
 bool server_variable(const struct server_facts *facts, const char *name, char *value, size_t size)
 {
-    size_t length = strlen(name);
-
     value[0] = '\0';
-    for (const char *line = facts->variables.data; line && *line;) {
-        size_t end = strcspn(line, "\n");
-        if (strncmp(line, name, length) == 0 && line[length] == '\t') {
-            snprintf(value, size, "%.*s", (int)(end - length - 1), line + length + 1);
-            return true;
-        }
-        line += end + (line[end] == '\n');
-    }
-    return false;
+    return text_find_value(facts->variables.data, name, '\t', value, size);
 }
 
 bool server_has_account(const struct server_facts *facts, const char *user)

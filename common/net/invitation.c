@@ -10,6 +10,8 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "common/base/text.h"
+
 #define DATA_COUNT 26 /* characters of 5 bits; 2 bits of the last one are 0 */
 #define COUNT 28
 #define GROUP 4
@@ -166,8 +168,7 @@ void invitation_derive(const uint8_t code[INVITATION_BYTES], char identity[NET_C
     digest("mha4rdb join: key", code, key);
     digest("mha4rdb join: identity", code, name);
     strcpy(identity, INVITATION_IDENTITY);
-    for (unsigned i = 0; i < 8; i++)
-        snprintf(strchr(identity, '\0'), 3, "%02x", name[i]);
+    text_to_hex(identity + strlen(identity), name, 8);
 }
 
 bool invitation_is_identity(const char *identity)

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text.h"
+
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 
 static bool names_a_secret(const char *name, size_t length)
@@ -70,7 +72,5 @@ void public_text(const char *text, char *out, size_t size)
             used--;
         out[used - (used > 0 && (unsigned char)out[used - 1] >= 0xc0)] = '\0';
     }
-    for (; *out; out++)
-        if ((unsigned char)*out < ' ' || *out == 0x7f)
-            *out = ' ';
+    text_make_printable(out, ' ');
 }

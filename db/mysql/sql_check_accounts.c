@@ -195,13 +195,6 @@ static void require_donor_privilege(const struct sql_check *kind, const struct s
                 privilege->name, privilege->problem);
 }
 
-static bool holds_any(const char *held, const char *const *rights)
-{
-    while (*rights && !strstr(held, *rights))
-        rights++;
-    return *rights != NULL;
-}
-
 #define DONOR_PRIVILEGES_MAX 2
 
 struct accounts {
@@ -256,7 +249,7 @@ static void visit_account(void *context, MYSQL_ROW row)
         for (unsigned i = 0; standby && i < DONOR_PRIVILEGES_MAX && kind->donor_privileges[i].name; i++)
             accounts->donor_held[i] = accounts->donor_held[i] || strstr(held, kind->donor_privileges[i].name);
     }
-    if (!accounts->all || !holds_any(held, kind->writers_privileges) ||
+    if (!accounts->all || !text_has_any(held, kind->writers_privileges) ||
         grantee_is(grantee, accounts->settings->user))
         return;
     check_writer(accounts, grantee, held, row[2] ? row[2] : "0", own || standby);

@@ -6,6 +6,7 @@
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 
+#include "common/base/file.h"
 #include "db/mysql/sql.h"
 #include "db/space.h"
 
@@ -103,21 +104,15 @@ enum error_code sql_begin_log_file(struct session *session, struct error *err)
 /* What the device has completed (kernel: Documentation/block/stat.rst); 0 for file systems without one. */
 static uint64_t device_bytes(const char *folder)
 {
-    char path[64];
+    char text[512];
     struct stat status;
-    uint64_t sectors = 0;
-    FILE *file;
+    uint64_t sectors;
 
     if (stat(folder, &status) != 0)
         return 0;
-    snprintf(path, sizeof path, "/sys/dev/block/%u:%u/stat", major(status.st_dev), minor(status.st_dev));
-    file = fopen(path, "re");
-    if (!file)
-        return 0;
-    if (fscanf(file, "%*s %*s %*s %*s %*s %*s %" SCNu64, &sectors) != 1)
-        sectors = 0;
-    fclose(file);
-    return sectors * 512;
+    file_read_small(SPRINTF("/sys/dev/block/%u:%u/stat", major(status.st_dev), minor(status.st_dev)), text,
+                    sizeof text);
+    return sscanf(text, "%*s %*s %*s %*s %*s %*s %" SCNu64, &sectors) == 1 ? sectors * 512 : 0;
 }
 
 void sql_diagnose_disks(const struct adapter *adapter, struct diagnosis *out)

@@ -279,15 +279,12 @@ pid_t pg_session_postmaster(const struct pg_session *session)
 enum error_code pg_ping(struct pg_session *session, struct error *err)
 {
     static const uint8_t request[] = {0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f};
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd = io_connect(session->settings->socket, SOCK_STREAM);
     enum error_code code;
     char answer;
 
-    snprintf(address.sun_path, sizeof address.sun_path, "%s", session->settings->socket);
-    if (fd < 0 || connect(fd, (struct sockaddr *)&address, sizeof address) != 0 ||
-        send(fd, request, sizeof request, MSG_NOSIGNAL) != (ssize_t)sizeof request)
-        code = error_set(err, ERR_IO, "%s: %s", address.sun_path, strerror(errno));
+    if (fd < 0 || send(fd, request, sizeof request, MSG_NOSIGNAL) != (ssize_t)sizeof request)
+        code = error_set(err, ERR_IO, "%s: %s", session->settings->socket, strerror(errno));
     else if ((code = wait_for(session, fd, POLLIN, 0, err)) == ERR_OK && recv(fd, &answer, 1, 0) != 1)
         code = error_set(err, ERR_IO, "the server has closed a new connection");
     io_close(&fd);

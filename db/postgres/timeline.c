@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/text.h"
+
 #define PAGE_HEADER_BYTES 24
 #define FIRST_PAGE_HEADER_BYTES 40 /* of a segment */
 
@@ -27,7 +29,7 @@ void lsn_format(uint64_t lsn, char *text, size_t size)
 bool timeline_parse_history(uint32_t timeline, const char *text, struct timeline_history *out)
 {
     *out = (struct timeline_history){.timeline = timeline};
-    for (; *text; text += strcspn(text, "\n"), text += *text == '\n') {
+    for (; *text; text = text_next_line(text)) {
         uint32_t parent;
         uint64_t end;
         int at = 0;

@@ -17,8 +17,7 @@ static json_t *make_random(size_t size)
 
     if (getrandom(bytes, size, 0) != (ssize_t)size)
         return NULL;
-    for (size_t i = 0; i < size; i++)
-        text_append(text, sizeof text, "%02x", bytes[i]);
+    text_to_hex(text, bytes, size);
     return json_string(text);
 }
 

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "common/base/clock.h"
+#include "common/base/text.h"
 
 #define SETTLE_US MS_TO_US(2000) /* after a failover the clients come first */
 #define RETRY_US MS_TO_US(250)
@@ -43,13 +44,6 @@ const char *application_note(const struct application *state)
     return state->pending ? "the application's database and account are not set up yet" : "";
 }
 
-static bool has_any(const char *message, const char *const *parts)
-{
-    while (*parts && !strstr(message, *parts))
-        parts++;
-    return *parts != NULL;
-}
-
 /* psql prints no code for a failed login. */
 enum application_obstacle application_obstacle(const char *message)
 {
@@ -59,7 +53,7 @@ enum application_obstacle application_obstacle(const char *message)
     static const char *const full[] = {"Too many connections", "ERROR 1203", "ERROR 1226", "too many ",
                                        "connection slots",     NULL};
 
-    if (has_any(message, locked) || has_any(message, full))
+    if (text_has_any(message, locked) || text_has_any(message, full))
         return APPLICATION_BARRED;
-    return has_any(message, database) ? APPLICATION_DATABASE : APPLICATION_PASSWORD;
+    return text_has_any(message, database) ? APPLICATION_DATABASE : APPLICATION_PASSWORD;
 }

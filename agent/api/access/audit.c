@@ -8,13 +8,6 @@
 #include "common/base/log.h"
 #include "common/base/text.h"
 
-void audit_make_printable(char *text)
-{
-    for (; *text; text++)
-        if ((unsigned char)*text < ' ' || *text == 0x7f)
-            *text = '?';
-}
-
 void audit_reason(const char *reason, char *text, size_t size)
 {
     size_t kept = size - sizeof "...";
@@ -24,7 +17,7 @@ void audit_reason(const char *reason, char *text, size_t size)
             kept--;
         strcpy(text + kept, "...");
     }
-    audit_make_printable(text);
+    text_make_printable(text, '?');
 }
 
 void audit_name(long uid, const char *known, const char *claimed, char name[AUDIT_NAME_BYTES])
@@ -37,7 +30,7 @@ void audit_name(long uid, const char *known, const char *claimed, char name[AUDI
         snprintf(name, AUDIT_NAME_BYTES, "uid %ld, \"%.24s\"", uid, claimed);
     else
         snprintf(name, AUDIT_NAME_BYTES, "uid %ld", uid);
-    audit_make_printable(name);
+    text_make_printable(name, '?');
 }
 
 /* From the local list only: a directory service may take its time, and the agent has none. */
@@ -86,7 +79,7 @@ bool audit_sign(const struct agent *agent, struct control_request *request, enum
                  agent->settings->group.node);
         snprintf(how, sizeof how, "%s, uid %ld", role_name(role), uid);
     }
-    audit_make_printable(who);
+    text_make_printable(who, '?');
     snprintf(by, sizeof by, "%s", who);
     if (asked->reason[0] && strlen(who) + sizeof " (...)" <= sizeof by) {
         char reason[CLUSTER_BY_BYTES];

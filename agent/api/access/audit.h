@@ -24,7 +24,5 @@ bool audit_sign(const struct agent *agent, struct control_request *request, enum
 /* An operator's --reason as one line. One that does not fit is cut between UTF-8 characters, and ends with
  * "...". `size` is at least 4. */
 void audit_reason(const char *reason, char *text, size_t size);
-/* Each control character becomes '?'. */
-void audit_make_printable(char *text);
 
 #endif

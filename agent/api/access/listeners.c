@@ -56,22 +56,17 @@ static bool meet(const struct listener *listener, Mha__ControlRequest *asked, en
         asked->visitor = NULL;
         return true;
     }
-    if (!asked->visitor || !role_parse(asked->visitor->role, role)) {
-        snprintf(why, WHY_BYTES, "the request names no user; install the same version of all packages");
-        return false;
-    }
-    if (asked->visitor->revoked) {
-        snprintf(why, WHY_BYTES,
-                 "the key \"%s\" was revoked (gate.conf); ask for a new one, under another name",
-                 asked->visitor->name);
-        return false;
-    }
-    if (strcmp(asked->visitor->cluster, listener->listeners->agent->settings->group.cluster) != 0) {
-        snprintf(why, WHY_BYTES,
-                 "this is cluster \"%s\", and the key is for \"%s\"; use the one for this cluster",
-                 listener->listeners->agent->settings->group.cluster, asked->visitor->cluster);
-        return false;
-    }
+    if (!asked->visitor || !role_parse(asked->visitor->role, role))
+        return text_refuse(why, WHY_BYTES,
+                           "the request names no user; install the same version of all packages");
+    if (asked->visitor->revoked)
+        return text_refuse(why, WHY_BYTES,
+                           "the key \"%s\" was revoked (gate.conf); ask for a new one, under another name",
+                           asked->visitor->name);
+    if (strcmp(asked->visitor->cluster, listener->listeners->agent->settings->group.cluster) != 0)
+        return text_refuse(why, WHY_BYTES,
+                           "this is cluster \"%s\", and the key is for \"%s\"; use the one for this cluster",
+                           listener->listeners->agent->settings->group.cluster, asked->visitor->cluster);
     if (*role > listener->role)
         *role = listener->role;
     return true;

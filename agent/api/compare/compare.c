@@ -167,21 +167,6 @@ static void compare_programs(const struct compare_input *input, struct findings 
 
 /* ---- settings that must be the same ---- */
 
-static bool value_of(const char *text, const char *name, char value[VALUE_BYTES])
-{
-    size_t length = strlen(name);
-
-    while (text && *text) {
-        size_t line = strcspn(text, "\n");
-        if (line > length && strncmp(text, name, length) == 0 && text[length] == '=') {
-            snprintf(value, VALUE_BYTES, "%.*s", (int)(line - length - 1), text + length + 1);
-            return true;
-        }
-        text += line + (text[line] == '\n');
-    }
-    return false;
-}
-
 /* Breaks a tie between two values: the one that promises more; else what the
  * primary has, for clients and replicas use that now. */
 static bool goes_before(const struct compare_input *input, const struct setting *row,
@@ -209,11 +194,12 @@ static const struct compare_node *usual(const struct compare_input *input, const
     for (unsigned i = 0; i < input->count; i++) {
         const Mha__CheckFacts *facts = facts_of(&input->nodes[i]);
         unsigned same = 0;
-        if (!facts || !value_of(facts->settings, row->key, mine))
+        if (!facts || !text_find_value(facts->settings, row->key, '=', mine, VALUE_BYTES))
             continue;
         for (unsigned k = 0; k < input->count; k++) {
             const Mha__CheckFacts *theirs = facts_of(&input->nodes[k]);
-            same += theirs && value_of(theirs->settings, row->key, other) && strcmp(mine, other) == 0;
+            same += theirs && text_find_value(theirs->settings, row->key, '=', other, VALUE_BYTES) &&
+                    strcmp(mine, other) == 0;
         }
         if (same > most || (same == most && goes_before(input, row, &input->nodes[i], mine))) {
             most = same;
@@ -236,7 +222,8 @@ static void compare_setting(const struct compare_input *input, const struct sett
         const Mha__CheckFacts *facts = facts_of(node);
         const char *program = node->arbiter ? "arbiter" : "agent";
         const char *group = node->arbiter ? "clusters" : entry->group;
-        if (!facts || !value_of(facts->settings, row->key, value) || strcmp(value, expected) == 0)
+        if (!facts || !text_find_value(facts->settings, row->key, '=', value, VALUE_BYTES) ||
+            strcmp(value, expected) == 0)
             continue;
         /* it is right for the server that is there, which is the wrong one: compare_servers */
         if (strcmp(row->key, "kind") == 0 && strcmp(facts->server_kind, facts_of(right)->server_kind) != 0)
@@ -275,7 +262,8 @@ static long limit_of(const struct compare_node *node, const char *name)
 {
     char value[VALUE_BYTES];
 
-    return node && facts_of(node) && value_of(facts_of(node)->server_limits, name, value)
+    return node && facts_of(node) &&
+                   text_find_value(facts_of(node)->server_limits, name, '=', value, VALUE_BYTES)
                ? strtol(value, NULL, 10)
                : -1;
 }
@@ -309,8 +297,7 @@ static void compare_limits(const struct compare_input *input, struct findings *o
         for (const char *line = facts ? facts->server_limits : ""; sscanf(line, "%63[a-z_]=", name) == 1;) {
             if (limit_of(&input->nodes[i], name) >= 0)
                 compare_limit(input, &input->nodes[i], name, out);
-            line += strcspn(line, "\n");
-            line += *line == '\n';
+            line = text_next_line(line);
         }
     }
 }

@@ -32,20 +32,17 @@ static bool timeouts_fit(const struct agent *agent, const struct dynamic_change 
     dynamic_apply(&dynamic, change);
     dynamic_override(&dynamic, &after);
     probe_ms = dynamic_value(&after, DYNAMIC_PROBE_TIMEOUT_MS);
-    if (change->to.values[DYNAMIC_STANDSTILL_TIMEOUT_MS] > probe_ms) {
-        snprintf(error, size, "standstill_timeout_ms cannot be longer than probe_timeout_ms (%u); set both",
-                 probe_ms);
-        return false;
-    }
+    if (change->to.values[DYNAMIC_STANDSTILL_TIMEOUT_MS] > probe_ms)
+        return text_refuse(error, size,
+                           "standstill_timeout_ms cannot be longer than probe_timeout_ms (%u); set both",
+                           probe_ms);
     /* What was seen of a server counts for two timeouts only. */
-    if (dynamic_has(change->to.set, DYNAMIC_PROBE_TIMEOUT_MS) && probe_ms < interval_ms) {
-        snprintf(
+    if (dynamic_has(change->to.set, DYNAMIC_PROBE_TIMEOUT_MS) && probe_ms < interval_ms)
+        return text_refuse(
             error, size,
             "probe_timeout_ms cannot be shorter than probe_interval_ms (%u in agent.conf of %s): healthy "
             "servers would count as unobserved between two probes",
             interval_ms, agent->settings->group.node);
-        return false;
-    }
     return true;
 }
 
@@ -57,20 +54,18 @@ static bool judge_change(const struct agent *agent, const Mha__ConfigRequest *as
 
     if (!parse(asked, &change, error, size) || !timeouts_fit(agent, &change, error, size))
         return false;
-    if (change.to.values[DYNAMIC_DURABILITY] && file->database.kind->galera) {
-        snprintf(error, size,
-                 "durability = available has no meaning for Galera, whose commits always wait for the other "
-                 "nodes");
-        return false;
-    }
+    if (change.to.values[DYNAMIC_DURABILITY] && file->database.kind->galera)
+        return text_refuse(
+            error, size,
+            "durability = available has no meaning for Galera, whose commits always wait for the other "
+            "nodes");
     if (change.to.values[DYNAMIC_REJOIN] && !file->database.kind->copies_itself &&
-        !file->database.kind->galera && !file->rebuild.receive[0]) {
-        snprintf(error, size,
-                 "rejoin = auto rebuilds a node automatically, but agent.conf of %s lacks the %s \"receive\" "
-                 "of the group \"rebuild\"; see mha4rdb.conf(5)",
-                 file->group.node, file->database.kind->streams_copy ? "commands \"donate\" and" : "command");
-        return false;
-    }
+        !file->database.kind->galera && !file->rebuild.receive[0])
+        return text_refuse(
+            error, size,
+            "rejoin = auto rebuilds a node automatically, but agent.conf of %s lacks the %s \"receive\" "
+            "of the group \"rebuild\"; see mha4rdb.conf(5)",
+            file->group.node, file->database.kind->streams_copy ? "commands \"donate\" and" : "command");
     return policy_request_settings(&agent->step.input, &agent->step.facts.settings, &change,
                                    asked->accept_data_loss, command, error, size);
 }

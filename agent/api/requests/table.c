@@ -24,5 +24,5 @@ void request_describe(const Mha__ControlRequest *asked, char *text, size_t size)
         kind->words_of(asked, text, size);
     else
         snprintf(text, size, "%s", kind->words ? kind->words : "something that this version does not know");
-    audit_make_printable(text);
+    text_make_printable(text, '?');
 }

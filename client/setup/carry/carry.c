@@ -242,7 +242,7 @@ static void plan_rules(struct setup_plan *plan, const char *theirs, const char *
             plan_notice(plan, "Rules that only this host has stop applying, and are saved in %s:", copy);
             plan_carried(plan, "this host's own rules", copy, &file, true);
         }
-        for (; lost; lost = access_rules_missing(access_rules_next(lost), wanted.data))
+        for (; lost; lost = access_rules_missing(text_next_line(lost), wanted.data))
             plan_notice(plan, "  %.*s", access_rules_shown(lost), lost);
         text_clear(&file);
         text_add(&file, "%s", theirs);
