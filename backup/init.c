@@ -136,11 +136,8 @@ static bool is_remote(const struct init *init)
 
 static enum error_code check_host(const struct init *init, struct error *err)
 {
-    char script[PATH_MAX];
-
-    snprintf(script, sizeof script, "%s/restore-by-hand.sh", init->settings->repository);
     if (!is_remote(init) && strcmp(basename(init->settings->repository), init->settings->cluster) == 0 &&
-        access(script, F_OK) == 0)
+        access(SPRINTF("%s/restore-by-hand.sh", init->settings->repository), F_OK) == 0)
         return error_set(err, ERR_REFUSED, "%s is the folder of one cluster; name the folder above it",
                          init->settings->repository);
     if (host_check_tools(init->settings, PROGRAM_PATH_SERVICES, err) != ERR_OK ||

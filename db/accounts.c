@@ -51,16 +51,12 @@ static bool line_has(const char *line, const char *word)
 void db_accounts_render(const struct db_accounts *accounts, const char *sample, size_t size, struct text *out)
 {
     for (const char *line = sample, *next; line < sample + size; line = next) {
-        char account[256];
-
         next = text_next_line(line);
         if (line_has(line, FIRST_NODE)) {
             while (next < sample + size && line_has(next, FIRST_NODE))
                 next = text_next_line(next);
-            for (const char *const *node = accounts->nodes; *node; node++) {
-                snprintf(account, sizeof account, "mha4rdb_%s", *node);
-                fill_holes(accounts, account, line, next, out);
-            }
+            for (const char *const *node = accounts->nodes; *node; node++)
+                fill_holes(accounts, SPRINTF("mha4rdb_%s", *node), line, next, out);
         } else if (text_after(line, CREATE_ROLE)) {
             text_add(out, "ALTER ROLE ");
             fill_holes(accounts, NULL, line + strlen(CREATE_ROLE), next, out);

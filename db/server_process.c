@@ -130,11 +130,10 @@ static bool shows_a_dead_process(const char *status)
 /* 0: the process is gone. */
 static uint64_t read_incarnation(pid_t pid)
 {
-    char path[64], stat[1024], boot[64], *field, identity[128];
+    char stat[1024], boot[64], *field, identity[128];
     uint64_t value;
 
-    snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-    if (!file_read_small(path, stat, sizeof stat) ||
+    if (!file_read_small(SPRINTF("/proc/%d/stat", (int)pid), stat, sizeof stat) ||
         !file_read_small("/proc/sys/kernel/random/boot_id", boot, sizeof boot))
         return 0;
     /* proc(5): the command in field 2 may hold anything; field 22 is the start time, field 3 follows the last
@@ -229,7 +228,6 @@ pid_t server_process_parent(pid_t pid)
 /* They are looked for among its owner's processes, as not every kernel lists them. */
 bool server_process_has_child(pid_t pid, bool (*matches)(pid_t child, const void *wanted), const void *wanted)
 {
-    char name[16];
     struct stat parent, its;
     const struct dirent *entry;
     bool found = false;
@@ -238,8 +236,7 @@ bool server_process_has_child(pid_t pid, bool (*matches)(pid_t child, const void
 
     if (!all)
         return false;
-    snprintf(name, sizeof name, "%d", (int)pid);
-    if (fstatat(dirfd(all), name, &parent, 0) == 0)
+    if (fstatat(dirfd(all), SPRINTF("%d", (int)pid), &parent, 0) == 0)
         while (!found && count < CHILDREN_MAX && (entry = readdir(all))) {
             pid_t other = atoi(entry->d_name);
             if (other <= 0 || fstatat(dirfd(all), entry->d_name, &its, 0) != 0 || its.st_uid != parent.st_uid)
@@ -284,11 +281,8 @@ void server_process_kill(const struct server_process *process, bool has_children
 
 void server_process_command(pid_t pid, char *out, size_t size)
 {
-    char path[64];
-
-    snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
     memset(out, 0, size);
-    file_read_small(path, out, size - 1);
+    file_read_small(SPRINTF("/proc/%d/cmdline", (int)pid), out, size - 1);
 }
 
 bool server_process_is_stopped(pid_t pid)

@@ -18,13 +18,11 @@
 
 static bool read_command_line(pid_t pid, struct server_program *out)
 {
-    char path[64];
     ssize_t size;
     size_t at = 0, count = 0;
     int fd;
 
-    snprintf(path, sizeof path, "/proc/%d/cmdline", (int)pid);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
+    fd = open(SPRINTF("/proc/%d/cmdline", (int)pid), O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return false;
     size = read(fd, out->line, sizeof out->line - 1);
@@ -102,13 +100,11 @@ bool server_program_replaced(pid_t pid, char path[PATH_MAX])
     struct server_program program = {0};
     struct stat installed, running;
     uint64_t began_us = started_us(pid), wall_us = clock_wall_us(), changed_us;
-    char link[64];
 
     if (!began_us || !read_command_line(pid, &program) || !program_path_find(NULL, program.line, path) ||
         stat(path, &installed) != 0)
         return false;
-    snprintf(link, sizeof link, "/proc/%d/exe", (int)pid);
-    if (stat(link, &running) == 0)
+    if (stat(SPRINTF("/proc/%d/exe", (int)pid), &running) == 0)
         return running.st_ino != installed.st_ino;
     /* Not its mtime, which a package sets to the day of its build. */
     changed_us = (uint64_t)installed.st_ctim.tv_sec * 1000000 + (uint64_t)installed.st_ctim.tv_nsec / 1000;

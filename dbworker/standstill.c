@@ -26,14 +26,12 @@ void standstill_forget(struct standstill *still)
  * its stacks and lets it go on. */
 bool standstill_waits_for_disk(pid_t pid)
 {
-    char path[64];
     struct dirent *entry;
     bool waits = false;
     unsigned count = 0;
     DIR *folder;
 
-    snprintf(path, sizeof path, "/proc/%d/task", (int)pid);
-    folder = opendir(path);
+    folder = opendir(SPRINTF("/proc/%d/task", (int)pid));
     while (folder && count < THREADS_MAX && (entry = readdir(folder))) {
         uint64_t faults;
         char state;

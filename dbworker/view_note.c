@@ -37,12 +37,8 @@ void view_note_write(const struct view_note *note, struct text *out)
 {
     text_add(out, "v1");
     fields_write(out, "", note_fields, note);
-    for (unsigned i = 0; i < note->view.member_count; i++) {
-        char prefix[16];
-
-        snprintf(prefix, sizeof prefix, "%u.", i);
-        fields_write(out, prefix, member_fields, &note->view.members[i]);
-    }
+    for (unsigned i = 0; i < note->view.member_count; i++)
+        fields_write(out, SPRINTF("%u.", i), member_fields, &note->view.members[i]);
     text_add(out, " end");
 }
 
@@ -54,11 +50,7 @@ void view_note_read(const char *text, struct view_note *out)
     if (words_read(&words, text) && words_find(&words, "end") &&
         words_number(&words, "view.member_count") <= GALERA_MEMBERS_MAX)
         fields_read(&words, "", note_fields, out);
-    for (unsigned i = 0; i < out->view.member_count; i++) {
-        char prefix[16];
-
-        snprintf(prefix, sizeof prefix, "%u.", i);
-        fields_read(&words, prefix, member_fields, &out->view.members[i]);
-    }
+    for (unsigned i = 0; i < out->view.member_count; i++)
+        fields_read(&words, SPRINTF("%u.", i), member_fields, &out->view.members[i]);
     words_free(&words);
 }

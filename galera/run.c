@@ -143,13 +143,12 @@ enum error_code server_run_read_options(char *const *command, struct server_opti
 
 static bool has_variable(pid_t pid, const char *variable)
 {
-    char path[64], *entry = NULL;
+    char *entry = NULL;
     size_t room = 0;
     bool found = false;
     FILE *file;
 
-    snprintf(path, sizeof path, "/proc/%d/environ", (int)pid);
-    file = fopen(path, "re");
+    file = fopen(SPRINTF("/proc/%d/environ", (int)pid), "re");
     if (!file)
         return false;
     while (!found && getdelim(&entry, &room, '\0', file) > 0)

@@ -18,13 +18,11 @@
 static Mha__LauncherReport *read_report(const struct db_settings *settings)
 {
     uint8_t bytes[LAUNCHER_MESSAGE_BYTES];
-    char path[PATH_MAX];
     struct error ignored;
     ssize_t got = 0;
     int fd;
 
-    snprintf(path, sizeof path, "%s" LAUNCHER_SOCKET_SUFFIX, settings->socket);
-    fd = io_connect(path, SOCK_SEQPACKET);
+    fd = io_connect(SPRINTF("%s" LAUNCHER_SOCKET_SUFFIX, settings->socket), SOCK_SEQPACKET);
     if (fd >= 0 && task_wait(fd, POLLIN, clock_now_us() + ANSWER_US, &ignored) == ERR_OK)
         got = recv(fd, bytes, sizeof bytes, 0);
     io_close(&fd);

@@ -70,16 +70,15 @@ struct replay {
 
 static enum error_code next_file(struct replay *replay, struct error *err)
 {
-    char name[sizeof RELAY + 16];
     uint64_t *starts = reallocarray(replay->starts, replay->files + 1, sizeof *starts);
 
     if (!starts)
         return error_set(err, ERR_NO_MEMORY, "no memory for the relay log");
     replay->starts = starts;
     starts[replay->files++] = replay->bytes;
-    snprintf(name, sizeof name, RELAY ".%06u", replay->files);
     io_close(&replay->relay);
-    replay->relay = openat(replay->scratch->directory, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    replay->relay = openat(replay->scratch->directory, SPRINTF(RELAY ".%06u", replay->files),
+                           O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (replay->relay < 0)
         return error_set(err, ERR_IO, "cannot write to %s: %s", replay->scratch->order->directory,
                          strerror(errno));

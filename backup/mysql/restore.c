@@ -390,13 +390,12 @@ static enum error_code move_up(const char *path, struct error *err)
 {
     DIR *folder = opendir(path);
     const struct dirent *entry;
-    char above[NAME_MAX + 4];
     bool moved = folder != NULL;
 
     while (moved && (entry = readdir(folder))) {
-        snprintf(above, sizeof above, "../%s", entry->d_name);
         if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
-            moved = renameat(dirfd(folder), entry->d_name, dirfd(folder), above) == 0;
+            moved =
+                renameat(dirfd(folder), entry->d_name, dirfd(folder), SPRINTF("../%s", entry->d_name)) == 0;
     }
     moved = moved && rmdir(path) == 0 && file_sync_folder_of(path);
     if (!moved)

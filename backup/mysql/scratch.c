@@ -290,12 +290,11 @@ static enum error_code write_account(struct scratch *scratch, struct error *err)
 static enum error_code launch(struct scratch *scratch, const char *option, const char *another,
                               struct error *err)
 {
-    char file[PATH_MAX + 64], data[PATH_MAX + 64];
-    const char *argv[7] = {scratch->program, file, data};
+    const char *argv[7] = {scratch->program,
+                           SPRINTF("--defaults-file=%s/" OPTIONS, scratch->order->directory),
+                           SPRINTF("--datadir=%s", scratch->order->directory)};
     unsigned count = 3;
 
-    snprintf(file, sizeof file, "--defaults-file=%s/" OPTIONS, scratch->order->directory);
-    snprintf(data, sizeof data, "--datadir=%s", scratch->order->directory);
     if (geteuid() == 0)
         argv[count++] = "--user=root";
     argv[count++] = option;

@@ -28,10 +28,9 @@ static bool is_segment(const char *name)
 
 static unsigned major_of(const char *datadir)
 {
-    char path[PATH_MAX], text[16];
+    char text[16];
 
-    snprintf(path, sizeof path, "%s/PG_VERSION", datadir);
-    note_read(path, text, sizeof text);
+    note_read(SPRINTF("%s/PG_VERSION", datadir), text, sizeof text);
     return (unsigned)strtoul(text, NULL, 10);
 }
 
@@ -119,12 +118,9 @@ static enum error_code skip_timelines(struct pg_restore *restore, struct error *
     restore->until.timeline = find_timeline();
     for (uint32_t timeline = pg_restore_new_timeline(restore) - 1;
          code == ERR_OK && timeline > restore->until.timeline; timeline--) {
-        char path[32];
-
-        snprintf(path, sizeof path, "pg_wal/%08" PRIX32 ".history", timeline);
         text_clear(&text);
         history_write(&(struct position){0}, timeline, &text);
-        code = pg_restore_write(path, &text, err);
+        code = pg_restore_write(SPRINTF("pg_wal/%08" PRIX32 ".history", timeline), &text, err);
     }
     text_free(&text);
     return code;

@@ -78,11 +78,8 @@ enum error_code pg_places_add_wal(struct pg_restore *restore, struct error *err)
 /* Where the local server has that tablespace. .mha4rdb-places stands in for pg_tblspc while that is replaced. */
 static bool find_own_place(unsigned oid, char place[PATH_MAX])
 {
-    char link[64], noted[64];
-
-    snprintf(link, sizeof link, "../pg_tblspc/%u", oid);
-    snprintf(noted, sizeof noted, "../.mha4rdb-places/%u", oid);
-    return realpath(link, place) || realpath(noted, place);
+    return realpath(SPRINTF("../pg_tblspc/%u", oid), place) ||
+           realpath(SPRINTF("../.mha4rdb-places/%u", oid), place);
 }
 
 static enum error_code stage_tablespace(struct pg_restore *restore, unsigned oid, const char *location,

@@ -107,10 +107,7 @@ static enum error_code set_configuration_aside(struct error *err)
                                         "pg_ident.conf"};
 
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        char aside[64];
-
-        snprintf(aside, sizeof aside, "%s.original", names[i]);
-        if (!file_rename(names[i], aside) && errno != ENOENT)
+        if (!file_rename(names[i], SPRINTF("%s.original", names[i])) && errno != ENOENT)
             return pg_restore_failed("rename", names[i], err);
     }
     return ERR_OK;

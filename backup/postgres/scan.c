@@ -128,10 +128,8 @@ enum error_code pg_position_holds(const struct position *position, const char *i
                                   struct error *err)
 {
     struct position parsed;
-    char text[32];
 
-    snprintf(text, sizeof text, "1@%s", id);
-    if (!position_parse(text, &parsed) || parsed.count != 1)
+    if (!position_parse(SPRINTF("1@%s", id), &parsed) || parsed.count != 1)
         return error_set(err, ERR_INVALID, "\"%s\" is not an LSN such as 16/B374D848", id);
     *held = history_end(&parsed).lsn < history_end(position).lsn;
     return ERR_OK;

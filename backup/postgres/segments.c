@@ -46,10 +46,8 @@ static void name_segment(const struct pg_restore *restore, uint32_t timeline, ui
 /* An operator's own archive has the file already, and would refuse one that was cut. */
 static enum error_code mark_archived(const char *path, struct error *err)
 {
-    char mark[2 * FILE_PATH_BYTES];
-
-    snprintf(mark, sizeof mark, FOLDER "archive_status/%s.done", path + strlen(FOLDER));
-    return pg_restore_write(mark, &(struct text){0}, err);
+    return pg_restore_write(SPRINTF(FOLDER "archive_status/%s.done", path + strlen(FOLDER)),
+                            &(struct text){0}, err);
 }
 
 /* ---- CREATE TABLESPACE ---- */
@@ -139,11 +137,9 @@ static void take_parameters(struct pg_restore *restore, struct span values)
  * loses the transaction; see drop_future_prepared in postgresql-before-start. */
 static void remove_prepared_file(uint32_t xid)
 {
-    char pattern[FILE_PATH_BYTES];
     glob_t found;
 
-    snprintf(pattern, sizeof pattern, "pg_twophase/*%08" PRIX32, xid);
-    if (glob(pattern, 0, NULL, &found) == 0)
+    if (glob(SPRINTF("pg_twophase/*%08" PRIX32, xid), 0, NULL, &found) == 0)
         unlink(found.gl_pathv[0]);
     globfree(&found);
 }
@@ -224,12 +220,9 @@ static enum error_code write_histories(const struct pg_restore *restore, struct 
     struct text text = {0};
 
     for (uint32_t timeline = last; timeline > 1 && code == ERR_OK; timeline--) {
-        char path[FILE_PATH_BYTES];
-
-        snprintf(path, sizeof path, FOLDER "%08" PRIX32 ".history", timeline);
         text_clear(&text);
         history_write(&restore->order->until, timeline, &text);
-        code = pg_restore_write(path, &text, err);
+        code = pg_restore_write(SPRINTF(FOLDER "%08" PRIX32 ".history", timeline), &text, err);
     }
     text_free(&text);
     return code;

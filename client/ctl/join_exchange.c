@@ -23,11 +23,9 @@ static bool accepts(const char *host, unsigned port, int family)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_family = family}, *found;
     struct error ignored;
-    char service[16];
     int fd;
 
-    snprintf(service, sizeof service, "%u", port);
-    if (getaddrinfo(host, service, &hints, &found) != 0)
+    if (getaddrinfo(host, SPRINTF("%u", port), &hints, &found) != 0)
         return false;
     struct endpoint_timeout timeout = {host, "", clock_now_us() + MS_TO_US(KNOCK_MS)};
     const struct net_stream_waiter waiter = {endpoint_wait, &timeout};

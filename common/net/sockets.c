@@ -9,6 +9,7 @@
 
 #include "common/base/io.h"
 #include "common/base/ip_address.h"
+#include "common/base/text.h"
 
 #define KEEPALIVE_IDLE_S 2
 #define KEEPALIVE_INTERVAL_S 1
@@ -65,11 +66,9 @@ unsigned sockets_local_port(int fd)
 static int listen_at(const char *host, unsigned port, int backlog, int *out)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV}, *found;
-    char service[16];
     int problem = 0;
 
-    snprintf(service, sizeof service, "%u", port);
-    if (getaddrinfo(host, service, &hints, &found) != 0) /* it knows zones */
+    if (getaddrinfo(host, SPRINTF("%u", port), &hints, &found) != 0) /* it knows zones */
         return EADDRNOTAVAIL;
     *out = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (*out >= 0) {

@@ -23,7 +23,6 @@ uint32_t mariadb_own_number(uint32_t server_id)
 enum error_code mariadb_take_number(struct session *session, bool standing_by, struct error *err)
 {
     uint64_t now;
-    char text[16];
     enum error_code code = session_ask_number(session, STATEMENT_SERVER_ID, NO_ARGUMENTS, &now, err);
     uint32_t own = mariadb_own_number((uint32_t)now), number = own;
 
@@ -38,8 +37,7 @@ enum error_code mariadb_take_number(struct session *session, bool standing_by, s
         number |= STANDBY_BIT | (uint32_t)(clock_now_us() / 1000 % STANDBY_NUMBERS) << OWN_BITS;
     if (number == now)
         return ERR_OK;
-    snprintf(text, sizeof text, "%u", number);
-    return session_run(session, STATEMENT_SET_SERVER_ID, ARGUMENTS(text), err);
+    return session_run(session, STATEMENT_SET_SERVER_ID, ARGUMENTS(SPRINTF("%u", number)), err);
 }
 
 enum error_code mariadb_leave_replication(struct session *session, struct error *err)

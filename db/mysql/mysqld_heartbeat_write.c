@@ -42,7 +42,6 @@ void mysqld_heartbeat_write(struct adapter *adapter, const struct probe_result *
     struct session *session = settle(adapter);
     uint64_t now_us = clock_now_us();
     struct error ignored;
-    char row[16];
     int number;
 
     if (probed->read_only || probed->acks == 0 || probed->waiting_commits == 0 ||
@@ -57,10 +56,9 @@ void mysqld_heartbeat_write(struct adapter *adapter, const struct probe_result *
         return;
     heartbeat_writes->heartbeat_written_us = now_us;
     number = (int)session->conn - CONN_HEARTBEAT_WRITE;
-    snprintf(row, sizeof row, "%d", number);
     if (session_connect(session, &ignored) == ERR_OK &&
         session_send(session,
                      number % 2 ? STATEMENT_HEARTBEAT_WRITE_WITHOUT_TABLE : STATEMENT_HEARTBEAT_WRITE,
-                     ARGUMENTS(row), &ignored) != ERR_OK)
+                     ARGUMENTS(SPRINTF("%d", number)), &ignored) != ERR_OK)
         session_close(session);
 }

@@ -192,12 +192,10 @@ static enum error_code kill_threads(struct session *session, enum statement stat
                                     const char *const *arguments, struct error *err)
 {
     struct threads threads = {.count = 0};
-    char id[32];
     enum error_code code = session_ask_rows(session, statement, arguments, note_thread, &threads, err);
 
     for (unsigned i = 0; i < threads.count && code == ERR_OK; i++) {
-        snprintf(id, sizeof id, "%lu", threads.ids[i]);
-        code = session_run(session, STATEMENT_KILL, ARGUMENTS(id), err);
+        code = session_run(session, STATEMENT_KILL, ARGUMENTS(SPRINTF("%lu", threads.ids[i])), err);
         if (code == ERR_REFUSED)
             code = ERR_OK; /* it has ended with the others */
     }

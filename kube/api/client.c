@@ -129,7 +129,6 @@ enum error_code api_call(struct api_client *client, enum api_verb verb, const ch
                          json_t **answer, struct error *err)
 {
     json_auto_t *received = NULL;
-    char target[API_PATH_BYTES];
     CURLcode code;
 
     client->status = 0;
@@ -137,8 +136,7 @@ enum error_code api_call(struct api_client *client, enum api_verb verb, const ch
         *answer = NULL;
     if (!client->curl)
         client->curl = curl_easy_init();
-    snprintf(target, sizeof target, "%s%s", path, verbs[verb].query);
-    if (api_prepare(client->curl, target, err) != ERR_OK)
+    if (api_prepare(client->curl, SPRINTF("%s%s", path, verbs[verb].query), err) != ERR_OK)
         return err->code;
     if ((code = perform(client, verb, body, &received)) != CURLE_OK)
         return error_set(err, ERR_IO, "no answer from the API server: %s", curl_easy_strerror(code));

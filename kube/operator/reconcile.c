@@ -51,7 +51,6 @@ static enum error_code write_set(struct api_client *api, const struct cluster *c
                                  json_t *set, json_t *existing, struct error *err)
 {
     json_auto_t *stored = NULL;
-    char key[2 * KUBE_NAME_BYTES];
 
     if (existing) {
         json_object_del(existing, "spec");
@@ -60,8 +59,8 @@ static enum error_code write_set(struct api_client *api, const struct cluster *c
     if (api_call(api, existing ? API_REPLACE : API_APPLY, path, existing ? existing : set, &stored, err) !=
         ERR_OK)
         return err->code;
-    snprintf(key, sizeof key, "written.%s", object_name(set));
-    object_put(cluster->memory, key, json_incref(object_at(stored, "metadata.generation")));
+    object_put(cluster->memory, SPRINTF("written.%s", object_name(set)),
+               json_incref(object_at(stored, "metadata.generation")));
     return ERR_OK;
 }
 

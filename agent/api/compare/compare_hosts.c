@@ -59,10 +59,7 @@ static const struct service {
 
 static bool reports(const struct compare_node *node, const char *unit, const char *state)
 {
-    char line[64];
-
-    snprintf(line, sizeof line, "%s=%s\n", unit, state);
-    return facts_of(node) && strstr(facts_of(node)->services, line);
+    return facts_of(node) && strstr(facts_of(node)->services, SPRINTF("%s=%s\n", unit, state));
 }
 
 static void compare_service(const struct compare_input *input, const struct service *service,
