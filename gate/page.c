@@ -108,8 +108,7 @@ static json_t *findings_to_json(const struct status_view *view)
         return json_null();
     check = check_to_json(view->check);
     json_object_set_new(check, "ms_ago", milliseconds(view->now_us - view->checked_us));
-    json_object_set_new(check, "error",
-                        view->check->error[0] ? text_to_json(view->check->error) : json_null());
+    json_object_set_new(check, "error", text_or_null(view->check->error));
     return check;
 }
 

@@ -259,9 +259,8 @@ json_t *patroni_config(const struct status_view *view)
         !status->durability_available, "synchronous_node_count", sync ? (int)sync->acks : 0, "durability",
         status->durability_available ? "available" : "quorum", "lag_most_ms",
         status->durability_available ? json_integer((json_int_t)status->lag_most_ms) : json_null(), "rejoin",
-        status->rejoin_auto ? "auto" : "manual", "vip",
-        status->vip[0] ? text_to_json(status->vip) : json_null(), "feature_level",
-        status->feature_level ? json_integer(status->feature_level) : json_null());
+        status->rejoin_auto ? "auto" : "manual", "vip", text_or_null(status->vip), "feature_level",
+        number_or_null(status->feature_level));
 
     for (size_t i = 0; i < status->n_settings; i++)
         if (!json_object_get(config, status->settings[i]->name))

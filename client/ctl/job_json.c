@@ -16,7 +16,7 @@ static json_t *bytes_to_json(const char *bytes, size_t size, bool exact)
     return json;
 }
 
-static json_t *text_or_null(const char *text)
+static json_t *clean_or_null(const char *text)
 {
     return text[0] ? bytes_to_json(text, strlen(text), false) : json_null();
 }
@@ -26,7 +26,7 @@ static json_t *time_or_null(uint64_t ms)
     char text[STATUS_TIME_BYTES];
 
     status_wall_time(ms * 1000, text);
-    return text_or_null(text);
+    return clean_or_null(text);
 }
 
 static json_t *texts_to_json(char *const *texts, size_t count)
@@ -46,7 +46,7 @@ static void set_payload(json_t *json, ProtobufCBinaryData payload)
     if (encoded)
         EVP_EncodeBlock((uint8_t *)encoded, payload.data, (int)payload.len);
     json_object_set_new(json, "payload", text);
-    json_object_set_new(json, "payload_base64", text_or_null(encoded ? encoded : ""));
+    json_object_set_new(json, "payload_base64", clean_or_null(encoded ? encoded : ""));
     free(encoded);
 }
 
@@ -54,11 +54,11 @@ static void set_order(json_t *json, const Mha__JobOrder *order)
 {
     if (!order)
         return;
-    json_object_set_new(json, "verb", text_or_null(order->verb));
+    json_object_set_new(json, "verb", clean_or_null(order->verb));
     json_object_set_new(json, "args", texts_to_json(order->args, order->n_args));
-    json_object_set_new(json, "on", text_or_null(order->on));
-    json_object_set_new(json, "tube", text_or_null(order->tube));
-    json_object_set_new(json, "key", text_or_null(order->key));
+    json_object_set_new(json, "on", clean_or_null(order->on));
+    json_object_set_new(json, "tube", clean_or_null(order->tube));
+    json_object_set_new(json, "key", clean_or_null(order->key));
     json_object_set_new(json, "priority", json_integer(order->priority));
     json_object_set_new(json, "tries", json_integer(order->tries));
     json_object_set_new(json, "time_limit_s", json_integer(order->timeout_s));
@@ -69,28 +69,28 @@ json_t *job_to_json(const Mha__JobInfo *job)
 {
     json_t *json = json_object();
 
-    json_object_set_new(json, "id", job->id ? json_integer((json_int_t)job->id) : json_null());
-    json_object_set_new(json, "state", text_or_null(job->state));
+    json_object_set_new(json, "id", number_or_null(job->id));
+    json_object_set_new(json, "state", clean_or_null(job->state));
     json_object_set_new(json, "open", json_boolean(job->open));
     set_order(json, job->order);
     json_object_set_new(json, "payload_bytes", json_integer(job->payload_bytes));
-    json_object_set_new(json, "by", text_or_null(job->by));
-    json_object_set_new(json, "schedule", text_or_null(job->schedule));
+    json_object_set_new(json, "by", clean_or_null(job->by));
+    json_object_set_new(json, "schedule", clean_or_null(job->schedule));
     json_object_set_new(json, "scheduled_at", time_or_null(job->instant_ms));
     json_object_set_new(json, "created_at", time_or_null(job->created_ms));
     json_object_set_new(json, "due_at", time_or_null(job->due_ms));
     json_object_set_new(json, "started_at", time_or_null(job->started_ms));
     json_object_set_new(json, "ended_at", time_or_null(job->ended_ms));
     json_object_set_new(json, "failures", json_integer(job->failures));
-    json_object_set_new(json, "host", text_or_null(job->host));
+    json_object_set_new(json, "host", clean_or_null(job->host));
     json_object_set_new(json, "hosts_done", texts_to_json(job->hosts_done, job->n_hosts_done));
     json_object_set_new(json, "hosts_left", texts_to_json(job->hosts_left, job->n_hosts_left));
-    json_object_set_new(json, "waiting_for", text_or_null(job->waiting_for));
+    json_object_set_new(json, "waiting_for", clean_or_null(job->waiting_for));
     json_object_set_new(json, "cancelling", json_boolean(job->cancelling));
-    json_object_set_new(json, "outcome", text_or_null(job->outcome));
+    json_object_set_new(json, "outcome", clean_or_null(job->outcome));
     json_object_set_new(json, "exit_status",
                         job->exit_status < 0 ? json_null() : json_integer(job->exit_status));
-    json_object_set_new(json, "output", text_or_null(job->output));
+    json_object_set_new(json, "output", clean_or_null(job->output));
     return json;
 }
 
@@ -114,18 +114,18 @@ json_t *job_schedule_to_json(const Mha__Schedule *schedule)
     json_t *json = json_object(), *order = json_object();
 
     set_order(order, schedule->order);
-    json_object_set_new(json, "name", text_or_null(schedule->name));
-    json_object_set_new(json, "cron", text_or_null(schedule->cron));
-    json_object_set_new(json, "zone", text_or_null(schedule->zone));
-    json_object_set_new(json, "missed", text_or_null(schedule->missed));
-    json_object_set_new(json, "overlap", text_or_null(schedule->overlap));
+    json_object_set_new(json, "name", clean_or_null(schedule->name));
+    json_object_set_new(json, "cron", clean_or_null(schedule->cron));
+    json_object_set_new(json, "zone", clean_or_null(schedule->zone));
+    json_object_set_new(json, "missed", clean_or_null(schedule->missed));
+    json_object_set_new(json, "overlap", clean_or_null(schedule->overlap));
     json_object_set_new(json, "job", order);
     json_object_set_new(json, "paused", json_boolean(schedule->paused));
-    json_object_set_new(json, "by", text_or_null(schedule->by));
+    json_object_set_new(json, "by", clean_or_null(schedule->by));
     json_object_set_new(json, "created_at", time_or_null(schedule->created_ms));
     json_object_set_new(json, "next_at", time_or_null(schedule->paused ? 0 : schedule->next_ms));
     json_object_set_new(json, "last_success_at", time_or_null(schedule->last_success_ms));
-    json_object_set_new(json, "trouble", text_or_null(schedule->trouble));
+    json_object_set_new(json, "trouble", clean_or_null(schedule->trouble));
     json_object_set_new(json, "results", job_list_to_json(schedule->results, schedule->n_results));
     return json;
 }

@@ -86,11 +86,10 @@ static void print_end(const struct joining *joining, const Mha__StatusReply *sta
     struct ctl *ctl = joining->ctl;
 
     if (ctl->json) {
-        ctl_print_json(ctl, json_pack("{s:o s:o s:o s:o}", "cluster", text_to_json(status->cluster),
-                                      "message", text_to_json(text), "changing",
-                                      status->changing[0] ? text_to_json(status->changing) : json_null(),
-                                      "replaced",
-                                      joining->replaces[0] ? text_to_json(joining->replaces) : json_null()));
+        ctl_print_json(ctl,
+                       json_pack("{s:o s:o s:o s:o}", "cluster", text_to_json(status->cluster), "message",
+                                 text_to_json(text), "changing", text_or_null(status->changing), "replaced",
+                                 text_or_null(joining->replaces)));
         return;
     }
     fprintf(ctl->out, "%s\n", text);

@@ -1,11 +1,6 @@
 #include "common/status/backup.h"
 #include "common/status/json.h"
 
-static json_t *number_or_null(uint64_t value)
-{
-    return value ? json_integer((json_int_t)value) : json_null();
-}
-
 static json_t *moment_to_json(struct backup_moment moment)
 {
     char at[STATUS_TIME_BYTES];
@@ -22,8 +17,8 @@ static json_t *faults_to_json(const struct findings *found)
         const Mha__Finding *fault = found->items[i];
         json_array_append_new(faults,
                               json_pack("{s:s s:o s:o s:o}", "name", fault->name, "node",
-                                        fault->node[0] ? text_to_json(fault->node) : json_null(), "problem",
-                                        text_to_json(fault->problem), "remedy", text_to_json(fault->remedy)));
+                                        text_or_null(fault->node), "problem", text_to_json(fault->problem),
+                                        "remedy", text_to_json(fault->remedy)));
     }
     return faults;
 }
@@ -65,10 +60,8 @@ json_t *backup_to_json(const Mha__StatusReply *status)
     findings_free(&found);
     backup_describe_ages(&summary, ages);
     return json_pack("{s:b s:s s:o s:o s:o s:o s:o s:o s:o s:o s:o}", "ok", ok, "summary", ages, "repository",
-                     repository[0] ? text_to_json(repository) : json_null(), "line",
-                     number_or_null(summary.line), "position",
-                     summary.position[0] ? text_to_json(summary.position) : json_null(), "archived",
-                     moment_to_json(summary.archived), "copied", moment_to_json(summary.copied), "verified",
-                     moment_to_json(summary.verified), "running", tasks_to_json(status), "faults", faults,
-                     "uncovered", uncovered[0] ? text_to_json(uncovered) : json_null());
+                     text_or_null(repository), "line", number_or_null(summary.line), "position",
+                     text_or_null(summary.position), "archived", moment_to_json(summary.archived), "copied",
+                     moment_to_json(summary.copied), "verified", moment_to_json(summary.verified), "running",
+                     tasks_to_json(status), "faults", faults, "uncovered", text_or_null(uncovered));
 }

@@ -13,11 +13,10 @@ bool check_is_fatal(const Mha__ControlReply *reply)
 
 json_t *finding_to_json(const Mha__Finding *finding)
 {
-    return json_pack("{s:o s:o s:o s:o s:o s:b}", "name",
-                     finding->name[0] ? text_to_json(finding->name) : json_null(), "node",
-                     finding->node[0] ? text_to_json(finding->node) : json_null(), "subject",
-                     text_to_json(finding->subject), "problem", text_to_json(finding->problem), "remedy",
-                     text_to_json(finding->remedy), "fatal", finding->fatal);
+    return json_pack("{s:o s:o s:o s:o s:o s:b}", "name", text_or_null(finding->name), "node",
+                     text_or_null(finding->node), "subject", text_to_json(finding->subject), "problem",
+                     text_to_json(finding->problem), "remedy", text_to_json(finding->remedy), "fatal",
+                     finding->fatal);
 }
 
 json_t *check_to_json(const Mha__ControlReply *reply)

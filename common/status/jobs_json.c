@@ -2,11 +2,6 @@
 #include "common/status/json.h"
 #include "common/status/status.h"
 
-static json_t *text_or_null(const char *text)
-{
-    return text[0] ? text_to_json(text) : json_null();
-}
-
 static json_t *time_or_null(uint64_t ms)
 {
     char at[STATUS_TIME_BYTES];

@@ -23,4 +23,14 @@ json_t *check_to_json(const Mha__ControlReply *reply);
 bool check_is_fatal(const Mha__ControlReply *reply);
 json_t *text_to_json(const char *text); /* a string of any bytes */
 
+static inline json_t *text_or_null(const char *text)
+{
+    return text[0] ? text_to_json(text) : json_null();
+}
+
+static inline json_t *number_or_null(uint64_t value)
+{
+    return value ? json_integer((json_int_t)value) : json_null();
+}
+
 #endif

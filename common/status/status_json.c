@@ -13,11 +13,6 @@
  * A value that is not known or does not apply is null. Identities are 64 bits wide, more than many readers of
  * JSON keep in a number: they are text. */
 
-static json_t *text_or_null(const char *value)
-{
-    return value[0] ? text_to_json(value) : json_null();
-}
-
 static json_t *identity(uint64_t id)
 {
     char hex[17];
@@ -97,10 +92,9 @@ static json_t *vip_to_json(const Mha__VipState *vip)
     if (!vip)
         return json_null();
     return json_pack("{s:o s:o s:o s:b s:o s:b s:b s:o}", "address", text_or_null(vip->address),
-                     "prefix_length", vip->prefix_length ? number(vip->prefix_length) : json_null(),
-                     "interface", text_or_null(vip->interface), "held", vip->held, "epoch",
-                     number(vip->epoch), "link_up", vip->link_up, "conflict", vip->conflict, "trouble",
-                     text_or_null(vip->trouble));
+                     "prefix_length", number_or_null(vip->prefix_length), "interface",
+                     text_or_null(vip->interface), "held", vip->held, "epoch", number(vip->epoch), "link_up",
+                     vip->link_up, "conflict", vip->conflict, "trouble", text_or_null(vip->trouble));
 }
 
 static json_t *vips_to_json(Mha__VipState *const *states, size_t count)
@@ -131,8 +125,7 @@ static json_t *rebuild_to_json(const Mha__RebuildState *rebuild)
         return json_null();
     return json_pack("{s:o s:o s:o s:o s:o}", "phase", text_or_null(rebuild->phase), "donor",
                      text_or_null(rebuild->donor), "done_bytes", number(rebuild->done_bytes), "total_bytes",
-                     rebuild->total_bytes ? number(rebuild->total_bytes) : json_null(), "failed",
-                     text_or_null(rebuild->failed));
+                     number_or_null(rebuild->total_bytes), "failed", text_or_null(rebuild->failed));
 }
 
 static json_t *last_rebuild_to_json(const Mha__RebuildState *rebuild)
@@ -381,8 +374,7 @@ json_t *history_to_json(const Mha__StatusReply *status)
             array,
             json_pack("{s:o s:o s:o s:o s:s s:o s:o s:o s:o s:b s:o s:o}", "id", number(change->id), "at",
                       text_or_null(at), "by", text_or_null(change->by), "outage_us",
-                      change->outage_us ? number(change->outage_us) : json_null(), "kind",
-                      status_change_name(change->kind), "from",
+                      number_or_null(change->outage_us), "kind", status_change_name(change->kind), "from",
                       text_or_null(status_node_name(status, change->from)), "to",
                       text_or_null(status_node_name(status, change->to)), "epoch", number(change->epoch),
                       "reason", text_or_null(change->reason), "complete", change->complete, "phases_us",
@@ -449,12 +441,10 @@ json_t *status_to_json(const Mha__StatusReply *status)
         last_request_to_json(status), "nodes", nodes_to_json(status), "strangers",
         non_members_to_json(status), "changing", text_or_null(status->changing), "removed",
         text_or_null(status->removed), "history", history_to_json(status), "feature_level",
-        status->feature_level ? number(status->feature_level) : json_null(), "upgrade",
-        text_or_null(status->upgrade), "backup", backup_to_json(status), "jobs",
-        jobs_summary_to_json(status->jobs));
+        number_or_null(status->feature_level), "upgrade", text_or_null(status->upgrade), "backup",
+        backup_to_json(status), "jobs", jobs_summary_to_json(status->jobs));
     json_object_set_new(json, "takeover_ms",
-                        status->verdict && status->verdict->takeover_ms ? number(status->verdict->takeover_ms)
-                                                                        : json_null());
+                        number_or_null(status->verdict ? status->verdict->takeover_ms : 0));
     json_object_set_new(json, "takeover_doubt",
                         text_or_null(status->verdict ? status->verdict->takeover_doubt : ""));
     if (status->state && status->state->galera)
