@@ -22,18 +22,7 @@
 #define SST_FOLDER ".sst"
 #define NO_HISTORY "mha4rdb.no-history"
 #define RUN_NOTE "mha4rdb.sst" /* the SST scripts neither copy nor remove a file with this ending */
-
-struct path {
-    char text[PATH_MAX];
-};
-
-static struct path path_in(const char *folder, const char *name)
-{
-    struct path path;
-
-    snprintf(path.text, sizeof path.text, "%s/%s", folder, name);
-    return path;
-}
+#define PATH_IN(folder, name) SPRINTF("%s/%s", folder, name)
 
 static enum error_code cannot(const char *verb, const char *path, struct error *err)
 {
@@ -69,13 +58,13 @@ enum error_code datadir_lock(const struct server_options *options, int *fd, stru
 
 enum error_code datadir_check_unused(const struct server_options *options, struct error *err)
 {
-    const struct path files[] = {path_in(options->galera_dir, GRASTATE),
-                                 path_in(options->datadir, "aria_log_control"),
-                                 path_in(options->innodb_data_dir, "ibdata1")};
+    const char *const files[] = {PATH_IN(options->galera_dir, GRASTATE),
+                                 PATH_IN(options->datadir, "aria_log_control"),
+                                 PATH_IN(options->innodb_data_dir, "ibdata1")};
 
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         struct flock lock = {.l_type = F_WRLCK};
-        int fd = open(files[i].text, O_RDONLY | O_CLOEXEC);
+        int fd = open(files[i], O_RDONLY | O_CLOEXEC);
         bool locked = fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 
         io_close(&fd);
@@ -95,9 +84,9 @@ static bool is_folder(DIR *parent, const struct dirent *entry)
 
 uint64_t datadir_fingerprint(const struct server_options *options)
 {
-    const struct path files[] = {
-        path_in(options->datadir, "aria_log_control"), path_in(options->innodb_data_dir, "ibdata1"),
-        path_in(options->innodb_log_dir, "ib_logfile0"), path_in(options->datadir, NO_HISTORY)};
+    const char *const files[] = {
+        PATH_IN(options->datadir, "aria_log_control"), PATH_IN(options->innodb_data_dir, "ibdata1"),
+        PATH_IN(options->innodb_log_dir, "ib_logfile0"), PATH_IN(options->datadir, NO_HISTORY)};
     uint64_t digest = DIGEST_BEGIN;
     const struct dirent *entry;
     DIR *folder;
@@ -105,7 +94,7 @@ uint64_t datadir_fingerprint(const struct server_options *options)
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         struct stat status;
 
-        if (stat(files[i].text, &status) != 0)
+        if (stat(files[i], &status) != 0)
             continue;
         digest = digest_bytes(digest, &status.st_size, sizeof status.st_size);
         digest = digest_bytes(digest, &status.st_mtim, sizeof status.st_mtim);
@@ -164,25 +153,25 @@ static void examine_database(const char *path, struct datadir_facts *out)
 
 static void examine_folder(const char *datadir, const char *name, struct datadir_facts *out)
 {
-    struct path path = path_in(datadir, name);
+    const char *path = PATH_IN(datadir, name);
 
     if (strcmp(name, SST_FOLDER) == 0)
         out->sst_folder = true;
     else if (strcmp(name, "mysql") == 0)
-        out->system_tables = may_hold(path.text, ".frm");
+        out->system_tables = may_hold(path, ".frm");
     else if (name[0] != '.' && strcmp(name, "sys") != 0 && strcmp(name, "performance_schema") != 0 &&
              strcmp(name, "lost+found") != 0 && strcmp(name, "mha4rdb") != 0)
-        examine_database(path.text, out);
+        examine_database(path, out);
 }
 
 static void read_grastate(const struct server_options *options, struct datadir_facts *out)
 {
     char text[1024];
 
-    note_read(path_in(options->galera_dir, GRASTATE).text, text, sizeof text);
+    note_read(PATH_IN(options->galera_dir, GRASTATE), text, sizeof text);
     out->saved = wsrep_position_saved(text);
     out->has_grastate = strstr(text, WSREP_ZERO_UUID) || out->saved.uuid[0];
-    out->left_group = options->saves_view && access(path_in(options->galera_dir, VIEW_STATE).text, F_OK) != 0;
+    out->left_group = options->saves_view && access(PATH_IN(options->galera_dir, VIEW_STATE), F_OK) != 0;
 }
 
 enum error_code datadir_examine(const struct server_options *options, struct datadir_facts *out,
@@ -210,7 +199,7 @@ enum error_code datadir_examine(const struct server_options *options, struct dat
     }
     closedir(folder);
     read_grastate(options, out);
-    note_read(path_in(options->datadir, RUN_NOTE).text, text, sizeof text);
+    note_read(PATH_IN(options->datadir, RUN_NOTE), text, sizeof text);
     if (sscanf(text, "v1 %u %" SCNx64 " %" SCNd64 " %u", &stage, &fingerprint, &seqno, &standing) >= 3 &&
         stage <= RUN_FLUSHING && standing <= STANDING_INCONSISTENT) {
         out->stage = (enum run_stage)stage;
@@ -251,29 +240,29 @@ static enum error_code remove_file(const char *path, struct error *err)
 enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,
                              enum datadir_standing standing, struct error *err)
 {
-    struct path path = path_in(options->datadir, RUN_NOTE);
+    const char *path = PATH_IN(options->datadir, RUN_NOTE);
     char text[64];
 
     if (stage == RUN_NONE)
-        return remove_file(path.text, err);
+        return remove_file(path, err);
     snprintf(text, sizeof text, "v1 %u %" PRIx64 " %" PRId64 " %u\n", (unsigned)stage,
              datadir_fingerprint(options), seqno, (unsigned)standing);
-    return note_write_public(path.text, text) ? ERR_OK : cannot("write", path.text, err);
+    return note_write_public(path, text) ? ERR_OK : cannot("write", path, err);
 }
 
 /* The script creates its folder before it removes the old data, and ends if it cannot. */
 enum error_code datadir_bar_copies(const struct server_options *options, bool barred, struct error *err)
 {
-    struct path path = path_in(options->datadir, SST_FOLDER);
+    const char *path = PATH_IN(options->datadir, SST_FOLDER);
     struct stat status;
-    bool folder = lstat(path.text, &status) == 0 && !S_ISREG(status.st_mode);
+    bool folder = lstat(path, &status) == 0 && !S_ISREG(status.st_mode);
 
     if (!barred || strcmp(options->sst_method, "mariabackup") != 0)
-        return folder ? ERR_OK : remove_file(path.text, err);
+        return folder ? ERR_OK : remove_file(path, err);
     /* What an earlier copy left there, the script would remove as well. */
-    if (folder && !file_remove_tree(path.text))
-        return cannot("remove", path.text, err);
-    return note_write_public(path.text, "") ? ERR_OK : cannot("write", path.text, err);
+    if (folder && !file_remove_tree(path))
+        return cannot("remove", path, err);
+    return note_write_public(path, "") ? ERR_OK : cannot("write", path, err);
 }
 
 enum error_code datadir_flush(const struct server_options *options, struct error *err)
@@ -297,7 +286,7 @@ enum error_code datadir_flush(const struct server_options *options, struct error
 
 enum error_code datadir_own_history(const struct server_options *options, struct error *err)
 {
-    return remove_file(path_in(options->datadir, NO_HISTORY).text, err);
+    return remove_file(PATH_IN(options->datadir, NO_HISTORY), err);
 }
 
 enum error_code datadir_prepare(const struct server_options *options, const struct wsrep_position *position,
@@ -305,13 +294,13 @@ enum error_code datadir_prepare(const struct server_options *options, const stru
 {
     /* The scripts wait for, or kill, whichever process has the number in such a file by now. */
     static const char *const stale[] = {"wsrep_sst.pid", "rsync_sst.pid", "stunnel.pid", "sst_in_progress"};
-    struct path grastate = path_in(options->galera_dir, GRASTATE);
+    const char *grastate = PATH_IN(options->galera_dir, GRASTATE);
     char text[256];
 
     for (size_t i = 0; i < sizeof stale / sizeof stale[0]; i++)
-        if (remove_file(path_in(options->datadir, stale[i]).text, err) != ERR_OK)
+        if (remove_file(PATH_IN(options->datadir, stale[i]), err) != ERR_OK)
             return ERR_IO;
-    if (remove_file(path_in(options->galera_dir, VIEW_STATE).text, err) != ERR_OK)
+    if (remove_file(PATH_IN(options->galera_dir, VIEW_STATE), err) != ERR_OK)
         return ERR_IO;
     /* The cache may hold a fork's transactions, which it would pass on under the cluster's numbers. */
     if (!position->uuid[0] && remove_file(options->gcache, err) != ERR_OK)
@@ -320,5 +309,5 @@ enum error_code datadir_prepare(const struct server_options *options, const stru
     snprintf(text, sizeof text,
              "# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %" PRId64 "\nsafe_to_bootstrap: %d\n",
              position->uuid[0] ? position->uuid : WSREP_ZERO_UUID, position->seqno, bootstrap);
-    return note_write_public(grastate.text, text) ? ERR_OK : cannot("write", grastate.text, err);
+    return note_write_public(grastate, text) ? ERR_OK : cannot("write", grastate, err);
 }

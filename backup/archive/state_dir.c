@@ -14,10 +14,7 @@
 
 #define SPOOL_PIECE "spool.piece"
 #define SPOOL_LABEL "spool.label" /* exists only while the piece is whole */
-
-struct path {
-    char text[BACKUP_PATH_BYTES + 32];
-};
+#define PATH_OF(settings, name) SPRINTF("%s/%s", (settings)->state_dir, name)
 
 struct label {
     char identity[BACKUP_IDENTITY_BYTES];
@@ -37,14 +34,6 @@ static const struct field label_fields[] = {
     FIELD_END,
 };
 
-static struct path path_of(const struct backup_settings *settings, const char *name)
-{
-    struct path path;
-
-    snprintf(path.text, sizeof path.text, "%s/%s", settings->state_dir, name);
-    return path;
-}
-
 static enum error_code failed(const struct backup_settings *settings, const char *name, struct error *err)
 {
     return error_set(err, ERR_IO, "%s/%s: %s; see state_dir in %s", settings->state_dir, name,
@@ -58,7 +47,7 @@ enum error_code state_dir_lock(const struct backup_settings *settings, const cha
 
     if (!file_make_folder(settings->state_dir, 0700, NULL))
         return failed(settings, "", err);
-    fd = open(path_of(settings, lock).text, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    fd = open(PATH_OF(settings, lock), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return failed(settings, lock, err);
     if (fcntl(fd, F_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0)
@@ -73,7 +62,7 @@ enum error_code state_dir_lock(const struct backup_settings *settings, const cha
 pid_t state_dir_holder(const struct backup_settings *settings, const char *lock)
 {
     struct flock found = {.l_type = F_WRLCK};
-    int fd = open(path_of(settings, lock).text, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    int fd = open(PATH_OF(settings, lock), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 
     if (fd < 0)
         return 0;
@@ -90,8 +79,8 @@ enum error_code state_dir_scratch(const struct backup_settings *settings, int *f
 
 static void spool_clear(const struct backup_settings *settings)
 {
-    unlink(path_of(settings, SPOOL_LABEL).text);
-    unlink(path_of(settings, SPOOL_PIECE).text);
+    unlink(PATH_OF(settings, SPOOL_LABEL));
+    unlink(PATH_OF(settings, SPOOL_PIECE));
 }
 
 /* Nothing is synced, which would compete with commits: a crash of the host ends the epoch. */
@@ -106,14 +95,14 @@ enum error_code spool_fill(const struct backup_settings *settings, struct reposi
 
     task_phase("packing a piece", 0);
     spool_clear(settings);
-    packed = open(path_of(settings, SPOOL_PIECE).text, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    packed = open(PATH_OF(settings, SPOOL_PIECE), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (packed < 0)
         return failed(settings, SPOOL_PIECE, err);
     code = repository_pack_piece(repository, head, plain, packed, err);
     close(packed);
     memcpy(label.identity, settings->identity, sizeof label.identity);
     fields_write(&text, "", label_fields, &label);
-    if (code == ERR_OK && (text.failed || !note_write(path_of(settings, SPOOL_LABEL).text, text.data)))
+    if (code == ERR_OK && (text.failed || !note_write(PATH_OF(settings, SPOOL_LABEL), text.data)))
         code = failed(settings, SPOOL_LABEL, err);
     text_free(&text);
     if (code != ERR_OK)
@@ -124,7 +113,7 @@ enum error_code spool_fill(const struct backup_settings *settings, struct reposi
 static enum error_code read_label(const struct backup_settings *settings, struct label *label,
                                   struct error *err)
 {
-    int fd = open(path_of(settings, SPOOL_LABEL).text, O_RDONLY | O_CLOEXEC);
+    int fd = open(PATH_OF(settings, SPOOL_LABEL), O_RDONLY | O_CLOEXEC);
     enum error_code code = ERR_OK;
     struct words words = {0};
     char text[512] = "";
@@ -147,7 +136,7 @@ enum error_code spool_send(const struct backup_settings *settings, struct reposi
     enum error_code code = read_label(settings, &label, err);
 
     if (code == ERR_OK && label.piece.epoch == epoch && strcmp(label.identity, settings->identity) == 0) {
-        int packed = open(path_of(settings, SPOOL_PIECE).text, O_RDONLY | O_CLOEXEC);
+        int packed = open(PATH_OF(settings, SPOOL_PIECE), O_RDONLY | O_CLOEXEC);
 
         if (packed < 0) {
             bool lost = errno == ENOENT;

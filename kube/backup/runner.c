@@ -22,10 +22,6 @@
 #define ERROR_PREFIX "mhactl: "
 #define LOOK_MS 1000
 
-struct file_path {
-    char text[128];
-};
-
 static volatile sig_atomic_t stopping;
 
 static void on_signal(int number)
@@ -49,26 +45,19 @@ bool runner_pause(unsigned ms)
 
 /* ---- files ---- */
 
-static struct file_path file_in(const char *folder, const char *name)
-{
-    struct file_path path;
-
-    snprintf(path.text, sizeof path.text, "%s/%s", folder, name);
-    return path;
-}
-
 /* A link, because the service reads backup.conf only once, while rclone opens this file for every call. */
 static enum error_code link_authority(const struct runner *runner, struct error *err)
 {
-    struct file_path own = file_in(runner->input, CA_FILE), path = file_in(runner->folder, CA_FILE);
-    struct file_path fresh = file_in(runner->folder, CA_FILE ".new"), old = {0};
-    const char *target = access(own.text, F_OK) == 0 ? own.text : KUBE_PROGRAMS "/ca-certificates.crt";
+    const char *own = SPRINTF("%s/" CA_FILE, runner->input), *path = SPRINTF("%s/" CA_FILE, runner->folder);
+    const char *target = access(own, F_OK) == 0 ? own : KUBE_PROGRAMS "/ca-certificates.crt";
+    const char *fresh = SPRINTF("%s.new", path);
+    char old[128] = "";
 
-    if (readlink(path.text, old.text, sizeof old.text - 1) > 0 && strcmp(old.text, target) == 0)
+    if (readlink(path, old, sizeof old - 1) > 0 && strcmp(old, target) == 0)
         return ERR_OK;
-    unlink(fresh.text);
-    if (symlink(target, fresh.text) != 0 || !file_rename(fresh.text, path.text))
-        return error_set(err, ERR_IO, "cannot create %s: %s", path.text, strerror(errno));
+    unlink(fresh);
+    if (symlink(target, fresh) != 0 || !file_rename(fresh, path))
+        return error_set(err, ERR_IO, "cannot create %s: %s", path, strerror(errno));
     return ERR_OK;
 }
 
@@ -81,10 +70,10 @@ static enum error_code write_remote(const struct runner *runner, struct error *e
         return ERR_IO;
     if (!object_at(runner->section, "bucket"))
         return ERR_OK;
-    note_read(file_in(runner->input, BUCKET_KEY_ID).text, key_id, sizeof key_id);
-    note_read(file_in(runner->input, BUCKET_KEY).text, key, sizeof key);
+    note_read(SPRINTF("%s/" BUCKET_KEY_ID, runner->input), key_id, sizeof key_id);
+    note_read(SPRINTF("%s/" BUCKET_KEY, runner->input), key, sizeof key);
     if (render_remote(runner->section, key_id, key, &text, err) == ERR_OK)
-        return volume_update(file_in(runner->folder, "rclone.conf").text, &text, NULL, err);
+        return volume_update(SPRINTF("%s/rclone.conf", runner->folder), &text, NULL, err);
     text_free(&text);
     return ERR_INVALID;
 }
@@ -105,10 +94,10 @@ enum error_code runner_configure(const struct runner *runner, const char *more, 
     text_add(&conf, "# Written from the resource's spec.\n%s", more);
     conf_set_string(&conf, "repository", runner->repository);
     conf_set_string(&conf, "key_file", runner->key);
-    conf_set_string(&conf, "ca_file", file_in(runner->folder, CA_FILE).text);
+    conf_set_string(&conf, "ca_file", SPRINTF("%s/" CA_FILE, runner->folder));
     conf_set_string(&conf, "state_dir", RUNNER_STATE);
     conf_set_string(&conf, "clone_dir", RUNNER_STATE);
-    return volume_update(file_in(runner->folder, "backup.conf").text, &conf, NULL, err)
+    return volume_update(SPRINTF("%s/backup.conf", runner->folder), &conf, NULL, err)
                ?: write_remote(runner, err);
 }
 
@@ -156,8 +145,8 @@ static void note_progress(void *context, const char *line)
 enum error_code runner_run(struct runner *runner, const char *const *arguments, enum runner_output output,
                            struct error *err)
 {
-    struct file_path conf = file_in(runner->folder, "backup.conf");
-    const char *argv[24] = {KUBE_PROGRAMS "/bin/mha4rdb-backup", "-c", conf.text};
+    const char *argv[24] = {KUBE_PROGRAMS "/bin/mha4rdb-backup", "-c",
+                            SPRINTF("%s/backup.conf", runner->folder)};
     const struct run_order order = {.argv = argv,
                                     .out = output == RUNNER_QUIET ? RUN_PIPE : -1,
                                     .err = output == RUNNER_LOG ? -1 : RUN_PIPE,
