@@ -98,15 +98,6 @@ const struct db_kind *db_kind_find(const char *name)
     return NULL;
 }
 
-const struct db_kind *db_kind_that_waits(enum db_waits waits)
-{
-    size_t i = 0;
-
-    while (kinds[i].waits != waits)
-        i++;
-    return &kinds[i];
-}
-
 void db_kind_names(char *out, size_t size)
 {
     out[0] = '\0';

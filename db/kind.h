@@ -62,8 +62,6 @@ struct db_kind {
 
 /* NULL: none of that name. */
 const struct db_kind *db_kind_find(const char *name);
-/* The first one that waits like that. */
-const struct db_kind *db_kind_that_waits(enum db_waits waits);
 /* "mariadb, mysql, ..." */
 void db_kind_names(char *out, size_t size);
 /* A kind with a client library of its own has programs of its own, in a package of its own: this process

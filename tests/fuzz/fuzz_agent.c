@@ -11,6 +11,7 @@
 #include "agent/cluster/mode.h"
 #include "agent/cluster/verdict.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/unit/kind_that_waits.h"
 
 enum { A = 1, B = 2, C = 3, NODES = 3 };
 #define E_US 1000000u

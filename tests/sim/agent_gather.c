@@ -8,6 +8,7 @@
 #include "tests/sim/cluster_check.h"
 #include "tests/sim/dbworker.h"
 #include "tests/sim/vip.h"
+#include "tests/unit/kind_that_waits.h"
 
 void agent_forget_worker(struct cluster *cluster, struct agent_model *agent)
 {

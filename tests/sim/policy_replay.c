@@ -11,6 +11,7 @@
 #include "common/base/error.h"
 #include "tests/sim/message_replay.h"
 #include "tests/unit/hex.h"
+#include "tests/unit/kind_that_waits.h"
 
 /* A member of the input, with the words that its texts point into. */
 struct replay_node {

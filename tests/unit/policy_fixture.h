@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "tests/unit/kind_that_waits.h"
 
 #define HELPER __attribute__((unused)) static
 

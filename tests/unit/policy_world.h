@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"
+#include "tests/unit/kind_that_waits.h"
 
 #define NODES 3
 #define LOG_MAX 8
