@@ -10,6 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/crc32c.h"
 #include "common/base/error.h"
+#include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/secret.h"
 
@@ -186,6 +187,41 @@ static void test_log_levels(void)
     CU_ASSERT_EQUAL(level, LOG_LEVEL_DEBUG);
 }
 
+static void test_writing_strings(void)
+{
+    char text[8] = "a\t\x7f\xc3\xa9";
+
+    CU_ASSERT_STRING_EQUAL(SPRINTF("%s/%s", SPRINTF("%d", 1), SPRINTF("%d", 2)), "1/2");
+    CU_ASSERT_EQUAL(strlen(SPRINTF("%9999s", "")), SPRINTF_BYTES - 1);
+    text_make_printable(text, '?');
+    CU_ASSERT_STRING_EQUAL(text, "a??\xc3\xa9");
+    text_to_hex(text, "\x0a\xf1", 2);
+    CU_ASSERT_STRING_EQUAL(text, "0af1");
+    CU_ASSERT_FALSE(text_refuse(text, sizeof text, "not %s", "today"));
+    CU_ASSERT_STRING_EQUAL(text, "not tod");
+}
+
+static void test_reading_strings(void)
+{
+    static const char lines[] = "ports=1\n\nport=22\nport=3\nlast=";
+    char value[8] = "none";
+    uint64_t number;
+
+    CU_ASSERT_STRING_EQUAL(text_after("ab", "a"), "b");
+    CU_ASSERT(!text_after("a", "ab") && !text_after(NULL, ""));
+    CU_ASSERT(text_has_any("abc", (const char *[]){"x", "b", NULL}));
+    CU_ASSERT_FALSE(text_has_any("abc", (const char *[]){"x", NULL}));
+    CU_ASSERT(!text_find_value(lines, "ort", '=', value, sizeof value) && strcmp(value, "none") == 0);
+    CU_ASSERT(text_find_value(lines, "port", '=', value, sizeof value) && strcmp(value, "22") == 0);
+    CU_ASSERT(text_find_value(lines, "last", '=', value, sizeof value) && !value[0]);
+    CU_ASSERT(text_parse_number("010", 10, &number) && number == 10);
+    for (const char *const *bad = (const char *[]){"", "11", "-1", "+1", " 1", "1x", NULL}; *bad; bad++)
+        CU_ASSERT_FALSE(text_parse_number(*bad, 10, &number));
+    CU_ASSERT_FALSE(text_parse_number("18446744073709551616", UINT64_MAX, &number));
+    CU_ASSERT(file_read_small("/proc/self/status", value, 6) && strcmp(value, "Name:") == 0);
+    CU_ASSERT(!file_read_small("/proc/self/none", value, sizeof value) && !value[0]);
+}
+
 int main(void)
 {
     unsigned failures;
@@ -200,6 +236,8 @@ int main(void)
     CU_add_test(suite, "CRC-32C: both ways agree", test_crc32c_agrees);
     CU_add_test(suite, "the log", test_log);
     CU_add_test(suite, "levels by name", test_log_levels);
+    CU_add_test(suite, "writing strings", test_writing_strings);
+    CU_add_test(suite, "reading strings", test_reading_strings);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
