@@ -1,6 +1,5 @@
 #include "arbiter/ask.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>

@@ -1,13 +1,11 @@
 /* main.c - mha4rdb-arbiter: options, configuration, signals, the loop. */
 #include <signal.h>
-#include <stdio.h>
 #include <sys/resource.h>
 
 #include "arbiter/arbiter.h"
 #include "arbiter/ask.h"
 #include "common/base/loop.h"
 #include "common/base/memory.h"
-#include "common/base/notify.h"
 #include "common/base/program.h"
 #include "common/group/verify.h"
 

@@ -1,7 +1,6 @@
 #include "backup/uncovered.h"
 
 #include <stdarg.h>
-#include <stdlib.h>
 
 #include "backup/base/printable.h"
 #include "common/base/text.h"

@@ -1,6 +1,5 @@
 #include "db/accounts.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define FIRST_NODE "'mha4rdb_db1'"

@@ -1,7 +1,6 @@
 #include "db/server_place.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/config.h"
 #include "common/base/ip_address.h"

@@ -10,7 +10,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "common/base/config.h"
 #include "common/base/log.h"
 #include "db/settings.h"
 #include "dbworker/worker.h"

@@ -1,6 +1,5 @@
 #include "dbworker/view_note.h"
 
-#include <stdio.h>
 #include <string.h>
 
 static const struct field note_fields[] = {

@@ -8,7 +8,6 @@
 
 #include "common/base/clock.h"
 #include "common/base/io.h"
-#include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/status/galera.h"
 #include "db/launcher_socket.h"

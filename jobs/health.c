@@ -1,7 +1,6 @@
 #include "jobs/health.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/clock.h"
 #include "jobs/member.h"

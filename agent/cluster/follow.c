@@ -1,5 +1,4 @@
 /* follow.c - what a node does that does not lead: close, start its server, freeze, follow. */
-#include <string.h>
 
 #include "agent/cluster/doubt.h"
 #include "agent/cluster/policy_internal.h"

@@ -1,6 +1,5 @@
 #include "agent/cluster/vip.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/cluster/policy_internal.h"

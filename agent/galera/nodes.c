@@ -1,7 +1,5 @@
 /* nodes.c - what a node's report means, and who may be the writer. */
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "agent/cluster/additional.h"

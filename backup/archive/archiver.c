@@ -4,7 +4,6 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/random.h>
-#include <unistd.h>
 
 #include "backup/archive/annotate.h"
 #include "backup/archive/state_dir.h"

@@ -1,7 +1,6 @@
 #include "backup/archive/service.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 

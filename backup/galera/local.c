@@ -1,7 +1,6 @@
 /* local_galera: a restored server does not start until its agent orders that, so its launcher answers for it. */
 #include "backup/restore/local.h"
 
-#include <limits.h>
 #include <stdio.h>
 #include <sys/socket.h>
 

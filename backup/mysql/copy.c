@@ -1,7 +1,6 @@
 /* What both servers are asked before and after a copy. */
 #include "backup/mysql/copy.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

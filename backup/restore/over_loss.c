@@ -1,7 +1,6 @@
 /* What a restore takes away. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "backup/base/task.h"
 #include "backup/restore/over.h"

@@ -1,5 +1,4 @@
 /* Chooses the line, and finds the nearest target where the one that was asked for cannot be reached. */
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 

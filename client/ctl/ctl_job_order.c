@@ -1,11 +1,9 @@
 /* An order from the arguments of `mhactl job run` and `mhactl schedule set`. */
 #include <ctype.h>
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "client/ctl/jobs.h"
-#include "common/base/clock.h"
 #include "common/base/moment.h"
 
 const struct usage_option job_order_options[] = {

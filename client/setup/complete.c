@@ -7,7 +7,6 @@
 
 #include "client/ctl/ctl.h"
 #include "client/setup/host/files.h"
-#include "client/setup/postgres/postgresql.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/edit.h"
 #include "common/base/secret.h"

@@ -1,11 +1,9 @@
 /* Writes the current members to the file that a start without a group goes by. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/setup/host/files.h"
 #include "client/setup/render.h"
-#include "common/base/edit.h"
 #include "common/base/io.h"
 
 static int by_place(const void *a, const void *b)

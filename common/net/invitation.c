@@ -6,7 +6,6 @@
 #include <ctype.h>
 #include <openssl/crypto.h>
 #include <openssl/sha.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
 

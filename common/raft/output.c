@@ -1,6 +1,5 @@
 #include "common/raft/internal.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 uint64_t raft_output_next_write(const struct raft *raft)

@@ -1,6 +1,5 @@
 #include "common/status/backup.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>

@@ -5,7 +5,6 @@
  * recovery, and that another server held and had acknowledged, never came back). A replica that stands by
  * asks for none, so it uses another number meanwhile: a new one each time, for a client's session keeps the
  * number of its beginning and may write with it once this server is the primary. */
-#include <stdio.h>
 
 #include "common/base/clock.h"
 #include "db/mysql/mariadb.h"

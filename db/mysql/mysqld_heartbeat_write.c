@@ -9,7 +9,6 @@
  * Such a statement waits for its acknowledgement like any other, and may be stranded in the same way: hence a
  * few sessions, which are ours for as long as their statement lasts. Somebody may have locked the table, so
  * every other one of them logs a statement that needs none (and that a backup's lock holds up instead). */
-#include <stdio.h>
 
 #include "common/base/clock.h"
 #include "db/mysql/mysqld.h"

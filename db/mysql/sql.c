@@ -1,7 +1,6 @@
 /* What the adapters of SQL servers share: the adapter itself, and what all of its files use. Nothing here
  * needs any of those. */
 #include <mysqld_error.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>

@@ -1,6 +1,5 @@
 /* A login as a program makes it that starts now: what the sessions that are there already do not show. */
 #include <mysqld_error.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/ip_address.h"

@@ -1,7 +1,6 @@
 /* The preflight: the settings and access rules that applications meet on this server, for the members to
  * compare or for a joining host to take over. */
 #include <stdio.h>
-#include <string.h>
 
 #include "db/access_rules.h"
 #include "db/configuration.h"

@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/clock.h"
 #include "db/postgres/postgres.h"

@@ -2,7 +2,6 @@
 #include <event2/buffer.h>
 #include <event2/bufferevent_ssl.h>
 #include <openssl/err.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "common/base/clock.h"

@@ -1,4 +1,3 @@
-#include <errno.h>
 #include <event2/bufferevent_ssl.h>
 #include <event2/listener.h>
 #include <inttypes.h>

@@ -16,7 +16,6 @@
 #include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
-#include "common/base/loop.h"
 #include "common/base/message.h"
 #include "common/base/program.h"
 #include "common/base/timer.h"

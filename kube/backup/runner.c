@@ -10,7 +10,6 @@
 
 #include "common/base/edit.h"
 #include "common/base/file.h"
-#include "common/base/io.h"
 #include "common/base/note.h"
 #include "common/base/run.h"
 #include "kube/api/object.h"

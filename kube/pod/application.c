@@ -1,7 +1,6 @@
 #include "kube/pod/application.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "common/base/clock.h"

@@ -2,7 +2,6 @@
 
 #include <limits.h>
 #include <pthread.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"

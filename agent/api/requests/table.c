@@ -2,8 +2,6 @@
 
 #include <stdio.h>
 
-#include "agent/api/access/audit.h"
-
 #define ROW(body, kind) [MHA__CONTROL_REQUEST__BODY_##body] = &kind,
 
 const struct request_kind request_unknown = {.role = ROLE_ADMIN};
