@@ -17,15 +17,6 @@ static size_t next_name(const char **at)
     return strcspn(*at, " ");
 }
 
-enum catalogue_server catalogue_server_named(const char *kind)
-{
-    if (strcmp(kind, "postgresql") == 0)
-        return CATALOGUE_POSTGRESQL;
-    if (strcmp(kind, "mariadb") == 0)
-        return CATALOGUE_MARIADB;
-    return strcmp(kind, "mysql") == 0 ? CATALOGUE_MYSQL : 0;
-}
-
 static const struct catalogue_group *find_in(const struct catalogue_group *table,
                                              enum catalogue_server server, const char *name)
 {

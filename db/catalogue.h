@@ -62,9 +62,6 @@ bool catalogue_may_be_secret(enum catalogue_server server, const char *name, con
 /* What the server's files call it: nearly always `name`. */
 const char *catalogue_option(enum catalogue_server server, const char *name);
 
-/* By CheckFacts.server_kind. 0: there is no table for it. */
-enum catalogue_server catalogue_server_named(const char *kind);
-
 /* The group that lists the name, in whatever case; else that of its longest family; else NULL. */
 const struct catalogue_group *catalogue_find(enum catalogue_server server, const char *name);
 /* That group's; 0: none. */

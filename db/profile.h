@@ -1,4 +1,4 @@
-/* profile.h - what `mhactl setup` and a pod know about each server that they can install. Pure. */
+/* profile.h - what we know about each server that `mhactl setup` and a pod can install. Pure. */
 #ifndef MHA_DB_PROFILE_H
 #define MHA_DB_PROFILE_H
 

@@ -193,10 +193,8 @@ void setup_print(const struct setup_plan *plan, FILE *out)
             print_text(step->text, "    ", out);
             break;
         case STEP_STATEMENTS:
-            if (plan->host.server == &db_postgresql)
-                fprintf(out, "psql, as %s:\n", plan->host.postgresql.owner);
-            else
-                fprintf(out, "%s, as root:\n", plan->host.server->client);
+            fprintf(out, "%s, as %s:\n", plan->host.server->client,
+                    plan->host.server == &db_postgresql ? plan->host.postgresql.owner : "root");
             print_text(step->text, "    ", out);
             break;
         case STEP_CERTIFICATE:

@@ -69,7 +69,7 @@ void engine_set_environment(const struct db_profile *engine)
     struct text path = {0};
 
     text_add(&path, OWN_PATH);
-    if (engine && engine == &db_postgresql) {
+    if (engine == &db_postgresql) {
         add_postgresql_folder(&path);
         setenv("PGDATA", POD_SERVER_DATA, 1);
         setenv("PGHOST", KUBE_RUN, 1);

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/vip/settings.h"
-#include "db/catalogue.h"
+#include "db/profile.h"
 
 #define NAME_BYTES 64
 
@@ -16,7 +16,7 @@ static const Mha__CheckFacts *facts_of(const struct compare_node *node)
 {
     const Mha__CheckFacts *facts = node->reply ? node->reply->facts : NULL;
 
-    return facts && facts->server_settings[0] && catalogue_server_named(facts->server_kind) ? facts : NULL;
+    return facts && facts->server_settings[0] && db_profile_find(facts->server_kind) ? facts : NULL;
 }
 
 /* Reads the next "name=value" line at *at that fits. false: there is none. */
@@ -85,7 +85,7 @@ static void compare_equal(const struct compare_node *node, const struct compare_
     if (strcmp(facts->server_kind, theirs->server_kind) != 0 ||
         !find_setting(theirs->server_settings, mine->name, &wanted) || strcmp(mine->value, wanted.value) == 0)
         return;
-    word_remedy(catalogue_server_named(facts->server_kind), &wanted, remedy);
+    word_remedy(db_profile_find(facts->server_kind)->catalogue, &wanted, remedy);
     finding_add(out, FOUND(FINDING_SETTINGS_DIFFER, .node = node->name, .subject = mine->name),
                 group->remedy ? group->remedy : remedy, "it is %s, and %s on %s: %s", shown(mine->value),
                 shown(wanted.value), reference->name, group->why);
@@ -148,7 +148,7 @@ static void check_listens(const struct compare_node *node, enum catalogue_server
 
 static enum catalogue_server server_of(const Mha__CheckFacts *facts)
 {
-    enum catalogue_server server = catalogue_server_named(facts->server_kind);
+    enum catalogue_server server = db_profile_find(facts->server_kind)->catalogue;
 
     return strstr(facts->settings, "kind=\"galera\"") ? server | CATALOGUE_GALERA : server;
 }
