@@ -51,24 +51,15 @@ void encryption_read_options(const char *help, struct setup_host *host)
     snprintf(host->tls.user, sizeof host->tls.user, "%s", owner ? owner->pw_name : "mysql");
 }
 
-static bool is_set(const struct server_facts *facts, const char *name)
-{
-    char value[8];
-
-    server_variable(facts, name, value, sizeof value);
-    return value[0] != '\0';
-}
-
 static bool offers_now(const struct setup_host *host, const struct server_facts *facts)
 {
-    bool certificate = is_set(facts, "ssl_cert") || is_set(facts, "ssl_key");
-    char have[16];
+    bool certificate = server_has_value(facts, "ssl_cert") || server_has_value(facts, "ssl_key");
 
-    server_variable(facts, "have_ssl", have, sizeof have); /* MySQL 8.4 has dropped it */
-    if (have[0] && strcmp(have, "YES") != 0)
+    /* MySQL 8.4 has dropped have_ssl. */
+    if (server_has_value(facts, "have_ssl") && !server_variable_is(facts, "have_ssl", "YES"))
         return false;
     if (host->server == &db_mysql)
-        return certificate && is_set(facts, "tls_version");
+        return certificate && server_has_value(facts, "tls_version");
     return certificate || generates_certificate(host);
 }
 
@@ -78,7 +69,7 @@ enum encryption_state encryption_state(const struct setup_host *host, const stru
         return ENCRYPTION_TURNED_OFF;
     if (facts->asked ? offers_now(host, facts) : host->tls.configured || generates_certificate(host))
         return ENCRYPTION_OFFERED;
-    if (is_set(facts, "ssl_cert")) /* it has read the certificate, and does not use it */
+    if (server_has_value(facts, "ssl_cert")) /* it has read the certificate, and does not use it */
         return ENCRYPTION_TURNED_OFF;
     if (host->tls.configured)
         return ENCRYPTION_AFTER_RESTART;
@@ -90,17 +81,6 @@ enum encryption_state encryption_state(const struct setup_host *host, const stru
 static bool agent_has_run(const struct setup_host *host)
 {
     return host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0;
-}
-
-static bool agent_requires_tls(void)
-{
-    struct text conf = {0};
-    char value[16];
-    bool required = file_read(FILES_AGENT, &conf, NULL) == ERR_OK &&
-                    conf_get(conf.data, SETTING, value, sizeof value) && strcasecmp(value, "true") == 0;
-
-    text_free(&conf);
-    return required;
 }
 
 static bool is_possible(const struct setup_host *host)
@@ -123,7 +103,7 @@ enum error_code encryption_choose(struct setup_spec *spec, const struct setup_ho
 {
     static const struct setup_setting on = {SETTING, "true"}, off = {SETTING, "false"};
 
-    if (host->agent_configured && !agent_requires_tls())
+    if (host->agent_configured && !file_agent_has(SETTING, "true"))
         return ERR_OK;
     if (declined && agent_has_run(host))
         return error_set(err, ERR_REFUSED,

@@ -19,39 +19,26 @@ void plan_notice(struct setup_plan *plan, const char *format, ...)
     plan->failed = plan->failed || plan->notices.failed;
 }
 
-static bool same(const char *value, const char *expected)
-{
-    return strcasecmp(strcmp(value, "1") == 0 ? "ON" : value, expected) == 0;
-}
-
-static bool has(const struct server_facts *facts, const char *name, const char *expected)
-{
-    char value[64];
-
-    server_variable(facts, name, value, sizeof value);
-    return same(value, expected);
-}
-
 static bool becomes(const char *options, const struct server_facts *facts, const char *name,
                     const char *expected)
 {
     char value[64];
 
-    return option_get(options, name, value, sizeof value) && same(value, expected) &&
-           !has(facts, name, expected);
+    return option_get(options, name, value, sizeof value) &&
+           strcasecmp(strcmp(value, "1") == 0 ? "ON" : value, expected) == 0 &&
+           !server_variable_is(facts, name, expected);
 }
 
 void notice_options(struct setup_plan *plan, const char *options, const struct server_facts *facts)
 {
-    bool logs = has(facts, "log_bin", "ON");
-    char x_port[16];
+    bool logs = server_variable_is(facts, "log_bin", "ON");
 
     if (!facts->listens_everywhere)
         plan_notice(plan,
                     "The server will listen on all of this host's addresses, on port %u. Check your "
                     "firewall, and the accounts that may log in from any host.",
                     plan->carried_port ? plan->carried_port : plan->host.port);
-    if (!logs && !has(facts, "log_bin_trust_function_creators", "ON"))
+    if (!logs && !server_variable_is(facts, "log_bin_trust_function_creators", "ON"))
         plan_notice(plan, "The binary log will be on, so creating a trigger or a function without SUPER will "
                           "fail with error 1419 (or 1418). Existing ones keep working. To allow it, set "
                           "log_bin_trust_function_creators=1 in the server's options on every database host; "
@@ -65,8 +52,7 @@ void notice_options(struct setup_plan *plan, const char *options, const struct s
         plan_notice(plan,
                     "From its next start the server will not resolve host names (skip_name_resolve). "
                     "Accounts must name addresses, and those at localhost work only through the socket.");
-    server_variable(facts, "mysqlx_port", x_port, sizeof x_port);
-    if ((x_port[0] || !facts->asked) && becomes(options, facts, "mysqlx", "OFF"))
+    if ((server_has_value(facts, "mysqlx_port") || !facts->asked) && becomes(options, facts, "mysqlx", "OFF"))
         plan_notice(plan, "From its next start the server will not accept X Protocol connections.");
     if (!logs || becomes(options, facts, "sync_binlog", "ON") ||
         becomes(options, facts, "innodb_flush_log_at_trx_commit", "ON"))

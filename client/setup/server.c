@@ -192,6 +192,19 @@ bool server_variable(const struct server_facts *facts, const char *name, char *v
     return text_find_value(facts->variables.data, name, '\t', value, size);
 }
 
+bool server_variable_is(const struct server_facts *facts, const char *name, const char *expected)
+{
+    char value[64];
+
+    server_variable(facts, name, value, sizeof value);
+    return strcasecmp(strcmp(value, "1") == 0 ? "ON" : value, expected) == 0;
+}
+
+bool server_has_value(const struct server_facts *facts, const char *name)
+{
+    return !server_variable_is(facts, name, "");
+}
+
 bool server_has_account(const struct server_facts *facts, const char *user)
 {
     size_t length = strlen(user);

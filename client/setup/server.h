@@ -46,6 +46,10 @@ enum error_code setup_server_probe(const struct setup_host *host, struct server_
 void server_facts_free(struct server_facts *facts);
 /* false and "" where the server has no such variable. */
 bool server_variable(const struct server_facts *facts, const char *name, char *value, size_t size);
+/* In whatever case, and with 1 for "ON". */
+bool server_variable_is(const struct server_facts *facts, const char *name, const char *expected);
+/* Whether it has that variable, and a value for it. */
+bool server_has_value(const struct server_facts *facts, const char *name);
 bool server_has_account(const struct server_facts *facts, const char *user);
 /* ERR_REFUSED: it uses a thread pool. */
 enum error_code server_check_threads(const struct server_facts *facts, struct error *err);

@@ -58,23 +58,12 @@ static void find_own_start(struct setup_host *host)
             snprintf(host->galera.own_start, sizeof host->galera.own_start, "%s", path);
 }
 
-static bool agent_has(const char *key, const char *expected)
-{
-    struct text conf = {0};
-    char value[16];
-    bool has = file_read(FILES_AGENT, &conf, NULL) == ERR_OK &&
-               conf_get(conf.data, key, value, sizeof value) && strcasecmp(value, expected) == 0;
-
-    text_free(&conf);
-    return has;
-}
-
 void galera_find(const char *help, struct setup_host *host)
 {
     struct setup_galera_host *galera = &host->galera;
     char on[8];
 
-    galera->member = agent_has("database.kind", "galera");
+    galera->member = file_agent_has("database.kind", "galera");
     galera->managed = galera->member && access(SETUP_STORE "/identity", F_OK) == 0;
     if (file_has_option(host->options_file, "wsrep_provider"))
         galera->options = GALERA_OPTIONS_OURS;
@@ -92,13 +81,6 @@ void galera_find(const char *help, struct setup_host *host)
 
 /* ---- the server ---- */
 
-static bool answers(const struct server_facts *facts, const char *name, const char *expected)
-{
-    char value[32];
-
-    return server_variable(facts, name, value, sizeof value) && strcmp(value, expected) == 0;
-}
-
 static unsigned listening_port(const char *rows)
 {
     const char *listen = strstr(rows, "gmcast.listen_addr = ");
@@ -112,11 +94,12 @@ void galera_read_answers(const char *rows, struct setup_galera_host *galera)
 {
     const struct server_facts facts = {.variables.data = (char *)rows};
 
-    galera->runs = answers(&facts, "wsrep_on", "ON") && !answers(&facts, "wsrep_provider", "none");
+    galera->runs =
+        server_variable_is(&facts, "wsrep_on", "ON") && !server_variable_is(&facts, "wsrep_provider", "none");
     if (galera->runs && galera->options == GALERA_OPTIONS_NONE) /* from its command line */
         galera->options = GALERA_OPTIONS_THEIRS;
-    galera->ready =
-        answers(&facts, "wsrep_ready", "ON") && answers(&facts, "wsrep_cluster_status", "Primary");
+    galera->ready = server_variable_is(&facts, "wsrep_ready", "ON") &&
+                    server_variable_is(&facts, "wsrep_cluster_status", "Primary");
     galera->encrypted = strstr(rows, "socket.ssl = YES") || strstr(rows, "gmcast.listen_addr = ssl:");
     galera->port = listening_port(rows);
     server_variable(&facts, "wsrep_cluster_state_uuid", galera->uuid, sizeof galera->uuid);
@@ -175,7 +158,8 @@ static enum error_code check_choices(const struct setup_host *host, const struct
                          "this host is already set up, without Galera: run `mhactl leave` first");
     if (choices->several_writers && !on)
         return error_set(err, ERR_INVALID, "--several-writers is only for Galera: add --galera");
-    if (choices->several_writers && host->galera.managed && !agent_has("database.several_writers", "true"))
+    if (choices->several_writers && host->galera.managed &&
+        !file_agent_has("database.several_writers", "true"))
         return error_set(
             err, ERR_REFUSED,
             "--several-writers applies only to a new cluster: set several_writers in " FILES_AGENT

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/edit.h"
 #include "common/base/io.h"
 
 enum error_code file_read_line(const char *path, char *out, size_t size, struct error *err)
@@ -28,6 +29,17 @@ enum error_code file_read_line(const char *path, char *out, size_t size, struct 
     }
     text_free(&text);
     return code;
+}
+
+bool file_agent_has(const char *key, const char *expected)
+{
+    struct text conf = {0};
+    char value[16];
+    bool has = file_read(FILES_AGENT, &conf, NULL) == ERR_OK &&
+               conf_get(conf.data, key, value, sizeof value) && strcasecmp(value, expected) == 0;
+
+    text_free(&conf);
+    return has;
 }
 
 /* As that of MySQL's options, which its own RPM may lack. The server's user reads it. */

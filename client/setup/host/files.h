@@ -19,6 +19,8 @@ enum file_manner {
 
 /* A file's first line, as the programs read a key or a password: without a byte-order mark. */
 enum error_code file_read_line(const char *path, char *out, size_t size, struct error *err);
+/* Whether FILES_AGENT gives `key` that short value, in whatever case. */
+bool file_agent_has(const char *key, const char *expected);
 /* As file_replace, for an operator's file: a link stays one, and a file that exists keeps its owner and mode.
  * The folder is made if it is not there. ERR_IO; ERR_REFUSED: a user's link leads to somebody else's file. */
 enum error_code file_write(const char *path, const char *content, enum file_manner manner, struct error *err);

@@ -31,8 +31,7 @@ enum error_code setup_mysql_check(const struct rendering *rendering, struct erro
                          "now the primary, stop its replication first: %s",
                          host->server == &db_mariadb ? "STOP SLAVE; RESET SLAVE ALL"
                                                      : "STOP REPLICA; RESET REPLICA ALL");
-    server_variable(facts, "wsrep_on", value, sizeof value);
-    if (strcasecmp(value, "ON") == 0)
+    if (server_variable_is(facts, "wsrep_on", "ON"))
         return error_set(err, ERR_REFUSED,
                          "Galera replicates this server (wsrep_on), but this is no Galera cluster; "
                          "remove it from the server's options first");

@@ -64,8 +64,7 @@ static void keep_log(const struct server_facts *facts, struct text *text)
     char value[SETUP_PATH_BYTES], folder[SETUP_PATH_BYTES];
     size_t length;
 
-    server_variable(facts, "log_bin", value, sizeof value);
-    if (strcasecmp(value, "ON") != 0)
+    if (!server_variable_is(facts, "log_bin", "ON"))
         return;
     server_variable(facts, "log_bin_basename", value, sizeof value);
     server_variable(facts, "datadir", folder, sizeof folder);
@@ -91,12 +90,9 @@ static void keep_larger(const struct server_facts *facts, const char *name, stru
 static void keep_expiry(const struct server_facts *facts, struct text *text)
 {
     static const char name[] = "binlog_expire_logs_seconds";
-    char logs[8], value[32];
 
-    server_variable(facts, "log_bin", logs, sizeof logs);
-    server_variable(facts, name, value, sizeof value);
-    if (strcasecmp(logs, "ON") == 0 && strcmp(value, "0") == 0)
-        option_set(text, name, value);
+    if (server_variable_is(facts, "log_bin", "ON") && server_variable_is(facts, name, "0"))
+        option_set(text, name, "0");
     else
         keep_larger(facts, name, text);
 }
@@ -104,11 +100,8 @@ static void keep_expiry(const struct server_facts *facts, struct text *text)
 /* Such a server may get no restart, and its logins must not change at some later one. */
 static bool goes_on_resolving(const struct server_facts *facts)
 {
-    char logs[8], skips[8];
-
-    server_variable(facts, "log_bin", logs, sizeof logs);
-    server_variable(facts, "skip_name_resolve", skips, sizeof skips);
-    return facts->listens_everywhere && strcmp(logs, "ON") == 0 && strcmp(skips, "OFF") == 0;
+    return facts->listens_everywhere && server_variable_is(facts, "log_bin", "ON") &&
+           server_variable_is(facts, "skip_name_resolve", "OFF");
 }
 
 void render_options(const struct rendering *rendering, struct text *text)

@@ -64,15 +64,13 @@ static void need_restart(struct text *restart, const char *reason)
 
 void settings_check_families(const struct setup_spec *spec, struct server_facts *facts)
 {
-    char bound[8];
-
-    server_variable(facts, "bind_address", bound, sizeof bound);
     if (!facts->listens_everywhere)
         return;
     if (!facts->wildcard_ipv6 && (spec->ipv6 || vips_have_family(spec, AF_INET6)))
         facts->deaf_to = "IPv6";
     /* MySQL's listener on "::" takes both families, and so does systemd's. */
-    else if (!facts->wildcard_ipv4 && spec->server == &db_mariadb && strcmp(bound, "::") == 0 &&
+    else if (!facts->wildcard_ipv4 && spec->server == &db_mariadb &&
+             server_variable_is(facts, "bind_address", "::") &&
              (!spec->ipv6 || vips_have_family(spec, AF_INET)))
         facts->deaf_to = "IPv4";
     facts->listens_everywhere = !facts->deaf_to;
@@ -90,8 +88,7 @@ static void compare_address(const struct server_facts *facts, struct text *resta
         text_add(restart, "%s", facts->deaf_to);
         return;
     }
-    server_variable(facts, "skip_networking", value, sizeof value);
-    if (strcasecmp(value, "ON") == 0) {
+    if (server_variable_is(facts, "skip_networking", "ON")) {
         need_restart(restart, "it does not listen on the network");
         return;
     }
@@ -105,11 +102,10 @@ static void compare_address(const struct server_facts *facts, struct text *resta
 enum error_code settings_check_plugins(const struct db_profile *server, const struct server_facts *facts,
                                        struct error *err)
 {
-    char master[8], slave[8];
+    bool master = server_has_value(facts, "rpl_semi_sync_master_enabled");
+    bool slave = server_has_value(facts, "rpl_semi_sync_slave_enabled");
 
-    server_variable(facts, "rpl_semi_sync_master_enabled", master, sizeof master);
-    server_variable(facts, "rpl_semi_sync_slave_enabled", slave, sizeof slave);
-    if (server != &db_mysql || (!master[0] && !slave[0]))
+    if (server != &db_mysql || (!master && !slave))
         return ERR_OK;
     return error_set(
         err, ERR_REFUSED,
@@ -117,8 +113,8 @@ enum error_code settings_check_plugins(const struct db_profile *server, const st
         "rpl_semi_sync_replica from loading. Remove them and their options from its option files and SET "
         "PERSIST; then run this (if it is a replica, first stop its receiver and turn super_read_only "
         "off):%s%s",
-        master[0] ? " UNINSTALL PLUGIN rpl_semi_sync_master;" : "",
-        slave[0] ? " UNINSTALL PLUGIN rpl_semi_sync_slave;" : "");
+        master ? " UNINSTALL PLUGIN rpl_semi_sync_master;" : "",
+        slave ? " UNINSTALL PLUGIN rpl_semi_sync_slave;" : "");
 }
 
 /* The option file loads them at the next start. A server that nobody uses yet is restarted; elsewhere they
@@ -134,13 +130,10 @@ static void compare_plugins(const struct server_facts *facts, struct text *now, 
         {"clone_max_concurrency", "clone", "mysql_clone.so"},
     };
     struct text missing = {0};
-    char value[64];
 
-    for (unsigned i = 0; i < sizeof plugins / sizeof plugins[0]; i++) {
-        server_variable(facts, plugins[i].variable, value, sizeof value);
-        if (!value[0])
+    for (unsigned i = 0; i < sizeof plugins / sizeof plugins[0]; i++)
+        if (!server_has_value(facts, plugins[i].variable))
             text_add(&missing, "INSTALL PLUGIN %s SONAME '%s';\n", plugins[i].name, plugins[i].library);
-    }
     if (missing.size && !facts->databases)
         need_restart(restart, "it has not loaded the plugins for semi-synchronous replication and cloning");
     else if (missing.size)
@@ -171,10 +164,8 @@ static void load_guard(struct text *now)
 static void close_replica(const struct db_profile *server, const struct server_facts *facts, struct text *now)
 {
     const char *name = server == &db_mariadb ? "read_only" : "super_read_only";
-    char value[64];
 
-    server_variable(facts, name, value, sizeof value);
-    if (facts->replicates && strcasecmp(value, "OFF") == 0)
+    if (facts->replicates && server_variable_is(facts, name, "OFF"))
         text_add(now, "SET GLOBAL %s = 1;\n", name);
 }
 

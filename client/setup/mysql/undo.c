@@ -20,16 +20,13 @@ void setup_mysql_plan_standalone(struct setup_plan *plan, const struct server_fa
                                         "rpl_semi_sync_source_enabled", "rpl_semi_sync_replica_enabled"};
     bool mariadb = plan->host.server == &db_mariadb;
     struct text text = {0};
-    char value[16];
 
     text_add(&text, "%s",
              mariadb ? "STOP SLAVE;\nRESET SLAVE ALL;\n"
                      : "SET GLOBAL super_read_only = 0;\nSTOP REPLICA;\nRESET REPLICA ALL;\n");
-    for (unsigned i = 0; i < sizeof rules / sizeof rules[0]; i++) {
-        server_variable(facts, rules[i], value, sizeof value);
-        if (value[0]) /* MySQL has it by a plugin */
+    for (unsigned i = 0; i < sizeof rules / sizeof rules[0]; i++)
+        if (server_has_value(facts, rules[i])) /* MySQL has it by a plugin */
             text_add(&text, "SET GLOBAL %s = 0;\n", rules[i]);
-    }
     if (plan->host.galera.member) /* should it still be a node, the other agents need their account */
         text_add(&text, "SET SESSION wsrep_on = OFF;\n");
     text_add(&text, "SET SESSION sql_log_bin = 0;\n%s", facts->asked ? "" : drop_accounts);

@@ -54,13 +54,6 @@ static const char questions[] = IDENTITY
     " UNION ALL SELECT 'fixed ' || name, setting, 0 FROM pg_settings WHERE context = 'postmaster'"
     ") settings (name, value, rank) ORDER BY rank DESC;\n";
 
-static bool has(const struct server_facts *facts, const char *name)
-{
-    char ignored[1];
-
-    return server_variable(facts, name, ignored, sizeof ignored);
-}
-
 enum error_code postgresql_probe(const struct setup_host *host, struct server_facts *facts, struct error *err)
 {
     enum error_code code = server_ask(host, questions, &facts->variables, err);
@@ -68,8 +61,8 @@ enum error_code postgresql_probe(const struct setup_host *host, struct server_fa
 
     server_variable(facts, "server standbys", count, sizeof count);
     facts->replicas = (unsigned)strtoul(count, NULL, 10);
-    facts->replicates = has(facts, "server standby");
-    facts->databases = has(facts, "server data");
+    facts->replicates = server_has_value(facts, "server standby");
+    facts->databases = server_has_value(facts, "server data");
     facts->asked = code == ERR_OK;
     return code;
 }
@@ -82,7 +75,7 @@ static enum error_code check_server(const struct rendering *rendering, struct er
     const struct server_facts *facts = rendering->facts;
     char value[SETUP_PATH_BYTES];
 
-    if (!has(facts, "server guard"))
+    if (!server_has_value(facts, "server guard"))
         return error_set(
             err, ERR_REFUSED,
             "the guard, without which a failover can lose commits, is missing: install the package "
@@ -228,7 +221,7 @@ static enum error_code check_joiner(const struct rendering *rendering, const str
     server_variable(primary, "server system", theirs, sizeof theirs);
     if (strcmp(own, theirs) != 0)
         return refuse_data(rendering, "is a standby of another primary", err);
-    if (!has(facts, "server schema"))
+    if (!server_has_value(facts, "server schema"))
         return error_set(
             err, ERR_REFUSED,
             "this standby has not yet replayed the roles that `mhactl setup` created on the primary: "
@@ -305,7 +298,8 @@ static enum error_code plan_settings(struct setup_plan *plan, const struct rende
                                      struct text *settings, struct error *err)
 {
     const struct setup_host *host = rendering->host;
-    bool certificate = encryption_is_wanted(rendering->spec) && !has(rendering->facts, "server tls");
+    bool certificate =
+        encryption_is_wanted(rendering->spec) && !server_has_value(rendering->facts, "server tls");
     struct text text = {0};
 
     if (certificate && plan_certificate(plan, CERTIFICATE_FILE, host->postgresql.owner, err) != ERR_OK)
@@ -407,18 +401,17 @@ static void announce(struct setup_plan *plan, const struct rendering *rendering)
         plan_notice(
             plan,
             "The server will listen on all of this host's addresses. Check your firewall and pg_hba.conf.");
-    if (server_variable(facts, "restore_command", value, sizeof value) && value[0])
+    if (server_has_value(facts, "restore_command"))
         plan_notice(plan, "restore_command will be empty: a standby must get its WAL only from the primary.");
     if (rendering->spec->role == SETUP_FIRST)
         plan_notice(plan, "synchronous_commit below \"on\" will count as \"on\". Unlogged tables will be "
                           "empty after each change of primary, and after any later restart.");
     else if (!facts->replicates && server_variable(facts, "server roles", value, sizeof value))
         plan_notice(plan, "This server's roles (%s) will be replaced by the primary's.", value);
-    if (rendering->spec->role == SETUP_FIRST &&
-        server_variable(facts, "synchronous_standby_names", value, sizeof value) && value[0])
+    if (rendering->spec->role == SETUP_FIRST && server_has_value(facts, "synchronous_standby_names"))
         plan_notice(plan, "The agent takes over synchronous_standby_names: commits will wait for no standby "
                           "until the other two members have joined.");
-    if (has(facts, "server unlimited slots"))
+    if (server_has_value(facts, "server unlimited slots"))
         plan_notice(plan,
                     "A replication slot that falls too far behind will be invalidated: see "
                     "max_slot_wal_keep_size in %s.",

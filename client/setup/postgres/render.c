@@ -94,10 +94,8 @@ static long number_of(const struct server_facts *facts, const char *name)
 static void add_corrections(const struct server_facts *facts, struct text *text)
 {
     static const char *const unset[] = {"restore_command", "promote_trigger_file"};
-    char value[32];
 
-    server_variable(facts, "wal_level", value, sizeof value);
-    if (strcasecmp(value, "minimal") == 0)
+    if (server_variable_is(facts, "wal_level", "minimal"))
         add_setting(text, "wal_level", "replica");
     /* A standby stops replaying when its primary gets more senders than it has itself. */
     if (number_of(facts, "max_wal_senders") < SENDERS_LEAST && !facts->replicas && !facts->replicates)
@@ -107,11 +105,9 @@ static void add_corrections(const struct server_facts *facts, struct text *text)
     /* From version 16 on. They are taken from the clients, and a small server cannot spare them. */
     if (number_of(facts, "reserved_connections") == 0 && number_of(facts, "max_connections") >= 50)
         add_setting(text, "reserved_connections", "10");
-    for (unsigned i = 0; i < sizeof unset / sizeof unset[0]; i++) {
-        server_variable(facts, unset[i], value, sizeof value);
-        if (value[0])
+    for (unsigned i = 0; i < sizeof unset / sizeof unset[0]; i++)
+        if (server_has_value(facts, unset[i]))
             add_setting(text, unset[i], "");
-    }
 }
 
 void postgresql_render_settings(const struct rendering *rendering, const char *certificate, struct text *text)
