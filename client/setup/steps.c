@@ -28,13 +28,12 @@ void plan_add(struct setup_plan *plan, enum step_kind kind, const char *why, con
 void plan_add_command(struct setup_plan *plan, enum step_kind kind, const char *why, const char *format, ...)
 {
     struct text text = {0};
-    char command[1024];
     va_list arguments;
 
     va_start(arguments, format);
-    vsnprintf(command, sizeof command, format, arguments);
+    if (vasprintf(&text.data, format, arguments) < 0)
+        text = (struct text){.failed = true};
     va_end(arguments);
-    text_add(&text, "%s", command);
     plan_add(plan, kind, why, "", &text);
 }
 

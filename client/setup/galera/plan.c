@@ -320,11 +320,10 @@ static enum error_code plan_from_samples(struct setup_plan *plan, const struct r
 
 enum error_code galera_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err)
 {
-    enum error_code code = carry_plan(plan, rendering->spec, rendering->facts, NULL, err);
-
-    setup_mysql_plan_units(plan,
-                           rendering->host); /* first: a boot must not start it with half of its options */
-    if (code == ERR_OK && !rendering->host->galera.managed)
-        code = plan_from_samples(plan, rendering, err);
-    return code == ERR_OK ? setup_mysql_plan_includer(plan, rendering->host, err) : code;
+    TRY(carry_plan(plan, rendering->spec, rendering->facts, NULL, err));
+    /* First: a boot must not start it with half of its options. */
+    setup_mysql_plan_units(plan, rendering->host);
+    if (!rendering->host->galera.managed)
+        TRY(plan_from_samples(plan, rendering, err));
+    return setup_mysql_plan_includer(plan, rendering->host, err);
 }

@@ -46,8 +46,8 @@ enum error_code setup_mysql_check(const struct rendering *rendering, struct erro
     return settings_check_plugins(host->server, facts, err);
 }
 
-static void plan_accounts(struct setup_plan *plan, const struct rendering *rendering, struct error *err,
-                          enum error_code *code)
+static enum error_code plan_accounts(struct setup_plan *plan, const struct rendering *rendering,
+                                     struct error *err)
 {
     const struct setup_spec *spec = rendering->spec;
     bool all = rendering->facts->asked && server_has_account(rendering->facts, "mha4rdb") &&
@@ -59,14 +59,12 @@ static void plan_accounts(struct setup_plan *plan, const struct rendering *rende
         snprintf(account, sizeof account, "mha4rdb_%s", spec->nodes[i].name);
         all = all && (spec->nodes[i].arbiter || server_has_account(rendering->facts, account));
     }
-    if (*code != ERR_OK || (all && rendering->host->agent_configured))
-        return;
-    *code = file_read_sample(plan->profile->accounts_sample, &text, err);
-    if (*code == ERR_OK) {
-        render_accounts(rendering, &text);
-        plan_add(plan, STEP_STATEMENTS, "create the accounts for the agent and for replication", "", &text);
-    }
-    text_free(&text);
+    if (all && rendering->host->agent_configured)
+        return ERR_OK;
+    TRY(file_read_sample(plan->profile->accounts_sample, &text, err));
+    render_accounts(rendering, &text);
+    plan_add(plan, STEP_STATEMENTS, "create the accounts for the agent and for replication", "", &text);
+    return ERR_OK;
 }
 
 static void plan_disable(struct setup_plan *plan, const char *unit, const char *options, const char *why)
@@ -147,27 +145,23 @@ enum error_code setup_mysql_plan(struct setup_plan *plan, const struct rendering
 {
     static const char *const rebuilds[] = {"mha4rdb-donate.socket", "mha4rdb-receive.socket", NULL};
     const struct setup_host *host = rendering->host;
-    bool mariadb = host->server == &db_mariadb;
     struct text options = {0};
-    enum error_code code = ERR_OK;
+    enum error_code code;
 
     if (rendering->facts->asked)
-        plan_accounts(plan, rendering, err, &code);
-    if (code == ERR_OK)
-        code = carry_plan(plan, rendering->spec, rendering->facts, NULL, err);
-    if (code == ERR_OK)
-        code = encryption_plan(plan, rendering, err);
-    if (code == ERR_OK)
-        code = plan_file(plan, rendering, host->options_file, plan->profile->settings_sample,
-                         render_options_file, "the server's options", &options, err);
+        TRY(plan_accounts(plan, rendering, err));
+    TRY(carry_plan(plan, rendering->spec, rendering->facts, NULL, err));
+    TRY(encryption_plan(plan, rendering, err));
+    code = plan_file(plan, rendering, host->options_file, plan->profile->settings_sample, render_options_file,
+                     "the server's options", &options, err);
     if (code == ERR_OK) /* a server that is to read a folder does not start without it */
         code = setup_mysql_plan_includer(plan, host, err);
     if (code == ERR_OK && !unit_is("mha4rdb-agent.service", "ActiveState", "active")) {
         plan_settings(plan, rendering, options.data);
         if (!rendering->facts->asked)
-            plan_accounts(plan, rendering, err, &code);
+            code = plan_accounts(plan, rendering, err);
     }
-    if (code == ERR_OK && mariadb)
+    if (code == ERR_OK && host->server == &db_mariadb)
         plan_enable(plan, rebuilds, "enable the sockets that rebuilds use");
     text_free(&options);
     return code;

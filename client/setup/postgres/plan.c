@@ -476,9 +476,8 @@ static enum error_code plan_unless_managed(struct setup_plan *plan, const struct
 enum error_code postgresql_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err)
 {
     static const char *const rebuilds[] = {POSTGRESQL_RECEIVE_SOCKET, NULL};
-    enum error_code code = plan_unless_managed(plan, rendering->spec, err);
 
-    if (code == ERR_OK)
-        plan_enable(plan, rebuilds, "enable the socket that rebuilds use");
-    return code;
+    TRY(plan_unless_managed(plan, rendering->spec, err));
+    plan_enable(plan, rebuilds, "enable the socket that rebuilds use");
+    return ERR_OK;
 }

@@ -101,14 +101,6 @@ static bool find_primary(struct setup_plan *plan, const char *conf)
            server_ask_primary(&plan->host, login, "", NULL, &(struct error){0}) == ERR_OK;
 }
 
-static void plan_statements(struct setup_plan *plan, const char *why, const char *statements)
-{
-    struct text text = {0};
-
-    text_add(&text, "%s", statements);
-    plan_add(plan, STEP_STATEMENTS, why, "", &text);
-}
-
 static void plan_standalone(struct setup_plan *plan, const char *conf)
 {
     bool goes_on = find_primary(plan, conf);
@@ -117,12 +109,14 @@ static void plan_standalone(struct setup_plan *plan, const char *conf)
         return;
     /* Its next timeline has a number that the cluster will use too. */
     if (goes_on)
-        plan_statements(plan, "keep this server out of the cluster's WAL archive, if there is one",
-                        "SELECT unnest(ARRAY['ALTER SYSTEM SET archive_mode = off', 'ALTER SYSTEM SET "
-                        "archive_library = ''''',\n"
-                        "    'ALTER SYSTEM SET archive_command = ''true''']) WHERE "
-                        "current_setting('archive_mode') <> 'off' \\gexec\n");
-    plan_statements(plan, "make the server standalone and writable; its data is kept", promote);
+        plan_add_command(plan, STEP_STATEMENTS,
+                         "keep this server out of the cluster's WAL archive, if there is one",
+                         "SELECT unnest(ARRAY['ALTER SYSTEM SET archive_mode = off', 'ALTER SYSTEM SET "
+                         "archive_library = ''''',\n"
+                         "    'ALTER SYSTEM SET archive_command = ''true''']) WHERE "
+                         "current_setting('archive_mode') <> 'off' \\gexec\n");
+    plan_add_command(plan, STEP_STATEMENTS, "make the server standalone and writable; its data is kept", "%s",
+                     promote);
 }
 
 static void plan_remove(struct setup_plan *plan, const char *why, const char *folder, int length,
@@ -164,24 +158,20 @@ static enum error_code plan_files(struct setup_plan *plan, struct error *err)
 
 enum error_code postgresql_plan_open(struct setup_plan *plan, const char *agent_conf, struct error *err)
 {
-    struct text text = {0};
-
     if (!plan->host.postgresql.data[0])
         return ERR_OK;
     /* A standby whose join never got as far as the agent stays a standby. */
     if (access(SETUP_STORE "/identity", F_OK) == 0)
         plan_standalone(plan, agent_conf);
     if (has_database(&plan->host))
-        plan_statements(plan, "stop preloading the guard", unload);
+        plan_add_command(plan, STEP_STATEMENTS, "stop preloading the guard", "%s", unload);
     if (plan_files(plan, err) != ERR_OK)
         return err->code;
-    if (has_database(&plan->host)) {
-        text_add(&text,
-                 "SELECT pg_reload_conf();\n"
-                 "SELECT NOT pg_is_in_recovery() AS writable \\gset\n\\if :writable\n%s\\endif\n",
-                 clean_up);
-        plan_add(plan, STEP_STATEMENTS, "drop the cluster's roles, schema and slots", "", &text);
-    }
+    if (has_database(&plan->host))
+        plan_add_command(plan, STEP_STATEMENTS, "drop the cluster's roles, schema and slots",
+                         "SELECT pg_reload_conf();\n"
+                         "SELECT NOT pg_is_in_recovery() AS writable \\gset\n\\if :writable\n%s\\endif\n",
+                         clean_up);
     plan_add_command(plan, STEP_COMMAND, "release the server's unit",
                      "systemctl stop mha4rdb-member.service");
     plan_add_command(plan, STEP_COMMAND, "reload systemd", "systemctl daemon-reload");
