@@ -2,44 +2,23 @@
 
 #include <poll.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "db/server_commands.h"
 
 #define POLL_US 50000u
 #define READ_S 120u
 #define LOST_LOG_US 3000000u
 #define FAILURE_US 3000000u
-#define STOP_US 5000000u
 
-static uint64_t command_limit_us(const struct rebuild_run *run)
+static enum error_code wait_in_run(void *run, int fd, uint64_t until_us, struct error *err)
 {
-    return clock_now_us() + MS_TO_US(run->settings->database.command_timeout_ms);
-}
+    bool ready;
 
-/* A command of agent.conf to its end; `text`: how, "" for success. ERR_BUSY: cancelled. */
-static enum error_code run_command(struct rebuild_run *run, const char *line, char *text, size_t size,
-                                   struct error *err)
-{
-    /* A start that is under way is not undone by our end. */
-    const struct run_order order = {
-        .argv = ARGV_SHELL(line), .in = RUN_NULL, .out = STDERR_FILENO, .outlives = true};
-    struct run command;
-    struct error why;
-    enum error_code code = run_start(&command, &order, &why);
-
-    if (code == ERR_OK)
-        code = run_wait_for_child(run, &command, command_limit_us(run), &why);
-    run_stop(&command);
-    if (code == ERR_OK) {
-        snprintf(text, size, "%s", command.result.status == 0 ? "" : command.result.how);
-        return ERR_OK;
-    }
-    snprintf(text, size, "%s", why.text);
-    if (err)
-        *err = why;
-    return code == ERR_BUSY ? code : ERR_OK;
+    run_lives(run);
+    TRY(run_wait_until(run, fd, POLLIN, until_us, &ready, err));
+    return ready ? ERR_OK : error_set(err, ERR_TIMEOUT, "timed out");
 }
 
 /* One that still listens may have been told to stop a moment ago: it is started once it is gone. With a large
@@ -48,8 +27,10 @@ static enum error_code run_command(struct rebuild_run *run, const char *line, ch
 enum error_code server_start(struct rebuild_run *run, struct query *own, struct error *err)
 {
     const struct db_settings *settings = &run->settings->database;
+    const struct server_commands commands = {settings, wait_in_run, run};
     char text[ERROR_TEXT_BYTES] = "";
-    uint64_t until_us = command_limit_us(run), started_us = 0, ask_us = UINT64_MAX;
+    uint64_t until_us = clock_now_us() + MS_TO_US(settings->command_timeout_ms);
+    uint64_t started_us = 0, ask_us = UINT64_MAX;
     enum error_code code;
     pid_t pid;
 
@@ -57,9 +38,10 @@ enum error_code server_start(struct rebuild_run *run, struct query *own, struct 
         run_lives(run);
         if (!started_us && server_process_locate(settings->socket, &pid) == SERVER_SILENT) {
             started_us = clock_now_us();
-            code = run_command(run, settings->start, text, sizeof text, err);
-            if (code != ERR_OK)
+            code = server_commands_run(&commands, settings->start, err);
+            if (code == ERR_BUSY)
                 return code;
+            snprintf(text, sizeof text, "%s", code == ERR_OK ? "" : err->text);
             ask_us = clock_now_us() + (text[0] ? 0 : FAILURE_US);
             if (!text[0] || clock_now_us() >= until_us)
                 until_us = clock_now_us() + (uint64_t)run->settings->rebuild.timeout_s * 1000000u;
@@ -134,46 +116,23 @@ enum error_code server_wait_end(struct rebuild_run *run, struct server_process *
     return code == ERR_TIMEOUT ? error_prefix(err, "the server does not exit") : code;
 }
 
-/* The rebuild was given up while the server ends. It is started again soon, which some commands do only for
- * one that is gone. */
-static void wait_gone(struct rebuild_run *run, const struct server_process *process)
-{
-    struct error ignored;
-    bool gone;
-
-    run_clean_up(run);
-    run_wait_until(run, process->pidfd, POLLIN, clock_now_us() + STOP_US, &gone, &ignored);
-}
-
 enum error_code server_stop(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    const struct db_settings *settings = &run->settings->database;
-    const char *const lines[] = {settings->stop, settings->kill};
-    char text[ERROR_TEXT_BYTES];
-    enum error_code code = ERR_OK;
+    const struct server_commands commands = {&run->settings->database, wait_in_run, run};
+    struct server_process process;
+    enum error_code code;
+    pid_t pid;
 
     run->kind->close(own);
-    for (int i = 0; i < 2; i++) {
-        struct server_process process;
-        bool ready = true;
-        pid_t pid;
-
-        run_lives(run);
-        if (server_process_locate(settings->socket, &pid) == SERVER_SILENT)
-            return ERR_OK;
-        code = server_watch(run, &process, err);
-        if (code != ERR_OK)
-            return code;
-        code = run_command(run, lines[i], text, sizeof text, err);
-        if (code == ERR_OK)
-            code = run_wait_until(run, process.pidfd, POLLIN, clock_now_us() + STOP_US, &ready, err);
-        if (code != ERR_OK && run->cancelled)
-            wait_gone(run, &process);
-        server_process_detach(&process);
-        if (code != ERR_OK || ready)
-            return code;
-        log_warning("the server is still running after its %s command%s%s", i ? "kill" : "stop",
-                    text[0] ? ", which " : "", text);
+    run_lives(run);
+    if (server_process_locate(commands.settings->socket, &pid) == SERVER_SILENT)
+        return ERR_OK;
+    TRY(server_watch(run, &process, err));
+    code = server_commands_stop(&commands, &process, SERVER_END_US, err);
+    if (code == ERR_BUSY) { /* it is started again soon, which some commands do only for one that is gone */
+        run_clean_up(run);
+        wait_in_run(run, process.pidfd, clock_now_us() + SERVER_END_US, &(struct error){0});
     }
-    return error_set(err, ERR_IO, "the server cannot be stopped; check database.stop and database.kill");
+    server_process_detach(&process);
+    return code;
 }

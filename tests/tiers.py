@@ -83,6 +83,7 @@ PATHS = {
     "db/rebuild_*": "rebuild",
     "db/profile.*": "mysql postgres kube systemd",
     "db/accounts.*": "kube systemd",
+    "db/server_commands.*": "rebuild backup",
     "db/*": "mysql postgres",
     "dbworker/mysql/*": "mysql galera",
     "dbworker/postgres/*": "postgres",

@@ -26,14 +26,13 @@
 #include "common/base/io.h"
 #include "common/base/note.h"
 #include "db/rebuild_lines.h"
-#include "db/server_process.h"
+#include "db/server_commands.h"
 
 #define PLACES_NOTE "restore.places" /* below data_dir: a server with half of its files cannot be asked */
 #define TURN_FILE "restore.turn"     /* likewise: locked instead of a data directory that a launcher holds */
 #define SCRIPT_OPTIONS 5
 #define POLL_US 20000u
 #define LOCK_US 20000000u
-#define STOP_US 5000000u
 
 struct path {
     char text[PATH_MAX];
@@ -324,41 +323,26 @@ void swap_close(struct swap *swap)
 
 /* ---- a member's server ---- */
 
-/* A command of agent.conf. It is no tool: what it starts must outlive this process. */
-static enum error_code run_line(const struct db_settings *settings, const char *line, struct error *err)
+static enum error_code wait_in_task(void *context, int fd, uint64_t until_us, struct error *err)
 {
-    const struct run_order order = {.argv = ARGV_SHELL(line), .out = STDERR_FILENO, .outlives = true};
-    struct run run;
-    enum error_code code = run_start(&run, &order, err);
-
-    if (code == ERR_OK)
-        code =
-            task_wait(run.child.pidfd, POLLIN, clock_now_us() + MS_TO_US(settings->command_timeout_ms), err);
-    if (code == ERR_OK && run_poll(&run, 0) && run.result.status != 0)
-        code = error_set(err, ERR_IO, "`%s` %s", line, run.result.how);
-    run_stop(&run);
-    return code;
+    (void)context;
+    return task_wait(fd, POLLIN, until_us, err);
 }
 
 static enum error_code stop_server(const struct db_settings *settings, uint64_t patience_us,
                                    struct error *err)
 {
-    const char *const lines[] = {settings->stop, settings->kill};
+    const struct server_commands commands = {settings, wait_in_task, NULL};
     struct server_process process;
-    enum error_code code = ERR_TIMEOUT;
+    enum error_code code;
     pid_t pid = 0;
 
     server_process_init(&process);
     server_process_locate(settings->socket, &pid);
     if (!server_process_attach(&process, pid)) /* it may be starting; the script checks that it is down */
-        return run_line(settings, settings->stop, err) == ERR_BUSY ? ERR_BUSY : ERR_OK;
-    for (unsigned i = 0; i < 2 && code == ERR_TIMEOUT; i++)
-        if ((code = run_line(settings, lines[i], err)) != ERR_BUSY)
-            code = task_wait(process.pidfd, POLLIN,
-                             clock_now_us() + (i == 0 && code != ERR_IO ? patience_us : STOP_US), err);
+        return server_commands_run(&commands, settings->stop, err) == ERR_BUSY ? ERR_BUSY : ERR_OK;
+    code = server_commands_stop(&commands, &process, patience_us, err);
     server_process_detach(&process);
-    if (code == ERR_TIMEOUT)
-        return error_set(err, ERR_IO, "the server cannot be stopped; check database.stop and database.kill");
     return code;
 }
 
@@ -376,22 +360,25 @@ enum error_code swap_stop(struct swap *swap, bool cleanly, struct error *err)
             ERR_OK)
         return err->code;
     io_close(&worker);
-    return stop_server(&settings->database,
-                       cleanly ? (uint64_t)settings->rebuild.timeout_s * 1000000u : STOP_US, err)
-               ?: run_script(swap, "down", err);
+    TRY(stop_server(&settings->database,
+                    cleanly ? (uint64_t)settings->rebuild.timeout_s * 1000000u : SERVER_END_US, err));
+    return run_script(swap, "down", err);
 }
 
 enum error_code swap_start(struct swap *swap, struct error *err)
 {
     const struct backup_settings *settings = &swap->command->settings;
     uint64_t until_us = clock_now_us() + (uint64_t)settings->rebuild.timeout_s * 1000000u;
+    const struct server_commands commands = {&settings->database, wait_in_task, NULL};
     struct local_places now = {0};
+    struct error why;
     enum error_code code;
 
     task_phase("starting the server", 0);
-    code = run_line(&settings->database, settings->database.start, err);
-    if (code == ERR_TIMEOUT)
-        code = ERR_OK;
+    if (server_commands_run(&commands, settings->database.start, &why) == ERR_IO)
+        return error_set(err, ERR_IO, "the server does not come up: `%s` %s", settings->database.start,
+                         why.text);
+    code = task_check(err);
     while (code == ERR_OK && (code = ask_server(swap->command, &now, err)) == ERR_IO &&
            clock_now_us() < until_us)
         code = task_pause(POLL_US, err);
