@@ -239,7 +239,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
     agent->dbworker_program = dbworker_program;
     step_init(&agent->step);
     pass_settings(agent);
-    snprintf(agent->dbworker_lock, sizeof agent->dbworker_lock, "%s/dbworker.lock", settings->data_dir);
+    snprintf(agent->dbworker_lock, sizeof agent->dbworker_lock, "%s/" WORKER_LOCK_FILE, settings->data_dir);
     snprintf(agent->received_path, sizeof agent->received_path, "%s/" RECEIVED_FILE, settings->data_dir);
     note_read(agent->received_path, text, sizeof text);
     received_read(text, &agent->step.received);

@@ -28,9 +28,6 @@
 
 #include "common/base/text.h"
 
-/* Below data_dir; see rebuild_child_unfinished. */
-#define REBUILD_CHILD_MARKER "rebuild.unfinished"
-
 #define REBUILD_LINE_BYTES_MAX 65536
 #define REBUILD_TOKEN_BYTES 65 /* 64 hexadecimal digits */
 #define REBUILD_ADDRESS_BYTES 280

@@ -2,9 +2,8 @@
 #ifndef MHA_DB_REBUILD_SETTINGS_H
 #define MHA_DB_REBUILD_SETTINGS_H
 
+#include "common/base/data_dir.h"
 #include "db/settings.h"
-
-#define AGENT_DATA_DIR "/var/lib/mha4rdb/agent" /* the default of data_dir */
 
 /* The "rebuild" group of agent.conf. */
 struct rebuild_settings {

@@ -5,12 +5,11 @@
 #ifndef MHA_DB_RECEIVED_NOTE_H
 #define MHA_DB_RECEIVED_NOTE_H
 
+#include "common/base/data_dir.h"
 #include "db/order.h"
 #include "db/position/position.h"
 
 #define RECEIVED_TEXT_BYTES 20480
-#define RECEIVED_FILE "received" /* in data_dir */
-#define UNSYNCED_FILE "unsynced" /* beside it; unlike that one it survives a power cut */
 
 struct received_note {
     uint64_t incarnation;       /* of the server that was seen last; 0: none */

@@ -12,9 +12,9 @@
 #ifndef MHA_DB_RESTORE_SOCKET_H
 #define MHA_DB_RESTORE_SOCKET_H
 
+#include "common/base/data_dir.h"
 #include "db/rebuild_lines.h"
 
-#define RESTORE_SOCKET "restore.sock"
 #define RESTORE_PHASE "restoring"  /* of a rebuild that waits for the offer */
 #define RESTORE_DONOR "the backup" /* what the status then shows as the donor */
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/data_dir.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/note.h"
@@ -27,8 +28,8 @@ void pause_note_open(struct pause_note *note, const char *lock_path)
     uint64_t epoch, deadline_us;
 
     memset(note, 0, sizeof *note);
-    if (!lock_path ||
-        snprintf(note->path, sizeof note->path, "%s.pause", lock_path) >= (int)sizeof note->path) {
+    if (!lock_path || snprintf(note->path, sizeof note->path, "%s" WORKER_PAUSE_SUFFIX, lock_path) >=
+                          (int)sizeof note->path) {
         note->path[0] = '\0';
         return;
     }

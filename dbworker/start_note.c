@@ -39,8 +39,8 @@ bool start_note_open(struct start_note *note, const char *lock_path)
     unsigned ours, complete, boots, killed;
 
     memset(note, 0, sizeof *note);
-    if (!lock_path ||
-        snprintf(note->path, sizeof note->path, "%s.start", lock_path) >= (int)sizeof note->path) {
+    if (!lock_path || snprintf(note->path, sizeof note->path, "%s" WORKER_START_SUFFIX, lock_path) >=
+                          (int)sizeof note->path) {
         note->path[0] = '\0';
         return true;
     }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/data_dir.h"
 #include "common/base/log.h"
 #include "common/base/note.h"
 #include "common/status/galera.h"
@@ -81,7 +82,8 @@ bool worker_galera_state_start(struct worker *worker)
     if (worker->settings.lock_path) {
         char text[VIEW_NOTE_BYTES];
 
-        snprintf(galera->note_path, sizeof galera->note_path, "%s.view", worker->settings.lock_path);
+        snprintf(galera->note_path, sizeof galera->note_path, "%s" WORKER_VIEW_SUFFIX,
+                 worker->settings.lock_path);
         note_read(galera->note_path, text, sizeof text);
         view_note_read(text, &galera->kept);
     }

@@ -146,7 +146,7 @@ static enum error_code serve(struct rebuild_run *run, struct net_stream *stream,
                               .in = RUN_NULL,
                               .out = RUN_PIPE,
                               .err = RUN_KEPT,
-                              .kept_file = run_open_log(run, "donate.log", NULL)};
+                              .kept_file = run_open_log(run, DONATE_LOG_FILE, NULL)};
     enum error_code code = chunks_begin(stream, total_bytes, err);
 
     if (code == ERR_OK) {

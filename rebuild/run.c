@@ -158,7 +158,7 @@ enum error_code run_start_receive(const struct rebuild_run *run, struct run *com
                               .in = RUN_PIPE,
                               .out = RUN_PIPE,
                               .err = RUN_KEPT,
-                              .kept_file = run_open_log(run, "rebuild.log", err),
+                              .kept_file = run_open_log(run, REBUILD_LOG_FILE, err),
                               .on_line = on_line,
                               .context = context};
     enum error_code code = order.kept_file < 0 ? ERR_IO : run_start(command, &order, err);

@@ -52,10 +52,10 @@ static enum error_code make_place(struct rebuild_run *run, struct save_place *pl
 {
     const char *data_dir = run->settings->data_dir;
 
-    snprintf(place->top, sizeof place->top, "%.400s/set-aside", data_dir);
+    snprintf(place->top, sizeof place->top, "%.400s/" SET_ASIDE_FOLDER, data_dir);
     name_place(run, place);
     name_files(place);
-    snprintf(place->log, sizeof place->log, "%.400s/rebuild.log", data_dir);
+    snprintf(place->log, sizeof place->log, "%.400s/" REBUILD_LOG_FILE, data_dir);
     if (!file_make_folder(place->top, 0700, NULL) || mkdir(place->dir, 0700) != 0)
         return error_set(err, ERR_IO, "%s cannot be created: %s", place->dir, strerror(errno));
     place->events_fd = open(place->events, O_WRONLY | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0600);
@@ -104,7 +104,7 @@ static void remove_unfinished(const struct rebuild_run *run)
     struct dirent *entry;
     DIR *folder;
 
-    snprintf(top, sizeof top, "%.400s/set-aside", run->settings->data_dir);
+    snprintf(top, sizeof top, "%.400s/" SET_ASIDE_FOLDER, run->settings->data_dir);
     folder = opendir(top);
     while (folder && (entry = readdir(folder))) {
         if (fnmatch(".[0-9]*T[0-9]*Z-*", entry->d_name, 0) != 0)

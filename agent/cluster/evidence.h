@@ -11,7 +11,6 @@
 
 #include "agent/cluster/verify.h"
 
-#define EVIDENCE_FILE "doubt" /* in data_dir */
 #define EVIDENCE_TEXT_BYTES (VERIFY_POSITION_BYTES + DOUBT_REASON_BYTES + 64)
 
 /* By what is at stake; the greater replaces the lesser. */

@@ -11,7 +11,6 @@
 
 #include "agent/cluster/policy.h"
 
-#define VERIFY_FILE "promotion" /* in data_dir */
 #define VERIFY_POSITION_BYTES 16384
 #define VERIFY_TEXT_BYTES (VERIFY_POSITION_BYTES + 64)
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/data_dir.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/run_watch.h"

@@ -11,7 +11,6 @@
 #include "common/base/io.h"
 #include "common/base/note.h"
 #include "common/base/text.h"
-#include "db/rebuild_lines.h"
 
 bool restore_files_locked(const char *data_dir)
 {

@@ -4,13 +4,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/data_dir.h"
+
 void set_aside_find_newest(const char *data_dir, char *path, size_t size)
 {
     char newest[256] = ""; /* the names begin with the time, so that the last one is the newest */
     struct dirent *entry;
     DIR *dir;
 
-    snprintf(path, size, "%s/set-aside", data_dir);
+    snprintf(path, size, "%s/" SET_ASIDE_FOLDER, data_dir);
     dir = opendir(path);
     while (dir && (entry = readdir(dir)))
         if (entry->d_name[0] != '.' && strcmp(entry->d_name, newest) > 0)
@@ -18,7 +20,7 @@ void set_aside_find_newest(const char *data_dir, char *path, size_t size)
     if (dir)
         closedir(dir);
     if (newest[0])
-        snprintf(path, size, "%s/set-aside/%s", data_dir, newest);
+        snprintf(path, size, "%s/" SET_ASIDE_FOLDER "/%s", data_dir, newest);
     else
         path[0] = '\0';
 }

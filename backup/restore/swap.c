@@ -22,14 +22,12 @@
 #include "backup/base/tool.h"
 #include "backup/restore/restore.h"
 #include "common/base/clock.h"
+#include "common/base/data_dir.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
-#include "db/rebuild_lines.h"
 #include "db/server_commands.h"
 
-#define PLACES_NOTE "restore.places" /* below data_dir: a server with half of its files cannot be asked */
-#define TURN_FILE "restore.turn"     /* likewise: locked instead of a data directory that a launcher holds */
 #define SCRIPT_OPTIONS 5
 #define POLL_US 20000u
 #define LOCK_US 20000000u
@@ -191,7 +189,7 @@ static void recall_places(struct swap *swap)
     char text[4 * sizeof swap->places];
     struct words words;
 
-    note_read(agent_file(swap, PLACES_NOTE).text, text, sizeof text);
+    note_read(agent_file(swap, RESTORE_PLACES_FILE).text, text, sizeof text);
     if (words_read(&words, text))
         fields_read(&words, "", place_fields, &swap->places);
     words_free(&words);
@@ -204,7 +202,7 @@ static enum error_code note_places(const struct swap *swap, struct error *err)
 
     fields_write(&text, "", place_fields, &swap->places);
     code = text.failed ? error_set(err, ERR_NO_MEMORY, "no memory")
-                       : swap_write_note(swap, PLACES_NOTE, text.data, err);
+                       : swap_write_note(swap, RESTORE_PLACES_FILE, text.data, err);
     text_free(&text);
     return code;
 }
@@ -257,7 +255,7 @@ static bool has_launcher(const struct swap *swap)
 
 static enum error_code take_turn(struct swap *swap, struct error *err)
 {
-    struct path turn = agent_file(swap, TURN_FILE);
+    struct path turn = agent_file(swap, RESTORE_TURN_FILE);
 
     if (!has_launcher(swap))
         return lock(swap->places.datadir, 0, "another restore or a rebuild", &swap->lock, err);
@@ -306,7 +304,7 @@ enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err
     if (code != ERR_OK)
         return code;
     if (swap->command->settings.member) /* the worker's note of the old data's epoch record */
-        unlink(agent_file(swap, "dbworker.lock.epoch").text);
+        unlink(agent_file(swap, WORKER_LOCK_FILE WORKER_EPOCH_SUFFIX).text);
     return ERR_OK;
 }
 
@@ -356,7 +354,7 @@ enum error_code swap_stop(struct swap *swap, bool cleanly, struct error *err)
                         "A restore began to replace this node's database and did not finish.\n"
                         "The agent does not use the data. Run the restore again, or rebuild this node.\n",
                         err) != ERR_OK ||
-        lock(agent_file(swap, "dbworker.lock").text, 0, "the agent's worker or a rebuild", &worker, err) !=
+        lock(agent_file(swap, WORKER_LOCK_FILE).text, 0, "the agent's worker or a rebuild", &worker, err) !=
             ERR_OK)
         return err->code;
     io_close(&worker);

@@ -13,6 +13,7 @@
 #include "client/setup/host/units.h"
 #include "client/setup/render.h"
 #include "common/base/config.h"
+#include "common/base/data_dir.h"
 #include "common/base/io.h"
 #include "common/base/ip_address.h"
 #include "common/base/message.h"
@@ -114,7 +115,7 @@ static bool has_store(const struct change *change)
 {
     char lock[sizeof change->store + 16];
 
-    snprintf(lock, sizeof lock, "%s/lock", change->store);
+    snprintf(lock, sizeof lock, "%s/" LOCK_FILE, change->store);
     return exists(lock);
 }
 

@@ -117,7 +117,7 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
         return plan->host.runs ? ERR_OK : check_started(&plan->host, &visitor, err);
     setup_name_reason(unit, err);
     encryption_explain(&plan->host, err);
-    if (access(SETUP_STORE "/identity", F_OK) == 0) /* without our options a member would start writable */
+    if (access(SETUP_IDENTITY, F_OK) == 0) /* without our options a member would start writable */
         return error_prefix(err, "the server does not start");
     restored = restore_options(plan, step, &visitor, &restoring);
     /* The failed starts may have used up the unit's start limit. */

@@ -80,7 +80,7 @@ enum encryption_state encryption_state(const struct setup_host *host, const stru
 
 static bool agent_has_run(const struct setup_host *host)
 {
-    return host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0;
+    return host->agent_configured && access(SETUP_IDENTITY, F_OK) == 0;
 }
 
 static bool is_possible(const struct setup_host *host)

@@ -72,7 +72,7 @@ static enum error_code find_member_server(const char *wanted, struct setup_host 
     if (code == ERR_OK ? strncmp(host->unit, wanted, strlen(wanted)) != 0 : postgresql_is_gone(host))
         return error_set(err, ERR_REFUSED, "this host is already set up for %s%s: run `mhactl leave%s` first",
                          host->unit, code == ERR_OK ? "" : ", whose database is gone",
-                         access(SETUP_STORE "/identity", F_OK) == 0 ? "" : " --removed");
+                         access(SETUP_IDENTITY, F_OK) == 0 ? "" : " --removed");
     return code;
 }
 

@@ -146,7 +146,7 @@ enum error_code source_start_seeding(const struct backup_source *source, const s
         add_option(&arguments, "--datadir", host->postgresql.data);
     if (start_restore(&arguments, STDERR_FILENO, restore, err) != ERR_OK)
         return err->code;
-    while ((fd = io_connect(SETUP_STORE "/" RESTORE_SOCKET, SOCK_SEQPACKET)) < 0)
+    while ((fd = io_connect(AGENT_DATA_DIR "/" RESTORE_SOCKET, SOCK_SEQPACKET)) < 0)
         if (source_wait(restore, POLL_MS, err) != ERR_TIMEOUT)
             return error_set(err, ERR_REFUSED, "the restore did not begin");
     close(fd);

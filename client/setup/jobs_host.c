@@ -11,6 +11,7 @@
 #include "client/setup/arbiter.h"
 #include "client/setup/host/files.h"
 #include "client/setup/host/units.h"
+#include "common/base/data_dir.h"
 #include "common/base/io.h"
 #include "common/base/run.h"
 #include "common/group/membership.h"
@@ -240,7 +241,7 @@ static bool has_store(const char *data_dir)
 {
     char lock[PATH_MAX + 8];
 
-    snprintf(lock, sizeof lock, "%s/lock", data_dir);
+    snprintf(lock, sizeof lock, "%s/" LOCK_FILE, data_dir);
     return data_dir[0] == '/' && exists(lock);
 }
 
@@ -249,7 +250,7 @@ static enum error_code delete_store(const char *data_dir, struct error *err)
 {
     if (has_store(data_dir) &&
         (run_capture(ARGV(AS_MHA4RDB, "find", "-H", data_dir, "-maxdepth", "1", "-type", "f", "!", "-name",
-                          "lock", "-delete"),
+                          LOCK_FILE, "-delete"),
                      NULL, COMMAND_MS, NULL, err) ||
          run_capture(ARGV(AS_MHA4RDB, "find", "-H", data_dir, "-maxdepth", "1", "-type", "f", "-delete"),
                      NULL, COMMAND_MS, NULL, err)))

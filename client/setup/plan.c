@@ -103,10 +103,10 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
         return error_set(err, ERR_NO_MEMORY, "no memory for a plan");
     plan->host = *host;
     plan->profile = setup_profile(spec, host);
-    if (!host->agent_configured && access(SETUP_STORE "/identity", F_OK) == 0)
+    if (!host->agent_configured && access(SETUP_IDENTITY, F_OK) == 0)
         code = error_set(err, ERR_REFUSED,
                          "this host was a member of a cluster (%s): run `mhactl leave` to clear that",
-                         SETUP_STORE);
+                         AGENT_DATA_DIR);
     else if (geteuid() != 0)
         code = error_set(err, ERR_REFUSED, "this changes the host's files and services: run this as root");
     else if (!host->agent_configured)

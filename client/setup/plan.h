@@ -6,6 +6,7 @@
 #include "client/setup/host/files.h"
 #include "client/setup/server.h"
 #include "client/setup/setup.h"
+#include "common/base/data_dir.h"
 
 enum step_kind {
     STEP_FILE,        /* `text` into `path` */
@@ -72,7 +73,7 @@ void plan_enable(struct setup_plan *plan, const char *const *units, const char *
 /* After `unit` failed to start: puts the server's own last error into `err`, if the journal has one. */
 void setup_name_reason(const char *unit, struct error *err);
 
-#define SETUP_STORE "/var/lib/mha4rdb/agent" /* the agent's data_dir in the sample */
+#define SETUP_IDENTITY AGENT_DATA_DIR "/" IDENTITY_FILE /* it exists once the agent has run */
 
 /* ---- what was there before (undo_log.c) ---- */
 

@@ -48,8 +48,9 @@ static void forget_group(struct setup_plan *plan)
 {
     static const char why[] = "delete this host's membership state";
 
-    if (access(SETUP_STORE "/identity", F_OK) == 0)
-        plan_add_command(plan, STEP_COMMAND, why, FIND_AS_MHA4RDB SETUP_STORE " -maxdepth 1 -type f -delete");
+    if (access(SETUP_IDENTITY, F_OK) == 0)
+        plan_add_command(plan, STEP_COMMAND, why,
+                         FIND_AS_MHA4RDB AGENT_DATA_DIR " -maxdepth 1 -type f -delete");
 }
 
 /* Or this host's next cluster could write to this one's backups. The key stays: they are useless without it. */

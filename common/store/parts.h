@@ -2,13 +2,10 @@
 #ifndef MHA_STORE_PARTS_H
 #define MHA_STORE_PARTS_H
 
+#include "common/base/data_dir.h"
 #include "common/store/fileio.h"
 #include "common/store/recover.h"
 #include "common/store/store.h"
-
-#define IDENTITY_FILE "identity"
-#define SNAPSHOT_FILE "snapshot"
-#define LOCK_FILE "lock"
 
 #define IDENTITY_NAME_BYTES 256
 struct identity {

@@ -6,10 +6,9 @@
 #ifndef MHA_STORE_RESERVE_H
 #define MHA_STORE_RESERVE_H
 
+#include "common/base/data_dir.h"
 #include "common/store/fileio.h"
 #include "common/store/store.h"
-
-#define RESERVE_FILE "reserve"
 
 /* A handle, or -errno. */
 int reserve_open(const struct folder *folder);

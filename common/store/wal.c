@@ -10,6 +10,7 @@
 #include <sys/param.h>
 #include <sys/random.h>
 
+#include "common/base/data_dir.h"
 #include "common/store/codec.h"
 #include "common/store/record.h"
 #include "common/store/spare.h"
@@ -34,16 +35,18 @@ _Static_assert(RECORD_PAYLOAD_TARGET + RAFT_ENTRY_BYTES_MAX + ENTRY_OVERHEAD_BYT
 
 void wal_segment_name(uint64_t number, char out[WAL_NAME_BYTES])
 {
-    snprintf(out, WAL_NAME_BYTES, "wal-%010" PRIu64, number);
+    snprintf(out, WAL_NAME_BYTES, SEGMENT_PREFIX "%010" PRIu64, number);
 }
 
 bool wal_parse_name(const char *name, uint64_t *number)
 {
+    size_t prefix = strlen(SEGMENT_PREFIX);
     char again[WAL_NAME_BYTES];
 
-    if (strncmp(name, "wal-", 4) != 0 || strspn(name + 4, "0123456789") != strlen(name + 4))
+    if (strncmp(name, SEGMENT_PREFIX, prefix) != 0 ||
+        strspn(name + prefix, "0123456789") != strlen(name + prefix))
         return false;
-    *number = strtoull(name + 4, NULL, 10);
+    *number = strtoull(name + prefix, NULL, 10);
     wal_segment_name(*number, again);
     return strcmp(name, again) == 0; /* one name for each number */
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/data_dir.h"
 #include "common/base/note.h"
 #include "db/mysql/sql.h"
 
@@ -138,7 +139,7 @@ enum error_code sql_brake(struct adapter *adapter, unsigned delay_us, struct err
     if (!adapter->settings->lock_path)
         return delay_us ? error_set(err, ERR_INVALID, "this dbworker has no lock file, so it keeps no notes")
                         : ERR_OK;
-    snprintf(path, sizeof path, "%s.brake", adapter->settings->lock_path);
+    snprintf(path, sizeof path, "%s" WORKER_BRAKE_SUFFIX, adapter->settings->lock_path);
     if (!brake->used)
         read_note(brake, path);
     if (!brake->noted && !delay_us)

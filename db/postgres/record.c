@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/data_dir.h"
 #include "common/base/log.h"
 #include "common/base/note.h"
 
@@ -26,8 +27,8 @@ void pg_records_init(struct pg_records *records, const char *lock_path)
     struct pg_record *record = &noted.record;
 
     *records = (struct pg_records){.lock = PTHREAD_MUTEX_INITIALIZER, .saving = PTHREAD_MUTEX_INITIALIZER};
-    if (!lock_path ||
-        snprintf(records->path, sizeof records->path, "%s.epoch", lock_path) >= (int)sizeof records->path) {
+    if (!lock_path || snprintf(records->path, sizeof records->path, "%s" WORKER_EPOCH_SUFFIX, lock_path) >=
+                          (int)sizeof records->path) {
         records->path[0] = '\0';
         return;
     }

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/data_dir.h"
 #include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/note.h"
@@ -71,7 +72,7 @@ bool volume_is_member(const struct kube_pod *pod)
 {
     char path[PATH_MAX];
 
-    return access(in_store(pod, "snapshot", path), F_OK) == 0;
+    return access(in_store(pod, SNAPSHOT_FILE, path), F_OK) == 0;
 }
 
 enum error_code volume_configure_member(const struct kube_pod *pod, bool *changed, struct error *err)
@@ -90,7 +91,8 @@ static enum error_code discard_store(const struct kube_pod *pod, struct error *e
     enum error_code code = ERR_OK;
     glob_t found;
 
-    if (glob(in_store(pod, "{wal-*,snapshot,identity}", pattern), GLOB_BRACE, NULL, &found) != 0)
+    if (glob(in_store(pod, "{" SEGMENT_PREFIX "*," SNAPSHOT_FILE "," IDENTITY_FILE "}", pattern), GLOB_BRACE,
+             NULL, &found) != 0)
         return ERR_OK;
     log_notice("the group has been formed again, so this volume's Raft state is discarded");
     for (size_t i = 0; code == ERR_OK && i < found.gl_pathc; i++)

@@ -8,7 +8,6 @@
 #include "rebuild/mysql/rebuild.h"
 #include "rebuild/save.h"
 
-#define BRANCHED "rebuild.branched"
 #define CLONE_WITHIN_SERIES 80037 /* MySQL 8.0 Reference Manual, 7.6.7.14 */
 
 enum error_code compare_donor(struct receive *receive, struct error *err)
@@ -100,7 +99,7 @@ enum error_code compare_branch(struct receive *receive, const struct errant *err
     char text[64] = "", path[1024];
     enum error_code code = replica_branched(receive->own, &lacking, err);
 
-    snprintf(path, sizeof path, "%s/" BRANCHED, receive->run->settings->data_dir);
+    snprintf(path, sizeof path, "%s/" REBUILD_BRANCHED_FILE, receive->run->settings->data_dir);
     if (code == ERR_OK && lacking.count == 0)
         read_branched(path, &receive->mine, &lacking);
     if (code != ERR_OK || lacking.count == 0 || !position_contains(&receive->mine, &lacking) ||

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/rebuild/child.h"
+#include "common/base/data_dir.h"
 #include "db/rebuild_lines.h"
 
 #define TOKEN "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"

@@ -64,7 +64,7 @@ void galera_find(const char *help, struct setup_host *host)
     char on[8];
 
     galera->member = file_agent_has("database.kind", "galera");
-    galera->managed = galera->member && access(SETUP_STORE "/identity", F_OK) == 0;
+    galera->managed = galera->member && access(SETUP_IDENTITY, F_OK) == 0;
     if (file_has_option(host->options_file, "wsrep_provider"))
         galera->options = GALERA_OPTIONS_OURS;
     else if (find_setting(help, "wsrep-on", on, sizeof on) && strcmp(on, "TRUE") == 0)

@@ -458,7 +458,7 @@ static enum error_code plan_unless_managed(struct setup_plan *plan, const struct
 
     /* The agent is enabled last. From then on the server is its business, and may be down or a standby. */
     if (host->agent_configured &&
-        (access(SETUP_STORE "/identity", F_OK) == 0 || unit_is_in_use("mha4rdb-agent.service")))
+        (access(SETUP_IDENTITY, F_OK) == 0 || unit_is_in_use("mha4rdb-agent.service")))
         return ERR_OK;
     if (find_check_version(host->server, host->version, err) != ERR_OK)
         return err->code;

@@ -73,7 +73,7 @@ enum error_code postgresql_plan_close(struct setup_plan *plan, struct server_fac
     (void)facts, (void)err;
     if (!has_database(&plan->host))
         return ERR_OK;
-    if (access(SETUP_STORE "/identity", F_OK) != 0) {
+    if (access(SETUP_IDENTITY, F_OK) != 0) {
         if (!plan->host.runs)
             plan_add_command(plan, STEP_COMMAND, "start the server", "systemctl start %s", plan->host.unit);
         return ERR_OK;
@@ -161,7 +161,7 @@ enum error_code postgresql_plan_open(struct setup_plan *plan, const char *agent_
     if (!plan->host.postgresql.data[0])
         return ERR_OK;
     /* A standby whose join never got as far as the agent stays a standby. */
-    if (access(SETUP_STORE "/identity", F_OK) == 0)
+    if (access(SETUP_IDENTITY, F_OK) == 0)
         plan_standalone(plan, agent_conf);
     if (has_database(&plan->host))
         plan_add_command(plan, STEP_STATEMENTS, "stop preloading the guard", "%s", unload);
