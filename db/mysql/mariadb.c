@@ -157,16 +157,18 @@ static enum error_code probe_start(struct session *session, struct mariadb_start
 enum error_code mariadb_write_probe(struct adapter *adapter, struct session *session,
                                     struct probe_result *probed, struct error *err)
 {
+    char words[128];
     enum error_code code = sql_send_probe(adapter, session, err);
 
     if (code == ERR_OK)
         code = sql_finish_probe(adapter, session, probed, err);
     if (code != ERR_TIMEOUT)
         return code;
+    snprintf(words, sizeof words, "error %u", session->last_errno);
     code = session_run(session, STATEMENT_TRY_DDL, NO_ARGUMENTS, err);
     if (code == ERR_IO)
         return code;
-    sql_judge_held_write(adapter, code == ERR_TIMEOUT, SPRINTF("error %u", session->last_errno), probed);
+    sql_judge_held_write(adapter, code == ERR_TIMEOUT, words, probed);
     return ERR_OK;
 }
 

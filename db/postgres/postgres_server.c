@@ -79,12 +79,14 @@ enum error_code pg_probe_again(struct adapter *adapter, struct adapter_call *cal
 
 enum error_code pg_alter(struct pg_session *session, const char *name, const char *value, struct error *err)
 {
+    char statement[2 * PG_SETTING_BYTES + 64];
     char *literal = pg_quote(session, value);
 
     if (!literal)
         return error_set(err, ERR_IO, "the connection is lost");
+    snprintf(statement, sizeof statement, "ALTER SYSTEM SET %s = %s", name, literal);
     PQfreemem(literal);
-    return pg_run(session, SPRINTF("ALTER SYSTEM SET %s = %s", name, literal), NULL, err);
+    return pg_run(session, statement, NULL, err);
 }
 
 /* A postmaster passes a signal on in one loop that never waits: once it waits again, it is done. */
