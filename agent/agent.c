@@ -229,7 +229,6 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
                                   .node_count = settings->group.node_count,
                                   .nodes = settings->group.nodes};
     char text[RECEIVED_TEXT_BYTES];
-    enum error_code code;
 
     memset(agent, 0, sizeof *agent);
     agent->base = base;
@@ -248,24 +247,21 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
     verify_read(text, &agent->step.promotion);
     read_evidence(agent);
     cluster_state_init(&agent->state);
-    if (settings->trace.path[0] && (code = open_trace(agent, err)) != ERR_OK)
-        return code;
+    if (settings->trace.path[0])
+        TRY(open_trace(agent, err));
     config.trace = agent->trace;
-    if ((code = make_events(agent, err)) != ERR_OK ||
-        (code = agent_open_rebuild(agent, rebuild_program, err)) != ERR_OK ||
-        (code = net_new(base, &agent->net, err)) != ERR_OK ||
-        (code = group_open(base, agent->net, &config, &callbacks, agent, &agent->group, err)) != ERR_OK ||
-        (code = agent_note_unsynced(agent, err)) != ERR_OK ||
-        (code = net_listen(agent->net, settings->listen, err)) != ERR_OK)
-        return code;
+    TRY(make_events(agent, err));
+    TRY(agent_open_rebuild(agent, rebuild_program, err));
+    TRY(net_new(base, &agent->net, err));
+    TRY(group_open(base, agent->net, &config, &callbacks, agent, &agent->group, err));
+    TRY(agent_note_unsynced(agent, err));
+    TRY(net_listen(agent->net, settings->listen, err));
     group_status(agent->group, &agent->raft);
     agent->known_index = agent->raft.last_index;
-    if ((code = agent_open_addresses(agent, err)) != ERR_OK)
-        return code;
-    if (settings->vip_address[0] &&
-        (code = vip_clients_new(base, settings->vip_socket, settings->vip_address, &settings->vips,
-                                pass_clients, agent, &agent->vip_clients, err)) != ERR_OK)
-        return code;
+    TRY(agent_open_addresses(agent, err));
+    if (settings->vip_address[0])
+        TRY(vip_clients_new(base, settings->vip_socket, settings->vip_address, &settings->vips, pass_clients,
+                            agent, &agent->vip_clients, err));
     agent_spawn_worker(agent);
     agent_wake(agent);
     return ERR_OK;

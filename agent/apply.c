@@ -196,7 +196,6 @@ enum error_code agent_propose(struct agent *agent, const struct cluster_command 
     struct cluster_command dated = *command;
     size_t size;
     uint64_t index = 0;
-    enum error_code code;
 
     if (command->at_us)
         dated.at_us = clock_wall_us() - (clock_now_us() - command->at_us);
@@ -204,9 +203,7 @@ enum error_code agent_propose(struct agent *agent, const struct cluster_command 
     if (size == 0)
         return error_set(err, ERR_INTERNAL, "a command does not fit into %d bytes",
                          CLUSTER_COMMAND_BYTES_MAX);
-    code = group_propose(agent->group, bytes, size, &index, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(group_propose(agent->group, bytes, size, &index, err));
     step_proposed(&agent->step, index);
     return ERR_OK;
 }

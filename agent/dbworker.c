@@ -293,12 +293,9 @@ static enum error_code send_waiting(struct dbworker *worker, enum waiting_slot s
     struct waiting *waiting = &worker->waiting[slot];
     uint64_t now_us = clock_now_us();
     uint64_t left_us = deadline_us > now_us ? deadline_us - now_us : 0;
-    enum error_code code;
 
     request->id = ++worker->last_id;
-    code = send_request(worker, request, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(send_request(worker, request, err));
     *waiting = (struct waiting){
         .id = request->id, .reply = reply, .context = context, .deadline = waiting->deadline};
     loop_add_after(waiting->deadline, left_us);

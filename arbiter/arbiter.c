@@ -49,18 +49,18 @@ enum error_code arbiter_open(struct arbiter *arbiter, struct event_base *base,
                            "data_dir %s cannot be created: %s; create it, owned by this program's user",
                            settings->data_dir, strerror(errno));
     /* The control socket first: whose it is decides between two arbiters started by mistake. */
-    if (!failed)
+    if (failed == ERR_OK)
         failed =
             control_new(base, settings->control_socket, arbiter_on_request, arbiter, &arbiter->control, err);
-    if (!failed && settings->trace.path[0])
+    if (failed == ERR_OK && settings->trace.path[0])
         failed = trace_open(settings->trace.path, settings->trace.bytes_max, &arbiter->trace, err);
-    if (!failed)
+    if (failed == ERR_OK)
         failed = net_new(base, &arbiter->net, err);
-    if (!failed)
+    if (failed == ERR_OK)
         failed = net_listen(arbiter->net, settings->listen, err);
-    if (!failed && (!reload_open(arbiter) || !clusters_open(arbiter)))
+    if (failed == ERR_OK && (!reload_open(arbiter) || !clusters_open(arbiter)))
         failed = error_set(err, ERR_NO_MEMORY, "no memory for %u clusters", settings->cluster_count);
-    if (failed)
+    if (failed != ERR_OK)
         arbiter_close(arbiter);
     return failed;
 }

@@ -108,14 +108,16 @@ static enum error_code open_group(struct arbiter_cluster *cluster, struct error 
                                   .nodes = settings->nodes,
                                   .trace = arbiter->trace,
                                   .small = true};
+    enum error_code code;
 
     if (!has_descriptors())
         return error_set(err, ERR_BUSY,
                          "the limit of %llu open files leaves no room for it; raise LimitNOFILE",
                          (unsigned long long)arbiter_descriptors_max());
     /* The key may have been rotated since the file was read. */
-    if (keyring_read(settings->key_file, &settings->keyring, err) != ERR_OK && settings->keyring.count == 0)
-        return err->code;
+    code = keyring_read(settings->key_file, &settings->keyring, err);
+    if (code != ERR_OK && settings->keyring.count == 0)
+        return code;
     config.next_key = keyring_next(&settings->keyring);
     snprintf(dir, sizeof dir, "%s/%s", arbiter->settings->data_dir, settings->cluster);
     return group_open(arbiter->base, arbiter->net, &config, &callbacks, cluster, &cluster->group, err);

@@ -113,16 +113,15 @@ enum error_code arbiter_settings_read(const char *path, struct arbiter_settings 
 
 enum error_code arbiter_settings_load(const char *path, struct arbiter_settings *out, struct error *err)
 {
-    enum error_code code = arbiter_settings_read(path, out, err);
-
-    for (unsigned i = 0; code == ERR_OK && i < out->cluster_count; i++) {
+    TRY(arbiter_settings_read(path, out, err));
+    for (unsigned i = 0; i < out->cluster_count; i++) {
         const struct group_settings *cluster = &out->clusters[i];
 
         if (group_check_owner(SPRINTF("%s/%s", out->data_dir, cluster->cluster), cluster->cluster,
                               cluster->node, err) != ERR_OK)
-            code = error_prefix(err, "%s", path);
+            return error_prefix(err, "%s", path);
     }
-    return code;
+    return ERR_OK;
 }
 
 static void keep(void *cluster)

@@ -104,7 +104,6 @@ static enum error_code search_line(struct search *search, const struct line *lin
     size_t next = first_piece(line, search->suspects.since_us);
     const struct piece_name *first = &line->pieces[next], *last = &line->pieces[line->piece_count - 1];
     uint64_t bytes = 0;
-    enum error_code code = ERR_OK;
 
     search->line = line->name.number;
     search->from_us = MIN(search->from_us, MAX(first->time_us, search->suspects.since_us));
@@ -114,9 +113,9 @@ static enum error_code search_line(struct search *search, const struct line *lin
         bytes += piece->stored_bytes;
     if (last->time_us >= search->suspects.since_us)
         task_phase("searching the log", bytes);
-    while (code == ERR_OK && next < line->piece_count)
-        code = search_run(search, line, &next, err);
-    return code;
+    while (next < line->piece_count)
+        TRY(search_run(search, line, &next, err));
+    return ERR_OK;
 }
 
 static bool is_chosen(const char *typed, unsigned number)

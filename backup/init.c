@@ -140,9 +140,8 @@ static enum error_code check_host(const struct init *init, struct error *err)
         access(SPRINTF("%s/restore-by-hand.sh", init->settings->repository), F_OK) == 0)
         return error_set(err, ERR_REFUSED, "%s is the folder of one cluster; name the folder above it",
                          init->settings->repository);
-    if (host_check_tools(init->settings, PROGRAM_PATH_SERVICES, err) != ERR_OK ||
-        host_check_mounted(init->settings, err) != ERR_OK)
-        return err->code;
+    TRY(host_check_tools(init->settings, PROGRAM_PATH_SERVICES, err));
+    TRY(host_check_mounted(init->settings, err));
     if (!is_remote(init) && access(init->settings->repository, F_OK) != 0 && errno == ENOENT)
         return error_set(err, ERR_REFUSED, "%s does not exist; mount or create it first",
                          init->settings->repository);
@@ -384,24 +383,26 @@ static void tell_other_hosts(const struct init *init)
 
 static enum error_code run_steps(struct init *init, struct error *err)
 {
-    if (backup_settings_set_repository(init->settings, init->command->options.argument, err) != ERR_OK ||
-        check_host(init, err) != ERR_OK || ask_status(init, err) != ERR_OK ||
-        command_work_as(init->service, check_server, init->command, err) != ERR_OK ||
-        stage_secrets(init, err) != ERR_OK ||
-        command_work_as(init->service, read_repository, init, err) != ERR_OK ||
-        choose_identity(init, err) != ERR_OK)
-        return err->code;
+    TRY(backup_settings_set_repository(init->settings, init->command->options.argument, err));
+    TRY(check_host(init, err));
+    TRY(ask_status(init, err));
+    TRY(command_work_as(init->service, check_server, init->command, err));
+    TRY(stage_secrets(init, err));
+    TRY(command_work_as(init->service, read_repository, init, err));
+    TRY(choose_identity(init, err));
     if (host_holds_repository(init->settings))
         printf("Warning: %s is on this host's own disk, so the backups would be lost with the host.\n",
                init->settings->repository);
-    if (!init->found->owner.identity[0] && !init->command->options.key &&
-        (install(&init->key, err) != ERR_OK || insist_on_copy(init, err) != ERR_OK))
-        return err->code;
+    if (!init->found->owner.identity[0] && !init->command->options.key) {
+        TRY(install(&init->key, err));
+        TRY(insist_on_copy(init, err));
+    }
     make_folder(init);
-    if (command_work_as(init->service, claim, init, err) != ERR_OK || install(&init->key, err) != ERR_OK ||
-        install(&init->remotes, err) != ERR_OK || write_settings(init, err) != ERR_OK ||
-        start_service(init, err) != ERR_OK)
-        return err->code;
+    TRY(command_work_as(init->service, claim, init, err));
+    TRY(install(&init->key, err));
+    TRY(install(&init->remotes, err));
+    TRY(write_settings(init, err));
+    TRY(start_service(init, err));
     tell_other_hosts(init);
     return ERR_OK;
 }
@@ -419,8 +420,7 @@ enum error_code backup_init(struct command *command, struct error *err)
     if (!command->options.argument)
         return error_set(err, ERR_INVALID,
                          "a repository is needed: mhactl backup init /mnt/backups, or rclone:REMOTE:BUCKET");
-    if (read_earlier_settings(&init, err) != ERR_OK)
-        return err->code;
+    TRY(read_earlier_settings(&init, err));
     init.found = mmap(NULL, sizeof *init.found, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (init.found == MAP_FAILED)
         return error_set(err, ERR_NO_MEMORY, "out of memory");

@@ -93,7 +93,7 @@ static enum error_code describe_copies(struct repository *repository, const stru
     struct gaps gaps;
     enum error_code code = gaps_read(repository, line->name, 0, UINT64_MAX, &gaps, err);
 
-    for (size_t i = 0; !code && i < inventory->copy_count; i++) {
+    for (size_t i = 0; code == ERR_OK && i < inventory->copy_count; i++) {
         const struct listed_copy *copy = &inventory->copies[i];
         struct manifest manifest = {0};
 
@@ -220,10 +220,14 @@ enum error_code backup_list(struct command *command, struct error *err)
     /* On a share, root may have fewer rights than the service. */
     enum error_code code = command->options.from ? ERR_OK : command_become_service(command, err);
 
-    code = code ?: repository_open(&command->settings, &repository, err);
-    code = code ?: repository_check_present(repository, err);
-    code = code ?: inventory_read(repository, &inventory, err);
-    code = code ?: print(command, repository, &inventory, err);
+    if (code == ERR_OK)
+        code = repository_open(&command->settings, &repository, err);
+    if (code == ERR_OK)
+        code = repository_check_present(repository, err);
+    if (code == ERR_OK)
+        code = inventory_read(repository, &inventory, err);
+    if (code == ERR_OK)
+        code = print(command, repository, &inventory, err);
     inventory_free(&inventory);
     repository_close(repository);
     return code;

@@ -14,9 +14,10 @@ enum error_code pod_print_owner(struct command *command, struct error *err)
 {
     struct repository *repository = NULL;
     struct repository_owner owner = {0};
-    enum error_code code = repository_open(&command->settings, &repository, err)
-                               ?: repository_read_owner(repository, &owner, err);
+    enum error_code code = repository_open(&command->settings, &repository, err);
 
+    if (code == ERR_OK)
+        code = repository_read_owner(repository, &owner, err);
     if (repository_owner_is_lost(&owner) && !command->options.from) /* the primary claims it */
         owner = (struct repository_owner){0};
     if (code == ERR_OK)
@@ -37,8 +38,11 @@ enum error_code pod_claim(struct command *command, struct error *err)
     snprintf(owner.identity, sizeof owner.identity, "%s", command->options.argument);
     snprintf(owner.kind, sizeof owner.kind, "%s", command->kind->name);
     strcpy(settings->identity, owner.identity);
-    code = repository_open(settings, &repository, err) ?: repository_claim(repository, &owner, err);
-    code = code ?: repository_check_owner(repository, err);
+    code = repository_open(settings, &repository, err);
+    if (code == ERR_OK)
+        code = repository_claim(repository, &owner, err);
+    if (code == ERR_OK)
+        code = repository_check_owner(repository, err);
     repository_close(repository);
     return code;
 }

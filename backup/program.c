@@ -124,13 +124,10 @@ static enum error_code read_options(const struct verb *verb, int argc, char **ar
     const struct command_line_rules rules = {.like_getopt = all};
     struct command_line line;
     const char *output;
-    enum error_code code;
 
     for (unsigned i = 0; i < sizeof verbs / sizeof verbs[0]; i++)
         all[i] = verbs[i].usage;
-    code = command_line_read(&line, verb->usage, &rules, argc, argv, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(command_line_read(&line, verb->usage, &rules, argc, argv, err));
     output = value_if_taken(&line, "output");
     *out = (struct command_options){
         .argument = line.word_count ? line.words[0] : NULL,
@@ -163,19 +160,18 @@ static enum error_code apply_options(struct command *command, struct error *err)
 {
     const struct command_options *options = &command->options;
     struct backup_settings *settings = &command->settings;
-    enum error_code code = ERR_OK;
 
     if (options->argument && !options->from) /* init copies these files instead */
         return ERR_OK;
     if (options->cluster)
         snprintf(settings->cluster, sizeof settings->cluster, "%s", options->cluster);
     if (options->from)
-        code = backup_settings_set_repository(settings, options->from, err);
-    if (code == ERR_OK && options->key)
-        code = backup_absolute_path(options->key, settings->key_file, err);
-    if (code == ERR_OK && options->rclone_config)
-        code = backup_absolute_path(options->rclone_config, settings->rclone_config, err);
-    return code;
+        TRY(backup_settings_set_repository(settings, options->from, err));
+    if (options->key)
+        TRY(backup_absolute_path(options->key, settings->key_file, err));
+    if (options->rclone_config)
+        TRY(backup_absolute_path(options->rclone_config, settings->rclone_config, err));
+    return ERR_OK;
 }
 
 static bool is_missing(const char *path)
@@ -254,17 +250,15 @@ static enum error_code prepare(struct command *command, const char *path, bool w
 {
     struct backup_settings *settings = &command->settings;
     char absolute[BACKUP_PATH_BYTES];
-    enum error_code code = backup_absolute_path(path, absolute, err);
 
-    if (code == ERR_OK)
-        code = backup_settings_read(absolute, settings, err);
-    if (code == ERR_OK)
-        code = apply_options(command, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(backup_absolute_path(path, absolute, err));
+    TRY(backup_settings_read(absolute, settings, err));
+    TRY(apply_options(command, err));
     log_open("mha4rdb-backup", settings->log_level);
-    if (command->options.from)
-        return check_source(command, err) ?: ask_repository(settings, err);
+    if (command->options.from) {
+        TRY(check_source(command, err));
+        return ask_repository(settings, err);
+    }
     if (!settings->member)
         return error_set(err, ERR_REFUSED,
                          "%s does not exist; run this on a database host of the cluster, or read backups "

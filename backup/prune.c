@@ -66,9 +66,9 @@ static enum error_code prune_line(struct pruning *pruning, const struct line *li
     }
     pruning->line = line;
     pruning->pieces = pruning->bytes = 0;
-    if (repository_remove_pieces(pruning->repository, line->name, pick, pruning, err) ||
-        (!pruning->check && gaps_remove(pruning->repository, line->name, pick_gap, pruning, err)))
-        return err->code;
+    TRY(repository_remove_pieces(pruning->repository, line->name, pick, pruning, err));
+    if (!pruning->check)
+        TRY(gaps_remove(pruning->repository, line->name, pick_gap, pruning, err));
     if (pruning->pieces)
         printf("%s %zu piece%s of line %u (%.1f MB).\n", verb, pruning->pieces,
                pruning->pieces == 1 ? "" : "s", line->name.number, pruning->bytes / 1e6);
@@ -79,11 +79,10 @@ static enum error_code prune_line(struct pruning *pruning, const struct line *li
 static enum error_code check_right(const struct backup_settings *settings, struct repository *repository,
                                    struct error *err)
 {
-    enum error_code code = repository_check_owner(repository, err);
-
-    if (!code && rival_is_alive(settings, repository_claims(repository), clock_wall_us()))
+    TRY(repository_check_owner(repository, err));
+    if (rival_is_alive(settings, repository_claims(repository), clock_wall_us()))
         return error_set(err, ERR_REFUSED, "%s", rival_warning);
-    return code;
+    return ERR_OK;
 }
 
 enum error_code backup_prune(struct command *command, struct error *err)
@@ -93,18 +92,23 @@ enum error_code backup_prune(struct command *command, struct error *err)
     struct inventory inventory = {0};
     enum error_code code = command_become_service(command, err);
 
-    code = code ?: repository_open(settings, &pruning.repository, err);
-    code = code ?: check_right(settings, pruning.repository, err);
-    code = code ?: inventory_read(pruning.repository, &inventory, err);
-    if (!code && !keep_decide(&inventory, clock_wall_us(), settings->keep_days, settings->keep_monthly,
-                              &pruning.retention))
+    if (code == ERR_OK)
+        code = repository_open(settings, &pruning.repository, err);
+    if (code == ERR_OK)
+        code = check_right(settings, pruning.repository, err);
+    if (code == ERR_OK)
+        code = inventory_read(pruning.repository, &inventory, err);
+    if (code == ERR_OK && !keep_decide(&inventory, clock_wall_us(), settings->keep_days,
+                                       settings->keep_monthly, &pruning.retention))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
-    for (size_t i = 0; !code && i < inventory.line_count; i++)
-        code =
-            check_right(settings, pruning.repository, err) ?: prune_line(&pruning, &inventory.lines[i], err);
-    if (!code && pruning.refusal.code)
+    for (size_t i = 0; code == ERR_OK && i < inventory.line_count; i++) {
+        code = check_right(settings, pruning.repository, err);
+        if (code == ERR_OK)
+            code = prune_line(&pruning, &inventory.lines[i], err);
+    }
+    if (code == ERR_OK && pruning.refusal.code)
         code = error_set(err, pruning.refusal.code, "%s", pruning.refusal.text);
-    if (!code && !pruning.found)
+    if (code == ERR_OK && !pruning.found)
         printf("Nothing to remove.\n");
     keep_free(&pruning.retention);
     inventory_free(&inventory);

@@ -49,7 +49,7 @@ static enum error_code choose_copy(struct verification *work, struct error *err)
         if (work->line.copies[i].whole &&
             (!work->copy || work->line.copies[i].began_us <= clock_wall_us() + DAY_US))
             work->copy = work->line.copies[i].name;
-    if (code || work->copy)
+    if (code != ERR_OK || work->copy)
         return code;
     if (typed)
         return error_set(err, ERR_REFUSED, "there is no line %s with a full copy; see `mhactl backup list`",
@@ -65,10 +65,10 @@ static enum error_code read_copy(struct verification *work, struct error *err)
     int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
     uint64_t bytes = 0;
 
-    for (unsigned i = 0; !code && i < manifest->stream_count; i++)
+    for (unsigned i = 0; code == ERR_OK && i < manifest->stream_count; i++)
         bytes += manifest->streams[i].bytes;
     task_phase("verifying the copy", bytes);
-    for (unsigned i = 0; !code && i < manifest->stream_count; i++)
+    for (unsigned i = 0; code == ERR_OK && i < manifest->stream_count; i++)
         code = repository_get_stream(work->repository, work->line.name, manifest, i, nowhere, err);
     io_close(&nowhere);
     return code;
@@ -94,9 +94,9 @@ static enum error_code read_pieces(struct verification *work, size_t first, stru
     for (size_t i = first; i < line->piece_count; i++)
         bytes += line->pieces[i].stored_bytes;
     task_phase("verifying the log", bytes);
-    for (size_t i = first; !code && i < line->piece_count; i++) {
+    for (size_t i = first; code == ERR_OK && i < line->piece_count; i++) {
         code = piece_reader_next(reader, &head, &plain, err);
-        if (!code && work->command->kind->log->scan(&head, plain, false, pass, NULL, err))
+        if (code == ERR_OK && work->command->kind->log->scan(&head, plain, false, pass, NULL, err))
             code = error_prefix(err, "%s", path_of_piece(line->name, &line->pieces[i]).text);
         io_close(&plain);
         task_advance(line->pieces[i].stored_bytes);
@@ -110,12 +110,10 @@ static enum error_code read_log(struct verification *work, struct error *err)
 {
     struct piece_range needs = {0};
     struct found_piece first = {0};
-    enum error_code code = inventory_locate(work->repository, &work->line, &work->manifest, &needs, err);
 
-    code =
-        code
-            ?: inventory_first_piece(work->repository, &work->line, &work->manifest, needs.last, &first, err);
-    return code ?: read_pieces(work, first.exists ? first.index : needs.first, err);
+    TRY(inventory_locate(work->repository, &work->line, &work->manifest, &needs, err));
+    TRY(inventory_first_piece(work->repository, &work->line, &work->manifest, needs.last, &first, err));
+    return read_pieces(work, first.exists ? first.index : needs.first, err);
 }
 
 static enum error_code reach(void *directory, struct error *err)
@@ -150,18 +148,18 @@ static enum error_code restore(const struct verification *work, struct error *er
     struct error ignored;
     enum error_code code = restore_remove(command, directory.text, err); /* left by one that was killed */
 
-    code = code
-               ?: restore_make_plan(work->repository, command->kind->log, "latest",
-                                    path_format("%u", work->line.name.number).text, &plan, err);
-    while (!code && strcmp(plan.manifest.name, work->copy) != 0)
+    if (code == ERR_OK)
+        code = restore_make_plan(work->repository, command->kind->log, "latest",
+                                 path_format("%u", work->line.name.number).text, &plan, err);
+    while (code == ERR_OK && strcmp(plan.manifest.name, work->copy) != 0)
         code = target_use_earlier_copy(work->repository, &plan, err);
-    code = code
-               ?: restore_build(command, work->repository, &plan,
-                                &(struct restore_place){.directory = directory.text, .this_copy_only = true},
-                                &advice, err);
+    if (code == ERR_OK)
+        code = restore_build(command, work->repository, &plan,
+                             &(struct restore_place){.directory = directory.text, .this_copy_only = true},
+                             &advice, err);
     text_free(&advice);
     restore_free_plan(&plan);
-    if (!code)
+    if (code == ERR_OK)
         return restore_remove(command, directory.text, err);
     restore_remove(command, directory.text, &ignored);
     return code;
@@ -174,14 +172,14 @@ static enum error_code judge(struct verification *work, struct error *err)
 
     if ((code = read_copy(work, err)) == ERR_CORRUPT)
         work->verdict = VERDICT_DAMAGED;
-    else if ((code = code ?: read_log(work, err)) == ERR_CORRUPT)
+    else if (code == ERR_OK && (code = read_log(work, err)) == ERR_CORRUPT)
         work->verdict = VERDICT_LOG_DAMAGED;
-    else if (!code &&
+    else if (code == ERR_OK &&
              (code = gaps_check_end(work->repository, work->line.name, &work->manifest, err)) == ERR_REFUSED)
         work->in_gap = true;
-    else if (!code && *work->directory && (code = restore(work, err)) == ERR_CORRUPT)
+    else if (code == ERR_OK && *work->directory && (code = restore(work, err)) == ERR_CORRUPT)
         work->verdict = VERDICT_LOG_DAMAGED; /* only a new copy gets past it */
-    else if (code)
+    else if (code != ERR_OK)
         work->verdict = VERDICT_FAILED;
     return code;
 }
@@ -189,11 +187,10 @@ static enum error_code judge(struct verification *work, struct error *err)
 static enum error_code record(void *context, struct error *err)
 {
     const struct verification *work = context;
-    enum error_code code = repository_check_owner(work->repository, err);
 
-    return code
-               ?: repository_put_verdict(work->repository, work->line.name, work->copy, work->verdict,
-                                         work->cause.code ? work->cause.text : "", err);
+    TRY(repository_check_owner(work->repository, err));
+    return repository_put_verdict(work->repository, work->line.name, work->copy, work->verdict,
+                                  work->cause.code ? work->cause.text : "", err);
 }
 
 static enum error_code verify(struct verification *work, struct error *err)
@@ -228,12 +225,16 @@ enum error_code backup_verify(struct command *command, struct error *err)
         work.directory = command->settings.verify_dir;
         code = command_become_service(command, err);
     }
-    code = code ?: repository_open(&command->settings, &work.repository, err);
-    code = code ?: repository_check_present(work.repository, err);
-    code = code ?: choose_copy(&work, err);
-    if (!code && *work.directory)
+    if (code == ERR_OK)
+        code = repository_open(&command->settings, &work.repository, err);
+    if (code == ERR_OK)
+        code = repository_check_present(work.repository, err);
+    if (code == ERR_OK)
+        code = choose_copy(&work, err);
+    if (code == ERR_OK && *work.directory)
         code = take_directory(&work, &lock, err);
-    code = code ?: verify(&work, err);
+    if (code == ERR_OK)
+        code = verify(&work, err);
     io_close(&lock);
     line_free(&work.line);
     repository_close(work.repository);

@@ -93,10 +93,9 @@ static enum error_code log_in_as_agent(struct worker *worker)
         code = password_read(settings->password_file, password, sizeof password, &worker->login->error);
     if (code != ERR_OK)
         return ERR_REFUSED; /* as the next start of the agent would be */
-    code = worker->kind->login(worker->adapter, password, &worker->login->error);
-    if (code == ERR_OK)
-        password_renew(settings, password, NULL);
-    return code;
+    TRY(worker->kind->login(worker->adapter, password, &worker->login->error));
+    password_renew(settings, password, NULL);
+    return ERR_OK;
 }
 
 static void login_job(void *context)

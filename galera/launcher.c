@@ -27,8 +27,7 @@ enum error_code launcher_open(struct launcher *launcher, char *const *command, s
     launcher->datadir_fd = launcher->greeting_fd = launcher->run.program.out = -1;
     launcher->run.program.child = CHILD_NONE;
     launcher_recover(launcher);
-    if (server_run_read_options(command, &launcher->options, err) != ERR_OK)
-        return err->code;
+    TRY(server_run_read_options(command, &launcher->options, err));
     return datadir_lock(&launcher->options, &launcher->datadir_fd, err);
 }
 
@@ -76,9 +75,10 @@ static enum error_code choose_options(const struct server_options *options,
 {
     bool bootstrap = request->order->action == MHA__GALERA_ACTION__GALERA_BOOTSTRAP;
     char address[OPTION_BYTES], provider[OPTION_BYTES], host[OPTION_BYTES] = "";
+    enum error_code code = server_options_join_address(options, request->order->peers, address, err);
 
-    if (server_options_join_address(options, request->order->peers, address, err) != ERR_OK && !bootstrap)
-        return err->code;
+    if (code != ERR_OK && !bootstrap)
+        return code;
     extra_options_add(extra, "--read-only");
     extra_options_add(extra, "--wsrep-new-cluster=%d", bootstrap);
     extra_options_add(extra, "--wsrep-cluster-address=%s", address);
@@ -139,13 +139,13 @@ static enum error_code start_server(struct launcher *launcher, const Mha__Launch
         afresh && launcher->standing == STANDING_SOUND ? STANDING_UNSAFE : launcher->standing;
     struct extra_options extra = {0};
 
-    if (check_data(launcher, request, err) != ERR_OK || launcher_renew_options(launcher, err) != ERR_OK ||
-        choose_options(options, request, &position, &extra, err) != ERR_OK ||
-        datadir_bar_copies(options, barred, err) != ERR_OK ||
-        datadir_note(options, bootstrap ? RUN_STARTED : stage_of_join(launcher->verdict), position.seqno,
-                     standing, err) != ERR_OK ||
-        datadir_prepare(options, &position, bootstrap, err) != ERR_OK)
-        return err->code;
+    TRY(check_data(launcher, request, err));
+    TRY(launcher_renew_options(launcher, err));
+    TRY(choose_options(options, request, &position, &extra, err));
+    TRY(datadir_bar_copies(options, barred, err));
+    TRY(datadir_note(options, bootstrap ? RUN_STARTED : stage_of_join(launcher->verdict), position.seqno,
+                     standing, err));
+    TRY(datadir_prepare(options, &position, bootstrap, err));
     log_notice("starting the server to %s, %s its position", bootstrap ? "bootstrap" : "join",
                position.uuid[0] ? "with" : "without");
     launcher->started = time(NULL);
@@ -161,12 +161,14 @@ static enum error_code start_server(struct launcher *launcher, const Mha__Launch
 enum error_code launcher_order(struct launcher *launcher, const Mha__LauncherRequest *request,
                                struct error *err)
 {
-    if (check_order(launcher, request, err) != ERR_OK)
-        return err->code;
+    enum error_code code;
+
+    TRY(check_order(launcher, request, err));
     launcher->donor[0] = '\0';
-    if (start_server(launcher, request, err) != ERR_OK) {
+    code = start_server(launcher, request, err);
+    if (code != ERR_OK) {
         start_failed(launcher, err->text);
-        return err->code;
+        return code;
     }
     launcher->phase = MHA__GALERA_PHASE__GALERA_STARTING;
     launcher->obstacle[0] = '\0';

@@ -26,8 +26,7 @@ enum error_code launcher_renew_options(struct launcher *launcher, struct error *
 {
     struct server_options options;
 
-    if (server_run_read_options(launcher->command, &options, err) != ERR_OK)
-        return err->code;
+    TRY(server_run_read_options(launcher->command, &options, err));
     if (strcmp(options.datadir, launcher->options.datadir) != 0 ||
         strcmp(options.socket, launcher->options.socket) != 0)
         return error_set(err, ERR_INVALID, "the server's datadir or socket has changed; restart its service");
@@ -86,9 +85,8 @@ static enum error_code start_recovery(struct launcher *launcher, struct error *e
     struct extra_options extra = {0};
 
     /* The recovery changes the files, which must not look like an SST's work afterwards. */
-    if (launcher->facts.stage != RUN_NONE && launcher->facts.stage != RUN_STARTED &&
-        datadir_note(&launcher->options, RUN_STARTED, -1, launcher->facts.noted, err) != ERR_OK)
-        return err->code;
+    if (launcher->facts.stage != RUN_NONE && launcher->facts.stage != RUN_STARTED)
+        TRY(datadir_note(&launcher->options, RUN_STARTED, -1, launcher->facts.noted, err));
     extra_options_add(&extra, "--wsrep-recover");
     extra_options_add(&extra, "--disable-log-error");
     extra_options_add(&extra, "--wsrep-cluster-address=gcomm://"); /* it wants one, but does not connect */
@@ -100,12 +98,12 @@ static enum error_code start_recovery(struct launcher *launcher, struct error *e
 
 static enum error_code examine(struct launcher *launcher, struct error *err)
 {
-    if (datadir_examine(&launcher->options, &launcher->facts, err) != ERR_OK)
-        return err->code;
+    TRY(datadir_examine(&launcher->options, &launcher->facts, err));
     launcher->verdict = datadir_judge(&launcher->facts);
     switch (launcher->verdict) {
     case DATADIR_NEEDS_RECOVERY:
-        return launcher_renew_options(launcher, err) == ERR_OK ? start_recovery(launcher, err) : err->code;
+        TRY(launcher_renew_options(launcher, err));
+        return start_recovery(launcher, err);
     case DATADIR_DAMAGED:
         return error_set(err, ERR_CORRUPT, "%s has databases, but no system tables",
                          launcher->options.datadir);

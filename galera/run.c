@@ -78,10 +78,9 @@ static enum error_code ask(char *const *command, size_t count, const struct extr
 {
     const struct run_order order = {.out = RUN_KEPT, .timeout_ms = ASK_TIMEOUT_MS};
     struct run program;
-    enum error_code code = spawn(&program, command, count, extra, order, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(spawn(&program, command, count, extra, order, err));
     run_finish(&program);
     text_clear(printed);
     text_add(printed, "\n");

@@ -79,16 +79,13 @@ static void on_refresh(evutil_socket_t fd, short what, void *context)
 static enum error_code open_listener(struct server *server, unsigned index, struct error *err)
 {
     struct listener *listener = &server->listeners[index];
-    enum error_code code;
     int fd;
 
     listener->server = server;
     listener->settings = &server->settings->listeners[index];
-    if (listener->settings->tls.certificate[0] &&
-        (code = certificate_open(&listener->settings->tls, GATE_USER, &listener->certificate, err)) != ERR_OK)
-        return code;
-    if ((code = gate_listen_open(listener->settings, &fd, err)) != ERR_OK)
-        return code;
+    if (listener->settings->tls.certificate[0])
+        TRY(certificate_open(&listener->settings->tls, GATE_USER, &listener->certificate, err));
+    TRY(gate_listen_open(listener->settings, &fd, err));
     listener->socket = evconnlistener_new(server->base, on_accept, listener,
                                           LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC, 0, fd);
     if (!listener->socket) {

@@ -160,10 +160,9 @@ static enum error_code start(struct runner *runner, const struct hook_settings *
                               .context = runner,
                               .line_bytes_max = RUN_CAUSE_BYTES - 1,
                               .for_log = true};
-    enum error_code code = trust_program(hook->run, &for_all, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(trust_program(hook->run, &for_all, err));
     arguments = hook_event_arguments(&runner->event, hook->style, hook->run);
     environment = hook_event_environment(&runner->event, (const char *const *)environ);
     order.argv = (const char *const *)arguments;

@@ -160,8 +160,7 @@ static enum error_code follow_keys(const struct jobs_cluster *cluster, struct er
     const struct keyring *now = group_keyring(cluster->group);
     struct keyring keyring;
 
-    if (keyring_read(cluster->settings->group.key_file, &keyring, err) != ERR_OK)
-        return err->code;
+    TRY(keyring_read(cluster->settings->group.key_file, &keyring, err));
     if (keyring.count == now->count &&
         memcmp(keyring.keys, now->keys, keyring.count * sizeof keyring.keys[0]) == 0)
         return ERR_OK;

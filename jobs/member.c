@@ -336,10 +336,7 @@ void member_submit(struct member *member, const Mha__JobCommand *command)
 enum error_code member_apply(struct member *member, uint64_t index, const void *data, size_t size,
                              struct error *err)
 {
-    enum error_code code = queue_apply(member->queue, data, size, err);
-
-    if (code)
-        return code;
+    TRY(queue_apply(member->queue, data, size, err));
     member->applied_index = index;
     follow_session(member);
     return ERR_OK;
@@ -352,7 +349,7 @@ enum error_code member_restore(struct member *member, uint64_t index, const void
 
     queue_free(member->queue); /* first, or there would be two in memory */
     code = queue_unpack(state, size, on_reply, member, &member->queue, err);
-    if (code) {
+    if (code != ERR_OK) {
         member->queue = queue_new(on_reply, member);
         return code;
     }

@@ -200,8 +200,7 @@ static enum error_code open_group(struct service *service, const struct group_se
                                   .floor_bytes = service->settings->floor_bytes};
 
     config.node_count = jobs_cluster_founders(&service->cluster, group, service->nodes);
-    if (group_open(service->base, service->net, &config, &callbacks, service, &service->group, err) != ERR_OK)
-        return err->code;
+    TRY(group_open(service->base, service->net, &config, &callbacks, service, &service->group, err));
     service->cluster.group = service->cluster.health.group = service->group;
     if (service->settings->on_arbiter)
         group_set_campaign_delay(service->group, group->election_us / 2);
@@ -365,9 +364,10 @@ static void on_drain(evutil_socket_t number, short what, void *context)
 
 static enum error_code listen_for_members(struct service *service, struct error *err)
 {
-    enum error_code code = net_new(service->base, &service->net, err)
-                               ?: net_listen(service->net, service->settings->listen, err);
+    enum error_code code = net_new(service->base, &service->net, err);
 
+    if (code == ERR_OK)
+        code = net_listen(service->net, service->settings->listen, err);
     return code != ERR_BUSY
                ? code
                : error_set(
@@ -408,13 +408,13 @@ static enum error_code start(struct service *service, struct error *err)
     if (evsignal_add(service->drain, NULL) != 0 ||
         !program_watch_signals(&service->signals, service->base, on_stop, service))
         return error_set(err, ERR_NO_MEMORY, "no memory for the event loop");
-    if (listen_for_members(service, err) != ERR_OK || open_group(service, &settings->group, err) != ERR_OK)
-        return err->code;
+    TRY(listen_for_members(service, err));
+    TRY(open_group(service, &settings->group, err));
     config.id = group_id(service->group);
     evutil_secure_rng_get_bytes(&config.seed, sizeof config.seed);
     service->member = member_new(&config, &callbacks, service);
-    if (!settings->on_arbiter && start_for_operators(service, err) != ERR_OK)
-        return err->code;
+    if (!settings->on_arbiter)
+        TRY(start_for_operators(service, err));
     if (!settings->beanstalk.listen[0])
         return ERR_OK;
     return port_open(service->base, &settings->beanstalk, service->member, service->work, &service->port,

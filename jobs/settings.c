@@ -178,13 +178,9 @@ static enum error_code read_members_file(struct jobs_settings *out, struct error
 
 enum error_code jobs_settings_read(const char *path, struct jobs_settings *out, struct error *err)
 {
-    enum error_code code;
-
     memset(out, 0, sizeof *out);
     snprintf(out->path, sizeof out->path, "%s", path);
-    code = settings_read_file(path, rows, out, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(settings_read_file(path, rows, out, err));
     config_show(NULL); /* -T is about jobs.conf */
     return read_members_file(out, err);
 }

@@ -83,9 +83,8 @@ enum error_code kube_pod_choose_addresses(struct kube_pod *pod, const char *addr
     char first[8] = "", second[8] = "";
 
     sscanf(families ?: kube_family_of(addresses), "%7[^,],%7s", first, second);
-    return choose_address(addresses, first, pod->address, err)
-               ?: second[0] ? choose_address(addresses, second, pod->second_address, err)
-                            : ERR_OK;
+    TRY(choose_address(addresses, first, pod->address, err));
+    return second[0] ? choose_address(addresses, second, pod->second_address, err) : ERR_OK;
 }
 
 enum error_code kube_pod_read(struct kube_pod *out, struct error *err)

@@ -26,9 +26,7 @@ static enum error_code read_all(struct net_stream *stream, void *data, size_t si
 
     while (size > 0) {
         size_t got;
-        enum error_code code = net_stream_read(stream, at, size, &got, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(net_stream_read(stream, at, size, &got, err));
         if (got == 0)
             return error_set(err, ERR_IO, "%s closed the connection midway", net_stream_peer(stream));
         at += got;
@@ -47,16 +45,12 @@ static enum error_code read_failure(struct net_stream *stream, struct error *err
     uint8_t header[4];
     char why[256] = "";
     uint32_t size;
-    enum error_code code = read_all(stream, header, sizeof header, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(read_all(stream, header, sizeof header, err));
     size = get_u32(header);
     if (size >= sizeof why)
         return error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
-    code = read_all(stream, why, size, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(read_all(stream, why, size, err));
     return error_set(err, ERR_REFUSED, "the donor: %s", why);
 }
 
@@ -65,19 +59,16 @@ enum error_code chunks_ask(struct net_stream *stream, const char *token, uint64_
 {
     char hello[HELLO_BYTES + 1];
     uint8_t total[8];
-    enum error_code code;
 
     make_hello(token, hello);
-    code = net_stream_write(stream, hello, HELLO_BYTES, err);
-    if (code == ERR_OK)
-        code = read_all(stream, total, sizeof total, err);
-    if (code == ERR_OK && get_u32(total) == FAILED && get_u32(total + 4) == FAILED) {
-        code = read_all(stream, total, 4, err);
-        return code == ERR_OK ? read_failure(stream, err) : code;
+    TRY(net_stream_write(stream, hello, HELLO_BYTES, err));
+    TRY(read_all(stream, total, sizeof total, err));
+    if (get_u32(total) == FAILED && get_u32(total + 4) == FAILED) {
+        TRY(read_all(stream, total, 4, err));
+        return read_failure(stream, err);
     }
-    if (code == ERR_OK)
-        *total_bytes = (uint64_t)get_u32(total) << 32 | get_u32(total + 4);
-    return code;
+    *total_bytes = (uint64_t)get_u32(total) << 32 | get_u32(total + 4);
+    return ERR_OK;
 }
 
 enum error_code chunks_go(struct net_stream *stream, struct error *err)
@@ -100,20 +91,17 @@ enum error_code chunks_read(struct net_stream *stream, void *data, size_t size, 
         return read_failure(stream, err);
     if (length > size || length > CHUNK_BYTES_MAX)
         return error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
-    code = read_all(stream, data, length, err);
-    if (code == ERR_OK)
-        *got = length;
-    return code;
+    TRY(read_all(stream, data, length, err));
+    *got = length;
+    return ERR_OK;
 }
 
 enum error_code chunks_hear(struct net_stream *stream, const char *token, struct error *err)
 {
     char expected[HELLO_BYTES + 1], said[HELLO_BYTES];
     uint8_t refusal[8];
-    enum error_code code = read_all(stream, said, sizeof said, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(read_all(stream, said, sizeof said, err));
     make_hello(token, expected);
     if (CRYPTO_memcmp(said, expected, HELLO_BYTES) == 0)
         return ERR_OK;
@@ -126,27 +114,24 @@ enum error_code chunks_hear(struct net_stream *stream, const char *token, struct
 enum error_code chunks_begin(struct net_stream *stream, uint64_t total_bytes, struct error *err)
 {
     uint8_t total[8];
-    enum error_code code;
     char go;
 
     put_u32(total, (uint32_t)(total_bytes >> 32));
     put_u32(total + 4, (uint32_t)total_bytes);
-    code = net_stream_write(stream, total, sizeof total, err);
-    if (code == ERR_OK)
-        code = read_all(stream, &go, 1, err);
-    if (code == ERR_OK && go != 'g')
-        code = error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
-    return code;
+    TRY(net_stream_write(stream, total, sizeof total, err));
+    TRY(read_all(stream, &go, 1, err));
+    if (go != 'g')
+        return error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
+    return ERR_OK;
 }
 
 enum error_code chunks_write(struct net_stream *stream, const void *data, size_t size, struct error *err)
 {
     uint8_t header[4];
-    enum error_code code;
 
     put_u32(header, (uint32_t)size);
-    code = net_stream_write(stream, header, sizeof header, err);
-    return code == ERR_OK ? net_stream_write(stream, data, size, err) : code;
+    TRY(net_stream_write(stream, header, sizeof header, err));
+    return net_stream_write(stream, data, size, err);
 }
 
 enum error_code chunks_end(struct net_stream *stream, const char *why, struct error *err)
@@ -154,14 +139,11 @@ enum error_code chunks_end(struct net_stream *stream, const char *why, struct er
     uint8_t header[8];
     size_t length = why ? strnlen(why, 250) : 0;
     bool refusal = why != NULL;
-    enum error_code code;
 
     put_u32(header, refusal ? FAILED : 0);
     put_u32(header + 4, (uint32_t)length);
-    code = net_stream_write(stream, header, refusal ? 8 : 4, err);
-    if (code == ERR_OK && length > 0)
-        code = net_stream_write(stream, why, length, err);
-    if (code == ERR_OK)
-        code = net_stream_finish(stream, err);
-    return code;
+    TRY(net_stream_write(stream, header, refusal ? 8 : 4, err));
+    if (length > 0)
+        TRY(net_stream_write(stream, why, length, err));
+    return net_stream_finish(stream, err);
 }

@@ -30,11 +30,11 @@ static enum error_code wait_with_timeout(void *context, int fd, short events, st
 {
     const struct timeout *timeout = context;
     bool ready;
-    enum error_code code = run_wait_until(timeout->run, fd, events, timeout->until_us, &ready, err);
 
-    if (code == ERR_OK && !ready)
-        code = error_set(err, ERR_TIMEOUT, "timed out waiting for data");
-    return code;
+    TRY(run_wait_until(timeout->run, fd, events, timeout->until_us, &ready, err));
+    if (!ready)
+        return error_set(err, ERR_TIMEOUT, "timed out waiting for data");
+    return ERR_OK;
 }
 
 static enum error_code make_token(char token[REBUILD_TOKEN_BYTES], struct error *err)
@@ -74,12 +74,11 @@ static enum error_code meet(struct rebuild_run *run, int listener, const char *t
     for (;;) {
         struct net_stream *stream = NULL;
         bool ready;
-        enum error_code code = run_wait_until(run, listener, POLLIN, end_us, &ready, err);
+        enum error_code code;
 
-        if (code == ERR_OK && !ready)
-            code = error_set(err, ERR_TIMEOUT, "%s did not connect for its copy in time", run->order.donor);
-        if (code != ERR_OK)
-            return code;
+        TRY(run_wait_until(run, listener, POLLIN, end_us, &ready, err));
+        if (!ready)
+            return error_set(err, ERR_TIMEOUT, "%s did not connect for its copy in time", run->order.donor);
         timeout->until_us = clock_now_us() + UNAUTHENTICATED_US;
         code = net_stream_accept(listener, group->cluster, &group->keyring, waiter, &stream, err);
         if (code == ERR_OK)
@@ -190,14 +189,9 @@ enum error_code donate_run(struct rebuild_run *run, struct error *err)
         return error_set(err, ERR_INVALID,
                          "rebuild.donate is not set in this node's agent.conf, so it cannot be a donor; see "
                          "mha4rdb.conf(5)");
-    code = make_token(token, err);
-    if (code == ERR_OK)
-        code = own_place(run, address, sizeof address, err);
-    if (code != ERR_OK)
-        return code;
-    code = net_stream_listen(address, &listener, &port, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(make_token(token, err));
+    TRY(own_place(run, address, sizeof address, err));
+    TRY(net_stream_listen(address, &listener, &port, err));
     run_report(&offer);
     code = meet(run, listener, token, &timeout, &waiter, &stream, err);
     close(listener);

@@ -48,10 +48,8 @@ static enum error_code check_received(struct receive *receive, const struct posi
                                       struct error *err)
 {
     struct position received, all = *theirs;
-    enum error_code code = receive->kind->received(receive->own, &received, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(receive->kind->received(receive->own, &received, err));
     if (position_merge(&all, &receive->mine) && position_contains(&all, &received))
         return ERR_OK;
     return error_set(
@@ -108,44 +106,33 @@ static enum error_code save(struct receive *receive, struct error *err)
     struct position theirs, known;
     struct errant errant;
     char text[POSITION_TEXT_BYTES];
-    enum error_code code = receive->kind->position(receive->own, &receive->mine, err);
 
-    if (code == ERR_OK)
-        code = receive->kind->position(receive->donor, &receive->theirs, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(receive->kind->position(receive->own, &receive->mine, err));
+    TRY(receive->kind->position(receive->donor, &receive->theirs, err));
     read_known(receive, &known);
-    code = wait_for_donor(receive, &known, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(wait_for_donor(receive, &known, err));
     theirs = receive->theirs;
     if (known.count && !position_merge(&theirs, &known))
         log_warning("the cluster's position has too many parts; comparing with the donor only");
     if (!position_format(&theirs, text, sizeof text))
         text[0] = '\0';
     if (receive->kind->narrow)
-        code = receive->kind->narrow(receive, &theirs, err);
-    if (code == ERR_OK && receive->kind->received)
-        code = check_received(receive, &theirs, err);
-    if (code != ERR_OK)
-        return code;
+        TRY(receive->kind->narrow(receive, &theirs, err));
+    if (receive->kind->received)
+        TRY(check_received(receive, &theirs, err));
     if (!errant_find(&receive->mine, &theirs, &errant))
         return error_set(err, ERR_INVALID, "this server's position cannot be compared with the donor's");
     if (receive->kind->check_errant)
-        code = receive->kind->check_errant(receive, &errant, err);
-    if (code != ERR_OK)
-        return code;
+        TRY(receive->kind->check_errant(receive, &errant, err));
     if (errant_is_all(&errant, &receive->mine))
-        code = receive->kind->check_foreign(receive, err);
+        TRY(receive->kind->check_foreign(receive, err));
     else if (!run->order.discard && receive->kind->check_unlogged)
-        code = receive->kind->check_unlogged(receive, err);
-    if (code != ERR_OK)
-        return code;
+        TRY(receive->kind->check_unlogged(receive, err));
     if (errant.count > 0)
-        code = save_errant(run, receive->own, &errant, text, receive->saved, err);
-    if (code == ERR_OK && !receive->saved[0])
+        TRY(save_errant(run, receive->own, &errant, text, receive->saved, err));
+    if (!receive->saved[0])
         run_report(&(struct rebuild_line){.verb = REBUILD_SAVED});
-    return code;
+    return ERR_OK;
 }
 
 /* An earlier rebuild has saved what there was, and has begun to destroy: nothing here counts any more.
@@ -234,33 +221,28 @@ static enum error_code receive_copy(struct receive *receive, const char *lock_pa
 {
     struct rebuild_run *run = receive->run;
     const struct db_settings *settings = &run->settings->database;
-    enum error_code code = take_lock(run, lock_path, err);
 
-    if (code == ERR_OK)
-        code = restored_find(receive, err);
-    if (code == ERR_OK && receive->restored.fd >= 0 && run->order.whole)
-        code =
-            error_set(err, ERR_REFUSED,
-                      "this node's data is in doubt, and a backup may lack the same rows; rebuild it without "
-                      "--from-backup");
-    if (code != ERR_OK)
-        return code;
+    TRY(take_lock(run, lock_path, err));
+    TRY(restored_find(receive, err));
+    if (receive->restored.fd >= 0 && run->order.whole)
+        return error_set(
+            err, ERR_REFUSED,
+            "this node's data is in doubt, and a backup may lack the same rows; rebuild it without "
+            "--from-backup");
     run_phase(run, "saving");
-    code = receive->kind->connect_other(receive->donor, settings, run->order.host, run->order.port,
-                                        "the donor", err);
-    if (code == ERR_OK && run->order.abandoned && !receive_is_marked(receive))
-        code = abandon(receive, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(receive->kind->connect_other(receive->donor, settings, run->order.host, run->order.port, "the donor",
+                                     err));
+    if (run->order.abandoned && !receive_is_marked(receive))
+        TRY(abandon(receive, err));
     receive->unfinished = receive_is_marked(receive);
-    code = receive->unfinished ? begin_again(receive, err) : compare_and_save(receive, err);
-    if (code == ERR_OK && is_connected(receive))
-        code = receive->kind->check_donor(receive, err);
-    if (code == ERR_OK)
-        code = receive->restored.fd >= 0 ? restored_copy(receive, err) : receive->kind->copy(receive, err);
-    if (code == ERR_OK)
-        code = receive_unmark(receive, err);
-    return code;
+    TRY(receive->unfinished ? begin_again(receive, err) : compare_and_save(receive, err));
+    if (is_connected(receive))
+        TRY(receive->kind->check_donor(receive, err));
+    if (receive->restored.fd >= 0)
+        TRY(restored_copy(receive, err));
+    else
+        TRY(receive->kind->copy(receive, err));
+    return receive_unmark(receive, err);
 }
 
 enum error_code receive_run(struct rebuild_run *run, const char *lock_path, struct error *err)

@@ -49,14 +49,13 @@ bool receive_is_marked(const struct receive *receive)
 enum error_code receive_recheck(struct receive *receive, struct error *err)
 {
     struct position now;
-    enum error_code code;
 
     if (!receive->kind->is_connected(receive->own))
         return ERR_OK;
-    code = receive->kind->position(receive->own, &now, err);
-    if (code == ERR_OK && !position_contains(&receive->mine, &now))
-        code = error_set(err, ERR_REFUSED,
+    TRY(receive->kind->position(receive->own, &now, err));
+    if (!position_contains(&receive->mine, &now))
+        return error_set(err, ERR_REFUSED,
                          "this server was written to while it was being saved, by an account that bypasses "
                          "read-only; stop those writes and try again");
-    return code;
+    return ERR_OK;
 }

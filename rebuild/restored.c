@@ -57,14 +57,10 @@ static enum error_code check_primary(struct receive *receive, struct query *prim
 {
     const struct rebuild_line *order = &receive->run->order;
     struct position now;
-    enum error_code code =
-        receive->kind->connect_other(primary, &receive->run->settings->database, order->primary_host,
-                                     order->primary_port, "the primary", err);
 
-    if (code == ERR_OK)
-        code = receive->kind->position(primary, &now, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(receive->kind->connect_other(primary, &receive->run->settings->database, order->primary_host,
+                                     order->primary_port, "the primary", err));
+    TRY(receive->kind->position(primary, &now, err));
     if (!position_contains(&now, &receive->restored.position))
         return error_set(err, ERR_REFUSED,
                          "the backup has transactions that the primary lacks, so it is of another history; "
@@ -106,21 +102,17 @@ static enum error_code stop_and_mark(struct receive *receive, struct error *err)
 enum error_code restored_copy(struct receive *receive, struct error *err)
 {
     bool was_running = receive->kind->is_connected(receive->own);
-    enum error_code code = check(receive, err);
 
-    if (code == ERR_OK && !receive->unfinished)
-        code = receive_recheck(receive, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(check(receive, err));
+    if (!receive->unfinished)
+        TRY(receive_recheck(receive, err));
     run_phase(receive->run, "preparing");
-    if ((code = stop_and_mark(receive, err)) != ERR_OK)
-        return code;
+    TRY(stop_and_mark(receive, err));
     restore_socket_send(receive->restored.fd, &(struct rebuild_line){.verb = REBUILD_WANT});
-    code = hear(receive, REBUILD_DONE, err);
-    if (code == ERR_OK)
-        code = receive->kind->start_restored(receive, err);
+    TRY(hear(receive, REBUILD_DONE, err));
+    TRY(receive->kind->start_restored(receive, err));
     /* Some checks need this server's identity. */
-    return code == ERR_OK && !was_running ? check(receive, err) : code;
+    return !was_running ? check(receive, err) : ERR_OK;
 }
 
 void restored_finish(struct receive *receive, const char *why)

@@ -75,10 +75,8 @@ enum error_code run_wait_for_child(struct rebuild_run *run, struct run *child, u
                                    struct error *err)
 {
     bool ready;
-    enum error_code code = run_wait_until(run, child->child.pidfd, POLLIN, until_us, &ready, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(run_wait_until(run, child->child.pidfd, POLLIN, until_us, &ready, err));
     return ready && run_poll(child, 0) ? ERR_OK : error_set(err, ERR_TIMEOUT, "timed out");
 }
 
@@ -101,10 +99,8 @@ enum error_code run_ask(struct rebuild_run *run, struct rebuild_line *line, stru
 
     while (!(end = run->input.size ? memchr(run->input.data, '\n', run->input.size) : NULL)) {
         bool ready;
-        enum error_code code = run_wait_until(run, STDIN_FILENO, POLLIN, UINT64_MAX, &ready, err);
 
-        if (code != ERR_OK)
-            return code;
+        TRY(run_wait_until(run, STDIN_FILENO, POLLIN, UINT64_MAX, &ready, err));
     }
     *end = '\0';
     rebuild_line_read(line, words, run->input.data);

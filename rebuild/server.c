@@ -57,8 +57,7 @@ enum error_code server_start(struct rebuild_run *run, struct query *own, struct 
                 return error_prefix(err, "the server does not start");
             ask_us = clock_now_us() + FAILURE_US;
         }
-        if (run_pause(run, POLL_US, err) != ERR_OK)
-            return err->code;
+        TRY(run_pause(run, POLL_US, err));
     }
     if (code == ERR_IO && text[0])
         return error_set(err, ERR_IO, "the server does not come up: its start command %s", text);

@@ -67,8 +67,7 @@ static enum error_code check_space(struct receive *receive, const struct stream_
     /* What an earlier one has left there is removed first, and how much that is only the command can see. */
     if (!receive->kind->is_connected(receive->own) || receive->unfinished)
         return ERR_OK;
-    if (kind->data_folder(receive->own, directory, sizeof directory, err) != ERR_OK)
-        return err->code;
+    TRY(kind->data_folder(receive->own, directory, sizeof directory, err));
     if (statvfs(directory, &space) != 0)
         return ERR_OK; /* the command itself sees it then */
     free_bytes = (uint64_t)space.f_bavail * space.f_frsize;
@@ -106,9 +105,7 @@ static enum error_code feed(struct rebuild_run *run, struct stream_taker *taker,
             data += n;
             size -= (size_t)n;
         } else if (errno == EAGAIN) {
-            enum error_code code = run_wait(run, taker->command.in, POLLOUT, err);
-            if (code != ERR_OK)
-                return code;
+            TRY(run_wait(run, taker->command.in, POLLOUT, err));
         } else if (errno != EINTR) {
             taker->stopped_reading = true;
             return error_set(err, ERR_IO, "rebuild.receive stopped reading the copy: %s", strerror(errno));
@@ -143,10 +140,7 @@ static enum error_code pump(struct rebuild_run *run, struct net_stream *stream, 
 static enum error_code await_command(struct rebuild_run *run, struct run *command, struct error *err)
 {
     while (!command->out_ended) {
-        enum error_code code = run_wait(run, command->out, POLLIN, err);
-
-        if (code != ERR_OK)
-            return code;
+        TRY(run_wait(run, command->out, POLLIN, err));
         run_read(command);
     }
     return run_wait_for_child(run, command, UINT64_MAX, err);

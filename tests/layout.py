@@ -107,6 +107,21 @@ def risen_counts() -> list[str]:
             for name, most, count, what in counts if count != most]
 
 
+# The ways of passing an error up that TRY has replaced (common/base/error.h).
+RETIRED = {
+    "return err->code after a call": r"err\)(?: != ERR_OK)?\)+ return err->code;",
+    "?: between error codes": r"\b(?:code|err\)+) \?:",
+    "a variable that is only passed up": r"[;{}] (?:enum error_code )?code = (?![^;]*\bcode\b)[^;]*; "
+                                         r"(?:if \((?:code != ERR_OK|code)\) |(?:if \((?:code == ERR_OK|!code)\) code = [^;]*; )+)return code;",
+}
+
+
+def retired_error_forms() -> list[str]:
+    texts = {path: " ".join(re.sub(r"(?s)/\*.*?\*/", "", path.read_text()).split()) for path in sources("*.c")}
+    return [f"{path} has {form}; use TRY: {match[0][:80]}"
+            for path, text in texts.items() for form, pattern in RETIRED.items() for match in re.finditer(pattern, text)]
+
+
 def unknown_folders() -> list[str]:
     folders = {path.parts[0] for pattern in ("*/*.c", "*/*/*.c") for path in pathlib.Path().glob(pattern)}
     return [f"{folder}/ is not in USES of tests/layout.py" for folder in sorted(folders - {*USES, "tests", "build"})]
@@ -122,6 +137,7 @@ def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
     problems += private_renames() + health_comparisons() + risen_counts()
+    problems += retired_error_forms()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 

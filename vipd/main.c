@@ -116,11 +116,9 @@ static enum error_code start_helpers(struct error *err)
     struct server_start start = {.settings = &settings};
     int ends[2];
 
-    if (privileges_check(err) != ERR_OK)
-        return err->code;
+    TRY(privileges_check(err));
     connections_open(&connections, &settings);
-    if (listener_open(&settings, &start.listener, err) != ERR_OK)
-        return err->code;
+    TRY(listener_open(&settings, &start.listener, err));
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return error_set(err, ERR_IO, "no socket pair: %s; check the limit of open files", strerror(errno));
     start.clients = ends[0];
@@ -145,8 +143,8 @@ static enum error_code start(struct error *err)
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
     sigprocmask(SIG_BLOCK, &set, NULL);
-    if (start_helpers(err) != ERR_OK || netlink_open(&netlink, err) != ERR_OK)
-        return err->code;
+    TRY(start_helpers(err));
+    TRY(netlink_open(&netlink, err));
     signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
     /* The leases' own clock: the timer of a lease that ran out in a suspend is due on waking. */
     timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
@@ -154,8 +152,7 @@ static enum error_code start(struct error *err)
         return error_set(err, ERR_IO, "no timer or signal descriptor: %s; check the limit of open files",
                          strerror(errno));
     for (unsigned i = 0; i < settings.address_count; i++)
-        if (address_open(&addresses[i], i, &netlink, &hearings, err) != ERR_OK)
-            return err->code;
+        TRY(address_open(&addresses[i], i, &netlink, &hearings, err));
     return privileges_drop(&settings, ROLE_KEEPER, err);
 }
 

@@ -454,10 +454,9 @@ static enum error_code open_code(struct invited *invited, char text[INVITATION_T
         .accepted = on_accepted, .frame = on_frame, .closed = on_closed};
     uint8_t code[INVITATION_BYTES], key[NET_KEY_BYTES];
     char identity[NET_CLUSTER_BYTES];
-    enum error_code failed = invitation_new(code, err);
+    enum error_code failed;
 
-    if (failed)
-        return failed;
+    TRY(invitation_new(code, err));
     invitation_write(code, text);
     invitation_derive(code, identity, key);
     failed =

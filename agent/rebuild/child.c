@@ -205,10 +205,8 @@ static void receiver_ended(struct rebuild_child *child)
 static enum error_code start_donation(struct rebuild_child *child, const char *to, struct error *err)
 {
     struct rebuild_line line = {.verb = REBUILD_DONATE, .donor = to, .rate_mb = child->donation_rate_mb};
-    enum error_code code = process_start(child, &child->donation, "donate", err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(process_start(child, &child->donation, "donate", err));
     snprintf(child->donation.other, sizeof child->donation.other, "%s", to);
     log_notice("%s asks for a copy of this node's database", to);
     if (!process_send(&child->donation, &line))
@@ -304,16 +302,13 @@ enum error_code rebuild_child_start(struct rebuild_child *child, const struct re
                                 .abandoned = order->abandoned,
                                 .whole = order->whole,
                                 .reason = order->reason};
-    enum error_code code;
 
     if (process_runs(&child->receiver))
         return error_set(err, ERR_BUSY, "this node is being rebuilt from %s already", child->donor);
     if (process_runs(&child->donation))
         return error_set(err, ERR_BUSY, "this node is the donor for %s; try again when that is done",
                          child->donation.other);
-    code = process_start(child, &child->receiver, "receive", err);
-    if (code != ERR_OK)
-        return code;
+    TRY(process_start(child, &child->receiver, "receive", err));
     snprintf(child->donor, sizeof child->donor, "%s", order->donor);
     snprintf(child->receiver.other, sizeof child->receiver.other, "%s", order->donor);
     child->rate_mb = order->rate_mb;
@@ -393,9 +388,7 @@ enum error_code rebuild_child_donate(struct rebuild_child *child, const char *to
         child->donates_again = true;
         process_hang_up(&child->donation);
     } else {
-        enum error_code code = start_donation(child, to, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(start_donation(child, to, err));
     }
     child->answer = answer;
     child->answer_context = context;

@@ -30,7 +30,7 @@ static enum error_code read_newest_copy(struct repository *repository, struct li
     struct line line;
     enum error_code code = repository_read_line(repository, name, true, &line, err);
 
-    for (size_t i = line.copy_count; !*found && (!code || code == ERR_CORRUPT) && i-- > 0;)
+    for (size_t i = line.copy_count; !*found && (code == ERR_OK || code == ERR_CORRUPT) && i-- > 0;)
         if (line.copies[i].whole && !line.copies[i].damaged)
             *found = !(code = repository_read_manifest(repository, name, line.copies[i].name, out, err));
     line_free(&line);
@@ -42,10 +42,11 @@ static enum error_code look_for_upgrade(struct repository *repository, const str
 {
     struct manifest copy;
     bool found = false;
-    enum error_code code = read_newest_copy(repository, piece->line, &copy, &found, err);
+    enum error_code code = ERR_OK;
 
-    if (code || !found || version_series(piece->version) <= version_series(copy.server_version))
-        return code;
+    TRY(read_newest_copy(repository, piece->line, &copy, &found, err));
+    if (!found || version_series(piece->version) <= version_series(copy.server_version))
+        return ERR_OK;
     if ((code = gaps_check_end(repository, piece->line, &copy, err)))
         return code == ERR_REFUSED ? ERR_OK : code; /* it is on record */
     gap->before = piece->head->from;
@@ -70,12 +71,11 @@ enum error_code annotate(struct annotator *annotator, struct repository *reposit
                         sizeof head->detail);
     if (!log->logical) /* another major version of PostgreSQL begins a new line */
         return ERR_OK;
-    if ((!annotator->knows_series && piece->number > 1 && look_for_upgrade(repository, piece, &gap, err)) ||
-        log->scan(head, piece->plain, false, look_for_obstacle, &gap, err))
-        return err->code;
+    if (!annotator->knows_series && piece->number > 1)
+        TRY(look_for_upgrade(repository, piece, &gap, err));
+    TRY(log->scan(head, piece->plain, false, look_for_obstacle, &gap, err));
     if (gap.version[0] || (gap.last[0] && strcmp(gap.last, annotator->last) != 0)) {
-        if (gaps_put(repository, piece->line, piece->number, &gap, err))
-            return err->code;
+        TRY(gaps_put(repository, piece->line, piece->number, &gap, err));
         log_warning("line %u has a gap until the next copy: %s", piece->line.number, gap.cause);
         strcpy(annotator->last, gap.last);
         annotator->gaps++;

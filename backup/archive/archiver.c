@@ -54,8 +54,7 @@ struct archiver {
 
 static enum error_code ask_agent(struct archiver *archiver, struct error *err)
 {
-    if (survey_agent(archiver->command, &archiver->reply, &archiver->view, err) != ERR_OK)
-        return err->code;
+    TRY(survey_agent(archiver->command, &archiver->reply, &archiver->view, err));
     if (next_own_epoch(&archiver->view) != archiver->epoch)
         return error_set(err, ERR_NOT_LEADER, "this node is no longer the primary");
     return ERR_OK;
@@ -134,14 +133,14 @@ static enum error_code load(struct archiver *archiver, struct error *err)
     repository_close(archiver->repository);
     archiver->repository = NULL;
     task_phase("reading the repository", 0);
-    if (repository_open(settings, &archiver->repository, err) != ERR_OK ||
-        ask_agent(archiver, err) != ERR_OK ||
-        repository_read_owner(archiver->repository, &owner, err) != ERR_OK)
-        return err->code;
+    TRY(repository_open(settings, &archiver->repository, err));
+    TRY(ask_agent(archiver, err));
+    TRY(repository_read_owner(archiver->repository, &owner, err));
     archiver->ownerless = repository_owner_is_lost(&owner);
-    if (!archiver->ownerless && (check_writer(archiver, false, err) != ERR_OK ||
-                                 spool_send(settings, archiver->repository, archiver->epoch, err) != ERR_OK))
-        return err->code;
+    if (!archiver->ownerless) {
+        TRY(check_writer(archiver, false, err));
+        TRY(spool_send(settings, archiver->repository, archiver->epoch, err));
+    }
     task_phase("reading the repository", 0);
     code = repository_read_newest(archiver->repository, true, &line, err);
     if (code == ERR_OK)
@@ -166,8 +165,7 @@ static enum error_code translate_goal(struct archiver *archiver, struct error *e
     joined = digest != archiver->ready_digest && count >= archiver->ready_count && database(archiver)->open;
     archiver->settled = archiver->goal;
     task_phase("reading the server's log", 0);
-    if (archiver->command->kind->log->find_end(archiver->source, joined, &archiver->goal, err) != ERR_OK)
-        return err->code;
+    TRY(archiver->command->kind->log->find_end(archiver->source, joined, &archiver->goal, err));
     archiver->ready_digest = digest;
     archiver->ready_count = count;
     return ERR_OK;
@@ -178,8 +176,7 @@ static enum error_code set_goal(struct archiver *archiver, struct error *err)
     bool translates = archiver->command->kind->log->find_end;
     struct position executed;
 
-    if (ask_agent(archiver, err) != ERR_OK)
-        return err->code;
+    TRY(ask_agent(archiver, err));
     if ((!archiver->view.status->settled[0] && !translates) ||
         !position_parse(archiver->view.status->settled, &archiver->goal))
         return error_set(
@@ -211,9 +208,7 @@ static enum error_code check_descent(struct archiver *archiver, struct error *er
 
     if (archiver->why_new[0] || (!forked && !archiver->ownerless))
         return ERR_OK;
-    if (archiver->command->kind->log->begin(archiver->source, &archiver->goal, &ignored, &mark, err) !=
-        ERR_OK)
-        return err->code;
+    TRY(archiver->command->kind->log->begin(archiver->source, &archiver->goal, &ignored, &mark, err));
     if (mark != archiver->end.mark)
         return ERR_OK;
     if (forked)
@@ -235,10 +230,9 @@ static enum error_code fetch(struct archiver *archiver, struct piece_head *head,
     *head = (struct piece_head){.from = archiver->end.to, .mark = archiver->end.mark};
     if (log->find_end && !archiver->why_new[0])
         strcpy(head->detail, archiver->end.detail);
-    if (state_dir_scratch(settings, plain, err) != ERR_OK ||
-        (archiver->why_new[0] &&
-         log->begin(archiver->source, &archiver->goal, &head->from, &head->mark, err) != ERR_OK))
-        return err->code;
+    TRY(state_dir_scratch(settings, plain, err));
+    if (archiver->why_new[0])
+        TRY(log->begin(archiver->source, &archiver->goal, &head->from, &head->mark, err));
     return log->fetch(archiver->source, &archiver->goal, head, *plain, err);
 }
 
@@ -265,24 +259,21 @@ static enum error_code store(struct archiver *archiver, struct piece_head *head,
     uint64_t seen_us = archiver->command->kind->log->find_end ? clock_wall_us() : archiver->goal_us;
 
     /* What was read is this epoch's log only if the epoch and the server have lasted. */
-    if (ask_agent(archiver, err) != ERR_OK)
-        return err->code;
+    TRY(ask_agent(archiver, err));
     if (database(archiver)->incarnation != archiver->incarnation)
         return error_set(err, ERR_BUSY, "the server restarted while its log was being read");
     task_phase("reading the repository", 0);
-    if (check_writer(archiver, true, err) != ERR_OK)
-        return err->code;
+    TRY(check_writer(archiver, true, err));
     if (!begins) {
         name.number = archiver->last.number + 1;
         name.previous_epoch = archiver->last.epoch;
-    } else if (repository_next_line(archiver->repository, archiver->epoch, &line, err) != ERR_OK) {
-        return err->code;
+    } else {
+        TRY(repository_next_line(archiver->repository, archiver->epoch, &line, err));
     }
-    if (annotate(&archiver->annotator, archiver->repository,
+    TRY(annotate(&archiver->annotator, archiver->repository,
                  &(struct annotated_piece){line, name.number, archiver->end.time_us, seen_us,
                                            database(archiver)->version, head, plain},
-                 err) != ERR_OK)
-        return err->code;
+                 err));
     head->time_us = next_piece_time(begins ? 0 : archiver->end.time_us, head->latest_us, archiver->goal_us,
                                     !archiver->behind);
     name.time_us = head->time_us - head->time_us % SECONDS(1);
@@ -292,12 +283,10 @@ static enum error_code store(struct archiver *archiver, struct piece_head *head,
     archiver->tried.line = line.number;
     archiver->tried.number = name.number;
     archiver->tried.token = head->token;
-    if (spool_fill(settings, archiver->repository, line, &name, head, plain, err) != ERR_OK)
-        return err->code;
+    TRY(spool_fill(settings, archiver->repository, line, &name, head, plain, err));
     if (begins)
         log_notice("beginning line %u: %s", line.number, archiver->why_new);
-    if (spool_send(settings, archiver->repository, archiver->epoch, err) != ERR_OK)
-        return err->code;
+    TRY(spool_send(settings, archiver->repository, archiver->epoch, err));
     archiver->line = line;
     archiver->last = name;
     archiver->end = *head;

@@ -36,11 +36,10 @@ static enum error_code take_lock(const struct backup_settings *settings, struct 
 
 static enum error_code read_log(const struct copier *copier, struct line *line, struct error *err)
 {
-    enum error_code code = repository_read_line(copier->repository, copier->line, false, line, err);
-
-    if (code == ERR_OK && !line->piece_count)
-        code = error_set(err, ERR_REFUSED, "line %u has no log; see mhactl status", copier->line.number);
-    return code;
+    TRY(repository_read_line(copier->repository, copier->line, false, line, err));
+    if (!line->piece_count)
+        return error_set(err, ERR_REFUSED, "line %u has no log; see mhactl status", copier->line.number);
+    return ERR_OK;
 }
 
 /* Reads the head of the first piece after the chain's last gap. */
@@ -88,9 +87,8 @@ static enum error_code choose_name(struct copier *copier, const struct line *lin
     uint64_t wall_us = clock_wall_us();
 
     for (size_t i = 0; i < line->copy_count; i++)
-        if (line->copies[i].began_us / SECONDS(1) == wall_us / SECONDS(1) &&
-            task_pause(SECONDS(1), err) != ERR_OK)
-            return err->code;
+        if (line->copies[i].began_us / SECONDS(1) == wall_us / SECONDS(1))
+            TRY(task_pause(SECONDS(1), err));
     snprintf(manifest->node, sizeof manifest->node, "%s", copier->command->settings.database.node);
     manifest->began_us = clock_wall_us();
     manifest->keep_days = copier->command->settings.keep_days;
@@ -178,8 +176,7 @@ static enum error_code complete(struct copier *copier, struct error *err)
         if (code == ERR_OK || copier->hopeless ||
             waited_us > SECONDS(settings->interval_s) + COPIER_TIMEOUT_FACTOR * SECONDS(settings->timeout_s))
             return code;
-        if (task_pause(MIN(PAUSE_US + waited_us / 4, SECONDS(5)), err) != ERR_OK)
-            return err->code;
+        TRY(task_pause(MIN(PAUSE_US + waited_us / 4, SECONDS(5)), err));
         task_advance(0);
     }
 }
@@ -215,10 +212,9 @@ static enum error_code make(struct copier *copier, struct error *err)
 enum error_code copier_run(struct command *command, struct error *err)
 {
     struct copier copier = {.command = command};
-    enum error_code code = take_lock(&command->settings, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(take_lock(&command->settings, err));
     task_phase("starting the copy", 0);
     code = repository_open(&command->settings, &copier.repository, err);
     if (code == ERR_OK)

@@ -84,8 +84,8 @@ enum error_code backup_now(struct command *command, struct error *err)
     struct program_signals signals = {0};
     struct event_base *base;
 
-    if (command_become_service(command, err) != ERR_OK || await_cluster(&now, err) != ERR_OK)
-        return err->code;
+    TRY(command_become_service(command, err));
+    TRY(await_cluster(&now, err));
     error_set(err, ERR_NO_MEMORY, "out of memory");
     if (!(base = event_base_new()))
         return err->code;

@@ -55,8 +55,7 @@ static enum error_code stop_service(const struct backup_settings *settings, stru
     while (state_dir_holder(settings, LOCK_OF_SERVICE)) {
         if (clock_now_us() > until_us)
             return error_set(err, ERR_TIMEOUT, "the service, process %d, has not stopped", (int)service);
-        if (task_pause(PAUSE_US, err) != ERR_OK)
-            return err->code;
+        TRY(task_pause(PAUSE_US, err));
     }
     return ERR_OK;
 }
@@ -84,9 +83,10 @@ enum error_code backup_off(struct command *command, struct error *err)
     enum error_code told;
     struct error cause;
 
-    if (disable_unit(settings, err) != ERR_OK || set_aside(settings, err) != ERR_OK ||
-        command_become_service(command, err) != ERR_OK || stop_service(settings, err) != ERR_OK)
-        return err->code;
+    TRY(disable_unit(settings, err));
+    TRY(set_aside(settings, err));
+    TRY(command_become_service(command, err));
+    TRY(stop_service(settings, err));
     told = command_ask_agent(command, &off.base, AGENT_MS, &reply, err);
     control_client_reply_free(reply);
     if (release_log(command, &cause) != ERR_OK)

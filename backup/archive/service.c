@@ -352,8 +352,7 @@ enum error_code backup_serve(struct command *command, struct error *err)
     struct event *hangup = NULL;
     enum error_code code;
 
-    if (command_become_service(command, err) != ERR_OK)
-        return err->code;
+    TRY(command_become_service(command, err));
     log_never_wait();
     if (!(service.base = event_base_new()))
         return error_set(err, ERR_NO_MEMORY, "out of memory");

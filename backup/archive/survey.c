@@ -19,7 +19,8 @@
 enum error_code survey_newest_line(struct repository *repository, struct line *out, struct error *err)
 {
     *out = (struct line){0};
-    return repository_check_owner(repository, err) ?: repository_read_newest(repository, true, out, err);
+    TRY(repository_check_owner(repository, err));
+    return repository_read_newest(repository, true, out, err);
 }
 
 static enum error_code check_packing(const struct backup_settings *settings, struct repository *repository,
@@ -134,8 +135,7 @@ enum error_code survey_agent(const struct command *command, Mha__ControlReply **
     control_client_reply_free(*reply);
     *reply = NULL;
     *view = (struct status_view){.heard_us = clock_now_us(), .wall_us = clock_wall_us()};
-    if (command_ask_agent(command, &request.base, AGENT_MS, reply, err) != ERR_OK)
-        return err->code;
+    TRY(command_ask_agent(command, &request.base, AGENT_MS, reply, err));
     view->status = (*reply)->status;
     view->now_us = clock_now_us();
     self = status_view_self(view);

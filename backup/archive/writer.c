@@ -18,9 +18,8 @@ enum error_code writer_withdraw(const struct command *command, struct repository
     struct standing standing = rival_judge(repository_claims(repository), status);
 
     standing.own.refused = true;
-    if (!is_within(standing.refused_us, next_survey_period_us(&command->settings)) &&
-        repository_put_claim(repository, standing.own, err) != ERR_OK)
-        return err->code;
+    if (!is_within(standing.refused_us, next_survey_period_us(&command->settings)))
+        TRY(repository_put_claim(repository, standing.own, err));
     return error_set(
         err, ERR_REFUSED,
         "the repository has a second writer, with this cluster's identity but another history, so "
@@ -49,29 +48,28 @@ static enum error_code confirm(const struct command *command, uint64_t epoch, st
 static enum error_code look(const struct command *command, struct repository *repository,
                             const Mha__StatusReply *status, struct standing *standing, struct error *err)
 {
-    if (repository_check_owner(repository, err) != ERR_OK)
-        return err->code;
+    TRY(repository_check_owner(repository, err));
     *standing = rival_judge(repository_claims(repository), status);
     if (!standing->refused && !standing->rival.epoch)
         return ERR_OK;
-    if (!standing->refused && confirm(command, standing->own.epoch, err) != ERR_OK)
-        return err->code;
+    if (!standing->refused)
+        TRY(confirm(command, standing->own.epoch, err));
     if (standing->refused || !standing->own.time_us)
         return writer_withdraw(command, repository, status, err);
-    return repository_lock_out(repository, standing->rival, err)
-               ?: error_set(err, ERR_BUSY,
-                            "a clone of this cluster began to write to the repository, and was locked out");
+    TRY(repository_lock_out(repository, standing->rival, err));
+    return error_set(err, ERR_BUSY,
+                     "a clone of this cluster began to write to the repository, and was locked out");
 }
 
 enum error_code writer_check(const struct command *command, struct repository *repository,
                              const Mha__StatusReply *status, bool claims, struct error *err)
 {
     struct standing standing = {0};
-    enum error_code code = look(command, repository, status, &standing, err);
 
-    if (code != ERR_OK || !claims || is_within(standing.own.time_us, DAY_US))
-        return code;
+    TRY(look(command, repository, status, &standing, err));
+    if (!claims || is_within(standing.own.time_us, DAY_US))
+        return ERR_OK;
     /* Of two that claim at the same moment, at least one then sees the other. */
-    return repository_put_claim(repository, standing.own, err)
-               ?: look(command, repository, status, &standing, err);
+    TRY(repository_put_claim(repository, standing.own, err));
+    return look(command, repository, status, &standing, err);
 }

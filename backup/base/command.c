@@ -20,16 +20,15 @@ enum error_code command_ask_agent(const struct command *command, const ProtobufC
                                   uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
-    enum error_code code;
 
     message_set_body(&request.base, body);
     request.by = (char *)control_client_user();
     if (command->options.reason)
         request.reason = (char *)command->options.reason;
     *reply = NULL;
-    code = control_client_ask_once(command->settings.control_socket, &request, timeout_ms, reply, err);
-    if (code != ERR_OK || !(*reply)->error[0])
-        return code;
+    TRY(control_client_ask_once(command->settings.control_socket, &request, timeout_ms, reply, err));
+    if (!(*reply)->error[0])
+        return ERR_OK;
     error_set(err, ERR_REFUSED, "%s", (*reply)->error);
     control_client_reply_free(*reply);
     *reply = NULL;
@@ -128,7 +127,7 @@ enum error_code command_work_as(struct command_user user, command_work *work, vo
                                 struct error *err)
 {
     struct command_child child = {0};
-    enum error_code code = command_fork(&child, user, work, context, err);
 
-    return code == ERR_OK ? command_join(&child, err) : code;
+    TRY(command_fork(&child, user, work, context, err));
+    return command_join(&child, err);
 }

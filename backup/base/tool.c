@@ -51,9 +51,9 @@ enum error_code tool_finish(struct run *tool, uint64_t until_us, struct error *e
 enum error_code tool_run(const struct run_order *order, uint64_t until_us, struct error *err)
 {
     struct run tool;
-    enum error_code code = tool_start(&tool, order, err);
 
-    return code == ERR_OK ? tool_finish(&tool, until_us, err) : code;
+    TRY(tool_start(&tool, order, err));
+    return tool_finish(&tool, until_us, err);
 }
 
 enum error_code tool_pipe(int ends[2], struct error *err)

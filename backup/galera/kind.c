@@ -50,8 +50,7 @@ static enum error_code set_position(const struct backup_node *before, struct bac
     if (sscanf(report, "filename '%255[^']', position '%" SCNu64, place.file, &place.offset) != 2)
         return error_set(err, ERR_IO, "mariadb-backup reported no position in the binary log: \"%.200s\"",
                          report);
-    if (number_at(after, &place, &number, err) != ERR_OK)
-        return err->code;
+    TRY(number_at(after, &place, &number, err));
     if (number / SIEVE_STEP <= before->seqno)
         return error_set(err, ERR_IO,
                          "the binary log lacks the copy's last transaction, before offset %" PRIu64 " of %s",

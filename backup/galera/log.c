@@ -55,11 +55,12 @@ static enum error_code connect_source(struct log_source *source, struct error *e
 static enum error_code search_end(struct log_source *source, struct error *err)
 {
     struct log_place stop;
-    enum error_code code = backup_node_log_end(&source->node, &stop, err);
+    enum error_code code;
 
-    if (code != ERR_OK || (source->end.number && stop.offset == source->searched.offset &&
-                           strcmp(stop.file, source->searched.file) == 0))
-        return code;
+    TRY(backup_node_log_end(&source->node, &stop, err));
+    if (source->end.number && stop.offset == source->searched.offset &&
+        strcmp(stop.file, source->searched.file) == 0)
+        return ERR_OK;
     source->searched = stop;
     if (source->end.number && backup_node_search(&source->node, &stop, &source->end, err) == ERR_OK)
         return ERR_OK;
@@ -72,8 +73,8 @@ static enum error_code search_end(struct log_source *source, struct error *err)
 
 static enum error_code anchor_end(struct log_source *source, struct error *err)
 {
-    if (backup_node_anchor(&source->node, err) != ERR_OK || search_end(source, err) != ERR_OK)
-        return err->code;
+    TRY(backup_node_anchor(&source->node, err));
+    TRY(search_end(source, err));
     return backup_node_check_number(&source->node, source->end.number, err);
 }
 
@@ -183,9 +184,12 @@ static enum error_code fetch_piece(struct log_source *source, const struct posit
         return error_set(err, ERR_IO, "cannot write a piece of the log: %s", strerror(errno));
     }
     sscanf(head->detail, "stamp=%" SCNu32, &fetch.from_stamp);
-    code = connect_source(source, err) ?: read_piece(&fetch, err);
+    code = connect_source(source, err);
+    if (code == ERR_OK)
+        code = read_piece(&fetch, err);
     snprintf(head->detail, sizeof head->detail, "stamp=%" PRIu32, fetch.sieve.cursor.stamp);
-    code = code ?: plugins_note(&source->node.sql, head, err);
+    if (code == ERR_OK)
+        code = plugins_note(&source->node.sql, head, err);
     query_close(&source->node.sql);
     if ((fclose(fetch.out) != 0 || ftruncate(out, (off_t)head->bytes) != 0) && code == ERR_OK)
         code = error_set(err, ERR_IO, "cannot write a piece of the log: %s", strerror(errno));

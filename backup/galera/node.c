@@ -19,8 +19,7 @@ static enum error_code read_status(struct query *sql, const char *name, char out
     MYSQL_RES *result;
     MYSQL_ROW row;
 
-    if (query_ask(sql, false, &result, err, "SHOW GLOBAL STATUS LIKE '%s'", name) != ERR_OK)
-        return err->code;
+    TRY(query_ask(sql, false, &result, err, "SHOW GLOBAL STATUS LIKE '%s'", name));
     row = mysql_fetch_row(result);
     snprintf(out, VALUE_BYTES, "%s", row && row[1] ? row[1] : "");
     mysql_free_result(result);
@@ -33,11 +32,10 @@ static enum error_code read_settings(struct backup_node *node, struct error *err
     uint32_t values[COUNT] = {0};
     char text[128], *next = text, lines[256] = "";
 
-    if (query_text(&node->sql, text, sizeof text, err,
+    TRY(query_text(&node->sql, text, sizeof text, err,
                    "SELECT CONCAT_WS(' ', @@log_bin + 0, @@log_slave_updates + 0, @@wsrep_gtid_mode + 0, "
                    "@@wsrep_gtid_domain_id, @@global.gtid_domain_id, @@global.server_id, "
-                   "@@sync_binlog = 1 AND @@innodb_flush_log_at_trx_commit IN (1, 3))") != ERR_OK)
-        return err->code;
+                   "@@sync_binlog = 1 AND @@innodb_flush_log_at_trx_commit IN (1, 3))"));
     for (unsigned i = 0; i < COUNT; i++)
         values[i] = (uint32_t)strtoul(next, &next, 10);
     node->server = (struct sieve_server){
@@ -66,15 +64,13 @@ enum error_code backup_node_open(struct backup_node *node, const struct db_setti
     char uuid[VALUE_BYTES] = "", seqno[VALUE_BYTES] = "";
 
     node->database = database;
-    if (query_connect_own(&node->sql, database, READ_S, err) != ERR_OK ||
-        query_run(
-            &node->sql, err,
-            "SET wsrep_sync_wait = 0, autocommit = 1, wsrep_retry_autocommit = 10, wsrep_OSU_method = TOI") !=
-            ERR_OK ||
-        read_settings(node, err) != ERR_OK ||
-        read_status(&node->sql, "wsrep_local_state_uuid", uuid, err) != ERR_OK ||
-        read_status(&node->sql, "wsrep_last_committed", seqno, err) != ERR_OK)
-        return err->code;
+    TRY(query_connect_own(&node->sql, database, READ_S, err));
+    TRY(query_run(
+        &node->sql, err,
+        "SET wsrep_sync_wait = 0, autocommit = 1, wsrep_retry_autocommit = 10, wsrep_OSU_method = TOI"));
+    TRY(read_settings(node, err));
+    TRY(read_status(&node->sql, "wsrep_local_state_uuid", uuid, err));
+    TRY(read_status(&node->sql, "wsrep_last_committed", seqno, err));
     if (!uuid[strspn(uuid, "0-")])
         return error_set(err, ERR_BUSY, "this server is not part of a Galera cluster now; see mhactl status");
     node->server.history = (uint32_t)strtoul(uuid, NULL, 16) ?: 1;
@@ -105,9 +101,8 @@ enum error_code backup_node_check_number(struct backup_node *node, uint64_t numb
 {
     char now[VALUE_BYTES] = "";
 
-    if (query_run(&node->sql, err, "SET wsrep_sync_wait = 8") != ERR_OK ||
-        read_status(&node->sql, "wsrep_last_committed", now, err) != ERR_OK)
-        return err->code;
+    TRY(query_run(&node->sql, err, "SET wsrep_sync_wait = 8"));
+    TRY(read_status(&node->sql, "wsrep_last_committed", now, err));
     if (number / SIEVE_STEP > node->seqno && number / SIEVE_STEP <= strtoull(now, NULL, 10))
         return ERR_OK;
     return error_set(err, ERR_REFUSED,
@@ -122,8 +117,7 @@ enum error_code backup_node_log_end(struct backup_node *node, struct log_place *
     MYSQL_ROW row;
 
     *out = (struct log_place){0};
-    if (query_ask(&node->sql, false, &result, err, "SHOW MASTER STATUS") != ERR_OK)
-        return err->code;
+    TRY(query_ask(&node->sql, false, &result, err, "SHOW MASTER STATUS"));
     if ((row = mysql_fetch_row(result))) {
         snprintf(out->file, sizeof out->file, "%s", row[0]);
         out->offset = strtoull(row[1], NULL, 10);
@@ -162,8 +156,7 @@ enum error_code backup_node_search(const struct backup_node *node, const struct 
     struct sieve sieve = {.server = &node->server, .cursor = *cursor};
 
     sieve_begin_search(&sieve, stop);
-    if (backup_node_read(node, &sieve, err) != ERR_OK)
-        return err->code;
+    TRY(backup_node_read(node, &sieve, err));
     *cursor = sieve.cursor;
     return ERR_OK;
 }

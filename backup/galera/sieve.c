@@ -219,8 +219,8 @@ static enum error_code end_transaction(struct sieve *sieve, struct error *err)
         sieve->left_out += sieve->joined && !sieve->parser.standalone;
         return ERR_OK;
     }
-    if (sieve->head && (sieve->taking ? end_taking : try_to_join)(sieve, number, err) != ERR_OK)
-        return err->code;
+    if (sieve->head)
+        TRY((sieve->taking ? end_taking : try_to_join)(sieve, number, err));
     sieve->cursor = (struct sieve_cursor){sieve->at, number, sieve->stamp, sieve->parser.gtid.items[0]};
     sieve->taking = sieve->restarted = false;
     sieve->breach = NULL;
@@ -269,5 +269,6 @@ enum error_code sieve_event(struct sieve *sieve, const uint8_t *bytes, size_t si
         return fault(sieve, ERR_REFUSED, "an unreadable event", err);
     sieve->left = event.size;
     sieve->checksum = 0;
-    return take(sieve, &event, err) ?: sieve_more(sieve, bytes, size, err);
+    TRY(take(sieve, &event, err));
+    return sieve_more(sieve, bytes, size, err);
 }

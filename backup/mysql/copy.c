@@ -44,19 +44,19 @@ static enum error_code note_needs(struct query *own, struct manifest *manifest, 
 static enum error_code refuse_encryption(struct query *own, struct error *err)
 {
     char what[1024];
-    enum error_code code = query_text(
+
+    TRY(query_text(
         own, what, sizeof what, err, "%s",
         own->mariadb
             ? "SELECT CONCAT('the plugin ', PLUGIN_NAME)" PLUGINS_ACTIVE "PLUGIN_TYPE = 'ENCRYPTION'"
             : "SELECT IF(@@innodb_redo_log_encrypt OR @@innodb_undo_log_encrypt, 'its redo or undo log', "
-              "(SELECT MIN(NAME) FROM information_schema.INNODB_TABLESPACES WHERE ENCRYPTION = 'Y'))");
-
-    if (code == ERR_OK && what[0])
+              "(SELECT MIN(NAME) FROM information_schema.INNODB_TABLESPACES WHERE ENCRYPTION = 'Y'))"));
+    if (what[0])
         return error_set(err, ERR_REFUSED,
                          "this server uses encryption at rest (%.200s), which backups do not support: a "
                          "restore would lack its keys",
                          what);
-    return code;
+    return ERR_OK;
 }
 
 enum error_code copy_describe(struct query *own, struct manifest *manifest, uint64_t *bytes,
@@ -81,28 +81,22 @@ enum error_code copy_describe(struct query *own, struct manifest *manifest, uint
 enum error_code copy_begin(const struct backup_settings *settings, struct query *own,
                            struct manifest *manifest, uint64_t *bytes, struct error *err)
 {
-    enum error_code code = query_connect_own(own, &settings->database, COPY_READ_S, err);
-
-    if (code == ERR_OK)
-        code = copy_describe(own, manifest, bytes, err);
-    if (code == ERR_OK)
-        code = cut_read_mark(own, &manifest->mark, err);
-    return code == ERR_OK ? query_position(own, &manifest->from, err) : code;
+    TRY(query_connect_own(own, &settings->database, COPY_READ_S, err));
+    TRY(copy_describe(own, manifest, bytes, err));
+    TRY(cut_read_mark(own, &manifest->mark, err));
+    return query_position(own, &manifest->from, err);
 }
 
 enum error_code copy_end(const struct backup_settings *settings, struct query *own, struct manifest *manifest,
                          struct error *err)
 {
     uint64_t mark = 0;
-    enum error_code code;
 
     query_close(own);
-    code = query_connect_own(own, &settings->database, COPY_READ_S, err);
-    if (code == ERR_OK)
-        code = query_position(own, &manifest->to, err);
-    if (code == ERR_OK)
-        code = cut_read_mark(own, &mark, err);
-    if (code == ERR_OK && (mark != manifest->mark || !position_contains(&manifest->to, &manifest->from)))
+    TRY(query_connect_own(own, &settings->database, COPY_READ_S, err));
+    TRY(query_position(own, &manifest->to, err));
+    TRY(cut_read_mark(own, &mark, err));
+    if (mark != manifest->mark || !position_contains(&manifest->to, &manifest->from))
         return error_set(err, ERR_REFUSED, "the server's GTIDs were reset or went back during the copy");
-    return code;
+    return ERR_OK;
 }

@@ -18,19 +18,18 @@ static enum error_code read_place(struct query *own, const char *report, struct 
 {
     char file[256], quoted[2 * sizeof file + 3], offset[24], text[DONOR_REPORT_BYTES] = "";
     struct position logged;
-    enum error_code code;
 
     if (sscanf(report, "filename '%255[^']', position '%20[0-9]', GTID of the last change '%8191[^']", file,
                offset, text) < 2 ||
         !position_parse(text, at) || !query_quote(own, file, quoted, sizeof quoted))
         return error_set(err, ERR_IO, "mariadb-backup reported no position in the binary log: \"%.200s\"",
                          report);
-    code = query_text(own, text, sizeof text, err, "SELECT COALESCE(BINLOG_GTID_POS(%s, %s), 'none')", quoted,
-                      offset);
-    if (code == ERR_OK && (!position_parse(text, &logged) || !errant_take_newer(at, &logged)))
+    TRY(query_text(own, text, sizeof text, err, "SELECT COALESCE(BINLOG_GTID_POS(%s, %s), 'none')", quoted,
+                   offset));
+    if (!position_parse(text, &logged) || !errant_take_newer(at, &logged))
         return error_set(err, ERR_IO, "the server cannot find the copy's position, offset %s of %s", offset,
                          file);
-    return code;
+    return ERR_OK;
 }
 
 static enum error_code read_unchanged(struct query *own, struct mariadb_unchanged *list, struct error *err)
@@ -64,13 +63,11 @@ static enum error_code set_position(struct query *own, const char *report, struc
                                     struct error *err)
 {
     struct position at, state;
-    enum error_code code = leave_out_unchanged(own, &manifest->to, err);
 
-    if (code != ERR_OK || position_compare(&manifest->from, &manifest->to) == POSITION_EQUAL)
-        return code;
-    code = read_place(own, report, &at, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(leave_out_unchanged(own, &manifest->to, err));
+    if (position_compare(&manifest->from, &manifest->to) == POSITION_EQUAL)
+        return ERR_OK;
+    TRY(read_place(own, report, &at, err));
     if (!position_contains(&manifest->to, &at) ||
         !errant_state_at(&manifest->from, &manifest->to, &at, &state))
         return error_set(err, ERR_REFUSED,

@@ -49,30 +49,29 @@ static enum error_code check_donor(const struct cloning *cloning, struct query *
 static enum error_code refuse_outside(struct query *own, struct error *err)
 {
     char path[4096];
-    enum error_code code = query_text(
+
+    TRY(query_text(
         own, path, sizeof path, err,
         "SELECT FILE_NAME FROM information_schema.FILES WHERE FILE_TYPE = 'TABLESPACE' AND FILE_NAME LIKE "
         "'/%%' "
-        "AND TABLESPACE_NAME <> 'innodb_system' AND LOCATE(BINARY @@datadir, FILE_NAME) <> 1 LIMIT 1");
-
-    if (code == ERR_OK && path[0])
+        "AND TABLESPACE_NAME <> 'innodb_system' AND LOCATE(BINARY @@datadir, FILE_NAME) <> 1 LIMIT 1"));
+    if (path[0])
         return error_set(err, ERR_REFUSED,
                          "%.250s is outside the data directory, so MySQL cannot clone it locally; "
                          "move its tables into the data directory",
                          path);
-    return code;
+    return ERR_OK;
 }
 
 static enum error_code take_turn(struct cloning *cloning, struct error *err)
 {
     char got[8] = "";
-    enum error_code code = connect_standby(cloning, &cloning->guard, err);
 
-    if (code == ERR_OK)
-        code = query_text(&cloning->guard, got, sizeof got, err, "SELECT GET_LOCK('mha4rdb copy', 2)");
-    if (code == ERR_OK && strcmp(got, "1") != 0)
+    TRY(connect_standby(cloning, &cloning->guard, err));
+    TRY(query_text(&cloning->guard, got, sizeof got, err, "SELECT GET_LOCK('mha4rdb copy', 2)"));
+    if (strcmp(got, "1") != 0)
         return error_set(err, ERR_REFUSED, "another copy of this server is under way");
-    return code;
+    return ERR_OK;
 }
 
 /* The server goes on cloning after its client has gone. */
@@ -85,7 +84,8 @@ static enum error_code clear(const struct cloning *cloning, struct error *err)
     if (code == ERR_OK)
         code = clone_end_local(&sql, err);
     query_close(&sql);
-    return donor_run(cloning->settings, &request, err) == ERR_OK ? code : err->code;
+    TRY(donor_run(cloning->settings, &request, err));
+    return code;
 }
 
 /* Returns the copy's outcome. A cancellation can also arrive meanwhile: a rebuild ends the clone and the task. */
@@ -144,13 +144,11 @@ static enum error_code make_clone(const struct cloning *cloning, struct error *e
     char path[BACKUP_PATH_BYTES + 32], statement[2 * sizeof path + 64] = "CLONE LOCAL DATA DIRECTORY = ";
     uint64_t left = space_free_bytes(cloning->folder);
     struct query sql;
-    enum error_code code;
+    enum error_code code = ERR_OK;
 
     if (left < cloning->bytes + cloning->reserve)
         return no_room(cloning, left, err);
-    code = connect_standby(cloning, &sql, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(connect_standby(cloning, &sql, err));
     snprintf(path, sizeof path, "%s/" CLONE_LOCAL_NAME, cloning->folder);
     query_quote(&sql, path, statement + strlen(statement), sizeof statement - strlen(statement));
     task_phase("cloning", cloning->bytes);

@@ -114,14 +114,21 @@ void coverage_finish(struct census *census, const struct db_settings *database, 
 {
     struct error *err = &census->error;
     struct query sql = {0};
-    enum error_code code = err->code ?: query_connect_own(&sql, database, COPY_READ_S, err);
+    enum error_code code = err->code;
 
-    code = code ?: query_run(&sql, err, "SET NAMES utf8mb4");
-    code = code ?: name_filters(census, &sql, manifest);
-    if (!code && sql.mariadb)
+    if (code == ERR_OK)
+        code = query_connect_own(&sql, database, COPY_READ_S, err);
+    if (code == ERR_OK)
+        code = query_run(&sql, err, "SET NAMES utf8mb4");
+    if (code == ERR_OK)
+        code = name_filters(census, &sql, manifest);
+    if (code == ERR_OK && sql.mariadb)
         code = census_finish(census, &sql);
-    code = code ?: name_tables(census, &sql, database->kind->galera, manifest);
-    if (code ?: check_sight(census, &sql, database->user))
+    if (code == ERR_OK)
+        code = name_tables(census, &sql, database->kind->galera, manifest);
+    if (code == ERR_OK)
+        code = check_sight(census, &sql, database->user);
+    if (code != ERR_OK)
         uncovered_add(manifest, false, "perhaps tables that could not be listed (%s)", err->text);
     query_close(&sql);
 }

@@ -57,9 +57,8 @@ static enum error_code read_stream(const struct backup_settings *settings,
         if (got <= 0)
             return got == 0 ? ERR_OK : error_set(err, ERR_IO, "mysql-donate: %s", strerror(errno));
         unsent->size += (size_t)got;
-        if (unsent->size > DONOR_REPORT_BYTES &&
-            (code = pass_on(request, unsent, unsent->size - DONOR_REPORT_BYTES, err)) != ERR_OK)
-            return code;
+        if (unsent->size > DONOR_REPORT_BYTES)
+            TRY(pass_on(request, unsent, unsent->size - DONOR_REPORT_BYTES, err));
     }
 }
 

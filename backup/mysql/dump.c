@@ -51,8 +51,8 @@ static enum error_code receive(struct dump *dump, uint8_t *out, size_t size, str
     while (size) {
         struct span taken;
 
-        if (!dump->unread.size && refill(dump, err) != ERR_OK)
-            return err->code;
+        if (!dump->unread.size)
+            TRY(refill(dump, err));
         taken = span_take(&dump->unread, MIN(size, dump->unread.size));
         out = mempcpy(out, taken.data, taken.size);
         size -= taken.size;

@@ -186,13 +186,12 @@ enum error_code gather_more(struct gather *gather, const uint8_t *bytes, size_t 
 enum error_code gather_event(struct gather *gather, const uint8_t *bytes, size_t size, struct error *err)
 {
     struct event event;
-    enum error_code code;
 
     gather->role = event_parse(&gather->parser, bytes, size, &event);
     if (gather->role == ROLE_DAMAGED || gather->left)
         return fault(gather, ERR_REFUSED, "an unreadable event", err);
     gather->left = event.size;
     gather->checksum = 0;
-    code = take(gather, &event, err);
-    return code == ERR_OK ? gather_more(gather, bytes, size, err) : code;
+    TRY(take(gather, &event, err));
+    return gather_more(gather, bytes, size, err);
 }

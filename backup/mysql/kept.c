@@ -74,7 +74,8 @@ static enum error_code start(struct scratch *scratch, struct error *err)
 {
     if (!file_remove_tree(SCRATCH_FOLDER))
         return error_set(err, ERR_IO, "cannot clear %s: %s", scratch->order->directory, strerror(errno));
-    return scratch_start(scratch, err) ?: scratch_connect(scratch, err);
+    TRY(scratch_start(scratch, err));
+    return scratch_connect(scratch, err);
 }
 
 static enum error_code check_position(struct scratch *scratch, struct error *err)
@@ -82,9 +83,8 @@ static enum error_code check_position(struct scratch *scratch, struct error *err
     static char text[QUERY_TEXT_BYTES];
     struct position found;
 
-    if (query_text(&scratch->sql, text, sizeof text, err,
-                   "SELECT REPLACE(@@global.gtid_executed, '\\n', '')") != ERR_OK)
-        return err->code;
+    TRY(query_text(&scratch->sql, text, sizeof text, err,
+                   "SELECT REPLACE(@@global.gtid_executed, '\\n', '')"));
     if (position_parse(text, &found) && position_contains(&found, &scratch->order->until))
         return ERR_OK;
     return error_set(err, ERR_CORRUPT, "it lacks transactions that its server had, and ends at %.200s", text);
@@ -97,9 +97,11 @@ enum error_code mysqld_prove(const struct restore_order *order, struct error *er
     enum error_code code = scratch_open(&scratch, order, is_mariadb(order), err);
 
     scratch.use = SCRATCH_READS;
-    code = code ?: start(&scratch, err);
+    if (code == ERR_OK)
+        code = start(&scratch, err);
     /* Only Aria's files are open for writing. */
-    code = code ?: scratch.mariadb ? scratch_stop(&scratch, err) : check_position(&scratch, err);
+    if (code == ERR_OK)
+        code = scratch.mariadb ? scratch_stop(&scratch, err) : check_position(&scratch, err);
     scratch_close(&scratch);
     return code;
 }
@@ -128,10 +130,12 @@ enum error_code mysqld_revive(const struct restore_order *order, bool proved, st
     scratch.use = proved ? SCRATCH_REVIVES : SCRATCH_RECOVERS;
     if (code == ERR_OK && !proved)
         code = refuse_outside_tables(order->directory, err);
-    code = code ?: start(&scratch, err);
+    if (code == ERR_OK)
+        code = start(&scratch, err);
     if (code == ERR_OK && !scratch.mariadb)
         code = query_run(&scratch.sql, err, "RESET REPLICA ALL");
-    code = code ?: copy_finish_restore(&scratch, advice, err);
+    if (code == ERR_OK)
+        code = copy_finish_restore(&scratch, advice, err);
     scratch_close(&scratch);
     return code;
 }

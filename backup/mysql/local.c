@@ -10,10 +10,9 @@
 static enum error_code ask(const struct db_settings *settings, struct local_places *out, struct error *err)
 {
     struct query own;
-    enum error_code code = query_connect_own(&own, settings, READ_S, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(query_connect_own(&own, settings, READ_S, err));
     code = query_text(&own, out->datadir, sizeof out->datadir, err, "SELECT @@global.datadir");
     if (code == ERR_OK)
         code = query_text(&own, out->binlog_index, sizeof out->binlog_index, err,

@@ -94,10 +94,8 @@ static enum error_code check_logged(struct fetch *fetch, struct error *err)
     const struct position *from = &fetch->head->from;
     char text[QUERY_TEXT_BYTES];
     struct position value;
-    enum error_code code = query_text(&fetch->own, text, sizeof text, err, "SELECT @@global.%s", variable);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(query_text(&fetch->own, text, sizeof text, err, "SELECT @@global.%s", variable));
     if (!position_parse(text, &value))
         return error_set(err, ERR_INVALID, "%s has more than %d parts", variable, POSITION_ITEMS_MAX);
     if (fetch->own.mariadb ? position_merge(&value, from) && gtid_covers(&value, fetch->settled)
@@ -110,12 +108,9 @@ static enum error_code check_history(struct fetch *fetch, struct error *err)
 {
     struct position held;
     uint64_t mark = 0;
-    enum error_code code = cut_read_mark(&fetch->own, &mark, err);
 
-    if (code == ERR_OK)
-        code = query_position(&fetch->own, &held, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(cut_read_mark(&fetch->own, &mark, err));
+    TRY(query_position(&fetch->own, &held, err));
     if (mark != fetch->head->mark)
         return error_set(err, ERR_CORRUPT, "this server's GTIDs were reset, or its data was restored");
     /* MySQL counts a transaction only once its acknowledgement has arrived. */
@@ -175,10 +170,10 @@ static enum error_code read_once(struct fetch *fetch, struct error *err)
     struct log_place *place = &fetch->source->place;
     struct dump_reader reader = {&fetch->gather.place, &fetch->gather.done, feed_gather, &fetch->gather};
     bool seeks = !place->file[0] || place->offset > UINT32_MAX; /* a request has 32 bits for it */
-    enum error_code code = seeks ? seek(fetch, place, err) : ERR_OK;
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    if (seeks)
+        TRY(seek(fetch, place, err));
     gather_begin(&fetch->gather, place, fetch->settled, fetch->head, fetch->out);
     code = dump_read(fetch->source->database, &reader, err);
     *place = fetch->gather.place;

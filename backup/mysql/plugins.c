@@ -9,9 +9,7 @@ enum error_code plugins_note(struct query *own, struct piece_head *head, struct 
 
     if (!head->transactions)
         return ERR_OK;
-    if (query_ask(own, false, &result, err, "%s", "SELECT PLUGIN_NAME, PLUGIN_LIBRARY" PLUGINS_NEEDED) !=
-        ERR_OK)
-        return err->code;
+    TRY(query_ask(own, false, &result, err, "%s", "SELECT PLUGIN_NAME, PLUGIN_LIBRARY" PLUGINS_NEEDED));
     while ((row = mysql_fetch_row(result)))
         text_append(head->detail, sizeof head->detail, WORD "%s:%s", row[0], row[1]);
     mysql_free_result(result);

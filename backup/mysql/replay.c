@@ -89,15 +89,11 @@ static enum error_code next_file(struct replay *replay, struct error *err)
 static enum error_code add_piece(struct replay *replay, const struct piece_head *head, int plain,
                                  struct error *err)
 {
-    enum error_code code = ERR_OK;
     uint64_t start, size;
 
     if (!replay->files || replay->bytes - replay->starts[replay->files - 1] >= PIECE_BYTES)
-        code = next_file(replay, err);
-    if (code == ERR_OK)
-        code = cut_piece(&replay->cut, head, plain, replay->relay, err);
-    if (code != ERR_OK)
-        return code;
+        TRY(next_file(replay, err));
+    TRY(cut_piece(&replay->cut, head, plain, replay->relay, err));
     plugins_collect(&replay->plugins, head);
     start = replay->starts[replay->files - 1];
     size = (uint64_t)lseek(replay->relay, 0, SEEK_END);
@@ -143,12 +139,9 @@ static enum error_code check_position(const struct replay *replay, struct error 
     struct scratch *scratch = replay->scratch;
     char text[POSITION_TEXT_BYTES];
     struct position now;
-    enum error_code code =
-        query_text(&scratch->sql, text, sizeof text, err, "SELECT LEFT(REPLACE(@@global.%s, '\\n', ''), %zu)",
-                   scratch->mariadb ? "gtid_slave_pos" : "gtid_executed", sizeof text - 1);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(query_text(&scratch->sql, text, sizeof text, err, "SELECT LEFT(REPLACE(@@global.%s, '\\n', ''), %zu)",
+                   scratch->mariadb ? "gtid_slave_pos" : "gtid_executed", sizeof text - 1));
     if (position_parse(text, &now) &&
         (scratch->mariadb ? numbers_level(&now, &replay->until)
                           : position_compare(&now, &replay->until) == POSITION_EQUAL))
@@ -182,10 +175,9 @@ static enum error_code check_applier(struct replay *replay, struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = query_ask(&replay->scratch->sql, false, &result, err, "%s", replay->words->status);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(query_ask(&replay->scratch->sql, false, &result, err, "%s", replay->words->status));
     row = mysql_fetch_row(result);
     if (strcmp(column(result, row, replay->scratch->mariadb ? "Slave_SQL_Running" : "Replica_SQL_Running"),
                "Yes") != 0)
@@ -236,14 +228,11 @@ static enum error_code allow_for_memory_tables(const struct replay *replay, stru
 {
     struct query *sql = &replay->scratch->sql;
     char found[8];
-    enum error_code code =
-        query_text(sql, found, sizeof found, err,
-                   "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN ('information_schema', "
-                   "'performance_schema', 'sys') AND ENGINE = 'MEMORY' LIMIT 1");
 
-    return code == ERR_OK && found[0]
-               ? query_run(sql, err, "SET GLOBAL %s = IDEMPOTENT", replay->words->exec_mode)
-               : code;
+    TRY(query_text(sql, found, sizeof found, err,
+                   "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN ('information_schema', "
+                   "'performance_schema', 'sys') AND ENGINE = 'MEMORY' LIMIT 1"));
+    return found[0] ? query_run(sql, err, "SET GLOBAL %s = IDEMPOTENT", replay->words->exec_mode) : ERR_OK;
 }
 
 /* A table that has lost its DATA DIRECTORY keeps a flag for it, and crashes MariaDB 10.11 when it is next rebuilt
@@ -283,10 +272,11 @@ static enum error_code settle_skipped(struct replay *replay, struct error *err)
         if (!ids_have(replay->cut.skipped.data, id))
             return error_set(err, ERR_REFUSED, "the log between the copy and the target has no %s to skip",
                              id);
-        if (!scratch->mariadb && (query_run(&scratch->sql, err, "SET gtid_next = '%s'", id) ||
-                                  query_run(&scratch->sql, err, "COMMIT") ||
-                                  query_run(&scratch->sql, err, "SET gtid_next = AUTOMATIC")))
-            return err->code;
+        if (!scratch->mariadb) {
+            TRY(query_run(&scratch->sql, err, "SET gtid_next = '%s'", id));
+            TRY(query_run(&scratch->sql, err, "COMMIT"));
+            TRY(query_run(&scratch->sql, err, "SET gtid_next = AUTOMATIC"));
+        }
     }
     if (replay->cut.skip && scratch->mariadb) {
         replay->until = scratch->order->manifest->from;
@@ -298,9 +288,10 @@ static enum error_code settle_skipped(struct replay *replay, struct error *err)
 static enum error_code apply(struct replay *replay, struct error *err)
 {
     struct query *sql = &replay->scratch->sql;
-    enum error_code code =
-        plugins_install(sql, &replay->plugins, err) ?: allow_for_memory_tables(replay, err);
+    enum error_code code = plugins_install(sql, &replay->plugins, err);
 
+    if (code == ERR_OK)
+        code = allow_for_memory_tables(replay, err);
     task_phase("replaying the log", replay->bytes);
     if (code == ERR_OK)
         code = query_run(sql, err, "%s", replay->words->attach);

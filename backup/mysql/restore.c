@@ -149,27 +149,21 @@ static enum error_code delete_rows(struct query *sql, const char *rows, struct e
 /* The target may lie after somebody dropped the table. */
 static enum error_code set_new_mark(struct query *sql, struct error *err)
 {
-    enum error_code code = query_run(sql, err, "CREATE DATABASE IF NOT EXISTS mha4rdb");
-
-    if (code == ERR_OK)
-        code = query_run(sql, err, "%s", dialect_text(STATEMENT_CREATE_PROBE, connection_server(sql->mysql)));
-    if (code == ERR_OK)
-        code = query_run(sql, err, "REPLACE INTO mha4rdb.probe (id, written_us) VALUES (2, %" PRIu64 ")",
-                         clock_wall_us());
-    return code;
+    TRY(query_run(sql, err, "CREATE DATABASE IF NOT EXISTS mha4rdb"));
+    TRY(query_run(sql, err, "%s", dialect_text(STATEMENT_CREATE_PROBE, connection_server(sql->mysql))));
+    return query_run(sql, err, "REPLACE INTO mha4rdb.probe (id, written_us) VALUES (2, %" PRIu64 ")",
+                     clock_wall_us());
 }
 
 /* Row 3 of `probe`, and `unchanged`, describe the donor's own binary log. */
 static enum error_code reset_records(struct scratch *scratch, struct error *err)
 {
-    enum error_code code = delete_rows(&scratch->sql, "mha4rdb.probe WHERE id = 3", err);
-
-    if (code == ERR_OK)
-        code = delete_rows(&scratch->sql, "mha4rdb.unchanged", err);
-    if (code != ERR_OK || scratch->order->as_replica)
-        return code;
-    code = delete_rows(&scratch->sql, "mha4rdb.epoch", err);
-    return code == ERR_OK ? set_new_mark(&scratch->sql, err) : code;
+    TRY(delete_rows(&scratch->sql, "mha4rdb.probe WHERE id = 3", err));
+    TRY(delete_rows(&scratch->sql, "mha4rdb.unchanged", err));
+    if (scratch->order->as_replica)
+        return ERR_OK;
+    TRY(delete_rows(&scratch->sql, "mha4rdb.epoch", err));
+    return set_new_mark(&scratch->sql, err);
 }
 
 /* SET PASSWORD keeps the account's plugin. If that plugin or a rule against reuse refuses, the restore goes on,
@@ -238,11 +232,10 @@ static enum error_code check_agent_account(struct scratch *scratch, struct error
     char quoted[2 * DB_TEXT_BYTES + 3] = "", found[8];
 
     query_quote(&scratch->sql, user, quoted, sizeof quoted);
-    if (query_text(&scratch->sql, found, sizeof found, err,
+    TRY(query_text(&scratch->sql, found, sizeof found, err,
                    "SELECT 1 FROM mysql.global_priv WHERE User = %s AND 'localhost' LIKE Host AND "
                    "NOT JSON_CONTAINS(Priv, '{\"account_locked\": true}')",
-                   quoted) != ERR_OK)
-        return err->code;
+                   quoted));
     return found[0]
                ? ERR_OK
                : error_set(err, ERR_REFUSED,
@@ -255,14 +248,13 @@ static enum error_code forget_galera(struct scratch *scratch, struct error *err)
 {
     static const char *const tables[] = {"mysql.wsrep_cluster", "mysql.wsrep_cluster_members",
                                          "mysql.wsrep_streaming_log"};
-    enum error_code code =
-        restore_sets_passwords(scratch->order) ? check_agent_account(scratch, err) : ERR_OK;
 
-    for (size_t i = 0; code == ERR_OK && i < sizeof tables / sizeof tables[0]; i++)
-        code = delete_rows(&scratch->sql, tables[i], err);
-    if (code == ERR_OK)
-        code = query_run(&scratch->sql, err, "SET GLOBAL gtid_slave_pos = ''");
-    return code == ERR_OK ? scratch_write(scratch, NO_HISTORY_FILE, &(struct text){0}, err) : code;
+    if (restore_sets_passwords(scratch->order))
+        TRY(check_agent_account(scratch, err));
+    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
+        TRY(delete_rows(&scratch->sql, tables[i], err));
+    TRY(query_run(&scratch->sql, err, "SET GLOBAL gtid_slave_pos = ''"));
+    return scratch_write(scratch, NO_HISTORY_FILE, &(struct text){0}, err);
 }
 
 static enum error_code advise_on_xa(struct scratch *scratch, struct text *advice, struct error *err)
@@ -348,7 +340,9 @@ enum error_code copy_finish_restore(struct scratch *scratch, struct text *advice
     if (code == ERR_OK && scratch->mariadb)
         code = (scratch->order->settings->database.kind->galera ? forget_galera : set_numbers)(scratch, err);
     if (code == ERR_OK)
-        code = advise_on_xa(scratch, advice, err) ?: advise_on_differences(scratch, advice, err);
+        code = advise_on_xa(scratch, advice, err);
+    if (code == ERR_OK)
+        code = advise_on_differences(scratch, advice, err);
     if (code == ERR_OK)
         code = scratch_stop(scratch, err);
     if (code == ERR_OK)
@@ -418,5 +412,6 @@ enum error_code copy_restore_mysql(const struct restore_order *order, struct fee
     below.directory = path;
     if (mkdir(path, 0700) != 0)
         return error_set(err, ERR_IO, "%s cannot be created: %s", path, strerror(errno));
-    return restore(&below, false, feed, advice, err) == ERR_OK ? move_up(path, err) : err->code;
+    TRY(restore(&below, false, feed, advice, err));
+    return move_up(path, err);
 }

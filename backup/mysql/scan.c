@@ -62,10 +62,7 @@ static enum error_code describe_next(struct walk *walk, const struct event *even
     if (event->type != EVENT_PAYLOAD)
         return ERR_OK;
     for (uint64_t at = walk->at + EVENT_HEADER_BYTES + event->body.size; at < end; at += part.size) {
-        enum error_code code = look(walk, at, end, &part, err);
-
-        if (code != ERR_OK)
-            return code;
+        TRY(look(walk, at, end, &part, err));
         describe_more_payload(walk->description, part);
     }
     return ERR_OK;
@@ -77,10 +74,9 @@ static enum error_code step(struct walk *walk, enum event_role role, struct erro
     struct span bytes = {0};
     struct event event;
     enum event_role found;
-    enum error_code code = look(walk, walk->at, walk->size, &bytes, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(look(walk, walk->at, walk->size, &bytes, err));
     found = event_parse(&walk->parser, bytes.data, bytes.size, &event);
     if ((found == ROLE_ENDS ? ROLE_INSIDE : found) != role || event.size > walk->size - walk->at)
         return damaged(walk, err);
@@ -95,16 +91,14 @@ static enum error_code walk_begin(struct walk *walk, const struct piece_head *he
                                   struct error *err)
 {
     struct span magic = {0};
-    enum error_code code;
+    enum error_code code = ERR_OK;
 
     walk->fd = plain;
     walk->size = head->bytes;
     walk->before = walk->after = head->from;
     if (walk->size == 0)
         return ERR_OK;
-    code = look(walk, 0, walk->size, &magic, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(look(walk, 0, walk->size, &magic, err));
     if (magic.size < BINLOG_MAGIC_BYTES || memcmp(magic.data, BINLOG_MAGIC, BINLOG_MAGIC_BYTES) != 0)
         return damaged(walk, err);
     walk->at = BINLOG_MAGIC_BYTES;
@@ -116,15 +110,13 @@ static enum error_code walk_begin(struct walk *walk, const struct piece_head *he
 
 static enum error_code walk_next(struct walk *walk, struct error *err)
 {
-    enum error_code code;
-
     position_merge(&walk->before, &walk->parser.gtid);
-    code = step(walk, ROLE_BEGINS, err);
-    while (code == ERR_OK && walk->parser.open)
-        code = step(walk, ROLE_INSIDE, err);
-    if (code == ERR_OK && !position_merge(&walk->after, &walk->parser.gtid))
+    TRY(step(walk, ROLE_BEGINS, err));
+    while (walk->parser.open)
+        TRY(step(walk, ROLE_INSIDE, err));
+    if (!position_merge(&walk->after, &walk->parser.gtid))
         return damaged(walk, err);
-    return code;
+    return ERR_OK;
 }
 
 static bool visit_last(struct walk *walk, log_visit *visit, void *context)
@@ -174,14 +166,12 @@ static enum error_code put(int relay, const void *data, size_t size, struct erro
 static enum error_code put_range(struct walk *walk, uint64_t at, uint64_t end, int relay, struct error *err)
 {
     struct span part = {0};
-    enum error_code code = ERR_OK;
 
-    for (; code == ERR_OK && at < end; at += part.size) {
-        code = look(walk, at, end, &part, err);
-        if (code == ERR_OK)
-            code = put(relay, part.data, part.size, err);
+    for (; at < end; at += part.size) {
+        TRY(look(walk, at, end, &part, err));
+        TRY(put(relay, part.data, part.size, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 /* MySQL wants a set of previous GTIDs in each file. An empty one will do. */
@@ -191,10 +181,10 @@ static enum error_code put_head(struct walk *walk, int relay, struct error *err)
         [EVENT_AT_TYPE] = EVENT_PREVIOUS_GTIDS, [EVENT_AT_SERVER] = 1, [EVENT_AT_FLAGS] = FLAG_IGNORABLE};
     uint32_t size = sizeof previous - (walk->parser.checksums ? 0 : EVENT_CHECKSUM_BYTES);
     bool empty = lseek(relay, 0, SEEK_END) == 0;
-    enum error_code code = put_range(walk, empty ? 0 : BINLOG_MAGIC_BYTES, walk->format_end, relay, err);
 
-    if (code != ERR_OK || !empty || walk->parser.mariadb)
-        return code;
+    TRY(put_range(walk, empty ? 0 : BINLOG_MAGIC_BYTES, walk->format_end, relay, err));
+    if (!empty || walk->parser.mariadb)
+        return ERR_OK;
     event_put(previous + EVENT_AT_SIZE, size);
     if (walk->parser.checksums)
         event_set_checksum(previous);

@@ -142,7 +142,6 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
     uint64_t wanted_mb = (order->manifest->streams[0].bytes + 2 * order->log_bytes) >> 20,
              spare_mb = spare_memory_mb();
     char found[PATH_MAX];
-    enum error_code code;
 
     *scratch = (struct scratch){.order = order,
                                 .mariadb = mariadb,
@@ -157,14 +156,13 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
                          order->directory);
     yield_memory();
     text_add(&scratch->options, "%s%s", safe_both, mariadb ? safe_mariadb : safe_mysql);
-    code = needs_write_options(order->manifest->detail, &scratch->options, err);
-    if (code == ERR_OK && scratch->options.failed)
-        code = error_set(err, ERR_NO_MEMORY, "no memory for the server's options");
-    if (code == ERR_OK)
-        code = scratch_find(scratch, mariadb ? "mariadbd" : "mysqld", found, err);
-    if (code == ERR_OK && !realpath(found, scratch->program)) /* MySQL finds its plugins by its own path */
-        code = error_set(err, ERR_IO, "%s: %s", found, strerror(errno));
-    return code == ERR_OK ? check_version(scratch, err) : code;
+    TRY(needs_write_options(order->manifest->detail, &scratch->options, err));
+    if (scratch->options.failed)
+        return error_set(err, ERR_NO_MEMORY, "no memory for the server's options");
+    TRY(scratch_find(scratch, mariadb ? "mariadbd" : "mysqld", found, err));
+    if (!realpath(found, scratch->program)) /* MySQL finds its plugins by its own path */
+        return error_set(err, ERR_IO, "%s: %s", found, strerror(errno));
+    return check_version(scratch, err);
 }
 
 void scratch_close(struct scratch *scratch)
@@ -326,9 +324,13 @@ enum error_code scratch_start(struct scratch *scratch, struct error *err)
     /* Only now, because mariadb-backup removes empty folders. */
     if (mkdirat(scratch->directory, SCRATCH_FOLDER, 0700) != 0)
         return error_set(err, ERR_IO, "%s: %s", scratch->order->directory, strerror(errno));
-    if (scratch->use == SCRATCH_READS) /* it must not store an account */
-        return write_options(scratch, err) ?: launch(scratch, "--skip-grant-tables", NULL, err);
-    code = write_options(scratch, err) ?: write_account(scratch, err);
+    if (scratch->use == SCRATCH_READS) { /* it must not store an account */
+        TRY(write_options(scratch, err));
+        return launch(scratch, "--skip-grant-tables", NULL, err);
+    }
+    code = write_options(scratch, err);
+    if (code == ERR_OK)
+        code = write_account(scratch, err);
     if (code == ERR_OK && scratch->mariadb && scratch->use != SCRATCH_REVIVES)
         code = roll_back_unlogged(scratch, err);
     snprintf(init, sizeof init, "--init-file=%s/" INIT, scratch->order->directory);
@@ -342,8 +344,8 @@ enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error
     task_advance(0);
     if (code != ERR_OK)
         return code == ERR_TIMEOUT ? check_room(scratch, err) : code;
-    code = scratch_finish_tool(scratch, &scratch->server, err);
-    return code == ERR_OK ? error_set(err, ERR_IO, "the restoring server was shut down") : code;
+    TRY(scratch_finish_tool(scratch, &scratch->server, err));
+    return error_set(err, ERR_IO, "the restoring server was shut down");
 }
 
 /* Leaves sql.mysql NULL while the server is not ready. */
@@ -366,24 +368,20 @@ static enum error_code try_to_connect(struct scratch *scratch, struct error *err
 
 enum error_code scratch_connect(struct scratch *scratch, struct error *err)
 {
-    enum error_code code = ERR_OK;
-
-    while (code == ERR_OK && !scratch->sql.mysql) {
-        code = scratch_pause(scratch, CONNECT_US, err);
-        if (code == ERR_OK)
-            code = try_to_connect(scratch, err);
+    while (!scratch->sql.mysql) {
+        TRY(scratch_pause(scratch, CONNECT_US, err));
+        TRY(try_to_connect(scratch, err));
     }
     /* Errors that it has survived, as about the donor's relay log, would hide a later cause. */
-    if (code == ERR_OK && ftruncate(scratch->server.kept, 0) == 0)
+    if (ftruncate(scratch->server.kept, 0) == 0)
         lseek(scratch->server.kept, 0, SEEK_SET);
-    return code;
+    return ERR_OK;
 }
 
 enum error_code scratch_stop(struct scratch *scratch, struct error *err)
 {
-    if (scratch->use != SCRATCH_READS &&
-        query_run(&scratch->sql, err, "DROP USER IF EXISTS '" USER "'@localhost") != ERR_OK)
-        return err->code;
+    if (scratch->use != SCRATCH_READS)
+        TRY(query_run(&scratch->sql, err, "DROP USER IF EXISTS '" USER "'@localhost"));
     query_close(&scratch->sql);
     child_terminate(&scratch->server.child);
     return scratch_finish_tool(scratch, &scratch->server, err);

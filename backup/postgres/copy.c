@@ -37,9 +37,8 @@ static enum error_code add_setting(struct copy *copy, const char *name, struct e
 {
     char value[1024];
 
-    if (pg_server_value(&copy->server, "SELECT current_setting($1)", PG_PARAMETERS(name), value, sizeof value,
-                        err) != ERR_OK)
-        return err->code;
+    TRY(pg_server_value(&copy->server, "SELECT current_setting($1)", PG_PARAMETERS(name), value, sizeof value,
+                        err));
     if (value[0])
         add_word(copy, name, value);
     return ERR_OK;
@@ -61,8 +60,7 @@ static enum error_code receive_lsn(struct copy *copy, uint64_t *lsn, struct erro
     PGresult *row;
     bool valid;
 
-    if (expect(copy, PGRES_TUPLES_OK, 1, &row, err) != ERR_OK)
-        return err->code;
+    TRY(expect(copy, PGRES_TUPLES_OK, 1, &row, err));
     valid = PQntuples(row) == 1 && lsn_parse(PQgetvalue(row, 0, 0), lsn);
     PQclear(row);
     return valid ? ERR_OK : unexpected(err);
@@ -74,8 +72,7 @@ static enum error_code receive_sizes(struct copy *copy, struct error *err)
     PGresult *rows;
     int count;
 
-    if (expect(copy, PGRES_TUPLES_OK, 3, &rows, err) != ERR_OK)
-        return err->code;
+    TRY(expect(copy, PGRES_TUPLES_OK, 3, &rows, err));
     count = PQntuples(rows);
     for (int i = 0; i < count; i++)
         bytes += strtoull(PQgetvalue(rows, i, 2), NULL, 10) * 1024;
@@ -102,8 +99,7 @@ static enum error_code begin_stream(struct copy *copy, const char *file, const c
 {
     char name[sizeof copy->manifest->streams[0].name] = PG_STREAM_BASE;
 
-    if (finish_stream(copy, err) != ERR_OK)
-        return err->code;
+    TRY(finish_stream(copy, err));
     if (location[0]) {
         snprintf(name, sizeof name, PG_STREAM_TABLESPACE "%lu", strtoul(file, NULL, 10));
         add_word(copy, name, location);
@@ -128,8 +124,7 @@ static enum error_code receive_streams(struct copy *copy, struct error *err)
     enum error_code code = ERR_OK;
     PGresult *result;
 
-    if (expect(copy, PGRES_COPY_OUT, 0, &result, err) != ERR_OK)
-        return err->code;
+    TRY(expect(copy, PGRES_COPY_OUT, 0, &result, err));
     PQclear(result);
     for (size_t size = 1; code == ERR_OK && size > 0;) {
         char *data;
@@ -150,13 +145,10 @@ static enum error_code find_end(struct copy *copy, uint64_t *end, struct error *
     uint64_t replayed;
     char text[24];
 
-    if (receive_lsn(copy, end, err) != ERR_OK)
-        return err->code;
+    TRY(receive_lsn(copy, end, err));
     if (pg_receive(&copy->server.sender, NULL, err) != ERR_OK) /* wrong page checksums are reported last */
         return error_prefix(err, "BASE_BACKUP");
-    if (pg_server_value(&copy->server, "SELECT pg_last_wal_replay_lsn()", NULL, text, sizeof text, err) !=
-        ERR_OK)
-        return err->code;
+    TRY(pg_server_value(&copy->server, "SELECT pg_last_wal_replay_lsn()", NULL, text, sizeof text, err));
     if (lsn_parse(text, &replayed) && replayed > *end)
         *end = replayed;
     return pg_server_identify(&copy->server, err);
@@ -169,9 +161,8 @@ static enum error_code refuse_in_place_tablespaces(struct pg_server *server, str
         "SELECT spcname FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE 'pg_tblspc/%'";
     char name[64] = "";
 
-    if (server->format.major < 16 &&
-        pg_server_value(server, question, NULL, name, sizeof name, err) != ERR_OK)
-        return err->code;
+    if (server->format.major < 16)
+        TRY(pg_server_value(server, question, NULL, name, sizeof name, err));
     if (name[0])
         return error_set(
             err, ERR_REFUSED,
@@ -186,20 +177,22 @@ static enum error_code make_copy(struct copy *copy, struct error *err)
     uint64_t redo = 0, end = 0;
     const char *version;
 
-    if (pg_server_identify(server, err) != ERR_OK || add_setting(copy, PG_COPY_PREPARED, err) != ERR_OK ||
-        add_setting(copy, PG_COPY_LIBRARIES, err) != ERR_OK ||
-        refuse_in_place_tablespaces(server, err) != ERR_OK)
-        return err->code;
+    TRY(pg_server_identify(server, err));
+    TRY(add_setting(copy, PG_COPY_PREPARED, err));
+    TRY(add_setting(copy, PG_COPY_LIBRARIES, err));
+    TRY(refuse_in_place_tablespaces(server, err));
     pg_session_close(&server->sql);
     version = PQparameterStatus(server->sender.connection, "server_version") ?: "";
     snprintf(manifest->server_version, sizeof manifest->server_version, "%.*s", (int)strcspn(version, " "),
              version);
     task_phase("waiting for a checkpoint", 0);
     PQsetNoticeReceiver(server->sender.connection, pg_omitted_hear, &copy->omitted);
-    if (pg_send(&server->sender, COMMAND, NULL, err) != ERR_OK || receive_lsn(copy, &redo, err) != ERR_OK ||
-        receive_sizes(copy, err) != ERR_OK || receive_streams(copy, err) != ERR_OK ||
-        find_end(copy, &end, err) != ERR_OK || pg_omitted_finish(&copy->omitted, server, err) != ERR_OK)
-        return err->code;
+    TRY(pg_send(&server->sender, COMMAND, NULL, err));
+    TRY(receive_lsn(copy, &redo, err));
+    TRY(receive_sizes(copy, err));
+    TRY(receive_streams(copy, err));
+    TRY(find_end(copy, &end, err));
+    TRY(pg_omitted_finish(&copy->omitted, server, err));
     pg_server_disconnect(server);
     history_cut(&server->position, redo - redo % server->format.segment_bytes, &manifest->from);
     history_cut(&server->position, end, &manifest->to);

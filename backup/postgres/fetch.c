@@ -88,8 +88,7 @@ static enum error_code identify(struct pg_server *server, const struct position 
 {
     struct position_timeline end = history_end(settled);
 
-    if (pg_server_identify(server, err) != ERR_OK)
-        return err->code;
+    TRY(pg_server_identify(server, err));
     if (end.lsn == 0 || !position_contains(&server->position, settled))
         return error_set(err, ERR_REFUSED, "the server does not have the settled position %" PRIu32 "@%s",
                          end.timeline, lsn_text(end.lsn).text);
@@ -185,8 +184,7 @@ static enum error_code explain_early_end(struct pg_session *sender, struct error
 {
     PGresult *result;
 
-    if (pg_receive_next(sender, &result, err) != ERR_OK)
-        return err->code;
+    TRY(pg_receive_next(sender, &result, err));
     PQclear(result);
     return error_set(err, ERR_IO, "the server stopped sending");
 }
@@ -248,9 +246,9 @@ static enum error_code fill_piece(struct round *round, const struct position *se
     struct wal_walk *walk = &round->walk;
     uint64_t end = history_end(settled).lsn;
 
-    if (identify(server, settled, err) != ERR_OK || check_history(server, head, err) != ERR_OK ||
-        wal_walk_begin(walk, &server->format, round->from, take_record, round, err) != ERR_OK)
-        return err->code;
+    TRY(identify(server, settled, err));
+    TRY(check_history(server, head, err));
+    TRY(wal_walk_begin(walk, &server->format, round->from, take_record, round, err));
     round->entries.major = server->format.major;
     round->entries.visit = count_entry;
     round->entries.context = head;
@@ -260,9 +258,9 @@ static enum error_code fill_piece(struct round *round, const struct position *se
             history_file_at(&server->position, walk->at, server->format.segment_bytes);
 
         until.lsn = MIN(until.lsn, end);
-        if (stream(round, until, err) != ERR_OK ||
-            (!server->sender.connection && walk->at < end && identify(server, settled, err) != ERR_OK))
-            return err->code;
+        TRY(stream(round, until, err));
+        if (!server->sender.connection && walk->at < end)
+            TRY(identify(server, settled, err));
     }
     wal_entries_flush(&round->entries, clock_wall_us());
     history_cut(&server->position, walk->whole, &head->to);

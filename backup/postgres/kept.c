@@ -66,7 +66,8 @@ static enum error_code begin(struct pg_restore *restore, struct error *err)
     restore->until = history_end(&restore->order->until);
     if (chdir(directory) != 0)
         return pg_restore_failed("enter", directory, err);
-    return pg_replay_find_programs(restore, err) ?: pg_replay_read_control(restore, err);
+    TRY(pg_replay_find_programs(restore, err));
+    return pg_replay_read_control(restore, err);
 }
 
 /* With a control file of its own, this server only adds to the WAL, and the data directory's would replay that. */
@@ -90,7 +91,10 @@ enum error_code pg_prove(const struct restore_order *order, struct error *err)
 {
     struct pg_restore restore = {.order = order, .kept = PG_KEPT_PROVE};
 
-    return begin(&restore, err) ?: copy_control_file(err) ?: pg_replay(&restore, err) ?: pg_places_sync(&restore, err);
+    TRY(begin(&restore, err));
+    TRY(copy_control_file(err));
+    TRY(pg_replay(&restore, err));
+    return pg_places_sync(&restore, err);
 }
 
 /* An undo that was not carried out has taken it beyond its position's. */
@@ -132,5 +136,8 @@ enum error_code pg_revive(const struct restore_order *order, bool proved, struct
     struct pg_restore restore = {.order = order, .kept = PG_KEPT_REVIVE};
 
     (void)proved, (void)advice;
-    return begin(&restore, err) ?: skip_timelines(&restore, err) ?: pg_replay(&restore, err) ?: pg_places_sync(&restore, err);
+    TRY(begin(&restore, err));
+    TRY(skip_timelines(&restore, err));
+    TRY(pg_replay(&restore, err));
+    return pg_places_sync(&restore, err);
 }

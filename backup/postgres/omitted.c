@@ -61,9 +61,9 @@ enum error_code pg_omitted_finish(struct pg_omitted *omitted, struct pg_server *
 {
     char names[640] = "";
 
-    if (omitted->databases.size && pg_server_value(server, unlogged, PG_PARAMETERS(omitted->databases.data),
-                                                   names, sizeof names, err) != ERR_OK)
-        return err->code;
+    if (omitted->databases.size)
+        TRY(pg_server_value(server, unlogged, PG_PARAMETERS(omitted->databases.data), names, sizeof names,
+                            err));
     if (names[0])
         uncovered_add(omitted->manifest, false, "the rows of unlogged tables in %s", names);
     for (size_t at = 0; at < omitted->others.size; at += strlen(omitted->others.data + at) + 1)

@@ -70,8 +70,7 @@ enum error_code pg_places_add_wal(struct pg_restore *restore, struct error *err)
         return ERR_OK;
     if (!file_remove_tree("pg_wal"))
         return pg_restore_failed("remove", "pg_wal", err);
-    if (stage(restore, place, "pg_wal", err) != ERR_OK)
-        return err->code;
+    TRY(stage(restore, place, "pg_wal", err));
     return mkdir("pg_wal/archive_status", 0700) == 0 ? ERR_OK : pg_restore_failed("write to", "pg_wal", err);
 }
 
@@ -130,8 +129,8 @@ enum error_code pg_places_sync(const struct pg_restore *restore, struct error *e
 {
     task_phase("syncing", 0);
     for (const char *folder = NULL; (folder = next_staged(restore, folder));)
-        if (rmdir(folder) != 0 && sync_disk(folder, err) != ERR_OK) /* a dropped tablespace's is empty */
-            return err->code;
+        if (rmdir(folder) != 0) /* a dropped tablespace's is empty */
+            TRY(sync_disk(folder, err));
     return sync_disk(restore->order->directory, err);
 }
 

@@ -115,8 +115,7 @@ enum error_code pg_replay_find_programs(struct pg_restore *restore, struct error
             ? try_folder(restore, named)
             : try_folder(restore, debian) || try_folder(restore, red_hat) || try_folder(restore, on_path))
         return ERR_OK;
-    if (task_check(err) != ERR_OK)
-        return err->code;
+    TRY(task_check(err));
     return error_set(err, ERR_REFUSED,
                      "this backup needs the server of PostgreSQL %u, which is not in %s; install it, or set "
                      "server_programs in %s to its bin directory",
@@ -127,8 +126,7 @@ enum error_code pg_replay_read_control(struct pg_restore *restore, struct error 
 {
     char control[8192], label[64], value[16];
 
-    if (ask_program(restore->programs, "pg_controldata", ".", control, sizeof control, err) != ERR_OK)
-        return err->code;
+    TRY(ask_program(restore->programs, "pg_controldata", ".", control, sizeof control, err));
     for (unsigned i = 0; i < PG_PARAMETER_COUNT; i++) {
         const char *line;
 
@@ -188,20 +186,24 @@ static void add_overrides(const struct pg_restore *restore, struct text *text)
 static enum error_code configure(const struct pg_restore *restore, struct error *err)
 {
     struct text settings = {0}, overrides = {0}, access = {0}, empty = {0};
-    bool written;
+    enum error_code code;
 
     add_settings(restore, &settings);
     add_overrides(restore, &overrides);
     text_add(&access, "# Only the server's user and root can reach the socket.\nlocal all all trust\n");
-    written = pg_restore_write("postgresql.conf", &settings, err) == ERR_OK &&
-              pg_restore_write(OVERRIDES, &overrides, err) == ERR_OK &&
-              pg_restore_write("pg_hba.conf", &access, err) == ERR_OK &&
-              pg_restore_write("pg_ident.conf", &empty, err) == ERR_OK &&
-              (restore->kept == PG_KEPT_PROVE || pg_restore_write("recovery.signal", &empty, err) == ERR_OK);
+    code = pg_restore_write("postgresql.conf", &settings, err);
+    if (code == ERR_OK)
+        code = pg_restore_write(OVERRIDES, &overrides, err);
+    if (code == ERR_OK)
+        code = pg_restore_write("pg_hba.conf", &access, err);
+    if (code == ERR_OK)
+        code = pg_restore_write("pg_ident.conf", &empty, err);
+    if (code == ERR_OK && restore->kept != PG_KEPT_PROVE)
+        code = pg_restore_write("recovery.signal", &empty, err);
     text_free(&settings);
     text_free(&overrides);
     text_free(&access);
-    return written ? ERR_OK : err->code;
+    return code;
 }
 
 /* ---- the server's log ---- */
@@ -354,8 +356,7 @@ static enum error_code run_server(struct pg_restore *restore, struct error *err)
     struct run server = {0};
     enum error_code code;
 
-    if (start_server(restore, &server, err) != ERR_OK)
-        return err->code;
+    TRY(start_server(restore, &server, err));
     do {
         code = task_wait(server.child.pidfd, POLLIN, clock_now_us() + LOOK_US, err);
         read_log(restore, &watch, server.kept);
@@ -380,8 +381,8 @@ enum error_code pg_replay(struct pg_restore *restore, struct error *err)
 {
     if (!restore->kept)
         task_phase("replaying the log", restore->until.lsn - restore->redo);
-    if (configure(restore, err) != ERR_OK || run_server(restore, err) != ERR_OK)
-        return err->code;
+    TRY(configure(restore, err));
+    TRY(run_server(restore, err));
     if (restore->order->as_replica && !file_rename("recovery.signal", "standby.signal"))
         return pg_restore_failed("create", "standby.signal", err);
     return pg_restore_write(OVERRIDES, &(struct text){0}, err);

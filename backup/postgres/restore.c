@@ -61,8 +61,7 @@ static enum error_code unpack(struct feed *feed, unsigned stream, const char *fo
     struct pollfd pipe = {0};
     int ends[2];
 
-    if (tool_pipe(ends, err) != ERR_OK)
-        return err->code;
+    TRY(tool_pipe(ends, err));
     code = tool_start(&tar, &(struct run_order){.argv = argv, .in = ends[0]}, err);
     io_close(&ends[0]);
     pipe.fd = ends[1];
@@ -89,12 +88,9 @@ static enum error_code unpack_copy(struct pg_restore *restore, struct feed *feed
 
         if (sscanf(name, PG_STREAM_TABLESPACE "%u", &oid) == 1) {
             snprintf(folder, sizeof folder, "pg_tblspc/%u", oid);
-            if (pg_places_add_tablespace(restore, oid, words_find(&restore->detail, name) ?: "", err) !=
-                ERR_OK)
-                return err->code;
+            TRY(pg_places_add_tablespace(restore, oid, words_find(&restore->detail, name) ?: "", err));
         }
-        if (unpack(feed, i, folder, err) != ERR_OK)
-            return err->code;
+        TRY(unpack(feed, i, folder, err));
     }
     return ERR_OK;
 }
@@ -175,25 +171,34 @@ static void advise(const struct pg_restore *restore, struct text *advice)
                  restore->prepared);
 }
 
+static enum error_code build_directory(struct pg_restore *restore, struct feed *feed, struct error *err)
+{
+    TRY(read_order(restore, err));
+    TRY(pg_replay_find_programs(restore, err));
+    TRY(unpack_copy(restore, feed, err));
+    TRY(set_configuration_aside(err));
+    TRY(pg_replay_read_control(restore, err));
+    TRY(pg_places_add_wal(restore, err));
+    TRY(pg_segments_write(restore, feed, err));
+    TRY(pg_replay(restore, err));
+    TRY(pg_segments_unpatch(restore, err));
+    return pg_places_sync(restore, err);
+}
+
 static enum error_code restore_postgresql(const struct restore_order *order, struct feed *feed,
                                           struct text *advice, struct error *err)
 {
     struct pg_restore restore = {.order = order};
-    bool done = read_order(&restore, err) == ERR_OK && pg_replay_find_programs(&restore, err) == ERR_OK &&
-                unpack_copy(&restore, feed, err) == ERR_OK && set_configuration_aside(err) == ERR_OK &&
-                pg_replay_read_control(&restore, err) == ERR_OK &&
-                pg_places_add_wal(&restore, err) == ERR_OK &&
-                pg_segments_write(&restore, feed, err) == ERR_OK && pg_replay(&restore, err) == ERR_OK &&
-                pg_segments_unpatch(&restore, err) == ERR_OK && pg_places_sync(&restore, err) == ERR_OK;
+    enum error_code code = build_directory(&restore, feed, err);
 
-    if (done)
+    if (code == ERR_OK)
         advise(&restore, advice);
     else
         pg_places_remove(&restore);
     words_free(&restore.detail);
     text_free(&restore.staged);
     text_free(&restore.patches);
-    return done ? ERR_OK : err->code;
+    return code;
 }
 
 const struct backup_kind backup_postgresql = {

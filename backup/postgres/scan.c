@@ -40,8 +40,8 @@ enum error_code pg_piece_read(const struct piece_head *head, int plain, uint64_t
             return error_set(err, ERR_IO, "cannot read a piece: %s", strerror(errno));
         if (got == 0)
             return error_set(err, ERR_CORRUPT, "a piece ends early, at %s", lsn_text(from).text);
-        if (task_check(err) != ERR_OK || take(context, buffer, (size_t)got, err) != ERR_OK)
-            return err->code;
+        TRY(task_check(err));
+        TRY(take(context, buffer, (size_t)got, err));
         from += (uint64_t)got;
     }
     return ERR_OK;
@@ -91,9 +91,8 @@ static enum error_code walk_piece(struct scan *scan, const struct words *detail,
     scan->entries.visit = show_entry;
     scan->entries.context = scan;
     wal_entries_load(&scan->entries, words_find(detail, PG_PIECE_OPEN) ?: "");
-    if (wal_walk_begin(walk, &format, from, wal_entries_add, &scan->entries, err) != ERR_OK ||
-        pg_piece_read(scan->head, plain, from, to, walk_on, walk, &walk->stopped, err) != ERR_OK)
-        return err->code;
+    TRY(wal_walk_begin(walk, &format, from, wal_entries_add, &scan->entries, err));
+    TRY(pg_piece_read(scan->head, plain, from, to, walk_on, walk, &walk->stopped, err));
     if (walk->stopped)
         return ERR_OK;
     if (walk->whole != to)

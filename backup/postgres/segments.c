@@ -81,8 +81,7 @@ static enum error_code patch_record(struct pg_restore *restore, const struct wal
         if (old.value == wanted[i])
             continue;
         text_add_bytes(&restore->patches, (const char *)&old, sizeof old);
-        if (put_byte(restore, 0, (struct patch){old.lsn, wanted[i]}, false, err) != ERR_OK)
-            return err->code;
+        TRY(put_byte(restore, 0, (struct patch){old.lsn, wanted[i]}, false, err));
     }
     return restore->patches.failed ? error_set(err, ERR_NO_MEMORY, "no memory for the WAL") : ERR_OK;
 }
@@ -104,8 +103,7 @@ static enum error_code divert_tablespace(struct pg_restore *restore, const struc
     wanted[location.data - record->bytes.data] = '\0';
     crc = wal_record_crc(wanted, record->length);
     memcpy(wanted + WAL_CRC_OFFSET, &crc, sizeof crc);
-    if (pg_places_add_tablespace(restore, oid, (const char *)location.data, err) != ERR_OK)
-        return err->code;
+    TRY(pg_places_add_tablespace(restore, oid, (const char *)location.data, err));
     return patch_record(restore, record, wanted, err);
 }
 
@@ -115,9 +113,8 @@ enum error_code pg_segments_unpatch(const struct pg_restore *restore, struct err
 
     for (size_t at = 0; at < restore->patches.size; at += sizeof old) {
         memcpy(&old, restore->patches.data + at, sizeof old);
-        if (put_byte(restore, 0, old, true, err) != ERR_OK ||
-            put_byte(restore, restore->timeline, old, true, err) != ERR_OK)
-            return err->code;
+        TRY(put_byte(restore, 0, old, true, err));
+        TRY(put_byte(restore, restore->timeline, old, true, err));
     }
     return ERR_OK;
 }
@@ -185,11 +182,12 @@ static enum error_code take_bytes(void *context, const void *data, size_t size, 
         uint64_t offset = segments->walk.at % segment_bytes;
         struct span part = span_take(&rest, segment_bytes - offset);
 
-        if (offset == 0 && open_segment(segments, err) != ERR_OK)
-            return err->code;
+        if (offset == 0)
+            TRY(open_segment(segments, err));
         if (task_write(segments->file, part.data, part.size, err) != ERR_OK)
             return error_prefix(err, "cannot write %s", segments->path);
-        if (wal_walk_add(&segments->walk, part.data, part.size, err) != ERR_OK || segments->walk.stopped)
+        TRY(wal_walk_add(&segments->walk, part.data, part.size, err));
+        if (segments->walk.stopped)
             return err->code;
     }
     task_advance(size);

@@ -90,9 +90,8 @@ static enum error_code connect_sender(struct pg_server *server, struct error *er
         return error_prefix(err, "cannot open a replication connection to %s",
                             IP_HOST_PORT(database->host, database->port));
     server->format.major = (unsigned)PQserverVersion(sender->connection) / 10000;
-    if (show_bytes(sender, "SHOW wal_block_size", &server->format.page_bytes, err) != ERR_OK ||
-        show_bytes(sender, "SHOW wal_segment_size", &server->format.segment_bytes, err) != ERR_OK)
-        return err->code;
+    TRY(show_bytes(sender, "SHOW wal_block_size", &server->format.page_bytes, err));
+    TRY(show_bytes(sender, "SHOW wal_segment_size", &server->format.segment_bytes, err));
     return wal_format_is_valid(&server->format)
                ? ERR_OK
                : error_set(err, ERR_IO, "the server reports an invalid wal_block_size or wal_segment_size");
@@ -111,9 +110,8 @@ enum error_code pg_server_identify(struct pg_server *server, struct error *err)
     char command[40];
     bool valid;
 
-    if (connect_sender(server, err) != ERR_OK ||
-        pg_query(&server->sender, "IDENTIFY_SYSTEM", NULL, &row, err) != ERR_OK)
-        return err->code;
+    TRY(connect_sender(server, err));
+    TRY(pg_query(&server->sender, "IDENTIFY_SYSTEM", NULL, &row, err));
     server->system_identifier = strtoull(column(row, 0), NULL, 10);
     end.timeline = (uint32_t)strtoul(column(row, 1), NULL, 10);
     valid = lsn_parse(column(row, 2), &end.lsn);

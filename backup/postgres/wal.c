@@ -152,9 +152,8 @@ static void end_record(struct wal_walk *walk)
 enum error_code wal_walk_add(struct wal_walk *walk, const void *data, size_t size, struct error *err)
 {
     struct span rest = {.data = data, .size = size};
-    enum error_code code = ERR_OK;
 
-    while (code == ERR_OK && rest.size > 0 && !walk->stopped) {
+    while (rest.size > 0 && !walk->stopped) {
         size_t offset = page_offset(walk), header = page_header_bytes(walk);
 
         if (walk->record.end) {
@@ -165,17 +164,17 @@ enum error_code wal_walk_add(struct wal_walk *walk, const void *data, size_t siz
             memcpy(walk->page_header + offset, part.data, part.size);
             walk->at += part.size;
             if (!part.overrun)
-                code = enter_page(walk, err);
+                TRY(enter_page(walk, err));
         } else {
             size_t left =
                 (walk->have < WAL_HEADER_BYTES ? WAL_HEADER_BYTES : walk->record.length) - walk->have;
 
-            code = add_to_record(walk, span_take(&rest, MIN(left, walk->format.page_bytes - offset)), err);
+            TRY(add_to_record(walk, span_take(&rest, MIN(left, walk->format.page_bytes - offset)), err));
         }
-        if (code == ERR_OK && walk->at == walk->record.end)
+        if (walk->at == walk->record.end)
             end_record(walk);
     }
-    return code;
+    return ERR_OK;
 }
 
 /* ---- inside a record ---- */

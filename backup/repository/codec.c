@@ -79,7 +79,8 @@ enum error_code codec_parse_head(char *text, struct piece_head *out, struct erro
             text_parse_number(value_of(text, end, "bytes"), UINT64_MAX, &out->bytes) &&
             text_parse_number(value_of(text, end, "transactions"), UINT64_MAX, &out->transactions) &&
             take(out->detail, sizeof out->detail, value_of(text, end, "detail"));
-    return check_format(format, err) ?: sound ? ERR_OK : damaged(err);
+    TRY(check_format(format, err));
+    return sound ? ERR_OK : damaged(err);
 }
 
 static char *dump(json_t *object)
@@ -178,7 +179,7 @@ enum error_code codec_parse_manifest(const char *text, struct manifest *out, str
     enum error_code code = load(text, &object, err);
 
     memset(out, 0, sizeof *out);
-    if (!code &&
+    if (code == ERR_OK &&
         !(get_text(object, "node", out->node, sizeof out->node) &&
           get_text(object, "server_version", out->server_version, sizeof out->server_version) &&
           get_number(object, "began_us", &out->began_us) && get_number(object, "ended_us", &out->ended_us) &&
@@ -212,7 +213,7 @@ enum error_code codec_parse_gap(const char *text, struct gap *out, struct error 
     json_t *object;
     enum error_code code = load(text, &object, err);
 
-    if (!code &&
+    if (code == ERR_OK &&
         !(get_position(object, "before", &out->before) && get_number(object, "time_us", &out->time_us) &&
           get_text(object, "first", out->first, sizeof out->first) &&
           get_text(object, "last", out->last, sizeof out->last) &&
@@ -235,9 +236,9 @@ enum error_code codec_parse_owner(const char *text, struct repository_owner *out
     json_t *object;
     enum error_code code = load(text, &object, err);
 
-    if (!code && !(get_text(object, "identity", out->identity, sizeof out->identity) && out->identity[0] &&
-                   get_text(object, "kind", out->kind, sizeof out->kind) &&
-                   get_text(object, "public_key", public_key, KEY_BYTES)))
+    if (code == ERR_OK && !(get_text(object, "identity", out->identity, sizeof out->identity) &&
+                            out->identity[0] && get_text(object, "kind", out->kind, sizeof out->kind) &&
+                            get_text(object, "public_key", public_key, KEY_BYTES)))
         code = damaged(err);
     json_decref(object);
     return code;

@@ -27,23 +27,21 @@ enum error_code repository_check_parts(struct repository *repository, struct lin
 {
     struct path folder = path_in_copy(line, manifest->name, "");
     struct tally tally = {.manifest = manifest};
-    enum error_code code = storage_list(&repository->storage, folder.text, 1, see_part, &tally, err);
 
-    for (unsigned i = 0; !code && i < manifest->stream_count; i++)
+    TRY(storage_list(&repository->storage, folder.text, 1, see_part, &tally, err));
+    for (unsigned i = 0; i < manifest->stream_count; i++)
         if (tally.bytes[i] != manifest->streams[i].stored_bytes)
-            code = error_set(err, ERR_CORRUPT, "%s/%s/%s.*: a part is missing or has the wrong size",
+            return error_set(err, ERR_CORRUPT, "%s/%s/%s.*: a part is missing or has the wrong size",
                              repository->storage.root.text, folder.text, manifest->streams[i].name);
-    return code;
+    return ERR_OK;
 }
 
 enum error_code repository_put_manifest(struct repository *repository, struct line_name line,
                                         const struct manifest *manifest, struct error *err)
 {
-    enum error_code code = repository_check_parts(repository, line, manifest, err);
-
-    return code
-               ?: repository_put_record(repository, path_in_copy(line, manifest->name, MANIFEST_FILE).text,
-                                        codec_format_manifest(manifest), err);
+    TRY(repository_check_parts(repository, line, manifest, err));
+    return repository_put_record(repository, path_in_copy(line, manifest->name, MANIFEST_FILE).text,
+                                 codec_format_manifest(manifest), err);
 }
 
 enum error_code repository_read_manifest(struct repository *repository, struct line_name line,
@@ -53,7 +51,8 @@ enum error_code repository_read_manifest(struct repository *repository, struct l
     char *text;
     enum error_code code = storage_get_text(&repository->storage, path.text, &text, err);
 
-    code = code ?: repository_blame(repository, path.text, codec_parse_manifest(text, out, err), err);
+    if (code == ERR_OK)
+        code = repository_blame(repository, path.text, codec_parse_manifest(text, out, err), err);
     snprintf(out->name, sizeof out->name, "%s", name.text);
     free(text);
     return code;
@@ -70,13 +69,12 @@ enum error_code repository_remove_copy(struct repository *repository, struct lin
                                        struct error *err)
 {
     struct path folder = path_in_copy(line, copy, "");
-    enum error_code code;
     uint64_t began_us;
 
     if (!name_parse_copy(copy, &began_us))
         return error_set(err, ERR_INVALID, "\"%s\" is not the name of a copy", copy);
-    code = storage_remove(&repository->storage, folder.text, is_manifest, NULL, err);
-    return code ?: storage_remove(&repository->storage, folder.text, NULL, NULL, err);
+    TRY(storage_remove(&repository->storage, folder.text, is_manifest, NULL, err));
+    return storage_remove(&repository->storage, folder.text, NULL, NULL, err);
 }
 
 struct last_verdict {
@@ -111,7 +109,9 @@ enum error_code repository_put_verdict(struct repository *repository, struct lin
         storage_list(&repository->storage, path_in_copy(line, copy, "").text, 1, see_verdict, &last, err);
     struct path path = path_in_copy(line, copy, name_of_verdict(verdict, last.time_us + 1).text);
 
-    return code ?: storage_put_text(&repository->storage, path.text, path_format("%s\n", cause).text, err);
+    if (code == ERR_OK)
+        code = storage_put_text(&repository->storage, path.text, path_format("%s\n", cause).text, err);
+    return code;
 }
 
 enum error_code repository_read_failure(struct repository *repository, struct line_name line,
@@ -123,7 +123,7 @@ enum error_code repository_read_failure(struct repository *repository, struct li
                                         see_verdict, &last, err);
     char *text = NULL;
 
-    if (!code && last.failed_us)
+    if (code == ERR_OK && last.failed_us)
         code = storage_get_text(&repository->storage, path_in_copy(line, copy->name, last.failure.text).text,
                                 &text, err);
     snprintf(cause, ERROR_TEXT_BYTES, "%s", text ? text : "");

@@ -166,7 +166,7 @@ static enum error_code list_below(int fd, const char *below, unsigned depth, int
 
     if (!folder)
         return errno == ENOENT ? ERR_OK : failed("list it", err);
-    while (!code && (errno = 0, entry = readdir(folder))) {
+    while (code == ERR_OK && (errno = 0, entry = readdir(folder))) {
         struct path name = path_join(below, entry->d_name);
         struct stat about;
 
@@ -183,7 +183,7 @@ static enum error_code list_below(int fd, const char *below, unsigned depth, int
         else if (S_ISDIR(about.st_mode) && depth > 1)
             code = list_below(enter(fd, entry->d_name, O_RDONLY), name.text, depth - 1, out, err);
     }
-    if (!code && errno)
+    if (code == ERR_OK && errno)
         code = failed("list it", err);
     closedir(folder);
     return code;
@@ -206,9 +206,8 @@ static enum error_code fill(const struct storage *storage, int file, int in, uin
     uint64_t start = job_bytes();
 
     for (uint64_t done = 0; done < limit && job_bytes() - start == done; done += STEP_BYTES) {
-        if (room_check(storage->settings, storage->root.text, 0, err) ||
-            job_copy(in, file, MIN(STEP_BYTES, limit - done), err))
-            return err->code;
+        TRY(room_check(storage->settings, storage->root.text, 0, err));
+        TRY(job_copy(in, file, MIN(STEP_BYTES, limit - done), err));
         if (sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0 &&
             errno != ENOSYS)
             return failed("write it", err);
@@ -238,13 +237,13 @@ static enum error_code put(const struct storage *storage, const char *path, int 
     }
     inherit_access(file, folder, 0644);
     code = fill(storage, file, in, limit, err);
-    if (close(file) != 0 && !code)
+    if (close(file) != 0 && code == ERR_OK)
         code = failed("write it", err);
-    if (!code &&
+    if (code == ERR_OK &&
         (renameat(folder, basename(draft.text), folder, basename(path)) != 0 || !sync_folder(folder)))
         code = failed("put it in place", err);
     close(folder);
-    if (code)
+    if (code != ERR_OK)
         remove_file(storage, draft);
     return code;
 }
@@ -290,7 +289,7 @@ static enum error_code remove_files(const struct storage *storage, const char *f
 
     if (!file)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    while (!code && fgets(name.text, sizeof name.text, file)) {
+    while (code == ERR_OK && fgets(name.text, sizeof name.text, file)) {
         name.text[strcspn(name.text, "\n")] = '\0';
         if (!remove_file(storage, path_join(folder, name.text)))
             code = failed("remove its files", err);

@@ -71,9 +71,10 @@ static enum error_code read_one(struct repository *repository, struct path path,
     char *text;
     enum error_code code = storage_get_text(&repository->storage, path.text, &text, err);
 
-    code = code ?: repository_blame(repository, path.text, codec_parse_gap(text, gap, err), err);
+    if (code == ERR_OK)
+        code = repository_blame(repository, path.text, codec_parse_gap(text, gap, err), err);
     free(text);
-    if (code)
+    if (code != ERR_OK)
         return code == ERR_CORRUPT ? ERR_OK : code;
     printable_make(gap->first);
     printable_make(gap->cause);
@@ -91,11 +92,11 @@ enum error_code gaps_read(struct repository *repository, struct line_name line, 
     size_t count = names.bytes.size / sizeof *list, at = first == GAPS_LAST && count ? count - 1 : 0;
 
     *out = (struct gaps){.list = calloc(count - at + 1, sizeof *out->list)};
-    if (!code && (names.bytes.failed || !out->list))
+    if (code == ERR_OK && (names.bytes.failed || !out->list))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
     if (count)
         qsort(list, count, sizeof *list, by_piece);
-    for (; !code && at < count; at++)
+    for (; code == ERR_OK && at < count; at++)
         code = read_one(repository, path_of_gap(line, list[at]), out, err);
     text_free(&names.bytes);
     return code;
@@ -128,7 +129,7 @@ enum error_code gaps_check_end(struct repository *repository, struct line_name l
     struct gaps gaps;
     enum error_code code = gaps_read(repository, line, GAPS_LAST, GAPS_LAST, &gaps, err);
 
-    if (!code && gaps_first_for(&gaps, copy, NULL))
+    if (code == ERR_OK && gaps_first_for(&gaps, copy, NULL))
         code = gap_refuse(gaps.list, err);
     free(gaps.list);
     return code;

@@ -21,12 +21,12 @@ enum error_code inventory_search(struct repository *repository, const struct lin
 
         do {
             code = repository_read_head(repository, line->name, &line->pieces[at], &head, err);
-            if (code && at == range.first)
+            if (code != ERR_OK && at == range.first)
                 damage = *err;
         } while (code == ERR_CORRUPT && ++at < end);
-        if (code && code != ERR_CORRUPT)
+        if (code != ERR_OK && code != ERR_CORRUPT)
             return code;
-        if (!code && test(context, &head.from)) {
+        if (code == ERR_OK && test(context, &head.from)) {
             *out = (struct found_piece){true, at, head};
             low = at + 1;
         } else {
@@ -70,12 +70,15 @@ static enum error_code reach_end(const struct search *search, size_t limit, size
         enum error_code code = repository_read_head(search->repository, search->line->name,
                                                     &search->line->pieces[*at], &head, err);
 
-        if (code && code != ERR_CORRUPT)
+        if (code != ERR_OK && code != ERR_CORRUPT)
             return code;
-        if (!code && position_contains(&head.to, &search->manifest->to))
+        if (code == ERR_OK && position_contains(&head.to, &search->manifest->to))
             return ERR_OK;
-        if (*at == limit)
-            return code ?: uncovered(search, err);
+        if (*at == limit) {
+            if (code == ERR_OK)
+                code = uncovered(search, err);
+            return code;
+        }
         *at += MIN(step, limit - *at);
     }
 }
@@ -93,8 +96,7 @@ static enum error_code locate_near(const struct search *search, size_t index, st
     out->first = run.first + chain_at_time(pieces, count, search->manifest->began_us);
     out->last = run.first + chain_at_time(pieces, count, search->manifest->ended_us + 2 * SECOND_US);
     out->last = MAX(out->first, out->last);
-    if (inventory_first_piece(search->repository, line, search->manifest, out->first, &first, err))
-        return err->code;
+    TRY(inventory_first_piece(search->repository, line, search->manifest, out->first, &first, err));
     if (!first.exists)
         return uncovered(search, err);
     out->first = first.index - (first.index > run.first);
@@ -128,8 +130,9 @@ static enum error_code check_log(struct repository *repository, struct line_name
     struct line line;
     enum error_code code = repository_read_line(repository, name, false, &line, err);
 
-    code = code ?: inventory_locate(repository, &line, manifest, &needs, err);
-    if (!code) {
+    if (code == ERR_OK)
+        code = inventory_locate(repository, &line, manifest, &needs, err);
+    if (code == ERR_OK) {
         size_t last = chain_run(line.pieces, line.piece_count, needs.last).last;
 
         if (last + 1 < line.piece_count)
@@ -146,9 +149,12 @@ enum error_code inventory_check_latest(struct repository *repository, struct lin
     struct manifest manifest;
     enum error_code code = repository_read_manifest(repository, name, copy, &manifest, err);
 
-    code = code ?: repository_check_parts(repository, name, &manifest, err);
+    if (code == ERR_OK)
+        code = repository_check_parts(repository, name, &manifest, err);
     *verdict = code ? VERDICT_DAMAGED : VERDICT_LOG_DAMAGED;
-    return code ?: check_log(repository, name, &manifest, err);
+    if (code == ERR_OK)
+        code = check_log(repository, name, &manifest, err);
+    return code;
 }
 
 static enum error_code examine(struct repository *repository, struct listed_copy *copy, struct error *err)
@@ -158,7 +164,7 @@ static enum error_code examine(struct repository *repository, struct listed_copy
         repository_read_manifest(repository, copy->line->name, copy->entry->name, &manifest, err);
 
     copy->state = COPY_DAMAGED;
-    if (!code) {
+    if (code == ERR_OK) {
         copy->ended_us = manifest.ended_us;
         for (unsigned i = 0; i < manifest.stream_count; i++) {
             copy->bytes += manifest.streams[i].bytes;
@@ -166,7 +172,7 @@ static enum error_code examine(struct repository *repository, struct listed_copy
         }
         code = repository_check_parts(repository, copy->line->name, &manifest, err);
     }
-    if (!code && !copy->entry->damaged) {
+    if (code == ERR_OK && !copy->entry->damaged) {
         code = inventory_locate(repository, copy->line, &manifest, &copy->needs, err);
         copy->state = code ? COPY_WITHOUT_LOG : COPY_USABLE;
     }
@@ -180,17 +186,17 @@ enum error_code inventory_read(struct repository *repository, struct inventory *
     enum error_code code = repository_list_lines(repository, &names, &lines, err);
 
     *out = (struct inventory){0};
-    if (!code && !(out->lines = calloc(lines + 1, sizeof *out->lines)))
+    if (code == ERR_OK && !(out->lines = calloc(lines + 1, sizeof *out->lines)))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
-    for (size_t i = 0; !code && i < lines; i++) {
+    for (size_t i = 0; code == ERR_OK && i < lines; i++) {
         code = repository_read_line(repository, names[i], false, &out->lines[out->line_count++], err);
         copies += out->lines[i].copy_count;
     }
     free(names);
-    if (!code && !(out->copies = calloc(copies + 1, sizeof *out->copies)))
+    if (code == ERR_OK && !(out->copies = calloc(copies + 1, sizeof *out->copies)))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
-    for (size_t i = 0; !code && i < lines; i++)
-        for (size_t k = 0; !code && k < out->lines[i].copy_count; k++) {
+    for (size_t i = 0; code == ERR_OK && i < lines; i++)
+        for (size_t k = 0; code == ERR_OK && k < out->lines[i].copy_count; k++) {
             const struct copy_entry *entry = &out->lines[i].copies[k];
             struct listed_copy *copy = &out->copies[out->copy_count++];
 
@@ -198,7 +204,9 @@ enum error_code inventory_read(struct repository *repository, struct inventory *
             code = entry->whole ? examine(repository, copy, err) : ERR_OK;
         }
     /* A share that went away meanwhile would make everything look missing. */
-    return code ?: repository_check_present(repository, err);
+    if (code == ERR_OK)
+        code = repository_check_present(repository, err);
+    return code;
 }
 
 void inventory_free(struct inventory *inventory)

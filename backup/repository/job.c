@@ -93,7 +93,7 @@ enum error_code job_finish(struct job *job, uint64_t *bytes, struct error *err)
     char how[64] = "";
     bool well = false;
 
-    if (code) {
+    if (code != ERR_OK) {
         job_stop(job);
         return code;
     }
@@ -143,10 +143,11 @@ enum error_code job_copy(int in, int out, uint64_t limit, struct error *err)
 
         if (got == 0)
             break;
-        if (got < 0)
-            return task_check(err) ?: error_set(err, ERR_IO, "%s", strerror(errno));
-        if (task_write(out, buffer, (size_t)got, err))
-            return err->code;
+        if (got < 0) {
+            TRY(task_check(err));
+            return error_set(err, ERR_IO, "%s", strerror(errno));
+        }
+        TRY(task_write(out, buffer, (size_t)got, err));
         job_advance((uint64_t)got);
         limit -= (uint64_t)got;
     }

@@ -77,7 +77,7 @@ static enum error_code collect_end(struct repository *repository, const char *lo
     enum error_code code = collect(repository, log, 1, see_folder, &folders, err);
 
     sort(&folders, descending);
-    for (size_t i = 0, filled = 0; !code && i < folders.count && filled < 2; i++) {
+    for (size_t i = 0, filled = 0; code == ERR_OK && i < folders.count && filled < 2; i++) {
         struct path folder = path_format("%04lu", ((unsigned long *)folders.items)[i]);
         size_t before = pieces->count;
 
@@ -147,9 +147,9 @@ static enum error_code read_copies(struct repository *repository, struct line *l
     const struct seen_copy *seen = copies.items;
 
     sort(&copies, by_name);
-    if (!code && !(line->copies = calloc(copies.count + 1, sizeof *line->copies)))
+    if (code == ERR_OK && !(line->copies = calloc(copies.count + 1, sizeof *line->copies)))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
-    for (; !code && line->copy_count < copies.count; seen++) {
+    for (; code == ERR_OK && line->copy_count < copies.count; seen++) {
         struct copy_entry *copy = &line->copies[line->copy_count++];
 
         *copy = seen->entry;
@@ -171,8 +171,10 @@ enum error_code repository_read_line(struct repository *repository, struct line_
 
     *out = (struct line){.name = name};
     /* In this order the chain covers every copy that is whole. */
-    code = read_copies(repository, out, err) ?: read_chain(repository, out, end_only, err);
-    if (code)
+    code = read_copies(repository, out, err);
+    if (code == ERR_OK)
+        code = read_chain(repository, out, end_only, err);
+    if (code != ERR_OK)
         line_free(out);
     return code;
 }
@@ -214,7 +216,7 @@ enum error_code repository_list_lines(struct repository *repository, struct line
 
     *names = NULL;
     *count = 0;
-    for (size_t i = 0; !code && lines.count > 1 && i < lines.count; i++) {
+    for (size_t i = 0; code == ERR_OK && lines.count > 1 && i < lines.count; i++) {
         struct line line = {.name = seen[i].name};
 
         code = read_chain(repository, &line, true, err);
@@ -222,9 +224,9 @@ enum error_code repository_list_lines(struct repository *repository, struct line
         line_free(&line);
     }
     sort(&lines, by_age);
-    if (!code && !(*names = calloc(lines.count + 1, sizeof **names)))
+    if (code == ERR_OK && !(*names = calloc(lines.count + 1, sizeof **names)))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
-    for (; !code && *count < lines.count; ++*count)
+    for (; code == ERR_OK && *count < lines.count; ++*count)
         (*names)[*count] = seen[*count].name;
     free(lines.items);
     return code;
@@ -238,7 +240,7 @@ enum error_code repository_read_newest(struct repository *repository, bool end_o
     enum error_code code = repository_list_lines(repository, &names, &count, err);
 
     *out = (struct line){0};
-    if (!code && count)
+    if (code == ERR_OK && count)
         code = repository_read_line(repository, names[count - 1], end_only, out, err);
     free(names);
     return code;
@@ -259,7 +261,9 @@ enum error_code repository_next_line(struct repository *repository, uint64_t epo
     enum error_code code = repository_check_owner(repository, err);
 
     *out = (struct line_name){.number = 1, .epoch = epoch, .owner = repository->owner_number};
-    return code ?: storage_list(&repository->storage, "", 1, see_number, out, err);
+    if (code == ERR_OK)
+        code = storage_list(&repository->storage, "", 1, see_number, out, err);
+    return code;
 }
 
 struct choice {

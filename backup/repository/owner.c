@@ -74,11 +74,9 @@ static void see_line(void *context, const char *name, uint64_t bytes)
 
 static enum error_code find_owner(const struct storage *storage, struct listing *out, struct error *err)
 {
-    enum error_code code;
-
     *out = (struct listing){0};
-    code = storage_list(storage, OWNER_FOLDER, 1, see_owner, out, err);
-    return code || out->record.text[0] ? code : storage_list(storage, "", 1, see_line, &out->line, err);
+    TRY(storage_list(storage, OWNER_FOLDER, 1, see_owner, out, err));
+    return out->record.text[0] ? ERR_OK : storage_list(storage, "", 1, see_line, &out->line, err);
 }
 
 struct clusters {
@@ -115,8 +113,7 @@ enum error_code repository_find_cluster(struct backup_settings *settings, struct
 
     if (settings->cluster[0])
         return ERR_OK;
-    if (storage_list(&storage, "", 1, see_cluster, &clusters, err))
-        return err->code;
+    TRY(storage_list(&storage, "", 1, see_cluster, &clusters, err));
     if (clusters.unreadable.code)
         return error_set(err, clusters.unreadable.code, "%s; name the cluster with --cluster",
                          clusters.unreadable.text);
@@ -140,11 +137,10 @@ static enum error_code load_owner(struct repository *repository, const struct pa
     struct repository_owner owner;
     enum error_code code = storage_get_text(&repository->storage, path.text, &text, err);
 
-    code =
-        code
-            ?: repository_blame(repository, path.text, codec_parse_owner(text, &owner, public_key, err), err);
+    if (code == ERR_OK)
+        code = repository_blame(repository, path.text, codec_parse_owner(text, &owner, public_key, err), err);
     free(text);
-    if (code)
+    if (code != ERR_OK)
         return code;
     if (strcmp(public_key, repository->key.public) != 0)
         return error_set(err, ERR_REFUSED, "%s is the wrong key for %s; the right one has the public key %s",
@@ -207,8 +203,7 @@ static enum error_code infer_owner(struct repository *repository, unsigned numbe
         return ERR_OK;
     repository->owner = (struct repository_owner){0};
     repository->owner_file.text[0] = '\0';
-    if (storage_list(&repository->storage, "", 1, try_line, &witness, err))
-        return err->code;
+    TRY(storage_list(&repository->storage, "", 1, try_line, &witness, err));
     if (witness.error.code == ERR_REFUSED)
         return error_set(err, ERR_REFUSED, "%s is the wrong key for %s",
                          repository->storage.settings->key_file, repository->storage.root.text);
@@ -230,14 +225,12 @@ enum error_code repository_read_owner(struct repository *repository, struct repo
     enum error_code code = find_owner(&repository->storage, &listing, err);
 
     *out = (struct repository_owner){0};
-    if (code || (!listing.record.text[0] && !listing.line.number))
+    if (code != ERR_OK || (!listing.record.text[0] && !listing.line.number))
         return code;
     if (!listing.record.text[0])
-        code = infer_owner(repository, listing.line.owner, err);
+        TRY(infer_owner(repository, listing.line.owner, err));
     else if (strcmp(listing.record.text, repository->owner_file.text) != 0)
-        code = load_owner(repository, &listing.record, err);
-    if (code)
-        return code;
+        TRY(load_owner(repository, &listing.record, err));
     if (!name_parse_owner(listing.record.text, &repository->renewed_us))
         repository->renewed_us = 0;
     repository->renewed_us = MIN(repository->renewed_us, listing.renewed_us);
@@ -257,10 +250,10 @@ bool repository_owner_is_lost(const struct repository_owner *owner)
 enum error_code repository_check_present(struct repository *repository, struct error *err)
 {
     struct repository_owner owner;
-    enum error_code code = repository_read_owner(repository, &owner, err);
 
-    if (code || owner.identity[0])
-        return code;
+    TRY(repository_read_owner(repository, &owner, err));
+    if (owner.identity[0])
+        return ERR_OK;
     return error_set(err, ERR_REFUSED, "there is no repository in %s%s", repository->storage.root.text,
                      repository->storage.kind == &storage_directory
                          ? "; if it is on a share, check that the share is mounted"
@@ -276,22 +269,21 @@ bool repository_is_ours(const struct repository *repository)
 
 enum error_code repository_check_owner(struct repository *repository, struct error *err)
 {
-    enum error_code code = repository_check_present(repository, err);
-
-    if (!code && repository_owner_is_lost(&repository->owner))
+    TRY(repository_check_present(repository, err));
+    if (repository_owner_is_lost(&repository->owner))
         return error_set(
             err, ERR_REFUSED,
             "the record of who owns %s has been removed; its backups can still be restored. The "
             "primary puts it back if its log continues them; otherwise run: mhactl backup init %s "
             "--take-over",
             repository->storage.root.text, repository->storage.settings->repository);
-    if (!code && !repository_is_ours(repository))
+    if (!repository_is_ours(repository))
         return error_set(err, ERR_REFUSED,
                          "%s belongs to another cluster (identity %s); if that cluster is gone, run: mhactl "
                          "backup init %s --take-over",
                          repository->storage.root.text, repository->owner.identity,
                          repository->storage.settings->repository);
-    return code ?: storage_prepare(&repository->storage, false, err);
+    return storage_prepare(&repository->storage, false, err);
 }
 
 bool repository_owns_line(const struct repository *repository, struct line_name line)
@@ -347,22 +339,23 @@ enum error_code repository_claim(struct repository *repository, const struct rep
 {
     const struct storage *storage = &repository->storage;
     struct repository_owner present;
-    enum error_code code = repository_read_owner(repository, &present, err);
-    struct contents contents = {.last_owner = repository->owner_number};
+    struct contents contents = {0};
 
-    if (!code && present.identity[0] && strcmp(present.kind, owner->kind) != 0)
+    TRY(repository_read_owner(repository, &present, err));
+    contents.last_owner = repository->owner_number;
+    if (present.identity[0] && strcmp(present.kind, owner->kind) != 0)
         return error_set(err, ERR_REFUSED, "%s holds backups of %s, not of %s; choose another repository",
                          storage->root.text, present.kind, owner->kind);
-    code = code ?: storage_prepare(storage, true, err);
-    code = code ?: storage_list(storage, "", 1, see_content, &contents, err);
-    if (!code && !contents.readme)
-        code = put_readme(storage, err);
-    if (!code && !contents.script)
-        code = put_script(storage, owner->kind, err);
-    if (code || strcmp(present.identity, owner->identity) == 0)
-        return code;
-    return put_owner(repository, contents.last_owner + 1, owner, 0, err)
-               ?: repository_check_present(repository, err);
+    TRY(storage_prepare(storage, true, err));
+    TRY(storage_list(storage, "", 1, see_content, &contents, err));
+    if (!contents.readme)
+        TRY(put_readme(storage, err));
+    if (!contents.script)
+        TRY(put_script(storage, owner->kind, err));
+    if (strcmp(present.identity, owner->identity) == 0)
+        return ERR_OK;
+    TRY(put_owner(repository, contents.last_owner + 1, owner, 0, err));
+    return repository_check_present(repository, err);
 }
 
 /* A refusal stays for as long as its owner does. */
@@ -392,8 +385,7 @@ enum error_code repository_renew(struct repository *repository, struct error *er
     put_readme(storage, &ignored);
     put_script(storage, owner.kind, &ignored);
     strcpy(owner.identity, storage->settings->identity);
-    if (put_owner(repository, repository->owner_number, &owner, wall_us, err))
-        return err->code;
+    TRY(put_owner(repository, repository->owner_number, &owner, wall_us, err));
     storage_remove(storage, OWNER_FOLDER, is_superseded, repository, &ignored);
     return repository_check_present(repository, err);
 }
@@ -416,9 +408,8 @@ static enum error_code put_claim(struct repository *repository, unsigned owner, 
 
     claim.owner = owner;
     claim.time_us = clock_wall_us();
-    if (storage_put_text(storage, path_join(OWNER_FOLDER, name_of_claim(&claim).text).text, "See README.\n",
-                         err))
-        return err->code;
+    TRY(storage_put_text(storage, path_join(OWNER_FOLDER, name_of_claim(&claim).text).text, "See README.\n",
+                         err));
     if (claim.refused)
         storage_remove(storage, OWNER_FOLDER, is_earlier_refusal, &claim, &ignored);
     return ERR_OK;
@@ -434,5 +425,6 @@ enum error_code repository_lock_out(struct repository *repository, struct claim 
     unsigned next = repository->owner_number + 1;
 
     rival.refused = true;
-    return put_claim(repository, next, rival, err) ?: put_owner(repository, next, &repository->owner, 0, err);
+    TRY(put_claim(repository, next, rival, err));
+    return put_owner(repository, next, &repository->owner, 0, err);
 }

@@ -18,9 +18,11 @@ static enum error_code derive_public(struct pack_key *key, struct error *err)
     struct run tool = {0};
     enum error_code code = in < 0 || out < 0 ? error_set(err, ERR_IO, "%s", strerror(errno)) : ERR_OK;
 
-    code = code ?: tool_start(&tool, &(struct run_order){.argv = argv, .in = in, .out = out}, err);
-    code = code ?: pack_finish(&tool, key, err);
-    if (!code && pread(out, key->public, sizeof key->public - 1, 0) <= 0)
+    if (code == ERR_OK)
+        code = tool_start(&tool, &(struct run_order){.argv = argv, .in = in, .out = out}, err);
+    if (code == ERR_OK)
+        code = pack_finish(&tool, key, err);
+    if (code == ERR_OK && pread(out, key->public, sizeof key->public - 1, 0) <= 0)
         code = error_set(err, ERR_IO, "age-keygen printed no public key");
     key->public[strcspn(key->public, "\n")] = '\0';
     io_close(&in);
@@ -39,8 +41,10 @@ enum error_code pack_read_key(const char *path, struct pack_key *out, struct err
     if (file < 0)
         return error_set(err, ERR_IO, "cannot read the key %s: %s", path, strerror(errno));
     code = task_read(file, text, sizeof text - 1, &size, err);
-    code = code ?: codec_parse_key(text, size, out->secret, err);
-    code = code ?: derive_public(out, err);
+    if (code == ERR_OK)
+        code = codec_parse_key(text, size, out->secret, err);
+    if (code == ERR_OK)
+        code = derive_public(out, err);
     explicit_bzero(text, sizeof text);
     close(file);
     return code ? error_prefix(err, "%s", path) : ERR_OK;

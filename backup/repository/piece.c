@@ -24,7 +24,9 @@ static enum error_code write_head(const struct piece_head *head, int out, struct
     if (!text)
         return error_set(err, ERR_INTERNAL, "cannot encode the head");
     frame[1] = htole32((uint32_t)strlen(text));
-    code = task_write(out, frame, sizeof frame, err) ?: task_write(out, text, strlen(text), err);
+    code = task_write(out, frame, sizeof frame, err);
+    if (code == ERR_OK)
+        code = task_write(out, text, strlen(text), err);
     free(text);
     return code;
 }
@@ -40,15 +42,17 @@ enum error_code repository_pack_piece(struct repository *repository, const struc
 
     lseek(plain, 0, SEEK_SET);
     lseek(packed, 0, SEEK_SET);
-    code = code ?: pack_start(&age, PACK_ENCRYPT, key, ends[0], packed, err);
+    if (code == ERR_OK)
+        code = pack_start(&age, PACK_ENCRYPT, key, ends[0], packed, err);
     io_close(&ends[0]);
-    code = code ?: write_head(head, ends[1], err);
-    if (!code && !empty)
+    if (code == ERR_OK)
+        code = write_head(head, ends[1], err);
+    if (code == ERR_OK && !empty)
         code = pack_start(&zstd, PACK_COMPRESS, key, plain, ends[1], err);
     io_close(&ends[1]);
     if (age.child.pid && pack_finish(&age, key, err))
         code = err->code;
-    if (!code && !empty)
+    if (code == ERR_OK && !empty)
         code = pack_finish(&zstd, key, err);
     run_stop(&zstd);
     return code ? error_prefix(err, "cannot pack a piece of the log") : ERR_OK;
@@ -100,17 +104,18 @@ static enum error_code decrypt(const struct order *order, int out, struct error 
     enum error_code code;
     int ends[2];
 
-    if (tool_pipe(ends, err) || pack_start(&age, PACK_DECRYPT, order->key, ends[0], out, err))
-        return err->code;
+    TRY(tool_pipe(ends, err));
+    TRY(pack_start(&age, PACK_DECRYPT, order->key, ends[0], out, err));
     close(ends[0]);
     code = storage_get(order->source, order->path, ends[1], err);
-    if (code &&
+    if (code != ERR_OK &&
         poll(&(struct pollfd){.fd = ends[1]}, 1, 0) == 0) { /* age still reads, so it is not the cause */
         run_stop(&age);
         return code;
     }
     close(ends[1]);
-    return pack_finish(&age, order->key, err) ?: code;
+    TRY(pack_finish(&age, order->key, err));
+    return code;
 }
 
 static enum error_code read_head(int in, struct piece_head *head, struct error *err)
@@ -129,10 +134,9 @@ static enum error_code expand(const struct order *order, int in, int plain, stru
     struct run zstd = {0};
     off_t written = 0;
 
-    if (room_check(order->source->settings, pack_scratch_folder(order->source->settings), order->head->bytes,
-                   err) ||
-        pack_start(&zstd, PACK_EXPAND, order->key, in, plain, err))
-        return err->code;
+    TRY(room_check(order->source->settings, pack_scratch_folder(order->source->settings), order->head->bytes,
+                   err));
+    TRY(pack_start(&zstd, PACK_EXPAND, order->key, in, plain, err));
     while (task_wait(zstd.child.pidfd, POLLIN, clock_now_us() + MS_TO_US(LOOK_MS), err) == ERR_TIMEOUT) {
         off_t before = written;
 
@@ -151,12 +155,11 @@ static enum error_code unpack(const void *context, int plain, struct error *err)
     int frames;
     off_t size;
 
-    if (pack_scratch_file(order->source->settings, &frames, err) || decrypt(order, frames, err))
-        return err->code;
+    TRY(pack_scratch_file(order->source->settings, &frames, err));
+    TRY(decrypt(order, frames, err));
     size = lseek(frames, 0, SEEK_END);
     lseek(frames, 0, SEEK_SET);
-    if (read_head(frames, order->head, err))
-        return err->code;
+    TRY(read_head(frames, order->head, err));
     return order->head_only || lseek(frames, 0, SEEK_CUR) == size ? ERR_OK
                                                                   : expand(order, frames, plain, err);
 }
@@ -176,13 +179,12 @@ enum error_code unpacking_start(struct unpacking *unpacking, const struct reposi
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     *unpacking = (struct unpacking){.head = head, .plain = -1};
     code = head_only ? ERR_OK : pack_scratch_file(source->settings, &unpacking->plain, err);
-    code =
-        code
-            ?: storage_start(&repository->storage, path,
-                             (struct job_order){
-                                 .work = unpack, .context = &order, .file = head_only ? 0 : unpacking->plain},
-                             &unpacking->job, err);
-    if (code)
+    if (code == ERR_OK)
+        code = storage_start(
+            &repository->storage, path,
+            (struct job_order){.work = unpack, .context = &order, .file = head_only ? 0 : unpacking->plain},
+            &unpacking->job, err);
+    if (code != ERR_OK)
         unpacking_stop(unpacking);
     return code;
 }
@@ -192,9 +194,9 @@ enum error_code unpacking_finish(struct unpacking *unpacking, struct piece_head 
 {
     enum error_code code = job_finish(&unpacking->job, NULL, err);
 
-    if (!code)
+    if (code == ERR_OK)
         *head = *unpacking->head;
-    if (!code && plain) {
+    if (code == ERR_OK && plain) {
         lseek(unpacking->plain, 0, SEEK_SET);
         *plain = unpacking->plain;
         unpacking->plain = -1;
@@ -217,8 +219,8 @@ enum error_code repository_read_head(struct repository *repository, struct line_
                                      const struct piece_name *name, struct piece_head *out, struct error *err)
 {
     struct unpacking unpacking;
-    enum error_code code = unpacking_start(&unpacking, repository, &repository->storage,
-                                           path_of_piece(line, name).text, true, err);
 
-    return code ?: unpacking_finish(&unpacking, out, NULL, err);
+    TRY(unpacking_start(&unpacking, repository, &repository->storage, path_of_piece(line, name).text, true,
+                        err));
+    return unpacking_finish(&unpacking, out, NULL, err);
 }

@@ -115,7 +115,8 @@ static enum error_code run(const struct storage *storage, struct call call, stru
 {
     struct run tool = {0};
 
-    return start(&tool, storage, &call, err) ?: finish(&tool, &call, err);
+    TRY(start(&tool, storage, &call, err));
+    return finish(&tool, &call, err);
 }
 
 /* Passes its input or its output through a pipe, to count the bytes. */
@@ -128,18 +129,21 @@ static enum error_code run_counted(const struct storage *storage, struct call ca
     bool broken;
     int ends[2];
 
-    if (tool_pipe(ends, err))
-        return err->code;
+    TRY(tool_pipe(ends, err));
     piped.in = call.in ? ends[0] : 0;
     piped.out = call.in ? 0 : ends[1];
     code = start(&tool, storage, &piped, err);
     io_close(&ends[call.in ? 0 : 1]);
-    code = code ?: job_copy(call.in ?: ends[0], call.out ?: ends[1], limit, err);
+    if (code == ERR_OK)
+        code = job_copy(call.in ?: ends[0], call.out ?: ends[1], limit, err);
     broken = code && tool.child.pid && poll(&(struct pollfd){.fd = ends[1]}, 1, 0) > 0;
-    if (code && !broken) /* before it takes the end of the pipe for the end of the file */
+    if (code != ERR_OK && !broken) /* before it takes the end of the pipe for the end of the file */
         run_stop(&tool);
     io_close(&ends[call.in ? 1 : 0]);
-    return !code || broken ? finish(&tool, &call, err) ?: code : code;
+    if (code != ERR_OK && !broken)
+        return code;
+    TRY(finish(&tool, &call, err));
+    return code;
 }
 
 static enum error_code list(const struct storage *storage, const char *folder, unsigned depth, int out,
@@ -186,10 +190,9 @@ static enum error_code get_many(const struct storage *storage, int names, const 
 static enum error_code remove_files(const struct storage *storage, const char *folder, int names,
                                     struct error *err)
 {
-    if (run(storage,
+    TRY(run(storage,
             (struct call){"delete", folder, {"--files-from-raw=-"}, .in = names, .may_be_missing = true},
-            err))
-        return err->code;
+            err));
     run(storage, (struct call){"rmdirs", .path = folder}, err); /* an empty folder does no harm */
     return ERR_OK;
 }

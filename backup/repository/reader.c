@@ -96,18 +96,18 @@ static enum error_code request_batch(struct piece_reader *reader, struct error *
     while (reader->requested < reader->end && reader->requested - reader->fetched < BATCH_PIECES &&
            bytes < BATCH_BYTES)
         bytes += reader->line->pieces[reader->requested++].stored_bytes;
-    if (room_check(reader->cache.settings, reader->cache.root.text, bytes, err))
-        return err->code;
+    TRY(room_check(reader->cache.settings, reader->cache.root.text, bytes, err));
     return storage_start(&reader->repository->storage, path_in_line(reader->line->name, "log").text,
                          (struct job_order){.work = fetch, .context = reader}, &reader->batch, err);
 }
 
 static enum error_code await_batch(struct piece_reader *reader, struct error *err)
 {
-    if (reader->cache_lock < 0 && (make_cache(reader, err) || request_batch(reader, err)))
-        return err->code;
-    if (job_finish(&reader->batch, NULL, err))
-        return err->code;
+    if (reader->cache_lock < 0) {
+        TRY(make_cache(reader, err));
+        TRY(request_batch(reader, err));
+    }
+    TRY(job_finish(&reader->batch, NULL, err));
     reader->fetched = reader->requested;
     return reader->requested < reader->end ? request_batch(reader, err) : ERR_OK;
 }
@@ -137,18 +137,16 @@ static enum error_code take_next(struct piece_reader *reader, struct piece_head 
     struct path path = path_at(reader, reader->next);
     bool follows = reader->next > reader->first;
 
-    if (reader->next == reader->fetched && await_batch(reader, err))
-        return err->code;
+    if (reader->next == reader->fetched)
+        TRY(await_batch(reader, err));
     for (; reader->started < reader->fetched && reader->started < reader->next + AHEAD; reader->started++)
-        if (unpacking_start(&reader->ahead[reader->started % AHEAD], reader->repository,
+        TRY(unpacking_start(&reader->ahead[reader->started % AHEAD], reader->repository,
                             reader->cache_lock < 0 ? storage : &reader->cache,
-                            path_at(reader, reader->started).text, false, err))
-            return err->code;
+                            path_at(reader, reader->started).text, false, err));
     if (follows && chain_follows_gap(reader->line->pieces, reader->next))
         return error_set(err, ERR_CORRUPT, "%s/%s: piece %" PRIu64 " is missing", storage->root.text,
                          path_in_line(reader->line->name, "log").text, name[-1].number + 1);
-    if (unpacking_finish(&reader->ahead[reader->next % AHEAD], head, plain, err))
-        return err->code;
+    TRY(unpacking_finish(&reader->ahead[reader->next % AHEAD], head, plain, err));
     if (reader->cache_lock >= 0)
         unlink(path_join(reader->cache.root.text, path.text).text);
     if (follows && position_compare(&head->from, &reader->reached) != POSITION_EQUAL)

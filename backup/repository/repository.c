@@ -10,6 +10,7 @@ enum error_code repository_open(const struct backup_settings *settings, struct r
                                 struct error *err)
 {
     struct repository *repository;
+    enum error_code code;
 
     *out = NULL;
     if (!settings->repository[0] || !settings->cluster[0])
@@ -20,9 +21,10 @@ enum error_code repository_open(const struct backup_settings *settings, struct r
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     repository->storage = storage_of(settings, settings->cluster);
     repository->part_bytes = PART_BYTES;
-    if (pack_read_key(settings->key_file, &repository->key, err)) {
+    code = pack_read_key(settings->key_file, &repository->key, err);
+    if (code != ERR_OK) {
         repository_close(repository);
-        return err->code;
+        return code;
     }
     *out = repository;
     return ERR_OK;

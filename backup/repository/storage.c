@@ -42,7 +42,8 @@ enum error_code storage_run(const struct storage *storage, const char *path, str
 {
     struct job job;
 
-    return storage_start(storage, path, order, &job, err) ?: job_finish(&job, NULL, err);
+    TRY(storage_start(storage, path, order, &job, err));
+    return job_finish(&job, NULL, err);
 }
 
 static enum error_code run(job_work *work, struct request request, int file, struct error *err)
@@ -84,7 +85,9 @@ enum error_code storage_list(const struct storage *storage, const char *folder, 
 
     if (!listing) {
         io_close(&file);
-        return code ?: error_set(err, ERR_NO_MEMORY, "out of memory");
+        if (code == ERR_OK)
+            code = error_set(err, ERR_NO_MEMORY, "out of memory");
+        return code;
     }
     for (rewind(listing); fgets(row, sizeof row, listing);) {
         char *end;
@@ -125,8 +128,7 @@ enum error_code storage_get(const struct storage *storage, const char *path, int
 {
     uint64_t before = job_bytes();
 
-    if (storage->kind->get(storage, path, out, err))
-        return err->code;
+    TRY(storage->kind->get(storage, path, out, err));
     return job_bytes() > before ? ERR_OK : error_set(err, ERR_CORRUPT, "the file is missing or empty");
 }
 
@@ -134,8 +136,7 @@ static enum error_code get_text(const void *context, int file, struct error *err
 {
     const struct request *request = context;
 
-    if (storage_get(request->storage, request->path, file, err))
-        return err->code;
+    TRY(storage_get(request->storage, request->path, file, err));
     return job_bytes() > TEXT_BYTES_MAX ? error_set(err, ERR_CORRUPT, "damaged: it is too large") : ERR_OK;
 }
 
@@ -146,7 +147,7 @@ enum error_code storage_get_text(const struct storage *storage, const char *path
     enum error_code code = run(get_text, (struct request){storage, .path = path}, file, err);
 
     *text = NULL;
-    if (!code) {
+    if (code == ERR_OK) {
         off_t size = lseek(file, 0, SEEK_END);
 
         *text = calloc(1, (size_t)size + 1);

@@ -44,13 +44,11 @@ static enum error_code put_parts(const void *context, int in, struct error *err)
     for (unsigned part = 0;; part++) {
         struct pollfd more = {.fd = in, .events = POLLIN};
 
-        if (task_poll(&more, 1, TASK_FOR_EVER, err))
-            return err->code;
+        TRY(task_poll(&more, 1, TASK_FOR_EVER, err));
         if (!(more.revents & POLLIN))
             return ERR_OK;
-        if (storage->kind->put(storage, begin_part(pipeline, part).text, in, pipeline->repository->part_bytes,
-                               err))
-            return err->code;
+        TRY(storage->kind->put(storage, begin_part(pipeline, part).text, in, pipeline->repository->part_bytes,
+                               err));
     }
 }
 
@@ -59,7 +57,7 @@ static enum error_code get_parts(const void *context, int out, struct error *err
     const struct pipeline *pipeline = context;
     enum error_code code = ERR_OK;
 
-    for (unsigned part = 0; !code && part < pipeline->stream.parts; part++)
+    for (unsigned part = 0; code == ERR_OK && part < pipeline->stream.parts; part++)
         code = storage_get(&pipeline->repository->storage, begin_part(pipeline, part).text, out, err);
     /* If age has stopped reading, it knows the cause. */
     return poll(&(struct pollfd){.fd = out}, 1, 0) > 0 ? ERR_OK : code;
@@ -69,21 +67,29 @@ static enum error_code start(struct pipeline *pipeline, bool writes, struct erro
 {
     const struct pack_key *key = &pipeline->repository->key;
     int plain[2] = {-1, -1}, between[2] = {-1, -1}, packed[2] = {-1, -1};
-    enum error_code code = tool_pipe(plain, err) ?: tool_pipe(between, err) ?: tool_pipe(packed, err);
-    struct job_order order = {
-        .work = writes ? put_parts : get_parts, .context = pipeline, .file = packed[!writes]};
+    struct job_order order = {.work = writes ? put_parts : get_parts, .context = pipeline};
+    enum error_code code = tool_pipe(plain, err);
 
+    if (code == ERR_OK)
+        code = tool_pipe(between, err);
+    if (code == ERR_OK)
+        code = tool_pipe(packed, err);
+    order.file = packed[!writes];
     pipeline->zstd = pipeline->age = (struct run){0};
     if (writes) {
-        code = code ?: pack_start(&pipeline->zstd, PACK_COMPRESS_IN_PARALLEL, key, plain[0], between[1], err);
-        code = code ?: pack_start(&pipeline->age, PACK_ENCRYPT, key, between[0], packed[1], err);
+        if (code == ERR_OK)
+            code = pack_start(&pipeline->zstd, PACK_COMPRESS_IN_PARALLEL, key, plain[0], between[1], err);
+        if (code == ERR_OK)
+            code = pack_start(&pipeline->age, PACK_ENCRYPT, key, between[0], packed[1], err);
     } else {
-        code = code ?: pack_start(&pipeline->age, PACK_DECRYPT, key, packed[0], between[1], err);
-        code = code ?: pack_start(&pipeline->zstd, PACK_EXPAND, key, between[0], plain[1], err);
+        if (code == ERR_OK)
+            code = pack_start(&pipeline->age, PACK_DECRYPT, key, packed[0], between[1], err);
+        if (code == ERR_OK)
+            code = pack_start(&pipeline->zstd, PACK_EXPAND, key, between[0], plain[1], err);
     }
-    code = code
-               ?: storage_start(&pipeline->repository->storage, pipeline->folder.text, order, &pipeline->job,
-                                err);
+    if (code == ERR_OK)
+        code =
+            storage_start(&pipeline->repository->storage, pipeline->folder.text, order, &pipeline->job, err);
     pipeline->plain = plain[writes];
     fcntl(pipeline->plain, F_SETFL, O_NONBLOCK);
     io_close(&plain[!writes]);
@@ -114,12 +120,11 @@ static enum error_code blame(const struct pipeline *pipeline, enum error_code co
 static enum error_code finish(struct pipeline *pipeline, struct error *err)
 {
     const struct pack_key *key = &pipeline->repository->key;
-    enum error_code code;
 
     io_close(&pipeline->plain);
-    code = job_finish(&pipeline->job, &pipeline->stream.stored_bytes, err);
-    code = code ?: blame(pipeline, pack_finish(&pipeline->age, key, err), err);
-    return code ?: blame(pipeline, pack_finish(&pipeline->zstd, key, err), err);
+    TRY(job_finish(&pipeline->job, &pipeline->stream.stored_bytes, err));
+    TRY(blame(pipeline, pack_finish(&pipeline->age, key, err), err));
+    return blame(pipeline, pack_finish(&pipeline->zstd, key, err), err);
 }
 
 enum error_code stream_writer_open(struct repository *repository, struct line_name line,
@@ -127,6 +132,7 @@ enum error_code stream_writer_open(struct repository *repository, struct line_na
                                    struct error *err)
 {
     struct stream_writer *writer;
+    enum error_code code;
 
     *out = NULL;
     if (!name_is_stream(stream))
@@ -138,9 +144,10 @@ enum error_code stream_writer_open(struct repository *repository, struct line_na
     writer->pipeline.repository = repository;
     writer->pipeline.folder = path_in_copy(line, manifest->name, "");
     strcpy(writer->pipeline.stream.name, stream);
-    if (start(&writer->pipeline, true, err)) {
+    code = start(&writer->pipeline, true, err);
+    if (code != ERR_OK) {
         stream_writer_free(writer);
-        return err->code;
+        return code;
     }
     *out = writer;
     return ERR_OK;
@@ -151,17 +158,19 @@ static enum error_code send_all(struct pipeline *pipeline, const char *data, siz
     enum error_code code =
         pipeline->plain < 0 ? error_set(err, ERR_INTERNAL, "the stream has ended") : ERR_OK;
 
-    while (!code && size > 0 && !(code = job_wait(&pipeline->job, pipeline->plain, POLLOUT, err))) {
+    while (code == ERR_OK && size > 0 && !(code = job_wait(&pipeline->job, pipeline->plain, POLLOUT, err))) {
         ssize_t sent = write(pipeline->plain, data, size);
 
         if (sent >= 0) {
             data += sent;
             size -= (size_t)sent;
         } else if (errno != EAGAIN && errno != EINTR) {
-            code = finish(pipeline, err) ?: error_set(err, ERR_IO, "zstd stopped reading");
+            code = finish(pipeline, err);
+            if (code == ERR_OK)
+                code = error_set(err, ERR_IO, "zstd stopped reading");
         }
     }
-    if (code)
+    if (code != ERR_OK)
         stop(pipeline);
     return code;
 }
@@ -179,8 +188,8 @@ enum error_code stream_writer_add(struct stream_writer *writer, const void *data
 {
     bool large = size >= BUFFER_BYTES / 4;
 
-    if ((large || writer->buffered + size > BUFFER_BYTES) && flush(writer, err))
-        return err->code;
+    if (large || writer->buffered + size > BUFFER_BYTES)
+        TRY(flush(writer, err));
     writer->pipeline.stream.bytes += size;
     task_advance(size);
     if (large || size == 0)
@@ -197,8 +206,8 @@ enum error_code stream_writer_finish(struct stream_writer *writer, struct error 
 
     if (manifest->stream_count == COPY_STREAMS_MAX)
         return error_set(err, ERR_REFUSED, "a copy can have at most %d streams", COPY_STREAMS_MAX);
-    if (flush(writer, err) || finish(&writer->pipeline, err))
-        return err->code;
+    TRY(flush(writer, err));
+    TRY(finish(&writer->pipeline, err));
     stream->parts = (unsigned)((stream->stored_bytes - 1) / writer->pipeline.repository->part_bytes + 1);
     manifest->streams[manifest->stream_count++] = *stream;
     return ERR_OK;
@@ -217,8 +226,7 @@ static enum error_code relay(int in, int out, ssize_t *moved, struct error *err)
     char buffer[64 << 10];
 
     while ((*moved = splice(in, NULL, out, NULL, 1 << 20, SPLICE_F_NONBLOCK)) < 0 && errno == EAGAIN)
-        if (task_wait(out, POLLOUT, TASK_FOR_EVER, err))
-            return err->code;
+        TRY(task_wait(out, POLLOUT, TASK_FOR_EVER, err));
     if (*moved >= 0)
         return ERR_OK;
     *moved = read(in, buffer, sizeof buffer);
@@ -237,17 +245,18 @@ enum error_code repository_get_stream(struct repository *repository, struct line
     uint64_t bytes = 0;
     ssize_t moved;
 
-    while (!code && !(code = job_wait(&pipeline.job, pipeline.plain, POLLIN, err))) {
+    while (code == ERR_OK && !(code = job_wait(&pipeline.job, pipeline.plain, POLLIN, err))) {
         code = relay(pipeline.plain, out, &moved, err);
         if (code == ERR_IO)
             error_prefix(err, "cannot write the unpacked copy");
-        if (code || moved == 0)
+        if (code != ERR_OK || moved == 0)
             break;
         bytes += (uint64_t)moved;
         task_advance((uint64_t)moved);
     }
-    code = code ?: finish(&pipeline, err);
-    if (!code && bytes != pipeline.stream.bytes)
+    if (code == ERR_OK)
+        code = finish(&pipeline, err);
+    if (code == ERR_OK && bytes != pipeline.stream.bytes)
         code = blame(&pipeline,
                      error_set(err, ERR_CORRUPT, "damaged: it holds %" PRIu64 " bytes instead of %" PRIu64,
                                bytes, pipeline.stream.bytes),

@@ -56,9 +56,9 @@ enum error_code restore_as_server(const struct command *command, command_work *w
                                   struct error *err)
 {
     struct command_user user = {0};
-    enum error_code code = find_server_user(command, &user, err);
 
-    return code == ERR_OK ? command_work_as(user, work, context, err) : code;
+    TRY(find_server_user(command, &user, err));
+    return command_work_as(user, work, context, err);
 }
 
 /* Only a folder that the server's user can read may hold what a restore has built. What fsck has found is not ours. */
@@ -103,15 +103,14 @@ static enum error_code take_directory(struct build *build, int *fd, struct error
 
     if (!file_make_folder(directory, 0700, NULL))
         return error_set(err, ERR_IO, "cannot create %s: %s", directory, strerror(errno));
-    if (!build->order.in_place && realpath(directory, real) &&
-        backup_absolute_path(real, directory, err) != ERR_OK)
-        return err->code;
+    if (!build->order.in_place && realpath(directory, real))
+        TRY(backup_absolute_path(real, directory, err));
     if ((*fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)) < 0)
         return error_set(err, ERR_IO, "cannot open %s: %s", directory, strerror(errno));
     if (flock(*fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return error_set(err, ERR_BUSY, "another restore is writing to %s; wait for it to end", directory);
-    if (build->order.in_place && command_work_as(build->user, empty_directory, directory, err) != ERR_OK)
-        return err->code;
+    if (build->order.in_place)
+        TRY(command_work_as(build->user, empty_directory, directory, err));
     if (!is_empty(*fd))
         return error_set(err, ERR_REFUSED, "%s is not empty; name a new or empty directory", directory);
     if (fchown(*fd, build->user.uid, build->user.gid) != 0 || fchmod(*fd, 0700) != 0)

@@ -128,8 +128,7 @@ static enum error_code remove_all(void *context, struct error *err)
         job->kept->stage = KEPT_VOID;
         write_record(job, NULL); /* the disk may be full, which is why it is removed */
     }
-    if (remove_tree(job, err) != ERR_OK)
-        return err->code;
+    TRY(remove_tree(job, err));
     if (unlink(record.text) != 0 && errno != ENOENT)
         return cannot("remove", record.text, err);
     unlink(file_of(job->shelf, job->kept->number, RECORD ".new").text);
@@ -230,8 +229,8 @@ static enum error_code link_tree(void *context, struct error *err)
     struct job *job = context;
     struct tree tree;
 
-    if (write_record(job, err) != ERR_OK || remove_tree(job, err) != ERR_OK)
-        return err->code;
+    TRY(write_record(job, err));
+    TRY(remove_tree(job, err));
     return links_keep(tree_of(job, &tree), &job->kept->bytes, err);
 }
 
@@ -273,8 +272,7 @@ static enum error_code commit(void *context, struct error *err)
     struct kept_path key = in_datadir(job->shelf, "/", kind_of(job->shelf)->key),
                      taken = file_of(job->shelf, job->kept->number, KEY);
 
-    if (write_record(job, err) != ERR_OK)
-        return err->code;
+    TRY(write_record(job, err));
     if (rename(key.text, taken.text) != 0)
         return cannot("move", key.text, err);
     job->kept->stage = KEPT_WHOLE;
@@ -288,8 +286,8 @@ static enum error_code stage(void *context, struct error *err)
     struct job *job = context;
     struct tree tree;
 
-    if (run_server(job, true, err) != ERR_OK || write_record(job, err) != ERR_OK)
-        return err->code;
+    TRY(run_server(job, true, err));
+    TRY(write_record(job, err));
     return links_stage(tree_of(job, &tree), err);
 }
 
@@ -351,7 +349,8 @@ enum error_code shelf_open(const struct swap *swap, struct shelf **out, struct e
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     shelf->swap = swap;
     shelf->unfinished = swap_has_note(swap, RESTORE_NOTE_FILE);
-    return run(shelf, NULL, read_shelf, err) ?: tell_agent(shelf, err);
+    TRY(run(shelf, NULL, read_shelf, err));
+    return tell_agent(shelf, err);
 }
 
 void shelf_close(struct shelf *shelf)
@@ -397,8 +396,7 @@ enum error_code shelf_prepare(struct shelf *shelf, struct error *err)
 {
     struct kept_path beside = in_datadir(shelf, "", BESIDE);
 
-    if (swap_check_sharing(shelf->swap, err) != ERR_OK)
-        return err->code;
+    TRY(swap_check_sharing(shelf->swap, err));
     if (!find_free(shelf))
         return error_set(err, ERR_REFUSED,
                          "this host keeps %u old data directories, which is the most; remove one with mhactl "
@@ -503,17 +501,18 @@ enum error_code kept_lend(struct shelf *shelf, struct kept *kept, struct error *
 enum error_code kept_give(struct shelf *shelf, struct kept *kept, struct error *err)
 {
     kept->stage = KEPT_GIVEN;
-    return run(shelf, kept, write_record, err) ?: run(shelf, kept, remove_tree, err);
+    TRY(run(shelf, kept, write_record, err));
+    return run(shelf, kept, remove_tree, err);
 }
 
 enum error_code kept_take_back(struct shelf *shelf, struct kept *kept, struct error *err)
 {
     if (kept->stage == KEPT_LENT)
         return change(shelf, kept, disown, err);
-    if (kept_link(shelf, kept, err) != ERR_OK)
-        return err->code;
+    TRY(kept_link(shelf, kept, err));
     kept_prove(shelf, kept, err); /* there is no better copy, whatever that shows */
-    return task_check(err) ?: kept_commit(shelf, kept, err);
+    TRY(task_check(err));
+    return kept_commit(shelf, kept, err);
 }
 
 enum error_code kept_save(struct shelf *shelf, struct kept *kept, struct error *err)

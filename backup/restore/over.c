@@ -63,16 +63,16 @@ static enum error_code check(const struct over *over, struct error *err)
             err, ERR_REFUSED,
             "the cluster has no leader, and a restore needs a majority of its members; see mhactl "
             "status. If the others are lost for good, make a new cluster with mhactl setup --from");
-    if (over_check(over, err) != ERR_OK || (primary && check_archiver(primary, true, err) != ERR_OK))
-        return err->code;
+    TRY(over_check(over, err));
+    if (primary)
+        TRY(check_archiver(primary, true, err));
     return takes_over_first(over) ? check_archiver(over->self, false, err) : ERR_OK;
 }
 
 /* Not repository_check_owner, which also demands that it can be written. */
 static enum error_code check_repository(const struct over *over, struct error *err)
 {
-    if (repository_check_present(over->repository, err) != ERR_OK)
-        return err->code;
+    TRY(repository_check_present(over->repository, err));
     if (repository_is_ours(over->repository))
         return ERR_OK;
     return error_set(err, ERR_REFUSED,
@@ -185,7 +185,8 @@ static void close_files(struct over *over)
 
 static enum error_code open_files(struct over *over, struct error *err)
 {
-    return swap_open(over->command, &over->swap, err) ?: shelf_open(&over->swap, &over->shelf, err);
+    TRY(swap_open(over->command, &over->swap, err));
+    return shelf_open(&over->swap, &over->shelf, err);
 }
 
 /* On another host. `line` 0: by its name. */
@@ -240,8 +241,8 @@ static enum error_code find_source(struct over *over, struct error *err)
 static enum error_code prepare_keeping(struct over *over, struct error *err)
 {
     over->keeps = !over->command->options.no_undo && (open_primary(over) || shelf_lacks_data(over->shelf));
-    if (takes_over_first(over) && check_archiver(over->self, false, err) != ERR_OK)
-        return err->code;
+    if (takes_over_first(over))
+        TRY(check_archiver(over->self, false, err));
     if (takes_over_first(over) && switch_over(over, over->self->name, true, err) != ERR_OK)
         return refuse_taking_over(over, err);
     if (over->keeps && shelf_prepare(over->shelf, err) != ERR_OK)
@@ -255,14 +256,15 @@ static enum error_code prepare_keeping(struct over *over, struct error *err)
 static enum error_code repair_files(struct over *over, struct kept *away, struct kept *spare,
                                     struct error *err)
 {
-    if (swap_stop(&over->swap, true, err) != ERR_OK ||
-        (away && kept_take_back(over->shelf, away, err) != ERR_OK))
-        return err->code;
+    TRY(swap_stop(&over->swap, true, err));
+    if (away)
+        TRY(kept_take_back(over->shelf, away, err));
     if (!spare)
         return ERR_OK;
-    if (kept_stage(over->shelf, spare, NULL, 0, err) != ERR_OK || over_install(over, spare, err) != ERR_OK)
-        return err->code;
-    return kept_remove(over->shelf, spare, err) ?: swap_release(&over->swap, err);
+    TRY(kept_stage(over->shelf, spare, NULL, 0, err));
+    TRY(over_install(over, spare, err));
+    TRY(kept_remove(over->shelf, spare, err));
+    return swap_release(&over->swap, err);
 }
 
 static bool primary_has_all_of(const struct over *over, const struct kept *kept)
@@ -302,7 +304,11 @@ static enum error_code repair(struct over *over, struct error *err)
                ", which is used up: %s has gone on from that data.",
                spare->number, open_primary(over)->name);
     printf("\n");
-    code = confirm(over->command, err) ?: over_take_lock(over, &lock, err) ?: repair_files(over, away, spare, err);
+    code = confirm(over->command, err);
+    if (code == ERR_OK)
+        code = over_take_lock(over, &lock, err);
+    if (code == ERR_OK)
+        code = repair_files(over, away, spare, err);
     io_close(&lock);
     if (code == ERR_OK && is_replica)
         return error_set(
@@ -341,28 +347,26 @@ static enum error_code plan_restore(struct over *over, struct error *err)
         printf("%s keeps the end of that line, and needs no replay for it. To use that, run there: mhactl "
                "restore --to " KEPT_PREFIX "%" PRIu64 " --over\n",
                host, kept->number);
-    if (restore_plan_command(command, over->repository, &over->plan, err) != ERR_OK ||
-        restore_check_room(&over->plan, over->swap.places.datadir,
-                           over->keeps ? SPARE_BYTES + restore_copy_bytes(&over->plan) / 10 : 0,
-                           err) != ERR_OK)
-        return err->code;
+    TRY(restore_plan_command(command, over->repository, &over->plan, err));
+    TRY(restore_check_room(&over->plan, over->swap.places.datadir,
+                           over->keeps ? SPARE_BYTES + restore_copy_bytes(&over->plan) / 10 : 0, err));
     restore_print_plan(&over->plan);
     return over_print_loss(over, err);
 }
 
 static enum error_code agree(struct over *over, struct error *err)
 {
-    if (over_read_status(over, err) != ERR_OK)
-        return err->code;
+    TRY(over_read_status(over, err));
     over->without_primary = !open_primary(over);
-    if (open_files(over, err) != ERR_OK || find_source(over, err) != ERR_OK || repair(over, err) != ERR_OK ||
-        check(over, err) != ERR_OK || prepare_keeping(over, err) != ERR_OK)
-        return err->code;
+    TRY(open_files(over, err));
+    TRY(find_source(over, err));
+    TRY(repair(over, err));
+    TRY(check(over, err));
+    TRY(prepare_keeping(over, err));
     swap_close(&over->swap); /* a rebuild need not wait for an answer */
-    if (repository_open(&over->command->settings, &over->repository, err) != ERR_OK ||
-        check_repository(over, err) != ERR_OK ||
-        (over->source ? plan_undo : plan_restore)(over, err) != ERR_OK)
-        return err->code;
+    TRY(repository_open(&over->command->settings, &over->repository, err));
+    TRY(check_repository(over, err));
+    TRY((over->source ? plan_undo : plan_restore)(over, err));
     print_course(over);
     over_print_keeping(over);
     return confirm(over->command, err);
@@ -375,9 +379,10 @@ static enum error_code open_again(struct over *over, struct error *err)
     bool keeps = over->keeps;
 
     close_files(over);
-    if (open_files(over, err) != ERR_OK || (source && find_source(over, err) != ERR_OK) ||
-        prepare_keeping(over, err) != ERR_OK)
-        return err->code;
+    TRY(open_files(over, err));
+    if (source)
+        TRY(find_source(over, err));
+    TRY(prepare_keeping(over, err));
     if (source != (over->source ? over->source->number : 0) || (keeps && !over->keeps) ||
         shelf_find_away(over->shelf))
         return error_set(err, ERR_REFUSED,
@@ -409,11 +414,16 @@ static enum error_code build(struct over *over, struct error *err)
 
 static enum error_code restore(struct over *over, struct error *err)
 {
-    if (agree(over, err) != ERR_OK || build(over, err) != ERR_OK || over_read_status(over, err) != ERR_OK ||
-        check(over, err) != ERR_OK || task_check(err) != ERR_OK ||
-        (hands_over_first(over) && hand_over(over, err) != ERR_OK) ||
-        (takes_over_first(over) && take_over(over, err) != ERR_OK) || over_switch(over, err) != ERR_OK)
-        return err->code;
+    TRY(agree(over, err));
+    TRY(build(over, err));
+    TRY(over_read_status(over, err));
+    TRY(check(over, err));
+    TRY(task_check(err));
+    if (hands_over_first(over))
+        TRY(hand_over(over, err));
+    if (takes_over_first(over))
+        TRY(take_over(over, err));
+    TRY(over_switch(over, err));
     task_show_progress(NULL); /* it would overwrite the last line */
     printf("Restored: %s is the primary (epoch %" PRIu64 ").%s\n", status_primary(over->status)->name,
            status_epoch(over->status),
@@ -455,8 +465,7 @@ static enum error_code release(struct over *over, struct error *err)
     struct kept *kept;
 
     over_read_status(over, err); /* the agent may be down */
-    if (open_files(over, err) != ERR_OK)
-        return err->code;
+    TRY(open_files(over, err));
     if (!(kept = shelf_find(over->shelf, name)))
         return refuse_name(over, name, err);
     if (kept->pending && !(over->status && open_primary(over)))
@@ -469,8 +478,8 @@ static enum error_code release(struct over *over, struct error *err)
         "This deletes the data that this host had at %s, %.0f MB in %s. There may be no other copy of it.\n",
         moment_format(kept->time_us).text, kept->bytes / 1e6,
         kept->stage == KEPT_WHOLE ? kept_path(over->shelf, kept).text : over->swap.places.datadir);
-    if (confirm(over->command, err) != ERR_OK || kept_remove(over->shelf, kept, err) != ERR_OK)
-        return err->code;
+    TRY(confirm(over->command, err));
+    TRY(kept_remove(over->shelf, kept, err));
     printf("Released.\n");
     return ERR_OK;
 }

@@ -56,10 +56,11 @@ enum error_code over_keep(struct over *over, struct error *err)
 
 enum error_code over_install(struct over *over, struct kept *source, struct error *err)
 {
-    if ((source && kept_lend(over->shelf, source, err) != ERR_OK) ||
-        swap_files(&over->swap, false, err) != ERR_OK ||
-        (source && kept_give(over->shelf, source, err) != ERR_OK))
-        return err->code;
+    if (source)
+        TRY(kept_lend(over->shelf, source, err));
+    TRY(swap_files(&over->swap, false, err));
+    if (source)
+        TRY(kept_give(over->shelf, source, err));
     return swap_start(&over->swap, err);
 }
 

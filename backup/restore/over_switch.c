@@ -29,8 +29,7 @@ enum error_code over_read_status(struct over *over, struct error *err)
     const Mha__NodeStatus *self;
     Mha__ControlReply *reply;
 
-    if (command_ask_agent(over->command, &request.base, STATUS_MS, &reply, err) != ERR_OK)
-        return err->code;
+    TRY(command_ask_agent(over->command, &request.base, STATUS_MS, &reply, err));
     self = reply->status ? status_find_name(reply->status, reply->status->self) : NULL;
     if (!self || !reply->status->state) {
         control_client_reply_free(reply);
@@ -155,8 +154,7 @@ enum error_code over_take_lock(const struct over *over, int *fd, struct error *e
     struct flock lock = {.l_type = F_WRLCK};
     char path[PATH_MAX];
 
-    if (swap_write_note(&over->swap, RESTORE_LOCK_FILE, "", err) != ERR_OK)
-        return err->code;
+    TRY(swap_write_note(&over->swap, RESTORE_LOCK_FILE, "", err));
     snprintf(path, sizeof path, "%s/" RESTORE_LOCK_FILE, over->command->settings.data_dir);
     *fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (*fd < 0 || fcntl(*fd, F_OFD_SETLK, &lock) != 0)
@@ -186,10 +184,12 @@ static enum error_code stop(struct over *over, struct error *err)
 
     snprintf(note, sizeof note, "%" PRIu64 "\n", over->id);
     /* An id of no restore: a node that gets no further is then rebuilt, whatever `rejoin` says. */
-    if (swap_check(swap, err) != ERR_OK ||
-        (may_be_rebuilt && swap_write_note(swap, RESTORE_NOTE_FILE, "0\n", err) != ERR_OK) ||
-        swap_stop(swap, over->kept != NULL, err) != ERR_OK || (over->kept && over_keep(over, err) != ERR_OK))
-        return err->code;
+    TRY(swap_check(swap, err));
+    if (may_be_rebuilt)
+        TRY(swap_write_note(swap, RESTORE_NOTE_FILE, "0\n", err));
+    TRY(swap_stop(swap, over->kept != NULL, err));
+    if (over->kept)
+        TRY(over_keep(over, err));
     return swap_write_note(swap, RESTORE_NOTE_FILE, note, err);
 }
 
@@ -211,18 +211,20 @@ static enum error_code place(void *context, struct error *err)
 {
     struct over *over = context;
     struct swap *swap = &over->swap;
+    enum error_code code;
 
     prctl(PR_SET_PDEATHSIG, 0);
     setsid();
     hold_signals(SIG_UNBLOCK);
     task_begin();
-    if (stop(over, err) != ERR_OK) {
+    code = stop(over, err);
+    if (code != ERR_OK) {
         stand_down(over);
-        return err->code;
+        return code;
     }
-    if ((over->kept && kept_commit(over->shelf, over->kept, err) != ERR_OK) ||
-        over_install(over, over->source, err) != ERR_OK)
-        return err->code;
+    if (over->kept)
+        TRY(kept_commit(over->shelf, over->kept, err));
+    TRY(over_install(over, over->source, err));
     return swap_release(swap, err);
 }
 
@@ -231,15 +233,14 @@ static enum error_code begin(struct over *over, struct error *err)
     const Mha__Restore *restore;
 
     task_phase("taking this node out of service", 0);
-    if (ask(over, REQUEST_BEGIN, err) != ERR_OK || over_read_status(over, err) != ERR_OK)
-        return err->code;
+    TRY(ask(over, REQUEST_BEGIN, err));
+    TRY(over_read_status(over, err));
     restore = over->status->state->restore;
     if (!restore || restore->node != over->self->id)
         return explain_giving_up(over, err);
     over->id = restore->id;
     over->without_primary = restore->without_primary;
-    if (wait_until(over, may_swap, err) != ERR_OK)
-        return err->code;
+    TRY(wait_until(over, may_swap, err));
     if (!over->command->options.no_undo && !over->without_primary && !(over->keeps && is_primary(over)))
         return error_set(
             err, ERR_REFUSED,

@@ -71,8 +71,7 @@ static enum error_code name_nearest(struct nearest *nearest, const struct line_n
 
     for (size_t i = count; i-- > 0;) {
         nearest->names_line = i + 1 < count;
-        if (repository_read_line(nearest->repository, names[i], false, &nearest->trial.line, err) != ERR_OK)
-            return err->code;
+        TRY(repository_read_line(nearest->repository, names[i], false, &nearest->trial.line, err));
         if (names[i].number == nearest->refused->line.name.number && nearest->refused->instead[0])
             suggest(nearest, nearest->refused->instead, nearest->refused->instead_us);
         if (strcasecmp(text, "latest") == 0 || !suggest(nearest, text, nearest->wanted_us))
@@ -141,10 +140,9 @@ static enum error_code make_plan(struct repository *repository, const struct log
     struct target target;
     enum error_code code;
 
-    if (target_parse(log, text, &target, err) != ERR_OK ||
-        repository_check_present(repository, err) != ERR_OK ||
-        repository_list_lines(repository, &names, &count, err) != ERR_OK)
-        return err->code;
+    TRY(target_parse(log, text, &target, err));
+    TRY(repository_check_present(repository, err));
+    TRY(repository_list_lines(repository, &names, &count, err));
     code = choose_line(names, count, line, &chosen, err);
     if (code == ERR_OK)
         code = repository_read_line(repository, names[chosen], false, &out->line, err);
@@ -157,7 +155,9 @@ static enum error_code make_plan(struct repository *repository, const struct log
                 names, count, text, err);
     }
     free(names);
-    return code ?: restore_read_ends(repository, out, err);
+    if (code == ERR_OK)
+        code = restore_read_ends(repository, out, err);
+    return code;
 }
 
 enum error_code restore_make_plan(struct repository *repository, const struct log_kind *log, const char *text,
@@ -199,10 +199,9 @@ enum error_code restore_plan_command(const struct command *command, struct repos
 
     memset(out, 0, sizeof *out);
     out->skip = options->skip;
-    if (check_skip(log, out->skip, NULL, err) != ERR_OK ||
-        make_plan(repository, log, options->to ?: "latest", options->line, out, err) != ERR_OK ||
-        check_skip(log, out->skip, &out->until, err) != ERR_OK)
-        return err->code;
+    TRY(check_skip(log, out->skip, NULL, err));
+    TRY(make_plan(repository, log, options->to ?: "latest", options->line, out, err));
+    TRY(check_skip(log, out->skip, &out->until, err));
     edges_find(repository, out);
     return ERR_OK;
 }

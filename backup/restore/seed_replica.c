@@ -45,8 +45,7 @@ static enum error_code look(struct seed *seed, struct error *err)
     const Mha__StatusReply *status;
     Mha__ControlReply *reply;
 
-    if (command_ask_agent(seed->command, &request.base, ASK_MS, &reply, err) != ERR_OK)
-        return err->code;
+    TRY(command_ask_agent(seed->command, &request.base, ASK_MS, &reply, err));
     control_client_reply_free(seed->reply);
     seed->reply = reply;
     status = reply->status;
@@ -112,8 +111,8 @@ static enum error_code check_history(const struct seed *seed, struct error *err)
 
 static enum error_code check(struct seed *seed, struct error *err)
 {
-    if (look(seed, err) != ERR_OK || check_node(seed, err) != ERR_OK)
-        return err->code;
+    TRY(look(seed, err));
+    TRY(check_node(seed, err));
     return check_history(seed, err);
 }
 
@@ -122,8 +121,7 @@ static enum error_code wait_until_admitted(struct seed *seed, struct error *err)
     uint64_t until_us = clock_now_us() + ADMITTED_US;
 
     while ((look(seed, err) != ERR_OK || !seed->primary) && clock_now_us() < until_us)
-        if (task_pause(POLL_US, err) != ERR_OK)
-            return err->code;
+        TRY(task_pause(POLL_US, err));
     return ERR_OK;
 }
 
@@ -134,8 +132,7 @@ static enum error_code ask(const struct seed *seed, Mha__RebuildAction action, s
 
     request.node = (char *)seed->node;
     request.action = action;
-    if (command_ask_agent(seed->command, &request.base, ASK_MS, &reply, err) != ERR_OK)
-        return err->code;
+    TRY(command_ask_agent(seed->command, &request.base, ASK_MS, &reply, err));
     control_client_reply_free(reply);
     return ERR_OK;
 }
@@ -157,8 +154,8 @@ static enum error_code end_earlier_rebuild(struct seed *seed, struct error *err)
     if (!seed->exclusion || is_in_phase(seed, RESTORE_PHASE))
         return ERR_OK;
     task_phase("cancelling the earlier rebuild", 0);
-    if (!seed->exclusion->cancelled && ask(seed, MHA__REBUILD_ACTION__REBUILD_CANCEL, err) != ERR_OK)
-        return err->code;
+    if (!seed->exclusion->cancelled)
+        TRY(ask(seed, MHA__REBUILD_ACTION__REBUILD_CANCEL, err));
     return wait_for_end(seed, err);
 }
 
@@ -234,10 +231,9 @@ static enum error_code hear(const struct seed *seed, enum rebuild_verb verb, str
 {
     struct rebuild_line line;
     struct words words;
-    enum error_code code = task_wait(seed->rebuild, POLLIN, TASK_FOR_EVER, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(task_wait(seed->rebuild, POLLIN, TASK_FOR_EVER, err));
     restore_socket_read(seed->rebuild, &line, &words);
     if (line.verb != verb)
         code = error_set(err, ERR_REFUSED, "%s",
@@ -287,19 +283,20 @@ static enum error_code supply(struct seed *seed, bool joining, struct error *err
 {
     const struct command *command = seed->command;
 
-    if (start_listening(seed, err) != ERR_OK ||
-        repository_open(&command->settings, &seed->repository, err) != ERR_OK ||
-        repository_read_owner(seed->repository, &seed->owner, err) != ERR_OK ||
-        restore_make_plan(seed->repository, command->kind->log, "latest", NULL, &seed->plan, err) != ERR_OK)
-        return err->code;
-    if ((joining && wait_until_admitted(seed, err) != ERR_OK) || check(seed, err) != ERR_OK ||
-        end_earlier_rebuild(seed, err) != ERR_OK)
-        return err->code;
+    TRY(start_listening(seed, err));
+    TRY(repository_open(&command->settings, &seed->repository, err));
+    TRY(repository_read_owner(seed->repository, &seed->owner, err));
+    TRY(restore_make_plan(seed->repository, command->kind->log, "latest", NULL, &seed->plan, err));
+    if (joining)
+        TRY(wait_until_admitted(seed, err));
+    TRY(check(seed, err));
+    TRY(end_earlier_rebuild(seed, err));
     /* An empty server would meanwhile replicate the primary's whole log. */
-    if (joining && begin_rebuild(seed, err) != ERR_OK)
-        return err->code;
-    if (stage(seed, err) != ERR_OK || begin_rebuild(seed, err) != ERR_OK || check(seed, err) != ERR_OK)
-        return err->code;
+    if (joining)
+        TRY(begin_rebuild(seed, err));
+    TRY(stage(seed, err));
+    TRY(begin_rebuild(seed, err));
+    TRY(check(seed, err));
     return hand_over(seed, err);
 }
 

@@ -224,13 +224,12 @@ static enum error_code find_places(struct swap *swap, struct error *err)
     const struct command *command = swap->command;
     char named[BACKUP_PATH_BYTES] = "", *datadir = swap->places.datadir;
 
-    if (command->options.datadir && resolve(command->options.datadir, named, err) != ERR_OK)
-        return err->code;
+    if (command->options.datadir)
+        TRY(resolve(command->options.datadir, named, err));
     if (!command->settings.member) {
         error_set(err, ERR_REFUSED, "this host is not a member of a cluster");
     } else if (ask_server(command, &swap->places, err) == ERR_OK) {
-        if (resolve(datadir, datadir, err) != ERR_OK)
-            return err->code;
+        TRY(resolve(datadir, datadir, err));
         if (named[0] && strcmp(named, datadir) != 0)
             return error_set(err, ERR_REFUSED, "the server runs in %s, not in %s; leave out --datadir",
                              datadir, named);
@@ -268,8 +267,8 @@ enum error_code swap_open(const struct command *command, struct swap *swap, stru
     if (geteuid() != 0)
         return error_set(err, ERR_REFUSED, "this replaces the server's files: run it as root");
     swap->was_unfinished = command->settings.member && swap_has_note(swap, REBUILD_CHILD_MARKER);
-    if (find_places(swap, err) != ERR_OK || take_turn(swap, err) != ERR_OK)
-        return err->code;
+    TRY(find_places(swap, err));
+    TRY(take_turn(swap, err));
     snprintf(swap->staged, sizeof swap->staged, "%s/.mha4rdb-new", swap->places.datadir);
     return run_script(swap, "clear", err);
 }
@@ -296,8 +295,8 @@ enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err
     int datadir = -1;
 
     task_phase("replacing the server's files", 0);
-    if (has_launcher(swap) && lock(swap->places.datadir, 0, "mha4rdb-galera", &datadir, err) != ERR_OK)
-        return err->code;
+    if (has_launcher(swap))
+        TRY(lock(swap->places.datadir, 0, "mha4rdb-galera", &datadir, err));
     swap->touched = true;
     code = run_script(swap, as_replica ? "replica" : "new", err);
     io_close(&datadir);
@@ -350,13 +349,11 @@ enum error_code swap_stop(struct swap *swap, bool cleanly, struct error *err)
     int worker;
 
     task_phase("stopping the server", 0);
-    if (swap_write_note(swap, REBUILD_CHILD_MARKER,
+    TRY(swap_write_note(swap, REBUILD_CHILD_MARKER,
                         "A restore began to replace this node's database and did not finish.\n"
                         "The agent does not use the data. Run the restore again, or rebuild this node.\n",
-                        err) != ERR_OK ||
-        lock(agent_file(swap, WORKER_LOCK_FILE).text, 0, "the agent's worker or a rebuild", &worker, err) !=
-            ERR_OK)
-        return err->code;
+                        err));
+    TRY(lock(agent_file(swap, WORKER_LOCK_FILE).text, 0, "the agent's worker or a rebuild", &worker, err));
     io_close(&worker);
     TRY(stop_server(&settings->database,
                     cleanly ? (uint64_t)settings->rebuild.timeout_s * 1000000u : SERVER_END_US, err));

@@ -164,13 +164,15 @@ static enum error_code find_transaction(struct search *search, size_t *last, str
 
     *last = piece.exists ? piece.index : 0;
     search->plan->until_us = line->pieces[*last].time_us;
-    if (code != ERR_OK || !piece.exists)
-        return code ?: refuse_gap(line, 0, err);
+    if (code != ERR_OK)
+        return code;
+    if (!piece.exists)
+        return refuse_gap(line, 0, err);
     if (holds_target(search, &piece.head.to)) {
-        code = scan(search, *last, err);
+        TRY(scan(search, *last, err));
         /* Any LSN is a place in the log. */
-        if (code != ERR_OK || search->exact || piece.head.to.kind == POSITION_TIMELINE)
-            return code;
+        if (search->exact || piece.head.to.kind == POSITION_TIMELINE)
+            return ERR_OK;
     } else if (*last < all.last) {
         return refuse_gap(line, *last + 1, err);
     }
@@ -223,8 +225,10 @@ static enum error_code find_time(struct search *search, size_t *last, struct err
     uint64_t time_us = search->target->time_us;
     bool covered = false; /* the pieces so far have all that was settled by then */
     size_t at = 0;
-    enum error_code code = note_copied(search, err) ?: first_candidate(search, &at, err);
+    enum error_code code = note_copied(search, err);
 
+    if (code == ERR_OK)
+        code = first_candidate(search, &at, err);
     for (; code == ERR_OK && at < line->piece_count; at++) {
         code = read_head(search, at, err);
         if (covered && (code == ERR_CORRUPT || chain_follows_gap(line->pieces, at)))
@@ -268,8 +272,7 @@ static enum error_code estimate_log(struct search *search, struct error *err)
             stored += pieces[i].stored_bytes;
             largest = pieces[i].stored_bytes > pieces[largest].stored_bytes ? i : largest;
         }
-        if (read_head(search, largest, err) != ERR_OK)
-            return err->code;
+        TRY(read_head(search, largest, err));
         if (stored)
             plan->log_bytes += (uint64_t)((double)stored / pieces[largest].stored_bytes * search->head.bytes);
     }
@@ -301,8 +304,7 @@ static enum error_code choose_pieces(struct search *search, size_t last, struct 
     const struct line *line = &plan->line;
     struct found_piece first;
 
-    if (inventory_first_piece(search->repository, line, &plan->manifest, last, &first, err) != ERR_OK)
-        return err->code;
+    TRY(inventory_first_piece(search->repository, line, &plan->manifest, last, &first, err));
     if (!first.exists)
         return refuse_gap(line, chain_run(line->pieces, line->piece_count, last).first, err);
     if (first.index < last &&
@@ -310,7 +312,8 @@ static enum error_code choose_pieces(struct search *search, size_t last, struct 
         return refuse_gap(line, first.index + 1, err);
     plan->first_piece = first.index;
     plan->piece_count = last + 1 - plan->first_piece;
-    return check_gaps(search, last, err) ?: estimate_log(search, err);
+    TRY(check_gaps(search, last, err));
+    return estimate_log(search, err);
 }
 
 static bool holds_skipped(const struct search *search, const struct position *position)

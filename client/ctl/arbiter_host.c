@@ -92,8 +92,7 @@ static enum error_code begin(struct change *change, struct error *err)
         strcmp(cluster, "..") == 0)
         return error_set(err, ERR_INVALID, "\"%s\" cannot be the name of an arbiter's cluster", cluster);
     if (exists(FILES_ARBITER)) {
-        if (file_read(FILES_ARBITER, &change->old, err) != ERR_OK)
-            return err->code;
+        TRY(file_read(FILES_ARBITER, &change->old, err));
         text_add_bytes(&change->text, change->old.data, change->old.size);
         change->listed = arbiter_conf_find(change->old.data, cluster, &change->entry);
         conf_get(change->old.data, "data_dir", data_dir, sizeof data_dir);
@@ -199,8 +198,7 @@ static enum error_code reload(const struct change *change, bool may_restart, str
         return code;
     if (!may_restart)
         return ERR_OK;
-    if (check_file(err) != ERR_OK)
-        return err->code;
+    TRY(check_file(err));
     return command(change, UNIT, "too old to reload, so restart it; its other clusters reconnect",
                    ARGV("systemctl", "restart", UNIT), err);
 }
@@ -289,13 +287,11 @@ static enum error_code render(struct change *change, const struct setup_spec *sp
     if (change->old.data) {
         if (arbiter_conf_set(&change->text, spec))
             return ERR_OK;
-        return check_file(err)
-                   ? err->code
-                   : error_set(err, ERR_REFUSED,
-                               "the clusters in " FILES_ARBITER " cannot be made out; add this one by hand");
+        TRY(check_file(err));
+        return error_set(err, ERR_REFUSED,
+                         "the clusters in " FILES_ARBITER " cannot be made out; add this one by hand");
     }
-    if (file_read_sample("arbiter.conf", &change->text, err) != ERR_OK)
-        return err->code;
+    TRY(file_read_sample("arbiter.conf", &change->text, err));
     ip_host_print_port(needs_ipv6(spec) ? "*" : "0.0.0.0", setup_own_port(spec), listen, sizeof listen);
     conf_set_string(&change->text, "listen", listen);
     render_arbiter(&(struct rendering){.spec = spec}, true, &change->text);
@@ -343,10 +339,11 @@ static enum error_code add(struct change *change, const struct setup_spec *spec,
 {
     bool new_key = !change->listed && !exists(change->key_file);
 
-    if (check_name(change, spec, err) || render(change, spec, err) ||
-        (new_key && write_key(change, spec->key, err)) ||
-        write_file(change, change->listed ? "update the cluster" : "add the cluster", err))
-        return err->code;
+    TRY(check_name(change, spec, err));
+    TRY(render(change, spec, err));
+    if (new_key)
+        TRY(write_key(change, spec->key, err));
+    TRY(write_file(change, change->listed ? "update the cluster" : "add the cluster", err));
     if (change->dry_run)
         show_entry(change);
     if ((!change->dry_run && check_file(err)) || reload(change, runs_cluster(change, err) != ERR_OK, err)) {
@@ -354,8 +351,8 @@ static enum error_code add(struct change *change, const struct setup_spec *spec,
             unlink(change->key_file);
         return err->code;
     }
-    if (enable(change, UNIT, err) || enable(change, NODES_UNIT, err))
-        return err->code;
+    TRY(enable(change, UNIT, err));
+    TRY(enable(change, NODES_UNIT, err));
     return change->dry_run ? ERR_OK : runs_cluster(change, err);
 }
 
@@ -387,9 +384,10 @@ static enum error_code delete_remains(const struct change *change, struct error 
 
     snprintf(next_key, sizeof next_key, "%s" KEYRING_NEXT_SUFFIX, change->key_file);
     if (own && !setup_arbiter_uses(change->key_file, change->cluster) &&
-        !agent_has("key_file", change->key_file) &&
-        (delete_file(change, next_key, err) || delete_file(change, change->key_file, err)))
-        return err->code;
+        !agent_has("key_file", change->key_file)) {
+        TRY(delete_file(change, next_key, err));
+        TRY(delete_file(change, change->key_file, err));
+    }
     return has_store(change) ? command(change, change->store, "delete",
                                        ARGV(AS_MHA4RDB, "rm", "-rf", "--", change->store), err)
                              : ERR_OK;
@@ -413,18 +411,18 @@ static enum error_code take_out(struct change *change, struct error *err)
 {
     if (!change->listed && !has_store(change))
         return error_set(err, ERR_REFUSED, "there is no cluster \"%s\" on this host", change->cluster);
-    if (garbd_remove(change->cluster, change->dry_run, change->out, err))
-        return err->code;
+    TRY(garbd_remove(change->cluster, change->dry_run, change->out, err));
     if (is_last(change)) {
-        if (disable(change, UNIT, err) || (!exists(FILES_AGENT) && disable(change, NODES_UNIT, err)) ||
-            delete_remains(change, err))
-            return err->code;
+        TRY(disable(change, UNIT, err));
+        if (!exists(FILES_AGENT))
+            TRY(disable(change, NODES_UNIT, err));
+        TRY(delete_remains(change, err));
         return delete_file(change, FILES_ARBITER, err);
     }
     if (change->listed)
         conf_set_element(&change->text, &change->entry.element, NULL);
-    if (change->listed && write_file(change, "remove the cluster", err))
-        return err->code;
+    if (change->listed)
+        TRY(write_file(change, "remove the cluster", err));
     if (reload(change, true, err) == ERR_OK)
         return delete_remains(change, err);
     if (change->listed)

@@ -61,13 +61,13 @@ static enum ctl_exit upload(struct ctl *ctl, const char *name, const struct job_
 static enum error_code parse(const struct ctl *ctl, const struct text *bytes, const char *tube,
                              struct job_file *file, struct error *err)
 {
-    enum error_code code = job_file_parse(bytes->data, bytes->size, tube, clock_wall_us(), file, err);
     size_t i = 0;
 
-    while (!code && i < file->count && !file->orders[i]->at_ms)
+    TRY(job_file_parse(bytes->data, bytes->size, tube, clock_wall_us(), file, err));
+    while (i < file->count && !file->orders[i]->at_ms)
         i++;
-    if (code || i == file->count)
-        return code;
+    if (i == file->count)
+        return ERR_OK;
     job_file_free(file);
     *file = (struct job_file){0};
     return job_file_parse(bytes->data, bytes->size, tube, job_ask_time_us(ctl), file, err);

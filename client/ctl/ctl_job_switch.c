@@ -74,9 +74,8 @@ static enum error_code switch_off(const struct request *request, struct text *sa
     struct jobs_host host;
     char data_dir[PATH_MAX];
 
-    if (jobs_host_find(request->cluster, &host, err) ||
-        jobs_host_switch_off(&host, request->delete_data, err))
-        return err->code;
+    TRY(jobs_host_find(request->cluster, &host, err));
+    TRY(jobs_host_switch_off(&host, request->delete_data, err));
     jobs_host_data_dir(&host, data_dir, sizeof data_dir);
     text_add(said, "Jobs of \"%s\" are off here.", host.cluster);
     if (access(host.aside, F_OK) != 0)

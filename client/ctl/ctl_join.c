@@ -53,9 +53,8 @@ static enum error_code set_up_arbiter(struct joining *joining, struct error *err
     const struct setup_spec *spec = &joining->spec;
     FILE *out = joining->ctl->json && !joining->dry_run ? joining->ctl->err : joining->ctl->out;
 
-    if (garbd_check(spec, joining->replaces[0], &joining->runs_garbd, err) ||
-        arbiter_host_add(spec, joining->dry_run, out, err))
-        return err->code;
+    TRY(garbd_check(spec, joining->replaces[0], &joining->runs_garbd, err));
+    TRY(arbiter_host_add(spec, joining->dry_run, out, err));
     if (spec->galera.on && !joining->runs_garbd)
         fprintf(
             out,
@@ -71,18 +70,18 @@ static enum ctl_exit set_up(struct joining *joining)
     struct error err;
     enum error_code failed = setup_complete(&joining->spec, &joining->here, &err);
 
-    if (!failed && joining->arbiter)
+    if (failed == ERR_OK && joining->arbiter)
         return set_up_arbiter(joining, &err) ? join_fail(joining, &err) : CTL_OK;
-    if (!failed && joining->source.from)
+    if (failed == ERR_OK && joining->source.from)
         failed = source_check(&joining->source, &joining->spec, &joining->here,
                               joining->dry_run ? ctl->out : NULL, &err);
-    if (!failed)
+    if (failed == ERR_OK)
         failed = setup_plan(&joining->spec, &joining->here, &plan, &err);
-    if (!failed && (plan->holds_data || joining->spec.configuration || joining->here.galera.runs))
+    if (failed == ERR_OK && (plan->holds_data || joining->spec.configuration || joining->here.galera.runs))
         notice_print(plan, ctl->json ? ctl->err : ctl->out);
-    if (!failed && joining->dry_run)
+    if (failed == ERR_OK && joining->dry_run)
         setup_print(plan, ctl->out);
-    else if (!failed)
+    else if (failed == ERR_OK)
         failed = setup_do(plan, ctl->json ? ctl->err : ctl->out, &err);
     setup_plan_free(plan);
     return failed ? join_fail(joining, &err) : CTL_OK;

@@ -115,7 +115,6 @@ static enum error_code cuts_nobody_off(struct rotation *rotation, const struct k
 static enum error_code take_next(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
 {
     struct keyring *files = &rotation->files;
-    enum error_code code;
 
     if (keyring_find(files, key_fingerprint(key)) == 0)
         return error_set(
@@ -124,8 +123,8 @@ static enum error_code take_next(struct rotation *rotation, const uint8_t key[NE
             ", on the host where `mhactl key rotate` created it");
     files->count = 2;
     memcpy(files->keys[1], key, NET_KEY_BYTES);
-    code = cuts_nobody_off(rotation, files);
-    return code == ERR_OK ? write_next(rotation, key) : code;
+    TRY(cuts_nobody_off(rotation, files));
+    return write_next(rotation, key);
 }
 
 /* A second run makes no second key: half of the members might get the one, and half the other. */
@@ -219,9 +218,7 @@ static enum error_code finish(struct rotation *rotation, const char *argument)
     (void)argument;
     if (rotation->next_unreadable)
         return ERR_INVALID;
-    code = check_next_file(rotation);
-    if (code != ERR_OK)
-        return code;
+    TRY(check_next_file(rotation));
     if (rotation->files.count == 1 && ahead)
         return error_set(&rotation->err, ERR_REFUSED,
                          "this host lacks the new key, which %s has; install it with `mhactl key add` first",
@@ -239,15 +236,13 @@ static enum error_code finish(struct rotation *rotation, const char *argument)
 
 static enum error_code cancel(struct rotation *rotation, const char *argument)
 {
-    enum error_code code;
-
     (void)argument;
     rotation->files.count = 1;
-    code = cuts_nobody_off(rotation, &rotation->files);
-    if (code == ERR_OK && !file_remove(rotation->next_file))
-        code = error_set(&rotation->err, ERR_IO, "%s cannot be removed: %s", rotation->next_file,
+    TRY(cuts_nobody_off(rotation, &rotation->files));
+    if (!file_remove(rotation->next_file))
+        return error_set(&rotation->err, ERR_IO, "%s cannot be removed: %s", rotation->next_file,
                          strerror(errno));
-    return code;
+    return ERR_OK;
 }
 
 typedef enum error_code key_change(struct rotation *rotation, const char *argument);

@@ -187,7 +187,7 @@ static enum ctl_exit save_arbiter(const struct ctl *ctl, bool *again)
     *again = changed_ns(FILES_ARBITER) != file_ns;
     if (text.failed)
         code = error_set(&err, ERR_NO_MEMORY, "out of memory for " FILES_ARBITER);
-    if (!code && !*again && strcmp(old.data, text.data) != 0)
+    if (code == ERR_OK && !*again && strcmp(old.data, text.data) != 0)
         code = file_write(FILES_ARBITER, text.data, FILE_PUBLIC, &err);
     *again = *again || changed_ns(NODES_NOTE) != note_ns;
     io_close(&lock);

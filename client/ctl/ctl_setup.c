@@ -168,11 +168,9 @@ static void print_after_restore(const struct backup_source *source, FILE *out)
 static enum error_code take_vips(struct setup_spec *spec, const struct option_values *vips, bool readers,
                                  struct error *err)
 {
-    enum error_code code = ERR_OK;
-
-    for (unsigned i = 0; i < vips->count && code == ERR_OK; i++)
-        code = vips_add(spec, vips->values[i], readers, err);
-    return code;
+    for (unsigned i = 0; i < vips->count; i++)
+        TRY(vips_add(spec, vips->values[i], readers, err));
+    return ERR_OK;
 }
 
 static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *line)

@@ -41,10 +41,7 @@ static bool respond(const struct ctl *ctl, enum error_code code, struct error *e
 static enum error_code save(const struct ctl *ctl, const char *folder, const char *address, bool restart,
                             struct error *err)
 {
-    enum error_code code = vip_edit_save(folder, address, err);
-
-    if (code != ERR_OK)
-        return code;
+    TRY(vip_edit_save(folder, address, err));
     fprintf(ctl->err, "the virtual IP in agent.conf and vipd.conf is now %s\n", address);
     return restart ? run_capture(ARGV("systemctl", "try-restart", "mha4rdb-vipd.service"), NULL, RESTART_MS,
                                  NULL, err)

@@ -95,10 +95,8 @@ static enum error_code receive(struct net_stream *stream, Mha__ControlReply **re
 {
     uint8_t *data;
     size_t size;
-    enum error_code code = net_stream_receive_frame(stream, NET_FRAME_BYTES_MAX, &data, &size, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(net_stream_receive_frame(stream, NET_FRAME_BYTES_MAX, &data, &size, err));
     *reply = mha__control_reply__unpack(NULL, size, data);
     free(data);
     return *reply
@@ -162,9 +160,7 @@ static enum error_code greet(struct host *host, const struct question *question,
         return code;
     request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
     request.status = &status;
-    code = exchange(host, &request, &reply, &unheard, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(exchange(host, &request, &reply, &unheard, err));
     host->knows = reply->status ? knows(question->request, reply->status) : reply->denied;
     mha__control_reply__free_unpacked(reply, NULL);
     return ERR_OK;

@@ -84,10 +84,8 @@ enum error_code join_find_listener(const char *host, const char *code, struct jo
     uint8_t secret[INVITATION_BYTES];
     char name[256];
     unsigned port;
-    enum error_code failed = invitation_read(code, secret, err);
 
-    if (failed)
-        return failed;
+    TRY(invitation_read(code, secret, err));
     invitation_derive(secret, out->identity, out->key);
     OPENSSL_cleanse(secret, sizeof secret);
     join_add_port(host, JOIN_PORT, out->address, sizeof out->address);
@@ -118,10 +116,9 @@ static enum error_code receive_reply(struct net_stream *stream, Mha__JoinReply *
 {
     uint8_t *data;
     size_t size;
-    enum error_code failed = net_stream_receive_frame(stream, NET_FRAME_BYTES_MAX, &data, &size, err);
+    enum error_code failed = ERR_OK;
 
-    if (failed)
-        return failed;
+    TRY(net_stream_receive_frame(stream, NET_FRAME_BYTES_MAX, &data, &size, err));
     *reply = mha__join_reply__unpack(NULL, size, data);
     if (!*reply)
         failed = error_set(err, ERR_INVALID,
@@ -143,10 +140,10 @@ enum error_code join_ask(const struct join_listener *listener, const Mha__JoinRe
         net_stream_dial(listener->address, listener->identity, listener->key, &waiter, &stream, err);
 
     *reply = NULL;
-    if (failed)
+    if (failed != ERR_OK)
         return failed;
     failed = send_request(stream, request, err);
-    if (!failed)
+    if (failed == ERR_OK)
         failed = receive_reply(stream, reply, err);
     net_stream_free(stream);
     return failed;

@@ -24,7 +24,6 @@ static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mh
                            struct error *err)
 {
     Mha__JoinRequest request = MHA__JOIN_REQUEST__INIT;
-    enum error_code failed;
 
     request.version = 1;
     request.step = step;
@@ -37,10 +36,9 @@ static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mh
     request.server_kind = (char *)(joining->here.server ? joining->here.server->name : "");
     request.server_version = (char *)joining->here.version;
     request.program_version = (char *)MHA_VERSION;
-    failed = join_ask(&joining->listener, &request, reply, err);
-    if (!failed)
-        ctl_make_printable(&(*reply)->base);
-    return failed;
+    TRY(join_ask(&joining->listener, &request, reply, err));
+    ctl_make_printable(&(*reply)->base);
+    return ERR_OK;
 }
 
 static bool take_text(char *out, size_t size, const char *text)
@@ -89,13 +87,10 @@ static enum error_code take_vips(struct joining *joining, const Mha__JoinReply *
     if (!reply->vip[0])
         return error_set(err, ERR_INVALID,
                          "the cluster has no virtual IP: set this host up by hand, see mha4rdb(7)");
-    if (vips_add(spec, reply->vip, false, err) != ERR_OK)
-        return err->code;
+    TRY(vips_add(spec, reply->vip, false, err));
     for (size_t i = 0; i < reply->n_other_vips; i++)
-        if (vips_add(spec, reply->other_vips[i]->address, reply->other_vips[i]->reader, err) != ERR_OK)
-            return err->code;
-    if (vips_name_interfaces(spec, joining->interfaces.values, joining->interfaces.count, err) != ERR_OK)
-        return err->code;
+        TRY(vips_add(spec, reply->other_vips[i]->address, reply->other_vips[i]->reader, err));
+    TRY(vips_name_interfaces(spec, joining->interfaces.values, joining->interfaces.count, err));
     for (unsigned i = 0; i < spec->vip_count; i++)
         if (!spec->vips[i].interface[0] && (i ? reply->other_vips[i - 1]->routed : reply->vip_routed))
             strcpy(spec->vips[i].interface, NETWORK_LOOPBACK);

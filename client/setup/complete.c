@@ -37,28 +37,24 @@ static enum error_code make_password(char out[SETUP_SECRET_BYTES], struct error 
 /* One that is there already, of a setup that was interrupted or of an operator's, stays. */
 static enum error_code find_password(const char *path, char out[SETUP_SECRET_BYTES], struct error *err)
 {
-    enum error_code code = ERR_OK;
-
     if (access(path, F_OK) == 0)
-        code = file_read_line(path, out, SETUP_SECRET_BYTES, err);
-    return code == ERR_OK && !out[0] ? make_password(out, err) : code;
+        TRY(file_read_line(path, out, SETUP_SECRET_BYTES, err));
+    return !out[0] ? make_password(out, err) : ERR_OK;
 }
 
 static enum error_code make_secrets(struct setup_spec *spec, struct error *err)
 {
     char key[KEY_TEXT_BYTES];
-    enum error_code code = ERR_OK;
 
     if (!spec->key[0]) {
-        code = key_generate(key, err);
-        if (code == ERR_OK)
-            snprintf(spec->key, sizeof spec->key, "%.*s", (int)strcspn(key, "\n"), key);
+        TRY(key_generate(key, err));
+        snprintf(spec->key, sizeof spec->key, "%.*s", (int)strcspn(key, "\n"), key);
     }
-    if (code == ERR_OK && !spec->agent_password[0])
-        code = find_password(FILES_PASSWORD, spec->agent_password, err);
-    if (code == ERR_OK && !spec->replication_password[0])
-        code = find_password(FILES_REPLICATION_PASSWORD, spec->replication_password, err);
-    return code;
+    if (!spec->agent_password[0])
+        TRY(find_password(FILES_PASSWORD, spec->agent_password, err));
+    if (!spec->replication_password[0])
+        TRY(find_password(FILES_REPLICATION_PASSWORD, spec->replication_password, err));
+    return ERR_OK;
 }
 
 /* ---- a host that has its files ---- */
@@ -173,10 +169,9 @@ static enum error_code check_name(const char *what, const char *name, struct err
 static enum error_code check_node(const struct setup_spec *spec, const struct setup_host *host,
                                   struct error *err)
 {
-    enum error_code code = check_name("the node's name", spec->node, err);
-
-    if (code != ERR_OK || spec->role == SETUP_ARBITER)
-        return code;
+    TRY(check_name("the node's name", spec->node, err));
+    if (spec->role == SETUP_ARBITER)
+        return ERR_OK;
     if (strcmp(spec->node, "standby") == 0)
         return error_set(err, ERR_INVALID,
                          "a database host cannot be called \"standby\": choose another name with --node");
@@ -237,14 +232,10 @@ static enum error_code check_vips(struct setup_spec *spec, const struct setup_ho
 
 enum error_code setup_complete(struct setup_spec *spec, const struct setup_host *host, struct error *err)
 {
-    enum error_code code = ERR_OK;
-
     if (spec->role != SETUP_ARBITER && host->agent_configured)
-        code = read_own(spec, err);
+        TRY(read_own(spec, err));
     else if (spec->role == SETUP_FIRST)
-        code = make_secrets(spec, err);
-    if (code != ERR_OK)
-        return code;
+        TRY(make_secrets(spec, err));
     secret_keep(spec->key);
     secret_keep(spec->agent_password);
     secret_keep(spec->replication_password);
@@ -260,10 +251,9 @@ enum error_code setup_complete(struct setup_spec *spec, const struct setup_host 
         snprintf(spec->nodes[0].name, sizeof spec->nodes[0].name, "%s", spec->node);
         ip_host_print_port(host->address, SETUP_PORT, spec->nodes[0].address, sizeof spec->nodes[0].address);
     }
-    code = check_name("the cluster's name", spec->cluster, err);
-    if (code == ERR_OK)
-        code = check_node(spec, host, err);
-    if (code == ERR_OK && spec->server && !host->agent_configured)
-        code = check_accounts(spec, err);
-    return code == ERR_OK && spec->role != SETUP_ARBITER ? check_vips(spec, host, err) : code;
+    TRY(check_name("the cluster's name", spec->cluster, err));
+    TRY(check_node(spec, host, err));
+    if (spec->server && !host->agent_configured)
+        TRY(check_accounts(spec, err));
+    return spec->role != SETUP_ARBITER ? check_vips(spec, host, err) : ERR_OK;
 }

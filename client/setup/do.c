@@ -138,17 +138,15 @@ static enum error_code restart(const struct setup_plan *plan, const struct step 
 
 static enum error_code do_step(const struct setup_plan *plan, const struct step *step, struct error *err)
 {
-    enum error_code code = ERR_OK;
-
     switch (step->kind) {
     case STEP_FILE:
-        code = undo_log_file(step->path, err);
-        if (code == ERR_OK && step->reader)
-            code = file_restrict(step->path, step->reader, err);
-        return code == ERR_OK ? file_write(step->path, step->text, step->manner, err) : code;
+        TRY(undo_log_file(step->path, err));
+        if (step->reader)
+            TRY(file_restrict(step->path, step->reader, err));
+        return file_write(step->path, step->text, step->manner, err);
     case STEP_CERTIFICATE:
-        code = undo_log_file(step->path, err);
-        return code == ERR_OK ? certificate_create(step->path, step->text, plan->host.node, err) : code;
+        TRY(undo_log_file(step->path, err));
+        return certificate_create(step->path, step->text, plan->host.node, err);
     case STEP_REMOVE:
         return unlink(step->path) == 0 || errno == ENOENT
                    ? ERR_OK
@@ -162,10 +160,10 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
     case STEP_RESTART:
         return restart(plan, step, err);
     case STEP_DISABLE:
-        code = undo_log_unit(step->path, err);
-        return code == ERR_OK ? run_words(step->text, err) : code;
+        TRY(undo_log_unit(step->path, err));
+        return run_words(step->text, err);
     }
-    return code;
+    return ERR_OK;
 }
 
 static void print_progress(const struct setup_plan *plan, unsigned i, FILE *out)
@@ -189,8 +187,7 @@ enum error_code setup_do(const struct setup_plan *plan, FILE *progress, struct e
         const struct step *step = &plan->steps[i];
         if (progress)
             print_progress(plan, i, progress);
-        if (do_step(plan, step, err) != ERR_OK)
-            return err->code;
+        TRY(do_step(plan, step, err));
     }
     return ERR_OK;
 }

@@ -150,18 +150,17 @@ enum error_code encryption_plan(struct setup_plan *plan, const struct rendering 
 {
     const struct setup_host *host = rendering->host;
     enum encryption_state state = need(rendering);
-    enum error_code code = ERR_OK;
 
     if (state == ENCRYPTION_TURNED_OFF)
         return error_set(err, ERR_REFUSED,
                          "the cluster encrypts replication, but this server offers no TLS: check skip_ssl, "
                          "tls_version and ssl_cert in its options, restart it, and run this again");
     if (state == ENCRYPTION_NO_CERTIFICATE || uses_ours(host))
-        code = plan_certificate(plan, CERTIFICATE_FILE, host->tls.user, err);
-    if (code == ERR_OK && state == ENCRYPTION_NO_CERTIFICATE) /* before it is stopped: it would not start */
+        TRY(plan_certificate(plan, CERTIFICATE_FILE, host->tls.user, err));
+    if (state == ENCRYPTION_NO_CERTIFICATE) /* before it is stopped: it would not start */
         plan_add_command(plan, STEP_COMMAND, "check that the server can read the certificate",
                          "runuser -u %s -- head -c 0 " CERTIFICATE_FILE, host->tls.user);
-    return code;
+    return ERR_OK;
 }
 
 void encryption_render(const struct rendering *rendering, struct text *options)

@@ -98,8 +98,9 @@ static enum error_code find_new_server(const char *wanted, struct setup_host *ho
         candidates[count].runs = unit_is(unit, "ActiveState", "active");
     }
     text_free(&units);
-    if (count == 0 || find_choose(candidates, count, wanted, &chosen, err) != ERR_OK)
+    if (count == 0)
         return err->code;
+    TRY(find_choose(candidates, count, wanted, &chosen, err));
     if (has_mysql && chosen == 0) {
         *host = mysql;
         return code;
@@ -114,16 +115,15 @@ static enum error_code find_new_server(const char *wanted, struct setup_host *ho
 enum error_code setup_find(enum setup_role role, const char *toward, const char *own, const char *unit,
                            struct setup_host *host, struct error *err)
 {
-    enum error_code code;
-
     *host = (struct setup_host){0};
     if (gethostname(host->node, sizeof host->node - 1) == 0)
         host->node[strcspn(host->node, ".")] = '\0';
     host->agent_configured = access(FILES_AGENT, F_OK) == 0;
-    code = toward[0] ? find_package(role, err) : ERR_OK;
-    if (code == ERR_OK && toward[0])
-        code = find_address(role, toward, own, host, err);
-    if (code != ERR_OK || role == SETUP_ARBITER)
-        return code;
+    if (toward[0]) {
+        TRY(find_package(role, err));
+        TRY(find_address(role, toward, own, host, err));
+    }
+    if (role == SETUP_ARBITER)
+        return ERR_OK;
     return host->agent_configured ? find_member_server(unit, host, err) : find_new_server(unit, host, err);
 }

@@ -144,8 +144,7 @@ enum error_code source_start_seeding(const struct backup_source *source, const s
 
     if (host->server == &db_postgresql) /* its agent may be restarting it */
         add_option(&arguments, "--datadir", host->postgresql.data);
-    if (start_restore(&arguments, STDERR_FILENO, restore, err) != ERR_OK)
-        return err->code;
+    TRY(start_restore(&arguments, STDERR_FILENO, restore, err));
     while ((fd = io_connect(AGENT_DATA_DIR "/" RESTORE_SOCKET, SOCK_SEQPACKET)) < 0)
         if (source_wait(restore, POLL_MS, err) != ERR_TIMEOUT)
             return error_set(err, ERR_REFUSED, "the restore did not begin");
@@ -249,8 +248,7 @@ static enum error_code check_server(const struct setup_spec *spec, const struct 
         return error_set(err, ERR_REFUSED,
                          "this server is a node of a running Galera cluster, and --from begins a new one: "
                          "remove wsrep_on from its options, and restart it");
-    if (setup_plan(spec, host, &plan, err) != ERR_OK)
-        return err->code;
+    TRY(setup_plan(spec, host, &plan, err));
     setup_plan_free(plan);
     if (host->server != &db_postgresql)
         return check_mysql_empty(host, datadir, err);
@@ -335,24 +333,22 @@ enum error_code source_restore(const struct backup_source *source, const struct 
     struct attempt attempt;
 
     read_attempt(host, &attempt);
-    if (check_attempt(source, spec, host, &attempt, err) != ERR_OK)
-        return err->code;
+    TRY(check_attempt(source, spec, host, &attempt, err));
     if (!source->from || host->agent_configured)
         return ERR_OK;
     if (!attempt.restored && !is_half_replaced(&attempt)) {
-        if (attempt.unit[0] && !dry_run && start_server(host, err) != ERR_OK)
-            return err->code;
-        if (check_server(spec, host, attempt.datadir, err) != ERR_OK)
-            return err->code;
+        if (attempt.unit[0] && !dry_run)
+            TRY(start_server(host, err));
+        TRY(check_server(spec, host, attempt.datadir, err));
     }
     if (attempt.restored)
         fprintf(out, "The backup has been restored already.\n");
-    else if (source_check(source, spec, host, dry_run ? out : NULL, err) != ERR_OK)
-        return err->code;
+    else
+        TRY(source_check(source, spec, host, dry_run ? out : NULL, err));
     if (dry_run)
         return ERR_OK;
-    if (!attempt.restored && replace_files(source, spec, host, &attempt, err) != ERR_OK)
-        return err->code;
+    if (!attempt.restored)
+        TRY(replace_files(source, spec, host, &attempt, err));
     if (start_server(host, err) == ERR_OK && drop_accounts(host, err) == ERR_OK)
         return ERR_OK;
     return error_prefix(err, "the server now has the backup's data and accounts. Correct the following, and "

@@ -104,8 +104,7 @@ static enum error_code render(const struct jobs_host *host, const char *allow, u
     const char *source = exists(host->file) ? host->file : exists(host->aside) ? host->aside : NULL;
     char value[8192];
 
-    if (source ? file_read(source, text, err) : file_read_sample(JOBS_FILE_NAME, text, err))
-        return err->code;
+    TRY(source ? file_read(source, text, err) : file_read_sample(JOBS_FILE_NAME, text, err));
     if (host->arbiter)
         conf_set_string(text, "cluster", host->cluster);
     snprintf(value, sizeof value, "%u", port);
@@ -197,8 +196,8 @@ static enum error_code put_into_force(const struct jobs_host *host, const char *
 {
     bool changes = !old || strcmp(old, text) != 0, ran = unit_is(host->unit, "ActiveState", "active");
 
-    if (changes && file_write(host->file, text, FILE_PUBLIC, err) != ERR_OK)
-        return err->code;
+    if (changes)
+        TRY(file_write(host->file, text, FILE_PUBLIC, err));
     if (check_file(host, err) == ERR_OK && start(host, err) == ERR_OK) {
         if (!old)
             unlink(host->aside);
@@ -297,8 +296,7 @@ enum error_code jobs_host_leave(const char *cluster, bool last, bool dry_run, FI
     fflush(out);
     if (dry_run)
         return ERR_OK;
-    if (jobs_host_switch_off(&host, !last, err) != ERR_OK)
-        return err->code;
+    TRY(jobs_host_switch_off(&host, !last, err));
     if (last && !file_rename(data_dir, aside))
         return error_set(err, ERR_IO, "%s cannot be renamed: %s; save it, and run mhactl job off --delete",
                          data_dir, strerror(errno));

@@ -46,19 +46,16 @@ static enum error_code plan_secret(struct setup_plan *plan, const char *path, co
 static enum error_code plan_secrets(struct setup_plan *plan, const struct setup_spec *spec, struct error *err)
 {
     char path[SETUP_PATH_BYTES];
-    enum error_code code;
 
     if (plan->host.agent_configured)
         return ERR_OK; /* they are where agent.conf says, and were read there */
     snprintf(path, sizeof path, FILES_CONFIGURATION "/%s.key", spec->cluster);
-    code = plan_secret(plan, path, spec->key, "the cluster's key, the same on all members", err);
-    if (code == ERR_OK)
-        code = plan_secret(plan, FILES_PASSWORD, spec->agent_password, "the password of the agent's account",
-                           err);
-    if (code == ERR_OK && !spec->galera.on)
-        code = plan_secret(plan, FILES_REPLICATION_PASSWORD, spec->replication_password,
-                           "the password of the replication accounts", err);
-    return code;
+    TRY(plan_secret(plan, path, spec->key, "the cluster's key, the same on all members", err));
+    TRY(plan_secret(plan, FILES_PASSWORD, spec->agent_password, "the password of the agent's account", err));
+    if (!spec->galera.on)
+        TRY(plan_secret(plan, FILES_REPLICATION_PASSWORD, spec->replication_password,
+                        "the password of the replication accounts", err));
+    return ERR_OK;
 }
 
 /* ---- all of it ---- */

@@ -36,7 +36,9 @@ enum error_code error_prefix(struct error *err, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* The way to pass a failure up: returns the call's code from the calling function, unless it is ERR_OK.
- * A function that has something to release writes `if (code == ERR_OK) code = ...` before its clean-up. */
+ * A function that has something to release writes `if (code == ERR_OK) code = ...` before its clean-up.
+ * Codes are not chained with `?:`, and a call's code is its result, not err->code: `err` may be NULL.
+ * TRY is a block, so a compound literal among the call's arguments ends with it. */
 #define TRY(call)                           \
     do {                                    \
         enum error_code try_code_ = (call); \

@@ -307,10 +307,9 @@ enum error_code run_capture(const char *const *argv, const char *input, unsigned
                                     .shares_session = true,
                                     .timeout_ms = timeout_ms};
     struct run run;
-    enum error_code code = run_start(&run, &order, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(run_start(&run, &order, err));
     run_finish(&run);
     if (run.result.timed_out)
         code = error_set(err, ERR_TIMEOUT, "%s: timed out after %u s", argv[0], timeout_ms / 1000);

@@ -35,10 +35,7 @@ enum error_code run_watch_start(struct run_watch *watch, struct event_base *base
                                 const struct run_order *order, void (*ended)(void *context),
                                 struct error *err)
 {
-    enum error_code code = run_start(&watch->run, order, err);
-
-    if (code != ERR_OK)
-        return code;
+    TRY(run_start(&watch->run, order, err));
     watch->ended = ended;
     watch->deadline = evtimer_new(base, on_run_event, watch);
     if (watch->deadline && await_deadline(watch) &&

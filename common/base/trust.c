@@ -100,14 +100,11 @@ enum error_code trust_program(const char *path, bool *for_all, struct error *err
 {
     char line[256];
     struct stat facts;
-    enum error_code code;
     ssize_t size;
     int fd;
 
     *for_all = true;
-    code = walk(path, for_all, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(walk(path, for_all, err));
     if (stat(path, &facts) != 0 || !S_ISREG(facts.st_mode) || access(path, X_OK) != 0 ||
         (fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
         return error_set(err, ERR_REFUSED,

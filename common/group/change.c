@@ -15,14 +15,13 @@ static enum error_code propose(struct raft_group *group, const struct group_memb
                                uint64_t *index, struct error *err)
 {
     struct wire_bytes bytes;
-    enum error_code failed = wire_pack_membership(membership, &bytes, err);
+    enum error_code failed;
     enum raft_code code;
 
-    if (failed)
-        return failed;
+    TRY(wire_pack_membership(membership, &bytes, err));
     engine_take_output(group);
     failed = engine_reserve(group, 1, bytes.size, err);
-    if (failed) {
+    if (failed != ERR_OK) {
         free(bytes.data);
         return failed;
     }
@@ -112,7 +111,7 @@ void change_step(struct raft_group *group, uint64_t now_us)
         !can_all_vote(group, &status, now_us))
         return;
     code = propose(group, &next, &index, &err);
-    if (code && code != ERR_BUSY && code != ERR_NOT_LEADER)
+    if (code != ERR_OK && code != ERR_BUSY && code != ERR_NOT_LEADER)
         log_warning("cluster \"%s\": a member cannot be added: %s", group->cluster, err.text);
 }
 
@@ -220,9 +219,7 @@ static enum error_code make_change(const struct raft_group *group, enum group_ch
     if (old && old->id == group->id)
         return error_set(err, ERR_REFUSED, "%s leads the group; move that first: mhactl switchover", name);
     if (change != GROUP_REMOVE)
-        failed = find_non_member(group, name, &member, err);
-    if (failed)
-        return failed;
+        TRY(find_non_member(group, name, &member, err));
     if (change == GROUP_REPLACE && is_there(group, old))
         return error_set(err, ERR_REFUSED,
                          "%s is connected with the identity that it has in the group, and another node is "
@@ -252,17 +249,12 @@ enum error_code group_change_member(struct raft_group *group, enum group_change 
     struct group_membership next;
     struct raft_status status;
     uint64_t index;
-    enum error_code failed = check_leads(group, &status, err);
 
-    if (!failed)
-        failed = check_idle(group, &status, name, err);
-    if (!failed)
-        failed = make_change(group, change, name, &next, err);
-    if (!failed)
-        failed = check_quorum(group, &next, &status, err);
-    if (!failed)
-        failed = propose(group, &next, &index, err);
-    return failed;
+    TRY(check_leads(group, &status, err));
+    TRY(check_idle(group, &status, name, err));
+    TRY(make_change(group, change, name, &next, err));
+    TRY(check_quorum(group, &next, &status, err));
+    return propose(group, &next, &index, err);
 }
 
 /* ---- for status ---- */

@@ -106,12 +106,13 @@ static enum error_code commit(struct raft_group *group, struct error *err)
 static enum error_code finish(struct raft_group *group, struct error *err)
 {
     struct raft_snapshot snapshot = {.index = group->draft.index, .term = group->draft.term};
-    enum error_code code = store_map_snapshot(group->store, true, &snapshot, err);
+    enum error_code code;
 
-    if (code)
-        return code;
-    code = commit(group, err) ?: snapshots_adopt(group, &snapshot, &group->draft.membership, err);
-    if (code)
+    TRY(store_map_snapshot(group->store, true, &snapshot, err));
+    code = commit(group, err);
+    if (code == ERR_OK)
+        code = snapshots_adopt(group, &snapshot, &group->draft.membership, err);
+    if (code != ERR_OK)
         snapshot.release(snapshot.data, snapshot.size);
     else
         room_give_back(group);
@@ -139,19 +140,16 @@ static void on_ended(evutil_socket_t fd, short what, void *context)
     store_draft_discard(group->store);
     if (code == ERR_BUSY || code == ERR_NO_MEMORY)
         snapshots_postpone(group, err.text);
-    else if (code)
+    else if (code != ERR_OK)
         engine_fail(group, err.text);
 }
 
 static enum error_code start(struct raft_group *group, struct error *err)
 {
     struct draft *draft = &group->draft;
-    enum error_code code =
-        store_draft_begin(group->store, group->callbacks.state_bytes(group->context), &draft->handle, err)
-            ?: child_fork(&draft->child, WRITER, draft->handle, write_in_child, group, err);
 
-    if (code)
-        return code;
+    TRY(store_draft_begin(group->store, group->callbacks.state_bytes(group->context), &draft->handle, err));
+    TRY(child_fork(&draft->child, WRITER, draft->handle, write_in_child, group, err));
     draft->ended = event_new(group->base, draft->child.pidfd, EV_READ | EV_PERSIST, on_ended, group);
     if (draft->ended && event_add(draft->ended, NULL) == 0)
         return ERR_OK;
@@ -210,11 +208,11 @@ bool draft_spool(void *context, const struct raft_message *chunk, struct raft_sn
         return false;
     }
     draft->chunk_us = clock_now_us();
-    if (!code)
+    if (code == ERR_OK)
         code = store_draft_write(group->store, &draft->filling, chunk->data, chunk->size, &err);
-    if (!code && draft->filling.done == draft->filling.size)
+    if (code == ERR_OK && draft->filling.done == draft->filling.size)
         code = store_map_snapshot(group->store, true, whole, &err);
-    if (code)
+    if (code != ERR_OK)
         draft_discard(group);
     return engine_note_room(group, code ? ERR_BUSY : ERR_OK, &err) == ERR_OK;
 }

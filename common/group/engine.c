@@ -135,14 +135,10 @@ static bool remember_write(struct raft_group *group, const struct raft_output *o
 static enum error_code write_output(struct raft_group *group, const struct raft_output *output,
                                     struct error *err)
 {
-    enum error_code code = ERR_OK;
-
     if (output->has_snapshot)
-        code = snapshots_save(group, &output->snapshot, err);
-    if (!code)
-        code = store_append(group->store, output->has_hard_state ? &output->hard_state : NULL,
-                            output->entries, output->entry_count, err);
-    return code;
+        TRY(snapshots_save(group, &output->snapshot, err));
+    return store_append(group->store, output->has_hard_state ? &output->hard_state : NULL, output->entries,
+                        output->entry_count, err);
 }
 
 /* Entries that bring a membership, take one away, or a snapshot that has one. */
@@ -249,7 +245,7 @@ static bool apply_command(struct raft_group *group, const struct raft_entry *ent
         memcpy(copy, applied.data, applied.size);
     failed = group->callbacks.apply(group->context, applied.index, applied.term, copy, applied.size, &err);
     free(copy);
-    if (failed)
+    if (failed != ERR_OK)
         engine_not_applied(group, failed, err.text);
     return failed == ERR_OK;
 }
@@ -419,22 +415,18 @@ enum error_code engine_note_room(struct raft_group *group, enum error_code faile
 enum error_code engine_reserve(struct raft_group *group, unsigned entry_count, size_t bytes,
                                struct error *err)
 {
-    enum error_code failed;
-
     if (group->large && !room_log_may_grow(group))
         return error_set(err, ERR_BUSY, "the log waits for a snapshot");
     if (group->due_bytes + bytes > DUE_BYTES_MAX || group->due_entries + entry_count > DUE_ENTRIES_MAX)
         engine_take_output(group);
     /* One more: a leader's first entry asks for no room, and may be written with these. */
-    failed = engine_note_room(
+    TRY(engine_note_room(
         group,
         store_reserve(group->store, group->due_entries + entry_count + 1, group->due_bytes + bytes, err),
-        err);
-    if (!failed) {
-        group->due_entries += entry_count;
-        group->due_bytes += bytes;
-    }
-    return failed;
+        err));
+    group->due_entries += entry_count;
+    group->due_bytes += bytes;
+    return ERR_OK;
 }
 
 static size_t snapshot_bytes_max(const struct raft_group *group)
@@ -516,8 +508,8 @@ enum error_code engine_start(struct raft_group *group, struct error *err)
                                                    .term = recovered->snapshot.last_term,
                                                    .data = recovered->snapshot.data,
                                                    .size = recovered->snapshot.size};
-    if (group->large && restored.snapshot.index && snapshots_map(group, &restored.snapshot, err) != ERR_OK)
-        return err->code;
+    if (group->large && restored.snapshot.index)
+        TRY(snapshots_map(group, &restored.snapshot, err));
     group_membership_to_raft(&group->snapshot_membership, &restored.membership);
     failed = raft_trace_new(&group->tracer, &config, &restored, clock_now_us(), &group->raft);
     store_release_recovered(group->store);

@@ -59,34 +59,29 @@ static enum error_code become_formed(struct raft_group *group, const struct grou
     struct wire_snapshot snapshot = {.membership = *membership};
     struct store_snapshot stored = {0};
     struct wire_bytes bytes;
-    enum error_code failed = wire_pack_snapshot(&snapshot, &bytes, err);
+    enum error_code failed;
 
-    if (failed)
-        return failed;
+    TRY(wire_pack_snapshot(&snapshot, &bytes, err));
     stored.data = bytes.data;
     stored.size = bytes.size;
     failed = store_save_snapshot(group->store, &stored, err);
     free(bytes.data);
-    if (failed)
+    if (failed != ERR_OK)
         return failed;
     group->membership = group->snapshot_membership = group->applied_membership = *membership;
     group->formed = true;
     log_notice("cluster \"%s\": the group is formed, with %u members; this is %s (%016llx)", group->cluster,
                membership->count, group->name, (unsigned long long)group->id);
-    failed = members_learn(group, err);
-    if (!failed)
-        failed = engine_start(group, err);
-    return failed;
+    TRY(members_learn(group, err));
+    return engine_start(group, err);
 }
 
 /* The founding membership: all configured nodes, as they greeted us. */
 static enum error_code found(const struct raft_group *group, struct group_membership *membership,
                              struct error *err)
 {
-    enum error_code failed = ERR_OK;
-
     memset(membership, 0, sizeof *membership);
-    for (unsigned i = 0; i < group->node_count && !failed; i++) {
+    for (unsigned i = 0; i < group->node_count; i++) {
         const struct group_node *node = &group->nodes[i];
         struct group_membership_member member = {.arbiter = node->arbiter, .voter = true};
         if (node->joins)
@@ -96,9 +91,9 @@ static enum error_code found(const struct raft_group *group, struct group_member
         member.id = strcmp(node->name, group->name) == 0
                         ? group->id
                         : peers_by_name((struct raft_group *)group, node->name)->id;
-        failed = group_membership_add(membership, &member, err);
+        TRY(group_membership_add(membership, &member, err));
     }
-    return failed;
+    return ERR_OK;
 }
 
 static void send_form(struct raft_group *group)
@@ -134,9 +129,9 @@ void formation_try(struct raft_group *group)
                   group->cluster, err.text);
         return;
     }
-    if (!failed)
+    if (failed == ERR_OK)
         failed = become_formed(group, &membership, &err);
-    if (failed) {
+    if (failed != ERR_OK) {
         engine_fail(group, err.text);
         return;
     }
@@ -197,22 +192,21 @@ enum error_code formation_restore(struct raft_group *group, struct error *err)
                              "the data directory has a log, but not the membership that it belongs to");
         if (!forms_by_itself(group))
             return ERR_OK;
-        failed = found(group, &alone, err);
-        return failed ? failed : become_formed(group, &alone, err);
+        TRY(found(group, &alone, err));
+        return become_formed(group, &alone, err);
     }
     /* A large one is not copied: see snapshots_map. */
     failed = group->large
                  ? wire_view_snapshot(recovered->snapshot.data, recovered->snapshot.size, &snapshot, err)
                  : wire_unpack_snapshot(recovered->snapshot.data, recovered->snapshot.size, &snapshot, err);
-    if (failed)
+    if (failed != ERR_OK)
         return error_prefix(err, "the data directory's snapshot");
     snapshots_begin(group, &snapshot);
     group->membership = group->snapshot_membership;
     group->formed = true;
-    failed = members_learn(group, err);
-    if (!failed)
-        failed = engine_start(group, err);
-    return failed ? failed : check_configuration(group, err);
+    TRY(members_learn(group, err));
+    TRY(engine_start(group, err));
+    return check_configuration(group, err);
 }
 
 void formation_explain(struct raft_group *group)

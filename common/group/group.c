@@ -30,15 +30,14 @@ static enum error_code open_store(struct raft_group *group, const struct group_c
                                   struct error *err)
 {
     const struct files *files = config->files ? config->files : files_posix();
-    enum error_code failed =
-        group->large ? store_open_large(files, config->data_dir, group->cluster, group->name,
-                                        config->floor_bytes, &group->store, err)
-                     : (group->small ? store_open_small : store_open)(files, config->data_dir, group->cluster,
-                                                                      group->name, &group->store, err);
     const struct store_recovered *recovered;
 
-    if (failed)
-        return failed;
+    if (group->large)
+        TRY(store_open_large(files, config->data_dir, group->cluster, group->name, config->floor_bytes,
+                             &group->store, err));
+    else
+        TRY((group->small ? store_open_small : store_open)(files, config->data_dir, group->cluster,
+                                                           group->name, &group->store, err));
     recovered = store_recovered(group->store);
     group->id = recovered->id;
     if (recovered->torn_tail_cut)
@@ -56,7 +55,7 @@ static enum error_code open_group(struct raft_group *group, const struct group_c
         net_group_new(group->net, group->cluster, config->key, &peers_callbacks, group, &group->group, err);
 
     memcpy(keyring->keys[keyring->count++], config->key, NET_KEY_BYTES);
-    if (failed || !config->next_key)
+    if (failed != ERR_OK || !config->next_key)
         return failed;
     memcpy(keyring->keys[keyring->count++], config->next_key, NET_KEY_BYTES);
     return net_group_set_keys(group->group, keyring, err);
@@ -80,19 +79,19 @@ enum error_code group_open(struct event_base *base, struct net *net, const struc
     group->trace = config->trace;
     snprintf(group->trace_name, sizeof group->trace_name, "%s/%s", config->cluster, config->name);
     failed = take_configuration(group, config, err);
-    if (!failed)
+    if (failed == ERR_OK)
         failed = engine_open(group, err);
-    if (!failed)
+    if (failed == ERR_OK)
         failed = open_store(group, config, err);
-    if (!failed)
+    if (failed == ERR_OK)
         failed = open_group(group, config, err);
-    if (!failed) {
+    if (failed == ERR_OK) {
         net_group_set_silence(group->group, 2 * group->election_us / 1000);
         failed = peers_open(group, err);
     }
-    if (!failed)
+    if (failed == ERR_OK)
         failed = formation_restore(group, err);
-    if (failed) {
+    if (failed != ERR_OK) {
         group_close(group);
         return failed;
     }
@@ -121,11 +120,9 @@ const struct keyring *group_keyring(const struct raft_group *group)
 
 enum error_code group_set_keys(struct raft_group *group, const struct keyring *keyring, struct error *err)
 {
-    enum error_code failed = net_group_set_keys(group->group, keyring, err);
-
-    if (!failed)
-        group->keyring = *keyring;
-    return failed;
+    TRY(net_group_set_keys(group->group, keyring, err));
+    group->keyring = *keyring;
+    return ERR_OK;
 }
 
 /* ---- asking ---- */
@@ -304,9 +301,9 @@ enum error_code group_propose(struct raft_group *group, const void *data, size_t
 
     err = err ? err : &ignored;
     failed = check_running(group, err);
-    if (!failed)
+    if (failed == ERR_OK)
         failed = engine_reserve(group, 1, size, err);
-    if (!failed) {
+    if (failed == ERR_OK) {
         failed = explain(raft_trace_propose(&group->tracer, group->raft, clock_now_us(), RAFT_ENTRY_COMMAND,
                                             data, size, index),
                          err);
@@ -319,11 +316,11 @@ enum error_code group_read(struct raft_group *group, uint64_t *read, struct erro
 {
     enum error_code failed = check_running(group, err);
 
-    if (!failed && group->cannot_apply[0])
+    if (failed == ERR_OK && group->cannot_apply[0])
         failed = error_set(err, ERR_NEWER, "%s", group->cannot_apply);
-    if (!failed && group->reads_open == RAFT_READS_MAX)
+    if (failed == ERR_OK && group->reads_open == RAFT_READS_MAX)
         failed = error_set(err, ERR_BUSY, "%d reads are open already; try again", RAFT_READS_MAX);
-    if (!failed) {
+    if (failed == ERR_OK) {
         failed = explain(raft_trace_read(&group->tracer, group->raft, clock_now_us(), read), err);
         group->reads_open += !failed;
         engine_step_for_owner(group);
@@ -401,7 +398,7 @@ enum error_code group_transfer(struct raft_group *group, uint64_t to, struct err
 {
     enum error_code failed = check_running(group, err);
 
-    if (!failed) {
+    if (failed == ERR_OK) {
         failed = explain(raft_trace_transfer(&group->tracer, group->raft, clock_now_us(), to), err);
         engine_step_for_owner(group);
     }
@@ -412,7 +409,7 @@ enum error_code group_renew_term(struct raft_group *group, struct error *err)
 {
     enum error_code failed = check_running(group, err);
 
-    if (!failed) {
+    if (failed == ERR_OK) {
         failed = explain(raft_trace_renew_term(&group->tracer, group->raft, clock_now_us()), err);
         engine_step_for_owner(group);
     }

@@ -63,7 +63,6 @@ enum error_code members_learn(struct raft_group *group, struct error *err)
     }
     for (unsigned i = 0; i < group->membership.count; i++) {
         const struct group_membership_member *member = &group->membership.members[i];
-        enum error_code failed;
 
         greeting_forget(group, member->id);
         if (member->id == group->id || strcmp(member->name, group->name) == 0 ||
@@ -71,9 +70,7 @@ enum error_code members_learn(struct raft_group *group, struct error *err)
             continue;
         log_info("cluster \"%s\": the member \"%s\" (%s) was not in `nodes` when this program started",
                  group->cluster, member->name, member->address);
-        failed = peers_add(group, member->name, member->address, member->arbiter, false, err);
-        if (failed)
-            return failed;
+        TRY(peers_add(group, member->name, member->address, member->arbiter, false, err));
         peers_by_name(group, member->name)->id = member->id;
         addresses_follow_log(peers_by_name(group, member->name), member->address);
     }

@@ -44,11 +44,9 @@ enum error_code group_membership_check(const struct group_membership *membership
 enum error_code group_membership_add(struct group_membership *membership,
                                      const struct group_membership_member *member, struct error *err)
 {
-    enum error_code code = group_membership_check(membership, member, err);
     unsigned at = 0;
 
-    if (code)
-        return code;
+    TRY(group_membership_check(membership, member, err));
     while (at < membership->count && membership->members[at].id < member->id)
         at++;
     memmove(&membership->members[at + 1], &membership->members[at],

@@ -268,7 +268,6 @@ const struct net_callbacks peers_callbacks = {
 enum error_code peers_add(struct raft_group *group, const char *name, const char *address, bool arbiter,
                           bool configured, struct error *err)
 {
-    enum error_code failed;
     struct peer *peer;
     unsigned slot = 0;
 
@@ -281,9 +280,7 @@ enum error_code peers_add(struct raft_group *group, const char *name, const char
     peer->group = group;
     peer->arbiter = arbiter;
     peer->configured = configured;
-    failed = net_link_new(group->group, address, peer, &peer->link, err);
-    if (failed)
-        return failed;
+    TRY(net_link_new(group->group, address, peer, &peer->link, err));
     snprintf(peer->name, sizeof peer->name, "%s", name);
     snprintf(peer->address, sizeof peer->address, "%s", address);
     if (slot == group->peer_count)
@@ -311,12 +308,10 @@ void peers_drop(struct peer *peer)
 
 enum error_code peers_open(struct raft_group *group, struct error *err)
 {
-    enum error_code failed = ERR_OK;
-
-    for (unsigned i = 0; i < group->node_count && !failed; i++) {
+    for (unsigned i = 0; i < group->node_count; i++) {
         const struct group_node *node = &group->nodes[i];
         if (strcmp(node->name, group->name) != 0)
-            failed = peers_add(group, node->name, node->address, node->arbiter, true, err);
+            TRY(peers_add(group, node->name, node->address, node->arbiter, true, err));
     }
-    return failed;
+    return ERR_OK;
 }

@@ -54,13 +54,12 @@ void snapshots_begin(struct raft_group *group, struct wire_snapshot *snapshot)
 
 enum error_code snapshots_map(struct raft_group *group, struct raft_snapshot *snapshot, struct error *err)
 {
-    enum error_code code = store_map_snapshot(group->store, false, snapshot, err);
+    enum error_code code;
 
-    if (code)
-        return code;
+    TRY(store_map_snapshot(group->store, false, snapshot, err));
     snapshots_drop_restore(group);
     code = wire_view_snapshot(snapshot->data, snapshot->size, &group->restore, err);
-    if (code)
+    if (code != ERR_OK)
         snapshot->release(snapshot->data, snapshot->size);
     return code;
 }
@@ -89,12 +88,12 @@ enum error_code snapshots_save(struct raft_group *group, const struct raft_snaps
 
     free(group->cannot_compact);
     group->cannot_compact = NULL;
-    if (code)
+    if (code != ERR_OK)
         return code;
     code = group->large ? store_draft_save(group->store, snapshot->index, snapshot->term, err)
                         : store_save_snapshot(group->store, &stored, err);
     group->draft.chunk_us = 0;
-    if (code) {
+    if (code != ERR_OK) {
         wire_free_snapshot(&unpacked);
         return code;
     }
@@ -215,11 +214,10 @@ static enum error_code take(struct raft_group *group, const struct wire_bytes *b
                                     .size = bytes->size};
     struct raft_snapshot snapshot = {
         .index = group->applied_index, .term = group->applied_term, .data = bytes->data, .size = bytes->size};
-    enum error_code code = store_reserve_snapshot(group->store, bytes->size, err);
 
-    if (!code)
-        code = store_save_snapshot(group->store, &stored, err);
-    return code ? code : snapshots_adopt(group, &snapshot, &group->applied_membership, err);
+    TRY(store_reserve_snapshot(group->store, bytes->size, err));
+    TRY(store_save_snapshot(group->store, &stored, err));
+    return snapshots_adopt(group, &snapshot, &group->applied_membership, err);
 }
 
 void snapshots_compact(struct raft_group *group)
@@ -238,12 +236,12 @@ void snapshots_compact(struct raft_group *group)
     }
     engine_take_output(group); /* what has its room in the log that ends here */
     code = pack(group, &bytes, &err);
-    if (!code) {
+    if (code == ERR_OK) {
         code = take(group, &bytes, &err);
         free(bytes.data);
     }
     if (code == ERR_BUSY || code == ERR_NO_MEMORY)
         snapshots_postpone(group, err.text);
-    else if (code)
+    else if (code != ERR_OK)
         engine_fail(group, err.text);
 }

@@ -24,7 +24,7 @@ static enum error_code find_membership(const struct contents *contents, struct f
     *out = (struct found_membership){0};
     if (contents->snapshot.data) {
         code = wire_unpack_snapshot(contents->snapshot.data, contents->snapshot.size, &snapshot, err);
-        if (code)
+        if (code != ERR_OK)
             return error_prefix(err, "the snapshot's membership");
         out->membership = out->of_snapshot = snapshot.membership;
         wire_free_snapshot(&snapshot);
@@ -158,17 +158,17 @@ int group_verify_store(const char *dir, FILE *out, FILE *errors)
     struct error err;
     enum error_code code = store_verify(files_posix(), dir, &contents, &err);
 
-    if (!code) {
+    if (code == ERR_OK) {
         code = find_membership(&contents, &found, &err);
-        if (!code && contents.snapshot.data)
+        if (code == ERR_OK && contents.snapshot.data)
             code = check_with_raft(&contents, &found.of_snapshot, &err);
         if (code == ERR_INVALID || code == ERR_CORRUPT)
             code = unfit(dir, &err);
     }
-    if (!code)
+    if (code == ERR_OK)
         print(dir, &contents, &found, out);
     contents_free(&contents);
-    if (code)
+    if (code != ERR_OK)
         fprintf(errors, "%s\n", err.text);
     return code == ERR_OK        ? GROUP_VERIFY_SOUND
            : code == ERR_CORRUPT ? GROUP_VERIFY_DAMAGED

@@ -125,7 +125,6 @@ enum error_code wire_pack_application(const void *data, size_t size, struct wire
 
 static enum error_code hello_from_proto(const Mha__Hello *message, struct wire_hello *out, struct error *err)
 {
-    enum error_code code;
     size_t refused = strlen(message->refused);
 
     memset(out, 0, sizeof *out);
@@ -135,18 +134,12 @@ static enum error_code hello_from_proto(const Mha__Hello *message, struct wire_h
     out->nodes_digest = message->nodes_digest;
     out->membership_index = message->membership_index;
     out->arbiter = message->arbiter;
-    code = wire_copy_text(message->cluster, out->cluster, sizeof out->cluster, "the cluster's name", err);
-    if (!code)
-        code = wire_copy_text(message->name, out->name, sizeof out->name, "the sender's name", err);
-    if (!code)
-        code = wire_copy_text(message->to, out->to, sizeof out->to, "the recipient's name", err);
-    if (!code)
-        code =
-            wire_copy_text(message->address, out->address, sizeof out->address, "the sender's address", err);
-    if (!code && message->membership)
-        code = wire_membership_from_proto(message->membership, &out->membership, err);
-    if (code)
-        return code;
+    TRY(wire_copy_text(message->cluster, out->cluster, sizeof out->cluster, "the cluster's name", err));
+    TRY(wire_copy_text(message->name, out->name, sizeof out->name, "the sender's name", err));
+    TRY(wire_copy_text(message->to, out->to, sizeof out->to, "the recipient's name", err));
+    TRY(wire_copy_text(message->address, out->address, sizeof out->address, "the sender's address", err));
+    if (message->membership)
+        TRY(wire_membership_from_proto(message->membership, &out->membership, err));
     if (!group_name_valid(out->cluster) || !group_name_valid(out->name))
         return error_set(err, ERR_INVALID, "a greeting without a valid cluster and name");
     if (out->to[0] != '\0' && !group_name_valid(out->to))
@@ -204,9 +197,7 @@ static enum error_code raft_from_proto(const Mha__RaftMessage *message, struct w
     to->entry_count = (unsigned)message->n_entries;
     to->entries = out->entries;
     for (unsigned i = 0; i < to->entry_count; i++) {
-        enum error_code code = codec_entry_from_proto(message->entries[i], &out->entries[i], err);
-        if (code)
-            return code;
+        TRY(codec_entry_from_proto(message->entries[i], &out->entries[i], err));
         if (out->entries[i].index != message->log_index + 1 + i)
             return error_set(err, ERR_INVALID, "a message with a gap in its entries");
     }
@@ -250,7 +241,7 @@ enum error_code wire_unpack_frame(const void *data, size_t size, struct wire_fra
     if (!frame)
         return error_set(err, ERR_INVALID, "%zu bytes that are not a frame", size);
     code = frame_from_proto(frame, out, err);
-    if (code) {
+    if (code != ERR_OK) {
         mha__peer_frame__free_unpacked(frame, NULL);
         return code;
     }

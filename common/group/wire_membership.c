@@ -56,40 +56,31 @@ void wire_membership_to_proto(const struct group_membership *membership, struct 
 static enum error_code member_from_proto(const Mha__Member *from, struct group_membership_member *member,
                                          struct error *err)
 {
-    enum error_code code;
-
     if (from->kind != MHA__MEMBER_KIND__MEMBER_DATA && from->kind != MHA__MEMBER_KIND__MEMBER_ARBITER)
         return error_set(err, ERR_INVALID, "a member of the unknown kind %d", (int)from->kind);
     member->id = from->id;
     member->arbiter = from->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
     member->voter = from->voter;
-    code = wire_copy_text(from->name, member->name, sizeof member->name, "a member's name", err);
-    if (!code)
-        code =
-            wire_copy_text(from->address, member->address, sizeof member->address, "a member's address", err);
-    return code;
+    TRY(wire_copy_text(from->name, member->name, sizeof member->name, "a member's name", err));
+    return wire_copy_text(from->address, member->address, sizeof member->address, "a member's address", err);
 }
 
 enum error_code wire_membership_from_proto(const Mha__Membership *message, struct group_membership *out,
                                            struct error *err)
 {
-    enum error_code code = ERR_OK;
-
     memset(out, 0, sizeof *out);
     if (!message || message->n_members == 0)
         return error_set(err, ERR_INVALID, "a membership without members");
-    for (size_t i = 0; i < message->n_members && !code; i++) {
+    for (size_t i = 0; i < message->n_members; i++) {
         struct group_membership_member member = {0};
-        code = member_from_proto(message->members[i], &member, err);
-        if (!code)
-            code = group_membership_add(out, &member, err);
+        TRY(member_from_proto(message->members[i], &member, err));
+        TRY(group_membership_add(out, &member, err));
     }
-    if (!code && message->joining) {
-        code = member_from_proto(message->joining, &out->joining, err);
-        if (!code)
-            code = group_membership_check(out, &out->joining, err);
+    if (message->joining) {
+        TRY(member_from_proto(message->joining, &out->joining, err));
+        TRY(group_membership_check(out, &out->joining, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 enum error_code wire_pack_membership(const struct group_membership *membership, struct wire_bytes *out,
@@ -146,7 +137,7 @@ enum error_code wire_unpack_snapshot(const void *data, size_t size, struct wire_
     if (!message)
         return error_set(err, ERR_INVALID, "%zu bytes that are not a snapshot", size);
     code = wire_membership_from_proto(message->membership, &out->membership, err);
-    if (code) {
+    if (code != ERR_OK) {
         mha__snapshot__free_unpacked(message, NULL);
         return code;
     }
@@ -162,10 +153,10 @@ enum error_code wire_view_snapshot(const uint8_t *data, size_t size, struct wire
                                    struct error *err)
 {
     size_t at = codec_snapshot_head_bytes(data, size);
-    enum error_code code = wire_unpack_snapshot(data, at, out, err);
 
-    if (code || at == size)
-        return code;
+    TRY(wire_unpack_snapshot(data, at, out, err));
+    if (at == size)
+        return ERR_OK;
     for (int varint = 0; varint < 2; varint++) /* the state's tag and length */
         while (data[at++] & 0x80)
             continue;

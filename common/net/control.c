@@ -343,9 +343,9 @@ static enum error_code open_control(struct event_base *base, const char *path, b
     control->address.sun_family = AF_UNIX;
     memcpy(control->address.sun_path, path, strlen(path) + 1);
     failed = make_room(&control->address, err);
-    if (!failed)
+    if (failed == ERR_OK)
         failed = make_socket(&control->address, public, &fd, err);
-    if (failed) {
+    if (failed != ERR_OK) {
         free(control);
         return failed;
     }

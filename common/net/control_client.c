@@ -160,9 +160,7 @@ static enum error_code transfer(const struct control_client *connection, short d
         } else if (moved == 0) {
             return broken(connection, "end of file", err);
         } else if (errno == EAGAIN) {
-            enum error_code code = wait_for(connection, direction, deadline_us, err);
-            if (code != ERR_OK)
-                return code;
+            TRY(wait_for(connection, direction, deadline_us, err));
         } else if (errno != EINTR) {
             return broken(connection, strerror(errno), err);
         }
@@ -196,12 +194,11 @@ static enum error_code receive_reply(const struct control_client *connection, ui
                                      Mha__ControlReply **reply, struct error *err)
 {
     uint8_t length[LENGTH_BYTES];
-    enum error_code code = transfer(connection, POLLIN, length, sizeof length, deadline_us, err);
+    enum error_code code;
     size_t size = 0;
     uint8_t *data;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(transfer(connection, POLLIN, length, sizeof length, deadline_us, err));
     for (unsigned i = 0; i < LENGTH_BYTES; i++)
         size = size << 8 | length[i];
     /* An empty frame is an empty message: done, nothing to say. */
@@ -230,12 +227,9 @@ enum error_code control_client_ask(struct control_client *connection, const Mha_
                                    uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
 {
     uint64_t deadline_us = deadline_after(timeout_ms);
-    enum error_code code;
 
     *reply = NULL;
-    code = send_request(connection, request, deadline_us, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(send_request(connection, request, deadline_us, err));
     return receive_reply(connection, deadline_us, reply, err);
 }
 
@@ -248,10 +242,9 @@ enum error_code control_client_ask_once(const char *socket_path, const Mha__Cont
                                         uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
 {
     struct control_client *connection = NULL;
-    enum error_code code = control_client_connect(socket_path, timeout_ms, &connection, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(control_client_connect(socket_path, timeout_ms, &connection, err));
     code = control_client_ask(connection, request, timeout_ms, reply, err);
     control_client_close(connection);
     return code;

@@ -107,10 +107,10 @@ enum error_code keyring_read(const char *key_file, struct keyring *out, struct e
     snprintf(next_file, sizeof next_file, "%s" KEYRING_NEXT_SUFFIX, key_file);
     if (code != ERR_OK || access(next_file, F_OK) != 0)
         return code;
-    code = net_key_read(next_file, out->keys[1], err);
-    if (code == ERR_OK && memcmp(out->keys[0], out->keys[1], NET_KEY_BYTES) != 0)
+    TRY(net_key_read(next_file, out->keys[1], err));
+    if (memcmp(out->keys[0], out->keys[1], NET_KEY_BYTES) != 0)
         out->count = 2;
-    return code;
+    return ERR_OK;
 }
 
 int keyring_find(const struct keyring *keyring, uint64_t fingerprint)

@@ -210,7 +210,7 @@ enum error_code net_new(struct event_base *base, struct net **out, struct error 
     net->accept_again = evtimer_new(base, accept_again, net);
     failed = net->accept_again ? tls_context_new(&net->tls, err)
                                : error_set(err, ERR_NO_MEMORY, "no memory for the network");
-    if (failed) {
+    if (failed != ERR_OK) {
         net_free(net);
         return failed;
     }

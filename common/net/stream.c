@@ -143,7 +143,6 @@ static enum error_code handshake(struct net_stream *stream, struct error *err)
     for (;;) {
         char why[TLS_WHY_BYTES];
         int result, kind;
-        enum error_code code;
 
         ERR_clear_error();
         errno = 0;
@@ -155,9 +154,7 @@ static enum error_code handshake(struct net_stream *stream, struct error *err)
             tls_explain(&stream->peer, ERR_peek_error(), why);
             return error_set(err, ERR_REFUSED, "%s: %s", stream->address, why);
         }
-        code = wait_for(stream, result, "the handshake with", err);
-        if (code != ERR_OK)
-            return code;
+        TRY(wait_for(stream, result, "the handshake with", err));
     }
     if (tls_authenticated(stream->ssl, &stream->peer))
         return ERR_OK;
@@ -174,17 +171,13 @@ enum error_code net_stream_accept(int listener, const char *cluster, const struc
     int fd;
 
     do {
-        code = waiter->wait(waiter->context, listener, POLLIN, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(waiter->wait(waiter->context, listener, POLLIN, err));
         size = sizeof address;
         fd = accept4(listener, (struct sockaddr *)&address, &size, SOCK_CLOEXEC | SOCK_NONBLOCK);
     } while (fd < 0 && (errno == EAGAIN || errno == EINTR || errno == ECONNABORTED));
     if (fd < 0)
         return error_set(err, ERR_IO, "no connection can be accepted: %s", strerror(errno));
-    code = stream_new(fd, false, cluster, keyring->keys[0], waiter, out, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(stream_new(fd, false, cluster, keyring->keys[0], waiter, out, err));
     sockets_address_text((struct sockaddr *)&address, size, (*out)->address);
     code = net_group_set_keys((*out)->group, keyring, err);
     if (code == ERR_OK)
@@ -202,10 +195,9 @@ enum error_code net_stream_dial(const char *address, const char *cluster, const 
 {
     struct addrinfo *found;
     int fd = -1;
-    enum error_code code = resolve(address, &found, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(resolve(address, &found, err));
     code = dial_any(found, address, waiter, &fd, err);
     freeaddrinfo(found);
     if (code == ERR_OK)
@@ -227,7 +219,6 @@ enum error_code net_stream_write(struct net_stream *stream, const void *data, si
 
     while (size > 0) {
         size_t done = 0;
-        enum error_code code;
         int result;
 
         ERR_clear_error();
@@ -238,9 +229,7 @@ enum error_code net_stream_write(struct net_stream *stream, const void *data, si
             size -= done;
             continue;
         }
-        code = wait_for(stream, result, "sending to", err);
-        if (code != ERR_OK)
-            return code;
+        TRY(wait_for(stream, result, "sending to", err));
     }
     return ERR_OK;
 }
@@ -249,7 +238,6 @@ enum error_code net_stream_read(struct net_stream *stream, void *data, size_t si
                                 struct error *err)
 {
     for (;;) {
-        enum error_code code;
         int result;
 
         *got = 0;
@@ -258,9 +246,7 @@ enum error_code net_stream_read(struct net_stream *stream, void *data, size_t si
         result = SSL_read_ex(stream->ssl, data, size, got);
         if (result == 1 || SSL_get_error(stream->ssl, result) == SSL_ERROR_ZERO_RETURN)
             return ERR_OK;
-        code = wait_for(stream, result, "receiving from", err);
-        if (code != ERR_OK)
-            return code;
+        TRY(wait_for(stream, result, "receiving from", err));
     }
 }
 
@@ -285,9 +271,7 @@ static enum error_code read_all(struct net_stream *stream, uint8_t *data, size_t
 {
     while (size > 0) {
         size_t got;
-        enum error_code code = net_stream_read(stream, data, size, &got, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(net_stream_read(stream, data, size, &got, err));
         if (got == 0)
             return error_set(err, ERR_IO, "%s closed the connection without responding; see its log",
                              stream->address);
@@ -301,10 +285,9 @@ enum error_code net_stream_receive_frame(struct net_stream *stream, size_t size_
                                          size_t *size, struct error *err)
 {
     uint8_t header[FRAMES_HEADER_BYTES];
-    enum error_code code = read_all(stream, header, sizeof header, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(read_all(stream, header, sizeof header, err));
     *size = 0;
     for (unsigned i = 0; i < sizeof header; i++)
         *size = *size << 8 | header[i];

@@ -7,19 +7,13 @@ enum error_code contents_read(const struct folder *folder, const char *cluster, 
                               struct contents *out, struct error *err)
 {
     static const struct raft_hard_state nothing;
-    enum error_code code;
 
     memset(out, 0, sizeof *out);
-    code = identity_read(folder, cluster, name, &out->identity, err);
-    if (!code)
-        code = snapshot_read(folder, &out->snapshot, err);
-    if (code)
-        return code;
+    TRY(identity_read(folder, cluster, name, &out->identity, err));
+    TRY(snapshot_read(folder, &out->snapshot, err));
     out->covered = (struct recover_snapshot){out->snapshot.data != NULL, out->snapshot.last_index,
                                              out->snapshot.last_term};
-    code = recover_log(folder, out->identity.id, &out->covered, &out->log, err);
-    if (code)
-        return code;
+    TRY(recover_log(folder, out->identity.id, &out->covered, &out->log, err));
     out->something = out->snapshot.data != NULL || out->log.entry_count > 0 ||
                      memcmp(&out->log.hard_state, &nothing, sizeof nothing) != 0;
     /* The first start writes the log before the identity: an identity without a log is a log that somebody

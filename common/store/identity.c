@@ -38,9 +38,9 @@ enum error_code identity_read(const struct folder *folder, const char *cluster, 
     enum error_code code;
 
     memset(out, 0, sizeof *out);
-    code = sealed_read(folder, IDENTITY_FILE, identity_magic, IDENTITY_BYTES_MAX, &payload, &size, err);
-    if (code || !payload)
-        return code;
+    TRY(sealed_read(folder, IDENTITY_FILE, identity_magic, IDENTITY_BYTES_MAX, &payload, &size, err));
+    if (!payload)
+        return ERR_OK;
     codec_allocator_init(&allocator, size);
     message = mha__identity__unpack(&allocator.protobuf, size, payload);
     free(payload);
@@ -48,7 +48,7 @@ enum error_code identity_read(const struct folder *folder, const char *cluster, 
         code = sealed_damaged(err, folder, IDENTITY_FILE, SEALED_HEADER_BYTES, "holds no identity");
     else
         code = check_owner(folder, message, cluster, name, err);
-    if (!code) {
+    if (code == ERR_OK) {
         out->id = message->id;
         snprintf(out->cluster, sizeof out->cluster, "%s", message->cluster);
         snprintf(out->name, sizeof out->name, "%s", message->name);

@@ -25,8 +25,9 @@ void store_hold(struct store *store, size_t bytes)
     enum error_code code;
 
     spare_provide(folder, 0, store->wal.segment_bytes);
-    code =
-        reserve_hold(folder, RESERVE_FILE, bytes, NULL) ?: reserve_hold(folder, SNAPSHOT_FILE, bytes, NULL);
+    code = reserve_hold(folder, RESERVE_FILE, bytes, NULL);
+    if (code == ERR_OK)
+        code = reserve_hold(folder, SNAPSHOT_FILE, bytes, NULL);
     reserve = reserve_held(folder, RESERVE_FILE);
     snapshot = reserve_held(folder, SNAPSHOT_FILE);
     store->held_bytes = reserve + snapshot;

@@ -97,9 +97,7 @@ static enum error_code replay_entries(const Mha__WalRecord *message, const struc
 {
     for (size_t i = 0; i < message->n_entries; i++) {
         struct raft_entry entry;
-        enum error_code code = codec_entry_from_proto(message->entries[i], &entry, err);
-        if (code)
-            return code;
+        TRY(codec_entry_from_proto(message->entries[i], &entry, err));
         if (i > 0 && entry.index != message->entries[i - 1]->index + 1)
             return error_set(err, ERR_INVALID, "a gap after entry %" PRIu64, message->entries[i - 1]->index);
         if (i == 0) {
@@ -113,9 +111,7 @@ static enum error_code replay_entries(const Mha__WalRecord *message, const struc
                                  "entries before %" PRIu64 " are missing, and no snapshot has them",
                                  entry.index);
         }
-        code = keep_entry(log, &entry, err);
-        if (code)
-            return code;
+        TRY(keep_entry(log, &entry, err));
     }
     return ERR_OK;
 }
@@ -229,9 +225,7 @@ static enum error_code scan_segment(struct scan *scan, uint64_t number, const ch
         snprintf(what, sizeof what, "ends at byte %zu, and had %" PRIu64, size, header.size);
         return damaged(err, scan->folder, name, what);
     }
-    code = check_header(scan, &header, number, name, err);
-    if (code)
-        return code;
+    TRY(check_header(scan, &header, number, name, err));
     if (!scan->started)
         scan->log->last_sequence = header.first_sequence - 1;
     scan->started = true;
@@ -248,7 +242,7 @@ static enum error_code scan_segment(struct scan *scan, uint64_t number, const ch
                      problem.text);
             return damaged(err, scan->folder, name, what);
         }
-        if (code)
+        if (code != ERR_OK)
             return error_set(err, code, "%s", problem.text);
         scan->log->last_sequence = record.sequence;
         if (record.synced > scan->durable)
@@ -298,12 +292,9 @@ static enum error_code find_start(const struct folder *folder, const struct name
 
     for (unsigned i = names->count; i-- > 0;) {
         struct segment_header header;
-        enum error_code code;
 
         wal_segment_name(names->numbers[i], name);
-        code = read_header(folder, name, &header, err);
-        if (code)
-            return code;
+        TRY(read_header(folder, name, &header, err));
         *out = i;
         if (header.copied != 0)
             return ERR_OK;
@@ -393,14 +384,11 @@ enum error_code recover_remove_old(const struct folder *folder, uint64_t number,
     for (;;) { /* one by one: a directory must not change while it is read */
         struct leftovers leftovers = {.number = number};
         int result = files->list(files->context, folder->path, find_leftover, &leftovers);
-        enum error_code code;
         if (result < 0)
             return fileio_error(err, "cannot be listed", folder->path, result);
         if (leftovers.name[0] == '\0')
             return removed ? fileio_sync_dir(folder, err) : ERR_OK;
-        code = fileio_remove(folder, leftovers.name, err);
-        if (code)
-            return code;
+        TRY(fileio_remove(folder, leftovers.name, err));
         removed = true;
     }
 }

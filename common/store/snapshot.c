@@ -34,13 +34,12 @@ static enum error_code read_position(const uint8_t *data, size_t size, uint64_t 
 enum error_code snapshot_read(const struct folder *folder, struct store_snapshot *out, struct error *err)
 {
     uint8_t *payload;
-    enum error_code code;
 
     *out = (struct store_snapshot){0};
-    code = sealed_read(folder, SNAPSHOT_FILE, snapshot_magic(false), STORE_SNAPSHOT_BYTES_MAX, &payload,
-                       &out->size, err);
-    if (code || !payload)
-        return code;
+    TRY(sealed_read(folder, SNAPSHOT_FILE, snapshot_magic(false), STORE_SNAPSHOT_BYTES_MAX, &payload,
+                    &out->size, err));
+    if (!payload)
+        return ERR_OK;
     if (read_position(payload, out->size, &out->last_index, &out->last_term) != ERR_OK) {
         free(payload);
         return sealed_damaged(err, folder, SNAPSHOT_FILE, SEALED_HEADER_BYTES, "holds no snapshot");
@@ -66,9 +65,8 @@ static enum error_code check(const struct store_snapshot *snapshot, struct error
 enum error_code snapshot_write(const struct folder *folder, const struct store_snapshot *snapshot,
                                struct error *err)
 {
-    return check(snapshot, err)
-               ?: sealed_write(folder, SNAPSHOT_FILE, snapshot_magic(false), snapshot->data, snapshot->size,
-                               err);
+    TRY(check(snapshot, err));
+    return sealed_write(folder, SNAPSHOT_FILE, snapshot_magic(false), snapshot->data, snapshot->size, err);
 }
 
 /* A file of that size is made and removed: what comes next on this thread is the snapshot itself. */

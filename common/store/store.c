@@ -53,7 +53,6 @@ static enum error_code pin_lock(struct store *store, struct error *err)
 static enum error_code open_folder(struct store *store, const char *dir, struct error *err)
 {
     const struct files *files = store->folder.files;
-    enum error_code code;
     int result;
 
     if (strlen(dir) >= sizeof store->folder.path)
@@ -62,8 +61,8 @@ static enum error_code open_folder(struct store *store, const char *dir, struct 
     result = files->make_dir(files->context, dir);
     if (result != 0)
         return error_set(err, ERR_IO, "%s: cannot be created: %s", dir, strerror(-result));
-    code = lock_folder(store, err);
-    return code || !store->wal.fitted ? code : pin_lock(store, err);
+    TRY(lock_folder(store, err));
+    return !store->wal.fitted ? ERR_OK : pin_lock(store, err);
 }
 
 static size_t data_bytes(const struct raft_entry *entries, unsigned entry_count)
@@ -102,11 +101,9 @@ static enum error_code fit_segment(struct store *store, const struct recovered_l
 static enum error_code resume_log(struct store *store, struct error *err)
 {
     const struct recovered_log *log = &store->contents.log;
-    enum error_code code = wal_resume(&store->wal, log->last_number, log->last_sequence, log->end_offset,
-                                      log->segment_bytes, err);
 
-    if (code)
-        return code;
+    TRY(wal_resume(&store->wal, log->last_number, log->last_sequence, log->end_offset, log->segment_bytes,
+                   err));
     spare_provide(&store->folder, log->first_number, store->wal.segment_bytes);
     return recover_remove_old(&store->folder, log->first_number, err);
 }
@@ -115,7 +112,6 @@ static enum error_code resume_log(struct store *store, struct error *err)
 static enum error_code restart_log(struct store *store, struct error *err)
 {
     struct recovered_log *log = &store->contents.log;
-    enum error_code code;
 
     store->wal.snapshot_next = store->snapshot.exists ? store->snapshot.last_index + 1 : 0;
     if (store->folder.large && log->entry_count > 0) /* they follow the snapshot, so it is of their history */
@@ -123,20 +119,16 @@ static enum error_code restart_log(struct store *store, struct error *err)
     if (store->wal.fitted && log->segment_count > 0) /* the size of the spare that is there */
         store->wal.segment_bytes =
             log->segment_bytes < WAL_SEGMENT_BYTES ? log->segment_bytes : WAL_SEGMENT_BYTES;
-    code = fit_segment(store, log, (struct restart){0}, err);
-    if (code)
-        return code;
+    TRY(fit_segment(store, log, (struct restart){0}, err));
     /* a start that was cut short may have left the spare's room under another name */
     spare_provide(&store->folder, log->first_number, store->wal.segment_bytes);
-    code = wal_start(&store->wal, log->last_number + 1, log->last_sequence + 1, &log->hard_state,
-                     log->entries, log->entry_count, err);
-    if (code)
-        return code;
+    TRY(wal_start(&store->wal, log->last_number + 1, log->last_sequence + 1, &log->hard_state, log->entries,
+                  log->entry_count, err));
     spare_provide(&store->folder, store->wal.number, store->wal.segment_bytes);
-    code = recover_remove_old(&store->folder, store->wal.number, err);
-    if (!code) /* of the room that this has freed, if no old segment had the right size */
-        spare_provide(&store->folder, store->wal.number, store->wal.segment_bytes);
-    return code;
+    TRY(recover_remove_old(&store->folder, store->wal.number, err));
+    /* of the room that this has freed, if no old segment had the right size */
+    spare_provide(&store->folder, store->wal.number, store->wal.segment_bytes);
+    return ERR_OK;
 }
 
 static enum error_code open_contents(struct store *store, const char *cluster, const char *name,
@@ -146,11 +138,9 @@ static enum error_code open_contents(struct store *store, const char *cluster, c
     struct contents *contents = &store->contents;
     struct recovered_log *log = &contents->log;
     bool first_start;
-    enum error_code code;
+    enum error_code code = ERR_OK;
 
-    code = contents_read(&store->folder, cluster, name, contents, err);
-    if (code)
-        return code;
+    TRY(contents_read(&store->folder, cluster, name, contents, err));
     store->snapshot = contents->covered;
     found->id = contents->identity.id;
     found->has_snapshot = contents->snapshot.data != NULL;
@@ -159,11 +149,11 @@ static enum error_code open_contents(struct store *store, const char *cluster, c
     if (first_start)
         code = identity_make(&found->id, err);
     store->wal.id = found->id;
-    if (!code)
+    if (code == ERR_OK)
         code = restart_log(store, err);
-    if (!code && first_start) /* after the log: see contents_read */
+    if (code == ERR_OK && first_start) /* after the log: see contents_read */
         code = identity_write(&store->folder, cluster, name, found->id, err);
-    if (code)
+    if (code != ERR_OK)
         return code;
     found->had_state = contents->something;
     found->hard_state = log->hard_state;
@@ -329,9 +319,8 @@ static enum error_code before_entries(struct store *store, struct error *err)
 
 static enum error_code sync_and_compact(struct store *store, struct restart why, struct error *err)
 {
-    enum error_code code = store_sync(store, err);
-
-    return code ? code : compact(store, why, err);
+    TRY(store_sync(store, err));
+    return compact(store, why, err);
 }
 
 /* A small store grows before it must, so that a full disk finds room in it. */
@@ -349,28 +338,22 @@ static enum error_code append(struct store *store, const struct raft_hard_state 
 {
     enum error_code code = grow(store, entry_count, data_bytes(entries, entry_count), err);
 
-    if (!code)
+    if (code == ERR_OK)
         code = wal_append(&store->wal, hard_state, entries, entry_count, err);
     if (code != ERR_BUSY || !wal_is_single(&store->wal) || !wal_may_use_reserve(entries, entry_count))
         return code;
-    code = sync_and_compact(store, (struct restart){0}, err); /* only the last vote is copied */
-    return code ? code : wal_append(&store->wal, hard_state, entries, entry_count, err);
+    TRY(sync_and_compact(store, (struct restart){0}, err)); /* only the last vote is copied */
+    return wal_append(&store->wal, hard_state, entries, entry_count, err);
 }
 
 enum error_code store_append(struct store *store, const struct raft_hard_state *hard_state,
                              const struct raft_entry *entries, unsigned entry_count, struct error *err)
 {
-    enum error_code code = check_alive(store, err);
-
-    if (code)
-        return code;
+    TRY(check_alive(store, err));
     check_batch(store, hard_state, entries, entry_count);
     if (entry_count > 0)
-        code = before_entries(store, err);
-    if (!code)
-        code = final(store, append(store, hard_state, entries, entry_count, err));
-    if (code)
-        return code;
+        TRY(before_entries(store, err));
+    TRY(final(store, append(store, hard_state, entries, entry_count, err)));
     if (hard_state)
         store->hard_state = *hard_state;
     if (entry_count > 0) {
@@ -382,20 +365,16 @@ enum error_code store_append(struct store *store, const struct raft_hard_state *
 
 enum error_code store_reserve(struct store *store, unsigned entry_count, size_t bytes, struct error *err)
 {
-    enum error_code code = check_alive(store, err);
-
-    if (!code)
-        code = before_entries(store, err);
-    if (!code)
-        code = grow(store, entry_count, bytes, err);
-    return code ? code : final(store, wal_reserve(&store->wal, entry_count, bytes, err));
+    TRY(check_alive(store, err));
+    TRY(before_entries(store, err));
+    TRY(grow(store, entry_count, bytes, err));
+    return final(store, wal_reserve(&store->wal, entry_count, bytes, err));
 }
 
 enum error_code store_sync(struct store *store, struct error *err)
 {
-    enum error_code code = check_alive(store, err);
-
-    return code ? code : final(store, wal_sync(&store->wal, err));
+    TRY(check_alive(store, err));
+    return final(store, wal_sync(&store->wal, err));
 }
 
 static void note_snapshot(struct store *store, uint64_t last_index, uint64_t last_term)
@@ -416,19 +395,18 @@ static enum error_code after_snapshot(enum error_code restarted)
 enum error_code store_save_snapshot(struct store *store, const struct store_snapshot *snapshot,
                                     struct error *err)
 {
-    enum error_code code = check_alive(store, err);
+    enum error_code code;
 
-    if (code)
-        return code;
+    TRY(check_alive(store, err));
     if (store->snapshot.exists && snapshot->last_index < store->snapshot.last_index)
         return error_set(err, ERR_INVALID, "a snapshot of index %" PRIu64 ", older than that of %" PRIu64,
                          snapshot->last_index, store->snapshot.last_index);
     store_draft_discard(store);
     /* First the log: what was appended before is durable with it. */
     code = wal_sync(&store->wal, err);
-    if (!code)
+    if (code == ERR_OK)
         code = snapshot_write(&store->folder, snapshot, err);
-    if (code)
+    if (code != ERR_OK)
         return final(store, code);
     note_snapshot(store, snapshot->last_index, snapshot->last_term);
     return after_snapshot(before_entries(store, err));
@@ -437,20 +415,19 @@ enum error_code store_save_snapshot(struct store *store, const struct store_snap
 static enum error_code name_draft(struct store *store, uint64_t last_index, uint64_t last_term,
                                   struct error *err)
 {
-    enum error_code code;
-
     assert(store->draft >= 0 && last_index > store->snapshot.last_index);
     store_draft_discard(store);
-    code = store_sync(store, err) ?: final(store, reserve_exchange(&store->folder, err));
-    if (!code)
-        note_snapshot(store, last_index, last_term);
-    return code;
+    TRY(store_sync(store, err));
+    TRY(final(store, reserve_exchange(&store->folder, err)));
+    note_snapshot(store, last_index, last_term);
+    return ERR_OK;
 }
 
 enum error_code store_draft_save(struct store *store, uint64_t last_index, uint64_t last_term,
                                  struct error *err)
 {
-    return name_draft(store, last_index, last_term, err) ?: after_snapshot(before_entries(store, err));
+    TRY(name_draft(store, last_index, last_term, err));
+    return after_snapshot(before_entries(store, err));
 }
 
 enum error_code store_draft_commit(struct store *store, uint64_t last_index, uint64_t last_term,
@@ -458,12 +435,9 @@ enum error_code store_draft_commit(struct store *store, uint64_t last_index, uin
 {
     struct recovered_log log = {
         .hard_state = store->hard_state, .entries = (struct raft_entry *)entries, .entry_count = entry_count};
-    enum error_code code;
 
     assert(last_index + entry_count == store->last_index);
-    code = name_draft(store, last_index, last_term, err);
-    if (code)
-        return code;
+    TRY(name_draft(store, last_index, last_term, err));
     store->must_compact = false;
     log.last_number = store->wal.number;
     log.last_sequence = store->wal.sequence;
@@ -481,10 +455,8 @@ void store_draft_discard(struct store *store)
 
 enum error_code store_reserve_snapshot(struct store *store, size_t bytes, struct error *err)
 {
-    enum error_code code = check_alive(store, err);
-
-    return code ? code
-                : final(store, snapshot_reserve(&store->folder, bytes + store->wal.segment_bytes, err));
+    TRY(check_alive(store, err));
+    return final(store, snapshot_reserve(&store->folder, bytes + store->wal.segment_bytes, err));
 }
 
 uint64_t store_log_bytes(const struct store *store)

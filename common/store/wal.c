@@ -310,13 +310,9 @@ enum error_code wal_start(struct wal *wal, uint64_t number, uint64_t first_seque
     uint64_t size;
     int handle;
 
-    code = batch_make(wal, hard_state, entries, entry_count, err);
-    if (code)
-        return code;
+    TRY(batch_make(wal, hard_state, entries, entry_count, err));
     size = segment_size_for(wal, wal->batch_bytes);
-    code = final(wal, segment_write(wal, &header, size, wal->batch_bytes, &handle, err));
-    if (code)
-        return code;
+    TRY(final(wal, segment_write(wal, &header, size, wal->batch_bytes, &handle, err)));
     code = segment_enter(wal, &header, handle, size, SEGMENT_HEADER_BYTES + wal->batch_bytes, err);
     wal->sequence = wal->synced = header.copied;
     wal->unsynced = false;
@@ -337,14 +333,11 @@ enum error_code wal_resume(struct wal *wal, uint64_t number, uint64_t last_seque
     struct segment_header header;
     uint8_t *bytes;
     size_t size;
-    enum error_code code;
     int result = -EIO;
 
     wal_segment_name(number, name);
     folder_join(wal->folder, name, path);
-    code = fileio_read_whole(wal->folder, name, SIZE_MAX, &bytes, &size, err);
-    if (code)
-        return code;
+    TRY(fileio_read_whole(wal->folder, name, SIZE_MAX, &bytes, &size, err));
     if (bytes && size >= used && segment_header_decode(bytes, &header)) {
         memset(bytes + used, 0, size - used);
         result = wal->handle = files->open(files->context, path, O_RDWR, 0);
@@ -374,12 +367,9 @@ static enum error_code roll(struct wal *wal, size_t bytes, struct error *err)
                                     .first_sequence = wal->sequence + 1,
                                     .snapshot_next = wal->snapshot_next};
     uint64_t size = segment_size_for(wal, bytes);
-    enum error_code code;
     int handle, result;
 
-    code = final(wal, segment_write(wal, &header, size, 0, &handle, err));
-    if (code)
-        return code;
+    TRY(final(wal, segment_write(wal, &header, size, 0, &handle, err)));
     result = files->sync_data(files->context, wal->handle);
     if (result != 0) {
         files->close(files->context, handle);
@@ -424,25 +414,20 @@ static enum error_code write_batch(struct wal *wal, struct error *err)
 enum error_code wal_append(struct wal *wal, const struct raft_hard_state *hard_state,
                            const struct raft_entry *entries, unsigned entry_count, struct error *err)
 {
-    enum error_code code = check(wal, err);
-
-    if (!code)
-        code = batch_make(wal, hard_state, entries, entry_count, err);
-    if (code || wal->batch_bytes == 0)
-        return code;
-    code = make_room(wal, wal->batch_bytes, wal_may_use_reserve(entries, entry_count), err);
-    if (!code)
-        code = write_batch(wal, err);
-    if (!code)
-        wal->unsynced = true;
-    return code;
+    TRY(check(wal, err));
+    TRY(batch_make(wal, hard_state, entries, entry_count, err));
+    if (wal->batch_bytes == 0)
+        return ERR_OK;
+    TRY(make_room(wal, wal->batch_bytes, wal_may_use_reserve(entries, entry_count), err));
+    TRY(write_batch(wal, err));
+    wal->unsynced = true;
+    return ERR_OK;
 }
 
 enum error_code wal_reserve(struct wal *wal, unsigned entry_count, size_t bytes, struct error *err)
 {
-    enum error_code code = check(wal, err);
-
-    return code ? code : make_room(wal, batch_bytes_max(entry_count, bytes), false, err);
+    TRY(check(wal, err));
+    return make_room(wal, batch_bytes_max(entry_count, bytes), false, err);
 }
 
 /* An empty record tells a later recovery that this sync was done. */
@@ -458,11 +443,11 @@ static enum error_code write_mark(struct wal *wal, struct error *err)
 enum error_code wal_sync(struct wal *wal, struct error *err)
 {
     const struct files *files = wal->folder->files;
-    enum error_code code = check(wal, err);
     int result;
 
-    if (code || !wal->unsynced)
-        return code;
+    TRY(check(wal, err));
+    if (!wal->unsynced)
+        return ERR_OK;
     result = files->sync_data(files->context, wal->handle);
     if (result != 0) {
         wal->failed = true;

@@ -146,7 +146,6 @@ enum error_code command_line_read(struct command_line *line, const struct usage 
     struct reader reader = {
         .line = line, .like_getopt = rules->like_getopt, .next = argv, .end = argv + argc};
     const struct usage_option *option;
-    enum error_code code = ERR_OK;
     bool only_words = false;
 
     *line = (struct command_line){.usage = usage, .words = argv};
@@ -155,19 +154,19 @@ enum error_code command_line_read(struct command_line *line, const struct usage 
     for (option = rules->common; option && option->name; option++)
         list_option(line, option);
     if (usage->place == WORDS_FIRST)
-        code = read_first_words(&reader, err);
-    while (code == ERR_OK && reader.next < reader.end) {
+        TRY(read_first_words(&reader, err));
+    while (reader.next < reader.end) {
         char *argument = *reader.next++;
         bool ends_options = strcmp(argument, "--") == 0;
 
         if (only_words || argument[0] != '-' || (!argument[1] && usage->place == WORD_OPTIONAL))
-            code = read_word(&reader, err);
+            TRY(read_word(&reader, err));
         else if (ends_options && (rules->like_getopt || usage->place == WORDS_ANYWHERE))
             only_words = true;
         else
-            code = read_option(&reader, argument, err);
+            TRY(read_option(&reader, argument, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 bool command_line_takes(const struct command_line *line, const char *name)

@@ -12,11 +12,12 @@ static enum error_code ask_position(struct session *session, enum statement stat
 {
     struct galera_status status;
     struct position position;
-    enum error_code code = session_ask_text(session, statement, NO_ARGUMENTS, out, size, err);
+    enum error_code code;
 
-    if (code != ERR_OK || (position_parse(out, &position) && position.count &&
-                           position_format(&position, out, size) && strlen(out) < RECORD_POSITION_BYTES))
-        return code;
+    TRY(session_ask_text(session, statement, NO_ARGUMENTS, out, size, err));
+    if (position_parse(out, &position) && position.count && position_format(&position, out, size) &&
+        strlen(out) < RECORD_POSITION_BYTES)
+        return ERR_OK;
     code = galera_ask_status(session, &status, err);
     snprintf(out, size, "%s:%llu", status.node.uuid, (unsigned long long)status.node.seqno);
     return code;
@@ -26,17 +27,15 @@ static enum error_code ask_position(struct session *session, enum statement stat
 static enum error_code seed_probe(struct session *session, struct error *err)
 {
     uint64_t rows;
-    enum error_code code = session_ask_number(session, STATEMENT_GALERA_PROBE_ROWS, NO_ARGUMENTS, &rows, err);
 
-    return code == ERR_OK && !rows ? session_run(session, STATEMENT_GALERA_PROBE_SEED, NO_ARGUMENTS, err)
-                                   : code;
+    TRY(session_ask_number(session, STATEMENT_GALERA_PROBE_ROWS, NO_ARGUMENTS, &rows, err));
+    return !rows ? session_run(session, STATEMENT_GALERA_PROBE_SEED, NO_ARGUMENTS, err) : ERR_OK;
 }
 
 static enum error_code written(struct session *session, char *out, size_t size, struct error *err)
 {
-    enum error_code code = ask_position(session, STATEMENT_LAST_GTID, out, size, err);
-
-    return code == ERR_OK ? seed_probe(session, err) : code;
+    TRY(ask_position(session, STATEMENT_LAST_GTID, out, size, err));
+    return seed_probe(session, err);
 }
 
 static enum error_code log_end(struct session *session, char *out, size_t size, struct error *err)

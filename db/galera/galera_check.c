@@ -24,12 +24,9 @@ static enum error_code check_target(struct adapter *adapter, struct session *ses
 {
     struct galera_status status;
     uint64_t rejects = 0;
-    enum error_code code = galera_ask_status(session, &status, err);
 
-    if (code == ERR_OK)
-        code = session_ask_number(session, STATEMENT_GALERA_REJECTS, NO_ARGUMENTS, &rejects, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(galera_ask_status(session, &status, err));
+    TRY(session_ask_number(session, STATEMENT_GALERA_REJECTS, NO_ARGUMENTS, &rejects, err));
     if (rejects)
         finding_add(out, FOUND(FINDING_GALERA_NOT_READY), "SET GLOBAL wsrep_reject_queries = NONE;",
                     "it rejects queries");
@@ -41,10 +38,8 @@ static enum error_code check_target(struct adapter *adapter, struct session *ses
                         : "mhactl status   (and wait until it is in sync)",
                     "it is not synced: its state is %s, %s a Primary component",
                     status.state[0] ? status.state : "unknown", status.node.primary ? "in" : "outside");
-    code = sql_check_grants(adapter, session, false, out, err);
-    return code == ERR_OK
-               ? sql_if_allowed(adapter, session, sql_find_backups(adapter, session, true, out, err), out)
-               : code;
+    TRY(sql_check_grants(adapter, session, false, out, err));
+    return sql_if_allowed(adapter, session, sql_find_backups(adapter, session, true, out, err), out);
 }
 
 /* ---- at any time ---- */
@@ -54,20 +49,20 @@ static enum error_code check_cluster(struct adapter *adapter, struct session *se
                                      struct findings *out, struct error *err)
 {
     struct galera_status status;
-    enum error_code code = galera_ask_status(session, &status, err);
 
-    if (code == ERR_OK && status.node.primary && status.weight % 2 == 0)
+    TRY(galera_ask_status(session, &status, err));
+    if (status.node.primary && status.weight % 2 == 0)
         finding_add(
             out, FOUND(FINDING_GALERA_EVEN),
             "start the node or garbd that is missing   (or add one: mhactl "
             "invite, with --arbiter for garbd)",
             "its %u members have %u votes: if half of those fail or are cut off, no server can accept writes",
             status.node.cluster_size, status.weight);
-    if (code == ERR_OK && !regular)
-        code = sql_if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out);
-    if (code == ERR_OK && !adapter->settings->several_writers)
-        code = sql_if_allowed(adapter, session, sql_check_writers(adapter, session, out, err), out);
-    return code;
+    if (!regular)
+        TRY(sql_if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out));
+    if (!adapter->settings->several_writers)
+        TRY(sql_if_allowed(adapter, session, sql_check_writers(adapter, session, out, err), out));
+    return ERR_OK;
 }
 
 static void name_kept_table(void *context, MYSQL_ROW row)
@@ -102,16 +97,12 @@ static enum error_code check_node(struct adapter *adapter, struct session *sessi
                                   const struct check_request *request, struct findings *out,
                                   struct error *err)
 {
-    enum error_code code = sql_check_grants(adapter, session, true, out, err);
-
-    if (code == ERR_OK)
-        code = sql_if_allowed(adapter, session,
-                              galera_check_settings(adapter, session, request->regular, out, err), out);
-    if (code == ERR_OK && !adapter->settings->several_writers)
-        code = mariadb_check_boot(session, request->booted_writable, out, err);
-    return code == ERR_OK
-               ? sql_if_allowed(adapter, session, sql_check_expiry(adapter, session, out, err), out)
-               : code;
+    TRY(sql_check_grants(adapter, session, true, out, err));
+    TRY(sql_if_allowed(adapter, session, galera_check_settings(adapter, session, request->regular, out, err),
+                       out));
+    if (!adapter->settings->several_writers)
+        TRY(mariadb_check_boot(session, request->booted_writable, out, err));
+    return sql_if_allowed(adapter, session, sql_check_expiry(adapter, session, out, err), out);
 }
 
 static enum error_code run(struct adapter *adapter, struct session *session,
@@ -119,18 +110,16 @@ static enum error_code run(struct adapter *adapter, struct session *session,
                            struct error *err)
 {
     bool writer;
-    enum error_code code = galera_is_writer(adapter, session, &writer, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(galera_is_writer(adapter, session, &writer, err));
     *is_source = request->switchover && writer;
     if (*is_source) /* with several writers it loses no session */
         return adapter->settings->several_writers ? ERR_OK : sql_check_source(adapter, session, out, err);
     if (request->switchover)
         return check_target(adapter, session, out, err);
-    code = check_node(adapter, session, request, out, err);
-    if (code != ERR_OK || writer)
-        return code == ERR_OK ? check_cluster(adapter, session, request->regular, out, err) : code;
+    TRY(check_node(adapter, session, request, out, err));
+    if (writer)
+        return check_cluster(adapter, session, request->regular, out, err);
     return request->regular ? ERR_OK
                             : sql_if_allowed(adapter, session, check_kept_tables(session, out, err), out);
 }

@@ -144,11 +144,10 @@ static enum error_code check_programs(struct session *session, const struct read
     char beside[DB_PATH_BYTES], folders[8 * DB_PATH_BYTES], script[80];
     const char *own = getenv("PATH"), *missing;
     bool backup = strcmp(reading->method, "mariabackup") == 0;
-    enum error_code code =
-        session_ask_text(session, STATEMENT_PROGRAM_FOLDER, NO_ARGUMENTS, beside, sizeof beside, err);
 
-    if (code != ERR_OK || (access(beside, X_OK) != 0 && errno == EACCES))
-        return code; /* for the server's user alone to see */
+    TRY(session_ask_text(session, STATEMENT_PROGRAM_FOLDER, NO_ARGUMENTS, beside, sizeof beside, err));
+    if (access(beside, X_OK) != 0 && errno == EACCES)
+        return ERR_OK; /* for the server's user alone to see */
     snprintf(folders, sizeof folders, PROGRAM_PATH_SERVICES ":%s:%s", beside, own ? own : "");
     snprintf(script, sizeof script, "wsrep_sst_%s", reading->method);
     if (!program_path_find(folders, script, NULL))
@@ -188,13 +187,11 @@ enum error_code galera_check_settings(struct adapter *adapter, struct session *s
 {
     struct reading reading = {.kind = adapter->sql->check, .out = out};
     uint64_t logs;
-    enum error_code code = session_ask_number(session, STATEMENT_LOG_CONFIGURED, NO_ARGUMENTS, &logs, err);
 
-    if (code == ERR_OK)
-        code = session_ask_rows(session, STATEMENT_CHECK_VARIABLES,
-                                ARGUMENTS(logs ? VARIABLES LOG_VARIABLES : VARIABLES), check_variable,
-                                &reading, err);
-    if (code == ERR_OK)
-        code = check_programs(session, &reading, err);
-    return code == ERR_OK && !regular ? check_cache(session, &reading, err) : code;
+    TRY(session_ask_number(session, STATEMENT_LOG_CONFIGURED, NO_ARGUMENTS, &logs, err));
+    TRY(session_ask_rows(session, STATEMENT_CHECK_VARIABLES,
+                         ARGUMENTS(logs ? VARIABLES LOG_VARIABLES : VARIABLES), check_variable, &reading,
+                         err));
+    TRY(check_programs(session, &reading, err));
+    return !regular ? check_cache(session, &reading, err) : ERR_OK;
 }

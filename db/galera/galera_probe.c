@@ -39,10 +39,9 @@ static enum error_code probe_node(struct session *session, struct variables *var
     struct galera_status status;
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask_row(session, STATEMENT_VARIABLES, "its variables", &result, &row, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(session_ask_row(session, STATEMENT_VARIABLES, "its variables", &result, &row, err));
     code = galera_ask_status(session, &status, err);
     if (code == ERR_OK) {
         code = galera_ask_view(session, &status, err);
@@ -145,11 +144,8 @@ static enum error_code probe(struct adapter *adapter, struct session *session, b
     uint64_t began_us = clock_now_us();
     enum error_code code;
 
-    code = probe_node(session, &variables, probed, err);
-    if (code == ERR_OK)
-        code = sql_probe_epoch(adapter, session, probed, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(probe_node(session, &variables, probed, err));
+    TRY(sql_probe_epoch(adapter, session, probed, err));
     probed->empty = probed->foreign && !probed->older_data;
     judge_variables(adapter, &variables, probed);
     code = galera_settle_role(adapter, session, began_us, variables.rejects, probed, err);
@@ -170,9 +166,7 @@ enum error_code galera_run_probe(struct adapter *adapter, bool write, struct pro
 
     memset(probed, 0, sizeof *probed);
     await_disk(adapter);
-    code = sql_connect_probe(adapter, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(sql_connect_probe(adapter, err));
     for (int tries = 1;; tries++) {
         code = probe(adapter, &adapter->sessions[CONN_PROBE], write, probed, err);
         if (code != ERR_REFUSED || tries == PROBE_TRIES)

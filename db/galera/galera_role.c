@@ -26,9 +26,9 @@ enum error_code galera_read_only(struct adapter *adapter, struct session *sessio
                                  struct error *err)
 {
     bool rejects;
-    enum error_code code = ask_rejects(session, &rejects, err);
 
-    return code == ERR_OK && !rejects ? mariadb_read_only(adapter, session, deadline_us, err) : code;
+    TRY(ask_rejects(session, &rejects, err));
+    return !rejects ? mariadb_read_only(adapter, session, deadline_us, err) : ERR_OK;
 }
 
 enum error_code galera_spared(struct session *session, char *ids, size_t size, struct error *err)
@@ -59,10 +59,10 @@ static enum error_code stop_writes(struct adapter *adapter, struct session *sess
     code = galera_read_only(adapter, session, now_us + left_us / READ_ONLY_SHARE, err);
     if (code == ERR_OK || code == ERR_IO)
         return code;
-    code = sql_is_read_only(session, &read_only, err);
-    if (code == ERR_OK && !read_only)
-        code = session_run(session, STATEMENT_GALERA_REJECT, NO_ARGUMENTS, err);
-    return code == ERR_OK ? sql_end_record_conn(adapter, session, deadline_us, err) : code;
+    TRY(sql_is_read_only(session, &read_only, err));
+    if (!read_only)
+        TRY(session_run(session, STATEMENT_GALERA_REJECT, NO_ARGUMENTS, err));
+    return sql_end_record_conn(adapter, session, deadline_us, err);
 }
 
 enum error_code galera_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
@@ -78,9 +78,9 @@ enum error_code galera_fence(struct adapter *adapter, uint64_t deadline_us, stru
         code = stop_writes(adapter, session, deadline_us, err);
     if (code != ERR_OK)
         return error_prefix(err, "read_only is not confirmed");
-    code = sql_end_sessions(adapter, session, VICTIMS_CLIENTS_AND_OPS, deadline_us, NULL, err);
+    TRY(sql_end_sessions(adapter, session, VICTIMS_CLIENTS_AND_OPS, deadline_us, NULL, err));
     /* A late statement of a session that is gone now may have opened it again. */
-    return code == ERR_OK ? stop_writes(adapter, session, deadline_us, err) : code;
+    return stop_writes(adapter, session, deadline_us, err);
 }
 
 enum error_code galera_close(struct adapter *adapter, struct adapter_call *call, struct error *err)
@@ -93,17 +93,14 @@ enum error_code galera_open(struct adapter *adapter, struct adapter_call *call, 
 {
     struct session *session;
     bool rejects = false;
-    enum error_code code = sql_ops(adapter, &session, err);
 
-    if (code == ERR_OK)
-        code = ask_rejects(session, &rejects, err);
-    if (code == ERR_OK && rejects)
+    TRY(sql_ops(adapter, &session, err));
+    TRY(ask_rejects(session, &rejects, err));
+    if (rejects)
         return error_set(err, ERR_REFUSED, "it rejects queries (wsrep_reject_queries)");
-    if (code == ERR_OK)
-        code = sql_open(adapter, call, err);
-    if (code == ERR_OK)
-        atomic_store(&adapter->writer_since_us, clock_now_us());
-    return code;
+    TRY(sql_open(adapter, call, err));
+    atomic_store(&adapter->writer_since_us, clock_now_us());
+    return ERR_OK;
 }
 
 enum error_code galera_is_writer(struct adapter *adapter, struct session *session, bool *out,

@@ -103,14 +103,13 @@ static bool is_current(const struct galera_view *view, const struct galera_statu
 enum error_code galera_ask_view(struct session *session, struct galera_status *status, struct error *err)
 {
     struct galera_view view = {.member_count = 0};
-    enum error_code code;
 
     if (!status->node.primary)
         return ERR_OK;
-    code = session_ask_rows(session, STATEMENT_GALERA_VIEW, NO_ARGUMENTS, read_member, &view, err);
-    if (code == ERR_OK && is_current(&view, status))
+    TRY(session_ask_rows(session, STATEMENT_GALERA_VIEW, NO_ARGUMENTS, read_member, &view, err));
+    if (is_current(&view, status))
         status->node.view = view;
-    return code;
+    return ERR_OK;
 }
 
 bool galera_probe_is_synced(const struct galera_probe *node)

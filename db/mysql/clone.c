@@ -29,17 +29,16 @@ static bool has_grant(struct query *sql, const char *grant)
 enum error_code clone_check_plugin(struct query *sql, struct error *err)
 {
     char count[16];
-    enum error_code code =
-        query_text(sql, count, sizeof count, err,
-                   "SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'clone' "
-                   "AND PLUGIN_STATUS = 'ACTIVE'");
 
-    if (code == ERR_OK && strcmp(count, "0") == 0)
-        code = error_set(
+    TRY(query_text(sql, count, sizeof count, err,
+                   "SELECT COUNT(*) FROM information_schema.PLUGINS WHERE PLUGIN_NAME = 'clone' "
+                   "AND PLUGIN_STATUS = 'ACTIVE'"));
+    if (strcmp(count, "0") == 0)
+        return error_set(
             err, ERR_REFUSED,
             "%s has no clone plugin; add plugin_load_add = mysql_clone.so to its option file and restart it",
             sql->who);
-    return code;
+    return ERR_OK;
 }
 
 /* An account without SHOW VIEW sees no table, and accounts made by earlier samples have not got it. Where
@@ -48,15 +47,12 @@ enum error_code clone_check_plugin(struct query *sql, struct error *err)
 static enum error_code check_unseen_tables(struct query *donor, const char *user, struct error *err)
 {
     char writes[32];
-    enum error_code code;
 
     if (has_grant(donor, "SHOW VIEW"))
         return ERR_OK;
-    code = query_text(donor, writes, sizeof writes, err,
-                      "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = "
-                      "'Key_write_requests'");
-    if (code != ERR_OK)
-        return code;
+    TRY(query_text(donor, writes, sizeof writes, err,
+                   "SELECT VARIABLE_VALUE FROM performance_schema.global_status WHERE VARIABLE_NAME = "
+                   "'Key_write_requests'"));
     if (strcmp(writes, "0") != 0)
         return error_set(err, ERR_REFUSED,
                          "%s writes to MyISAM tables, whose rows CLONE does not copy, and %s cannot "
@@ -74,17 +70,14 @@ static enum error_code check_unseen_tables(struct query *donor, const char *user
 static enum error_code check_tables(struct query *donor, const char *user, struct error *err)
 {
     char table[2 * 4 * 64 + 8];
-    enum error_code code = query_run(donor, err, "SET SESSION information_schema_stats_expiry = 0");
 
-    if (code == ERR_OK)
-        code = query_text(
-            donor, table, sizeof table, err,
-            "SELECT CONCAT('`', TABLE_SCHEMA, '`.`', TABLE_NAME, '`') FROM "
-            "information_schema.TABLES WHERE ENGINE NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', "
-            "'FEDERATED', 'MRG_MYISAM', 'PERFORMANCE_SCHEMA') AND TABLE_SCHEMA NOT IN ('mysql', "
-            "'sys', 'information_schema', 'performance_schema') AND COALESCE(TABLE_ROWS, 1) > 0 LIMIT 1");
-    if (code != ERR_OK)
-        return code;
+    TRY(query_run(donor, err, "SET SESSION information_schema_stats_expiry = 0"));
+    TRY(query_text(
+        donor, table, sizeof table, err,
+        "SELECT CONCAT('`', TABLE_SCHEMA, '`.`', TABLE_NAME, '`') FROM "
+        "information_schema.TABLES WHERE ENGINE NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', "
+        "'FEDERATED', 'MRG_MYISAM', 'PERFORMANCE_SCHEMA') AND TABLE_SCHEMA NOT IN ('mysql', "
+        "'sys', 'information_schema', 'performance_schema') AND COALESCE(TABLE_ROWS, 1) > 0 LIMIT 1"));
     if (table[0])
         return error_set(err, ERR_REFUSED,
                          "%s has tables that are not InnoDB, whose rows CLONE does not copy; on the "
@@ -95,14 +88,13 @@ static enum error_code check_tables(struct query *donor, const char *user, struc
 
 enum error_code clone_check_donor(struct query *donor, const char *user, struct error *err)
 {
-    enum error_code code = clone_check_plugin(donor, err);
-
-    if (code == ERR_OK && !has_grant(donor, "BACKUP_ADMIN"))
-        code = error_set(err, ERR_REFUSED,
+    TRY(clone_check_plugin(donor, err));
+    if (!has_grant(donor, "BACKUP_ADMIN"))
+        return error_set(err, ERR_REFUSED,
                          "on %s, %s lacks the privilege to clone; run there: " UNLOGGED
                          "GRANT BACKUP_ADMIN ON *.* TO '%s'@'...'" LOGGED_AGAIN,
                          donor->who, user, user);
-    return code == ERR_OK ? check_tables(donor, user, err) : code;
+    return check_tables(donor, user, err);
 }
 
 enum error_code clone_check_recipient(struct query *own, const char *user, struct error *err)
@@ -119,13 +111,13 @@ enum error_code clone_end_local(struct query *donor, struct error *err)
 {
     for (int i = 0; i < KILL_TRIES; i++) {
         char id[32];
-        enum error_code code = query_text(
+
+        TRY(query_text(
             donor, id, sizeof id, err,
             "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE 'CLONE LOCAL %%/" CLONE_LOCAL_NAME
-            "_'");
-
-        if (code != ERR_OK || !id[0])
-            return code;
+            "_'"));
+        if (!id[0])
+            return ERR_OK;
         /* KILL is refused if the session has just ended. */
         if (query_run(donor, err, "KILL QUERY %llu", strtoull(id, NULL, 10)) == ERR_IO ||
             query_run(donor, err, "DO SLEEP(0.1)") == ERR_IO)

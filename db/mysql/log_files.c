@@ -12,11 +12,9 @@ enum error_code log_files_list(struct query *own, char (**out)[LOG_FILE_BYTES], 
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = query_ask(own, false, &result, err, "SHOW BINARY LOGS");
     unsigned total;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(query_ask(own, false, &result, err, "SHOW BINARY LOGS"));
     total = (unsigned)mysql_num_rows(result);
     *out = total && total <= FILES_MAX ? calloc(total, sizeof **out) : NULL;
     *count = 0;

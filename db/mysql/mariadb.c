@@ -26,10 +26,9 @@ static enum error_code probe_variables(struct session *session, struct probe *pr
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask_row(session, STATEMENT_VARIABLES, "its variables", &result, &row, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(session_ask_row(session, STATEMENT_VARIABLES, "its variables", &result, &row, err));
     snprintf(probed->version, sizeof probed->version, "%s", row[0] ? row[0] : "");
     probed->read_only = sql_truth(row[1]);
     probe->master_enabled = sql_truth(row[4]);
@@ -117,10 +116,10 @@ static enum error_code probe_threads(struct session *session, struct probe_resul
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, STATEMENT_RECEIVER_AND_APPLIER, NO_ARGUMENTS, &result, err);
 
-    if (code != ERR_OK || !result)
-        return code;
+    TRY(session_ask(session, STATEMENT_RECEIVER_AND_APPLIER, NO_ARGUMENTS, &result, err));
+    if (!result)
+        return ERR_OK;
     row = mysql_fetch_row(result);
     probed->receiver_thread = row && row[0] ? strtoull(row[0], NULL, 10) : 0;
     probed->applier_thread = row && row[1] ? strtoull(row[1], NULL, 10) : 0;
@@ -246,8 +245,8 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     }
     if (!write || probed->read_only || probed->foreign || adapter->probe_reloads)
         return ERR_OK;
-    code = mariadb_write_probe(adapter, session, probed, err);
-    return code == ERR_OK ? sql_probe_open_rows(adapter, probed, err) : code;
+    TRY(mariadb_write_probe(adapter, session, probed, err));
+    return sql_probe_open_rows(adapter, probed, err);
 }
 
 /* Canonical text of a GTID or a position of the server's. */
@@ -256,10 +255,8 @@ static enum error_code ask_canonical(struct session *session, enum statement sta
 {
     char text[PROBE_POSITION_BYTES];
     struct position position;
-    enum error_code code = session_ask_text(session, statement, NO_ARGUMENTS, text, sizeof text, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(session_ask_text(session, statement, NO_ARGUMENTS, text, sizeof text, err));
     if (!position_parse(text, &position) || position.count == 0 || !position_format(&position, out, size))
         return error_set(
             err, ERR_REFUSED,

@@ -183,14 +183,14 @@ enum error_code mariadb_check_boot(struct session *session, bool booted_writable
                                    struct error *err)
 {
     char origin[64];
-    enum error_code code = ask_origin(session, "READ_ONLY", origin, sizeof origin, err);
 
-    if (code == ERR_OK && (booted_writable || strcmp(origin, "COMPILE-TIME") == 0))
+    TRY(ask_origin(session, "READ_ONLY", origin, sizeof origin, err));
+    if (booted_writable || strcmp(origin, "COMPILE-TIME") == 0)
         finding_add(out, FOUND(FINDING_BOOTS_WRITABLE, .subject = "read_only", .fatal = true),
                     "[mysqld] read_only = 1   (takes effect at the server's next start)",
                     "the server boots writable: until the agent first probes it, clients can write to "
                     "a node that is not the primary");
-    return code;
+    return ERR_OK;
 }
 
 /* Where the DEB and the RPM put it; NULL: not on this host. */
@@ -209,14 +209,13 @@ static enum error_code check_guard(struct session *session, struct findings *out
 {
     char folder[DB_PATH_BYTES], file[DB_PATH_BYTES + 32], remedy[REMEDY_BYTES];
     struct semi_sync_status status;
-    enum error_code code = sql_semi_sync_status(&mariadb_status_names, session, &status, err);
     bool absent;
 
-    if (code == ERR_OK && !status.guarded)
-        code = session_ask_text(session, STATEMENT_VARIABLE_ASK, ARGUMENTS("plugin_dir"), folder,
-                                sizeof folder, err);
-    if (code != ERR_OK || status.guarded)
-        return code;
+    TRY(sql_semi_sync_status(&mariadb_status_names, session, &status, err));
+    if (status.guarded)
+        return ERR_OK;
+    TRY(session_ask_text(session, STATEMENT_VARIABLE_ASK, ARGUMENTS("plugin_dir"), folder, sizeof folder,
+                         err));
     snprintf(file, sizeof file, "%s" GUARD_FILE, folder); /* plugin_dir ends with a slash */
     absent = access(file, F_OK) != 0 && errno == ENOENT;
     if (!dialect_takes_guard(session->dialect))
@@ -234,7 +233,7 @@ static enum error_code check_guard(struct session *session, struct findings *out
                 "mha4rdb_guard is %s: a KILL, which drivers send for a query timeout, makes a commit "
                 "succeed that no replica has, and a failover can lose it",
                 absent ? "not in the server's plugin_dir" : "not loaded");
-    return code;
+    return ERR_OK;
 }
 
 /* What a start brings: boots it read-only, and does it keep what was acknowledged? */
@@ -242,19 +241,14 @@ static enum error_code check_start(struct session *session, bool booted_writable
                                    struct error *err)
 {
     char origin[64];
-    enum error_code code = mariadb_check_boot(session, booted_writable, out, err);
 
-    if (code == ERR_OK)
-        code = ask_origin(session, "RPL_SEMI_SYNC_SLAVE_ENABLED", origin, sizeof origin, err);
-    if (code == ERR_OK)
-        check_recovery(session, origin, out);
-    if (code == ERR_OK)
-        code = check_guard(session, out, err);
-    if (code == ERR_OK)
-        code = session_ask_rows(session, STATEMENT_CHECK_EVENTS, NO_ARGUMENTS, name_event, out, err);
-    if (code == ERR_OK)
-        code = session_ask_rows(session, STATEMENT_CHECK_POSITIONS, NO_ARGUMENTS, name_engine, out, err);
-    return code == ERR_OK ? mariadb_check_folder(session, out, err) : code;
+    TRY(mariadb_check_boot(session, booted_writable, out, err));
+    TRY(ask_origin(session, "RPL_SEMI_SYNC_SLAVE_ENABLED", origin, sizeof origin, err));
+    check_recovery(session, origin, out);
+    TRY(check_guard(session, out, err));
+    TRY(session_ask_rows(session, STATEMENT_CHECK_EVENTS, NO_ARGUMENTS, name_event, out, err));
+    TRY(session_ask_rows(session, STATEMENT_CHECK_POSITIONS, NO_ARGUMENTS, name_engine, out, err));
+    return mariadb_check_folder(session, out, err);
 }
 
 static const struct sql_privilege rights[] = {
@@ -285,12 +279,12 @@ static const struct sql_donor_privilege donor_privileges[] = {
 static enum error_code check_waiting(struct session *session, struct findings *out, struct error *err)
 {
     uint64_t waiting;
-    enum error_code code = session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err);
 
-    if (code == ERR_OK && waiting)
+    TRY(session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err));
+    if (waiting)
         finding_add(out, FOUND(FINDING_COMMITS_WAIT), "mhactl status",
                     "commits are waiting for a replica's acknowledgement: a switchover waits for them");
-    return code;
+    return ERR_OK;
 }
 
 static void name_session(void *context, MYSQL_ROW row)
@@ -320,13 +314,10 @@ static void warn_of_event(void *context, MYSQL_ROW row)
 static enum error_code check_source(struct adapter *adapter, struct session *session, struct findings *out,
                                     struct error *err)
 {
-    enum error_code code = check_waiting(session, out, err);
-
-    if (code == ERR_OK)
-        code = session_ask_rows(session, STATEMENT_CHECK_EVENTS, NO_ARGUMENTS, warn_of_event, out, err);
-    return code == ERR_OK ? session_ask_rows(session, STATEMENT_PRIVILEGED_SESSIONS,
-                                             ARGUMENTS(adapter->settings->user), name_session, out, err)
-                          : code;
+    TRY(check_waiting(session, out, err));
+    TRY(session_ask_rows(session, STATEMENT_CHECK_EVENTS, NO_ARGUMENTS, warn_of_event, out, err));
+    return session_ask_rows(session, STATEMENT_PRIVILEGED_SESSIONS, ARGUMENTS(adapter->settings->user),
+                            name_session, out, err);
 }
 
 const struct sql_check mariadb_check = {

@@ -11,32 +11,29 @@ enum error_code mariadb_read_only(struct adapter *adapter, struct session *sessi
     uint64_t left_us = deadline_us > now_us + 1000 ? deadline_us - now_us : 1000;
     char limit[32];
     bool read_only;
-    enum error_code code;
 
     /* 0 would mean: no limit */
     snprintf(limit, sizeof limit, "%llu.%06llu", (unsigned long long)(left_us / 1000000),
              (unsigned long long)(left_us % 1000000));
-    code = session_run(session, STATEMENT_READ_ONLY_ON, ARGUMENTS(limit), err);
-    if (code == ERR_OK)
-        code = sql_is_read_only(session, &read_only, err);
-    if (code == ERR_OK && !read_only)
-        code = error_set(err, ERR_REFUSED, "read_only is off immediately after it was switched on");
+    TRY(session_run(session, STATEMENT_READ_ONLY_ON, ARGUMENTS(limit), err));
+    TRY(sql_is_read_only(session, &read_only, err));
+    if (!read_only)
+        return error_set(err, ERR_REFUSED, "read_only is off immediately after it was switched on");
     /* read_only does not bind our account, and a statement that waits for a client's lock would run as soon
      * as that client is ended. Not earlier: a KILL releases the commits that wait for an acknowledgement with
      * it. */
-    return code == ERR_OK ? sql_end_record_conn(adapter, session, deadline_us, err) : code;
+    return sql_end_record_conn(adapter, session, deadline_us, err);
 }
 
 enum error_code mariadb_writable(struct session *session, struct error *err)
 {
     bool read_only;
-    enum error_code code = session_run(session, STATEMENT_READ_ONLY_OFF, NO_ARGUMENTS, err);
 
-    if (code == ERR_OK)
-        code = sql_is_read_only(session, &read_only, err);
-    if (code == ERR_OK && read_only)
-        code = error_set(err, ERR_REFUSED, "read_only is still on after it was switched off");
-    return code;
+    TRY(session_run(session, STATEMENT_READ_ONLY_OFF, NO_ARGUMENTS, err));
+    TRY(sql_is_read_only(session, &read_only, err));
+    if (read_only)
+        return error_set(err, ERR_REFUSED, "read_only is still on after it was switched off");
+    return ERR_OK;
 }
 
 enum error_code mariadb_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)

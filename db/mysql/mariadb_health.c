@@ -68,12 +68,10 @@ enum error_code mariadb_ask_log(struct adapter *adapter, enum log_answer *answer
     struct session *session = &adapter->sessions[CONN_LOG];
     char file[400], place[32], end[sizeof adapter->log_end];
     uint64_t configured = 0;
-    enum error_code code = session_connect(session, err);
+    enum error_code code = ERR_OK;
 
-    if (code == ERR_OK)
-        code = ask_log_end(adapter, session, file, sizeof file, place, sizeof place, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(session_connect(session, err));
+    TRY(ask_log_end(adapter, session, file, sizeof file, place, sizeof place, err));
     snprintf(end, sizeof end, "%s:%s", file, place);
     /* that it is there needs to be seen only once; a log of InnoDB's has no places (12.3) */
     if (file[0] && !strstr(file, ".ibb") &&
@@ -112,12 +110,11 @@ enum error_code mariadb_diagnose(struct adapter *adapter, struct diagnosis *out,
     unsigned long full = 0, commits = 0;
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = sql_diagnose_connect(adapter, session, err);
 
-    if (code == ERR_OK)
-        code = session_ask(session, STATEMENT_DIAGNOSE, NO_ARGUMENTS, &result, err);
-    if (code != ERR_OK || !result)
-        return code;
+    TRY(sql_diagnose_connect(adapter, session, err));
+    TRY(session_ask(session, STATEMENT_DIAGNOSE, NO_ARGUMENTS, &result, err));
+    if (!result)
+        return ERR_OK;
     row = mysql_fetch_row(result);
     if (row && row[0] && row[1]) {
         full = strtoul(row[0], NULL, 10);

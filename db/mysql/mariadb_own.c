@@ -132,13 +132,10 @@ static enum error_code note(struct session *session, struct mariadb_unchanged *l
     struct mariadb_unchanged_row *row = find(list, item);
     const struct mariadb_unchanged_row noted = {item->domain, item->server, item->sequence,
                                                 row && row->last == before ? row->kept : before};
-    enum error_code code;
 
     if (!row && list->count == MARIADB_UNCHANGED_MAX)
         return error_set(err, ERR_REFUSED, "too many domains and servers");
-    code = write_row(session, STATEMENT_UNCHANGED_NOTE, &noted, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(write_row(session, STATEMENT_UNCHANGED_NOTE, &noted, err));
     pthread_mutex_lock(&session->list->lock);
     *(row ? row : &list->rows[list->count++]) = noted;
     pthread_mutex_unlock(&session->list->lock);
@@ -200,10 +197,8 @@ static enum error_code load_table(struct session *session, struct mariadb_own *o
                                   const struct position *executed, struct error *err)
 {
     struct mariadb_unchanged table;
-    enum error_code code = read_table(session, false, &table, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(read_table(session, false, &table, err));
     pthread_mutex_lock(&session->list->lock);
     own->unchanged.count = 0;
     for (unsigned i = 0; i < table.count; i++) {
@@ -268,12 +263,11 @@ static enum error_code sort(struct session *session, struct mariadb_own *own, co
         suspect(own, item, scan.gap ? scan.gap : first);
     if (code != ERR_OK || scan.changes || sequence_of(&own->passed, item) > scan.before)
         return ERR_OK;
-    code = note(session, &own->unchanged, item, scan.before, err);
-    if (code == ERR_OK)
-        log_notice("FLUSH or ANALYZE was run without LOCAL: %u-%u-%llu is only in this server's binary log, "
-                   "and is ignored",
-                   item->domain, item->server, (unsigned long long)item->sequence);
-    return code;
+    TRY(note(session, &own->unchanged, item, scan.before, err));
+    log_notice("FLUSH or ANALYZE was run without LOCAL: %u-%u-%llu is only in this server's binary log, "
+               "and is ignored",
+               item->domain, item->server, (unsigned long long)item->sequence);
+    return ERR_OK;
 }
 
 /* ---- the applier ---- */

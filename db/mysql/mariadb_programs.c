@@ -25,11 +25,10 @@ enum error_code mariadb_check_programs(struct session *session, struct findings 
 {
     char beside[DB_PATH_BYTES], folders[8 * DB_PATH_BYTES];
     const char *own = getenv("PATH"), *missing;
-    enum error_code code =
-        session_ask_text(session, STATEMENT_PROGRAM_FOLDER, NO_ARGUMENTS, beside, sizeof beside, err);
 
-    if (code != ERR_OK || (access(beside, X_OK) != 0 && errno == EACCES))
-        return code; /* for the server's user alone to see */
+    TRY(session_ask_text(session, STATEMENT_PROGRAM_FOLDER, NO_ARGUMENTS, beside, sizeof beside, err));
+    if (access(beside, X_OK) != 0 && errno == EACCES)
+        return ERR_OK; /* for the server's user alone to see */
     /* The scripts search by the PATH of services: the agent's may be another one. */
     snprintf(folders, sizeof folders, PROGRAM_PATH_SERVICES ":%s:%s", beside, own ? own : "");
     missing = mariadb_missing_program(folders);
@@ -38,5 +37,5 @@ enum error_code mariadb_check_programs(struct session *session, struct findings 
                     "apt install mariadb-backup   (Red Hat family: dnf install mariadb-backup; MariaDB's own "
                     "packages: MariaDB-backup)",
                     "%s is not installed: this node can neither be rebuilt nor be a donor", missing);
-    return code;
+    return ERR_OK;
 }

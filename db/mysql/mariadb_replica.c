@@ -29,10 +29,9 @@ static enum error_code ask_positions(struct session *session, struct position ou
     struct mariadb_unchanged unchanged;
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, STATEMENT_POSITIONS, NO_ARGUMENTS, &result, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(session_ask(session, STATEMENT_POSITIONS, NO_ARGUMENTS, &result, err));
     row = result ? mysql_fetch_row(result) : NULL;
     for (unsigned i = 0; code == ERR_OK && i < 3; i++)
         if (!row || !position_parse(row[i] ? row[i] : "", &out[i]))
@@ -49,10 +48,8 @@ static enum error_code ask_positions(struct session *session, struct position ou
 enum error_code mariadb_executed(struct session *session, struct position *out, struct error *err)
 {
     struct position positions[3];
-    enum error_code code = ask_positions(session, positions, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(ask_positions(session, positions, err));
     *out = positions[2];
     if (!position_merge(out, &positions[1]))
         return error_set(err, ERR_REFUSED, "the server's GTID state has too many domains and servers");
@@ -93,20 +90,16 @@ static enum error_code stop_receiver(struct session *session, struct adapter_cal
 static enum error_code stop_others(struct session *session, struct adapter_call *call,
                                    struct replica_status *status, struct error *err)
 {
-    enum error_code code = ERR_OK;
-
-    for (int i = 0; code == ERR_OK && status->other_runs; i++) {
+    for (int i = 0; status->other_runs; i++) {
         if (i == OTHERS_MAX)
             return error_set(err, ERR_TIMEOUT,
                              "the receiver of '%s' does not stop (STOP SLAVE '%s' IO_THREAD)", status->other,
                              status->other);
-        code = sql_stopped(call, err);
-        if (code == ERR_OK)
-            code = session_run(session, STATEMENT_OTHER_RECEIVER_STOP, ARGUMENTS(status->other), err);
-        if (code == ERR_OK)
-            code = sql_replica_status(session, status, err);
+        TRY(sql_stopped(call, err));
+        TRY(session_run(session, STATEMENT_OTHER_RECEIVER_STOP, ARGUMENTS(status->other), err));
+        TRY(sql_replica_status(session, status, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 /* The applier runs before the receiver is touched. With both threads stopped a START of either throws away
@@ -121,26 +114,21 @@ static enum error_code start_applier(struct adapter *adapter, struct session *se
 
     if (status->applying)
         return ERR_OK;
-    code = mariadb_ask_unchanged(session, &unchanged, err);
-    if (code == ERR_OK)
-        code = ask_positions(session, positions, err);
-    if (code == ERR_OK && mariadb_may_pass(status, &unchanged, &positions[2], &positions[1]))
+    TRY(mariadb_ask_unchanged(session, &unchanged, err));
+    TRY(ask_positions(session, positions, err));
+    if (mariadb_may_pass(status, &unchanged, &positions[2], &positions[1]))
         return mariadb_pass(adapter, session, status->receiver_runs, err);
-    if (code != ERR_OK)
-        return code;
     if (!status->receiver_runs) {
-        code = sql_is_drained(adapter, session, status, &drained, err);
-        if (code == ERR_OK && !drained) {
+        TRY(sql_is_drained(adapter, session, status, &drained, err));
+        if (!drained) {
             code = sql_apply_relay_log(adapter, session, err);
             if (code == ERR_REFUSED)
                 log_warning("received transactions are not applied: %s", err->text);
             return code == ERR_REFUSED ? ERR_OK : code;
         }
         /* after a restart its place in the relay log may be an old one */
-        if (code == ERR_OK && !status->by_gtid)
-            code = session_run(session, STATEMENT_FOLLOW_BY_GTID, NO_ARGUMENTS, err);
-        if (code != ERR_OK)
-            return code;
+        if (!status->by_gtid)
+            TRY(session_run(session, STATEMENT_FOLLOW_BY_GTID, NO_ARGUMENTS, err));
     }
     return session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err);
 }
@@ -152,10 +140,8 @@ static enum error_code count_own_log(struct session *session, struct error *err)
     struct position positions[3], merged = {0};
     char text[PROBE_POSITION_BYTES];
     bool behind = false;
-    enum error_code code = ask_positions(session, positions, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(ask_positions(session, positions, err));
     /* gtid_slave_pos has one item per domain, whichever server wrote it. */
     for (unsigned which = 0; which < 2; which++) {
         for (unsigned i = 0; i < positions[which].count; i++) {
@@ -202,20 +188,16 @@ enum error_code mariadb_freeze(struct adapter *adapter, struct adapter_call *cal
 {
     struct session *session;
     struct replica_status status;
-    enum error_code code = sql_ops(adapter, &session, err);
 
-    if (code == ERR_OK)
-        code = sql_replica_status(session, &status, err);
-    if (code == ERR_OK)
-        code = stop_others(session, call, &status, err);
-    if (code == ERR_OK && !status.configured)
+    TRY(sql_ops(adapter, &session, err));
+    TRY(sql_replica_status(session, &status, err));
+    TRY(stop_others(session, call, &status, err));
+    if (!status.configured)
         expect_to_follow(session);
-    if (code != ERR_OK || !status.configured)
-        return code;
-    code = start_applier(adapter, session, &status, err);
-    if (code == ERR_OK)
-        code = stop_receiver(session, call, err);
-    return code;
+    if (!status.configured)
+        return ERR_OK;
+    TRY(start_applier(adapter, session, &status, err));
+    return stop_receiver(session, call, err);
 }
 
 /* The account by which this node replicates. */
@@ -271,15 +253,10 @@ static enum error_code change_source(struct adapter *adapter, struct session *se
  * its own. */
 static enum error_code set_up(struct session *session, struct error *err)
 {
-    enum error_code code = mariadb_rule(session, 0, err);
-
-    if (code == ERR_OK)
-        code = session_run(session, STATEMENT_STRICT_ON, NO_ARGUMENTS, err);
-    if (code == ERR_OK)
-        code = session_run(session, STATEMENT_NET_TIMEOUT, ARGUMENTS(NET_TIMEOUT_S), err);
-    if (code == ERR_OK)
-        code = session_run(session, STATEMENT_DIAL_TIMEOUT, ARGUMENTS(DIAL_TIMEOUT_S), err);
-    return code;
+    TRY(mariadb_rule(session, 0, err));
+    TRY(session_run(session, STATEMENT_STRICT_ON, NO_ARGUMENTS, err));
+    TRY(session_run(session, STATEMENT_NET_TIMEOUT, ARGUMENTS(NET_TIMEOUT_S), err));
+    return session_run(session, STATEMENT_DIAL_TIMEOUT, ARGUMENTS(DIAL_TIMEOUT_S), err);
 }
 
 /* MariaDB's receiver goes on in plain text where its source has no TLS, whatever MASTER_SSL says, unless it
@@ -341,37 +318,29 @@ enum error_code mariadb_follow(struct adapter *adapter, struct adapter_call *cal
     struct session *session;
     struct replica_status status;
     bool well = false;
-    enum error_code code = sql_ops(adapter, &session, err);
 
+    TRY(sql_ops(adapter, &session, err));
     /* bounded well below the agent's timeout: a server that is to follow has nothing to commit */
-    if (code == ERR_OK)
-        code = mariadb_read_only(adapter, session, clock_now_us() + 5000000, err);
-    if (code == ERR_OK)
-        code = sql_replica_status(session, &status, err);
-    if (code == ERR_OK)
-        code = demand_tls(adapter, session, &status, host, port, err);
-    if (code == ERR_OK)
-        code = receives_well(adapter, session, &status, host, port, standing_by, &well, err);
-    if (code == ERR_OK && status.other_runs)
-        code = sql_refuse_other(&status, &mariadb_words, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(mariadb_read_only(adapter, session, clock_now_us() + 5000000, err));
+    TRY(sql_replica_status(session, &status, err));
+    TRY(demand_tls(adapter, session, &status, host, port, err));
+    TRY(receives_well(adapter, session, &status, host, port, standing_by, &well, err));
+    if (status.other_runs)
+        return sql_refuse_other(&status, &mariadb_words, err);
     if (well)
         return start_applier(adapter, session, &status, err);
-    code = set_up(session, err);
+    TRY(set_up(session, err));
     /* With both threads stopped there is nothing left to save, unless this node is counted on for it: what
      * was not applied comes again from the new source. */
-    if (code == ERR_OK && status.configured && (status.receiver_runs || status.applying || counted_on)) {
-        code = start_applier(adapter, session, &status, err);
-        if (code == ERR_OK)
-            code = stop_receiver(session, call, err);
+    if (status.configured && (status.receiver_runs || status.applying || counted_on)) {
+        TRY(start_applier(adapter, session, &status, err));
+        TRY(stop_receiver(session, call, err));
         /* what is applied late would take as long: it comes again, too */
-        if (code == ERR_OK && counted_on)
-            code = sql_end_delay(adapter, session, err);
-        if (code == ERR_OK && (counted_on || !status.delay_s))
-            code = sql_drain_until(adapter, session, call, clock_now_us() + FOLLOW_DRAIN_US, err);
+        if (counted_on)
+            TRY(sql_end_delay(adapter, session, err));
+        if (counted_on || !status.delay_s)
+            TRY(sql_drain_until(adapter, session, call, clock_now_us() + FOLLOW_DRAIN_US, err));
     }
-    if (code == ERR_OK)
-        code = sql_stopped(call, err);
-    return code == ERR_OK ? change_source(adapter, session, host, port, standing_by, &status, err) : code;
+    TRY(sql_stopped(call, err));
+    return change_source(adapter, session, host, port, standing_by, &status, err);
 }

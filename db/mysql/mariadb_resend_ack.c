@@ -142,16 +142,11 @@ enum error_code mariadb_resend_ack(struct adapter *adapter, struct error *err)
     struct position held, received;
     char own[DB_TEXT_BYTES];
     uint64_t server_id;
-    enum error_code code = session_connect(session, err);
 
-    if (code == ERR_OK)
-        code = session_ask_number(session, STATEMENT_SERVER_ID, NO_ARGUMENTS, &server_id, err);
-    if (code == ERR_OK)
-        code = sql_replica_status(session, &status, err);
-    if (code == ERR_OK)
-        code = mariadb_executed(session, &held, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(session_connect(session, err));
+    TRY(session_ask_number(session, STATEMENT_SERVER_ID, NO_ARGUMENTS, &server_id, err));
+    TRY(sql_replica_status(session, &status, err));
+    TRY(mariadb_executed(session, &held, err));
     if (!position_parse(status.received, &received) || !position_merge(&held, &received))
         return error_set(err, ERR_REFUSED, "the server's GTID state has too many domains and servers");
     db_replication_user(adapter->settings, adapter->settings->node, own, sizeof own);

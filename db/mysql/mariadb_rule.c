@@ -78,33 +78,31 @@ static enum error_code release_all(struct session *session, struct error *err)
 {
     uint64_t until_us = clock_now_us() + RELEASE_US;
     struct semi_sync_status status;
-    enum error_code code = session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err);
 
-    while (code == ERR_OK) {
-        code = sql_semi_sync_status(&mariadb_status_names, session, &status, err);
-        if (code != ERR_OK || status.waiting == 0)
+    TRY(session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err));
+    for (;;) {
+        TRY(sql_semi_sync_status(&mariadb_status_names, session, &status, err));
+        if (status.waiting == 0)
             break;
         if (clock_now_us() >= until_us)
             return error_set(err, ERR_TIMEOUT, "%u commits still wait though semi-sync is off",
                              status.waiting);
         sql_pause_us(200);
     }
-    return code;
+    return ERR_OK;
 }
 
 /* Commits wait, but a manual setting exempts them without replicas, shows them early, or times out. Releases
  * none. */
 static enum error_code repair(struct session *session, struct rule *rule, struct error *err)
 {
-    enum error_code code = ERR_OK;
-
     if (!rule->after_sync)
-        code = session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err);
-    if (code == ERR_OK && rule->timeout_ms < RULE_TIMEOUT_MS_MIN)
-        code = session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err);
-    if (code == ERR_OK && !rule->wait_no_replica)
-        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("1"), err);
-    return code == ERR_OK ? ask_rule(session, rule, err) : code;
+        TRY(session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err));
+    if (rule->timeout_ms < RULE_TIMEOUT_MS_MIN)
+        TRY(session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err));
+    if (!rule->wait_no_replica)
+        TRY(session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("1"), err));
+    return ask_rule(session, rule, err);
 }
 
 enum error_code mariadb_senders_stuck(struct session *session, bool *out, struct error *err)
@@ -120,36 +118,31 @@ enum error_code mariadb_rule(struct session *session, unsigned acks, struct erro
 {
     struct rule rule;
     bool stuck = false;
-    enum error_code code;
 
     if (acks > 1)
         return error_set(err, ERR_INVALID, "MariaDB waits for one acknowledgement at most; %u were requested",
                          acks);
-    code = ask_rule(session, &rule, err);
-    if (code == ERR_OK && acks == 0)
-        code = mariadb_senders_stuck(session, &stuck, err);
-    if (code == ERR_OK && acks == 1 && commits_wait(&rule) && !in_force(&rule, acks))
-        code = repair(session, &rule, err);
-    if (code != ERR_OK || (in_force(&rule, acks) && !stuck))
-        return code;
-    code = release_all(session, err);
-    if (code == ERR_OK && !rule.after_sync)
-        code = session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err);
-    if (code == ERR_OK)
-        code = session_run(session, STATEMENT_RULE_TIMEOUT,
-                           ARGUMENTS(acks ? RULE_TIMEOUT_MS : RULE_NO_TIMEOUT_MS), err);
-    if (code == ERR_OK)
-        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS(acks ? "1" : "0"), err);
-    if (code == ERR_OK)
-        code = session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, err);
-    if (code == ERR_OK)
-        code = ask_rule(session, &rule, err);
+    TRY(ask_rule(session, &rule, err));
+    if (acks == 0)
+        TRY(mariadb_senders_stuck(session, &stuck, err));
+    if (acks == 1 && commits_wait(&rule) && !in_force(&rule, acks))
+        TRY(repair(session, &rule, err));
+    if (in_force(&rule, acks) && !stuck)
+        return ERR_OK;
+    TRY(release_all(session, err));
+    if (!rule.after_sync)
+        TRY(session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err));
+    TRY(session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(acks ? RULE_TIMEOUT_MS : RULE_NO_TIMEOUT_MS),
+                    err));
+    TRY(session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS(acks ? "1" : "0"), err));
+    TRY(session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, err));
+    TRY(ask_rule(session, &rule, err));
     /* Under acks = 0 the status may fall by itself. */
-    if (code == ERR_OK && !in_force(&rule, acks))
-        code = error_set(err, ERR_REFUSED,
+    if (!in_force(&rule, acks))
+        return error_set(err, ERR_REFUSED,
                          "the server did not accept the commit rule: enabled %d, timeout %llu ms, "
                          "wait_no_slave %d, status %d",
                          rule.enabled, (unsigned long long)rule.timeout_ms, rule.wait_no_replica,
                          rule.status_on);
-    return code;
+    return ERR_OK;
 }

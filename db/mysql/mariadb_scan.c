@@ -126,14 +126,11 @@ enum error_code mariadb_scan_log(struct session *session, const struct mariadb_l
 
     for (struct mariadb_log_place at = *from;; next_file(&at)) {
         char position[32], limit[16];
-        enum error_code code;
 
         snprintf(position, sizeof position, "%llu", (unsigned long long)at.position);
         snprintf(limit, sizeof limit, "%u", EVENTS_MAX - reader.events);
-        code = session_ask_rows(session, STATEMENT_LOG_EVENTS, ARGUMENTS(at.file, position, limit),
-                                read_event, &reader, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(session_ask_rows(session, STATEMENT_LOG_EVENTS, ARGUMENTS(at.file, position, limit), read_event,
+                             &reader, err));
         if (reader.events >= EVENTS_MAX)
             return error_set(err, ERR_REFUSED, "more than %u events since the last probe", EVENTS_MAX);
         if (strcmp(at.file, now->file) == 0)

@@ -143,7 +143,6 @@ static enum error_code judge_replica(struct adapter *adapter, struct probe *prob
 {
     const struct replica_status *replica = &probe->replica;
     struct position received, retrieved;
-    enum error_code code;
 
     probed->has_source = replica->configured;
     probed->receiver_stopped = !replica->receiver_runs && !replica->other_runs;
@@ -164,9 +163,7 @@ static enum error_code judge_replica(struct adapter *adapter, struct probe *prob
     snprintf(probed->own_last, sizeof probed->own_last, "%s:%llu", probe->uuid,
              (unsigned long long)probed->own_writes);
     if (replica->configured) {
-        code = mysqld_parse(replica->received, &retrieved, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(mysqld_parse(replica->received, &retrieved, err));
         /* what it wrote before it was rebuilt comes back */
         if (mysqld_last_of(&retrieved, probe->uuid) >= probed->own_writes)
             probed->own_writes = 0;
@@ -301,14 +298,12 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     mysqld_heartbeat_write(adapter, probed, &probe.executed);
     sql_judge_account(adapter->settings, &probe.replica, probe.status.replica_on,
                       !probe.status.replica_on && !probe.replica_enabled, probed);
-    code = judge_replica(adapter, &probe, probed, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(judge_replica(adapter, &probe, probed, err));
     judge_trouble(adapter, &probe, probed);
     if (!write || probed->read_only || probed->foreign || adapter->probe_reloads)
         return ERR_OK;
-    code = write_probe(adapter, session, probed, err);
-    return code == ERR_OK ? sql_probe_open_rows(adapter, probed, err) : code;
+    TRY(write_probe(adapter, session, probed, err));
+    return sql_probe_open_rows(adapter, probed, err);
 }
 
 static enum error_code unlogged(struct session *session, bool off, struct error *err)

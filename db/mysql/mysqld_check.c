@@ -136,10 +136,9 @@ static enum error_code check_plugins(struct session *session, struct findings *o
 {
     enum plugin_state states[PLUGINS] = {PLUGIN_NOT_LOADED};
     char remedy[REMEDY_BYTES];
-    enum error_code code =
-        session_ask_rows(session, STATEMENT_CHECK_PLUGINS, NO_ARGUMENTS, note_plugin, states, err);
 
-    for (size_t i = 0; code == ERR_OK && i < PLUGINS; i++) {
+    TRY(session_ask_rows(session, STATEMENT_CHECK_PLUGINS, NO_ARGUMENTS, note_plugin, states, err));
+    for (size_t i = 0; i < PLUGINS; i++) {
         if (states[i] == PLUGIN_ACTIVE || report_old_plugin(session, &plugins[i], out))
             continue;
         if (states[i] == PLUGIN_OFF)
@@ -153,7 +152,7 @@ static enum error_code check_plugins(struct session *session, struct findings *o
         finding_add(out, FOUND(FINDING_PLUGIN, .fatal = plugins[i].fatal), remedy,
                     "the plugin %s is not active: %s", plugins[i].name, plugins[i].problem);
     }
-    return code;
+    return ERR_OK;
 }
 
 /* Told only where it is certain. An account that may not see the server's log is no error here. */
@@ -189,21 +188,19 @@ void mysqld_check_version(unsigned long version, struct findings *out)
 static enum error_code check_redo_log(struct session *session, struct findings *out, struct error *err)
 {
     struct semi_sync_status status;
-    enum error_code code = sql_semi_sync_status(&mysqld_status_names, session, &status, err);
 
-    if (code == ERR_OK && status.redo_off)
+    TRY(sql_semi_sync_status(&mysqld_status_names, session, &status, err));
+    if (status.redo_off)
         finding_add(out, FOUND(FINDING_REDO_LOG_OFF), "ALTER INSTANCE ENABLE INNODB REDO_LOG;",
                     "it is OFF: after a crash, or a fence that had to kill it, the server never starts "
                     "again, and all its data is lost");
-    return code;
+    return ERR_OK;
 }
 
 /* How this start was first seen tells both settings, for who boots with read_only alone is not closed. */
 static enum error_code check_start(struct session *session, bool booted_writable, struct findings *out,
                                    struct error *err)
 {
-    enum error_code code;
-
     if (booted_writable)
         finding_add(out, FOUND(FINDING_BOOTS_WRITABLE, .subject = "super_read_only", .fatal = true),
                     "[mysqld] super_read_only = ON and read_only = ON   (they take effect at the "
@@ -211,10 +208,9 @@ static enum error_code check_start(struct session *session, bool booted_writable
                     "the server boots writable: until the agent first probes it, clients can write to "
                     "a node that is not the primary");
     mysqld_check_version(session->dialect.version, out);
-    code = check_own_events(session, out, err);
-    if (code == ERR_OK)
-        code = check_redo_log(session, out, err);
-    return code == ERR_OK ? check_plugins(session, out, err) : code;
+    TRY(check_own_events(session, out, err));
+    TRY(check_redo_log(session, out, err));
+    return check_plugins(session, out, err);
 }
 
 /* ---- rights ---- */

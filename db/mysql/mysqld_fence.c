@@ -35,36 +35,30 @@ static enum error_code send_read_only(struct session *session, uint64_t deadline
 static enum error_code confirm(struct session *session, struct error *err)
 {
     bool read_only;
-    enum error_code code = sql_is_read_only(session, &read_only, err);
 
-    if (code == ERR_OK && !read_only)
-        code = error_set(err, ERR_REFUSED, "super_read_only is off immediately after it was switched on");
-    return code;
+    TRY(sql_is_read_only(session, &read_only, err));
+    if (!read_only)
+        return error_set(err, ERR_REFUSED, "super_read_only is off immediately after it was switched on");
+    return ERR_OK;
 }
 
 enum error_code mysqld_read_only(struct adapter *adapter, struct session *session, uint64_t deadline_us,
                                  struct error *err)
 {
     bool read_only = false;
-    enum error_code code = sql_is_read_only(session, &read_only, err);
 
-    if (code != ERR_OK || read_only)
-        return code;
-    code = send_read_only(session, deadline_us, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(sql_is_read_only(session, &read_only, err));
+    if (read_only)
+        return ERR_OK;
+    TRY(send_read_only(session, deadline_us, err));
     if (session_answered(session, deadline_us)) {
-        code = session_finish(session, STATEMENT_READ_ONLY_ON, err);
-        return code == ERR_OK ? confirm(session, err) : code;
+        TRY(session_finish(session, STATEMENT_READ_ONLY_ON, err));
+        return confirm(session, err);
     }
     /* Given up: the statement ends with its session, which is seen gone. */
     session_close(session);
-    code = session_connect(session, err);
-    if (code == ERR_OK)
-        code = sql_end_sessions(adapter, session, VICTIMS_FOREIGN, clock_now_us() + FOREIGN_SESSIONS_US, NULL,
-                                err);
-    if (code != ERR_OK)
-        return code;
+    TRY(session_connect(session, err));
+    TRY(sql_end_sessions(adapter, session, VICTIMS_FOREIGN, clock_now_us() + FOREIGN_SESSIONS_US, NULL, err));
     if (session->conn == CONN_OPS)
         adapter->swept_session = session->mysql;
     return error_set(err, ERR_TIMEOUT, "super_read_only could not be set in time");
@@ -73,13 +67,12 @@ enum error_code mysqld_read_only(struct adapter *adapter, struct session *sessio
 enum error_code mysqld_writable(struct session *session, struct error *err)
 {
     uint64_t closed;
-    enum error_code code = session_run(session, STATEMENT_READ_ONLY_OFF, NO_ARGUMENTS, err);
 
-    if (code == ERR_OK)
-        code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
-    if (code == ERR_OK && closed)
-        code = error_set(err, ERR_REFUSED, "read_only is still on after it was switched off");
-    return code;
+    TRY(session_run(session, STATEMENT_READ_ONLY_OFF, NO_ARGUMENTS, err));
+    TRY(session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err));
+    if (closed)
+        return error_set(err, ERR_REFUSED, "read_only is still on after it was switched off");
+    return ERR_OK;
 }
 
 enum error_code mysqld_admit(struct adapter *adapter, struct session *session, bool admitted,
@@ -104,28 +97,26 @@ enum error_code mysqld_admit(struct adapter *adapter, struct session *session, b
 
 static enum error_code connect_both(struct adapter *adapter, struct error *err)
 {
-    enum error_code code = session_connect(&adapter->sessions[CONN_FENCE], err);
-
-    return code == ERR_OK ? session_connect(&adapter->sessions[CONN_SWEEP], err) : code;
+    TRY(session_connect(&adapter->sessions[CONN_FENCE], err));
+    return session_connect(&adapter->sessions[CONN_SWEEP], err);
 }
 
 enum error_code mysqld_prepare_fence(struct adapter *adapter, struct error *err)
 {
     static const enum adapter_connection conns[] = {CONN_FENCE, CONN_SWEEP};
-    enum error_code code;
     bool read_only;
 
     for (size_t i = 0; i < sizeof conns / sizeof conns[0]; i++)
         if (session_is_outdated(&adapter->sessions[conns[i]]))
             session_close(&adapter->sessions[conns[i]]);
-    code = connect_both(adapter, err);
+    TRY(connect_both(adapter, err));
     /* an idle one may have been cut by somebody */
-    for (size_t i = 0; code == ERR_OK && i < sizeof conns / sizeof conns[0]; i++) {
+    for (size_t i = 0; i < sizeof conns / sizeof conns[0]; i++) {
         struct session *session = &adapter->sessions[conns[i]];
         if (sql_is_read_only(session, &read_only, err) == ERR_IO)
-            code = session_connect(session, err);
+            TRY(session_connect(session, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 /* Read-only under way on the one session, everybody ended from the other. */

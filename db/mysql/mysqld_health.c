@@ -50,9 +50,9 @@ enum error_code mysqld_ask_log(struct adapter *adapter, enum log_answer *answer,
 enum error_code mysqld_write_closed(struct adapter *adapter, struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_DISK];
-    enum error_code code = session_connect(session, err);
 
-    return code == ERR_OK ? session_run(session, STATEMENT_SYNC_ENGINES, NO_ARGUMENTS, err) : code;
+    TRY(session_connect(session, err));
+    return session_run(session, STATEMENT_SYNC_ENGINES, NO_ARGUMENTS, err);
 }
 
 /* ---- diagnosis ---- */

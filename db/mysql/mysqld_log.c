@@ -86,14 +86,12 @@ static bool is_gone(const struct db_settings *settings, const char *file)
 static enum error_code begin_files(struct session *session, struct files *files, struct error *err)
 {
     unsigned long highest = files->number > files->highest ? files->number : files->highest;
-    enum error_code code = ERR_OK;
 
-    for (int i = 0; code == ERR_OK && i < FILES_MAX && (i == 0 || files->number <= highest); i++) {
-        code = sql_begin_log_file(session, err);
-        if (code == ERR_OK)
-            code = ask_files(session, files, err);
+    for (int i = 0; i < FILES_MAX && (i == 0 || files->number <= highest); i++) {
+        TRY(sql_begin_log_file(session, err));
+        TRY(ask_files(session, files, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 /* With the rule kept as it is by everybody else. */
@@ -103,12 +101,10 @@ static enum error_code repair(struct adapter *adapter, struct session *session, 
     char before[FILE_BYTES];
     struct error ignored;
     uint64_t enabled, closed;
-    enum error_code code = session_ask_number(session, STATEMENT_RULE_ASK, NO_ARGUMENTS, &enabled, err);
+    enum error_code code = ERR_OK;
 
-    if (code == ERR_OK)
-        code = session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(session_ask_number(session, STATEMENT_RULE_ASK, NO_ARGUMENTS, &enabled, err));
+    TRY(session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err));
     if (enabled && !closed && !went_back(files))
         return error_set(err, ERR_BUSY,
                          "commits are waiting for a replica, which still receives what is written to %s",

@@ -34,9 +34,9 @@ static enum error_code ask_set(struct session *session, enum statement statement
 enum error_code mysqld_executed(struct session *session, struct position *out, struct error *err)
 {
     char text[PROBE_POSITION_BYTES];
-    enum error_code code = ask_set(session, STATEMENT_EXECUTED, text, sizeof text, err);
 
-    return code == ERR_OK ? mysqld_parse(text, out, err) : code;
+    TRY(ask_set(session, STATEMENT_EXECUTED, text, sizeof text, err));
+    return mysqld_parse(text, out, err);
 }
 
 /* Past the number of a thread. Nothing stands between it and the next UUID, whose first eight digits may look
@@ -136,14 +136,10 @@ enum error_code mysqld_log_end(struct session *session, char *out, size_t size, 
     struct position executed, owned;
     char uuid[64];
     uint64_t last;
-    enum error_code code = mysqld_owned(session, &owned, err);
 
-    if (code == ERR_OK)
-        code = mysqld_executed(session, &executed, err);
-    if (code == ERR_OK)
-        code = session_ask_text(session, STATEMENT_SERVER_UUID, NO_ARGUMENTS, uuid, sizeof uuid, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(mysqld_owned(session, &owned, err));
+    TRY(mysqld_executed(session, &executed, err));
+    TRY(session_ask_text(session, STATEMENT_SERVER_UUID, NO_ARGUMENTS, uuid, sizeof uuid, err));
     last = mysqld_last_of(&executed, uuid);
     if (mysqld_last_of(&owned, uuid) > last)
         last = mysqld_last_of(&owned, uuid);

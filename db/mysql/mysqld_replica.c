@@ -41,12 +41,10 @@
 static enum error_code start_applier(struct session *session, struct replica_status *status,
                                      struct error *err)
 {
-    enum error_code code;
-
     if (status->applying)
         return ERR_OK;
-    code = session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err);
-    return code == ERR_OK ? sql_replica_status(session, status, err) : code;
+    TRY(session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err));
+    return sql_replica_status(session, status, err);
 }
 
 /* RESET REPLICA ALL removes the relay log before it forgets the applier's place in it. If a fence or a crash
@@ -66,30 +64,28 @@ static enum error_code forget_relay_log(struct session *session, struct error *e
 static enum error_code stop_receiver(struct session *session, struct adapter_call *call, struct error *err)
 {
     struct replica_status status;
-    enum error_code code = sql_replica_status(session, &status, err);
 
-    for (int i = 0; code == ERR_OK && (status.receiver_runs || status.other_runs); i++) {
+    TRY(sql_replica_status(session, &status, err));
+    for (int i = 0; status.receiver_runs || status.other_runs; i++) {
         if (i == RECEIVER_STOP_TRIES)
             return error_set(err, ERR_TIMEOUT, "the receiver does not stop (STOP REPLICA IO_THREAD)");
-        code = sql_stopped(call, err);
-        if (code == ERR_OK)
-            code = session_run(session, STATEMENT_RECEIVER_STOP, NO_ARGUMENTS, err);
-        if (code == ERR_OK)
-            code = sql_replica_status(session, &status, err);
+        TRY(sql_stopped(call, err));
+        TRY(session_run(session, STATEMENT_RECEIVER_STOP, NO_ARGUMENTS, err));
+        TRY(sql_replica_status(session, &status, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 enum error_code mysqld_freeze(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct session *session;
     struct replica_status status;
-    enum error_code code = sql_ops(adapter, &session, err);
+    enum error_code code;
 
-    if (code == ERR_OK)
-        code = sql_replica_status(session, &status, err);
-    if (code != ERR_OK || (!status.configured && !status.other_runs))
-        return code;
+    TRY(sql_ops(adapter, &session, err));
+    TRY(sql_replica_status(session, &status, err));
+    if (!status.configured && !status.other_runs)
+        return ERR_OK;
     if (!status.configured) /* STOP REPLICA IO_THREAD is for all channels */
         return stop_receiver(session, call, err);
     /* Restarted with rpl_semi_sync_source_enabled in its option file it would wait at the first transaction
@@ -135,12 +131,11 @@ static enum error_code receives_well(struct session *session, const struct repli
 /* How the receiver is to receive; before it starts. */
 static enum error_code set_receiving(struct session *session, const struct target *target, struct error *err)
 {
-    enum error_code code =
-        session_run(session, target->standing_by ? STATEMENT_ACKNOWLEDGE_OFF : STATEMENT_ACKNOWLEDGE_ON,
-                    NO_ARGUMENTS, err);
     const char *every = target->standing_by || target->unsynced ? MYSQLD_SYNC_SELDOM : "1";
 
-    return code == ERR_OK ? session_run(session, STATEMENT_SYNC_RECEIVED, ARGUMENTS(every), err) : code;
+    TRY(session_run(session, target->standing_by ? STATEMENT_ACKNOWLEDGE_OFF : STATEMENT_ACKNOWLEDGE_ON,
+                    NO_ARGUMENTS, err));
+    return session_run(session, STATEMENT_SYNC_RECEIVED, ARGUMENTS(every), err);
 }
 
 static enum error_code change_source(struct adapter *adapter, struct session *session,
@@ -168,10 +163,12 @@ static enum error_code change_receiver(struct adapter *adapter, struct session *
     bool stays = target->counted_on && status->tls == target->tls &&
                  ip_host_equal(status->host, target->host) && status->port == target->port &&
                  strcmp(status->user, target->user) == 0;
-    enum error_code code = stays ? set_receiving(session, target, err)
-                                 : change_source(adapter, session, STATEMENT_FOLLOW, target, err);
 
-    return code == ERR_OK ? session_run(session, STATEMENT_RECEIVER_START, NO_ARGUMENTS, err) : code;
+    if (stays)
+        TRY(set_receiving(session, target, err));
+    else
+        TRY(change_source(adapter, session, STATEMENT_FOLLOW, target, err));
+    return session_run(session, STATEMENT_RECEIVER_START, NO_ARGUMENTS, err);
 }
 
 struct threads {
@@ -221,9 +218,8 @@ static enum error_code stop_replica(struct session *session, struct error *err)
  * meant. */
 enum error_code mysqld_end_replica(struct session *session, struct error *err)
 {
-    enum error_code code = stop_replica(session, err);
-
-    return code == ERR_OK ? session_run(session, STATEMENT_ONLINE, NO_ARGUMENTS, err) : code;
+    TRY(stop_replica(session, err));
+    return session_run(session, STATEMENT_ONLINE, NO_ARGUMENTS, err);
 }
 
 /* A server that follows has no replicas. Those that it had as a primary left silently, and their threads end
@@ -241,11 +237,9 @@ enum error_code mysqld_end_dump_threads(struct adapter *adapter, struct session 
 static enum error_code begin_to_follow(struct adapter *adapter, struct session *session,
                                        const struct target *target, struct error *err)
 {
-    enum error_code code = stop_replica(session, err);
-
-    if (code == ERR_OK)
-        code = change_source(adapter, session, STATEMENT_FOLLOW_FIRST, target, err);
-    return code == ERR_OK ? session_run(session, STATEMENT_REPLICA_START, NO_ARGUMENTS, err) : code;
+    TRY(stop_replica(session, err));
+    TRY(change_source(adapter, session, STATEMENT_FOLLOW_FIRST, target, err));
+    return session_run(session, STATEMENT_REPLICA_START, NO_ARGUMENTS, err);
 }
 
 static void note_writer(void *context, MYSQL_ROW row)
@@ -290,21 +284,25 @@ static enum error_code fetch_again(struct adapter *adapter, struct session *sess
 {
     enum error_code code = begin_to_follow(adapter, session, target, err);
 
-    if (relay_log_is_gone(session, code))
-        return forget_relay_log(session, err) ?: begin_to_follow(adapter, session, target, err);
+    if (relay_log_is_gone(session, code)) {
+        TRY(forget_relay_log(session, err));
+        return begin_to_follow(adapter, session, target, err);
+    }
     return code;
 }
 
 static enum error_code point_to(struct adapter *adapter, struct session *session, struct adapter_call *call,
                                 struct replica_status *status, const struct target *target, struct error *err)
 {
-    enum error_code code = ERR_OK;
+    enum error_code code;
 
     if (!status->configured)
         return begin_to_follow(adapter, session, target, err);
     code = start_applier(session, status, err);
-    if (relay_log_is_gone(session, code) && !target->counted_on)
-        return forget_relay_log(session, err) ?: begin_to_follow(adapter, session, target, err);
+    if (relay_log_is_gone(session, code) && !target->counted_on) {
+        TRY(forget_relay_log(session, err));
+        return begin_to_follow(adapter, session, target, err);
+    }
     if (code == ERR_OK)
         code = stop_receiver(session, call, err);
     if (code == ERR_OK)
@@ -314,8 +312,8 @@ static enum error_code point_to(struct adapter *adapter, struct session *session
     if (status->applying && status->by_gtid)
         return change_receiver(adapter, session, status, target, err);
     /* An applier that cannot go on makes this fail: what it has not applied would be thrown away. */
-    code = sql_drain_until(adapter, session, call, clock_now_us() + FOLLOW_DRAIN_US, err);
-    return code == ERR_OK ? begin_to_follow(adapter, session, target, err) : code;
+    TRY(sql_drain_until(adapter, session, call, clock_now_us() + FOLLOW_DRAIN_US, err));
+    return begin_to_follow(adapter, session, target, err);
 }
 
 enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call, struct error *err)
@@ -353,22 +351,18 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
     /* A replica never waits for acknowledgements of what it applies: its applier would hang without a replica
      * of its own. */
     if (status.configured)
-        code = mysqld_release_replica(session, err);
-    if (code == ERR_OK)
-        code = mysqld_suspend_rule(session, err);
-    if (code == ERR_OK)
-        code = mysqld_end_dump_threads(adapter, session, err);
-    if (code == ERR_OK)
-        code = session_run(session, STATEMENT_NET_TIMEOUT, ARGUMENTS(NET_TIMEOUT_S), err);
-    if (code == ERR_OK)
-        code = sql_stopped(call, err);
-    if (code == ERR_OK && renumbered) { /* what was received and not applied comes again */
+        TRY(mysqld_release_replica(session, err));
+    TRY(mysqld_suspend_rule(session, err));
+    TRY(mysqld_end_dump_threads(adapter, session, err));
+    TRY(session_run(session, STATEMENT_NET_TIMEOUT, ARGUMENTS(NET_TIMEOUT_S), err));
+    TRY(sql_stopped(call, err));
+    if (renumbered) { /* what was received and not applied comes again */
         log_notice("its relay log was written under another server_id: fetching it again");
         return begin_to_follow(adapter, session, &target, err);
     }
-    if (code == ERR_OK && is_to_fetch_again(order, &status)) {
+    if (is_to_fetch_again(order, &status)) {
         log_notice("its relay log was not synced, and nothing in it is needed: fetching it again");
         return fetch_again(adapter, session, &target, err);
     }
-    return code == ERR_OK ? point_to(adapter, session, call, &status, &target, err) : code;
+    return point_to(adapter, session, call, &status, &target, err);
 }

@@ -60,43 +60,40 @@ unsigned mysqld_rule_acks(const struct mysqld_rule *rule)
 enum error_code mysqld_suspend_rule(struct session *session, struct error *err)
 {
     struct mysqld_rule rule;
-    enum error_code code = ask_rule(session, &rule, err);
 
-    if (code == ERR_OK && rule.enabled && rule.wait_no_replica)
-        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("0"), err);
-    if (code == ERR_OK && rule.enabled && rule.timeout_ms != SUSPENDED_TIMEOUT_MS)
-        code = session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(NAME_OF(SUSPENDED_TIMEOUT_MS)), err);
-    return code;
+    TRY(ask_rule(session, &rule, err));
+    if (rule.enabled && rule.wait_no_replica)
+        TRY(session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("0"), err));
+    if (rule.enabled && rule.timeout_ms != SUSPENDED_TIMEOUT_MS)
+        TRY(session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(NAME_OF(SUSPENDED_TIMEOUT_MS)), err));
+    return ERR_OK;
 }
 
 enum error_code mysqld_release_replica(struct session *session, struct error *err)
 {
     struct mysqld_rule rule;
-    enum error_code code = ask_rule(session, &rule, err);
 
-    return code == ERR_OK && rule.enabled && rule.wait_no_replica
+    TRY(ask_rule(session, &rule, err));
+    return rule.enabled && rule.wait_no_replica
                ? session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err)
-               : code;
+               : ERR_OK;
 }
 
 static enum error_code raise_from_none(struct session *session, const struct mysqld_rule *rule,
                                        const char *count, struct error *err)
 {
     bool suspended = rule->enabled && !rule->wait_no_replica && rule->timeout_ms == SUSPENDED_TIMEOUT_MS;
-    enum error_code code = ERR_OK;
 
     /* Somebody else's, where commits wait for a moment at most. */
     if (rule->enabled && !suspended)
-        code = session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err);
-    if (code == ERR_OK && !rule->after_sync)
-        code = session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err);
-    if (code == ERR_OK)
-        code = session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err);
-    if (code == ERR_OK)
-        code = session_run(session, STATEMENT_RULE_COUNT, ARGUMENTS(count), err);
-    if (code == ERR_OK) /* of a suspended rule: it is in force from here */
-        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("1"), err);
-    return code == ERR_OK ? session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, err) : code;
+        TRY(session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err));
+    if (!rule->after_sync)
+        TRY(session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err));
+    TRY(session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err));
+    TRY(session_run(session, STATEMENT_RULE_COUNT, ARGUMENTS(count), err));
+    /* of a suspended rule: it is in force from here */
+    TRY(session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("1"), err));
+    return session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, err);
 }
 
 /* With somebody's timeout too. The states in which no commit is to wait have enabled=OFF or
@@ -112,17 +109,15 @@ static bool commits_wait(const struct mysqld_rule *rule)
 static enum error_code repair(struct session *session, const struct mysqld_rule *rule, unsigned acks,
                               const char *count, struct error *err)
 {
-    enum error_code code = ERR_OK;
-
     if (!rule->after_sync)
-        code = session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err);
-    if (code == ERR_OK && rule->timeout_ms < RULE_TIMEOUT_MS_MIN)
-        code = session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err);
-    if (code == ERR_OK && rule->count != acks)
-        code = session_run(session, STATEMENT_RULE_COUNT, ARGUMENTS(count), err);
-    if (code == ERR_OK && !rule->wait_no_replica)
-        code = session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("1"), err);
-    return code;
+        TRY(session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err));
+    if (rule->timeout_ms < RULE_TIMEOUT_MS_MIN)
+        TRY(session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(RULE_TIMEOUT_MS), err));
+    if (rule->count != acks)
+        TRY(session_run(session, STATEMENT_RULE_COUNT, ARGUMENTS(count), err));
+    if (!rule->wait_no_replica)
+        TRY(session_run(session, STATEMENT_RULE_WAIT_NO_REPLICA, ARGUMENTS("1"), err));
+    return ERR_OK;
 }
 
 enum error_code mysqld_keep_rule(bool kept, struct error *err)
@@ -153,31 +148,29 @@ static enum error_code set_rule(struct session *session, unsigned acks, struct e
         return code;
     if (acks == 0)
         return rule.enabled ? session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err) : ERR_OK;
-    code = commits_wait(&rule) ? repair(session, &rule, acks, count, err)
-                               : raise_from_none(session, &rule, count, err);
-    if (code == ERR_OK)
-        code = ask_rule(session, &rule, err);
-    if (code == ERR_OK)
-        code = sql_semi_sync_status(&mysqld_status_names, session, &status, err);
-    if (code == ERR_OK && !status.source_on) { /* a commit has waited out a timeout that was not this one */
-        code = session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err);
-        if (code == ERR_OK)
-            code = session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, err);
+    if (commits_wait(&rule))
+        TRY(repair(session, &rule, acks, count, err));
+    else
+        TRY(raise_from_none(session, &rule, count, err));
+    TRY(ask_rule(session, &rule, err));
+    TRY(sql_semi_sync_status(&mysqld_status_names, session, &status, err));
+    if (!status.source_on) { /* a commit has waited out a timeout that was not this one */
+        TRY(session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err));
+        TRY(session_run(session, STATEMENT_SEMI_SYNC_ON, NO_ARGUMENTS, err));
     }
-    if (code == ERR_OK && (mysqld_rule_acks(&rule) != acks || !rule.wait_no_replica || !rule.after_sync))
-        code = error_set(err, ERR_REFUSED,
+    if (mysqld_rule_acks(&rule) != acks || !rule.wait_no_replica || !rule.after_sync)
+        return error_set(err, ERR_REFUSED,
                          "the server did not accept the commit rule: enabled %d, count %u, timeout %llu ms, "
                          "wait_no_replica %d",
                          rule.enabled, rule.count, (unsigned long long)rule.timeout_ms, rule.wait_no_replica);
-    return code;
+    return ERR_OK;
 }
 
 enum error_code mysqld_set_rule(struct session *session, unsigned acks, struct error *err)
 {
-    enum error_code code = mysqld_keep_rule(true, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(mysqld_keep_rule(true, err));
     code = set_rule(session, acks, err);
     mysqld_keep_rule(false, NULL);
     return code;

@@ -82,7 +82,6 @@ enum error_code query_connect_own(struct query *sql, const struct db_settings *s
                                   struct error *err)
 {
     MYSQL *mysql = connection_new(CONNECT_TIMEOUT_S, read_s);
-    enum error_code code;
 
     *sql = (struct query){.who = "this server"};
     if (!mysql)
@@ -90,8 +89,8 @@ enum error_code query_connect_own(struct query *sql, const struct db_settings *s
     if (!connection_to_own(mysql, settings, NULL))
         return connect_failed(sql, mysql, settings->user, settings->socket, err);
     sql->mysql = mysql;
-    code = check_kind(sql, settings, err);
-    return code == ERR_OK ? set_up(sql, err) : code;
+    TRY(check_kind(sql, settings, err));
+    return set_up(sql, err);
 }
 
 void query_other_user(const struct db_settings *settings, char *out, size_t size)
@@ -123,8 +122,8 @@ enum error_code query_connect_other(struct query *sql, const struct db_settings 
         return code;
     }
     sql->mysql = mysql;
-    code = check_kind(sql, settings, err);
-    return code == ERR_OK ? set_up(sql, err) : code;
+    TRY(check_kind(sql, settings, err));
+    return set_up(sql, err);
 }
 
 int query_socket(const struct query *sql)
@@ -248,20 +247,16 @@ enum error_code query_position(struct query *sql, struct position *out, struct e
 {
     char text[QUERY_TEXT_BYTES];
     struct position applied;
-    enum error_code code = query_text(sql, text, sizeof text, err, "SELECT @@global.%s",
-                                      sql->mariadb ? "gtid_binlog_state" : "gtid_executed");
 
-    if (code != ERR_OK)
-        return code;
+    TRY(query_text(sql, text, sizeof text, err, "SELECT @@global.%s",
+                   sql->mariadb ? "gtid_binlog_state" : "gtid_executed"));
     if (!position_parse(text, out))
         return error_set(err, ERR_INVALID,
                          "%s: its GTID state cannot be compared: more than %d parts, or GTIDs with tags",
                          sql->who, POSITION_ITEMS_MAX);
     if (!sql->mariadb)
         return ERR_OK;
-    code = query_text(sql, text, sizeof text, err, "SELECT @@global.gtid_slave_pos");
-    if (code != ERR_OK)
-        return code;
+    TRY(query_text(sql, text, sizeof text, err, "SELECT @@global.gtid_slave_pos"));
     if (!position_parse(text, &applied) || !position_merge(out, &applied))
         return error_set(err, ERR_INVALID, "%s: its GTID state has more than %d parts", sql->who,
                          POSITION_ITEMS_MAX);

@@ -357,9 +357,9 @@ enum error_code session_send(struct session *session, enum statement statement, 
                              struct error *err)
 {
     char text[STATEMENT_BYTES];
-    enum error_code code = put(session, statement, arguments, text, err);
 
-    return code == ERR_OK ? send_text(session, statement, text, err) : code;
+    TRY(put(session, statement, arguments, text, err));
+    return send_text(session, statement, text, err);
 }
 
 bool session_answered(struct session *session, uint64_t until_us)
@@ -473,10 +473,10 @@ enum error_code session_ask_rows(struct session *session, enum statement stateme
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, statement, arguments, &result, err);
 
-    if (code != ERR_OK || !result)
-        return code;
+    TRY(session_ask(session, statement, arguments, &result, err));
+    if (!result)
+        return ERR_OK;
     while ((row = mysql_fetch_row(result)))
         visit(context, row);
     mysql_free_result(result);

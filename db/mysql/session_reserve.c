@@ -162,10 +162,9 @@ enum error_code session_run_giving_way(struct session *session, enum statement s
     struct sessions *list = session->list;
     char id[24], state[128] = "";
     unsigned held = 0;
-    enum error_code code = session_send(session, statement, arguments, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(session_send(session, statement, arguments, err));
     snprintf(id, sizeof id, "%lu", mysql_thread_id(session->mysql));
     while (held < HELD_POLLS && !session_answered(session, clock_now_us() + POLL_US)) {
         pthread_mutex_lock(&list->reserve_lock);

@@ -65,14 +65,12 @@ static enum error_code visit_accounts(struct adapter *adapter, struct session *s
     MYSQL_ROW row;
     /* only the first probe waits for a lock on their table */
     bool locked = session == &adapter->sessions[CONN_PROBE] && adapter->accounts_locked_us;
-    enum error_code code;
 
     db_replication_prefix(adapter->settings, prefix, sizeof prefix);
-    code =
-        session_ask(session, locked ? STATEMENT_REPLICATION_ACCOUNTS_NOWAIT : STATEMENT_REPLICATION_ACCOUNTS,
-                    ARGUMENTS(prefix), &result, err);
-    if (code != ERR_OK || !result)
-        return code;
+    TRY(session_ask(session, locked ? STATEMENT_REPLICATION_ACCOUNTS_NOWAIT : STATEMENT_REPLICATION_ACCOUNTS,
+                    ARGUMENTS(prefix), &result, err));
+    if (!result)
+        return ERR_OK;
     while ((row = mysql_fetch_row(result))) {
         struct account account = {.locked = sql_truth(row[2]), .replicates = sql_truth(row[3])};
         snprintf(account.user, sizeof account.user, "%s", row[0] ? row[0] : "");
@@ -290,17 +288,14 @@ static enum error_code copy_parts(struct adapter *adapter, struct session *sessi
                                   const char *user, bool grant, struct error *err)
 {
     for (model->which = 0;; model->which++) {
-        enum error_code code;
-
         model->seen = 0;
-        code = visit_accounts(adapter, session, note_model, model, err);
-        if (code != ERR_OK || model->which >= model->seen)
-            return code;
-        code = grant ? change_account(adapter, session, STATEMENT_ACCOUNT_GRANT, ARGUMENTS(user, model->host),
-                                      err)
-                     : create_part(adapter, session, model, user, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(visit_accounts(adapter, session, note_model, model, err));
+        if (model->which >= model->seen)
+            return ERR_OK;
+        if (grant)
+            TRY(change_account(adapter, session, STATEMENT_ACCOUNT_GRANT, ARGUMENTS(user, model->host), err));
+        else
+            TRY(create_part(adapter, session, model, user, err));
     }
 }
 
@@ -357,21 +352,15 @@ static enum error_code set_locked(struct adapter *adapter, struct session *sessi
 {
     for (unsigned i = 0; i < HOSTS_MAX; i++) {
         struct wanted wanted = {.user = user, .locked = locked};
-        enum error_code code = visit_accounts(adapter, session, compare, &wanted, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(visit_accounts(adapter, session, compare, &wanted, err));
         if ((wanted.seen == 0 || wanted.half_made) && !locked) {
-            code = make_account(adapter, session, user, err);
-            if (code != ERR_OK)
-                return code;
+            TRY(make_account(adapter, session, user, err));
             continue;
         }
         if (wanted.other_way == 0)
             return ERR_OK;
-        code = change_account(adapter, session, locked ? STATEMENT_ACCOUNT_LOCK : STATEMENT_ACCOUNT_UNLOCK,
-                              ARGUMENTS(user, wanted.host), err);
-        if (code != ERR_OK)
-            return code;
+        TRY(change_account(adapter, session, locked ? STATEMENT_ACCOUNT_LOCK : STATEMENT_ACCOUNT_UNLOCK,
+                           ARGUMENTS(user, wanted.host), err));
     }
     return error_set(err, ERR_REFUSED, "%.100s is not %s although ALTER USER succeeded", user,
                      locked ? "locked" : "unlocked");
@@ -392,10 +381,11 @@ static enum error_code end_senders_once(struct session *session, const char *use
     unsigned long highest = 1;
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, STATEMENT_SESSIONS_OF, ARGUMENTS(user), &result, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK || !result)
-        return code;
+    TRY(session_ask(session, STATEMENT_SESSIONS_OF, ARGUMENTS(user), &result, err));
+    if (!result)
+        return ERR_OK;
     senders->left = senders->finalizing = 0;
     while (code == ERR_OK && (row = mysql_fetch_row(result))) {
         unsigned long id = row[0] ? strtoul(row[0], NULL, 10) : 0;
@@ -505,11 +495,11 @@ enum error_code sql_drop_account(struct adapter *adapter, const char *node, stru
         return ERR_OK;
     db_replication_user(adapter->settings, node, user, sizeof user);
     db_replication_user(adapter->settings, DB_STANDBY_NAME, model.user, sizeof model.user);
-    enum error_code code = sql_ops_unswept(adapter, &session, err);
-    if (code == ERR_OK)
-        code = session_ask_rows(session, STATEMENT_ACCOUNT_MAY_MAKE, NO_ARGUMENTS, note_row, &may, err);
-    if (code != ERR_OK || !may)
-        return code;
+    enum error_code code;
+    TRY(sql_ops_unswept(adapter, &session, err));
+    TRY(session_ask_rows(session, STATEMENT_ACCOUNT_MAY_MAKE, NO_ARGUMENTS, note_row, &may, err));
+    if (!may)
+        return ERR_OK;
     /* A session outlives its account, and could then acknowledge unseen. */
     code = set_locked(adapter, session, user, true, err);
     if (code == ERR_OK)

@@ -90,24 +90,20 @@ static enum error_code engage(struct adapter *adapter, const uint64_t found[BRAK
 {
     const struct sql_brake *brake = &adapter->brake;
     bool always_waits = !adapter->settings->kind->mariadb && brake->own[BRAKE_COUNT] == 0;
-    enum error_code code;
 
     if (always_waits && brake->own[BRAKE_DELAY] > delay_us) /* writers are not to get faster */
         delay_us = brake->own[BRAKE_DELAY];
-    code = swap(adapter, BRAKE_DELAY, found, delay_us / 100 * 100 + MARK, err);
-    return code == ERR_OK ? swap(adapter, BRAKE_COUNT, found, COUNT_NEVER_REACHED, err) : code;
+    TRY(swap(adapter, BRAKE_DELAY, found, delay_us / 100 * 100 + MARK, err));
+    return swap(adapter, BRAKE_COUNT, found, COUNT_NEVER_REACHED, err);
 }
 
 static enum error_code release(struct adapter *adapter, const uint64_t found[BRAKE_VARIABLES],
                                const char *path, struct error *err)
 {
     struct sql_brake *brake = &adapter->brake;
-    enum error_code code = swap(adapter, BRAKE_COUNT, found, brake->own[BRAKE_COUNT], err);
 
-    if (code == ERR_OK)
-        code = swap(adapter, BRAKE_DELAY, found, brake->own[BRAKE_DELAY], err);
-    if (code != ERR_OK)
-        return code;
+    TRY(swap(adapter, BRAKE_COUNT, found, brake->own[BRAKE_COUNT], err));
+    TRY(swap(adapter, BRAKE_DELAY, found, brake->own[BRAKE_DELAY], err));
     unlink(path);
     brake->noted = false;
     session_close(&adapter->sessions[CONN_BRAKE]);
@@ -118,15 +114,14 @@ static enum error_code read_variables(struct adapter *adapter, uint64_t found[BR
                                       struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_BRAKE];
-    enum error_code code;
 
     if (session_connected(session) && session_answered(session, 0))
         session_close(session); /* nothing was asked: it has been ended */
-    code = session_connect(session, err);
-    for (int i = 0; code == ERR_OK && i < BRAKE_VARIABLES; i++)
-        code = session_ask_number(session, STATEMENT_VARIABLE_ASK, ARGUMENTS(name_of(adapter, i)), &found[i],
-                                  err);
-    return code;
+    TRY(session_connect(session, err));
+    for (int i = 0; i < BRAKE_VARIABLES; i++)
+        TRY(session_ask_number(session, STATEMENT_VARIABLE_ASK, ARGUMENTS(name_of(adapter, i)), &found[i],
+                               err));
+    return ERR_OK;
 }
 
 enum error_code sql_brake(struct adapter *adapter, unsigned delay_us, struct error *err)
@@ -134,7 +129,6 @@ enum error_code sql_brake(struct adapter *adapter, unsigned delay_us, struct err
     struct sql_brake *brake = &adapter->brake;
     uint64_t found[BRAKE_VARIABLES];
     char path[DB_PATH_BYTES + 96];
-    enum error_code code;
 
     if (!adapter->settings->lock_path)
         return delay_us ? error_set(err, ERR_INVALID, "this dbworker has no lock file, so it keeps no notes")
@@ -144,11 +138,9 @@ enum error_code sql_brake(struct adapter *adapter, unsigned delay_us, struct err
         read_note(brake, path);
     if (!brake->noted && !delay_us)
         return ERR_OK;
-    code = read_variables(adapter, found, err);
-    if (code == ERR_OK && learn_own(brake, found) && delay_us)
-        code = write_note(brake, path, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(read_variables(adapter, found, err));
+    if (learn_own(brake, found) && delay_us)
+        TRY(write_note(brake, path, err));
     return delay_us ? engage(adapter, found, delay_us, err) : release(adapter, found, path, err);
 }
 

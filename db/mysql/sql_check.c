@@ -159,14 +159,14 @@ static enum error_code check_log_filters(struct session *session, bool commits_m
     uint64_t waiting = 0;
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err);
 
+    TRY(session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err));
     /* Commits that are stuck may hold the log's lock: another time, then. On a busy server some always wait. */
-    if (code != ERR_OK || (waiting && !commits_move))
-        return code;
-    code = session_ask(session, STATEMENT_LOG_STATUS, NO_ARGUMENTS, &result, err);
-    if (code != ERR_OK || !result)
-        return code;
+    if (waiting && !commits_move)
+        return ERR_OK;
+    TRY(session_ask(session, STATEMENT_LOG_STATUS, NO_ARGUMENTS, &result, err));
+    if (!result)
+        return ERR_OK;
     row = mysql_fetch_row(result);
     if (row && ((row[2] && row[2][0]) || (row[3] && row[3][0])))
         finding_add(out,
@@ -186,10 +186,9 @@ static enum error_code check_replication(struct adapter *adapter, struct session
     const struct sql_words *words = adapter->sql->words;
     struct replica_status status;
     char remedy[REMEDY_BYTES];
-    enum error_code code = sql_replica_status(session, &status, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(sql_replica_status(session, &status, err));
     if (status.other[0]) {
         snprintf(remedy, sizeof remedy,
                  "STOP %s%s%s; RESET %s%s%s;   (once it has applied all that it received, and while a "
@@ -257,10 +256,10 @@ static enum error_code check_transactions(struct adapter *adapter, struct sessio
 static enum error_code check_target(struct session *session, struct findings *out, struct error *err)
 {
     struct replica_status status;
-    enum error_code code = sql_replica_status(session, &status, err);
 
-    if (code != ERR_OK || !status.configured)
-        return code;
+    TRY(sql_replica_status(session, &status, err));
+    if (!status.configured)
+        return ERR_OK;
     if (!status.applying)
         finding_add(out, FOUND(FINDING_APPLIER_STOPPED),
                     status.receiver_runs ? "START REPLICA SQL_THREAD;   (while its receiver runs)"
@@ -313,14 +312,11 @@ enum error_code sql_if_allowed(struct adapter *adapter, struct session *session,
 enum error_code sql_check_source(struct adapter *adapter, struct session *session, struct findings *out,
                                  struct error *err)
 {
-    enum error_code code =
-        sql_if_allowed(adapter, session, check_transactions(adapter, session, out, err), out);
-
-    if (code == ERR_OK)
-        code = sql_if_allowed(adapter, session, sql_find_backups(adapter, session, false, out, err), out);
-    if (code == ERR_OK && adapter->sql->check->source)
-        code = sql_if_allowed(adapter, session, adapter->sql->check->source(adapter, session, out, err), out);
-    return code;
+    TRY(sql_if_allowed(adapter, session, check_transactions(adapter, session, out, err), out));
+    TRY(sql_if_allowed(adapter, session, sql_find_backups(adapter, session, false, out, err), out));
+    if (adapter->sql->check->source)
+        TRY(sql_if_allowed(adapter, session, adapter->sql->check->source(adapter, session, out, err), out));
+    return ERR_OK;
 }
 
 static enum error_code check_switchover(struct adapter *adapter, struct session *session, bool *is_source,

@@ -85,11 +85,10 @@ enum error_code sql_check_grants(struct adapter *adapter, struct session *sessio
     const struct sql_check *kind = adapter->sql->check;
     struct grants grants = {.rights = kind->rights};
     char remedy[REMEDY_BYTES];
-    enum error_code code =
-        session_ask_rows(session, STATEMENT_CHECK_GRANTS, NO_ARGUMENTS, note_grant, &grants, err);
 
-    if (code != ERR_OK || grants.all)
-        return code;
+    TRY(session_ask_rows(session, STATEMENT_CHECK_GRANTS, NO_ARGUMENTS, note_grant, &grants, err));
+    if (grants.all)
+        return ERR_OK;
     for (unsigned i = 0; i < PRIVILEGES_MAX && grants.rights[i].names[0]; i++) {
         const struct sql_privilege *privilege = &grants.rights[i];
         if (grants.held[i] || !is_needed(privilege, adapter->settings, all))
@@ -311,11 +310,10 @@ enum error_code sql_check_expiry(struct adapter *adapter, struct session *sessio
 {
     struct expiring expiring = {.settings = adapter->settings};
     char remedy[REMEDY_BYTES];
-    enum error_code code =
-        session_ask_rows(session, STATEMENT_CHECK_EXPIRY, NO_ARGUMENTS, add_expiring, &expiring, err);
 
-    if (code != ERR_OK || !expiring.accounts[0])
-        return code;
+    TRY(session_ask_rows(session, STATEMENT_CHECK_EXPIRY, NO_ARGUMENTS, add_expiring, &expiring, err));
+    if (!expiring.accounts[0])
+        return ERR_OK;
     snprintf(remedy, sizeof remedy,
              "%s ALTER USER %s PASSWORD EXPIRE NEVER;" SQL_LOGGED_AGAIN "   (on every server)",
              adapter->sql->check->for_accounts, expiring.accounts);
@@ -331,19 +329,15 @@ enum error_code sql_check_accounts(struct adapter *adapter, struct session *sess
     const struct db_settings *settings = adapter->settings;
     struct accounts accounts = {.kind = adapter->sql->check, .settings = settings, .all = all, .out = out};
     struct standby_lock lock = {.kind = accounts.kind, .user = accounts.standby, .out = out};
-    enum error_code code;
+    enum error_code code = ERR_OK;
 
     db_replication_user(settings, settings->node, accounts.own, sizeof accounts.own);
     db_replication_user(settings, DB_STANDBY_NAME, accounts.standby, sizeof accounts.standby);
     /* The agent locks and unlocks the nodes' accounts as it needs to; that of those who stand by never. This
      * comes first, as it is refused to who may not see accounts: the next question would just say less. */
-    code = session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(accounts.standby), visit_lock,
-                            &lock, err);
-    if (code == ERR_OK)
-        code =
-            session_ask_rows(session, STATEMENT_CHECK_ACCOUNTS, NO_ARGUMENTS, visit_account, &accounts, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(session_ask_rows(session, STATEMENT_REPLICATION_ACCOUNTS, ARGUMENTS(accounts.standby), visit_lock,
+                         &lock, err));
+    TRY(session_ask_rows(session, STATEMENT_CHECK_ACCOUNTS, NO_ARGUMENTS, visit_account, &accounts, err));
     if (!accounts.own_seen)
         code =
             require_account(session, settings, accounts.kind, accounts.own,

@@ -46,15 +46,11 @@ enum error_code sql_report_settings(struct session *session, struct check_facts 
 {
     struct reading reading = {.server = server_of(session), .report = out->settings};
     char names[CATALOGUE_NAMES_BYTES];
-    enum error_code code;
 
     if (session->settings->kind->galera)
         reading.server |= CATALOGUE_GALERA;
     catalogue_names(reading.server, CATALOGUE_EQUAL | CATALOGUE_LISTENS, names);
-    code =
-        session_ask_rows(session, STATEMENT_CHECK_VARIABLES, ARGUMENTS(names), take_setting, &reading, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(session_ask_rows(session, STATEMENT_CHECK_VARIABLES, ARGUMENTS(names), take_setting, &reading, err));
     return session_ask_rows(session, STATEMENT_PLUGIN_OPTIONS, NO_ARGUMENTS, take_setting, &reading, err);
 }
 
@@ -62,11 +58,8 @@ enum error_code sql_read_configuration(struct adapter *adapter, struct session *
                                        struct text *configuration, struct error *err)
 {
     struct reading reading = {.server = server_of(session), .text = configuration, .adapter = adapter};
-    enum error_code code =
-        session_ask_rows(session, STATEMENT_ALL_VARIABLES, NO_ARGUMENTS, take_setting, &reading, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(session_ask_rows(session, STATEMENT_ALL_VARIABLES, NO_ARGUMENTS, take_setting, &reading, err));
     return session_ask_rows(session, STATEMENT_PLUGIN_OPTIONS, NO_ARGUMENTS, take_setting, &reading, err);
 }
 

@@ -161,7 +161,6 @@ static enum error_code check_keys(struct session *session, struct findings *out,
 enum error_code sql_check_tables(struct adapter *adapter, struct session *session, struct findings *out,
                                  struct error *err)
 {
-    enum error_code code = check_engines(adapter, session, out, err);
-
-    return code == ERR_OK ? check_keys(session, out, err) : code;
+    TRY(check_engines(adapter, session, out, err));
+    return check_keys(session, out, err);
 }

@@ -43,15 +43,12 @@ enum error_code sql_drain_until(struct adapter *adapter, struct session *session
         struct replica_status status;
         bool drained = false;
         char waited[32];
-        enum error_code code = sql_replica_status(session, &status, err);
 
-        if (code == ERR_OK)
-            code = sql_is_drained(adapter, session, &status, &drained, err);
-        if (code != ERR_OK || drained || !status.configured)
-            return code;
-        code = sql_stopped(call, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(sql_replica_status(session, &status, err));
+        TRY(sql_is_drained(adapter, session, &status, &drained, err));
+        if (drained || !status.configured)
+            return ERR_OK;
+        TRY(sql_stopped(call, err));
         if (!status.applying)
             return error_set(err, ERR_REFUSED, "received transactions cannot be applied: %s (%u)",
                              status.applier_errno ? status.applier_error : "the applier is stopped",
@@ -59,10 +56,8 @@ enum error_code sql_drain_until(struct adapter *adapter, struct session *session
         if (clock_now_us() >= deadline_us)
             return error_set(err, ERR_TIMEOUT, "received transactions are not applied yet (received %.200s)",
                              status.received);
-        code = session_ask_text(session, STATEMENT_WAIT_APPLIED, ARGUMENTS(status.received, DRAIN_SLICE_S),
-                                waited, sizeof waited, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(session_ask_text(session, STATEMENT_WAIT_APPLIED, ARGUMENTS(status.received, DRAIN_SLICE_S),
+                             waited, sizeof waited, err));
     }
 }
 
@@ -72,10 +67,11 @@ enum error_code sql_drain_until(struct adapter *adapter, struct session *session
 static enum error_code free_applier(struct adapter *adapter, struct session *session, struct error *err)
 {
     uint64_t held;
-    enum error_code code = session_ask_number(session, STATEMENT_APPLIER_HELD, NO_ARGUMENTS, &held, err);
+    enum error_code code;
 
-    if (code != ERR_OK || held == 0)
-        return code;
+    TRY(session_ask_number(session, STATEMENT_APPLIER_HELD, NO_ARGUMENTS, &held, err));
+    if (held == 0)
+        return ERR_OK;
     log_warning("the applier is waiting for a client's lock: killing all client sessions");
     code = sql_end_sessions(adapter, session, VICTIMS_CLIENTS, clock_now_us() + END_CLIENTS_US, NULL, err);
     return code == ERR_TIMEOUT ? ERR_OK : code;
@@ -85,13 +81,13 @@ enum error_code sql_end_delay(struct adapter *adapter, struct session *session, 
 {
     struct replica_status status;
     bool drained = false;
-    enum error_code code = sql_replica_status(session, &status, err);
 
-    if (code != ERR_OK || !status.configured || !status.delay_s || status.receiver_runs)
-        return code;
-    code = sql_is_drained(adapter, session, &status, &drained, err);
-    if (code != ERR_OK || drained)
-        return code;
+    TRY(sql_replica_status(session, &status, err));
+    if (!status.configured || !status.delay_s || status.receiver_runs)
+        return ERR_OK;
+    TRY(sql_is_drained(adapter, session, &status, &drained, err));
+    if (drained)
+        return ERR_OK;
     log_notice("ending the applier's delay of %llu s: the received transactions are needed now",
                (unsigned long long)status.delay_s);
     return sql_apply_relay_log(adapter, session, err);
@@ -100,18 +96,17 @@ enum error_code sql_end_delay(struct adapter *adapter, struct session *session, 
 enum error_code sql_drain(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct session *session;
-    enum error_code code = sql_ops(adapter, &session, err);
+    enum error_code code;
 
-    if (code == ERR_OK)
-        code = sql_end_delay(adapter, session, err);
-    while (code == ERR_OK) {
+    TRY(sql_ops(adapter, &session, err));
+    TRY(sql_end_delay(adapter, session, err));
+    for (;;) {
         uint64_t until_us = clock_now_us() + HELD_US;
         if (until_us > call->deadline_us)
             until_us = call->deadline_us;
         code = sql_drain_until(adapter, session, call, until_us, err);
         if (code != ERR_TIMEOUT || clock_now_us() >= call->deadline_us)
             return code;
-        code = free_applier(adapter, session, err);
+        TRY(free_applier(adapter, session, err));
     }
-    return code;
 }

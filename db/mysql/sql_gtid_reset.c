@@ -149,7 +149,7 @@ void sql_write_gtid_reset(struct adapter *adapter, struct session *session)
 enum error_code sql_write_notes(struct adapter *adapter, struct error *err)
 {
     struct session *session;
-    enum error_code code = sql_ops_unswept(adapter, &session, err);
 
-    return code == ERR_OK ? write_gtid_reset(adapter, session, err) : code;
+    TRY(sql_ops_unswept(adapter, &session, err));
+    return write_gtid_reset(adapter, session, err);
 }

@@ -34,11 +34,11 @@ static enum error_code name_holders(struct adapter *adapter, struct session *ses
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, tried ? STATEMENT_LOCK_SUSPECTS : STATEMENT_LOCK_HOLDERS,
-                                       ARGUMENTS(adapter->settings->user), &result, err);
 
-    if (code != ERR_OK || !result)
-        return code;
+    TRY(session_ask(session, tried ? STATEMENT_LOCK_SUSPECTS : STATEMENT_LOCK_HOLDERS,
+                    ARGUMENTS(adapter->settings->user), &result, err));
+    if (!result)
+        return ERR_OK;
     while ((row = mysql_fetch_row(result)))
         if (row[0] && row[1] && row[2] && row[3] && row[4])
             add_holder(out, tried ? tried : row[4], tried == NULL, row);
@@ -60,14 +60,14 @@ enum error_code sql_find_backups(struct adapter *adapter, struct session *sessio
         code = ERR_OK;
     if (code != ERR_OK || out->count != before)
         return code;
-    code = adapter->sql->try_locks(session, closed, &lock, err);
-    if (code != ERR_OK || !lock)
-        return code;
+    TRY(adapter->sql->try_locks(session, closed, &lock, err));
+    if (!lock)
+        return ERR_OK;
     /* Otherwise it is one of those who may take such a lock. */
-    code = name_holders(adapter, session, lock, out, err);
-    if (code == ERR_OK && out->count == before)
+    TRY(name_holders(adapter, session, lock, out, err));
+    if (out->count == before)
         finding_add(out, FOUND(FINDING_BACKUP_LOCK),
                     "SHOW FULL PROCESSLIST;   and end that session, or wait for it",
                     WAITED "; a switchover would end that session", lock);
-    return code;
+    return ERR_OK;
 }

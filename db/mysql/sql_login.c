@@ -101,13 +101,10 @@ enum error_code sql_login_as_replica(struct adapter *adapter, const char *host, 
 {
     const struct db_settings *settings = adapter->settings;
     char own[DB_TEXT_BYTES], standby[DB_TEXT_BYTES];
-    enum error_code code = ERR_OK;
 
     db_replication_user(settings, settings->node, own, sizeof own);
     db_replication_user(settings, DB_STANDBY_NAME, standby, sizeof standby);
     if (!standing_by)
-        code = try_as(adapter, host, port, own, err);
-    return code == ERR_OK && (standing_by || strcmp(own, standby) != 0)
-               ? try_as(adapter, host, port, standby, err)
-               : code;
+        TRY(try_as(adapter, host, port, own, err));
+    return standing_by || strcmp(own, standby) != 0 ? try_as(adapter, host, port, standby, err) : ERR_OK;
 }

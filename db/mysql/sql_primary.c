@@ -19,21 +19,21 @@ static enum error_code end_replication(struct adapter *adapter, struct session *
 {
     struct replica_status status;
     bool drained;
-    enum error_code code = sql_replica_status(session, &status, err);
 
-    if (code != ERR_OK || !status.configured)
-        return code;
+    TRY(sql_replica_status(session, &status, err));
+    if (!status.configured)
+        return ERR_OK;
     if (status.receiver_runs)
         return error_set(err, ERR_REFUSED, "its receiver still runs: freeze first");
-    code = sql_is_drained(adapter, session, &status, &drained, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(sql_is_drained(adapter, session, &status, &drained, err));
     if (!drained)
         return error_set(err, ERR_REFUSED, "it has not applied all that it received (%.200s): drain first",
                          status.received);
-    code = adapter->sql->end_replica ? adapter->sql->end_replica(session, err)
-                                     : session_run(session, STATEMENT_REPLICA_STOP, NO_ARGUMENTS, err);
-    return code == ERR_OK ? session_run(session, STATEMENT_REPLICA_FORGET, NO_ARGUMENTS, err) : code;
+    if (adapter->sql->end_replica)
+        TRY(adapter->sql->end_replica(session, err));
+    else
+        TRY(session_run(session, STATEMENT_REPLICA_STOP, NO_ARGUMENTS, err));
+    return session_run(session, STATEMENT_REPLICA_FORGET, NO_ARGUMENTS, err);
 }
 
 static enum error_code create_schema(struct session *session, struct error *err)
@@ -41,14 +41,14 @@ static enum error_code create_schema(struct session *session, struct error *err)
     static const enum statement steps[] = {STATEMENT_CREATE_SCHEMA, STATEMENT_CREATE_EPOCH,
                                            STATEMENT_CREATE_PROBE};
     uint64_t tables;
-    enum error_code code = session_ask_number(session, STATEMENT_SCHEMA_EXISTS, NO_ARGUMENTS, &tables, err);
 
+    TRY(session_ask_number(session, STATEMENT_SCHEMA_EXISTS, NO_ARGUMENTS, &tables, err));
     /* asked first: even a CREATE ... IF NOT EXISTS that does nothing is logged and uses a GTID */
-    if (code != ERR_OK || tables == 2)
-        return code;
-    for (size_t i = 0; code == ERR_OK && i < sizeof steps / sizeof steps[0]; i++)
-        code = session_run(session, steps[i], NO_ARGUMENTS, err);
-    return code;
+    if (tables == 2)
+        return ERR_OK;
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+        TRY(session_run(session, steps[i], NO_ARGUMENTS, err));
+    return ERR_OK;
 }
 
 /* A logged statement. With `only_open` not on a closed server: each may wait long for its acknowledgement,
@@ -57,12 +57,12 @@ static enum error_code run_step(struct session *session, bool only_open, enum st
                                 const char *const *arguments, struct error *err)
 {
     uint64_t closed = 0;
-    enum error_code code =
-        only_open ? session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err) : ERR_OK;
 
-    if (code == ERR_OK && closed)
+    if (only_open)
+        TRY(session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err));
+    if (closed)
         return error_set(err, ERR_BUSY, "the server has been made read-only");
-    return code == ERR_OK ? session_run(session, statement, arguments, err) : code;
+    return session_run(session, statement, arguments, err);
 }
 
 /* The table of epochs gets this record and loses all others in one step: wherever this is cut off, no server
@@ -71,18 +71,13 @@ static enum error_code run_step(struct session *session, bool only_open, enum st
 static enum error_code replace_records(struct session *session, bool only_open, const char *epoch,
                                        const char *node, bool older_data, struct error *err)
 {
-    enum error_code code = run_step(session, only_open, STATEMENT_EPOCH_SPARES_DROP, NO_ARGUMENTS, err);
-
-    if (code == ERR_OK)
-        code = run_step(session, only_open, STATEMENT_EPOCH_NEW_CREATE, NO_ARGUMENTS, err);
-    if (code == ERR_OK && older_data)
-        code = run_step(session, only_open, STATEMENT_EPOCH_NEW_WRITE, ARGUMENTS("0", "had data"), err);
-    if (code == ERR_OK)
-        code = run_step(session, only_open, STATEMENT_EPOCH_NEW_WRITE, ARGUMENTS(epoch, node), err);
-    if (code == ERR_OK)
-        code = run_step(session, only_open, STATEMENT_EPOCH_SWAP, NO_ARGUMENTS, err);
-    return code == ERR_OK ? run_step(session, only_open, STATEMENT_EPOCH_SPARES_DROP, NO_ARGUMENTS, err)
-                          : code;
+    TRY(run_step(session, only_open, STATEMENT_EPOCH_SPARES_DROP, NO_ARGUMENTS, err));
+    TRY(run_step(session, only_open, STATEMENT_EPOCH_NEW_CREATE, NO_ARGUMENTS, err));
+    if (older_data)
+        TRY(run_step(session, only_open, STATEMENT_EPOCH_NEW_WRITE, ARGUMENTS("0", "had data"), err));
+    TRY(run_step(session, only_open, STATEMENT_EPOCH_NEW_WRITE, ARGUMENTS(epoch, node), err));
+    TRY(run_step(session, only_open, STATEMENT_EPOCH_SWAP, NO_ARGUMENTS, err));
+    return run_step(session, only_open, STATEMENT_EPOCH_SPARES_DROP, NO_ARGUMENTS, err);
 }
 
 /* `written`: the newest record in the table, or FOREIGN_RECORDS. Whether the server had data before it was
@@ -93,18 +88,17 @@ static enum error_code write_epoch(struct session *session, uint64_t written, ui
 {
     char number[32];
     uint64_t schemas = 0;
-    enum error_code code = ERR_OK;
 
     snprintf(number, sizeof number, "%llu", (unsigned long long)epoch);
     if (written == 0 || written > epoch)
-        code = session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err);
-    if (code == ERR_OK && written > epoch) {
+        TRY(session_ask_number(session, STATEMENT_USER_SCHEMAS, NO_ARGUMENTS, &schemas, err));
+    if (written > epoch) {
         log_warning("mha4rdb.epoch holds records that this cluster has not written: replacing the table");
         return replace_records(session, false, number, node, schemas > 0, err);
     }
-    if (code == ERR_OK && schemas > 0)
-        code = session_run(session, STATEMENT_OLDER_DATA_NOTE, NO_ARGUMENTS, err);
-    return code == ERR_OK ? session_run(session, STATEMENT_EPOCH_WRITE, ARGUMENTS(number, node), err) : code;
+    if (schemas > 0)
+        TRY(session_run(session, STATEMENT_OLDER_DATA_NOTE, NO_ARGUMENTS, err));
+    return session_run(session, STATEMENT_EPOCH_WRITE, ARGUMENTS(number, node), err);
 }
 
 static void read_log_size(void *context, MYSQL_ROW row)
@@ -188,10 +182,10 @@ static enum error_code end_sessions_of_old_server_ids(struct adapter *adapter, s
                                                       struct error *err)
 {
     struct position executed;
-    enum error_code code = adapter->sql->executed(session, &executed, err);
 
-    if (code != ERR_OK || executed.count < POSITION_ITEMS_MAX / 2)
-        return code;
+    TRY(adapter->sql->executed(session, &executed, err));
+    if (executed.count < POSITION_ITEMS_MAX / 2)
+        return ERR_OK;
     log_notice("killing all client sessions: they may still use an old server_id, and the GTID state already "
                "has %u pairs of domain and server",
                executed.count);
@@ -233,22 +227,22 @@ static enum error_code promote(struct adapter *adapter, struct session *session,
     if (code != ERR_OK)
         return code;
     if (written == epoch) {
-        code = adapter->sql->rule(session, acks, err);
-        return code == ERR_OK ? adapter->sql->log_end(session, call->position, sizeof call->position, err)
-                              : code;
+        TRY(adapter->sql->rule(session, acks, err));
+        return adapter->sql->log_end(session, call->position, sizeof call->position, err);
     }
     /* Written while nothing waits for an acknowledgement: nobody may be there yet to give one. No client sees
      * it before k members hold it: the server is read-only until then. One that is open (a pause, taken over
      * under a new epoch) keeps its rule: its clients' commits may be waiting. */
-    if (read_only && acks)
-        code = adapter->sql->suspend_rule ? adapter->sql->suspend_rule(session, err)
-                                          : adapter->sql->rule(session, 0, err);
-    if (code == ERR_OK && read_only && acks)
+    if (read_only && acks) {
+        if (adapter->sql->suspend_rule)
+            TRY(adapter->sql->suspend_rule(session, err));
+        else
+            TRY(adapter->sql->rule(session, 0, err));
         shorten_log(session);
-    if (code == ERR_OK)
-        code = write_record(adapter, session, written, epoch, call->order->node, call->position,
-                            sizeof call->position, err);
-    return code == ERR_OK ? adapter->sql->rule(session, acks, err) : code;
+    }
+    TRY(write_record(adapter, session, written, epoch, call->order->node, call->position,
+                     sizeof call->position, err));
+    return adapter->sql->rule(session, acks, err);
 }
 
 /* Backups are made on replicas, and take hours. FLUSH TABLES WITH READ LOCK and LOCK TABLES hold up the epoch
@@ -266,16 +260,13 @@ enum error_code sql_promote(struct adapter *adapter, struct adapter_call *call, 
     struct session *session;
     struct error ignored;
     bool read_only = false;
-    enum error_code code = sql_ops(adapter, &session, err);
+    enum error_code code;
 
-    if (code == ERR_OK)
-        code = sql_end_sessions(adapter, session, VICTIMS_FOREIGN, clock_now_us() + SWEEP_US, NULL, err);
-    if (code == ERR_OK)
-        code = sql_is_read_only(session, &read_only, err);
-    if (code == ERR_OK && read_only)
-        code = sql_wait_briefly(session, true, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(sql_ops(adapter, &session, err));
+    TRY(sql_end_sessions(adapter, session, VICTIMS_FOREIGN, clock_now_us() + SWEEP_US, NULL, err));
+    TRY(sql_is_read_only(session, &read_only, err));
+    if (read_only)
+        TRY(sql_wait_briefly(session, true, err));
     code = promote(adapter, session, call, read_only, err);
     if (read_only && clients_hold_it_up(session, code) && sql_stopped(call, &ignored) == ERR_OK) {
         log_warning("killing all client sessions in case one of them is blocking the promotion: %s",
@@ -296,20 +287,17 @@ enum error_code sql_open(struct adapter *adapter, struct adapter_call *call, str
     uint64_t epoch = call->order->epoch;
     struct session *session;
     uint64_t written;
-    enum error_code code = sql_ops(adapter, &session, err);
 
-    if (code == ERR_OK)
-        code = sql_end_sessions(adapter, session, VICTIMS_FOREIGN, clock_now_us() + SWEEP_US, NULL, err);
-    if (code == ERR_OK)
-        code = session_ask_number(session, STATEMENT_WRITTEN_EPOCH, NO_ARGUMENTS, &written, err);
-    if (code == ERR_OK && written != epoch)
-        code = error_set(err, ERR_REFUSED, "the newest epoch record is %llu, not %llu: promote first",
+    TRY(sql_ops(adapter, &session, err));
+    TRY(sql_end_sessions(adapter, session, VICTIMS_FOREIGN, clock_now_us() + SWEEP_US, NULL, err));
+    TRY(session_ask_number(session, STATEMENT_WRITTEN_EPOCH, NO_ARGUMENTS, &written, err));
+    if (written != epoch)
+        return error_set(err, ERR_REFUSED, "the newest epoch record is %llu, not %llu: promote first",
                          (unsigned long long)written, (unsigned long long)epoch);
-    if (code == ERR_OK)
-        code = sql_stopped(call, err);
-    if (code == ERR_OK && clock_now_us() >= atomic_load(&call->writable_until_us))
-        code = error_set(err, ERR_REFUSED, "the lease has expired in the meantime");
-    return code == ERR_OK ? adapter->sql->writable(session, err) : code;
+    TRY(sql_stopped(call, err));
+    if (clock_now_us() >= atomic_load(&call->writable_until_us))
+        return error_set(err, ERR_REFUSED, "the lease has expired in the meantime");
+    return adapter->sql->writable(session, err);
 }
 
 /* ---- close ---- */
@@ -354,17 +342,15 @@ static enum error_code undo_close(struct adapter *adapter, struct adapter_call *
 {
     struct session *session;
     bool read_only;
-    enum error_code code;
 
     if (atomic_load(&call->stop) == STOP_FENCE || clock_now_us() >= atomic_load(&call->writable_until_us))
         return ERR_BUSY;
     /* On a new session the foreign sessions, among them the statement that was given up, are seen gone
      * first. */
-    code = sql_ops(adapter, &session, err);
-    if (code == ERR_OK)
-        code = sql_is_read_only(session, &read_only, err);
-    if (code != ERR_OK || !read_only)
-        return code;
+    TRY(sql_ops(adapter, &session, err));
+    TRY(sql_is_read_only(session, &read_only, err));
+    if (!read_only)
+        return ERR_OK;
     if (atomic_load(&call->stop) == STOP_FENCE || clock_now_us() >= atomic_load(&call->writable_until_us))
         return ERR_BUSY;
     return adapter->sql->writable(session, err);
@@ -391,14 +377,13 @@ enum error_code sql_close(struct adapter *adapter, struct adapter_call *call, st
     struct session *session;
     struct error undo_error = {0};
     bool was_read_only = false;
-    enum error_code code = sql_ops(adapter, &session, err), undone;
+    enum error_code undone;
+    enum error_code code;
 
-    if (code == ERR_OK)
-        code = sql_is_read_only(session, &was_read_only, err);
-    if (code == ERR_OK && !was_read_only)
-        code = spare_backups(adapter, session, false, call, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(sql_ops(adapter, &session, err));
+    TRY(sql_is_read_only(session, &was_read_only, err));
+    if (!was_read_only)
+        TRY(spare_backups(adapter, session, false, call, err));
     code = adapter->sql->read_only(adapter, session, call->deadline_us, err);
     if (code == ERR_TIMEOUT && spare_backups(adapter, session, false, call, err) == ERR_OK)
         describe_obstacle(adapter, session, err);

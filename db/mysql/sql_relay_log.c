@@ -42,7 +42,6 @@ static enum error_code place_is_sure(struct session *session, const struct repli
     struct next_event next = {.some = false};
     char place[32];
     uint64_t applied = 0;
-    enum error_code code;
 
     if (!position_parse(status->received, &received) || received.kind != POSITION_GTID_LIST ||
         received.count <= 1)
@@ -64,15 +63,14 @@ static enum error_code place_is_sure(struct session *session, const struct repli
         if (executed->items[i].domain == behind->domain && executed->items[i].sequence > applied)
             applied = executed->items[i].sequence;
     snprintf(place, sizeof place, "%llu", (unsigned long long)status->relay_log_position);
-    code = session_ask_rows(session, STATEMENT_RELAY_LOG_EVENTS, ARGUMENTS(status->relay_log, place, EVENTS),
-                            note_event, &next, err);
-    if (code == ERR_OK &&
-        (!next.some || next.gtid.domain != behind->domain || next.gtid.sequence != applied + 1))
-        code = error_set(err, ERR_REFUSED,
+    TRY(session_ask_rows(session, STATEMENT_RELAY_LOG_EVENTS, ARGUMENTS(status->relay_log, place, EVENTS),
+                         note_event, &next, err));
+    if (!next.some || next.gtid.domain != behind->domain || next.gtid.sequence != applied + 1)
+        return error_set(err, ERR_REFUSED,
                          "its relay log does not continue after %llu in domain %u: cannot determine where "
                          "its applier should resume",
                          (unsigned long long)applied, behind->domain);
-    return code;
+    return ERR_OK;
 }
 
 enum error_code sql_apply_relay_log(struct adapter *adapter, struct session *session, struct error *err)
@@ -80,21 +78,16 @@ enum error_code sql_apply_relay_log(struct adapter *adapter, struct session *ses
     struct replica_status status;
     struct position executed;
     char place[32];
-    enum error_code code = session_run(session, STATEMENT_APPLIER_STOP, NO_ARGUMENTS, err);
 
-    if (code == ERR_OK)
-        code = sql_replica_status(session, &status, err);
-    if (code == ERR_OK && (status.receiver_runs || status.applying || !status.relay_log[0]))
-        code =
-            error_set(err, ERR_REFUSED,
-                      "cannot apply its relay log: replication is still running, or there is no relay log");
-    if (code == ERR_OK)
-        code = adapter->sql->executed(session, &executed, err);
-    if (code == ERR_OK)
-        code = place_is_sure(session, &status, &executed, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(session_run(session, STATEMENT_APPLIER_STOP, NO_ARGUMENTS, err));
+    TRY(sql_replica_status(session, &status, err));
+    if (status.receiver_runs || status.applying || !status.relay_log[0])
+        return error_set(
+            err, ERR_REFUSED,
+            "cannot apply its relay log: replication is still running, or there is no relay log");
+    TRY(adapter->sql->executed(session, &executed, err));
+    TRY(place_is_sure(session, &status, &executed, err));
     snprintf(place, sizeof place, "%llu", (unsigned long long)status.relay_log_position);
-    code = session_run(session, STATEMENT_APPLY_RELAY_LOG, ARGUMENTS(status.relay_log, place), err);
-    return code == ERR_OK ? session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err) : code;
+    TRY(session_run(session, STATEMENT_APPLY_RELAY_LOG, ARGUMENTS(status.relay_log, place), err));
+    return session_run(session, STATEMENT_APPLIER_START, NO_ARGUMENTS, err);
 }

@@ -75,15 +75,14 @@ static bool sleeps(MYSQL_ROW row)
 static enum error_code wait_awake(struct session *session, const char *id, struct error *err)
 {
     uint64_t until_us = clock_now_us() + LEAVE_SLEEP_US, pause_us = 100, asleep = 1;
-    enum error_code code = ERR_OK;
 
     if (!dialect_text(STATEMENT_SLEEPS, session->dialect))
         return ERR_OK;
-    while (code == ERR_OK && asleep && clock_now_us() < until_us) {
+    while (asleep && clock_now_us() < until_us) {
         sql_pause_longer(&pause_us);
-        code = session_ask_number(session, STATEMENT_SLEEPS, ARGUMENTS(id), &asleep, err);
+        TRY(session_ask_number(session, STATEMENT_SLEEPS, ARGUMENTS(id), &asleep, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 static bool some_sleep(MYSQL_RES *sessions)
@@ -120,10 +119,11 @@ static enum error_code sweep_once(struct adapter *adapter, struct session *sessi
     bool settled, one_by_one;
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = session_ask(session, STATEMENT_SESSIONS, NO_ARGUMENTS, &result, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK || !result)
-        return code;
+    TRY(session_ask(session, STATEMENT_SESSIONS, NO_ARGUMENTS, &result, err));
+    if (!result)
+        return ERR_OK;
     sweep->left = sweep->dying = sweep->user_count = 0;
     sweep->unsettled = false;
     /* After the list: a connection that connected meanwhile is known by now, or still connecting. */
@@ -183,9 +183,7 @@ enum error_code sql_end_sessions(struct adapter *adapter, struct session *sessio
     uint64_t pause_us = 500;
 
     for (;;) {
-        enum error_code code = sweep_once(adapter, session, victims, &sweep, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(sweep_once(adapter, session, victims, &sweep, err));
         if (sweep.left == 0 && !sweep.unsettled)
             return ERR_OK;
         if (all_dying)
@@ -225,7 +223,7 @@ enum error_code sql_ops(struct adapter *adapter, struct session **out, struct er
     struct session *session = &adapter->sessions[CONN_OPS];
     bool swept = adapter->swept_session == session->mysql && session->mysql && !session_is_outdated(session);
     bool read_only;
-    enum error_code code = ERR_OK;
+    enum error_code code;
 
     *out = session;
     /* one that was ended meanwhile, by a fence or a person, is not worth a failed operation */
@@ -234,11 +232,8 @@ enum error_code sql_ops(struct adapter *adapter, struct session **out, struct er
         return ERR_OK;
     }
     adapter->swept_session = NULL;
-    code = session_connect(session, err);
-    if (code == ERR_OK)
-        code = sql_end_sessions(adapter, session, VICTIMS_BUSY_FOREIGN, clock_now_us() + 3000000, NULL, err);
-    else
-        return code;
+    TRY(session_connect(session, err));
+    code = sql_end_sessions(adapter, session, VICTIMS_BUSY_FOREIGN, clock_now_us() + 3000000, NULL, err);
     if (code == ERR_OK) {
         adapter->swept_session = session->mysql;
         sql_write_gtid_reset(adapter, session);
@@ -252,12 +247,11 @@ enum error_code sql_prepare_fence(struct adapter *adapter, struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_FENCE];
     bool read_only;
-    enum error_code code;
 
     if (session_is_outdated(session))
         session_close(session);
-    code = session_connect(session, err);
-    if (code == ERR_OK && sql_is_read_only(session, &read_only, err) == ERR_IO)
-        code = session_connect(session, err); /* the idle one was cut by somebody */
-    return code;
+    TRY(session_connect(session, err));
+    if (sql_is_read_only(session, &read_only, err) == ERR_IO)
+        TRY(session_connect(session, err)); /* the idle one was cut by somebody */
+    return ERR_OK;
 }

@@ -52,14 +52,14 @@ static void learn_disks(struct adapter *adapter, struct session *session)
 enum error_code sql_diagnose_connect(struct adapter *adapter, struct session *session, struct error *err)
 {
     bool connected = session_connected(session);
-    enum error_code code = session_connect(session, err);
 
-    if (code == ERR_OK && !connected) {
+    TRY(session_connect(session, err));
+    if (!connected) {
         learn_folders(adapter, session);
         learn_disks(adapter, session);
         atomic_store(&adapter->was_full, false); /* it may be another server than then */
     }
-    return code;
+    return ERR_OK;
 }
 
 const char *sql_full_folder(const struct adapter *adapter, bool *has_room)
@@ -88,11 +88,8 @@ bool sql_file_is_gone(MYSQL *mysql)
 enum error_code sql_begin_log_file(struct session *session, struct error *err)
 {
     char folder[DB_PATH_BYTES], *slash;
-    enum error_code code =
-        session_ask_text(session, STATEMENT_LOG_FOLDER, NO_ARGUMENTS, folder, sizeof folder, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(session_ask_text(session, STATEMENT_LOG_FOLDER, NO_ARGUMENTS, folder, sizeof folder, err));
     slash = strrchr(folder, '/');
     if (slash)
         *slash = '\0';

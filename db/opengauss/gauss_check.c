@@ -70,11 +70,8 @@ static enum error_code find_settings(struct pg_check *check, bool all)
 {
     const struct db_settings *settings = check->session->settings;
     PGresult *rows;
-    enum error_code code =
-        pg_query(check->session, "SELECT name, setting FROM pg_settings", NULL, &rows, check->err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(check->session, "SELECT name, setting FROM pg_settings", NULL, &rows, check->err));
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++) {
         const struct wanted *it = &wanted[i];
         const char *value = it->value ? it->value : settings->node, *present = value_of(rows, it->name);
@@ -125,11 +122,9 @@ enum error_code gauss_find_channel(struct pg_session *session, const char *host,
                                    struct error *err)
 {
     PGresult *rows;
-    enum error_code code = pg_query(session, CHANNELS, NULL, &rows, err);
     unsigned found = 0;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(session, CHANNELS, NULL, &rows, err));
     for (int i = 0; i < PQntuples(rows); i++) {
         char value[GAUSS_WORD_BYTES];
 

@@ -47,11 +47,10 @@ static enum error_code set_rule(struct adapter *adapter, const struct db_order *
 enum error_code gauss_set_commit_rule(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct gauss_probe probe;
-    enum error_code code = check_rule(adapter, call->order, err);
 
-    if (code == ERR_OK)
-        code = gauss_begin(adapter, call, &probe, err);
-    return code == ERR_OK ? set_rule(adapter, call->order, &probe, err) : code;
+    TRY(check_rule(adapter, call->order, err));
+    TRY(gauss_begin(adapter, call, &probe, err));
+    return set_rule(adapter, call->order, &probe, err);
 }
 
 /* ---- promote ---- */
@@ -77,23 +76,21 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
                                     struct gauss_probe *probe, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
-    enum error_code code = gauss_stop_receiving(adapter, call, probe, err); /* at a first start nobody has */
     struct gauss_memory *memory;
 
-    if (code == ERR_OK && probe->most_available)
-        code = gauss_set(session, "most_available_sync", "off", err);
-    if (code == ERR_OK) /* whatever it shows: its file may have a rule that was never loaded */
-        code = gauss_set(session, "synchronous_standby_names", RULE_CLOSED, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(gauss_stop_receiving(adapter, call, probe, err)); /* at a first start nobody has */
+    if (probe->most_available)
+        TRY(gauss_set(session, "most_available_sync", "off", err));
+    /* whatever it shows: its file may have a rule that was never loaded */
+    TRY(gauss_set(session, "synchronous_standby_names", RULE_CLOSED, err));
     memory = gauss_memory_enter(adapter, probe);
     if (!memory->promoting)
         memory->fork = probe->end;
     /* A statement that is older than the rule is part of a read-only transaction. */
     memory->promoting = memory->closed_here = memory->sessions_wait = true;
     gauss_memory_leave(adapter);
-    code = gauss_run(adapter, adapter->settings->promote, err);
-    return code == ERR_OK ? await_primary(adapter, call, probe, err) : code;
+    TRY(gauss_run(adapter, adapter->settings->promote, err));
+    return await_primary(adapter, call, probe, err);
 }
 
 /* Where the fork is not known, since the server was a primary already or an earlier worker has promoted it,
@@ -137,12 +134,11 @@ enum error_code gauss_promote(struct adapter *adapter, struct adapter_call *call
                          "the database holds the record of epoch %" PRIu32
                          ", and cannot begin epoch %" PRIu64,
                          probe.history.timeline, order->epoch);
-    code = gauss_require_settings(adapter, err);
-    if (code == ERR_OK && probe.standby)
-        code = end_recovery(adapter, call, &probe, err);
-    if (code == ERR_OK)
-        code = write_record(adapter, call, &probe, err);
-    return code == ERR_OK ? set_rule(adapter, order, &probe, err) : code;
+    TRY(gauss_require_settings(adapter, err));
+    if (probe.standby)
+        TRY(end_recovery(adapter, call, &probe, err));
+    TRY(write_record(adapter, call, &probe, err));
+    return set_rule(adapter, order, &probe, err);
 }
 
 /* ---- open ---- */
@@ -151,10 +147,8 @@ enum error_code gauss_open(struct adapter *adapter, struct adapter_call *call, s
 {
     struct gauss_probe probe;
     struct gauss_memory memory;
-    enum error_code code = gauss_begin(adapter, call, &probe, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(gauss_begin(adapter, call, &probe, err));
     if (probe.standby || probe.history.timeline != call->order->epoch)
         return error_set(err, ERR_REFUSED,
                          "the newest epoch record is %" PRIu32 ", not %" PRIu64 ": promote first",
@@ -187,10 +181,10 @@ static enum error_code hand_over(struct adapter *adapter, struct adapter_call *c
 enum error_code gauss_close(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct gauss_probe probe;
-    enum error_code code = gauss_begin(adapter, call, &probe, err);
 
-    if (code != ERR_OK || probe.standby)
-        return code;
+    TRY(gauss_begin(adapter, call, &probe, err));
+    if (probe.standby)
+        return ERR_OK;
     if (call->order->target[0])
         return hand_over(adapter, call, &probe, err);
     if (!gauss_is_closed(&probe)) {

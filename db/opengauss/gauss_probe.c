@@ -63,10 +63,9 @@ bool gauss_is_closed(const struct gauss_probe *probe)
 static enum error_code one_row(struct pg_session *session, const char *statement, int columns, PGresult **row,
                                struct error *err)
 {
-    enum error_code code = pg_query(session, statement, NULL, row, err);
-
-    if (code != ERR_OK || (PQntuples(*row) == 1 && PQnfields(*row) == columns))
-        return code;
+    TRY(pg_query(session, statement, NULL, row, err));
+    if (PQntuples(*row) == 1 && PQnfields(*row) == columns)
+        return ERR_OK;
     PQclear(*row);
     return error_set(err, ERR_REFUSED, "unexpected result from the server: %.200s", statement);
 }
@@ -85,10 +84,8 @@ static enum error_code probe_server(struct pg_session *session, struct gauss_pro
 {
     const char *product = session->settings->kind->words.product, *version;
     PGresult *row;
-    enum error_code code = one_row(session, SERVER, SERVER_COLUMNS, &row, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(one_row(session, SERVER, SERVER_COLUMNS, &row, err));
     take(row, ROLE, out->role);
     take(row, STATE, out->state);
     take(row, DETAIL, out->detail);
@@ -132,10 +129,8 @@ static void take_channel(const char *channel, struct gauss_probe *out)
 static enum error_code probe_receiver(struct pg_session *session, struct gauss_probe *out, struct error *err)
 {
     PGresult *row;
-    enum error_code code = one_row(session, CONNECTS, 4, &row, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(one_row(session, CONNECTS, 4, &row, err));
     out->connects = is(row, 0, "prohibit_connection")  ? CONNECTS_TO_NONE
                     : is(row, 0, "specify_connection") ? CONNECTS_TO_ONE
                                                        : CONNECTS_TO_ANY;
@@ -143,8 +138,7 @@ static enum error_code probe_receiver(struct pg_session *session, struct gauss_p
     out->port = (unsigned)strtoul(PQgetvalue(row, 0, 2), NULL, 10);
     out->frozen = out->connects == CONNECTS_TO_NONE && is(row, 3, "true");
     PQclear(row);
-    if ((code = pg_query(session, RECEIVER, NULL, &row, err)) != ERR_OK)
-        return code;
+    TRY(pg_query(session, RECEIVER, NULL, &row, err));
     if (PQntuples(row) > 0) {
         double lag_s = strtod(PQgetvalue(row, 0, 2), NULL);
 
@@ -176,10 +170,9 @@ static void take_sender_name(const char *shown, struct gauss_sender *out)
 enum error_code gauss_probe_senders(struct pg_session *session, struct gauss_probe *probe, struct error *err)
 {
     PGresult *rows;
-    enum error_code code = pg_query(session, SENDERS, NULL, &rows, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(session, SENDERS, NULL, &rows, err));
     probe->sender_count = 0;
     for (int i = 0; i < PQntuples(rows); i++) {
         struct gauss_sender sender = {.streams = strcmp(PQgetvalue(rows, i, 1), "Streaming") == 0,
@@ -210,11 +203,11 @@ static enum error_code probe_commits(struct pg_session *session, struct gauss_pr
 static enum error_code read_end(struct pg_session *session, uint64_t *end, struct error *err)
 {
     char text[GAUSS_WORD_BYTES];
-    enum error_code code = pg_value(session, END, NULL, text, sizeof text, err);
 
-    if (code == ERR_OK && !lsn_parse(text, end))
+    TRY(pg_value(session, END, NULL, text, sizeof text, err));
+    if (!lsn_parse(text, end))
         return error_set(err, ERR_REFUSED, "the server does not report where its WAL ends");
-    return code;
+    return ERR_OK;
 }
 
 /* Each record says where its epoch begins, which is where the one before was left. false: they do not. */
@@ -252,8 +245,7 @@ static enum error_code probe_position(struct pg_session *session, struct gauss_p
     if (fit && out->end <= timeline_begin(&out->history)) { /* the newest has come in between */
         uint64_t later;
 
-        if ((code = read_end(session, &later, err)) != ERR_OK)
-            return code;
+        TRY(read_end(session, &later, err));
         out->end = timeline_begin(&out->history) + 1;
         fit = later >= out->end;
     }

@@ -74,9 +74,9 @@ static enum error_code outlast_statements(struct adapter *adapter, const struct 
 
     if (memory.sessions_wait)
         return ERR_OK;
-    if (!memory.named_at[0] && (code = pg_value(session, "SELECT clock_timestamp()", NULL, memory.named_at,
-                                                sizeof memory.named_at, err)) != ERR_OK)
-        return code;
+    if (!memory.named_at[0])
+        TRY(pg_value(session, "SELECT clock_timestamp()", NULL, memory.named_at, sizeof memory.named_at,
+                     err));
     memcpy(gauss_memory_enter(adapter, probe)->named_at, memory.named_at, sizeof memory.named_at);
     gauss_memory_leave(adapter);
     snprintf(statement, sizeof statement, OLD_STATEMENTS, memory.named_at);

@@ -32,27 +32,25 @@ struct gauss_memory gauss_recall(struct adapter *adapter, const struct gauss_pro
 enum error_code gauss_connect_exclusively(struct adapter *adapter, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
-    enum error_code code = gauss_connect(session, NULL, err);
 
-    return code == ERR_OK ? pg_end_earlier(session, &adapter->swept, GAUSS_POLL_US, err) : code;
+    TRY(gauss_connect(session, NULL, err));
+    return pg_end_earlier(session, &adapter->swept, GAUSS_POLL_US, err);
 }
 
 static enum error_code probe_exclusively(struct adapter *adapter, struct gauss_probe *probe,
                                          struct error *err)
 {
-    enum error_code code = gauss_connect_exclusively(adapter, err);
-
-    return code == ERR_OK ? gauss_probe(&adapter->conns[CONN_OPS], probe, err) : code;
+    TRY(gauss_connect_exclusively(adapter, err));
+    return gauss_probe(&adapter->conns[CONN_OPS], probe, err);
 }
 
 enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, struct gauss_probe *probe,
                             struct error *err)
 {
     bool was_connected = adapter->conns[CONN_OPS].connection != NULL;
-    enum error_code code = pg_conns_begin(adapter->conns, call, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_conns_begin(adapter->conns, call, err));
     code = probe_exclusively(adapter, probe, err);
     if (code == ERR_IO && was_connected && pg_check_stop(call, NULL) == ERR_OK) /* to an earlier start */
         code = probe_exclusively(adapter, probe, err);
@@ -69,11 +67,9 @@ enum error_code gauss_begin(struct adapter *adapter, struct adapter_call *call, 
 enum error_code gauss_probe_again(struct adapter *adapter, struct adapter_call *call,
                                   struct gauss_probe *probe, struct error *err)
 {
-    enum error_code code = pg_check_stop(call, err);
-
-    if (code == ERR_OK)
-        code = pg_pause(&adapter->conns[CONN_OPS], GAUSS_POLL_US, err);
-    return code == ERR_OK ? probe_exclusively(adapter, probe, err) : code;
+    TRY(pg_check_stop(call, err));
+    TRY(pg_pause(&adapter->conns[CONN_OPS], GAUSS_POLL_US, err));
+    return probe_exclusively(adapter, probe, err);
 }
 
 /* ---- settings ---- */
@@ -107,10 +103,9 @@ enum error_code gauss_set(struct pg_session *session, const char *name, const ch
 enum error_code gauss_run(struct adapter *adapter, const char *command, struct error *err)
 {
     struct run run;
-    enum error_code code = run_start(&run, &(struct run_order){.argv = ARGV_SHELL(command)}, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(run_start(&run, &(struct run_order){.argv = ARGV_SHELL(command)}, err));
     while (code == ERR_OK && !run_poll(&run, 0))
         code = pg_pause(&adapter->conns[CONN_OPS], GAUSS_POLL_US, err);
     run_stop(&run);

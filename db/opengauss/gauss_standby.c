@@ -11,9 +11,8 @@
 
 static enum error_code start_again(struct adapter *adapter, const char *why, struct error *err)
 {
-    enum error_code code = gauss_end_server(adapter, adapter->settings->kill, err);
-
-    return code != ERR_OK ? code : error_set(err, ERR_BUSY, "the server was killed: %s", why);
+    TRY(gauss_end_server(adapter, adapter->settings->kill, err));
+    return error_set(err, ERR_BUSY, "the server was killed: %s", why);
 }
 
 /* Were it promoted while it follows, it would write WAL of its own and report that as its source's. */
@@ -65,12 +64,11 @@ enum error_code gauss_freeze(struct adapter *adapter, struct adapter_call *call,
 enum error_code gauss_drain(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct gauss_probe probe;
-    enum error_code code = gauss_begin(adapter, call, &probe, err);
 
-    while (code == ERR_OK && probe.standby && !probe.frozen &&
-           !(probe.streams && probe.end >= probe.received))
-        code = gauss_probe_again(adapter, call, &probe, err);
-    return code;
+    TRY(gauss_begin(adapter, call, &probe, err));
+    while (probe.standby && !probe.frozen && !(probe.streams && probe.end >= probe.received))
+        TRY(gauss_probe_again(adapter, call, &probe, err));
+    return ERR_OK;
 }
 
 /* ---- follow ---- */
@@ -83,18 +81,16 @@ enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call,
     char statement[DB_TEXT_BYTES + 64];
     struct gauss_probe probe;
     unsigned port = 0;
-    enum error_code code = gauss_begin(adapter, call, &probe, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(gauss_begin(adapter, call, &probe, err));
     if (!ip_address_parse(host, &(struct ip_address){0}))
         return error_set(err, ERR_INVALID, "%.100s is not an IP address", host);
     if (!probe.standby) /* not by `stop`: its last checkpoint would be WAL that the source lacks */
         return start_again(adapter, "it can only become a standby through a restart", err);
-    if ((code = rule_out_promotion(adapter, &probe, err)) != ERR_OK ||
-        (code = gauss_require_settings(adapter, err)) != ERR_OK ||
-        (code = gauss_find_channel(session, host, &port, err)) != ERR_OK)
-        return code;
+    TRY(rule_out_promotion(adapter, &probe, err));
+    TRY(gauss_require_settings(adapter, err));
+    TRY(gauss_find_channel(session, host, &port, err));
     if (!pg_rule_is_closed(probe.rule))
         code = gauss_set(session, "synchronous_standby_names", RULE_CLOSED, err);
     snprintf(statement, sizeof statement, "SELECT disable_conn('specify_connection', '%s', %u)", host, port);

@@ -14,14 +14,11 @@
 static enum error_code ask_server(struct pg_check *check)
 {
     PGresult *row;
-    enum error_code code =
-        pg_query(check->session,
+
+    TRY(pg_query(check->session,
                  "SELECT current_setting('server_version_num'), pg_is_in_recovery(), "
                  "EXISTS (SELECT FROM pg_settings WHERE name = 'mha4rdb_guard.exempt_role')",
-                 NULL, &row, check->err);
-
-    if (code != ERR_OK)
-        return code;
+                 NULL, &row, check->err));
     check->version = (unsigned)strtoul(PQgetvalue(row, 0, 0), NULL, 10);
     check->standby = PQgetvalue(row, 0, 1)[0] == 't';
     check->guarded = PQgetvalue(row, 0, 2)[0] == 't';
@@ -150,14 +147,12 @@ static const char unlogged_tables[] =
 static enum error_code check_acknowledgers(struct pg_check *check)
 {
     PGresult *rows;
-    enum error_code code = pg_query(check->session,
-                                    "SELECT pid, application_name, coalesce(host(client_addr), 'this host'), "
-                                    "slot_name FROM pg_stat_replication LEFT JOIN pg_replication_slots "
-                                    "ON active_pid = pid WHERE sync_priority > 0",
-                                    NULL, &rows, check->err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(check->session,
+                 "SELECT pid, application_name, coalesce(host(client_addr), 'this host'), "
+                 "slot_name FROM pg_stat_replication LEFT JOIN pg_replication_slots "
+                 "ON active_pid = pid WHERE sync_priority > 0",
+                 NULL, &rows, check->err));
     for (int i = 0; i < PQntuples(rows); i++) {
         char slot[DB_NODE_BYTES], remedy[REMEDY_BYTES];
         pg_slot_name(PQgetvalue(rows, i, 1), slot);
@@ -178,17 +173,12 @@ static enum error_code check_acknowledgers(struct pg_check *check)
 
 static enum error_code check_contents(struct pg_check *check)
 {
-    enum error_code code = check_acknowledgers(check);
-
-    if (code == ERR_OK && !check->guarded)
-        code = pg_find(check, FOUND(FINDING_COMMITS_LOWERED), lowered_commits, NULL);
-    if (code == ERR_OK)
-        code = pg_check_subscriptions(check);
-    if (code == ERR_OK)
-        code = pg_find(check, FOUND(FINDING_PUBLICATION_OF_ALL), publications_of_all, NULL);
-    if (code == ERR_OK)
-        code = pg_find(check, FOUND(FINDING_LOGICAL_SLOT), logical_slots, NULL);
-    return code;
+    TRY(check_acknowledgers(check));
+    if (!check->guarded)
+        TRY(pg_find(check, FOUND(FINDING_COMMITS_LOWERED), lowered_commits, NULL));
+    TRY(pg_check_subscriptions(check));
+    TRY(pg_find(check, FOUND(FINDING_PUBLICATION_OF_ALL), publications_of_all, NULL));
+    return pg_find(check, FOUND(FINDING_LOGICAL_SLOT), logical_slots, NULL);
 }
 
 /* ---- replay ---- */
@@ -225,9 +215,8 @@ static const char lagging[] =
 
 static enum error_code check_replay(struct pg_check *check)
 {
-    enum error_code code = pg_find(check, FOUND(FINDING_APPLIER_STOPPED), replay_paused, NULL);
-
-    return code == ERR_OK ? pg_find(check, FOUND(FINDING_APPLIER_DELAYED), replay_delayed, NULL) : code;
+    TRY(pg_find(check, FOUND(FINDING_APPLIER_STOPPED), replay_paused, NULL));
+    return pg_find(check, FOUND(FINDING_APPLIER_DELAYED), replay_delayed, NULL);
 }
 
 /* ---- before a switchover ---- */
@@ -256,32 +245,22 @@ static const char long_transactions[] =
 
 static enum error_code check_source(struct pg_check *check)
 {
-    enum error_code code = pg_find(check, FOUND(FINDING_TRANSACTION_OPEN), long_transactions, NULL);
-
-    return code == ERR_OK ? pg_find(check, FOUND(FINDING_LOGICAL_SLOT), logical_slots, NULL) : code;
+    TRY(pg_find(check, FOUND(FINDING_TRANSACTION_OPEN), long_transactions, NULL));
+    return pg_find(check, FOUND(FINDING_LOGICAL_SLOT), logical_slots, NULL);
 }
 
 static enum error_code check_target(struct pg_check *check)
 {
-    enum error_code code = pg_check_settings(check, false);
-
-    if (code == ERR_OK)
-        code = check_replay(check);
-    if (code == ERR_OK)
-        code = pg_check_slots(check);
-    if (code == ERR_OK)
-        code = pg_find(check, FOUND(FINDING_RECEIVER_STOPPED), not_receiving, NULL);
-    if (code == ERR_OK)
-        code = pg_find(check, FOUND(FINDING_LAG), lagging, NULL);
-    return code;
+    TRY(pg_check_settings(check, false));
+    TRY(check_replay(check));
+    TRY(pg_check_slots(check));
+    TRY(pg_find(check, FOUND(FINDING_RECEIVER_STOPPED), not_receiving, NULL));
+    return pg_find(check, FOUND(FINDING_LAG), lagging, NULL);
 }
 
 static enum error_code check_switchover(struct pg_check *check)
 {
-    enum error_code code = pg_find(check, FOUND(FINDING_BACKUP_RUNS), backups, NULL);
-
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_find(check, FOUND(FINDING_BACKUP_RUNS), backups, NULL));
     return check->standby ? check_target(check) : check_source(check);
 }
 
@@ -304,47 +283,36 @@ static enum error_code check_as_standby(struct pg_check *check)
     check->lacks_privilege = check->out->count > before;
     if (code != ERR_OK || !pg_check_replication_login(check, settings->host, settings->port))
         return code;
-    code = pg_run(check->session, "SET search_path = pg_catalog", NULL, check->err);
-    if (code == ERR_OK)
-        code = pg_check_commit_setting(check);
-    if (code == ERR_OK && !check->standby && !check->request->regular)
-        code = pg_find(check, FOUND(FINDING_TABLES_UNLOGGED), unlogged_tables, NULL);
-    return code;
+    TRY(pg_run(check->session, "SET search_path = pg_catalog", NULL, check->err));
+    TRY(pg_check_commit_setting(check));
+    if (!check->standby && !check->request->regular)
+        TRY(pg_find(check, FOUND(FINDING_TABLES_UNLOGGED), unlogged_tables, NULL));
+    return ERR_OK;
 }
 
 static enum error_code check_all(struct pg_check *check)
 {
-    enum error_code code = pg_check_settings(check, true);
-
-    if (code == ERR_OK)
-        code = check_start(check);
-    if (code == ERR_OK)
-        code = pg_check_slots(check);
-    if (code == ERR_OK)
-        code = pg_find(check, FOUND(FINDING_PAGES_DAMAGED), damaged_pages,
-                       PG_PARAMETERS(check->session->settings->node));
-    if (code == ERR_OK)
-        code = check->standby ? check_replay(check) : check_contents(check);
-    return code == ERR_OK ? check_as_standby(check) : code;
+    TRY(pg_check_settings(check, true));
+    TRY(check_start(check));
+    TRY(pg_check_slots(check));
+    TRY(pg_find(check, FOUND(FINDING_PAGES_DAMAGED), damaged_pages,
+                PG_PARAMETERS(check->session->settings->node)));
+    TRY(check->standby ? check_replay(check) : check_contents(check));
+    return check_as_standby(check);
 }
 
 static enum error_code check_server(struct pg_check *check)
 {
-    enum error_code code = ask_server(check);
-
-    if (code != ERR_OK || !check_version(check))
-        return code;
+    TRY(ask_server(check));
+    if (!check_version(check))
+        return ERR_OK;
     if (check->request->configuration)
         return pg_read_configuration(check);
-    code = pg_check_own_privileges(check);
-    if (code == ERR_OK)
-        code = pg_check_files(check);
-    if (code == ERR_OK)
-        code = pg_check_host(check);
-    if (code == ERR_OK && !check->request->regular)
-        code = pg_check_alike(check);
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_check_own_privileges(check));
+    TRY(pg_check_files(check));
+    TRY(pg_check_host(check));
+    if (!check->request->regular)
+        TRY(pg_check_alike(check));
     return check->request->switchover ? check_switchover(check) : check_all(check);
 }
 

@@ -240,15 +240,11 @@ static const char passwords_expire[] =
 enum error_code pg_check_replication_role(struct pg_check *check)
 {
     const struct db_settings *settings = check->session->settings;
-    enum error_code code =
-        pg_find(check, FOUND(FINDING_REPLICATION_ACCOUNT_MISSING), role_missing,
-                PG_PARAMETERS(settings->replication_user, settings->replication_password_file));
 
-    if (code == ERR_OK)
-        code = pg_find(check, FOUND(FINDING_DONOR_RIGHT_MISSING), rewind_privileges,
-                       PG_PARAMETERS(settings->replication_user));
-    if (code == ERR_OK)
-        code = pg_find(check, FOUND(FINDING_PASSWORDS_EXPIRE), passwords_expire,
-                       PG_PARAMETERS(settings->replication_user));
-    return code;
+    TRY(pg_find(check, FOUND(FINDING_REPLICATION_ACCOUNT_MISSING), role_missing,
+                PG_PARAMETERS(settings->replication_user, settings->replication_password_file)));
+    TRY(pg_find(check, FOUND(FINDING_DONOR_RIGHT_MISSING), rewind_privileges,
+                PG_PARAMETERS(settings->replication_user)));
+    return pg_find(check, FOUND(FINDING_PASSWORDS_EXPIRE), passwords_expire,
+                   PG_PARAMETERS(settings->replication_user));
 }

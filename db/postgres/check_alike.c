@@ -28,16 +28,12 @@ static enum error_code report_settings(struct pg_check *check)
     struct text *configuration = check->request->configuration;
     PGresult *rows;
     bool files;
-    enum error_code code = pg_has_function(check, "file_settings", &files);
 
-    if (code == ERR_OK)
-        code = pg_query(check->session,
-                        files ? "WITH f AS (SELECT * FROM mha4rdb.file_settings()) " IN_FORCE
-                                " UNION ALL " IN_FILES
-                              : IN_FORCE,
-                        NULL, &rows, check->err);
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_has_function(check, "file_settings", &files));
+    TRY(pg_query(check->session,
+                 files ? "WITH f AS (SELECT * FROM mha4rdb.file_settings()) " IN_FORCE " UNION ALL " IN_FILES
+                       : IN_FORCE,
+                 NULL, &rows, check->err));
     for (int i = 0; i < PQntuples(rows); i++) {
         const char *name = PQgetvalue(rows, i, 0), *value = PQgetvalue(rows, i, 1);
         if (PQgetisnull(rows, i, 1))
@@ -86,18 +82,16 @@ static enum error_code report_rules(struct pg_check *check)
     const struct db_settings *settings = check->session->settings;
     PGresult *row;
     bool can;
-    enum error_code code = pg_has_function(check, "access_rules", &can);
 
-    if (code != ERR_OK || !can)
-        return code;
-    code = pg_query(check->session,
-                    "SELECT encode(mha4rdb.access_rules('hba_file'), 'hex'), "
-                    "encode(mha4rdb.access_rules('ident_file'), 'hex'), "
-                    "coalesce((SELECT setting FROM pg_settings WHERE name = 'hba_file'), 'pg_hba.conf'), "
-                    "coalesce((SELECT setting FROM pg_settings WHERE name = 'ident_file'), 'pg_ident.conf')",
-                    NULL, &row, check->err);
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_has_function(check, "access_rules", &can));
+    if (!can)
+        return ERR_OK;
+    TRY(pg_query(check->session,
+                 "SELECT encode(mha4rdb.access_rules('hba_file'), 'hex'), "
+                 "encode(mha4rdb.access_rules('ident_file'), 'hex'), "
+                 "coalesce((SELECT setting FROM pg_settings WHERE name = 'hba_file'), 'pg_hba.conf'), "
+                 "coalesce((SELECT setting FROM pg_settings WHERE name = 'ident_file'), 'pg_ident.conf')",
+                 NULL, &row, check->err));
     if (!PQgetisnull(row, 0, 0))
         report_file(check, CONFIGURATION_HBA, PQgetvalue(row, 0, 0),
                     PG_PARAMETERS(settings->user, settings->replication_user));
@@ -119,26 +113,21 @@ static const char restart_pending[] =
 
 enum error_code pg_check_alike(struct pg_check *check)
 {
-    enum error_code code = report_settings(check);
-
-    if (code == ERR_OK && check->request->rules)
-        code = report_rules(check);
-    if (code == ERR_OK)
-        code = pg_find(check, FOUND(FINDING_RESTART_PENDING), restart_pending, PG_PARAMETERS(REMEDY_RESTART));
-    return code;
+    TRY(report_settings(check));
+    if (check->request->rules)
+        TRY(report_rules(check));
+    return pg_find(check, FOUND(FINDING_RESTART_PENDING), restart_pending, PG_PARAMETERS(REMEDY_RESTART));
 }
 
 enum error_code pg_read_configuration(struct pg_check *check)
 {
     char locales[1024];
-    enum error_code code = pg_value(check->session,
-                                    "SELECT string_agg(DISTINCT locale, ',') FROM pg_database, "
-                                    "unnest(ARRAY[datcollate, datctype]) locale",
-                                    NULL, locales, sizeof locales, check->err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_value(check->session,
+                 "SELECT string_agg(DISTINCT locale, ',') FROM pg_database, "
+                 "unnest(ARRAY[datcollate, datctype]) locale",
+                 NULL, locales, sizeof locales, check->err));
     configuration_add(check->request->configuration, CONFIGURATION_LOCALES, locales);
-    code = report_settings(check);
-    return code == ERR_OK ? report_rules(check) : code;
+    TRY(report_settings(check));
+    return report_rules(check);
 }

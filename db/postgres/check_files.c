@@ -46,15 +46,13 @@ enum error_code pg_check_files(struct pg_check *check)
 {
     PGresult *rows;
     bool can;
-    enum error_code code = pg_has_function(check, "file_errors", &can);
 
-    if (code != ERR_OK || !can)
-        return code;
-    code = pg_query(check->session,
-                    "SELECT file, line, error, stops_reload FROM mha4rdb.file_errors() LIMIT " ERRORS_MAX,
-                    NULL, &rows, check->err);
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_has_function(check, "file_errors", &can));
+    if (!can)
+        return ERR_OK;
+    TRY(pg_query(check->session,
+                 "SELECT file, line, error, stops_reload FROM mha4rdb.file_errors() LIMIT " ERRORS_MAX, NULL,
+                 &rows, check->err));
     for (int i = 0; i < PQntuples(rows); i++)
         report(check, rows, i);
     PQclear(rows);

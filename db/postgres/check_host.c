@@ -29,10 +29,9 @@ static enum error_code check_locale(struct pg_check *check, const char *locale, 
 static enum error_code check_locales(struct pg_check *check)
 {
     PGresult *rows;
-    enum error_code code = pg_query(check->session, locales, NULL, &rows, check->err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(check->session, locales, NULL, &rows, check->err));
     for (int i = 0; code == ERR_OK && i < PQntuples(rows); i++)
         code = check_locale(check, PQgetvalue(rows, i, 0), PQgetvalue(rows, i, 1));
     PQclear(rows);
@@ -65,21 +64,22 @@ static const char drops_guard[] =
 static enum error_code check_next_start(struct pg_check *check)
 {
     int64_t may = 0;
-    enum error_code code = pg_number(check->session, "SELECT " PG_MAY_SEE_FILES, NULL, &may, check->err);
 
-    if (code == ERR_OK && may)
-        code = pg_find(check, FOUND(FINDING_CONFIGURATION_ERROR, .fatal = true), stops_listening,
-                       PG_PARAMETERS("listen_addresses"));
-    if (code == ERR_OK && may && !check->request->regular)
-        code = pg_find(check, FOUND(FINDING_GUARD_MISSING), drops_guard,
-                       PG_PARAMETERS("shared_preload_libraries"));
-    return code;
+    TRY(pg_number(check->session, "SELECT " PG_MAY_SEE_FILES, NULL, &may, check->err));
+    if (may)
+        TRY(pg_find(check, FOUND(FINDING_CONFIGURATION_ERROR, .fatal = true), stops_listening,
+                    PG_PARAMETERS("listen_addresses")));
+    if (may && !check->request->regular)
+        TRY(pg_find(check, FOUND(FINDING_GUARD_MISSING), drops_guard,
+                    PG_PARAMETERS("shared_preload_libraries")));
+    return ERR_OK;
 }
 
 enum error_code pg_check_host(struct pg_check *check)
 {
     bool leaving = check->request->switchover && !check->standby;
-    enum error_code code = leaving ? ERR_OK : check_locales(check);
 
-    return code == ERR_OK ? check_next_start(check) : code;
+    if (!leaving)
+        TRY(check_locales(check));
+    return check_next_start(check);
 }

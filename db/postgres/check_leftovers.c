@@ -66,10 +66,8 @@ static enum error_code report_all(struct pg_check *check, const char *statement,
                                   const char *const *parameters, bool running)
 {
     PGresult *rows;
-    enum error_code code = pg_query(check->session, statement, parameters, &rows, check->err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(check->session, statement, parameters, &rows, check->err));
     for (int i = 0; i < PQntuples(rows); i++)
         report(check, rows, i, running);
     PQclear(rows);
@@ -79,18 +77,15 @@ static enum error_code report_all(struct pg_check *check, const char *statement,
 enum error_code pg_check_leftovers(struct pg_check *check, bool all)
 {
     int64_t sees_files = 0;
-    enum error_code code;
 
     /* Without pg_monitor no setting has a file, and all would seem to be options. */
     if (check->lacks_privilege)
         return ERR_OK;
-    code = pg_number(check->session, "SELECT " PG_MAY_SEE_FILES, NULL, &sees_files, check->err);
+    TRY(pg_number(check->session, "SELECT " PG_MAY_SEE_FILES, NULL, &sees_files, check->err));
     /* The target that a primary was started with is dead: only what its next start reads matters. */
-    if (code == ERR_OK)
-        code = report_all(check, in_force, PG_PARAMETERS(check->standby || !sees_files ? "true" : "false"),
-                          true);
-    if (code != ERR_OK || !all)
-        return code;
+    TRY(report_all(check, in_force, PG_PARAMETERS(check->standby || !sees_files ? "true" : "false"), true));
+    if (!all)
+        return ERR_OK;
     return sees_files ? report_all(check, in_files, NULL, false)
                       : pg_find(check, FOUND(FINDING_RIGHT_MISSING), files_hidden, NULL);
 }

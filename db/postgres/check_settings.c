@@ -223,10 +223,8 @@ static const char guard_missing[] =
 enum error_code pg_check_settings(struct pg_check *check, bool all)
 {
     PGresult *rows;
-    enum error_code code = pg_query(check->session, ASK_SETTINGS, NULL, &rows, check->err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(check->session, ASK_SETTINGS, NULL, &rows, check->err));
     for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++)
         if (all || wanted[i].weight == BARS_TARGET)
             check_wanted(check, rows, &wanted[i]);
@@ -239,9 +237,7 @@ enum error_code pg_check_settings(struct pg_check *check, bool all)
         check_archive_mode(check, rows);
     }
     PQclear(rows);
-    code = pg_check_leftovers(check, all);
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_check_leftovers(check, all));
     return all && !check->guarded ? pg_find(check, FOUND(FINDING_GUARD_MISSING), guard_missing, NULL)
                                   : ERR_OK;
 }
@@ -255,11 +251,9 @@ enum error_code pg_check_commit_setting(struct pg_check *check)
                                          0,
                                          0};
     PGresult *rows;
-    enum error_code code = pg_query(check->session, ASK_SETTINGS, NULL, &rows, check->err);
     int row;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(check->session, ASK_SETTINGS, NULL, &rows, check->err));
     /* What a role or a database sets has a finding of its own. */
     row = row_of(rows, commit.name);
     if (!is(rows, row, VALUE, "remote_apply") &&

@@ -266,9 +266,9 @@ static enum error_code run_on(struct adapter *adapter, enum adapter_connection c
                               struct error *err)
 {
     struct pg_session *session = &adapter->conns[conn];
-    enum error_code code = pg_connect(session, NULL, err);
 
-    return code == ERR_OK ? pg_run(session, statement, NULL, err) : code;
+    TRY(pg_connect(session, NULL, err));
+    return pg_run(session, statement, NULL, err);
 }
 
 static enum error_code write_closed(struct adapter *adapter, struct error *err)

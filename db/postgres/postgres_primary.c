@@ -52,9 +52,9 @@ static enum error_code set_rule(struct adapter *adapter, const struct db_order *
 enum error_code pg_set_commit_rule(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct pg_probe probe;
-    enum error_code code = pg_begin(adapter, call, &probe, err);
 
-    return code == ERR_OK ? set_rule(adapter, call->order, &probe, err) : code;
+    TRY(pg_begin(adapter, call, &probe, err));
+    return set_rule(adapter, call->order, &probe, err);
 }
 
 /* ---- promote ---- */
@@ -78,17 +78,14 @@ static enum error_code end_recovery(struct adapter *adapter, struct adapter_call
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     bool was_closed = pg_rule_is_closed(probe->standby_names);
-    enum error_code code =
-        was_closed ? ERR_OK : pg_set(session, "synchronous_standby_names", RULE_CLOSED, err);
+    enum error_code code;
     struct pg_memory *memory;
 
-    if (code == ERR_OK &&
-        (probe->conninfo[0] || probe->has_receiver)) /* at a first start nobody has frozen it */
-        code = pg_stop_receiving(adapter, call, probe, err);
-    if (code == ERR_OK)
-        code = skip_timelines(adapter, call->order->epoch, probe, err);
-    if (code != ERR_OK)
-        return code;
+    if (!was_closed)
+        TRY(pg_set(session, "synchronous_standby_names", RULE_CLOSED, err));
+    if (probe->conninfo[0] || probe->has_receiver) /* at a first start nobody has frozen it */
+        TRY(pg_stop_receiving(adapter, call, probe, err));
+    TRY(skip_timelines(adapter, call->order->epoch, probe, err));
     pg_memory_enter(adapter, CONN_OPS)->closed_here = true;
     pg_memory_leave(adapter);
     /* Its own wait looks ten times a second. */
@@ -113,11 +110,9 @@ static enum error_code write_record(struct adapter *adapter, struct adapter_call
 {
     uint64_t lsn;
     char text[24];
-    enum error_code code = pg_record_write(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], probe,
-                                           call->order->epoch, call->order->node, &lsn, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_record_write(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], probe, call->order->epoch,
+                        call->order->node, &lsn, err));
     lsn_format(lsn, text, sizeof text);
     snprintf(call->position, sizeof call->position, "%" PRIu32 "@%s", probe->history.timeline, text);
     return ERR_OK;
@@ -149,10 +144,8 @@ enum error_code pg_open(struct adapter *adapter, struct adapter_call *call, stru
 {
     struct pg_probe probe;
     struct pg_memory memory;
-    enum error_code code = pg_begin(adapter, call, &probe, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_begin(adapter, call, &probe, err));
     if (probe.standby || probe.epoch != call->order->epoch)
         return error_set(err, ERR_REFUSED,
                          "the newest epoch record is %" PRIu64 ", not %" PRIu64 ": promote first",
@@ -193,14 +186,14 @@ static enum error_code hand_over(struct pg_session *session, struct adapter_call
 {
     const char *target = call->order->target;
     int64_t count;
-    enum error_code code = pg_number(
+    enum error_code code;
+
+    TRY(pg_number(
         session,
         "SELECT count(*) FROM pg_stat_replication WHERE application_name = $1 AND state = 'streaming'",
-        PG_PARAMETERS(target), &count, err);
-
-    if (code != ERR_OK || count == 0)
-        return code != ERR_OK ? code
-                              : error_set(err, ERR_REFUSED, "%s does not receive from this server", target);
+        PG_PARAMETERS(target), &count, err));
+    if (count == 0)
+        return error_set(err, ERR_REFUSED, "%s does not receive from this server", target);
     code = pg_run(session, "SELECT mha4rdb.stop_server('smart')", NULL, err);
     if (code == ERR_REFUSED)
         return code;
@@ -225,17 +218,17 @@ static enum error_code hand_over(struct pg_session *session, struct adapter_call
         return code;
     if (count == 0)
         return pg_stop(session, &call->ending, err);
-    code = pg_run(session, PG_EMPTY_WRITE, NULL, err); /* only what is flushed is sent */
-    return code == ERR_OK ? pg_stop_fast(session, FAST_STOP_US, call, err) : code;
+    TRY(pg_run(session, PG_EMPTY_WRITE, NULL, err)); /* only what is flushed is sent */
+    return pg_stop_fast(session, FAST_STOP_US, call, err);
 }
 
 enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct pg_probe probe;
-    enum error_code code = pg_begin(adapter, call, &probe, err);
 
-    if (code != ERR_OK || probe.standby)
-        return code;
+    TRY(pg_begin(adapter, call, &probe, err));
+    if (probe.standby)
+        return ERR_OK;
     if (call->order->target[0])
         return hand_over(&adapter->conns[CONN_OPS], call, err);
     if (!pg_is_closed(&probe)) {

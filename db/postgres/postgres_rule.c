@@ -44,12 +44,10 @@ static enum error_code wait_for_none(struct pg_session *session, const char *cou
 /* A commit that waits as a client's would. It is one statement, which has no answer before its end. */
 static enum error_code begin_commit(struct pg_session *heartbeat_write, struct error *err)
 {
-    enum error_code code;
-
     if (!pg_session_settle(heartbeat_write))
         pg_session_close(heartbeat_write);
-    code = pg_connect(heartbeat_write, NULL, err);
-    return code == ERR_OK ? pg_send(heartbeat_write, PG_WAITING_WRITE, NULL, err) : code;
+    TRY(pg_connect(heartbeat_write, NULL, err));
+    return pg_send(heartbeat_write, PG_WAITING_WRITE, NULL, err);
 }
 
 /* Under a rule that nobody can answer. */
@@ -80,12 +78,11 @@ static enum error_code see_commit_wait(struct adapter *adapter, struct error *er
 static enum error_code see_commit_pass(struct adapter *adapter, struct error *err)
 {
     struct pg_session *heartbeat_write = &adapter->conns[CONN_HEARTBEAT_WRITE];
-    enum error_code code;
 
     if (!pg_session_settle(heartbeat_write)) /* the commit of the last proof is about to be released */
         pg_receive(heartbeat_write, NULL, &(struct error){0});
-    code = begin_commit(heartbeat_write, err);
-    return code == ERR_OK ? pg_receive(heartbeat_write, NULL, err) : code;
+    TRY(begin_commit(heartbeat_write, err));
+    return pg_receive(heartbeat_write, NULL, err);
 }
 
 static void remember(struct adapter *adapter, bool backends_wait, const char *proven)
@@ -103,13 +100,13 @@ static enum error_code hold_commits(struct adapter *adapter, const struct pg_pro
                                     bool backends_wait, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
-    enum error_code code = probe->standby_names[0] ? ERR_OK : see_commit_pass(adapter, err);
 
-    if (code == ERR_OK) /* whatever it shows: its file may have a rule that was never loaded */
-        code = pg_set(session, NAMES, text, err);
-    if (code == ERR_OK)
-        code = wait_for_none(session, COUNT_OTHERS, &(struct pg_rule){0}, 0, err);
-    return code == ERR_OK && !backends_wait ? see_commit_wait(adapter, err) : code;
+    if (!probe->standby_names[0])
+        TRY(see_commit_pass(adapter, err));
+    /* whatever it shows: its file may have a rule that was never loaded */
+    TRY(pg_set(session, NAMES, text, err));
+    TRY(wait_for_none(session, COUNT_OTHERS, &(struct pg_rule){0}, 0, err));
+    return !backends_wait ? see_commit_wait(adapter, err) : ERR_OK;
 }
 
 /* Within PROOF_US, or the rule is put back. */

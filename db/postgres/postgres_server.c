@@ -36,26 +36,24 @@ bool pg_is_closed(const struct pg_probe *probe)
 enum error_code pg_connect_exclusively(struct adapter *adapter, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
-    enum error_code code = pg_connect(session, NULL, err);
 
-    return code == ERR_OK ? pg_end_earlier(session, &adapter->swept, PG_POLL_US, err) : code;
+    TRY(pg_connect(session, NULL, err));
+    return pg_end_earlier(session, &adapter->swept, PG_POLL_US, err);
 }
 
 static enum error_code first_probe(struct adapter *adapter, struct pg_probe *probe, struct error *err)
 {
-    enum error_code code = pg_connect_exclusively(adapter, err);
-
-    return code == ERR_OK ? pg_probe(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], probe, err) : code;
+    TRY(pg_connect_exclusively(adapter, err));
+    return pg_probe(&adapter->conns[CONN_OPS], &adapter->known[CONN_OPS], probe, err);
 }
 
 enum error_code pg_begin(struct adapter *adapter, struct adapter_call *call, struct pg_probe *probe,
                          struct error *err)
 {
     bool was_connected = adapter->conns[CONN_OPS].connection != NULL;
-    enum error_code code = pg_conns_begin(adapter->conns, call, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_conns_begin(adapter->conns, call, err));
     code = first_probe(adapter, probe, err);
     if (code == ERR_IO && was_connected && pg_check_stop(call, NULL) == ERR_OK) /* to an earlier start */
         code = first_probe(adapter, probe, err);
@@ -68,11 +66,10 @@ enum error_code pg_probe_again(struct adapter *adapter, struct adapter_call *cal
                                struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
-    enum error_code code = pg_check_stop(call, err);
 
-    if (code == ERR_OK)
-        code = pg_pause(session, PG_POLL_US, err);
-    return code == ERR_OK ? pg_probe(session, &adapter->known[CONN_OPS], probe, err) : code;
+    TRY(pg_check_stop(call, err));
+    TRY(pg_pause(session, PG_POLL_US, err));
+    return pg_probe(session, &adapter->known[CONN_OPS], probe, err);
 }
 
 /* ---- settings ---- */
@@ -102,14 +99,13 @@ static bool is_waiting(pid_t postmaster)
 static enum error_code wait_until_all_are_signalled(struct pg_session *session, struct error *err)
 {
     uint64_t until_us = clock_now_us() + SIGNALS_US;
-    enum error_code code = ERR_OK;
 
-    while (code == ERR_OK && !is_waiting(pg_session_postmaster(session))) {
+    while (!is_waiting(pg_session_postmaster(session))) {
         if (clock_now_us() >= until_us)
             return pg_ping(session, err);
-        code = pg_pause(session, PG_POLL_US / 4, err);
+        TRY(pg_pause(session, PG_POLL_US / 4, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 /* No row while the setting lacks that value; else whether this session has read the configuration since then.
@@ -181,9 +177,8 @@ enum error_code pg_reload(struct pg_session *session, const char *name, const ch
 
 enum error_code pg_set(struct pg_session *session, const char *name, const char *value, struct error *err)
 {
-    enum error_code code = pg_alter(session, name, value, err);
-
-    return code == ERR_OK ? pg_reload(session, name, value, err) : code;
+    TRY(pg_alter(session, name, value, err));
+    return pg_reload(session, name, value, err);
 }
 
 /* ---- stopping ---- */

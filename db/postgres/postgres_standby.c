@@ -68,17 +68,17 @@ enum error_code pg_stop_receiving(struct adapter *adapter, struct adapter_call *
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     struct operation operation = {adapter, call};
-    enum error_code code = resume_replay(adapter, probe, err);
 
-    return code == ERR_OK ? pg_end_receiver(session, probe, next_probe, &operation, err) : code;
+    TRY(resume_replay(adapter, probe, err));
+    return pg_end_receiver(session, probe, next_probe, &operation, err);
 }
 
 enum error_code pg_freeze(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct pg_probe probe;
-    enum error_code code = pg_begin(adapter, call, &probe, err);
 
-    return code == ERR_OK && probe.standby ? pg_stop_receiving(adapter, call, &probe, err) : code;
+    TRY(pg_begin(adapter, call, &probe, err));
+    return probe.standby ? pg_stop_receiving(adapter, call, &probe, err) : ERR_OK;
 }
 
 /* ---- drain ---- */
@@ -262,29 +262,23 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
     char conninfo[PG_SETTING_BYTES], slot[DB_NODE_BYTES];
     int64_t sender_timeout_ms = 0;
     struct pg_probe probe;
-    enum error_code code = pg_begin(adapter, call, &probe, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_begin(adapter, call, &probe, err));
     if (!probe.standby) {
-        code = pg_stop(session, &call->ending, err);
-        return code != ERR_OK
-                   ? code
-                   : error_set(err, ERR_BUSY,
-                               "the server was stopped: it can only become a standby through a restart");
+        TRY(pg_stop(session, &call->ending, err));
+        return error_set(err, ERR_BUSY,
+                         "the server was stopped: it can only become a standby through a restart");
     }
-    code = pg_number(session, ASK_SENDER_TIMEOUT, NULL, &sender_timeout_ms, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_number(session, ASK_SENDER_TIMEOUT, NULL, &sender_timeout_ms, err));
     make_conninfo(adapter->settings, call->order, sender_timeout_ms, conninfo);
     pg_slot_name(adapter->settings->node, slot);
     if (call->foreign_records)
         pg_records_disown(&adapter->records, adapter->settings);
     pg_records_follow(&adapter->records, call->order->epoch);
-    code = resume_replay(adapter, &probe, err);
-    if (code != ERR_OK ||
-        (probe.streams && strcmp(probe.conninfo, conninfo) == 0 && strcmp(probe.slot, slot) == 0))
-        return code;
+    TRY(resume_replay(adapter, &probe, err));
+    if (probe.streams && strcmp(probe.conninfo, conninfo) == 0 && strcmp(probe.slot, slot) == 0)
+        return ERR_OK;
     if (adapter->password_started_us != adapter->known[CONN_OPS].started_us &&
         (code = store_password(&adapter->conns[CONN_SWEEP], err)) == ERR_OK)
         adapter->password_started_us = adapter->known[CONN_OPS].started_us;
@@ -297,8 +291,8 @@ enum error_code pg_follow(struct adapter *adapter, struct adapter_call *call, st
     if (code != ERR_OK)
         return code;
     prepare_source(adapter, call->order);
-    code = pg_set(session, "primary_conninfo", conninfo, err);
-    return code == ERR_OK ? pg_drop_slots(session, true, err) : code;
+    TRY(pg_set(session, "primary_conninfo", conninfo, err));
+    return pg_drop_slots(session, true, err);
 }
 
 /* ---- now and then ---- */
@@ -308,11 +302,9 @@ static enum error_code compare_timelines(struct pg_session *source, const struct
                                          struct error *err)
 {
     PGresult *result;
-    enum error_code code = pg_query(source, "IDENTIFY_SYSTEM", NULL, &result, err);
     unsigned long theirs;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(source, "IDENTIFY_SYSTEM", NULL, &result, err));
     theirs = PQntuples(result) == 1 ? strtoul(PQgetvalue(result, 0, 1), NULL, 10) : UINT32_MAX;
     PQclear(result);
     return theirs >= probe->history.timeline

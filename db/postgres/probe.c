@@ -95,12 +95,9 @@ static enum error_code read_history(struct pg_session *session, const char *file
                                     struct timeline_history *out, bool *found, struct error *err)
 {
     PGresult *result;
-    enum error_code code =
-        pg_query(session, "SELECT encode(mha4rdb.read_wal($1, 0, " HISTORY_BYTES_MAX "), 'escape')",
-                 PG_PARAMETERS(file), &result, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(session, "SELECT encode(mha4rdb.read_wal($1, 0, " HISTORY_BYTES_MAX "), 'escape')",
+                 PG_PARAMETERS(file), &result, err));
     *found = timeline_parse_history((uint32_t)strtoul(file, NULL, 16), PQgetvalue(result, 0, 0), out);
     PQclear(result);
     return ERR_OK;
@@ -110,13 +107,12 @@ static enum error_code learn_timelines(struct pg_session *session, struct pg_kno
 {
     PGresult *files;
     bool found = false;
-    enum error_code code = pg_query(session,
-                                    "SELECT name FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{8}\\.history$' "
-                                    "ORDER BY name COLLATE \"C\" DESC",
-                                    NULL, &files, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(session,
+                 "SELECT name FROM pg_ls_waldir() WHERE name ~ '^[0-9A-F]{8}\\.history$' "
+                 "ORDER BY name COLLATE \"C\" DESC",
+                 NULL, &files, err));
     for (int i = 0; i < PQntuples(files) && code == ERR_OK && !found; i++)
         code = read_history(session, PQgetvalue(files, i, 0), &known->history, &found, err);
     if (code == ERR_OK) {
@@ -149,10 +145,9 @@ static enum error_code do_without_schema(struct pg_session *session, struct pg_k
 static enum error_code learn(struct pg_session *session, struct pg_known *known, struct error *err)
 {
     PGresult *result;
-    enum error_code code = pg_query(session, CONSTANTS, NULL, &result, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query(session, CONSTANTS, NULL, &result, err));
     if (known->started_us != number_at(result, 3))
         known->caught_up = known->has_timelines = false;
     snprintf(known->version, sizeof known->version, "PostgreSQL %.*s",
@@ -205,14 +200,12 @@ static enum error_code find_way(struct pg_session *session, struct pg_known *kno
     out->history = known->history;
     for (;;) {
         uint32_t timeline = timeline_at(&out->history, out->replayed);
-        enum error_code code;
         int64_t word;
 
         if (timeline == known->replayed_on || out->history.count == 0 ||
             timeline == out->history.left[0].timeline)
             return ERR_OK;
-        if ((code = read_word(session, known, timeline, out->replayed - 1, &word, err)) != ERR_OK)
-            return code;
+        TRY(read_word(session, known, timeline, out->replayed - 1, &word, err));
         if (word >= 0) {
             known->replayed_on = timeline;
             return ERR_OK;

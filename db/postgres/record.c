@@ -115,7 +115,6 @@ static enum error_code read_later(struct pg_session *session, const struct pg_kn
     bool any = !record->epoch && !ordered;
     char statement[640 + 2 * DB_NODE_BYTES], *cluster = pg_quote(session, session->settings->cluster);
     PGresult *row;
-    enum error_code code;
 
     if (!cluster)
         return error_set(err, ERR_IO, "the connection is lost");
@@ -127,8 +126,7 @@ static enum error_code read_later(struct pg_session *session, const struct pg_kn
              timeline, record->epoch, any ? (uint64_t)INT64_MAX : ordered, timeline,
              record->epoch ? record->base : INT64_MAX, state->disowned ? "NOT " MAY_FORGET : "true", cluster);
     PQfreemem(cluster);
-    if ((code = pg_query(session, statement, NULL, &row, err)) != ERR_OK)
-        return code;
+    TRY(pg_query(session, statement, NULL, &row, err));
     if (PQntuples(row) == 1) {
         const char *author = any ? PQgetvalue(row, 0, 3) : "";
 
@@ -258,9 +256,7 @@ enum error_code pg_record_write(struct pg_session *session, const struct pg_know
     }
     if (code != ERR_OK)
         return error_set(err, code, "%s", why.text);
-    if ((code = pg_value(session, "SELECT pg_current_wal_flush_lsn()", NULL, text, sizeof text, err)) !=
-        ERR_OK)
-        return code;
+    TRY(pg_value(session, "SELECT pg_current_wal_flush_lsn()", NULL, text, sizeof text, err));
     lsn_parse(text, &record.lsn);
     *lsn = record.lsn;
     pthread_mutex_lock(&records->lock);

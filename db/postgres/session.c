@@ -192,13 +192,9 @@ static enum error_code open_connection(struct pg_session *session, const char *c
     PQsetErrorVerbosity(session->connection, PQERRORS_VERBOSE);
     PQsetNoticeReceiver(session->connection, take_notice, session);
     while (status != PGRES_POLLING_OK) {
-        enum error_code code;
-
         if (status == PGRES_POLLING_FAILED || PQstatus(session->connection) == CONNECTION_BAD)
             return explain_login(session, err);
-        code = wait_for_server(session, status == PGRES_POLLING_READING ? POLLIN : POLLOUT, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(wait_for_server(session, status == PGRES_POLLING_READING ? POLLIN : POLLOUT, err));
         status = PQconnectPoll(session->connection);
     }
     PQsetErrorVerbosity(session->connection, PQERRORS_TERSE);
@@ -306,11 +302,8 @@ enum error_code pg_send(struct pg_session *session, const char *statement, const
     if (!(count ? PQsendQueryParams(session->connection, statement, count, NULL, parameters, NULL, NULL, 0)
                 : PQsendQuery(session->connection, statement)))
         return lose(session, err);
-    while ((flushed = PQflush(session->connection)) == 1) {
-        enum error_code code = wait_for_server(session, POLLOUT, err);
-        if (code != ERR_OK)
-            return code;
-    }
+    while ((flushed = PQflush(session->connection)) == 1)
+        TRY(wait_for_server(session, POLLOUT, err));
     return flushed == 0 ? ERR_OK : lose(session, err);
 }
 
@@ -323,9 +316,7 @@ bool pg_has_answered(struct pg_session *session)
 static enum error_code next_result(struct pg_session *session, PGresult **result, struct error *err)
 {
     while (PQisBusy(session->connection)) {
-        enum error_code code = wait_for_server(session, POLLIN, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(wait_for_server(session, POLLIN, err));
         if (!PQconsumeInput(session->connection))
             return lose(session, err);
     }
@@ -439,9 +430,8 @@ enum error_code pg_receive_stream(struct pg_session *session, struct error *err)
 enum error_code pg_query(struct pg_session *session, const char *statement, const char *const *parameters,
                          PGresult **result, struct error *err)
 {
-    enum error_code code = pg_send(session, statement, parameters, err);
-
-    return code == ERR_OK ? pg_receive(session, result, err) : code;
+    TRY(pg_send(session, statement, parameters, err));
+    return pg_receive(session, result, err);
 }
 
 enum error_code pg_run(struct pg_session *session, const char *statement, const char *const *parameters,

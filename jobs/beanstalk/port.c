@@ -91,11 +91,9 @@ static enum error_code start(struct port *port, struct event_base *base, struct 
     const struct port_settings *settings = port->settings;
     int fd, problem;
 
-    if (make_room_for_descriptors(settings->connections_max, err) != ERR_OK)
-        return err->code;
+    TRY(make_room_for_descriptors(settings->connections_max, err));
     if (settings->tls.certificate[0]) {
-        if (certificate_open(&settings->tls, JOBS_USER, &port->certificate, err) != ERR_OK)
-            return err->code;
+        TRY(certificate_open(&settings->tls, JOBS_USER, &port->certificate, err));
         port->refresh = memory_or_exit(event_new(base, -1, EV_PERSIST, on_refresh, port->certificate));
         loop_add_after(port->refresh, REFRESH_US);
     }
@@ -112,6 +110,7 @@ enum error_code port_open(struct event_base *base, const struct port_settings *s
                           struct member *member, struct event *work, struct port **out, struct error *err)
 {
     struct port *port = memory_or_exit(malloc(sizeof *port));
+    enum error_code code;
 
     *port = (struct port){.settings = settings, .member = member, .work = work, .opened_us = clock_now_us()};
     TAILQ_INIT(&port->due);
@@ -121,9 +120,10 @@ enum error_code port_open(struct event_base *base, const struct port_settings *s
     port->free_numbers = memory_or_exit(calloc(settings->connections_max, sizeof *port->free_numbers));
     for (uint32_t number = settings->connections_max; number-- > 0;) /* the lowest is used first */
         port->free_numbers[port->free_count++] = number;
-    if (start(port, base, err) != ERR_OK) {
+    code = start(port, base, err);
+    if (code != ERR_OK) {
         port_close(port);
-        return err->code;
+        return code;
     }
     *out = port;
     return ERR_OK;

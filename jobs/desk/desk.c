@@ -116,8 +116,8 @@ static enum error_code submit(struct desk *desk, const struct runner_facts *fact
     if (queue_command_is_newer(&command))
         return error_set(err, ERR_NEWER,
                          "this version of mha4rdb-jobs does not know that request; upgrade all members");
-    if (check_room(desk, &request, err) != ERR_OK || find_next_instant(desk, &request, err) != ERR_OK)
-        return err->code;
+    TRY(check_room(desk, &request, err));
+    TRY(find_next_instant(desk, &request, err));
     if (mha__job_command__get_packed_size(&command) > RAFT_ENTRY_BYTES_MAX - 2 * OUTBOX_SPARE_BYTES)
         return error_set(err, ERR_INVALID, "the request is too large; a payload can have at most %d bytes",
                          JOBS_PAYLOAD_BYTES_MAX);
@@ -205,15 +205,16 @@ enum error_code desk_open(struct event_base *base, struct jobs_cluster *cluster,
                           struct event *work, struct desk **out, struct error *err)
 {
     struct desk *desk = memory_or_exit(calloc(1, sizeof *desk));
+    enum error_code code;
 
     desk->cluster = cluster;
     desk->member = member;
     desk->work = work;
     audit_file_open(&desk->audit, cluster->settings->data_dir);
-    if (control_new_shared(base, cluster->settings->socket, on_request, desk, &desk->control, err) !=
-        ERR_OK) {
+    code = control_new_shared(base, cluster->settings->socket, on_request, desk, &desk->control, err);
+    if (code != ERR_OK) {
         free(desk);
-        return err->code;
+        return code;
     }
     *out = desk;
     return ERR_OK;

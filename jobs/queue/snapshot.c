@@ -414,7 +414,7 @@ enum error_code queue_unpack(const void *state, size_t size, queue_replied repli
         code = error_set(err, ERR_CORRUPT, "the queue's snapshot contradicts itself");
     free(loader.tubes);
     mha__job_queue_state__free_unpacked(head, NULL);
-    if (code) {
+    if (code != ERR_OK) {
         queue_free(loader.queue);
         return code;
     }

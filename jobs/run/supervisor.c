@@ -261,14 +261,13 @@ static enum error_code start(struct supervisor *supervisor, const Mha__JobLaunch
 
     if (launch->n_args == 0 || launch->until_us < clock_now_us() + MS_TO_US(LAST_TERM_MS))
         return error_set(err, ERR_TIMEOUT, "its lease ran out before it could be started");
-    if (supervisor->scripts && find_script(supervisor->scripts, launch->args[0], script, err) != ERR_OK)
-        return err->code;
+    if (supervisor->scripts)
+        TRY(find_script(supervisor->scripts, launch->args[0], script, err));
     if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 ||
         timer_create(CLOCK_BOOTTIME, &by_signal, &supervisor->self_kill) != 0)
         return error_set(err, ERR_IO, "it cannot be supervised: %s", strerror(errno));
     extend(supervisor, launch->until_us);
-    if (spawn(supervisor, launch, supervisor->scripts ? script : launch->args[0], err) != ERR_OK)
-        return err->code;
+    TRY(spawn(supervisor, launch, supervisor->scripts ? script : launch->args[0], err));
     supervisor->timeout_s = launch->timeout_s;
     supervisor->limit_us = clock_now_us() + MS_TO_US(launch->timeout_s) * 1000;
     supervisor->readable = memory_or_exit(

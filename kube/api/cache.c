@@ -63,8 +63,7 @@ static enum error_code list(struct cache_kind *kind, struct error *err)
         text_append(path, sizeof path, "?limit=%d&continue=%s&%s", PAGE_OBJECTS,
                     object_text(page, "metadata.continue"), kind->selector);
         json_decref(page);
-        if (api_call(kind->cache->client, API_GET, path, NULL, &page, err) != ERR_OK)
-            return err->code;
+        TRY(api_call(kind->cache->client, API_GET, path, NULL, &page, err));
         json_array_foreach (object_at(page, "items"), i, object)
             store(kind, groups, object, false);
     } while (object_text(page, "metadata.continue")[0]);
@@ -125,13 +124,12 @@ static enum error_code begin_watch(struct cache_kind *kind, struct error *err)
     char path[API_PATH_BYTES];
 
     kind->retry_us = clock_now_us() + MS_TO_US(RETRY_MS);
-    if (!kind->version[0] && list(kind, err) != ERR_OK)
-        return err->code;
+    if (!kind->version[0])
+        TRY(list(kind, err));
     api_path(kind->kind, kind->cache->namespace, "", path);
     text_append(path, sizeof path, "?watch=1&allowWatchBookmarks=1&timeoutSeconds=%d&resourceVersion=%s&%s",
                 WATCH_S, kind->version, kind->selector);
-    if (api_prepare(kind->watch = curl_easy_init(), path, err) != ERR_OK)
-        return err->code;
+    TRY(api_prepare(kind->watch = curl_easy_init(), path, err));
     curl_easy_setopt(kind->watch, CURLOPT_TIMEOUT, WATCH_S + 10L);
     curl_easy_setopt(kind->watch, CURLOPT_FAILONERROR, 1L);
     curl_easy_setopt(kind->watch, CURLOPT_WRITEFUNCTION, take_bytes);

@@ -136,8 +136,7 @@ enum error_code api_call(struct api_client *client, enum api_verb verb, const ch
         *answer = NULL;
     if (!client->curl)
         client->curl = curl_easy_init();
-    if (api_prepare(client->curl, SPRINTF("%s%s", path, verbs[verb].query), err) != ERR_OK)
-        return err->code;
+    TRY(api_prepare(client->curl, SPRINTF("%s%s", path, verbs[verb].query), err));
     if ((code = perform(client, verb, body, &received)) != CURLE_OK)
         return error_set(err, ERR_IO, "no answer from the API server: %s", curl_easy_strerror(code));
     if (!received)

@@ -64,9 +64,8 @@ static enum error_code ask_agent(struct backup *backup, struct error *err)
 /* The status comes first, so that a pod that uses the repository in it has created that before we look. */
 static enum error_code gather(struct backup *backup, struct error *err)
 {
-    if (ask_agent(backup, err) != ERR_OK ||
-        runner_run(&backup->runner, (const char *[]){"for-owner", NULL}, RUNNER_QUIET, err) != ERR_OK)
-        return err->code;
+    TRY(ask_agent(backup, err));
+    TRY(runner_run(&backup->runner, (const char *[]){"for-owner", NULL}, RUNNER_QUIET, err));
     backup->facts.owner = (struct identity){0};
     sscanf(backup->runner.said, "%32s", backup->facts.owner.text);
     backup->facts.record = runner_read_record();
@@ -108,12 +107,11 @@ static enum error_code serve(struct backup *backup, struct error *err)
 {
     const struct owner_facts *facts = &backup->facts;
 
-    if (configure(backup, NULL, err) != ERR_OK || gather(backup, err) != ERR_OK ||
-        settle_owner(backup, err) != ERR_OK ||
-        runner_write_record(&(struct owner_record){facts->owner, status_view_self(&facts->view)->id}, err) !=
-            ERR_OK ||
-        configure(backup, facts->owner.text, err) != ERR_OK)
-        return err->code;
+    TRY(configure(backup, NULL, err));
+    TRY(gather(backup, err));
+    TRY(settle_owner(backup, err));
+    TRY(runner_write_record(&(struct owner_record){facts->owner, status_view_self(&facts->view)->id}, err));
+    TRY(configure(backup, facts->owner.text, err));
     kube_note_write(KUBE_NOTE_BACKUP, backup->warning.text);
     return runner_run(&backup->runner, (const char *[]){NULL}, RUNNER_LOG, err);
 }
@@ -137,14 +135,12 @@ static enum error_code take_over(struct backup *backup, struct error *err)
 {
     struct identity ours;
 
-    if (gather(backup, err) != ERR_OK)
-        return err->code;
+    TRY(gather(backup, err));
     ours = owner_decide(&backup->facts) == OWNER_USE ? backup->facts.owner : owner_identity(&backup->facts);
     /* Volumes from a snapshot are at an earlier epoch, which only a change of owner allows. */
-    if ((strcmp(ours.text, backup->facts.owner.text) == 0 &&
-         claim(backup, (struct identity){"nobody"}, err) != ERR_OK) ||
-        claim(backup, ours, err) != ERR_OK)
-        return err->code;
+    if (strcmp(ours.text, backup->facts.owner.text) == 0)
+        TRY(claim(backup, (struct identity){"nobody"}, err));
+    TRY(claim(backup, ours, err));
     puts("The repository now belongs to this cluster. Its backups begin a new line.");
     return ERR_OK;
 }

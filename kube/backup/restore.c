@@ -35,14 +35,13 @@ static enum error_code restore(const struct kube_pod *pod, const char *directory
 
     snprintf(line, sizeof line, "--line=%lld", object_number(section, "line"));
     render_repository(section, KUBE_RESTORE_CLAIM, runner.repository, sizeof runner.repository);
-    if (runner_configure(&runner, "", err) != ERR_OK || runner_run(&runner, ask, RUNNER_QUIET, err) != ERR_OK)
-        return err->code;
+    TRY(runner_configure(&runner, "", err));
+    TRY(runner_run(&runner, ask, RUNNER_QUIET, err));
     sscanf(runner.said, "%32s %15s", record.identity.text, kind);
     if (!object_is(pod->spec, "engine", kind))
         return error_set(err, ERR_REFUSED, "these are backups of %s, but spec.engine is %s", kind,
                          object_text(pod->spec, "engine"));
-    if (runner_run(&runner, build, RUNNER_START_NOTE, err) != ERR_OK)
-        return err->code;
+    TRY(runner_run(&runner, build, RUNNER_START_NOTE, err));
     snprintf(leftover, sizeof leftover, "%s/restored.cnf", directory);
     unlink(leftover);
     return runner_write_record(&record, err);

@@ -88,16 +88,16 @@ enum error_code runner_configure(const struct runner *runner, const char *more, 
 {
     struct text conf = {0};
 
-    if (make_folder(runner->folder, err) != ERR_OK || make_folder(RUNNER_STATE, err) != ERR_OK)
-        return err->code;
+    TRY(make_folder(runner->folder, err));
+    TRY(make_folder(RUNNER_STATE, err));
     text_add(&conf, "# Written from the resource's spec.\n%s", more);
     conf_set_string(&conf, "repository", runner->repository);
     conf_set_string(&conf, "key_file", runner->key);
     conf_set_string(&conf, "ca_file", SPRINTF("%s/" CA_FILE, runner->folder));
     conf_set_string(&conf, "state_dir", RUNNER_STATE);
     conf_set_string(&conf, "clone_dir", RUNNER_STATE);
-    return volume_update(SPRINTF("%s/backup.conf", runner->folder), &conf, NULL, err)
-               ?: write_remote(runner, err);
+    TRY(volume_update(SPRINTF("%s/backup.conf", runner->folder), &conf, NULL, err));
+    return write_remote(runner, err);
 }
 
 struct owner_record runner_read_record(void)
@@ -155,14 +155,11 @@ enum error_code runner_run(struct runner *runner, const char *const *arguments, 
                                     .line_bytes_max = 2 * ERROR_TEXT_BYTES};
     bool told = false;
     struct run run;
-    enum error_code code;
 
     for (unsigned i = 0; arguments[i]; i++)
         argv[3 + i] = arguments[i];
     runner->said[0] = '\0';
-    code = run_start(&run, &order, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(run_start(&run, &order, err));
     for (;;) {
         if (stopping && !told)
             told = kill(run.child.pid, SIGTERM) == 0;

@@ -38,8 +38,7 @@ static enum error_code write_secret(struct api_client *api, const struct cluster
 
     FOR_SEATS (seat, cluster)
         in_use = in_use || seat_has_joined(seat) || seat->report;
-    if (secrets_complete(secret, existing, in_use, err) != ERR_OK)
-        return err->code;
+    TRY(secrets_complete(secret, existing, in_use, err));
     object_put(secret, "metadata.resourceVersion",
                json_incref(object_at(existing, "metadata.resourceVersion")));
     api_path("Secret", cluster->namespace, existing ? object_name(secret) : "", path);
@@ -56,9 +55,7 @@ static enum error_code write_set(struct api_client *api, const struct cluster *c
         json_object_del(existing, "spec");
         json_object_update_recursive(existing, set);
     }
-    if (api_call(api, existing ? API_REPLACE : API_APPLY, path, existing ? existing : set, &stored, err) !=
-        ERR_OK)
-        return err->code;
+    TRY(api_call(api, existing ? API_REPLACE : API_APPLY, path, existing ? existing : set, &stored, err));
     object_put(cluster->memory, SPRINTF("written.%s", object_name(set)),
                json_incref(object_at(stored, "metadata.generation")));
     return ERR_OK;
@@ -70,9 +67,10 @@ static enum error_code apply(struct api_client *api, const struct cluster *clust
 {
     json_auto_t *existing = NULL;
     const json_t *owner;
+    enum error_code code = api_call(api, API_GET, path, NULL, &existing, err);
 
-    if (api_call(api, API_GET, path, NULL, &existing, err) != ERR_OK && api->status != 404)
-        return err->code;
+    if (code != ERR_OK && api->status != 404)
+        return code;
     if (object_is(object, "kind", "Secret"))
         return write_secret(api, cluster, object, existing, err);
     owner = object_at(existing, "metadata.ownerReferences.0");
@@ -126,8 +124,7 @@ static enum error_code write_status(struct api_client *api, const struct cluster
     object_put(body, "status", json_incref(status));
     api_path(object_text(body, "kind"), cluster->namespace, cluster->name, path);
     text_append(path, sizeof path, "/status");
-    if (api_call(api, API_REPLACE, path, body, NULL, err) != ERR_OK)
-        return err->code;
+    TRY(api_call(api, API_REPLACE, path, body, NULL, err));
     for (size_t i = 0; i < json_array_size(events); i++)
         send_event(api, cluster, json_array_get(events, i));
     return ERR_OK;

@@ -165,12 +165,13 @@ enum error_code configure_check(const json_t *spec, struct error *err)
         if (check_setting(engine, key, value, err) != ERR_OK)
             return ERR_INVALID;
     }
-    if (engine == &db_postgresql)
-        return check_name(spec, "application.user", "mha4rdb* postgres pg_* public none", 63, err)
-                   ?: check_name(spec, "application.database", "postgres template[01]", 63, err);
-    return check_name(spec, "application.user", "mha4rdb* root mysql.* mariadb.sys public", 32, err)
-               ?: check_name(spec, "application.database",
-                             "mha4rdb mysql sys information_schema performance_schema", 64, err);
+    if (engine == &db_postgresql) {
+        TRY(check_name(spec, "application.user", "mha4rdb* postgres pg_* public none", 63, err));
+        return check_name(spec, "application.database", "postgres template[01]", 63, err);
+    }
+    TRY(check_name(spec, "application.user", "mha4rdb* root mysql.* mariadb.sys public", 32, err));
+    return check_name(spec, "application.database", "mha4rdb mysql sys information_schema performance_schema",
+                      64, err);
 }
 
 /* ---- the member ---- */

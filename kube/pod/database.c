@@ -40,10 +40,9 @@ static enum error_code run_with_server(const struct pod_server *server, const ch
 {
     struct pod_job daemon = {.output.quiet = true}, client = {.input = input, .output.quiet = true};
     struct text login = {0};
-    enum error_code code = pod_job_start(&daemon, server_argv, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pod_job_start(&daemon, server_argv, err));
     while (!pod_job_has_ended(&daemon, 10) && !pod_server_accepts(server->engine))
         continue;
     pod_server_login("root", server->passwords.root, &login);
@@ -55,17 +54,18 @@ static enum error_code run_with_server(const struct pod_server *server, const ch
     }
     text_free(&login);
     child_terminate(&daemon.run.child);
-    return pod_job_finish(&daemon, err) ?: code;
+    TRY(pod_job_finish(&daemon, err));
+    return code;
 }
 
 static enum error_code build_mariadb(const char *accounts, bool restored, struct error *err)
 {
     /* --rpm: no name is looked up. --user=: whoever the image's files name gets nothing. */
-    if (!restored && run_quietly(NULL,
-                                 ARGV("mariadb-install-db", SERVER_OPTIONS, BUILDING, NO_GALERA, "--rpm",
-                                      "--user=", "--skip-test-db", "--auth-root-socket-user=root"),
-                                 err) != ERR_OK)
-        return err->code;
+    if (!restored)
+        TRY(run_quietly(NULL,
+                        ARGV("mariadb-install-db", SERVER_OPTIONS, BUILDING, NO_GALERA, "--rpm",
+                             "--user=", "--skip-test-db", "--auth-root-socket-user=root"),
+                        err));
     return run_quietly(accounts, ARGV("mariadbd", SERVER_OPTIONS, BUILDING, NO_GALERA, "--bootstrap"), err);
 }
 
@@ -79,26 +79,25 @@ static enum error_code build_mysql(const struct pod_server *server, const char *
             server,
             ARGV("mysqld", SERVER_OPTIONS, BUILDING, PRIVATE, "--super-read-only=OFF", "--skip-grant-tables"),
             ARGV("mysql", "--defaults-file=" JOB_FILE, "--binary-mode"), accounts, err);
-    code = volume_write(ACCOUNTS_FILE, accounts, err)
-               ?: run_quietly(NULL,
-                              ARGV("mysqld", SERVER_OPTIONS, BUILDING, "--super-read-only=OFF",
-                                   "--autocommit=ON", "--initialize-insecure", "--init-file=" ACCOUNTS_FILE),
-                              err);
+    code = volume_write(ACCOUNTS_FILE, accounts, err);
+    if (code == ERR_OK)
+        code = run_quietly(NULL,
+                           ARGV("mysqld", SERVER_OPTIONS, BUILDING, "--super-read-only=OFF",
+                                "--autocommit=ON", "--initialize-insecure", "--init-file=" ACCOUNTS_FILE),
+                           err);
     unlink(ACCOUNTS_FILE);
     return code;
 }
 
 static enum error_code build_postgresql(const char *accounts, bool restored, struct error *err)
 {
-    if (!restored && run_quietly(NULL,
-                                 ARGV("initdb", "--username=postgres", "--encoding=UTF8", "--auth=reject",
-                                      "--data-checksums", "--no-sync", NEW_DATA),
-                                 err) != ERR_OK)
-        return err->code;
-    if (volume_write(NEW_DATA "/postgresql.conf", "include '" KUBE_ETC "/postgresql.conf'\n", err) !=
-            ERR_OK ||
-        volume_write(NEW_DATA "/postgresql.auto.conf", "", err) != ERR_OK)
-        return err->code;
+    if (!restored)
+        TRY(run_quietly(NULL,
+                        ARGV("initdb", "--username=postgres", "--encoding=UTF8", "--auth=reject",
+                             "--data-checksums", "--no-sync", NEW_DATA),
+                        err));
+    TRY(volume_write(NEW_DATA "/postgresql.conf", "include '" KUBE_ETC "/postgresql.conf'\n", err));
+    TRY(volume_write(NEW_DATA "/postgresql.auto.conf", "", err));
     unlink(NEW_DATA "/pg_hba.conf");
     unlink(NEW_DATA "/pg_ident.conf");
     return run_quietly(accounts,
@@ -114,10 +113,9 @@ static enum error_code build(const struct kube_pod *pod, const struct pod_server
     enum catalogue_server id = server->engine->catalogue;
     struct text accounts = {0};
     char sample[65536];
-    enum error_code code = volume_read_sample(server->engine->accounts_sample, sample, sizeof sample, err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(volume_read_sample(server->engine->accounts_sample, sample, sizeof sample, err));
     kube_note_write(KUBE_NOTE_START,
                     restored ? "creating the cluster's accounts" : "initialising the database");
     configure_accounts(pod->cluster, server, sample, restored || id == CATALOGUE_MARIADB, &accounts);
@@ -172,11 +170,14 @@ static enum error_code create(const struct kube_pod *pod, const struct pod_serve
     for (const char *const *path = ARGV(NEW_DATA, RUNNER_STATE, GALERA_FILE); *path; path++)
         if (!file_remove_tree(*path))
             return error_set(err, ERR_IO, "cannot remove %s: %s", *path, strerror(errno));
-    if ((server->engine->galera && volume_write(GALERA_FILE, "", err) != ERR_OK) ||
-        volume_write(ORIGIN_FILE, object_text(origin, ""), err) != ERR_OK ||
-        (restores && restore(err) != ERR_OK) || build(pod, server, restores, err) != ERR_OK ||
-        note_series(server, err) != ERR_OK || volume_write(POD_APPLICATION_PENDING, "", err) != ERR_OK)
-        return err->code;
+    if (server->engine->galera)
+        TRY(volume_write(GALERA_FILE, "", err));
+    TRY(volume_write(ORIGIN_FILE, object_text(origin, ""), err));
+    if (restores)
+        TRY(restore(err));
+    TRY(build(pod, server, restores, err));
+    TRY(note_series(server, err));
+    TRY(volume_write(POD_APPLICATION_PENDING, "", err));
     fd = open(NEW_DATA, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || syncfs(fd) != 0 || !file_rename(NEW_DATA, POD_SERVER_DATA))
         code = error_set(err, ERR_IO, "cannot create " POD_SERVER_DATA ": %s", strerror(errno));
@@ -267,8 +268,8 @@ enum error_code volume_prepare_database(const struct kube_pod *pod, const struct
     unsetenv("MYSQL_HOME");
     if (access(POD_SERVER_DATA, F_OK) != 0 && errno == ENOENT)
         return create(pod, server, err);
-    if (check_data(server, err) != ERR_OK || check_origin(pod, err) != ERR_OK)
-        return err->code;
+    TRY(check_data(server, err));
+    TRY(check_origin(pod, err));
     if (server->engine == &db_postgresql) {
         unlink(POD_SERVER_DATA "/postmaster.pid");
         chmod(POD_SERVER_DATA, 0700); /* fsGroup opens everything to the group */

@@ -147,5 +147,6 @@ enum error_code pod_job_finish(struct pod_job *job, struct error *err)
 
 enum error_code pod_job_run(struct pod_job *job, const char *const *argv, struct error *err)
 {
-    return pod_job_start(job, argv, err) ?: pod_job_finish(job, err);
+    TRY(pod_job_start(job, argv, err));
+    return pod_job_finish(job, err);
 }

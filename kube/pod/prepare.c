@@ -60,12 +60,11 @@ static enum error_code find_version(struct pod_server *server, struct error *err
     bool postgresql = engine == &db_postgresql;
     struct pod_job job = {.output.quiet = true};
 
-    if (pod_job_run(&job,
+    TRY(pod_job_run(&job,
                     postgresql ? ARGV(engine->server, "--version")
                                : ARGV(engine->server, "--no-defaults", "--version"),
-                    err) != ERR_OK ||
-        engine_read_version(engine, job.output.last, &server->version, err) != ERR_OK)
-        return err->code;
+                    err));
+    TRY(engine_read_version(engine, job.output.last, &server->version, err));
     if (!postgresql)
         return ERR_OK;
     snprintf(server->guard, sizeof server->guard, KUBE_PROGRAMS "/lib/postgresql/%u/mha4rdb_guard.so",
@@ -118,9 +117,9 @@ static void gather_plugins(struct pod_server *server)
 
 static enum error_code read_passwords(struct pod_passwords *out, struct error *err)
 {
-    return password_read(KUBE_SECRETS "/db.password", out->agent, sizeof out->agent, err)
-               ?: password_read(KUBE_SECRETS "/replication.password", out->replication, sizeof out->replication, err)
-               ?: password_read(KUBE_SECRETS "/root.password", out->root, sizeof out->root, err);
+    TRY(password_read(KUBE_SECRETS "/db.password", out->agent, sizeof out->agent, err));
+    TRY(password_read(KUBE_SECRETS "/replication.password", out->replication, sizeof out->replication, err));
+    return password_read(KUBE_SECRETS "/root.password", out->root, sizeof out->root, err);
 }
 
 static enum error_code write_server_files(const struct kube_pod *pod, const struct pod_server *server,
@@ -129,14 +128,13 @@ static enum error_code write_server_files(const struct kube_pod *pod, const stru
     char sample[16384];
     struct text text = {0};
 
-    if (volume_read_sample(server->engine->settings_sample, sample, sizeof sample, err) != ERR_OK)
-        return err->code;
+    TRY(volume_read_sample(server->engine->settings_sample, sample, sizeof sample, err));
     configure_server(pod, server, sample, &text);
     if (server->engine != &db_postgresql)
         return volume_update(POD_MYSQL_OPTIONS, &text, NULL, err);
-    return volume_update(KUBE_ETC "/postgresql.conf", &text, NULL, err)
-               ?: volume_write(KUBE_ETC "/pg_hba.conf", configure_hba, err)
-               ?: volume_write(KUBE_ETC "/pg_ident.conf", "", err);
+    TRY(volume_update(KUBE_ETC "/postgresql.conf", &text, NULL, err));
+    TRY(volume_write(KUBE_ETC "/pg_hba.conf", configure_hba, err));
+    return volume_write(KUBE_ETC "/pg_ident.conf", "", err);
 }
 
 static enum error_code prepare_server(const struct kube_pod *pod, struct error *err)
@@ -145,12 +143,13 @@ static enum error_code prepare_server(const struct kube_pod *pod, struct error *
 
     gather_plugins(&server);
     /* The agent's test comes before a password that it refuses gets into the accounts. */
-    if (check_image(pod->spec, &server, err) != ERR_OK || find_version(&server, err) != ERR_OK ||
-        read_passwords(&server.passwords, err) != ERR_OK || write_server_files(pod, &server, err) != ERR_OK ||
-        volume_write(KUBE_ETC "/gate.conf", configure_gate, err) != ERR_OK ||
-        (access(POD_SERVER_DATA, F_OK) != 0 &&
-         pod_job_run(&(struct pod_job){0}, ARGV("mha4rdb-agent", "-t"), err) != ERR_OK))
-        return err->code;
+    TRY(check_image(pod->spec, &server, err));
+    TRY(find_version(&server, err));
+    TRY(read_passwords(&server.passwords, err));
+    TRY(write_server_files(pod, &server, err));
+    TRY(volume_write(KUBE_ETC "/gate.conf", configure_gate, err));
+    if (access(POD_SERVER_DATA, F_OK) != 0)
+        TRY(pod_job_run(&(struct pod_job){0}, ARGV("mha4rdb-agent", "-t"), err));
     return volume_prepare_database(pod, &server, err);
 }
 

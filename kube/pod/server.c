@@ -95,12 +95,10 @@ static enum error_code run_server(const struct db_profile *engine, bool follow, 
         argv[2] = "--init-rpl-role=SLAVE";
         argv[3] = "--rpl-semi-sync-slave-enabled=1";
     }
-    if (pod_server_before_start(engine, err) != ERR_OK)
-        return err->code;
+    TRY(pod_server_before_start(engine, err));
     unsetenv("MYSQL_HOME");
     snprintf(user, sizeof user, "%u", geteuid());
-    if (pod_job_start(&job, engine->galera ? launcher : argv, err) != ERR_OK)
-        return err->code;
+    TRY(pod_job_start(&job, engine->galera ? launcher : argv, err));
     setpriority(PRIO_PROCESS, (id_t)job.run.child.pid, KUBE_SERVER_NICE);
     while (!pod_job_has_ended(&job, 10000))
         reap_orphans(job.run.child.pid);

@@ -29,8 +29,7 @@ static enum error_code log_in_as_root(char *option, size_t size, struct error *e
     struct text login = {0};
     int fd, inherited;
 
-    if (password_read(KUBE_SECRETS "/root.password", password, sizeof password, err) != ERR_OK)
-        return err->code;
+    TRY(password_read(KUBE_SECRETS "/root.password", password, sizeof password, err));
     pod_server_login("root", password, &login);
     fd = login.failed ? -1 : io_memory_file("login", login.data);
     text_free(&login);
@@ -160,16 +159,18 @@ static enum error_code repair(const json_t *spec, const char *password, struct e
     bool missing;
 
     if (application_obstacle(err->text) == APPLICATION_PASSWORD) {
-        if (run_step(spec, CONFIGURE_FIND, password, &missing, err) != ERR_OK ||
-            (missing && volume_write(POD_APPLICATION_PENDING, "", err) != ERR_OK) ||
-            run_step(spec, missing ? CONFIGURE_SET_UP : CONFIGURE_PASSWORD, password, NULL, err) != ERR_OK)
-            return err->code;
+        TRY(run_step(spec, CONFIGURE_FIND, password, &missing, err));
+        if (missing)
+            TRY(volume_write(POD_APPLICATION_PENDING, "", err));
+        TRY(run_step(spec, missing ? CONFIGURE_SET_UP : CONFIGURE_PASSWORD, password, NULL, err));
         if (try_login(spec, password, err) == ERR_OK)
             return ERR_OK;
     }
     /* A set-up was interrupted, or a restored account is to have another database. */
-    if (application_obstacle(err->text) != APPLICATION_BARRED && access(POD_APPLICATION_PENDING, F_OK) == 0)
-        return run_step(spec, CONFIGURE_SET_UP, password, NULL, err) ?: try_login(spec, password, err);
+    if (application_obstacle(err->text) != APPLICATION_BARRED && access(POD_APPLICATION_PENDING, F_OK) == 0) {
+        TRY(run_step(spec, CONFIGURE_SET_UP, password, NULL, err));
+        return try_login(spec, password, err);
+    }
     return err->code;
 }
 

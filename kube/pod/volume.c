@@ -111,8 +111,8 @@ enum error_code volume_follow_formation(const struct kube_pod *pod, struct error
     note_read(FORMATION_FILE, text, sizeof text);
     if (atoll(text) >= planned)
         return ERR_OK;
-    if (atoll(text) > 0 && discard_store(pod, err) != ERR_OK)
-        return err->code;
+    if (atoll(text) > 0)
+        TRY(discard_store(pod, err));
     snprintf(text, sizeof text, "%lld\n", planned);
     if (!note_write_public(FORMATION_FILE, text))
         return error_set(err, ERR_IO, "cannot write " FORMATION_FILE ": %s", strerror(errno));

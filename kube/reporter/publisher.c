@@ -94,12 +94,10 @@ static enum error_code write_slice(struct publisher *publisher, const char *suff
     if (!is_due(published, endpoints, delay_ms, SLICE_CHECK_MS))
         return ERR_OK;
     path_of(publisher->pod, "EndpointSlice", suffix, path);
-    if (api_call(&publisher->api, API_GET, path, NULL, &slice, err) != ERR_OK)
-        return err->code;
+    TRY(api_call(&publisher->api, API_GET, path, NULL, &slice, err));
     patch = slice_patch(slice, endpoints, object_number(publisher->pod->plan, "formation"), (long long)epoch);
     if (patch) {
-        if (api_call(&publisher->api, API_MERGE, path, patch, NULL, err) != ERR_OK)
-            return err->code;
+        TRY(api_call(&publisher->api, API_MERGE, path, patch, NULL, err));
         publisher->quiet_us = clock_now_us() + MS_TO_US(SLICE_QUIET_MS);
         if (published == &publisher->writers &&
             !slice_has_address(object_at(slice, "endpoints"), publisher->pod->address)) {
@@ -135,17 +133,16 @@ static enum error_code write_slices(struct publisher *publisher, struct error *e
     json_auto_t *readers = slice_readers(publisher->pod, status);
     bool held;
 
-    if (write_slice(publisher, "primary", &publisher->writers, writers, 0, err) != ERR_OK ||
-        write_second_slice(publisher, "primary" KUBE_SECOND_SUFFIX, &publisher->second_writers,
-                           &publisher->writers, err) != ERR_OK)
-        return err->code;
+    TRY(write_slice(publisher, "primary", &publisher->writers, writers, 0, err));
+    TRY(write_second_slice(publisher, "primary" KUBE_SECOND_SUFFIX, &publisher->second_writers,
+                           &publisher->writers, err));
     if (status_switchover(status))
         return ERR_OK;
     held = clock_now_us() < publisher->former_us && slice_has_address(readers, publisher->former);
-    return write_slice(publisher, "replicas", &publisher->readers, readers, held ? UINT_MAX : SLICE_QUIET_MS,
-                       err)
-               ?: write_second_slice(publisher, "replicas" KUBE_SECOND_SUFFIX, &publisher->second_readers,
-                                     &publisher->readers, err);
+    TRY(write_slice(publisher, "replicas", &publisher->readers, readers, held ? UINT_MAX : SLICE_QUIET_MS,
+                    err));
+    return write_second_slice(publisher, "replicas" KUBE_SECOND_SUFFIX, &publisher->second_readers,
+                              &publisher->readers, err);
 }
 
 static void write_report(struct publisher *publisher, const struct status_view *view)

@@ -170,14 +170,11 @@ enum error_code binlog_write(struct rebuild_run *run, const struct save_parts *p
                              struct save_place *place, const struct errant *errant, uint64_t *written,
                              struct error *err)
 {
-    enum error_code code;
-
     if (parts->raw)
         return binlog_write_raw(run, parts, place, errant, written, err);
-    code = copy_parts(run, parts, place, errant, err);
-    if (code == ERR_OK)
-        *written = count_transactions(place, errant);
-    return code;
+    TRY(copy_parts(run, parts, place, errant, err));
+    *written = count_transactions(place, errant);
+    return ERR_OK;
 }
 
 void binlog_explain(struct text *text, const struct save_parts *parts, const struct errant *errant)

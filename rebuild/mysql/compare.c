@@ -15,26 +15,25 @@ enum error_code compare_donor(struct receive *receive, struct error *err)
     char mine[64], theirs[64];
     const char *question =
         receive->own->mariadb ? "SELECT @@global.server_id" : "SELECT @@global.server_uuid";
-    enum error_code code = query_text(receive->own, mine, sizeof mine, err, "%s", question);
 
-    if (code == ERR_OK)
-        code = query_text(receive->donor, theirs, sizeof theirs, err, "%s", question);
-    if (code == ERR_OK && strcmp(mine, theirs) == 0)
-        code = error_set(err, ERR_REFUSED, "the donor has the same identity as this server (%s %s)",
+    TRY(query_text(receive->own, mine, sizeof mine, err, "%s", question));
+    TRY(query_text(receive->donor, theirs, sizeof theirs, err, "%s", question));
+    if (strcmp(mine, theirs) == 0)
+        return error_set(err, ERR_REFUSED, "the donor has the same identity as this server (%s %s)",
                          receive->own->mariadb ? "server_id" : "server_uuid", mine);
-    if (code == ERR_OK && receive->own->version / 100 != receive->donor->version / 100)
-        code = error_set(err, ERR_REFUSED,
+    if (receive->own->version / 100 != receive->donor->version / 100)
+        return error_set(err, ERR_REFUSED,
                          "the donor's server is a different series (%lu.%lu) from this one (%lu.%lu); "
                          "install the same series",
                          receive->donor->version / 10000, receive->donor->version / 100 % 100,
                          receive->own->version / 10000, receive->own->version / 100 % 100);
-    if (code == ERR_OK && !receive->own->mariadb && receive->own->version != receive->donor->version &&
+    if (!receive->own->mariadb && receive->own->version != receive->donor->version &&
         (receive->own->version < CLONE_WITHIN_SERIES || receive->donor->version < CLONE_WITHIN_SERIES))
-        code = error_set(err, ERR_REFUSED,
+        return error_set(err, ERR_REFUSED,
                          "the donor's server is 8.0.%lu, this one 8.0.%lu, and before 8.0.37 CLONE needs "
                          "identical versions; install the same one",
                          receive->donor->version % 100, receive->own->version % 100);
-    return code;
+    return ERR_OK;
 }
 
 /* A replica's receiver drops events that its own server wrote (tried on both; MariaDB's position may go on as
@@ -47,11 +46,9 @@ enum error_code compare_own_part(struct receive *receive, const struct position 
     char text[64];
     struct position writer;
     bool mariadb = own->mariadb;
-    enum error_code code = query_text(own, text, sizeof text, err,
-                                      mariadb ? "SELECT @@global.server_id" : "SELECT @@global.server_uuid");
 
-    if (code != ERR_OK)
-        return code;
+    TRY(query_text(own, text, sizeof text, err,
+                   mariadb ? "SELECT @@global.server_id" : "SELECT @@global.server_uuid"));
     *out = (struct position){.kind = known->kind};
     if (!mariadb) {
         strcat(text, ":1");
@@ -106,8 +103,7 @@ enum error_code compare_branch(struct receive *receive, const struct errant *err
         errant_has_item(errant, lacking.items[0].domain, lacking.items[0].server, lacking.items[0].sequence))
         return code;
     position_format(&lacking, text, sizeof text);
-    if (save_file(path, text, err) != ERR_OK)
-        return err->code;
+    TRY(save_file(path, text, err));
     return error_set(
         err, ERR_REFUSED,
         "cannot save this node's errant transactions: it has %s, which its source lacks despite having later "
@@ -123,7 +119,8 @@ enum error_code compare_branch(struct receive *receive, const struct errant *err
 enum error_code compare_foreign(struct receive *receive, struct error *err)
 {
     char databases[640];
-    enum error_code code = query_text(
+
+    TRY(query_text(
         receive->own, databases, sizeof databases, err,
         "SELECT COALESCE(LEFT(GROUP_CONCAT(SCHEMA_NAME ORDER BY 1 SEPARATOR ', '), 150), '') "
         "FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN ('information_schema', 'mysql', "
@@ -131,10 +128,9 @@ enum error_code compare_foreign(struct receive *receive, struct error *err)
         "'#mysql50#.%%'%s",
         receive->own->mariadb ? " AND (SCHEMA_NAME <> 'test' OR EXISTS (SELECT 1 FROM "
                                 "information_schema.INNODB_SYS_TABLES WHERE NAME LIKE 'test/%'))"
-                              : "");
-
-    if (code != ERR_OK || databases[0] == '\0')
-        return code;
+                              : ""));
+    if (databases[0] == '\0')
+        return ERR_OK;
     if (receive->run->order.discard) {
         log_notice("as the operator chose, this node's databases are discarded: %s; what its binary log has "
                    "of them is saved",
@@ -166,15 +162,14 @@ static enum error_code add_if_used(struct query *own, const char *name, char *li
                                    struct error *err)
 {
     char quoted[1024], found[8];
-    enum error_code code;
 
     if (!query_quote(own, name, quoted, sizeof quoted))
         return error_set(err, ERR_INVALID, "the name of a database is too long");
-    code = query_text(own, found, sizeof found, err,
-                      "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s LIMIT 1", quoted);
-    if (code == ERR_OK && found[0])
+    TRY(query_text(own, found, sizeof found, err,
+                   "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = %s LIMIT 1", quoted));
+    if (found[0])
         text_append(list, size, "%s%s", list[0] ? ", " : "", name);
-    return code;
+    return ERR_OK;
 }
 
 /* A database that was made with sql_log_bin = 0, or before the server became a replica, is in no log from which it
@@ -187,7 +182,8 @@ enum error_code compare_databases(struct receive *receive, struct error *err)
     MYSQL_ROW row;
     enum error_code code = query_ask(receive->own, false, &mine, err, question);
 
-    code = code ?: query_ask(receive->donor, false, &theirs, err, question);
+    if (code == ERR_OK)
+        code = query_ask(receive->donor, false, &theirs, err, question);
     if (code == ERR_OK && !lists(theirs, "mysql")) {
         query_other_user(&receive->run->settings->database, user, sizeof user);
         log_warning(

@@ -88,12 +88,10 @@ static enum error_code ask_donor(struct receive *receive, const struct stream_ta
                                  struct position *at, struct position *after, struct error *err)
 {
     struct query donor;
-    enum error_code code =
-        query_connect_other(&donor, &receive->run->settings->database, receive->run->order.host,
-                            receive->run->order.port, "the donor", err);
+    enum error_code code;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(query_connect_other(&donor, &receive->run->settings->database, receive->run->order.host,
+                            receive->run->order.port, "the donor", err));
     code = query_position(&donor, after, err);
     if (code == ERR_OK && !position_parse(taker->position, at))
         code = error_set(err, ERR_INVALID, "the copy's position cannot be read: %.200s", taker->position);
@@ -124,9 +122,7 @@ static enum error_code ask_donor_with_retries(struct receive *receive, const str
             log_warning("asking the donor again for the copy's position: %s", err->text);
         told = true;
         run_lives(run);
-        code = run_pause(run, ASK_AGAIN_US, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(run_pause(run, ASK_AGAIN_US, err));
     }
 }
 
@@ -137,30 +133,23 @@ static enum error_code set_position(struct receive *receive, const struct stream
     struct position at, after, state;
     char text[QUERY_TEXT_BYTES / 4];
     struct query *own = receive->own;
-    enum error_code code = ask_donor_with_retries(receive, taker, &at, &after, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(ask_donor_with_retries(receive, taker, &at, &after, err));
     if (!errant_state_at(&receive->theirs, &after, &at, &state) ||
         !position_format(&state, text, sizeof text))
         return error_set(err, ERR_INVALID, "the copy's position cannot be read: %.200s", taker->position);
-    code = query_run(own, err, "RESET MASTER");
-    if (code == ERR_OK)
-        code = query_run(own, err, "SET GLOBAL gtid_binlog_state = '%s'", text);
-    if (code == ERR_OK && !position_format(&at, text, sizeof text))
-        code = error_set(err, ERR_INVALID, "the copy's position is too long");
-    if (code == ERR_OK)
-        code = query_run(own, err, "SET GLOBAL gtid_slave_pos = '%s'", text);
-    return code;
+    TRY(query_run(own, err, "RESET MASTER"));
+    TRY(query_run(own, err, "SET GLOBAL gtid_binlog_state = '%s'", text));
+    if (!position_format(&at, text, sizeof text))
+        return error_set(err, ERR_INVALID, "the copy's position is too long");
+    return query_run(own, err, "SET GLOBAL gtid_slave_pos = '%s'", text);
 }
 
 static enum error_code settle(struct receive *receive, const struct stream_taker *taker, struct error *err)
 {
-    enum error_code code = query_run(receive->own, err, "SET GLOBAL read_only = 1");
-
-    if (code == ERR_OK)
-        code = replica_forget_source(receive->own, err);
-    return code == ERR_OK ? set_position(receive, taker, err) : code;
+    TRY(query_run(receive->own, err, "SET GLOBAL read_only = 1"));
+    TRY(replica_forget_source(receive->own, err));
+    return set_position(receive, taker, err);
 }
 
 enum error_code copy_mariadb(struct receive *receive, struct error *err)

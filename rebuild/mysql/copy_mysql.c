@@ -84,7 +84,6 @@ static enum error_code choose_way(struct receive *receive, struct clone *clone, 
     const struct rebuild_run *run = receive->run;
     struct sockaddr_storage donor;
     socklen_t size = sizeof donor;
-    enum error_code code;
 
     clone->host = run->order.host;
     clone->port = run->order.port;
@@ -92,12 +91,10 @@ static enum error_code choose_way(struct receive *receive, struct clone *clone, 
         return ERR_OK;
     if (getpeername(query_socket(receive->donor), (struct sockaddr *)&donor, &size) != 0)
         return error_set(err, ERR_IO, "the donor's address is not known: %s", strerror(errno));
-    code = relay_start(&clone->relay, (struct sockaddr *)&donor, size, run->rate_mb, err);
-    if (code == ERR_OK) {
-        clone->host = "127.0.0.1";
-        clone->port = relay_port(clone->relay);
-    }
-    return code;
+    TRY(relay_start(&clone->relay, (struct sockaddr *)&donor, size, run->rate_mb, err));
+    clone->host = "127.0.0.1";
+    clone->port = relay_port(clone->relay);
+    return ERR_OK;
 }
 
 static enum error_code prepare(struct receive *receive, const struct clone *clone, struct error *err)
@@ -336,12 +333,10 @@ enum error_code copy_mysql(struct receive *receive, struct error *err)
 {
     struct server_process process;
     struct clone clone = {.phase = "copying"};
-    enum error_code code = check(receive, err);
+    enum error_code code;
 
-    if (code == ERR_OK)
-        code = choose_way(receive, &clone, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(check(receive, err));
+    TRY(choose_way(receive, &clone, err));
     run_phase(receive->run, clone.phase);
     code = server_watch(receive->run, &process, err);
     if (code == ERR_OK)
@@ -356,6 +351,6 @@ enum error_code copy_mysql(struct receive *receive, struct error *err)
     }
     run_phase(receive->run, "starting");
     query_close(receive->own);
-    code = server_wait_end(receive->run, &process, err);
-    return code == ERR_OK ? finish(receive, err) : code;
+    TRY(server_wait_end(receive->run, &process, err));
+    return finish(receive, err);
 }

@@ -6,13 +6,13 @@
 static enum error_code read_purged(struct query *primary, struct position *out, struct error *err)
 {
     char text[QUERY_TEXT_BYTES];
-    enum error_code code =
-        query_text(primary, text, sizeof text, err, "SELECT %s",
-                   primary->mariadb ? "COALESCE(BINLOG_GTID_POS('', 4), 'unknown')" : "@@global.gtid_purged");
 
-    if (code == ERR_OK && !position_parse(text, out))
+    TRY(query_text(primary, text, sizeof text, err, "SELECT %s",
+                   primary->mariadb ? "COALESCE(BINLOG_GTID_POS('', 4), 'unknown')"
+                                    : "@@global.gtid_purged"));
+    if (!position_parse(text, out))
         return error_set(err, ERR_IO, "cannot tell where the primary's binary log begins: %.200s", text);
-    return code;
+    return ERR_OK;
 }
 
 enum error_code from_backup_check(struct receive *receive, struct query *primary, const struct position *now,
@@ -20,16 +20,14 @@ enum error_code from_backup_check(struct receive *receive, struct query *primary
 {
     struct position needed;
 
-    if (read_purged(primary, &needed, err) != ERR_OK)
-        return err->code;
+    TRY(read_purged(primary, &needed, err));
     if (!position_contains(&receive->restored.position, &needed))
         return error_set(err, ERR_REFUSED,
                          "the primary's binary log no longer reaches back to the end of the backup; see "
                          "mhactl status, or rebuild from a donor");
     if (!query_is_connected(receive->own))
         return ERR_OK;
-    if (compare_own_part(receive, now, &needed, err) != ERR_OK)
-        return err->code;
+    TRY(compare_own_part(receive, now, &needed, err));
     if (!position_contains(&receive->restored.position, &needed))
         return error_set(err, ERR_REFUSED,
                          "the backup lacks some of what this server wrote as the primary, which replication "
@@ -44,8 +42,7 @@ static enum error_code set_state(struct query *own, const struct position *posit
 
     if (!position_format(position, text, sizeof text))
         return error_set(err, ERR_INVALID, "the backup's position is too long");
-    if (query_run(own, err, "RESET MASTER") != ERR_OK)
-        return err->code;
+    TRY(query_run(own, err, "RESET MASTER"));
     return query_run(own, err, "SET GLOBAL gtid_binlog_state = '%s'", text);
 }
 

@@ -41,15 +41,13 @@ static enum error_code end_own_sessions(struct rebuild_run *run, struct query *o
     unsigned left;
 
     for (;;) {
-        enum error_code code = kill_own_sessions(own, user, &left, err);
-        if (code != ERR_OK || left == 0)
-            return code;
+        TRY(kill_own_sessions(own, user, &left, err));
+        if (left == 0)
+            return ERR_OK;
         if (clock_now_us() >= until_us)
             return error_set(err, ERR_TIMEOUT,
                              "%u earlier sessions of the agent's own account have not ended", left);
-        code = run_pause(run, POLL_US, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(run_pause(run, POLL_US, err));
     }
 }
 
@@ -86,12 +84,11 @@ static enum error_code replica_column(struct query *own, const char *name, char 
 enum error_code replica_received(struct query *own, struct position *out, struct error *err)
 {
     char text[QUERY_TEXT_BYTES / 4];
-    enum error_code code =
-        replica_column(own, words(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), text, sizeof text, err);
 
-    if (code == ERR_OK && !position_parse(text, out))
-        code = error_set(err, ERR_INVALID, "this server: what it has received cannot be read: %.200s", text);
-    return code;
+    TRY(replica_column(own, words(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), text, sizeof text, err));
+    if (!position_parse(text, out))
+        return error_set(err, ERR_INVALID, "this server: what it has received cannot be read: %.200s", text);
+    return ERR_OK;
 }
 
 /* Tried on 10.11, with gtid_strict_mode: "The binlog on the master is missing the GTID 0-1-40 requested by
@@ -102,14 +99,11 @@ enum error_code replica_branched(struct query *own, struct position *out, struct
     char told[1024];
     const char *at;
     struct position_item item;
-    enum error_code code;
 
     *out = (struct position){.kind = POSITION_GTID_LIST};
     if (!own->mariadb)
         return ERR_OK;
-    code = replica_column(own, "Last_IO_Error", told, sizeof told, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(replica_column(own, "Last_IO_Error", told, sizeof told, err));
     at = strstr(told, "is missing the GTID ");
     if (!at && strstr(told, "contains GTIDs with higher sequence numbers"))
         at = strstr(told, "to start from GTID ");
@@ -124,17 +118,14 @@ static enum error_code drain(struct query *own, struct error *err)
 {
     char received[QUERY_TEXT_BYTES / 4], quoted[QUERY_TEXT_BYTES / 2], receiver[32] = "";
     struct error ignored;
-    enum error_code code =
-        replica_column(own, words(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), received, sizeof received, err);
 
-    if (code != ERR_OK || !received[0] || !query_quote(own, received, quoted, sizeof quoted))
-        return code;
+    TRY(replica_column(own, words(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), received, sizeof received, err));
+    if (!received[0] || !query_quote(own, received, quoted, sizeof quoted))
+        return ERR_OK;
     /* MariaDB: the receiver's events stay only while one of the two runs. With both stopped a START throws
      * away what is not applied: then it stays as it is, and is seen not to be applied. */
     if (own->mariadb)
-        code = replica_column(own, "Slave_IO_Running", receiver, sizeof receiver, err);
-    if (code != ERR_OK)
-        return code;
+        TRY(replica_column(own, "Slave_IO_Running", receiver, sizeof receiver, err));
     if (strcmp(receiver, "No") != 0)
         query_run(own, &ignored, "%s", words(own, "START SLAVE SQL_THREAD", "START REPLICA SQL_THREAD"));
     query_run(own, &ignored, "%s", words(own, "STOP SLAVE IO_THREAD", "STOP REPLICA IO_THREAD"));
@@ -157,17 +148,12 @@ enum error_code replica_quiet(struct rebuild_run *run, struct query *own, struct
                                "SET GLOBAL super_read_only = 1"));
     if (code != ERR_OK)
         return error_prefix(err, "this server cannot be made read-only");
-    code = drain(own, err);
-    if (code == ERR_OK)
-        code = query_run(own, err, "%s", words(own, "STOP SLAVE", "STOP REPLICA"));
-    return code;
+    TRY(drain(own, err));
+    return query_run(own, err, "%s", words(own, "STOP SLAVE", "STOP REPLICA"));
 }
 
 enum error_code replica_forget_source(struct query *own, struct error *err)
 {
-    enum error_code code = query_run(own, err, "%s", words(own, "STOP SLAVE", "STOP REPLICA"));
-
-    if (code == ERR_OK)
-        code = query_run(own, err, "%s", words(own, "RESET SLAVE ALL", "RESET REPLICA ALL"));
-    return code;
+    TRY(query_run(own, err, "%s", words(own, "STOP SLAVE", "STOP REPLICA")));
+    return query_run(own, err, "%s", words(own, "RESET SLAVE ALL", "RESET REPLICA ALL"));
 }

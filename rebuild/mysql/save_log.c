@@ -152,11 +152,8 @@ static enum error_code scan_event(struct scan *scan, char **row, struct error *e
     bool between = strcmp(type, "Gtid") == 0 || strcmp(type, "Rotate") == 0 || strcmp(type, "Stop") == 0 ||
                    strcmp(type, "Binlog_checkpoint") == 0;
 
-    if (scan->transaction.count && between) {
-        enum error_code code = end_transaction(scan, err);
-        if (code != ERR_OK)
-            return code;
-    }
+    if (scan->transaction.count && between)
+        TRY(end_transaction(scan, err));
     if (strcmp(type, "Gtid") == 0)
         begin_transaction(scan, begin, info);
     if (scan->transaction.count) {
@@ -173,10 +170,9 @@ static enum error_code scan_file(struct rebuild_run *run, struct query *own, str
     MYSQL_RES *result;
     MYSQL_ROW row;
     unsigned rows = 0;
-    enum error_code code = query_ask(own, true, &result, err, "SHOW BINLOG EVENTS IN '%s'", scan->file);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK)
-        return code;
+    TRY(query_ask(own, true, &result, err, "SHOW BINLOG EVENTS IN '%s'", scan->file));
     scan->part = NULL;
     scan->transaction.count = 0;
     while (code == ERR_OK && (row = mysql_fetch_row(result))) {
@@ -217,13 +213,13 @@ static enum error_code check_next(struct query *own, const struct scan *scan, co
     char history[QUERY_TEXT_BYTES / 2];
     struct position logged;
     bool told;
-    enum error_code code = log_files_read_history(own, next, history, sizeof history, &told, err);
 
-    if (code != ERR_OK || !told || !log_files_parse_history(history, &logged))
-        return code;
-    for (unsigned i = 0; code == ERR_OK && i < logged.count; i++)
-        code = check_seen(scan, &logged.items[i], err);
-    return code;
+    TRY(log_files_read_history(own, next, history, sizeof history, &told, err));
+    if (!told || !log_files_parse_history(history, &logged))
+        return ERR_OK;
+    for (unsigned i = 0; i < logged.count; i++)
+        TRY(check_seen(scan, &logged.items[i], err));
+    return ERR_OK;
 }
 
 static enum error_code find_mariadb(struct rebuild_run *run, struct query *own, const struct errant *errant,
@@ -235,7 +231,6 @@ static enum error_code find_mariadb(struct rebuild_run *run, struct query *own, 
     struct position logged;
     unsigned from = count;
     bool told;
-    enum error_code code = ERR_OK;
 
     out->list = calloc(PARTS_MAX, sizeof *out->list);
     if (!out->list)
@@ -243,21 +238,19 @@ static enum error_code find_mariadb(struct rebuild_run *run, struct query *own, 
     do {
         if (from-- == 0)
             return purged(err);
-        code = log_files_read_history(own, files[from], history, sizeof history, &told, err);
-        if (code != ERR_OK)
-            return code;
+        TRY(log_files_read_history(own, files[from], history, sizeof history, &told, err));
     } while (!told || !log_files_parse_history(history, &logged) || !begins_before(errant, &logged));
-    for (unsigned i = from; code == ERR_OK && i < count; i++) {
+    for (unsigned i = from; i < count; i++) {
         scan.file = files[i];
-        code = scan_file(run, own, &scan, err);
-        if (code == ERR_OK && i + 1 < count)
-            code = check_next(own, &scan, files[i + 1], err);
+        TRY(scan_file(run, own, &scan, err));
+        if (i + 1 < count)
+            TRY(check_next(own, &scan, files[i + 1], err));
     }
-    for (unsigned k = 0; code == ERR_OK && k < errant->count; k++) {
+    for (unsigned k = 0; k < errant->count; k++) {
         const struct errant_range *range = &errant->ranges[k];
-        code = check_seen(&scan, &(struct position_item){range->domain, range->server, range->last}, err);
+        TRY(check_seen(&scan, &(struct position_item){range->domain, range->server, range->last}, err));
     }
-    return code;
+    return ERR_OK;
 }
 
 enum error_code save_log_find(struct rebuild_run *run, struct query *own, const struct errant *errant,

@@ -31,8 +31,8 @@ static enum error_code send_request(struct command *command, const struct text *
             done += (size_t)n;
         else if (errno != EAGAIN && errno != EINTR)
             break;
-        else if (run_wait(command->run, command->process.in, POLLOUT, err) != ERR_OK)
-            return err->code;
+        else
+            TRY(run_wait(command->run, command->process.in, POLLOUT, err));
     }
     return ERR_OK;
 }
@@ -86,10 +86,10 @@ static void cancel(struct command *command)
 static enum error_code await_end(struct command *command, struct error *err)
 {
     const struct run_result *result = &command->process.result;
-    enum error_code code = run_wait_for_child(command->run, &command->process, UINT64_MAX, err);
 
-    if (code != ERR_OK || (result->status == 0 && !command->why[0]))
-        return code;
+    TRY(run_wait_for_child(command->run, &command->process, UINT64_MAX, err));
+    if (result->status == 0 && !command->why[0])
+        return ERR_OK;
     if (command->why[0])
         return error_set(err, ERR_IO, "%s", command->why);
     return error_set(err, ERR_IO, "rebuild.receive %s: %s", result->how, result->cause);
@@ -108,9 +108,7 @@ enum error_code pg_command_run(struct rebuild_run *run, struct text *request, co
     text_add(request, "go %s\n", verb);
     if (request->failed)
         return error_set(err, ERR_NO_MEMORY, "no memory");
-    code = run_start_receive(run, &command.process, hear_line, &command, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(run_start_receive(run, &command.process, hear_line, &command, err));
     run_lives(run);
     code = send_request(&command, request, err);
     if (code == ERR_OK)

@@ -14,37 +14,32 @@
 
 static enum error_code restart(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code = server_stop(run, own, err);
-
-    return code == ERR_OK ? server_start(run, own, err) : code;
+    TRY(server_stop(run, own, err));
+    return server_start(run, own, err);
 }
 
 /* A primary cannot be made read-only, but each start makes a standby. */
 static enum error_code make_standby(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code;
-
     log_notice("the server is not a standby; restarting it as one");
-    code = restart(run, own, err);
-    if (code == ERR_OK && !own->probe.standby)
-        code = error_set(err, ERR_REFUSED,
+    TRY(restart(run, own, err));
+    if (!own->probe.standby)
+        return error_set(err, ERR_REFUSED,
                          "the server does not start as a standby; database.start must run "
                          "postgresql-before-start first");
-    return code;
+    return ERR_OK;
 }
 
 /* What keeps a standby from replaying all that it has, and is not cured by resuming; "": nothing. */
 static enum error_code find_obstacle(struct query *own, char *out, size_t size, struct error *err)
 {
-    enum error_code code =
-        pg_value(pg_query_session(own),
+    TRY(pg_value(pg_query_session(own),
                  "SELECT format('has %s = %L (source: %s)', name, setting, source) FROM pg_settings "
                  "WHERE name ~ '^recovery_target(_lsn|_name|_time|_xid)?$' AND setting <> ''",
-                 NULL, out, size, err);
-
-    if (code == ERR_OK && !out[0] && own->probe.starting)
+                 NULL, out, size, err));
+    if (!out[0] && own->probe.starting)
         snprintf(out, size, "has paused before the end of its own WAL");
-    return code;
+    return ERR_OK;
 }
 
 /* Replay that is resumed at a recovery target ends there, short of what is to be saved. A start clears the
@@ -52,10 +47,11 @@ static enum error_code find_obstacle(struct query *own, char *out, size_t size, 
 static enum error_code clear_obstacle(struct rebuild_run *run, struct query *own, struct error *err)
 {
     char obstacle[160];
-    enum error_code code = find_obstacle(own, obstacle, sizeof obstacle, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK || !obstacle[0])
-        return code;
+    TRY(find_obstacle(own, obstacle, sizeof obstacle, err));
+    if (!obstacle[0])
+        return ERR_OK;
     log_notice("the server %s; restarting it", obstacle);
     if ((code = restart(run, own, err)) == ERR_OK)
         code = find_obstacle(own, obstacle, sizeof obstacle, err);
@@ -75,29 +71,26 @@ static enum error_code next_decide(void *context, struct pg_probe *probe, struct
 {
     const struct quieting *quieting = context;
     struct query *own = quieting->own;
-    enum error_code code = run_pause(quieting->run, POLL_US, err);
 
-    return code == ERR_OK ? pg_probe(pg_query_session(own), &own->known, probe, err) : code;
+    TRY(run_pause(quieting->run, POLL_US, err));
+    return pg_probe(pg_query_session(own), &own->known, probe, err);
 }
 
 enum error_code pg_compare_quiet(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code =
-        pg_run(pg_query_session(own),
+    TRY(pg_run(pg_query_session(own),
                "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = session_user AND "
                "backend_type = 'client backend' AND pid <> pg_backend_pid()",
-               NULL, err);
-
-    if (code == ERR_OK)
-        code = pg_query_probe(own, err);
-    if (code == ERR_OK && !own->probe.standby && !own->probe.empty)
-        code = make_standby(run, own, err);
-    if (code == ERR_OK && own->probe.standby)
-        code = clear_obstacle(run, own, err);
-    if (code == ERR_OK && (own->probe.has_receiver || own->probe.conninfo[0]))
-        code = pg_end_receiver(pg_query_session(own), &own->probe, next_decide, &(struct quieting){run, own},
-                               err);
-    return code;
+               NULL, err));
+    TRY(pg_query_probe(own, err));
+    if (!own->probe.standby && !own->probe.empty)
+        TRY(make_standby(run, own, err));
+    if (own->probe.standby)
+        TRY(clear_obstacle(run, own, err));
+    if (own->probe.has_receiver || own->probe.conninfo[0])
+        TRY(pg_end_receiver(pg_query_session(own), &own->probe, next_decide, &(struct quieting){run, own},
+                            err));
+    return ERR_OK;
 }
 
 static bool is_same_system(const struct receive *receive)
@@ -151,9 +144,8 @@ enum error_code pg_compare_narrow(struct receive *receive, struct position *thei
     shared = errant.count ? errant.ranges[0].first : mine->timelines[mine->count - 1].lsn;
     if (shared == 0)
         return ERR_OK;
-    if (read_sample(receive->own, shared, here, err) != ERR_OK ||
-        read_sample(receive->donor, shared, there, err) != ERR_OK)
-        return err->code;
+    TRY(read_sample(receive->own, shared, here, err));
+    TRY(read_sample(receive->donor, shared, there, err));
     if (!here[0] || !there[0] || strcmp(here, there) == 0)
         return ERR_OK;
     timeline = timeline_at(&receive->own->probe.history, shared);
@@ -170,12 +162,11 @@ enum error_code pg_compare_foreign(struct receive *receive, struct error *err)
 
     if (receive->own->probe.empty)
         return ERR_OK;
-    if (pg_value(
-            pg_query_session(receive->own),
-            "SELECT left(string_agg(datname, ', ' ORDER BY datname), 150) FROM pg_database WHERE datname "
-            "NOT IN ('template0', 'template1')",
-            NULL, databases, sizeof databases, err) != ERR_OK)
-        return err->code;
+    TRY(pg_value(
+        pg_query_session(receive->own),
+        "SELECT left(string_agg(datname, ', ' ORDER BY datname), 150) FROM pg_database WHERE datname "
+        "NOT IN ('template0', 'template1')",
+        NULL, databases, sizeof databases, err));
     if (receive->run->order.discard) {
         log_notice("as the operator chose, this node's databases are discarded: %s", databases);
         return ERR_OK;
@@ -193,9 +184,8 @@ enum error_code pg_compare_donor(struct receive *receive, struct error *err)
     static const char question[] = "SELECT extract(epoch FROM pg_postmaster_start_time())";
     char mine[64], theirs[64];
 
-    if (pg_value(pg_query_session(receive->own), question, NULL, mine, sizeof mine, err) != ERR_OK ||
-        pg_value(pg_query_session(receive->donor), question, NULL, theirs, sizeof theirs, err) != ERR_OK)
-        return err->code;
+    TRY(pg_value(pg_query_session(receive->own), question, NULL, mine, sizeof mine, err));
+    TRY(pg_value(pg_query_session(receive->donor), question, NULL, theirs, sizeof theirs, err));
     if (is_same_system(receive) && strcmp(mine, theirs) == 0)
         return error_set(err, ERR_REFUSED, "the donor's address, %s, is that of this node's own server",
                          IP_HOST_PORT(receive->run->order.host, receive->run->order.port));

@@ -137,8 +137,7 @@ enum error_code pg_check_restored(struct receive *receive, struct query *primary
             "the backup has another system identifier than the primary; rebuild from a donor instead");
     if (position_contains(at, now)) /* the next file need not exist yet */
         return ERR_OK;
-    if (find_wal(primary, at->timelines[at->count - 1].lsn, file, &size, err) != ERR_OK)
-        return err->code;
+    TRY(find_wal(primary, at->timelines[at->count - 1].lsn, file, &size, err));
     if (size == 0)
         return error_set(err, ERR_REFUSED,
                          "the primary's WAL no longer reaches back to the end of the backup (%s); see mhactl "
@@ -162,8 +161,7 @@ static enum error_code consider_rewind(struct copy *copy, struct error *err)
         !errant_find(&receive->mine, &receive->theirs, &errant) || errant.count == 0 ||
         errant_is_all(&errant, &receive->mine))
         return ERR_OK;
-    if (find_wal(donor, errant.ranges[0].first, file, &size, err) != ERR_OK)
-        return err->code;
+    TRY(find_wal(donor, errant.ranges[0].first, file, &size, err));
     if (size == 0) {
         log_notice("the donor no longer has its WAL from the fork on (%s), so a full copy is made", file);
         return ERR_OK;
@@ -187,8 +185,7 @@ static enum error_code limit_rate(struct copy *copy, struct error *err)
     if (getpeername(PQsocket(copy->receive->donor->session.connection), (struct sockaddr *)&donor, &size) !=
         0)
         return error_set(err, ERR_IO, "the donor's address is not known: %s", strerror(errno));
-    if (relay_start(&copy->relay, (struct sockaddr *)&donor, size, rate_mb, err) != ERR_OK)
-        return err->code;
+    TRY(relay_start(&copy->relay, (struct sockaddr *)&donor, size, rate_mb, err));
     text_add(&copy->request, "relay %u\n", relay_port(copy->relay));
     return ERR_OK;
 }

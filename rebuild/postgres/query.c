@@ -130,10 +130,8 @@ enum error_code pg_query_probe(struct query *query, struct error *err)
 enum error_code pg_query_position(struct query *query, struct position *out, struct error *err)
 {
     char text[PG_POSITION_BYTES] = "";
-    enum error_code code = pg_query_probe(query, err);
 
-    if (code != ERR_OK)
-        return code;
+    TRY(pg_query_probe(query, err));
     if (query->probe.starting)
         return error_set(err, ERR_IO, "the server was restarted in the meantime");
     if (!query->probe.empty)

@@ -23,10 +23,11 @@
 /* No query shows what has not been replayed. Readers can hold replay up. */
 static enum error_code replay_all(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code = pg_query_probe(own, err);
+    enum error_code code = ERR_OK;
 
-    if (code != ERR_OK || own->probe.drained)
-        return code;
+    TRY(pg_query_probe(own, err));
+    if (own->probe.drained)
+        return ERR_OK;
     if (own->known.recovery_target[0]) /* to resume replay at it would end recovery */
         return error_set(err, ERR_REFUSED,
                          "%s is set, so the server cannot replay its errant transactions; remove that "
@@ -59,9 +60,8 @@ static enum error_code find_oldest(struct query *own, uint64_t *oldest, struct e
     PGresult *files;
     int row = 0;
 
-    if (pg_query(pg_query_session(own), "SELECT name FROM pg_ls_waldir() ORDER BY name COLLATE \"C\" DESC",
-                 NULL, &files, err) != ERR_OK)
-        return err->code;
+    TRY(pg_query(pg_query_session(own), "SELECT name FROM pg_ls_waldir() ORDER BY name COLLATE \"C\" DESC",
+                 NULL, &files, err));
     for (*oldest = end; *oldest > 0; *oldest = (*oldest - 1) / size * size) {
         char name[TIMELINE_FILE_BYTES];
 
@@ -125,15 +125,14 @@ static enum error_code read_changes(struct rebuild_run *run, struct query *own, 
                                     uint64_t oldest, struct error *err)
 {
     uint64_t size = own->known.segment_bytes, start = fork - fork % size;
-    enum error_code code;
 
     for (uint64_t back = 0;; back = 4 * back + size) {
         uint64_t from = start - oldest > back ? start - back : oldest;
 
         tail_forget_changes(&own->tail);
-        code = read_records(run, own, own->tail.has_oldest ? from : fork, tail_see_change, err);
-        if (code != ERR_OK || own->tail.far_enough || from == oldest)
-            return code;
+        TRY(read_records(run, own, own->tail.has_oldest ? from : fork, tail_see_change, err));
+        if (own->tail.far_enough || from == oldest)
+            return ERR_OK;
     }
 }
 
@@ -177,9 +176,9 @@ enum error_code save_rows_find(struct rebuild_run *run, struct query *own, const
     *parts = (struct save_parts){.own = own, .nothing = true};
     if (fork == 0) /* foreign data, which the operator has given up */
         return ERR_OK;
-    code = replay_all(run, own, err);
-    if (code != ERR_OK || own->probe.replayed <= fork)
-        return code;
+    TRY(replay_all(run, own, err));
+    if (own->probe.replayed <= fork)
+        return ERR_OK;
     code = find_oldest(own, &oldest, err);
     if (code == ERR_OK && oldest > fork)
         return cannot_save(run, "its WAL from the fork on has been removed", err);
@@ -224,8 +223,7 @@ static enum error_code copy_chunk(struct query *own, const char *name, uint64_t 
 
     snprintf(statement, sizeof statement, "SELECT mha4rdb.read_wal('%s', %" PRIu64 ", %u)", name, offset,
              CHUNK_BYTES);
-    if (pg_query(pg_query_session(own), statement, NULL, &result, err) != ERR_OK)
-        return err->code;
+    TRY(pg_query(pg_query_session(own), statement, NULL, &result, err));
     bytes = PQunescapeBytea((const unsigned char *)PQgetvalue(result, 0, 0), &size);
     PQclear(result);
     if (bytes)
@@ -291,8 +289,7 @@ static enum error_code flush_rows(struct writing *writing, struct error *err)
 
     if (rows->failed)
         return error_set(err, ERR_NO_MEMORY, "no memory");
-    if (check_room(writing->place->top, rows->size, err) != ERR_OK)
-        return err->code;
+    TRY(check_room(writing->place->top, rows->size, err));
     for (size_t done = 0; done < rows->size;) {
         ssize_t n = write(writing->place->events_fd, rows->data + done, rows->size - done);
 

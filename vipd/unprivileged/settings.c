@@ -187,11 +187,7 @@ static const struct setting rows[] = {
 
 enum error_code vipd_settings_read(const char *path, struct vipd_settings *out, struct error *err)
 {
-    enum error_code code;
-
     memset(out, 0, sizeof *out);
-    code = check_owner(path, err);
-    if (code != ERR_OK)
-        return code;
+    TRY(check_owner(path, err));
     return settings_read_file(path, rows, out, err);
 }

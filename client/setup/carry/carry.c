@@ -43,8 +43,8 @@ static const char *const questions[] = {
 static enum error_code ask_own(const struct setup_host *host, const struct server_facts *facts,
                                struct server_facts *own, struct error *err)
 {
-    if (facts->asked && server_ask(host, questions[host->server->catalogue], &own->variables, err) != ERR_OK)
-        return err->code;
+    if (facts->asked)
+        TRY(server_ask(host, questions[host->server->catalogue], &own->variables, err));
     text_add(&own->variables, "%s", facts->variables.data ? facts->variables.data : "");
     return own->variables.failed ? error_set(err, ERR_NO_MEMORY, "no memory for the server's settings")
                                  : ERR_OK;
@@ -174,8 +174,7 @@ static enum error_code plan_include(struct setup_plan *plan, const char *path, s
     char line[SETUP_PATH_BYTES + 32];
     struct text text = {0};
 
-    if (plan_read(plan, config_file, &text, err) != ERR_OK)
-        return err->code;
+    TRY(plan_read(plan, config_file, &text, err));
     snprintf(line, sizeof line, "\ninclude_if_exists = '%s'\n", strrchr(path, '/') + 1);
     if (!text.failed && !strstr(text.data, line))
         text_add(&text, "%s", line);
@@ -308,14 +307,13 @@ static enum error_code plan_all(struct setup_plan *plan, const struct words *pri
     char path[SETUP_PATH_BYTES];
 
     name_file(host, "", path);
-    if (decide(plan, primary, facts, path, carry, err) != ERR_OK)
-        return err->code;
+    TRY(decide(plan, primary, facts, path, carry, err));
     if (!facts->replicates && words_find(primary, "archive_mode")) {
         text_add(&carry->file, NO_ARCHIVING);
         carry->secret = true; /* archive_command */
     }
-    if (plan_time_zone(plan, carry, err) != ERR_OK || plan_settings(plan, carry, path, err) != ERR_OK)
-        return err->code;
+    TRY(plan_time_zone(plan, carry, err));
+    TRY(plan_settings(plan, carry, path, err));
     if (host->server == &db_postgresql) {
         plan_rules(plan, words_find(primary, CONFIGURATION_HBA), host->postgresql.hba_file);
         plan_rules(plan, words_find(primary, CONFIGURATION_IDENT), host->postgresql.ident_file);

@@ -237,8 +237,7 @@ enum error_code carry_decide(const struct words *primary, const struct carry_hos
             continue;
         if (host->galera && strncmp(setting.name, "auto_increment_", 15) == 0) /* they follow the view */
             continue;
-        if (carry_setting(host, &setting, words_number(primary, CONFIGURATION_MEMORY), out, err) != ERR_OK)
-            return err->code;
+        TRY(carry_setting(host, &setting, words_number(primary, CONFIGURATION_MEMORY), out, err));
     }
     if (out->file.failed || out->hidden.failed || out->variables.failed || out->resets.failed ||
         out->carried.failed || out->libraries.failed || out->locales.failed)

@@ -176,8 +176,7 @@ enum error_code galera_apply_choices(struct setup_spec *spec, const struct setup
     char line[GALERA_DESCRIPTION_BYTES] = "";
 
     galera->on = choices->galera || here->member || here->runs || (!host->runs && here->options);
-    if (check_choices(host, choices, galera->on, err) != ERR_OK)
-        return err->code;
+    TRY(check_choices(host, choices, galera->on, err));
     if (!galera->on)
         return ERR_OK;
     if (choices->several_writers)

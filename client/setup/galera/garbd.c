@@ -119,9 +119,9 @@ static enum error_code write_files(const struct setup_spec *spec, bool dry_run, 
     snprintf(what, sizeof what, "garbd listens on port %u; it receives every write, and stores none", port);
     if (text.failed)
         code = error_set(err, ERR_NO_MEMORY, "out of memory for %s", names.file);
-    if (!code && spec->galera.encrypted && announce(dry_run, out, names.key, "write Galera's key"))
+    if (code == ERR_OK && spec->galera.encrypted && announce(dry_run, out, names.key, "write Galera's key"))
         code = file_write(names.key, spec->galera.certificate, FILE_SECRET, err);
-    if (!code && announce(dry_run, out, names.file, what))
+    if (code == ERR_OK && announce(dry_run, out, names.file, what))
         code = file_write(names.file, text.data, FILE_PUBLIC, err);
     text_free(&text);
     return code;
@@ -131,8 +131,8 @@ enum error_code garbd_add(const struct setup_spec *spec, bool dry_run, FILE *out
 {
     const struct names names = names_of(spec->cluster);
 
-    if (access(names.file, F_OK) != 0 && write_files(spec, dry_run, out, err) != ERR_OK)
-        return err->code;
+    if (access(names.file, F_OK) != 0)
+        TRY(write_files(spec, dry_run, out, err));
     if (!announce(dry_run, out, names.unit, "start, now and at each boot"))
         return ERR_OK;
     return run_capture(ARGV("systemctl", "enable", "--now", names.unit), NULL, UNIT_MS, NULL, err);
@@ -143,9 +143,8 @@ enum error_code garbd_remove(const char *cluster, bool dry_run, FILE *out, struc
     const struct names names = names_of(cluster);
     const char *const files[] = {names.key, names.file};
 
-    if (access(names.file, F_OK) == 0 && announce(dry_run, out, names.unit, "stop and disable") &&
-        run_capture(ARGV("systemctl", "disable", "--now", names.unit), NULL, UNIT_MS, NULL, err) != ERR_OK)
-        return err->code;
+    if (access(names.file, F_OK) == 0 && announce(dry_run, out, names.unit, "stop and disable"))
+        TRY(run_capture(ARGV("systemctl", "disable", "--now", names.unit), NULL, UNIT_MS, NULL, err));
     for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++)
         if (access(files[i], F_OK) == 0 && announce(dry_run, out, files[i], "delete") &&
             unlink(files[i]) != 0)

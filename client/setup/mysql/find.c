@@ -267,9 +267,8 @@ static enum error_code find_settings(const char *program, struct setup_host *hos
 enum error_code find_mysql(struct setup_host *host, struct error *err)
 {
     char program[SETUP_PATH_BYTES];
-    enum error_code code = find_unit(host, program, sizeof program, err);
 
-    if (code == ERR_OK)
-        code = find_options_folder("", host, err);
-    return code == ERR_OK ? find_settings(program, host, err) : code;
+    TRY(find_unit(host, program, sizeof program, err));
+    TRY(find_options_folder("", host, err));
+    return find_settings(program, host, err);
 }

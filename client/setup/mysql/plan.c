@@ -119,10 +119,11 @@ enum error_code setup_mysql_plan_includer(struct setup_plan *plan, const struct 
 {
     struct text text = {0};
     char folder[SETUP_PATH_BYTES];
-    enum error_code code = find_check_includer("", host, err);
+    enum error_code code;
 
-    if (!host->options_includer[0] || code != ERR_OK)
-        return code;
+    TRY(find_check_includer("", host, err));
+    if (!host->options_includer[0])
+        return ERR_OK;
     if (strncmp(host->options_includer, "/etc/mysql/", 11) == 0) {
         plan_add_command(plan, STEP_COMMAND, "point my.cnf at MySQL's option files instead of MariaDB's",
                          "update-alternatives --set my.cnf /etc/mysql/mysql.cnf");

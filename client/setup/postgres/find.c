@@ -149,8 +149,7 @@ static enum error_code read_settings(const char *program, const char *folder, st
                   {"unix_socket_directories", sockets}, {"port", port}};
 
     for (unsigned i = 0; i < sizeof wanted / sizeof wanted[0]; i++)
-        if (read_setting(program, folder, wanted[i].name, wanted[i].value, err) != ERR_OK)
-            return err->code;
+        TRY(read_setting(program, folder, wanted[i].name, wanted[i].value, err));
     if (host->runs)
         read_pid_file(server->data, port, sockets);
     host->port = (unsigned)strtoul(port, NULL, 10);
@@ -193,8 +192,8 @@ enum error_code postgresql_find(const char *unit, struct setup_host *host, struc
             strstr(server->programs, "pgsql-") ? "" : "--", unit);
     text_append(server->config_file, sizeof server->config_file, "%s/postgresql.conf", folder);
     snprintf(program, sizeof program, "%s/postgres", server->programs);
-    if (read_version(program, host, err) != ERR_OK || read_settings(program, folder, host, err) != ERR_OK)
-        return err->code;
+    TRY(read_version(program, host, err));
+    TRY(read_settings(program, folder, host, err));
     if (stat(server->data, &data) != 0 || !(owner = getpwuid(data.st_uid)))
         return error_set(err, ERR_REFUSED, "the data directory %s is missing, or has no owner", server->data);
     snprintf(server->owner, sizeof server->owner, "%s", owner->pw_name);

@@ -194,8 +194,7 @@ static enum error_code check_tablespaces(const struct setup_host *host, const ch
                              "the primary has a tablespace in %s: create that directory here, owned by %s, "
                              "and run this command again",
                              path, host->postgresql.owner);
-        if (check_leftovers(host, path, err) != ERR_OK)
-            return err->code;
+        TRY(check_leftovers(host, path, err));
         line += strcspn(line, "\n");
     }
     return ERR_OK;
@@ -273,8 +272,7 @@ static enum error_code plan_receive(struct setup_plan *plan, struct text *folder
 
     add_real_path(folders, plan->host.postgresql.data, ".");
     add_real_path(folders, plan->host.postgresql.data, "pg_wal");
-    if (server_ask(&plan->host, TABLESPACES, folders, err) != ERR_OK)
-        return err->code;
+    TRY(server_ask(&plan->host, TABLESPACES, folders, err));
     postgresql_render_receive(&plan->host, folders->data, &text);
     plan_write(plan, "the server that rebuilds work on", RECEIVE_DROP_IN, &text);
     return ERR_OK;
@@ -285,8 +283,7 @@ static enum error_code plan_accounts(struct setup_plan *plan, const struct setup
 {
     struct text text = {0};
 
-    if (file_read_sample(db_postgresql.accounts_sample, &text, err) != ERR_OK)
-        return err->code;
+    TRY(file_read_sample(db_postgresql.accounts_sample, &text, err));
     postgresql_render_accounts(spec, &text);
     plan_add(plan, STEP_STATEMENTS, "create the roles for the agent and for replication", "", &text);
     return ERR_OK;
@@ -302,8 +299,8 @@ static enum error_code plan_settings(struct setup_plan *plan, const struct rende
         encryption_is_wanted(rendering->spec) && !server_has_value(rendering->facts, "server tls");
     struct text text = {0};
 
-    if (certificate && plan_certificate(plan, CERTIFICATE_FILE, host->postgresql.owner, err) != ERR_OK)
-        return err->code;
+    if (certificate)
+        TRY(plan_certificate(plan, CERTIFICATE_FILE, host->postgresql.owner, err));
     if (file_read(host->options_file, settings, NULL) == ERR_OK)
         return strstr(settings->data, POSTGRESQL_GUARD)
                    ? ERR_OK
@@ -311,8 +308,7 @@ static enum error_code plan_settings(struct setup_plan *plan, const struct rende
                                "%s exists, and does not load the guard: move it away, so that setup can "
                                "write its own",
                                host->options_file);
-    if (file_read_sample(db_postgresql.settings_sample, &text, err) != ERR_OK)
-        return err->code;
+    TRY(file_read_sample(db_postgresql.settings_sample, &text, err));
     postgresql_render_settings(rendering, certificate ? CERTIFICATE_FILE : NULL, &text);
     text_add_bytes(settings, text.data, text.size);
     plan_add(plan, STEP_FILE, "the server's settings", host->options_file, &text);
@@ -325,13 +321,11 @@ static enum error_code plan_configuration(struct setup_plan *plan, const struct 
     const struct setup_postgresql *server = &rendering->host->postgresql;
     struct text text = {0};
 
-    if (plan_settings(plan, rendering, settings, err) != ERR_OK ||
-        plan_read(plan, server->config_file, &text, err) != ERR_OK)
-        return err->code;
+    TRY(plan_settings(plan, rendering, settings, err));
+    TRY(plan_read(plan, server->config_file, &text, err));
     postgresql_render_include(&text);
     plan_write(plan, "a last line that includes mha4rdb.conf", server->config_file, &text);
-    if (plan_read(plan, server->hba_file, &text, err) != ERR_OK)
-        return err->code;
+    TRY(plan_read(plan, server->hba_file, &text, err));
     postgresql_render_hba(rendering, &text);
     plan_write(plan, "rules for the agent and the standbys", server->hba_file, &text);
     return ERR_OK;
@@ -460,8 +454,7 @@ static enum error_code plan_unless_managed(struct setup_plan *plan, const struct
     if (host->agent_configured &&
         (access(SETUP_IDENTITY, F_OK) == 0 || unit_is_in_use("mha4rdb-agent.service")))
         return ERR_OK;
-    if (find_check_version(host->server, host->version, err) != ERR_OK)
-        return err->code;
+    TRY(find_check_version(host->server, host->version, err));
     if (!host->runs)
         return error_set(err, ERR_REFUSED,
                          "%s is not running, so its contents cannot be checked; start it: systemctl start %s",

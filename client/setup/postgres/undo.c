@@ -137,8 +137,7 @@ static enum error_code plan_files(struct setup_plan *plan, struct error *err)
     struct text text = {0};
 
     for (unsigned i = 0; i < sizeof marked / sizeof marked[0]; i++) {
-        if (plan_read(plan, marked[i], &text, err) != ERR_OK)
-            return err->code;
+        TRY(plan_read(plan, marked[i], &text, err));
         postgresql_remove_marked(&text);
         plan_write(plan, "without the lines that setup added", marked[i], &text);
     }
@@ -165,8 +164,7 @@ enum error_code postgresql_plan_open(struct setup_plan *plan, const char *agent_
         plan_standalone(plan, agent_conf);
     if (has_database(&plan->host))
         plan_add_command(plan, STEP_STATEMENTS, "stop preloading the guard", "%s", unload);
-    if (plan_files(plan, err) != ERR_OK)
-        return err->code;
+    TRY(plan_files(plan, err));
     if (has_database(&plan->host))
         plan_add_command(plan, STEP_STATEMENTS, "drop the cluster's roles, schema and slots",
                          "SELECT pg_reload_conf();\n"

@@ -93,17 +93,15 @@ static enum error_code make_draft(struct draft *draft, const char *folder, const
                                   struct error *err)
 {
     char key[64], value[VALUE_BYTES], address[IP_ADDRESS_TEXT_BYTES];
-    enum error_code code;
     unsigned index = 0;
 
     if (!ip_address_parse(asked, &draft->wanted))
         return error_set(err, ERR_REFUSED, "that is not an IP address");
     ip_address_print(&draft->wanted, address);
-    if ((code = load(&draft->agent, folder, "agent.conf", err)) != ERR_OK ||
-        (code = load(&draft->vipd, folder, "vipd.conf", err)) != ERR_OK ||
-        (code = find_entry(draft, &index, err)) != ERR_OK ||
-        (code = set(&draft->agent, "vip.address", address, err)) != ERR_OK)
-        return code;
+    TRY(load(&draft->agent, folder, "agent.conf", err));
+    TRY(load(&draft->vipd, folder, "vipd.conf", err));
+    TRY(find_entry(draft, &index, err));
+    TRY(set(&draft->agent, "vip.address", address, err));
     snprintf(key, sizeof key, "addresses.%u.address", index);
     snprintf(value, sizeof value, "%s/%u", address, draft->entry.prefix_length);
     return set(&draft->vipd, key, value, err);
@@ -179,9 +177,8 @@ static enum error_code write_both(const struct draft *draft,
                                   enum error_code (*writer)(const struct file *, struct error *),
                                   struct error *err)
 {
-    enum error_code code = writer(&draft->vipd, err);
-
-    return code == ERR_OK ? writer(&draft->agent, err) : code;
+    TRY(writer(&draft->vipd, err));
+    return writer(&draft->agent, err);
 }
 
 /* Otherwise a second agent on this host would change the address of the first one's cluster. */

@@ -217,9 +217,9 @@ static enum error_code place(struct setup_spec *spec, struct setup_vip *vip, con
     snprintf(own, sizeof own, "%s", host->address);
     if (subnet)
         ip_address_print(&subnet->address, own);
-    if (check_owners(spec, vip, host, network, err) != ERR_OK ||
-        (spec->role == SETUP_FIRST && drop_prefix(vip, own, subnet ? subnet->prefix : host->prefix, err)))
-        return err->code;
+    TRY(check_owners(spec, vip, host, network, err));
+    if (spec->role == SETUP_FIRST)
+        TRY(drop_prefix(vip, own, subnet ? subnet->prefix : host->prefix, err));
     if (subnet && network_is_for_all(&address, subnet->prefix))
         return error_set(err, ERR_INVALID, "%s is not a host address: it stands for the whole subnet %s/%u",
                          vip->address, own, subnet->prefix);
@@ -242,9 +242,7 @@ static enum error_code place(struct setup_spec *spec, struct setup_vip *vip, con
 enum error_code vips_place(struct setup_spec *spec, const struct setup_host *host,
                            const struct network *network, struct error *err)
 {
-    enum error_code code = ERR_OK;
-
-    for (unsigned i = 0; i < spec->vip_count && code == ERR_OK; i++)
-        code = place(spec, &spec->vips[i], host, network, err);
-    return code;
+    for (unsigned i = 0; i < spec->vip_count; i++)
+        TRY(place(spec, &spec->vips[i], host, network, err));
+    return ERR_OK;
 }

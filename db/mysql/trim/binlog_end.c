@@ -162,10 +162,8 @@ static enum error_code find_gtid(struct log *log, uint64_t at, bool *found, stru
         uint64_t left = log->size - at;
         size_t part = left < READ_MAX ? (size_t)left : READ_MAX;
         const uint8_t *bytes, *type;
-        enum error_code code = read_at(log, at, part, &bytes, err);
 
-        if (code != ERR_OK)
-            return code;
+        TRY(read_at(log, at, part, &bytes, err));
         type = memchr(bytes + 4, EVENT_GTID, part - 4);
         if (!type) {
             at += part - 4;
@@ -238,17 +236,16 @@ static enum error_code read_head(struct log *log, bool *in_use, struct error *er
     struct event event;
     bool whole;
     const uint8_t *magic;
-    enum error_code code;
 
     *in_use = false;
     if (log->size < MAGIC_BYTES + HEADER_BYTES)
         return ERR_OK; /* killed while it made it */
-    code = read_at(log, 0, MAGIC_BYTES, &magic, err);
-    if (code != ERR_OK || memcmp(magic, MAGIC, MAGIC_BYTES) != 0)
-        return code;
-    code = read_event(log, MAGIC_BYTES, &event, &whole, err);
-    if (code != ERR_OK || !whole || event.type != EVENT_FORMAT_DESCRIPTION || event.size > event.known)
-        return code;
+    TRY(read_at(log, 0, MAGIC_BYTES, &magic, err));
+    if (memcmp(magic, MAGIC, MAGIC_BYTES) != 0)
+        return ERR_OK;
+    TRY(read_event(log, MAGIC_BYTES, &event, &whole, err));
+    if (!whole || event.type != EVENT_FORMAT_DESCRIPTION || event.size > event.known)
+        return ERR_OK;
     log->checksums = event.bytes[event.size - CHECKSUM_BYTES - 1] != 0;
     *in_use = (event.bytes[17] & FLAG_IN_USE) && memmem(event.bytes, event.known, "MariaDB", 7);
     return ERR_OK;
@@ -265,10 +262,8 @@ static enum error_code walk(struct log *log, uint64_t *end, uint64_t *last, stru
     while (at < log->size) {
         struct event event;
         bool whole;
-        enum error_code code = read_event(log, at, &event, &whole, err);
 
-        if (code != ERR_OK)
-            return code;
+        TRY(read_event(log, at, &event, &whole, err));
         if (!whole && log->encrypted)
             return error_set(
                 err, ERR_REFUSED,
@@ -295,19 +290,19 @@ static enum error_code find_end(struct log *log, uint64_t *end, struct error *er
 {
     uint64_t last;
     bool in_use, goes_on;
-    enum error_code code = read_head(log, &in_use, err);
 
-    if (code != ERR_OK || !in_use)
-        return code;
-    code = walk(log, end, &last, err);
-    if (code != ERR_OK || *end == log->size)
-        return code;
+    TRY(read_head(log, &in_use, err));
+    if (!in_use)
+        return ERR_OK;
+    TRY(walk(log, end, &last, err));
+    if (*end == log->size)
+        return ERR_OK;
     /* A session that is killed while it waits for room leaves its part, and the server goes on behind it. */
-    code = find_gtid(log, last + 1, &goes_on, err);
-    if (code == ERR_OK && goes_on)
+    TRY(find_gtid(log, last + 1, &goes_on, err));
+    if (goes_on)
         return error_set(err, ERR_CORRUPT,
                          "there is an incomplete transaction at %" PRIu64 ", and complete ones follow", *end);
-    return code;
+    return ERR_OK;
 }
 
 enum error_code binlog_end_find(int fd, uint64_t *end, struct error *err)

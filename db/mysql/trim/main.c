@@ -42,15 +42,14 @@ static enum error_code trim(int fd, const char *path, struct error *err)
 {
     uint64_t end;
     off_t size = lseek(fd, 0, SEEK_END);
-    enum error_code code;
 
     /* To be had only while nobody else has the file open. */
     if (fcntl(fd, F_SETLEASE, F_WRLCK) != 0)
         return error_set(err, ERR_REFUSED, "cannot rule out that a running server is using it: %s",
                          strerror(errno));
-    code = binlog_end_find(fd, &end, err);
-    if (code != ERR_OK || end == (uint64_t)size)
-        return code;
+    TRY(binlog_end_find(fd, &end, err));
+    if (end == (uint64_t)size)
+        return ERR_OK;
     if (ftruncate(fd, (off_t)end) != 0 || fsync(fd) != 0)
         return error_set(err, ERR_IO, "it cannot be truncated: %s", strerror(errno));
     log_notice("%s: cut off its last %" PRIu64 " bytes, from %" PRIu64
