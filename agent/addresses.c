@@ -18,7 +18,7 @@ static void on_changed(void *context, const struct vip_state *state)
     agent_wake(address->agent);
 }
 
-static void add(struct agent *agent, const char *text)
+static void add_address(struct agent *agent, const char *text)
 {
     struct agent_address *address = &agent->addresses[agent->address_count];
 
@@ -41,11 +41,11 @@ enum error_code agent_open_addresses(struct agent *agent, struct error *err)
 
     if (!agent->vip_address[0])
         return ERR_OK;
-    add(agent, agent->vip_address);
+    add_address(agent, agent->vip_address);
     for (unsigned i = 0; i < vips->additional.count; i++)
-        add(agent, vips->additional.addresses[i]);
+        add_address(agent, vips->additional.addresses[i]);
     for (unsigned i = 0; i < vips->readers.count; i++)
-        add(agent, vips->readers.addresses[i]);
+        add_address(agent, vips->readers.addresses[i]);
     *readers = (struct reader_facts){.lag_most_us = MS_TO_US(vips->reader_lag_most_ms),
                                      .fall_back = vips->readers_fall_back,
                                      .count = vips->readers.count};

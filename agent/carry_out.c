@@ -301,7 +301,7 @@ static bool note_evidence(struct agent *agent)
     return written;
 }
 
-static bool propose(struct agent *agent, const struct cluster_command *command)
+static bool propose_command(struct agent *agent, const struct cluster_command *command)
 {
     struct error err;
 
@@ -311,7 +311,7 @@ static bool propose(struct agent *agent, const struct cluster_command *command)
     return false;
 }
 
-static bool transfer(struct agent *agent)
+static bool transfer_leadership(struct agent *agent)
 {
     const struct policy_output *output = &agent->step.output;
     struct error err;
@@ -334,7 +334,7 @@ static bool renew_term(struct agent *agent)
     return true;
 }
 
-static bool carry_out(struct agent *agent, const struct step_action *action)
+static bool carry_out_action(struct agent *agent, const struct step_action *action)
 {
     switch (action->act) {
     case STEP_KILL_WORKER:
@@ -371,7 +371,7 @@ static bool carry_out(struct agent *agent, const struct step_action *action)
     case STEP_NOTE_EVIDENCE:
         return note_evidence(agent);
     case STEP_PROPOSE:
-        return propose(agent, action->command);
+        return propose_command(agent, action->command);
     case STEP_END_LEASE:
         group_end_lease(agent->group);
         return true;
@@ -379,7 +379,7 @@ static bool carry_out(struct agent *agent, const struct step_action *action)
         group_released(agent->group);
         return true;
     case STEP_TRANSFER:
-        return transfer(agent);
+        return transfer_leadership(agent);
     case STEP_RENEW_TERM:
         return renew_term(agent);
     case STEP_CAMPAIGN_DELAY:
@@ -403,7 +403,7 @@ void agent_carry_out(struct agent *agent)
     see_recipient(agent);
     for (unsigned i = 0; i < step->actions.count; i++) {
         const struct step_action *action = &step->actions.list[i];
-        bool done = carry_out(agent, action);
+        bool done = carry_out_action(agent, action);
         step_took(&agent->step, action, done);
         if (action->act == STEP_REBUILD && done)
             agent_send_report(agent);

@@ -42,7 +42,7 @@ struct dbworker {
     uint8_t buffer[DBWORKER_MESSAGE_BYTES_MAX];
 };
 
-static void destroy(struct dbworker *worker)
+static void destroy_worker(struct dbworker *worker)
 {
     for (int i = 0; i < WAITING_COUNT; i++)
         loop_free_event(&worker->waiting[i].deadline);
@@ -54,24 +54,24 @@ static void destroy(struct dbworker *worker)
     free(worker);
 }
 
-/* Every callback runs between these two; leave() says whether the worker still exists. */
-static void enter(struct dbworker *worker)
+/* Every callback runs between these two; leave_callback() says whether the worker still exists. */
+static void enter_callback(struct dbworker *worker)
 {
     worker->in_callback = true;
 }
 
-static bool leave(struct dbworker *worker)
+static bool leave_callback(struct dbworker *worker)
 {
     worker->in_callback = false;
     if (!worker->freed)
         return true;
-    destroy(worker);
+    destroy_worker(worker);
     return false;
 }
 
 /* Ends what waits in `slot`; false: the callback freed the worker. */
-static bool answer(struct dbworker *worker, enum waiting_slot slot, enum error_code code, const char *why,
-                   const Mha__DbReply *reply)
+static bool answer_slot(struct dbworker *worker, enum waiting_slot slot, enum error_code code,
+                        const char *why, const Mha__DbReply *reply)
 {
     struct waiting *waiting = &worker->waiting[slot];
     dbworker_reply callback = waiting->reply;
@@ -82,14 +82,14 @@ static bool answer(struct dbworker *worker, enum waiting_slot slot, enum error_c
     evtimer_del(waiting->deadline);
     if (!callback)
         return true;
-    enter(worker);
+    enter_callback(worker);
     callback(waiting->context, code, why, reply);
-    return leave(worker);
+    return leave_callback(worker);
 }
 
 static void on_deadline(struct dbworker *worker, enum waiting_slot slot)
 {
-    answer(worker, slot, ERR_TIMEOUT, "the dbworker did not respond in time", NULL);
+    answer_slot(worker, slot, ERR_TIMEOUT, "the dbworker did not respond in time", NULL);
 }
 
 static void on_request_deadline(evutil_socket_t fd, short what, void *arg)
@@ -118,15 +118,15 @@ static bool handle_reply(struct dbworker *worker, Mha__DbReply *reply)
     if (kept) {
         mha__db_reply__free_unpacked(worker->newest, NULL);
         worker->newest = reply;
-        enter(worker);
+        enter_callback(worker);
         worker->callbacks.observation(worker->context, reply->observation);
-        alive = leave(worker);
+        alive = leave_callback(worker);
     }
     for (int i = 0; alive && i < WAITING_COUNT; i++) {
         if (reply->id == 0 || reply->id != worker->waiting[i].id)
             continue;
-        alive =
-            answer(worker, (enum waiting_slot)i, reply->error[0] ? ERR_REFUSED : ERR_OK, reply->error, reply);
+        alive = answer_slot(worker, (enum waiting_slot)i, reply->error[0] ? ERR_REFUSED : ERR_OK,
+                            reply->error, reply);
     }
     if (!kept) /* a callback may have freed the worker, and with it only what it kept */
         mha__db_reply__free_unpacked(reply, NULL);
@@ -134,7 +134,7 @@ static bool handle_reply(struct dbworker *worker, Mha__DbReply *reply)
 }
 
 /* Takes what has arrived, a bounded number of messages; false: a callback freed the worker. */
-static bool receive(struct dbworker *worker)
+static bool receive_replies(struct dbworker *worker)
 {
     for (int i = 0; i < 16; i++) {
         ssize_t n = recv(worker->fd, worker->buffer, sizeof worker->buffer, MSG_DONTWAIT | MSG_TRUNC);
@@ -167,7 +167,7 @@ static bool receive(struct dbworker *worker)
 static void on_readable(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
-    receive(arg);
+    receive_replies(arg);
 }
 
 static void on_ended(evutil_socket_t fd, short what, void *arg)
@@ -179,15 +179,15 @@ static void on_ended(evutil_socket_t fd, short what, void *arg)
     if (!child_reap(&worker->child, how, sizeof how, NULL))
         return;
     event_del(worker->ended);
-    if (!receive(worker)) /* its last words */
+    if (!receive_replies(worker)) /* its last words */
         return;
     event_del(worker->readable);
     for (int i = 0; i < WAITING_COUNT; i++)
-        if (!answer(worker, (enum waiting_slot)i, ERR_IO, "the dbworker has ended", NULL))
+        if (!answer_slot(worker, (enum waiting_slot)i, ERR_IO, "the dbworker has ended", NULL))
             return;
-    enter(worker);
+    enter_callback(worker);
     worker->callbacks.exited(worker->context, how);
-    leave(worker);
+    leave_callback(worker);
 }
 
 enum error_code dbworker_spawn(struct event_base *base, const struct dbworker_config *config,
@@ -235,7 +235,7 @@ failed_child:
     /* it has done nothing yet that a kill could leave half done: its lease is empty */
     child_discard(&worker->child);
 failed:
-    destroy(worker);
+    destroy_worker(worker);
     return code;
 }
 
@@ -247,7 +247,7 @@ void dbworker_free(struct dbworker *worker)
         worker->freed = true;
         return;
     }
-    destroy(worker);
+    destroy_worker(worker);
 }
 
 pid_t dbworker_pid(const struct dbworker *worker)

@@ -20,7 +20,7 @@ void agent_check_vip(struct agent *agent, struct vip_editor *editor, const char 
     vip_editor_check(editor, agent->settings->vip_change_socket, &edit, agent->turn);
 }
 
-static void adopt(struct agent *agent, const char *address)
+static void adopt_address(struct agent *agent, const char *address)
 {
     log_notice("the virtual IP of this host is now %s; it was %s", address, agent->vip_address);
     snprintf(agent->vip_address, VIP_ADDRESS_BYTES, "%s", address);
@@ -50,10 +50,10 @@ void agent_follow_vip(struct agent *agent)
         vip_editor_save(&agent->vip_editor, change->switches);
         break;
     case VIP_DO_ADOPT:
-        adopt(agent, change->address);
+        adopt_address(agent, change->address);
         break;
     case VIP_DO_REVERT:
-        adopt(agent, change->previous);
+        adopt_address(agent, change->previous);
         break;
     case VIP_DO_NOTHING:
         break;

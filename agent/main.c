@@ -48,8 +48,8 @@ static const char *beside_this_program(const char *name, char path[PATH_MAX])
     return path;
 }
 
-static int run(struct agent_settings *settings, const char *config_path, const char *dbworker,
-               const char *rebuild)
+static int run_agent(struct agent_settings *settings, const char *config_path, const char *dbworker,
+                     const char *rebuild)
 {
     static struct agent agent;
     struct event_base *base = event_base_new();
@@ -159,7 +159,7 @@ int main(int argc, char **argv)
     signal(SIGPIPE, SIG_IGN);
     dbworker = own[OWN_DBWORKER].value;
     rebuild = own[OWN_REBUILD].value;
-    return run(&settings, program.config_path,
-               dbworker ? dbworker : beside_this_program("mha4rdb-dbworker", dbworker_path),
-               rebuild ? rebuild : beside_this_program("mha4rdb-rebuild", rebuild_path));
+    return run_agent(&settings, program.config_path,
+                     dbworker ? dbworker : beside_this_program("mha4rdb-dbworker", dbworker_path),
+                     rebuild ? rebuild : beside_this_program("mha4rdb-rebuild", rebuild_path));
 }

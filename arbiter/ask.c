@@ -40,7 +40,7 @@ static Mha__ControlReply *receive_reply(int fd)
     return reply;
 }
 
-static bool report(const Mha__ControlReply *reply)
+static bool report_reload(const Mha__ControlReply *reply)
 {
     bool good = true;
 
@@ -73,7 +73,7 @@ bool arbiter_ask_to_reload(const char *control_socket)
     reply = fcntl(fd, F_SETFL, 0) == 0 && send_request(fd) ? receive_reply(fd) : NULL;
     if (!reply)
         log_error("the arbiter closed the connection without a reply; see its log");
-    good = reply && report(reply);
+    good = reply && report_reload(reply);
     mha__control_reply__free_unpacked(reply, NULL);
     io_close(&fd);
     return good;

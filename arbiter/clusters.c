@@ -16,7 +16,7 @@
 #define DESCRIPTORS_KEPT 4096     /* or a third of all */
 #define RETRY_US MS_TO_US(5000)
 
-static void enqueue(struct arbiter_cluster *cluster)
+static void enqueue_cluster(struct arbiter_cluster *cluster)
 {
     if (!cluster->queued)
         TAILQ_INSERT_TAIL(&cluster->arbiter->queue, cluster, turn);
@@ -72,7 +72,7 @@ static void on_fatal(void *context, const char *why)
 
     set_trouble(cluster, why);
     if (cluster->arbiter->cluster_count > 1) {
-        enqueue(cluster);
+        enqueue_cluster(cluster);
         return;
     }
     cluster->arbiter->failed = true;
@@ -123,7 +123,7 @@ static enum error_code open_group(struct arbiter_cluster *cluster, struct error 
     return group_open(arbiter->base, arbiter->net, &config, &callbacks, cluster, &cluster->group, err);
 }
 
-static void start(struct arbiter_cluster *cluster)
+static void start_cluster(struct arbiter_cluster *cluster)
 {
     struct error err;
 
@@ -137,14 +137,14 @@ static void start(struct arbiter_cluster *cluster)
         log_notice("cluster \"%s\": started", cluster->settings.cluster);
 }
 
-static void stop(struct arbiter_cluster *cluster)
+static void stop_cluster(struct arbiter_cluster *cluster)
 {
     cluster->arbiter->running_count -= cluster->group != NULL;
     group_close(cluster->group);
     cluster->group = NULL;
 }
 
-static struct arbiter_cluster *add(struct arbiter *arbiter, const struct group_settings *settings)
+static struct arbiter_cluster *add_cluster(struct arbiter *arbiter, const struct group_settings *settings)
 {
     struct arbiter_cluster *cluster = malloc(sizeof *cluster);
 
@@ -159,11 +159,11 @@ static struct arbiter_cluster *add(struct arbiter *arbiter, const struct group_s
     return cluster;
 }
 
-static void drop(struct arbiter_cluster *cluster)
+static void drop_cluster(struct arbiter_cluster *cluster)
 {
     struct arbiter *arbiter = cluster->arbiter;
 
-    stop(cluster);
+    stop_cluster(cluster);
     tdelete(cluster, &arbiter->by_name, arbiter_compare_names);
     TAILQ_REMOVE(&arbiter->clusters, cluster, entry);
     arbiter->cluster_count--;
@@ -261,10 +261,10 @@ enum error_code clusters_follow(struct arbiter *arbiter, unsigned index, struct 
     struct arbiter_cluster *previous = index > 0 ? clusters_find(arbiter, wanted[-1].cluster) : NULL;
     struct arbiter_cluster *cluster = clusters_find(arbiter, wanted->cluster);
 
-    if (!cluster && !(cluster = add(arbiter, wanted)))
+    if (!cluster && !(cluster = add_cluster(arbiter, wanted)))
         return error_set(err, ERR_NO_MEMORY, "no memory for cluster \"%s\"", wanted->cluster);
     if (!cluster->group || needs_restart(cluster, wanted))
-        enqueue(cluster);
+        enqueue_cluster(cluster);
     cluster->settings = *wanted;
     cluster->unwanted = false;
     TAILQ_REMOVE(&arbiter->clusters, cluster, entry);
@@ -276,7 +276,7 @@ enum error_code clusters_follow(struct arbiter *arbiter, unsigned index, struct 
         return ERR_OK;
     while ((cluster = TAILQ_NEXT(cluster, entry))) {
         cluster->unwanted = true;
-        enqueue(cluster);
+        enqueue_cluster(cluster);
     }
     arbiter->outdated[0] = '\0';
     loop_add_after(arbiter->work, 0); /* which reports an empty queue, too */
@@ -291,12 +291,12 @@ static void take_turn(struct arbiter_cluster *cluster)
 
     TAILQ_REMOVE(&cluster->arbiter->queue, cluster, turn);
     cluster->queued = false;
-    stop(cluster);
+    stop_cluster(cluster);
     if (cluster->unwanted) {
         log_notice("cluster \"%s\": stopped, as it is no longer in the file", cluster->settings.cluster);
-        drop(cluster);
+        drop_cluster(cluster);
     } else if (!has_just_failed) {
-        start(cluster);
+        start_cluster(cluster);
     }
 }
 
@@ -335,7 +335,7 @@ static void on_retry(evutil_socket_t fd, short what, void *context)
     TAILQ_FOREACH(cluster, &arbiter->clusters, entry)
     {
         if (!cluster->group)
-            enqueue(cluster);
+            enqueue_cluster(cluster);
     }
 }
 
@@ -358,7 +358,7 @@ bool clusters_open(struct arbiter *arbiter)
 void clusters_close(struct arbiter *arbiter)
 {
     while (!TAILQ_EMPTY(&arbiter->clusters))
-        drop(TAILQ_FIRST(&arbiter->clusters));
+        drop_cluster(TAILQ_FIRST(&arbiter->clusters));
     loop_free_event(&arbiter->work);
     loop_free_event(&arbiter->retry);
 }

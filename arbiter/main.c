@@ -63,7 +63,7 @@ static struct event_base *make_loop(void)
     return base;
 }
 
-static int serve(struct event_base *base, struct arbiter_settings *settings)
+static int serve_clusters(struct event_base *base, struct arbiter_settings *settings)
 {
     static const struct timeval settled = {.tv_sec = SETTLED_S};
     struct arbiter arbiter;
@@ -81,7 +81,7 @@ static int serve(struct event_base *base, struct arbiter_settings *settings)
     return failed ? PROGRAM_EXIT_FATAL : 0;
 }
 
-static int run(struct arbiter_settings *settings)
+static int run_arbiter(struct arbiter_settings *settings)
 {
     struct event_base *base = make_loop();
     struct program_signals signals = {0};
@@ -95,7 +95,7 @@ static int run(struct arbiter_settings *settings)
     if (!program_watch_signals(&signals, base, on_signal, base))
         log_error("no memory to watch for signals");
     else
-        status = serve(base, settings);
+        status = serve_clusters(base, settings);
     program_forget_signals(&signals);
     loop_free_base(base);
     return status;
@@ -127,7 +127,7 @@ int main(int argc, char **argv)
     } else if (!program.check_only) {
         log_set_level(settings.log_level);
         log_never_wait();
-        status = run(&settings);
+        status = run_arbiter(&settings);
     }
     arbiter_settings_free(&settings);
     return status;

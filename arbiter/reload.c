@@ -68,7 +68,7 @@ bool reload_file_changed(const struct arbiter *arbiter)
 }
 
 /* `refusal` NULL: none. */
-static void answer_all(struct arbiter *arbiter, struct questions *questions, const char *refusal)
+static void answer_questions(struct arbiter *arbiter, struct questions *questions, const char *refusal)
 {
     struct arbiter_question *question;
 
@@ -93,7 +93,8 @@ static void begin_reading(struct arbiter *arbiter)
     if (reload->stage != IDLE || STAILQ_EMPTY(&reload->next))
         return;
     if (pthread_create(&reload->thread, NULL, read_file, reload) != 0) {
-        answer_all(arbiter, &reload->next, "the arbiter cannot start a thread to read its file; try again");
+        answer_questions(arbiter, &reload->next,
+                         "the arbiter cannot start a thread to read its file; try again");
         return;
     }
     reload->stage = READING;
@@ -125,9 +126,9 @@ static void end_reading(struct arbiter *arbiter)
     struct reload *reload = arbiter->reload;
 
     if (reload->err.code)
-        answer_all(arbiter, &reload->reloads, reload->err.text);
+        answer_questions(arbiter, &reload->reloads, reload->err.text);
     STAILQ_CONCAT(&reload->applying, &reload->reloads);
-    answer_all(arbiter, &reload->looks, NULL);
+    answer_questions(arbiter, &reload->looks, NULL);
     reload->stage = FREEING;
     if (pthread_create(&reload->thread, NULL, free_settings, reload) == 0)
         return;
@@ -155,7 +156,7 @@ static void take_reading(struct arbiter *arbiter)
     reload->index = 0;
 }
 
-static void compare_next(struct arbiter *arbiter)
+static void compare_next_cluster(struct arbiter *arbiter)
 {
     struct reload *reload = arbiter->reload;
 
@@ -165,7 +166,7 @@ static void compare_next(struct arbiter *arbiter)
         take_reading(arbiter);
 }
 
-static void follow_next(struct arbiter *arbiter)
+static void reload_next_cluster(struct arbiter *arbiter)
 {
     struct reload *reload = arbiter->reload;
 
@@ -212,7 +213,7 @@ static void on_step(evutil_socket_t fd, short what, void *context)
             loop_add_after(reload->step, 0);
             return;
         }
-        (reload->stage == COMPARING ? compare_next : follow_next)(arbiter);
+        (reload->stage == COMPARING ? compare_next_cluster : reload_next_cluster)(arbiter);
     }
 }
 
@@ -235,7 +236,7 @@ void reload_ask(struct arbiter *arbiter, struct arbiter_question question)
 
 void reload_finish(struct arbiter *arbiter)
 {
-    answer_all(arbiter, &arbiter->reload->applying, NULL);
+    answer_questions(arbiter, &arbiter->reload->applying, NULL);
 }
 
 static void on_hangup(evutil_socket_t number, short what, void *context)
@@ -278,7 +279,7 @@ void reload_close(struct arbiter *arbiter)
     STAILQ_CONCAT(&reload->next, &reload->looks);
     STAILQ_CONCAT(&reload->next, &reload->reloads);
     STAILQ_CONCAT(&reload->next, &reload->applying);
-    answer_all(arbiter, &reload->next, "the arbiter is being stopped");
+    answer_questions(arbiter, &reload->next, "the arbiter is being stopped");
     loop_free_event(&reload->done);
     loop_free_event(&reload->step);
     loop_free_event(&reload->hangup);

@@ -124,14 +124,14 @@ enum error_code arbiter_settings_load(const char *path, struct arbiter_settings 
     return ERR_OK;
 }
 
-static void keep(void *cluster)
+static void keep_cluster(void *cluster)
 {
     (void)cluster;
 }
 
 void arbiter_settings_free(struct arbiter_settings *settings)
 {
-    tdestroy(settings->by_name, keep);
+    tdestroy(settings->by_name, keep_cluster);
     settings->by_name = NULL;
     if (settings->clusters)
         OPENSSL_cleanse(settings->clusters, settings->cluster_count * sizeof *settings->clusters);

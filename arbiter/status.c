@@ -57,8 +57,8 @@ static void describe_member(const struct arbiter_cluster *cluster, const struct 
         node->program_version = (char *)MHA_VERSION;
 }
 
-static void summarize(const struct arbiter_cluster *cluster, Mha__StatusReply *status,
-                      struct status_memory *memory)
+static void summarise_cluster(const struct arbiter_cluster *cluster, Mha__StatusReply *status,
+                              struct status_memory *memory)
 {
     unsigned voters = 0, reachable = 0, majority;
 
@@ -119,7 +119,7 @@ static void reply_status(struct control_request *request, const struct arbiter_c
     status.removed = (char *)group_removed(cluster->group);
     status.changing = (char *)group_changing(cluster->group, memory->changing, sizeof memory->changing);
     group_fill_non_members(cluster->group, clock_now_us(), &memory->non_members, &status);
-    summarize(cluster, &status, memory);
+    summarise_cluster(cluster, &status, memory);
     answer.status = &status;
     control_reply_message(request, &answer.base);
     free(memory);

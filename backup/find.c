@@ -46,7 +46,7 @@ static enum error_code read_question(struct search *search, struct error *err)
     return ERR_OK;
 }
 
-static bool visit(void *context, const struct log_entry *entry)
+static bool visit_entry(void *context, const struct log_entry *entry)
 {
     struct search *search = context;
 
@@ -75,7 +75,7 @@ static enum error_code search_run(struct search *search, const struct line *line
 
         code = piece_reader_next(reader, &head, &plain, err);
         if (code == ERR_OK)
-            code = search->command->kind->log->scan(&head, plain, true, visit, search, err);
+            code = search->command->kind->log->scan(&head, plain, true, visit_entry, search, err);
         io_close(&plain);
         task_advance(line->pieces[(*next)++].stored_bytes);
     }

@@ -59,7 +59,7 @@ enum error_code host_check_mounted(const struct backup_settings *settings, struc
     return ERR_OK;
 }
 
-static bool is_on(const char *path, dev_t device)
+static bool is_on_device(const char *path, dev_t device)
 {
     struct stat about;
 
@@ -71,5 +71,5 @@ bool host_holds_repository(const struct backup_settings *settings)
     struct stat about;
 
     return settings->repository[0] == '/' && stat(settings->repository, &about) == 0 &&
-           (is_on("/", about.st_dev) || is_on(settings->data_dir, about.st_dev));
+           (is_on_device("/", about.st_dev) || is_on_device(settings->data_dir, about.st_dev));
 }

@@ -65,8 +65,8 @@ static enum error_code read_file(const char *path, struct text *out, struct erro
 }
 
 /* `source` NULL: a new key. */
-static enum error_code stage(const struct init *init, struct secret *secret, const char *source,
-                             struct error *err)
+static enum error_code stage_secret(const struct init *init, struct secret *secret, const char *source,
+                                    struct error *err)
 {
     struct text content = {0};
     enum error_code code = source ? read_file(source, &content, err) : ERR_OK;
@@ -93,7 +93,7 @@ static bool is_staged(const struct secret *secret)
 }
 
 /* An error names the user's file instead of the one that is removed here. */
-static void unstage(const struct secret *secret, struct error *err)
+static void unstage_secret(const struct secret *secret, struct error *err)
 {
     const struct error said = *err;
     const char *at = strstr(said.text, secret->in_use);
@@ -106,7 +106,7 @@ static void unstage(const struct secret *secret, struct error *err)
 }
 
 /* A different old one is kept: earlier backups may need it. */
-static enum error_code install(struct secret *secret, struct error *err)
+static enum error_code install_secret(struct secret *secret, struct error *err)
 {
     struct text old = {0}, new = {0};
     char kept[BACKUP_PATH_BYTES + 48];
@@ -165,12 +165,12 @@ static enum error_code stage_secrets(struct init *init, struct error *err)
     const char *key = options->key                         ? options->key
                       : access(init->key.place, F_OK) == 0 ? init->key.place
                                                            : NULL;
-    enum error_code code = stage(init, &init->key, key, err);
+    enum error_code code = stage_secret(init, &init->key, key, err);
 
     init->made_key = !key;
     if (code == ERR_OK && is_remote(init))
-        code = stage(init, &init->remotes,
-                     options->rclone_config ? options->rclone_config : init->remotes.place, err);
+        code = stage_secret(init, &init->remotes,
+                            options->rclone_config ? options->rclone_config : init->remotes.place, err);
     return code;
 }
 
@@ -193,7 +193,7 @@ static enum error_code read_repository(void *context, struct error *err)
     return code;
 }
 
-static enum error_code claim(void *context, struct error *err)
+static enum error_code claim_repository(void *context, struct error *err)
 {
     const struct init *init = context;
     struct repository *repository = NULL;
@@ -327,7 +327,7 @@ static enum error_code ask_status(struct init *init, struct error *err)
     return command_ask_agent(init->command, &request.base, WAIT_MS, &init->reply, err);
 }
 
-static bool backs_up(const struct init *init, const Mha__NodeStatus *node)
+static bool node_shares_repository(const struct init *init, const Mha__NodeStatus *node)
 {
     return node->backup && strcmp(node->backup->identity, init->settings->identity) == 0;
 }
@@ -348,7 +348,8 @@ static enum error_code start_service(struct init *init, struct error *err)
         code = tool_run(&(struct run_order){.argv = argv}, until_us, err);
     while (code == ERR_OK && (code = ask_status(init, err)) == ERR_OK) {
         for (size_t i = 0; i < init->reply->status->n_nodes; i++)
-            if (init->reply->status->nodes[i]->self && backs_up(init, init->reply->status->nodes[i])) {
+            if (init->reply->status->nodes[i]->self &&
+                node_shares_repository(init, init->reply->status->nodes[i])) {
                 printf("Backups are on for this host; `mhactl status` shows how they are doing.\n");
                 return ERR_OK;
             }
@@ -368,7 +369,8 @@ static void tell_other_hosts(const struct init *init)
     for (size_t i = 0; i < init->reply->status->n_nodes; i++) {
         const Mha__NodeStatus *node = init->reply->status->nodes[i];
 
-        if (!node->self && node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && !backs_up(init, node))
+        if (!node->self && node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER &&
+            !node_shares_repository(init, node))
             text_add(&names, "%s%s", names.size ? ", " : "", node->name);
     }
     shell_add_word(&repository, "", init->settings->repository);
@@ -394,13 +396,13 @@ static enum error_code run_steps(struct init *init, struct error *err)
         printf("Warning: %s is on this host's own disk, so the backups would be lost with the host.\n",
                init->settings->repository);
     if (!init->found->owner.identity[0] && !init->command->options.key) {
-        TRY(install(&init->key, err));
+        TRY(install_secret(&init->key, err));
         TRY(insist_on_copy(init, err));
     }
     make_folder(init);
-    TRY(command_work_as(init->service, claim, init, err));
-    TRY(install(&init->key, err));
-    TRY(install(&init->remotes, err));
+    TRY(command_work_as(init->service, claim_repository, init, err));
+    TRY(install_secret(&init->key, err));
+    TRY(install_secret(&init->remotes, err));
     TRY(write_settings(init, err));
     TRY(start_service(init, err));
     tell_other_hosts(init);
@@ -427,8 +429,8 @@ enum error_code backup_init(struct command *command, struct error *err)
     strcpy(init.key.place, settings->key_file);
     strcpy(init.remotes.place, settings->rclone_config);
     code = run_steps(&init, err);
-    unstage(&init.key, err);
-    unstage(&init.remotes, err);
+    unstage_secret(&init.key, err);
+    unstage_secret(&init.remotes, err);
     control_client_reply_free(init.reply);
     munmap(init.found, sizeof *init.found);
     return code;

@@ -15,7 +15,7 @@ static const char *const states[] = {[COPY_UNFINISHED] = "unfinished",
                                      [COPY_WITHOUT_LOG] = "log missing",
                                      [COPY_USABLE] = "complete"};
 
-static json_t *moment(uint64_t time_us)
+static json_t *moment_json(uint64_t time_us)
 {
     return time_us ? json_string(moment_format(time_us - time_us % SECOND_US).text) : json_null();
 }
@@ -31,13 +31,13 @@ static json_t *describe_copy(struct repository *repository, const struct listed_
     if (entry->failed_us)
         failure =
             repository_read_failure(repository, copy->line->name, entry, cause, &error) ? error.text : cause;
-    return json_pack("{ss ss so so sI sI so so so? ss? ss?}", "name", entry->name, "state",
-                     states[copy->state], "began", moment(entry->began_us), "ended",
-                     moment(entry->whole ? copy->ended_us : 0), "bytes", (json_int_t)copy->bytes,
-                     "stored_bytes", (json_int_t)copy->stored_bytes, "verified", moment(entry->verified_us),
-                     "failed", moment(entry->failed_us), "failure", json_string(failure), "server_version",
-                     manifest->server_version[0] ? manifest->server_version : NULL, "uncovered",
-                     manifest->uncovered[0] ? manifest->uncovered : NULL);
+    return json_pack(
+        "{ss ss so so sI sI so so so? ss? ss?}", "name", entry->name, "state", states[copy->state], "began",
+        moment_json(entry->began_us), "ended", moment_json(entry->whole ? copy->ended_us : 0), "bytes",
+        (json_int_t)copy->bytes, "stored_bytes", (json_int_t)copy->stored_bytes, "verified",
+        moment_json(entry->verified_us), "failed", moment_json(entry->failed_us), "failure",
+        json_string(failure), "server_version", manifest->server_version[0] ? manifest->server_version : NULL,
+        "uncovered", manifest->uncovered[0] ? manifest->uncovered : NULL);
 }
 
 /* What one usable copy can restore, or several that overlap. */
@@ -75,11 +75,12 @@ static void add_range(json_t *ranges, json_t *gaps, struct range *last, const st
         return;
     }
     if (last->from_us && (!last->gap || last->from_us <= last->gap->time_us + 2 * SECOND_US))
-        json_array_append_new(ranges, json_pack("{so so}", "from", moment(MIN(last->from_us, last->to_us)),
-                                                "to", moment(last->to_us)));
+        json_array_append_new(ranges,
+                              json_pack("{so so}", "from", moment_json(MIN(last->from_us, last->to_us)), "to",
+                                        moment_json(last->to_us)));
     if (last->gap)
-        json_array_append_new(gaps, json_pack("{so so si ss}", "from", moment(last->gap->time_us), "to",
-                                              moment(next ? next->from_us : 0), "pieces", 0, "cause",
+        json_array_append_new(gaps, json_pack("{so so si ss}", "from", moment_json(last->gap->time_us), "to",
+                                              moment_json(next ? next->from_us : 0), "pieces", 0, "cause",
                                               last->gap->cause));
     if (next)
         *last = *next;
@@ -125,9 +126,9 @@ static json_t *describe_line(const struct inventory *inventory, const struct lin
 
         bytes += piece->stored_bytes;
         if (missing)
-            json_array_append_new(gaps,
-                                  json_pack("{so so sI sn}", "from", moment(piece[-1].time_us), "to",
-                                            moment(piece->time_us), "pieces", (json_int_t)missing, "cause"));
+            json_array_append_new(gaps, json_pack("{so so sI sn}", "from", moment_json(piece[-1].time_us),
+                                                  "to", moment_json(piece->time_us), "pieces",
+                                                  (json_int_t)missing, "cause"));
     }
     return json_pack("{sI sb sI sI s[] so s[]}", "number", (json_int_t)line->name.number, "current",
                      line == &inventory->lines[inventory->line_count - 1], "pieces",
@@ -182,8 +183,8 @@ static void print_line(const json_t *line)
            number_of(line, "pieces") == 1 ? "" : "s", number_of(line, "stored_bytes") / 1e6);
 }
 
-static enum error_code print(const struct command *command, struct repository *repository,
-                             const struct inventory *inventory, struct error *err)
+static enum error_code print_inventory(const struct command *command, struct repository *repository,
+                                       const struct inventory *inventory, struct error *err)
 {
     const struct backup_settings *settings = &command->settings;
     json_t *lines = json_array();
@@ -227,7 +228,7 @@ enum error_code backup_list(struct command *command, struct error *err)
     if (code == ERR_OK)
         code = inventory_read(repository, &inventory, err);
     if (code == ERR_OK)
-        code = print(command, repository, &inventory, err);
+        code = print_inventory(command, repository, &inventory, err);
     inventory_free(&inventory);
     repository_close(repository);
     return code;

@@ -30,7 +30,7 @@ struct verb {
     bool works_when_off; /* it needs no repository in backup.conf */
 };
 
-static enum error_code restore(struct command *command, struct error *err)
+static enum error_code run_restore(struct command *command, struct error *err)
 {
     const struct command_options *options = &command->options;
 
@@ -49,7 +49,7 @@ static enum error_code restore(struct command *command, struct error *err)
     return options->over ? restore_over(command, err) : restore_into(command, err);
 }
 
-static enum error_code verify(struct command *command, struct error *err)
+static enum error_code run_verify(struct command *command, struct error *err)
 {
     enum error_code code = backup_verify(command, err);
 
@@ -92,9 +92,9 @@ static const struct verb verbs[] = {
     {&backup_list_usage, backup_list, false},
     {&backup_prune_usage, backup_prune, false},
     {&backup_release_usage, over_release, true},
-    {&backup_verify_usage, verify, false},
+    {&backup_verify_usage, run_verify, false},
     {&backup_find_usage, backup_find, false},
-    {&backup_restore_usage, restore, false},
+    {&backup_restore_usage, run_restore, false},
     {&setup_usage, seed_for_setup, false},
     {&join_usage, seed_for_join, false},
     {&rebuild_usage, seed_for_rebuild, false},
@@ -245,8 +245,8 @@ static enum error_code choose_kind(struct command *command, const struct backup_
     return db_kind_exec(kind, argv, err);
 }
 
-static enum error_code prepare(struct command *command, const char *path, bool works_when_off,
-                               struct error *err)
+static enum error_code prepare_command(struct command *command, const char *path, bool works_when_off,
+                                       struct error *err)
 {
     struct backup_settings *settings = &command->settings;
     char absolute[BACKUP_PATH_BYTES];
@@ -310,7 +310,7 @@ static int run_verb(struct command *command, const char *path, int first, int ar
     task_show_progress(task_print_progress);
     code = pod_check_command(argv[first], &command->options, &err);
     if (code == ERR_OK)
-        code = prepare(command, path, verb->works_when_off, &err);
+        code = prepare_command(command, path, verb->works_when_off, &err);
     if (code == ERR_OK)
         code = choose_kind(command, kinds, argv, &err);
     if (code == ERR_OK)
@@ -335,7 +335,7 @@ static int run_service(struct command *command, int argc, char **argv, const str
 
     if (!program_read_options(&program, argc, argv, &status))
         return status;
-    if (prepare(command, program.config_path, false, &err) != ERR_OK ||
+    if (prepare_command(command, program.config_path, false, &err) != ERR_OK ||
         (!program.check_only && choose_kind(command, kinds, argv, &err) != ERR_OK)) {
         fprintf(stderr, "mha4rdb-backup: %s\n", err.text);
         return PROGRAM_EXIT_USAGE;

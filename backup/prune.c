@@ -19,7 +19,7 @@ struct pruning {
     uint64_t bytes;
 };
 
-static bool pick(void *context, const struct piece_name *piece)
+static bool pick_piece(void *context, const struct piece_name *piece)
 {
     struct pruning *pruning = context;
 
@@ -66,7 +66,7 @@ static enum error_code prune_line(struct pruning *pruning, const struct line *li
     }
     pruning->line = line;
     pruning->pieces = pruning->bytes = 0;
-    TRY(repository_remove_pieces(pruning->repository, line->name, pick, pruning, err));
+    TRY(repository_remove_pieces(pruning->repository, line->name, pick_piece, pruning, err));
     if (!pruning->check)
         TRY(gaps_remove(pruning->repository, line->name, pick_gap, pruning, err));
     if (pruning->pieces)

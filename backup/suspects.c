@@ -16,7 +16,7 @@ static bool is_table(const char *name, size_t length, const char *wanted)
            strncasecmp(name + length - size, wanted, size) == 0;
 }
 
-static bool names(const char *tables, const char *wanted)
+static bool includes_table(const char *tables, const char *wanted)
 {
     for (const char *end; tables && (end = strchr(tables, '\n')); tables = end + 1)
         if (is_table(tables, (size_t)(end - tables), wanted))
@@ -36,7 +36,7 @@ static bool is_wanted(struct suspects *suspects, const struct log_entry *entry)
         suspects->unnamed = true;
         return entry->may_redefine(entry, suspects->table);
     }
-    return names(striking ? entry->tables : entry->rewritten, suspects->table);
+    return includes_table(striking ? entry->tables : entry->rewritten, suspects->table);
 }
 
 static bool make_room(struct suspects *suspects, const struct log_entry *entry)

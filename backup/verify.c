@@ -74,7 +74,7 @@ static enum error_code read_copy(struct verification *work, struct error *err)
     return code;
 }
 
-static bool pass(void *context, const struct log_entry *entry)
+static bool skip_entry(void *context, const struct log_entry *entry)
 {
     (void)context;
     (void)entry;
@@ -96,7 +96,7 @@ static enum error_code read_pieces(struct verification *work, size_t first, stru
     task_phase("verifying the log", bytes);
     for (size_t i = first; code == ERR_OK && i < line->piece_count; i++) {
         code = piece_reader_next(reader, &head, &plain, err);
-        if (code == ERR_OK && work->command->kind->log->scan(&head, plain, false, pass, NULL, err))
+        if (code == ERR_OK && work->command->kind->log->scan(&head, plain, false, skip_entry, NULL, err))
             code = error_prefix(err, "%s", path_of_piece(line->name, &line->pieces[i]).text);
         io_close(&plain);
         task_advance(line->pieces[i].stored_bytes);
@@ -116,7 +116,7 @@ static enum error_code read_log(struct verification *work, struct error *err)
     return read_pieces(work, first.exists ? first.index : needs.first, err);
 }
 
-static enum error_code reach(void *directory, struct error *err)
+static enum error_code check_reachable(void *directory, struct error *err)
 {
     if (access(directory, X_OK) != 0)
         return error_set(err, ERR_IO, "the server's user cannot reach %s: %s", (char *)directory,
@@ -136,10 +136,10 @@ static enum error_code take_directory(const struct verification *work, int *lock
     if (flock(*lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return error_set(err, ERR_BUSY, "another verification is using %s; wait for it to end",
                          work->directory);
-    return restore_as_server(work->command, reach, (void *)work->directory, err);
+    return restore_as_server(work->command, check_reachable, (void *)work->directory, err);
 }
 
-static enum error_code restore(const struct verification *work, struct error *err)
+static enum error_code try_restore(const struct verification *work, struct error *err)
 {
     const struct command *command = work->command;
     struct path directory = path_join(work->directory, WORK_FOLDER);
@@ -166,7 +166,7 @@ static enum error_code restore(const struct verification *work, struct error *er
 }
 
 /* Reading comes first even before a restore, because it tells damage from any other failure. */
-static enum error_code judge(struct verification *work, struct error *err)
+static enum error_code judge_copy(struct verification *work, struct error *err)
 {
     enum error_code code;
 
@@ -177,14 +177,14 @@ static enum error_code judge(struct verification *work, struct error *err)
     else if (code == ERR_OK &&
              (code = gaps_check_end(work->repository, work->line.name, &work->manifest, err)) == ERR_REFUSED)
         work->in_gap = true;
-    else if (code == ERR_OK && *work->directory && (code = restore(work, err)) == ERR_CORRUPT)
+    else if (code == ERR_OK && *work->directory && (code = try_restore(work, err)) == ERR_CORRUPT)
         work->verdict = VERDICT_LOG_DAMAGED; /* only a new copy gets past it */
     else if (code != ERR_OK)
         work->verdict = VERDICT_FAILED;
     return code;
 }
 
-static enum error_code record(void *context, struct error *err)
+static enum error_code record_verdict(void *context, struct error *err)
 {
     const struct verification *work = context;
 
@@ -193,15 +193,15 @@ static enum error_code record(void *context, struct error *err)
                                   work->cause.code ? work->cause.text : "", err);
 }
 
-static enum error_code verify(struct verification *work, struct error *err)
+static enum error_code verify_copy(struct verification *work, struct error *err)
 {
     const struct command *command = work->command;
-    enum error_code code = work->cause.code = judge(work, &work->cause), recorded = ERR_OK;
+    enum error_code code = work->cause.code = judge_copy(work, &work->cause), recorded = ERR_OK;
     /* An interruption, or too little room in a directory that someone typed, says nothing about the backups. */
     bool counts = code != ERR_BUSY && !work->in_gap && !(code == ERR_REFUSED && command->options.into);
 
     if (counts && !command->options.from && repository_is_ours(work->repository))
-        recorded = command_work_as(command_service_user(command), record, work, err);
+        recorded = command_work_as(command_service_user(command), record_verdict, work, err);
     if (code)
         return error_set(err, code, "%s%s", work->cause.text,
                          work->verdict == VERDICT_FAILED ? "" : "; make a new copy with `mhactl backup now`");
@@ -234,7 +234,7 @@ enum error_code backup_verify(struct command *command, struct error *err)
     if (code == ERR_OK && *work.directory)
         code = take_directory(&work, &lock, err);
     if (code == ERR_OK)
-        code = verify(&work, err);
+        code = verify_copy(&work, err);
     io_close(&lock);
     line_free(&work.line);
     repository_close(work.repository);

@@ -44,7 +44,7 @@ static bool is_one_of(const char *text, size_t length, const char *const *words)
     return false;
 }
 
-static bool is_for(const char *rule, const char *const *roles)
+static bool is_for_roles(const char *rule, const char *const *roles)
 {
     const char *role = next_field(next_field(rule));
     size_t length = strcspn(role, " ");
@@ -79,7 +79,7 @@ void access_rules_read(const char *file, const char *const *own_roles, struct te
     while (*file) {
         file = read_rule(file, &rule);
         out->failed |= rule.failed;
-        if (!rule.size || is_for(rule.data, own_roles))
+        if (!rule.size || is_for_roles(rule.data, own_roles))
             continue;
         const char *secret = secret_part(rule.data);
         full |= out->size + rule.size > ACCESS_RULES_BYTES_MAX;

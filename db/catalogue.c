@@ -17,8 +17,8 @@ static size_t next_name(const char **at)
     return strcspn(*at, " ");
 }
 
-static const struct catalogue_group *find_in(const struct catalogue_group *table,
-                                             enum catalogue_server server, const char *name)
+static const struct catalogue_group *find_in_table(const struct catalogue_group *table,
+                                                   enum catalogue_server server, const char *name)
 {
     const struct catalogue_group *family = NULL;
     size_t longest = 0, length;
@@ -41,7 +41,7 @@ static const struct catalogue_group *find_in(const struct catalogue_group *table
 
 const struct catalogue_group *catalogue_find(enum catalogue_server server, const char *name)
 {
-    return find_in(table_of(server), server, name);
+    return find_in_table(table_of(server), server, name);
 }
 
 unsigned catalogue_classes(enum catalogue_server server, const char *name)
@@ -91,7 +91,7 @@ static bool is_name(const char *name)
 
 enum catalogue_carry catalogue_carry(enum catalogue_server server, const char *name, const char *value)
 {
-    const struct catalogue_group *exception = find_in(catalogue_carrying, server, name);
+    const struct catalogue_group *exception = find_in_table(catalogue_carrying, server, name);
     unsigned classes = catalogue_classes(server, name);
 
     if (!is_name(name))

@@ -32,7 +32,7 @@ static bool is_virtual(const config_t *config, const char *address)
 }
 
 /* false: it is not one at which others could always reach this host. */
-static bool take(const struct sockaddr *socket, const config_t *config, char out[OWN_NAME_BYTES])
+static bool take_address(const struct sockaddr *socket, const config_t *config, char out[OWN_NAME_BYTES])
 {
     struct ip_address address = ip_address_from_socket(socket);
     char text[IP_ADDRESS_TEXT_BYTES];
@@ -52,7 +52,7 @@ static bool only_address(const config_t *config, int family, char out[OWN_NAME_B
         return false;
     for (const struct ifaddrs *one = all; one; one = one->ifa_next)
         count += !(one->ifa_flags & IFF_LOOPBACK) && one->ifa_addr && one->ifa_addr->sa_family == family &&
-                 take(one->ifa_addr, config, out);
+                 take_address(one->ifa_addr, config, out);
     freeifaddrs(all);
     return count == 1;
 }
@@ -75,7 +75,7 @@ static bool address_towards(const char *node, const config_t *config, int family
                          sizeof(int));
     bool found = fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen) == 0 &&
                  getsockname(fd, (struct sockaddr *)&own, &size) == 0 &&
-                 take((struct sockaddr *)&own, config, out);
+                 take_address((struct sockaddr *)&own, config, out);
     io_close(&fd);
     freeaddrinfo(to);
     return found;

@@ -62,7 +62,7 @@ enum error_code password_read(const char *path, char *out, size_t size, struct e
     return code;
 }
 
-static void copy(char out[DB_TEXT_BYTES], const char *text)
+static void copy_password(char out[DB_TEXT_BYTES], const char *text)
 {
     pthread_mutex_lock(&lock);
     memcpy(out, text, DB_TEXT_BYTES);
@@ -71,12 +71,12 @@ static void copy(char out[DB_TEXT_BYTES], const char *text)
 
 void password_get(const struct db_settings *settings, char out[DB_TEXT_BYTES])
 {
-    copy(out, settings->password);
+    copy_password(out, settings->password);
 }
 
 void password_get_replication(const struct db_settings *settings, char out[DB_TEXT_BYTES])
 {
-    copy(out, settings->replication_password);
+    copy_password(out, settings->replication_password);
 }
 
 void password_renew(struct db_settings *settings, const char *own, const char *replication)

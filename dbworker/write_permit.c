@@ -220,7 +220,7 @@ void permit_closed(struct write_permit *permit, uint64_t incarnation, uint64_t n
 
 /* A database that this worker finds open at its own first probe: an earlier worker opened it. It stays open
  * under a live lease of the very epoch that its newest record names. */
-static bool adopt(struct write_permit *permit, const struct permit_facts *seen, uint64_t now_us)
+static bool adopt_open_database(struct write_permit *permit, const struct permit_facts *seen, uint64_t now_us)
 {
     /* one that lets nobody in any more is open under what the earlier worker noted */
     uint64_t epoch = seen->was_probed ? seen->written_epoch : seen->noted_epoch;
@@ -236,7 +236,7 @@ static bool adopt(struct write_permit *permit, const struct permit_facts *seen, 
 /* An open database whose newest epoch record is this worker's own, of a later epoch than it was opened under
  * (a pause that a new leadership of the same node takes over): it goes over to that epoch with its first live
  * lease. */
-static void take_over(struct write_permit *permit, uint64_t now_us)
+static void move_to_record_epoch(struct write_permit *permit, uint64_t now_us)
 {
     if (permit->lease.open_epoch != 0 && permit->record_epoch > permit->lease.open_epoch)
         lease_open(&permit->lease, now_us, permit->record_epoch);
@@ -272,7 +272,7 @@ struct permit_step permit_next(struct write_permit *permit, const struct permit_
         return wait_until(0);
     if (seen->was_probed && permit->writable == WRITABLE_NO)
         permit->adopted_once = true;
-    take_over(permit, now_us);
+    move_to_record_epoch(permit, now_us);
     permit->writable_until_us = lease_fence_at_us(&permit->lease);
     if (permit->writable == WRITABLE_NO && !changes)
         return wait_until(0);
@@ -282,7 +282,7 @@ struct permit_step permit_next(struct write_permit *permit, const struct permit_
         seen->state != MHA__DB_STATE__DB_UNKNOWN)
         return permit_fence(permit, seen, now_us, "the agent is stopping");
     if (lease_open_until_us(&permit->lease) == 0 && permit->writable == WRITABLE_YES && !changes &&
-        !adopt(permit, seen, now_us))
+        !adopt_open_database(permit, seen, now_us))
         return permit_fence(permit, seen, now_us, "it is writable without a lease");
     if (lease_open_until_us(&permit->lease)) {
         /* Renewals may have arrived since: the timer, which is then due, has them read first. */

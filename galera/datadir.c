@@ -24,7 +24,7 @@
 #define RUN_NOTE "mha4rdb.sst" /* the SST scripts neither copy nor remove a file with this ending */
 #define PATH_IN(folder, name) SPRINTF("%s/%s", folder, name)
 
-static enum error_code cannot(const char *verb, const char *path, struct error *err)
+static enum error_code file_error(const char *verb, const char *path, struct error *err)
 {
     return error_set(err, ERR_IO, "cannot %s %s: %s", verb, path, strerror(errno));
 }
@@ -35,7 +35,7 @@ enum error_code datadir_lock(const struct server_options *options, int *fd, stru
     struct stat named, held;
 
     if (stat(path, &named) != 0 && (mkdir(path, 0750) != 0 || stat(path, &named) != 0))
-        return cannot("create", path, err);
+        return file_error("create", path, err);
     if (geteuid() == 0 && named.st_uid != 0)
         return error_set(err, ERR_REFUSED,
                          "%s belongs to user %u; run mha4rdb-galera as that user, not as root", path,
@@ -45,13 +45,13 @@ enum error_code datadir_lock(const struct server_options *options, int *fd, stru
     io_close(fd);
     *fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (*fd < 0)
-        return cannot("open", path, err);
+        return file_error("open", path, err);
     if (flock(*fd, LOCK_EX | LOCK_NB) == 0)
         return ERR_OK;
     if (errno == EWOULDBLOCK)
         error_set(err, ERR_BUSY, "another mha4rdb-galera is using %s", path);
     else
-        cannot("lock", path, err);
+        file_error("lock", path, err);
     io_close(fd);
     return err->code;
 }
@@ -186,7 +186,7 @@ enum error_code datadir_examine(const struct server_options *options, struct dat
 
     *out = (struct datadir_facts){.saved = WSREP_NO_POSITION};
     if (!folder)
-        return cannot("read", options->datadir, err);
+        return file_error("read", options->datadir, err);
     while ((entry = readdir(folder))) {
         if (strcmp(entry->d_name, "sst_in_progress") == 0)
             out->sst_flag = true;
@@ -234,7 +234,7 @@ uint64_t datadir_bytes(const struct server_options *options, time_t since)
 /* Most are missing at most starts, and a sync for each would add to the outage. */
 static enum error_code remove_file(const char *path, struct error *err)
 {
-    return file_remove_if_present(path) ? ERR_OK : cannot("remove", path, err);
+    return file_remove_if_present(path) ? ERR_OK : file_error("remove", path, err);
 }
 
 enum error_code datadir_note(const struct server_options *options, enum run_stage stage, int64_t seqno,
@@ -247,7 +247,7 @@ enum error_code datadir_note(const struct server_options *options, enum run_stag
         return remove_file(path, err);
     snprintf(text, sizeof text, "v1 %u %" PRIx64 " %" PRId64 " %u\n", (unsigned)stage,
              datadir_fingerprint(options), seqno, (unsigned)standing);
-    return note_write_public(path, text) ? ERR_OK : cannot("write", path, err);
+    return note_write_public(path, text) ? ERR_OK : file_error("write", path, err);
 }
 
 /* The script creates its folder before it removes the old data, and ends if it cannot. */
@@ -261,8 +261,8 @@ enum error_code datadir_bar_copies(const struct server_options *options, bool ba
         return folder ? ERR_OK : remove_file(path, err);
     /* What an earlier copy left there, the script would remove as well. */
     if (folder && !file_remove_tree(path))
-        return cannot("remove", path, err);
-    return note_write_public(path, "") ? ERR_OK : cannot("write", path, err);
+        return file_error("remove", path, err);
+    return note_write_public(path, "") ? ERR_OK : file_error("write", path, err);
 }
 
 enum error_code datadir_flush(const struct server_options *options, struct error *err)
@@ -278,7 +278,7 @@ enum error_code datadir_flush(const struct server_options *options, struct error
             continue;
         fd = open(folders[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (fd < 0 ? errno != ENOENT : syncfs(fd) != 0)
-            code = cannot("sync", folders[i], err);
+            code = file_error("sync", folders[i], err);
         io_close(&fd);
     }
     return code;
@@ -309,5 +309,5 @@ enum error_code datadir_prepare(const struct server_options *options, const stru
     snprintf(text, sizeof text,
              "# GALERA saved state\nversion: 2.1\nuuid:    %s\nseqno:   %" PRId64 "\nsafe_to_bootstrap: %d\n",
              position->uuid[0] ? position->uuid : WSREP_ZERO_UUID, position->seqno, bootstrap);
-    return note_write_public(grastate, text) ? ERR_OK : cannot("write", grastate, err);
+    return note_write_public(grastate, text) ? ERR_OK : file_error("write", grastate, err);
 }

@@ -203,7 +203,7 @@ static bool server_greets(struct launcher *launcher)
     return got == 1;
 }
 
-static void measure(struct launcher *launcher, bool receiving)
+static void measure_datadir(struct launcher *launcher, bool receiving)
 {
     uint64_t began_us = clock_now_us(), bytes;
 
@@ -241,7 +241,7 @@ static void see_transfer(struct launcher *launcher, bool files_changed)
         end_transfer(launcher);
     } else if (files_changed) {
         launcher->full_transfer = true;
-        measure(launcher, true);
+        measure_datadir(launcher, true);
     }
 }
 
@@ -326,7 +326,7 @@ static void see_server(struct launcher *launcher)
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING && is_shutting_down(launcher))
         launcher->phase = MHA__GALERA_PHASE__GALERA_STOPPING;
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING)
-        measure(launcher, false);
+        measure_datadir(launcher, false);
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING && !launcher->awaits_transfer &&
              server_greets(launcher))
         begin_running(launcher);

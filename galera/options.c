@@ -10,7 +10,7 @@
 #define SCHEME "gcomm://"
 #define GROUP_PORT 4567
 
-static bool skip(const char **text, const char *prefix)
+static bool skip_prefix(const char **text, const char *prefix)
 {
     if (strncmp(*text, prefix, strlen(prefix)) != 0)
         return false;
@@ -53,14 +53,14 @@ void server_options_take(struct server_options *options, const char *argument)
     const char *name = spelt, *value = strchr(argument, '=');
     bool off;
 
-    if (!skip(&argument, "--"))
+    if (!skip_prefix(&argument, "--"))
         return;
     snprintf(spelt, sizeof spelt, "%.*s", (int)strcspn(argument, "="), argument);
     for (char *c = spelt; (c = strchr(c, '_'));)
         *c = '-';
-    skip(&name, "loose-");
-    skip(&name, "enable-");
-    off = skip(&name, "skip-") || skip(&name, "disable-");
+    skip_prefix(&name, "loose-");
+    skip_prefix(&name, "enable-");
+    off = skip_prefix(&name, "skip-") || skip_prefix(&name, "disable-");
     value = value ? value + 1 : "";
     if (strcasecmp(name, "wsrep-on") == 0)
         options->wsrep_on = !off && (!value[0] || strcmp(value, "1") == 0 || strcasecmp(value, "on") == 0 ||
@@ -118,7 +118,7 @@ static void provider_option(const struct server_options *options, const char *na
 {
     for (const char *at = options->provider_options; *at; at += strcspn(at, ";")) {
         at += strspn(at, "; \t");
-        if (!skip(&at, name) || at[strspn(at, " \t")] != '=')
+        if (!skip_prefix(&at, name) || at[strspn(at, " \t")] != '=')
             continue;
         at += strspn(at, "= \t");
         snprintf(out, OPTION_BYTES, "%.*s", (int)strcspn(at, ";"), at);
@@ -254,7 +254,7 @@ enum error_code server_options_join_address(const struct server_options *options
     const char *listed = options->cluster_address;
     unsigned count = 0;
 
-    if (!skip(&listed, SCHEME))
+    if (!skip_prefix(&listed, SCHEME))
         listed = "";
     snprintf(hosts, sizeof hosts, "%s", peers[0] ? peers : listed);
     hosts[strcspn(hosts, "?")] = '\0';

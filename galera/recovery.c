@@ -51,7 +51,7 @@ static void begin_waiting(struct launcher *launcher)
     launcher->data_bytes = launcher->verdict == DATADIR_REMAINS ? 0 : datadir_bytes(&launcher->options, 0);
 }
 
-static void found(struct launcher *launcher, struct wsrep_position position)
+static void take_position(struct launcher *launcher, struct wsrep_position position)
 {
     struct error err;
 
@@ -71,7 +71,7 @@ static void found(struct launcher *launcher, struct wsrep_position position)
                                                         : "the data have no Galera history");
 }
 
-static void failed(struct launcher *launcher, const struct error *err)
+static void note_failed_recovery(struct launcher *launcher, const struct error *err)
 {
     set_obstacle(launcher, err->text);
     launcher->unreadable = ++launcher->failed_recoveries >= RECOVERY_TRIES;
@@ -96,7 +96,7 @@ static enum error_code start_recovery(struct launcher *launcher, struct error *e
     return server_run_start(&launcher->run, launcher->command, &extra, "", "", err);
 }
 
-static enum error_code examine(struct launcher *launcher, struct error *err)
+static enum error_code examine_datadir(struct launcher *launcher, struct error *err)
 {
     TRY(datadir_examine(&launcher->options, &launcher->facts, err));
     launcher->verdict = datadir_judge(&launcher->facts);
@@ -108,7 +108,8 @@ static enum error_code examine(struct launcher *launcher, struct error *err)
         return error_set(err, ERR_CORRUPT, "%s has databases, but no system tables",
                          launcher->options.datadir);
     default:
-        found(launcher, launcher->verdict == DATADIR_CLEAN ? launcher->facts.saved : WSREP_NO_POSITION);
+        take_position(launcher,
+                      launcher->verdict == DATADIR_CLEAN ? launcher->facts.saved : WSREP_NO_POSITION);
         return ERR_OK;
     }
 }
@@ -123,12 +124,12 @@ static void see_recovery(struct launcher *launcher)
     if (!server_run_reap(&launcher->run))
         return;
     if (result->status == 0 && log->recovered) {
-        found(launcher, log->position);
+        take_position(launcher, log->position);
         return;
     }
     error_set(&err, ERR_IO, "cannot recover the position: %s%s", log->error[0] ? "" : "--wsrep-recover ",
               log->error[0] ? log->error : result->how);
-    failed(launcher, &err);
+    note_failed_recovery(launcher, &err);
 }
 
 void launcher_find_position(struct launcher *launcher)
@@ -147,7 +148,7 @@ void launcher_find_position(struct launcher *launcher)
     } else if (launcher->phase == MHA__GALERA_PHASE__GALERA_WAITING) {
         if ((launcher->unreadable && due) || launcher->fingerprint != datadir_fingerprint(&launcher->options))
             launcher_recover(launcher);
-    } else if (due && server_run_sweep(launcher->datadir_fd) && examine(launcher, &err) != ERR_OK) {
-        failed(launcher, &err);
+    } else if (due && server_run_sweep(launcher->datadir_fd) && examine_datadir(launcher, &err) != ERR_OK) {
+        note_failed_recovery(launcher, &err);
     }
 }

@@ -48,8 +48,9 @@ static const char **child_environment(void)
 }
 
 /* Runs the first `count` words of `command`, followed by `extra`. `order` says where its output goes. */
-static enum error_code spawn(struct run *program, char *const *command, size_t count,
-                             const struct extra_options *extra, struct run_order order, struct error *err)
+static enum error_code spawn_program(struct run *program, char *const *command, size_t count,
+                                     const struct extra_options *extra, struct run_order order,
+                                     struct error *err)
 {
     const char **argv = calloc(count + extra->count + 1, sizeof *argv), **env = child_environment();
     enum error_code code;
@@ -73,14 +74,14 @@ static enum error_code spawn(struct run *program, char *const *command, size_t c
 
 /* ---- options ---- */
 
-static enum error_code ask(char *const *command, size_t count, const struct extra_options *extra,
-                           struct text *printed, struct error *err)
+static enum error_code ask_program(char *const *command, size_t count, const struct extra_options *extra,
+                                   struct text *printed, struct error *err)
 {
     const struct run_order order = {.out = RUN_KEPT, .timeout_ms = ASK_TIMEOUT_MS};
     struct run program;
     enum error_code code = ERR_OK;
 
-    TRY(spawn(&program, command, count, extra, order, err));
+    TRY(spawn_program(&program, command, count, extra, order, err));
     run_finish(&program);
     text_clear(printed);
     text_add(printed, "\n");
@@ -121,14 +122,14 @@ enum error_code server_run_read_options(char *const *command, struct server_opti
     while (command[count] &&
            (strncmp(command[count], "--defaults-", 11) == 0 || strcmp(command[count], "--no-defaults") == 0))
         count++;
-    code = ask(command, count, &extra, &printed, err);
+    code = ask_program(command, count, &extra, &printed, err);
     if (code == ERR_OK && !server_options_take_printed(out, printed.data))
         code = error_set(err, ERR_INVALID, "%s --print-defaults lists no options; name mariadbd itself",
                          command[0]);
     take_arguments(out, command + count);
     if (code == ERR_OK && (!out->datadir[0] || !out->socket[0])) {
         extra = (struct extra_options){4, {"--no-defaults", "--skip-grant-tables", "--verbose", "--help"}};
-        code = ask(command, 1, &extra, &printed, err);
+        code = ask_program(command, 1, &extra, &printed, err);
         if (code == ERR_OK)
             server_options_take_built_in(out, printed.data);
     }
@@ -219,7 +220,7 @@ enum error_code server_run_start(struct server_run *run, char *const *command,
         lseek(run->log_file, 0, SEEK_END);
     while (command[count])
         count++;
-    code = spawn(&run->program, command, count, extra, (struct run_order){.out = RUN_PIPE}, err);
+    code = spawn_program(&run->program, command, count, extra, (struct run_order){.out = RUN_PIPE}, err);
     if (code == ERR_OK)
         fcntl(run->program.out, F_SETPIPE_SZ, PIPE_BYTES);
     else

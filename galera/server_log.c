@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char *after(const char *line, const char *mark)
+static const char *after_mark(const char *line, const char *mark)
 {
     const char *at = strstr(line, mark);
 
@@ -16,12 +16,12 @@ static const char *own_event(const struct server_log *log, const char *line, con
     char mark[DB_NODE_BYTES + 64];
 
     snprintf(mark, sizeof mark, "(%s)%s", log->node, event);
-    return after(line, mark);
+    return after_mark(line, mark);
 }
 
 static void take_member(const char *text, char name[DB_NODE_BYTES])
 {
-    const char *begin = after(text, "(");
+    const char *begin = after_mark(text, "(");
 
     if (begin)
         snprintf(name, DB_NODE_BYTES, "%.*s", (int)strcspn(begin, ")"), begin);
@@ -30,7 +30,7 @@ static void take_member(const char *text, char name[DB_NODE_BYTES])
 static void keep_first(char kept[SERVER_LOG_TEXT_BYTES], const char *text)
 {
     const char *stamp = strrchr(text, '(');
-    const char *arguments = strstr(text, " --role "), *cause = after(text, "': ");
+    const char *arguments = strstr(text, " --role "), *cause = after_mark(text, "': ");
     size_t size = strlen(text);
 
     /* The scripts end each line with the time, and frame some errors with asterisks. */
@@ -75,7 +75,7 @@ static void see_transfer(struct server_log *log, const char *text)
 {
     const char *asked = own_event(log, text, " requested state transfer");
     const char *sent = own_event(log, text, ": State transfer to ");
-    const char *failure = strstr(text, "State transfer to ") ? after(text, ") failed: ") : NULL;
+    const char *failure = strstr(text, "State transfer to ") ? after_mark(text, ") failed: ") : NULL;
 
     if (asked && strstr(asked, "Selected ") && !log->has_clients)
         take_member(strstr(asked, "Selected "), log->donor);

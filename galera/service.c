@@ -65,7 +65,7 @@ static void send_report(struct client *client, const Mha__LauncherReport *report
 }
 
 /* `refusal` is NULL unless this answers a request. */
-static void report_to(struct service *service, struct client *client, const char *refusal)
+static void report_to_client(struct service *service, struct client *client, const char *refusal)
 {
     Mha__LauncherReport report = MHA__LAUNCHER_REPORT__INIT;
     Mha__GaleraState state;
@@ -106,14 +106,14 @@ static void take_request(struct service *service, struct client *client)
     }
     request = (size_t)got <= sizeof packed ? mha__launcher_request__unpack(NULL, (size_t)got, packed) : NULL;
     if (!request || !may_order(service, client->user, &err))
-        report_to(service, client, err.text);
+        report_to_client(service, client, err.text);
     else if (request->closed)
         launcher_begin_shutdown(service->launcher);
     else if (request->synced)
         launcher_see_synced(service->launcher);
     else
-        report_to(service, client,
-                  launcher_order(service->launcher, request, &err) == ERR_OK ? "" : err.text);
+        report_to_client(service, client,
+                         launcher_order(service->launcher, request, &err) == ERR_OK ? "" : err.text);
     mha__launcher_request__free_unpacked(request, NULL);
 }
 
@@ -173,7 +173,7 @@ static bool has_client(const struct service *service)
     return false;
 }
 
-static bool serve_once(struct service *service)
+static bool run_turn(struct service *service)
 {
     int timeout_ms;
 
@@ -191,7 +191,7 @@ static bool serve_once(struct service *service)
         return false;
     for (unsigned i = 0; i < CLIENTS_MAX; i++)
         if (service->clients[i].fd >= 0)
-            report_to(service, &service->clients[i], NULL);
+            report_to_client(service, &service->clients[i], NULL);
     wait_for_event(service, timeout_ms);
     return true;
 }
@@ -235,7 +235,7 @@ enum error_code launcher_serve(struct launcher *launcher, uid_t agent, struct er
         return ERR_IO;
     /* The order may take days to come, and a boot or an upgrade must not wait for it. */
     notify_manager("READY=1");
-    while (serve_once(&service))
+    while (run_turn(&service))
         ;
     unlink(path);
     return ERR_OK;

@@ -21,7 +21,7 @@ static enum channel_result socket_result(enum channel_result again)
 /* ---- TLS ---- */
 
 /* `before`: memory_of_tls() before a call for this channel. */
-static void charge(struct channel *channel, size_t before)
+static void charge_tls_memory(struct channel *channel, size_t before)
 {
     size_t sum = channel->tls_bytes + memory_of_tls();
 
@@ -33,7 +33,7 @@ static enum channel_result tls_result(struct channel *channel, int result, size_
     int kind = result == 1 ? SSL_ERROR_NONE : SSL_get_error(channel->ssl, result);
 
     ERR_clear_error();
-    charge(channel, before);
+    charge_tls_memory(channel, before);
     switch (kind) {
     case SSL_ERROR_NONE:
         return CHANNEL_DONE;
@@ -70,7 +70,7 @@ bool channel_secure(struct channel *channel, const struct certificate *certifica
         return false;
     }
     BIO_set_callback_ex(SSL_get_rbio(channel->ssl), limit_handshake);
-    charge(channel, before);
+    charge_tls_memory(channel, before);
     return true;
 }
 
@@ -240,7 +240,7 @@ size_t channel_bytes(const struct channel *channel)
     return channel->tls_bytes + (channel->in ? REQUEST_HEAD_BYTES_MAX : 0) + channel->out_size;
 }
 
-static void forget(struct channel *channel)
+static void free_tls_and_buffers(struct channel *channel)
 {
     SSL_free(channel->ssl);
     channel->ssl = NULL;
@@ -255,12 +255,12 @@ void channel_finish(struct channel *channel)
         SSL_shutdown(channel->ssl);
         ERR_clear_error();
     }
-    forget(channel);
+    free_tls_and_buffers(channel);
     shutdown(channel->fd, SHUT_WR);
 }
 
 void channel_close(struct channel *channel)
 {
-    forget(channel);
+    free_tls_and_buffers(channel);
     close(channel->fd);
 }

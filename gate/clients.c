@@ -62,7 +62,7 @@ static struct memory_budget *budget_of(const struct client *client)
     return client->certificate ? client->all->tls_budget : client->all->plain_budget;
 }
 
-static void destroy(void *context)
+static void destroy_client(void *context)
 {
     struct client *client = context;
     struct clients *all = client->all;
@@ -83,7 +83,7 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
 {
     (void)fd;
     (void)what;
-    destroy(context);
+    destroy_client(context);
 }
 
 static void view_for(const struct client *client, struct status_view *view)
@@ -139,7 +139,7 @@ static bool begin_stream(struct client *client, const struct request *request,
     return streams_join(client->all->streams, client);
 }
 
-static enum channel_result answer(struct client *client, const struct request *request)
+static enum channel_result answer_request(struct client *client, const struct request *request)
 {
     struct gate_answer answer = {.code = request->refused};
     struct status_view view;
@@ -187,10 +187,10 @@ static enum channel_result read_request(struct client *client)
     TAILQ_REMOVE(&all->list, client, entry);
     TAILQ_INSERT_TAIL(&all->list, client, entry);
     memory_budget_progress(budget_of(client), &client->slot);
-    return answer(client, &request);
+    return answer_request(client, &request);
 }
 
-static enum channel_result shake(struct client *client)
+static enum channel_result continue_handshake(struct client *client)
 {
     bool answered;
     enum channel_result result = channel_shake(&client->channel, &answered);
@@ -206,7 +206,7 @@ static enum channel_result shake(struct client *client)
 static enum channel_result begin_handshake(struct client *client)
 {
     client->state = CLIENT_SHAKES;
-    return channel_secure(&client->channel, client->certificate) ? shake(client) : CHANNEL_ENDED;
+    return channel_secure(&client->channel, client->certificate) ? continue_handshake(client) : CHANNEL_ENDED;
 }
 
 static enum channel_result check_agent(struct client *client)
@@ -224,7 +224,7 @@ static enum channel_result check_agent(struct client *client)
 
 static void on_ready(evutil_socket_t fd, short what, void *context);
 
-static bool wait_for(struct client *client, short what)
+static bool wait_for_socket(struct client *client, short what)
 {
     if (event_pending(client->ready, what, NULL))
         return true;
@@ -241,13 +241,13 @@ static enum budget_use use_of(const struct client *client)
 }
 
 /* After each step. It may end this client, or others. */
-static void settle(struct client *client, enum channel_result next)
+static void settle_client(struct client *client, enum channel_result next)
 {
     struct memory_budget *budget = budget_of(client);
     size_t bytes = channel_bytes(&client->channel);
 
-    if (next == CHANNEL_ENDED || !wait_for(client, next == CHANNEL_WRITES ? EV_WRITE : EV_READ)) {
-        destroy(client);
+    if (next == CHANNEL_ENDED || !wait_for_socket(client, next == CHANNEL_WRITES ? EV_WRITE : EV_READ)) {
+        destroy_client(client);
         return;
     }
     if (client->state == CLIENT_SHAKES && bytes < BUDGET_HANDSHAKE_BYTES)
@@ -258,7 +258,7 @@ static void settle(struct client *client, enum channel_result next)
 
 static void on_admitted(void *context)
 {
-    settle(context, begin_handshake(context));
+    settle_client(context, begin_handshake(context));
 }
 
 /* Half a ClientHello is not worth the memory of a handshake. One of another form than usual is for OpenSSL
@@ -270,7 +270,7 @@ static void on_hello(struct client *client)
     if (hello == HELLO_COMING)
         return;
     if (hello == HELLO_ENDED)
-        destroy(client);
+        destroy_client(client);
     else if (memory_budget_enter(budget_of(client), &client->slot))
         on_admitted(client);
     else
@@ -287,19 +287,19 @@ static void on_ready(evutil_socket_t fd, short what, void *context)
         on_hello(client);
         break;
     case CLIENT_SHAKES:
-        settle(client, shake(client));
+        settle_client(client, continue_handshake(client));
         break;
     case CLIENT_ASKS:
-        settle(client, read_request(client));
+        settle_client(client, read_request(client));
         break;
     case CLIENT_TAKES:
-        settle(client, send_answer(client));
+        settle_client(client, send_answer(client));
         break;
     case CLIENT_WATCHES:
-        settle(client, what & EV_WRITE ? send_event(client) : channel_discard(&client->channel));
+        settle_client(client, what & EV_WRITE ? send_event(client) : channel_discard(&client->channel));
         break;
     case CLIENT_LEAVES:
-        settle(client, channel_discard(&client->channel));
+        settle_client(client, channel_discard(&client->channel));
         break;
     }
 }
@@ -310,7 +310,7 @@ static bool on_event_due(void *context, const char *data, size_t size)
 
     if (channel_has_output(&client->channel))
         return false;
-    settle(client, channel_add(&client->channel, data, size) ? send_event(client) : CHANNEL_ENDED);
+    settle_client(client, channel_add(&client->channel, data, size) ? send_event(client) : CHANNEL_ENDED);
     return true;
 }
 
@@ -318,13 +318,13 @@ static bool on_event_due(void *context, const char *data, size_t size)
 
 /* Those who have never asked displace each other once they have half of the places. Not sooner: a new client
  * must outlast the next few, or it could never ask. */
-static void displace_one(struct clients *all)
+static void displace_client(struct clients *all)
 {
     struct client *client = TAILQ_FIRST(&all->list);
 
     while (all->silent_count >= CLIENTS_MAX / 2 && client->has_asked)
         client = TAILQ_NEXT(client, entry);
-    destroy(client);
+    destroy_client(client);
 }
 
 void gate_clients_accept(struct clients *clients, const struct gate_listener_settings *listener,
@@ -337,7 +337,7 @@ void gate_clients_accept(struct clients *clients, const struct gate_listener_set
         return;
     }
     if (clients->count == CLIENTS_MAX)
-        displace_one(clients);
+        displace_client(clients);
     *client = (struct client){.all = clients,
                               .listener = listener,
                               .certificate = certificate,
@@ -350,18 +350,18 @@ void gate_clients_accept(struct clients *clients, const struct gate_listener_set
     clients->count++;
     clients->silent_count++;
     if (!client->ready || !client->deadline) {
-        destroy(client);
+        destroy_client(client);
         return;
     }
     loop_add_after(client->deadline, MS_TO_US(CLIENTS_ASK_MS));
-    settle(client, listener->agent_check[0] ? check_agent(client) : CHANNEL_READS);
+    settle_client(client, listener->agent_check[0] ? check_agent(client) : CHANNEL_READS);
 }
 
 struct clients *clients_new(struct event_base *base, const struct gate_settings *settings,
                             struct status_watch *watch)
 {
-    static const struct budget_rules tls = {TLS_BYTES, TLS_SPARE_BYTES, on_admitted, destroy};
-    static const struct budget_rules plain = {PLAIN_BYTES, 0, NULL, destroy};
+    static const struct budget_rules tls = {TLS_BYTES, TLS_SPARE_BYTES, on_admitted, destroy_client};
+    static const struct budget_rules plain = {PLAIN_BYTES, 0, NULL, destroy_client};
     struct clients *clients = calloc(1, sizeof *clients);
 
     if (!clients)
@@ -385,7 +385,7 @@ void clients_free(struct clients *clients)
     if (!clients)
         return;
     while (!TAILQ_EMPTY(&clients->list))
-        destroy(TAILQ_FIRST(&clients->list));
+        destroy_client(TAILQ_FIRST(&clients->list));
     streams_free(clients->streams);
     memory_budget_free(clients->tls_budget);
     memory_budget_free(clients->plain_budget);

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-static const char *phrase(int code)
+static const char *reason_phrase(int code)
 {
     switch (code) {
     case 200:
@@ -41,7 +41,7 @@ size_t head_write(const struct gate_answer *answer, bool stays, time_t now, char
     size =
         snprintf(out, HEAD_BYTES_MAX,
                  "HTTP/1.1 %d %s\r\nDate: %s\r\nCache-Control: no-store\r\n%s%s%s%sConnection: %s\r\n\r\n",
-                 answer->code, phrase(answer->code), date, length, type,
+                 answer->code, reason_phrase(answer->code), date, length, type,
                  answer->type && answer->headers ? answer->headers : "",
                  answer->code == 405 ? "Allow: GET, HEAD, OPTIONS\r\n" : "", stays ? "keep-alive" : "close");
     return size > 0 && size < HEAD_BYTES_MAX ? (size_t)size : 0;

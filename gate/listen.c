@@ -12,7 +12,7 @@
 /* The kernel keeps twice this for a client that reads nothing, and would otherwise keep megabytes. */
 #define KERNEL_BYTES 32768
 
-static void set(int fd, int level, int option, int value)
+static void set_option(int fd, int level, int option, int value)
 {
     (void)setsockopt(fd, level, option, &value, sizeof value);
 }
@@ -23,8 +23,8 @@ enum error_code gate_listen_open(const struct gate_listener_settings *settings, 
         sockets_listen(settings->host[0] ? settings->host : SOCKETS_ANY, settings->port, BACKLOG, out);
 
     if (!problem) {
-        set(*out, SOL_SOCKET, SO_SNDBUF, KERNEL_BYTES); /* its connections inherit these two */
-        set(*out, IPPROTO_TCP, TCP_NODELAY, 1);
+        set_option(*out, SOL_SOCKET, SO_SNDBUF, KERNEL_BYTES); /* its connections inherit these two */
+        set_option(*out, IPPROTO_TCP, TCP_NODELAY, 1);
     }
     if (problem == EADDRINUSE)
         return error_set(

@@ -26,7 +26,7 @@ static const char usage[] = "usage: mha4rdb-gate [-c FILE] [-r] [-t | -T] [-V] [
                             "  -h       this text\n";
 
 /* With the certificates, which a start reads, too. */
-static int check(const struct gate_settings *settings)
+static int check_certificates(const struct gate_settings *settings)
 {
     for (unsigned i = 0; i < settings->listener_count; i++) {
         struct certificate *certificate = NULL;
@@ -69,7 +69,7 @@ static enum error_code check_use(const struct gate_settings *settings, bool for_
     return ERR_OK;
 }
 
-static int run(const struct gate_settings *settings, bool for_remote)
+static int run_gate(const struct gate_settings *settings, bool for_remote)
 {
     struct event_base *base = event_base_new();
     struct program_signals signals = {0};
@@ -129,7 +129,7 @@ int main(int argc, char **argv)
         return PROGRAM_EXIT_USAGE;
     }
     if (program.check_only && !for_remote)
-        return check(&settings);
+        return check_certificates(&settings);
     if (check_use(&settings, for_remote, &err) != ERR_OK) {
         log_error("%s", err.text);
         return PROGRAM_EXIT_USAGE;
@@ -137,5 +137,5 @@ int main(int argc, char **argv)
     if (program.check_only)
         return check_remote(&settings);
     log_set_level(settings.log_level);
-    return run(&settings, for_remote);
+    return run_gate(&settings, for_remote);
 }

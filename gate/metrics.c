@@ -30,7 +30,7 @@ static void put_value(FILE *out, const char *text)
     }
 }
 
-static void begin(struct writer *writer, const char *metric, const char *type, const char *help)
+static void begin_metric(struct writer *writer, const char *metric, const char *type, const char *help)
 {
     writer->metric = metric;
     if (help)
@@ -38,14 +38,14 @@ static void begin(struct writer *writer, const char *metric, const char *type, c
 }
 
 /* Begin a metric; samples follow. `help` NULL: it is a part of the histogram that has begun. */
-static void gauge(struct writer *writer, const char *metric, const char *help)
+static void begin_gauge(struct writer *writer, const char *metric, const char *help)
 {
-    begin(writer, metric, "gauge", help);
+    begin_metric(writer, metric, "gauge", help);
 }
 
-static void counter(struct writer *writer, const char *metric, const char *help)
+static void begin_counter(struct writer *writer, const char *metric, const char *help)
 {
-    begin(writer, metric, "counter", help);
+    begin_metric(writer, metric, "counter", help);
 }
 
 static void put_label(FILE *out, const char *label, const char *value)
@@ -63,7 +63,7 @@ static void begin_labels(struct writer *writer)
 }
 
 /* `label`: one more than scope and name; NULL: none. */
-static void labels(struct writer *writer, const char *label, const char *value)
+static void put_labels(struct writer *writer, const char *label, const char *value)
 {
     begin_labels(writer);
     if (label)
@@ -71,23 +71,23 @@ static void labels(struct writer *writer, const char *label, const char *value)
     fputs("\"} ", writer->out);
 }
 
-static void sample(struct writer *writer, const char *label, const char *label_value, int64_t value)
+static void put_sample(struct writer *writer, const char *label, const char *label_value, int64_t value)
 {
-    labels(writer, label, label_value);
+    put_labels(writer, label, label_value);
     fprintf(writer->out, "%" PRId64 "\n", value);
 }
 
 /* In seconds, exactly. */
 static void sample_us(struct writer *writer, const char *label, const char *label_value, uint64_t us)
 {
-    labels(writer, label, label_value);
+    put_labels(writer, label, label_value);
     fprintf(writer->out, "%" PRIu64 ".%06" PRIu64 "\n", us / 1000000, us % 1000000);
 }
 
-static void simple(struct writer *writer, const char *metric, int64_t value, const char *help)
+static void put_gauge(struct writer *writer, const char *metric, int64_t value, const char *help)
 {
-    gauge(writer, metric, help);
-    sample(writer, NULL, NULL, value);
+    begin_gauge(writer, metric, help);
+    put_sample(writer, NULL, NULL, value);
 }
 
 /* ---- the group ---- */
@@ -106,14 +106,14 @@ static int64_t quorum_margin(const Mha__StatusReply *status)
 
 static void write_group(struct writer *writer, const Mha__StatusReply *status, const Mha__NodeStatus *self)
 {
-    gauge(writer, "build_info", "Always 1; the version of the agent that runs.");
-    sample(writer, "version", self->program_version, 1);
-    simple(writer, "quorum_margin", quorum_margin(status),
-           "Voters that can still be lost without losing the quorum; -1 without a quorum.");
-    gauge(writer, "peer_reachable", "Whether the peer is reachable from this member.");
+    begin_gauge(writer, "build_info", "Always 1; the version of the agent that runs.");
+    put_sample(writer, "version", self->program_version, 1);
+    put_gauge(writer, "quorum_margin", quorum_margin(status),
+              "Voters that can still be lost without losing the quorum; -1 without a quorum.");
+    begin_gauge(writer, "peer_reachable", "Whether the peer is reachable from this member.");
     for (size_t i = 0; i < status->n_nodes; i++)
         if (status->nodes[i] != self)
-            sample(writer, "peer", status->nodes[i]->name, status->nodes[i]->reachable);
+            put_sample(writer, "peer", status->nodes[i]->name, status->nodes[i]->reachable);
 }
 
 /* ---- the cluster ---- */
@@ -121,8 +121,8 @@ static void write_group(struct writer *writer, const Mha__StatusReply *status, c
 /* One series for each kind, so that none ends with the next change. */
 static void write_change_times(struct writer *writer, const Mha__ClusterState *state)
 {
-    gauge(writer, "last_change_timestamp_seconds",
-          "Unix time of the last change of primary of this kind; 0 if never or unknown.");
+    begin_gauge(writer, "last_change_timestamp_seconds",
+                "Unix time of the last change of primary of this kind; 0 if never or unknown.");
     for (Mha__ChangeKind kind = MHA__CHANGE_KIND__CHANGE_FIRST_START;
          kind <= MHA__CHANGE_KIND__CHANGE_RESTORE; kind++) {
         uint64_t at_us = 0;
@@ -139,13 +139,13 @@ static void write_last_change(struct writer *writer, const Mha__ClusterState *st
     const Mha__Phases *phases = change ? change->phases : NULL;
 
     if (change && change->outage_us) {
-        gauge(writer, "last_change_outage_seconds",
-              "How long writes were unavailable during the last change; absent if unknown.");
+        begin_gauge(writer, "last_change_outage_seconds",
+                    "How long writes were unavailable during the last change; absent if unknown.");
         sample_us(writer, NULL, NULL, change->outage_us);
     }
     if (!phases)
         return;
-    gauge(writer, "last_change_phase_seconds", "How long each phase of the last change took.");
+    begin_gauge(writer, "last_change_phase_seconds", "How long each phase of the last change took.");
     sample_us(writer, "phase", "detected", phases->detected_us);
     sample_us(writer, "phase", "elected", phases->elected_us);
     sample_us(writer, "phase", "frozen", phases->frozen_us);
@@ -164,8 +164,8 @@ static void sample_fault(struct writer *writer, const char *member, const char *
 
 static void write_faults(struct writer *writer, const Mha__StatusReply *status)
 {
-    gauge(writer, "fault",
-          "1 for each fatal finding of the regular check, and for an operation that keeps failing.");
+    begin_gauge(writer, "fault",
+                "1 for each fatal finding of the regular check, and for an operation that keeps failing.");
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
         if (node->failing[0])
@@ -186,26 +186,26 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
     const Mha__SyncSet *sync = status->state ? status->state->sync : NULL;
     char why[STATUS_WHY_BYTES];
 
-    simple(writer, "serving", status_is_serving(status),
-           "Whether clients can write, as far as this member knows.");
-    simple(writer, "redundant", status_is_redundant(status, why, sizeof why),
-           "Whether clients could still write after the failure of any one member.");
+    put_gauge(writer, "serving", status_is_serving(status),
+              "Whether clients can write, as far as this member knows.");
+    put_gauge(writer, "redundant", status_is_redundant(status, why, sizeof why),
+              "Whether clients could still write after the failure of any one member.");
     write_faults(writer, status);
-    simple(writer, "successors", status_count_successors(status),
-           "Other members that could take over now, as the configured durability demands.");
+    put_gauge(writer, "successors", status_count_successors(status),
+              "Other members that could take over now, as the configured durability demands.");
     if (status->verdict && status->verdict->takeover_ms) {
-        gauge(writer, "takeover_seconds",
-              "How long writes would stop if the primary's host were lost now; absent if unknown.");
+        begin_gauge(writer, "takeover_seconds",
+                    "How long writes would stop if the primary's host were lost now; absent if unknown.");
         sample_us(writer, NULL, NULL, status->verdict->takeover_ms * 1000);
-        simple(writer, "takeover_uncertain", status->verdict->takeover_doubt[0] != '\0',
-               "Whether something was seen that makes that time unreliable.");
+        put_gauge(writer, "takeover_uncertain", status->verdict->takeover_doubt[0] != '\0',
+                  "Whether something was seen that makes that time unreliable.");
     }
-    simple(writer, "sync_members", sync ? (int64_t)sync->n_members : 0,
-           "Members of the sync set, the primary included.");
-    simple(writer, "acks_required", sync ? sync->acks : 0, "Acknowledgements that each commit waits for.");
-    simple(writer, "epoch", (int64_t)status_epoch(status),
-           "Epoch of the primary; it grows with each promotion.");
-    simple(writer, "is_paused", status_pause(status) != NULL, "Whether failover is paused.");
+    put_gauge(writer, "sync_members", sync ? (int64_t)sync->n_members : 0,
+              "Members of the sync set, the primary included.");
+    put_gauge(writer, "acks_required", sync ? sync->acks : 0, "Acknowledgements that each commit waits for.");
+    put_gauge(writer, "epoch", (int64_t)status_epoch(status),
+              "Epoch of the primary; it grows with each promotion.");
+    put_gauge(writer, "is_paused", status_pause(status) != NULL, "Whether failover is paused.");
     write_change_times(writer, status->state);
     write_last_change(writer, status->state);
 }
@@ -215,7 +215,7 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
 static void sample_age(struct writer *writer, const char *what, struct backup_moment moment)
 {
     if (moment.at_us)
-        sample(writer, "of", what, (int64_t)moment.age_s);
+        put_sample(writer, "of", what, (int64_t)moment.age_s);
 }
 
 static void write_backups(struct writer *writer, const Mha__StatusReply *status, const Mha__NodeStatus *self)
@@ -227,36 +227,36 @@ static void write_backups(struct writer *writer, const Mha__StatusReply *status,
 
     if (!backup_summarise(status, &summary))
         return;
-    gauge(writer, "backup_age_seconds",
-          "Age of the archived log, the newest full copy and the last verification.");
+    begin_gauge(writer, "backup_age_seconds",
+                "Age of the archived log, the newest full copy and the last verification.");
     sample_age(writer, "log", summary.archived);
     sample_age(writer, "copy", summary.copied);
     sample_age(writer, "verification", summary.verified);
-    gauge(writer, "backup_fault", "1 for each finding about backups.");
+    begin_gauge(writer, "backup_fault", "1 for each finding about backups.");
     backup_find_faults(status, &faults);
     for (size_t i = 0; i < faults.count; i++)
         sample_fault(writer, faults.items[i]->node, faults.items[i]->name);
     findings_free(&faults);
-    simple(writer, "backup_done_bytes", runs ? (int64_t)self->backup->done_bytes : 0,
-           "Progress of the copy or verification on this host; 0 if none is running.");
-    simple(writer, "backup_expected_bytes", runs ? (int64_t)self->backup->total_bytes : 0,
-           "Estimated size of that task; 0 if none is running, or unknown.");
+    put_gauge(writer, "backup_done_bytes", runs ? (int64_t)self->backup->done_bytes : 0,
+              "Progress of the copy or verification on this host; 0 if none is running.");
+    put_gauge(writer, "backup_expected_bytes", runs ? (int64_t)self->backup->total_bytes : 0,
+              "Estimated size of that task; 0 if none is running, or unknown.");
 }
 
 /* ---- jobs ---- */
 
 static void write_queue(struct writer *writer, const Mha__JobsSummary *jobs)
 {
-    gauge(writer, "jobs_open", "Open jobs by their state.");
-    sample(writer, "state", "waiting", (int64_t)jobs->waiting);
-    sample(writer, "state", "ready", (int64_t)jobs->ready);
-    sample(writer, "state", "running", (int64_t)jobs->running);
-    sample(writer, "state", "dead", (int64_t)jobs->dead_letters);
-    simple(writer, "jobs_open_limit", (int64_t)jobs->jobs_max, "How many jobs may be open.");
-    simple(writer, "jobs_size_bytes", (int64_t)jobs->bytes, "Size of the open jobs.");
-    simple(writer, "jobs_size_limit_bytes", (int64_t)jobs->bytes_max, "How large they may be in all.");
-    gauge(writer, "jobs_oldest_ready_seconds",
-          "How long the oldest ready job has been due; 0 if there is none.");
+    begin_gauge(writer, "jobs_open", "Open jobs by their state.");
+    put_sample(writer, "state", "waiting", (int64_t)jobs->waiting);
+    put_sample(writer, "state", "ready", (int64_t)jobs->ready);
+    put_sample(writer, "state", "running", (int64_t)jobs->running);
+    put_sample(writer, "state", "dead", (int64_t)jobs->dead_letters);
+    put_gauge(writer, "jobs_open_limit", (int64_t)jobs->jobs_max, "How many jobs may be open.");
+    put_gauge(writer, "jobs_size_bytes", (int64_t)jobs->bytes, "Size of the open jobs.");
+    put_gauge(writer, "jobs_size_limit_bytes", (int64_t)jobs->bytes_max, "How large they may be in all.");
+    begin_gauge(writer, "jobs_oldest_ready_seconds",
+                "How long the oldest ready job has been due; 0 if there is none.");
     sample_us(writer, NULL, NULL, jobs->oldest_ready_ms * 1000);
 }
 
@@ -265,60 +265,62 @@ static void write_latency(struct writer *writer, const Mha__JobsCounters *counte
     static const unsigned bounds_ms[JOBS_LATENCY_BUCKETS - 1] = {JOBS_LATENCY_MS};
     uint64_t count = 0;
 
-    begin(writer, "jobs_latency_seconds", "histogram", "Time from enqueueing a job to its completion.");
-    counter(writer, "jobs_latency_seconds_bucket", NULL);
+    begin_metric(writer, "jobs_latency_seconds", "histogram",
+                 "Time from enqueueing a job to its completion.");
+    begin_counter(writer, "jobs_latency_seconds_bucket", NULL);
     for (size_t i = 0; i < JOBS_LATENCY_BUCKETS; i++) {
         char bound[16] = "+Inf";
         if (i < JOBS_LATENCY_BUCKETS - 1)
             snprintf(bound, sizeof bound, "%g", bounds_ms[i] / 1000.0);
         count += i < counters->n_latency ? counters->latency[i] : 0;
-        sample(writer, "le", bound, (int64_t)count);
+        put_sample(writer, "le", bound, (int64_t)count);
     }
-    counter(writer, "jobs_latency_seconds_sum", NULL);
+    begin_counter(writer, "jobs_latency_seconds_sum", NULL);
     sample_us(writer, NULL, NULL, counters->latency_sum_ms * 1000);
-    counter(writer, "jobs_latency_seconds_count", NULL);
-    sample(writer, NULL, NULL, (int64_t)count);
+    begin_counter(writer, "jobs_latency_seconds_count", NULL);
+    put_sample(writer, NULL, NULL, (int64_t)count);
 }
 
 static void write_job_counters(struct writer *writer, const Mha__JobsCounters *counters)
 {
-    counter(writer, "jobs_enqueued_total", "Jobs that were added.");
-    sample(writer, NULL, NULL, (int64_t)counters->enqueued);
-    counter(writer, "jobs_dispatched_total", "Tries that began.");
-    sample(writer, NULL, NULL, (int64_t)counters->dispatched);
-    counter(writer, "jobs_completed_total", "Jobs that succeeded.");
-    sample(writer, NULL, NULL, (int64_t)counters->completed);
-    counter(writer, "jobs_failed_total", "Tries that failed.");
-    sample(writer, NULL, NULL, (int64_t)counters->failed);
-    counter(writer, "jobs_dead_total", "Jobs that became dead letters.");
-    sample(writer, NULL, NULL, (int64_t)counters->dead);
+    begin_counter(writer, "jobs_enqueued_total", "Jobs that were added.");
+    put_sample(writer, NULL, NULL, (int64_t)counters->enqueued);
+    begin_counter(writer, "jobs_dispatched_total", "Tries that began.");
+    put_sample(writer, NULL, NULL, (int64_t)counters->dispatched);
+    begin_counter(writer, "jobs_completed_total", "Jobs that succeeded.");
+    put_sample(writer, NULL, NULL, (int64_t)counters->completed);
+    begin_counter(writer, "jobs_failed_total", "Tries that failed.");
+    put_sample(writer, NULL, NULL, (int64_t)counters->failed);
+    begin_counter(writer, "jobs_dead_total", "Jobs that became dead letters.");
+    put_sample(writer, NULL, NULL, (int64_t)counters->dead);
     write_latency(writer, counters);
 }
 
 static void write_schedules(struct writer *writer, Mha__Schedule *const *list, size_t count)
 {
-    gauge(writer, "schedule_last_success_timestamp_seconds", "Unix time of its last success; 0 if never.");
+    begin_gauge(writer, "schedule_last_success_timestamp_seconds",
+                "Unix time of its last success; 0 if never.");
     for (size_t i = 0; i < count; i++)
-        sample(writer, "schedule", list[i]->name, (int64_t)(list[i]->last_success_ms / 1000));
-    gauge(writer, "schedule_next_run_timestamp_seconds",
-          "Unix time of its next run; absent if there is none.");
+        put_sample(writer, "schedule", list[i]->name, (int64_t)(list[i]->last_success_ms / 1000));
+    begin_gauge(writer, "schedule_next_run_timestamp_seconds",
+                "Unix time of its next run; absent if there is none.");
     for (size_t i = 0; i < count; i++)
         if (!list[i]->paused && list[i]->next_ms)
-            sample(writer, "schedule", list[i]->name, (int64_t)(list[i]->next_ms / 1000));
-    gauge(writer, "schedule_paused", "Whether the schedule is paused.");
+            put_sample(writer, "schedule", list[i]->name, (int64_t)(list[i]->next_ms / 1000));
+    begin_gauge(writer, "schedule_paused", "Whether the schedule is paused.");
     for (size_t i = 0; i < count; i++)
-        sample(writer, "schedule", list[i]->name, list[i]->paused);
-    gauge(writer, "schedule_failing", "Whether its last run failed or was missed, or it cannot run.");
+        put_sample(writer, "schedule", list[i]->name, list[i]->paused);
+    begin_gauge(writer, "schedule_failing", "Whether its last run failed or was missed, or it cannot run.");
     for (size_t i = 0; i < count; i++)
-        sample(writer, "schedule", list[i]->name, list[i]->trouble[0] != '\0');
+        put_sample(writer, "schedule", list[i]->name, list[i]->trouble[0] != '\0');
 }
 
 static void write_jobs(struct writer *writer, const Mha__JobsSummary *jobs)
 {
     struct findings faults = {0};
 
-    simple(writer, "jobs_serving", jobs->serving, "Whether the job queue serves on this host.");
-    gauge(writer, "jobs_fault", "1 for each finding about jobs.");
+    put_gauge(writer, "jobs_serving", jobs->serving, "Whether the job queue serves on this host.");
+    begin_gauge(writer, "jobs_fault", "1 for each finding about jobs.");
     jobs_find_faults(jobs, &faults);
     for (size_t i = 0; i < faults.count; i++) {
         begin_labels(writer);
@@ -331,7 +333,7 @@ static void write_jobs(struct writer *writer, const Mha__JobsSummary *jobs)
         return;
     write_queue(writer, jobs);
     write_schedules(writer, jobs->schedules, jobs->n_schedules);
-    gauge(writer, "jobs_recovery_seconds", "Time from the last start of mha4rdb-jobs until it served.");
+    begin_gauge(writer, "jobs_recovery_seconds", "Time from the last start of mha4rdb-jobs until it served.");
     sample_us(writer, NULL, NULL, jobs->recovery_ms * 1000);
     if (jobs->counters)
         write_job_counters(writer, jobs->counters);
@@ -345,8 +347,8 @@ static void write_addresses(struct writer *writer, const Mha__StatusReply *statu
     unsigned count = status_addresses(status, addresses);
 
     if (count)
-        gauge(writer, "address_in_service",
-              "Whether an additional or a reader address is in service on this host.");
+        begin_gauge(writer, "address_in_service",
+                    "Whether an additional or a reader address is in service on this host.");
     for (const struct status_address *at = addresses; at < addresses + count; at++) {
         begin_labels(writer);
         put_label(writer->out, "address", at->address);
@@ -363,31 +365,33 @@ static void write_node(struct writer *writer, const struct status_view *view, co
          replicating = database->receiving && database->applying;
     bool primary = !status_view_not_primary(view);
 
-    simple(writer, "primary", primary,
-           "Whether this member is the primary, is writable and is entitled to be.");
-    simple(writer, "replica", strcmp(self->role, "replica") == 0, "Whether this member is a replica.");
+    put_gauge(writer, "primary", primary,
+              "Whether this member is the primary, is writable and is entitled to be.");
+    put_gauge(writer, "replica", strcmp(self->role, "replica") == 0, "Whether this member is a replica.");
     if (view->status->vip[0])
-        simple(writer, "vip_held", self->vip && self->vip->held,
-               "Whether this host holds the virtual IP; absent if none is configured.");
+        put_gauge(writer, "vip_held", self->vip && self->vip->held,
+                  "Whether this host holds the virtual IP; absent if none is configured.");
     write_addresses(writer, view->status);
-    simple(writer, "database_up", up, "Whether the database responds.");
-    simple(writer, "database_writable", up && database->open, "Whether the database accepts writes.");
-    simple(writer, "in_maintenance", node_is_in_maintenance(view->status, self),
-           "Whether this member is in maintenance.");
-    simple(writer, "in_sync", self->in_sync, "Whether this member is in the sync set.");
-    simple(writer, "replicating", up && replicating,
-           "Whether the receiver and the applier are running; 0 on the primary.");
+    put_gauge(writer, "database_up", up, "Whether the database responds.");
+    put_gauge(writer, "database_writable", up && database->open, "Whether the database accepts writes.");
+    put_gauge(writer, "in_maintenance", node_is_in_maintenance(view->status, self),
+              "Whether this member is in maintenance.");
+    put_gauge(writer, "in_sync", self->in_sync, "Whether this member is in the sync set.");
+    put_gauge(writer, "replicating", up && replicating,
+              "Whether the receiver and the applier are running; 0 on the primary.");
     if (primary || (up && replicating)) {
-        gauge(writer, "replication_lag_seconds",
-              "Maximum lag behind the primary in the last 5 seconds; 0 on the primary, absent if unknown.");
+        begin_gauge(
+            writer, "replication_lag_seconds",
+            "Maximum lag behind the primary in the last 5 seconds; 0 on the primary, absent if unknown.");
         sample_us(writer, NULL, NULL, primary ? 0 : view->lag_most_ms * 1000);
     }
-    simple(writer, "waiting_commits", database->waiting_commits, "Commits waiting for an acknowledgement.");
-    gauge(writer, "acknowledgement_wait_seconds",
-          "How long commits have waited with none acknowledged; 0 if none are waiting.");
+    put_gauge(writer, "waiting_commits", database->waiting_commits,
+              "Commits waiting for an acknowledgement.");
+    begin_gauge(writer, "acknowledgement_wait_seconds",
+                "How long commits have waited with none acknowledged; 0 if none are waiting.");
     sample_us(writer, NULL, NULL, database->acknowledgement_wait_ms * 1000);
-    simple(writer, "set_aside", self->set_aside[0] != '\0',
-           "Whether this host holds saved errant transactions.");
+    put_gauge(writer, "set_aside", self->set_aside[0] != '\0',
+              "Whether this host holds saved errant transactions.");
 }
 
 static void write_galera(struct writer *writer, const Mha__StatusReply *status, const Mha__NodeStatus *self)
@@ -396,38 +400,39 @@ static void write_galera(struct writer *writer, const Mha__StatusReply *status, 
 
     if (!state)
         return;
-    simple(writer, "galera_ready", !galera_not_ready(status, self, false),
-           "Whether this Galera server should get clients.");
-    simple(writer, "galera_cluster_size", state->primary ? state->cluster_size : 0,
-           "Members of its Primary component; 0 outside one.");
-    simple(writer, "galera_receive_queue", (int64_t)state->receive_queue,
-           "Write sets waiting to be applied.");
-    simple(writer, "galera_failed_starts", state->failed_starts,
-           "Starts in a row that failed before it was synced.");
+    put_gauge(writer, "galera_ready", !galera_not_ready(status, self, false),
+              "Whether this Galera server should get clients.");
+    put_gauge(writer, "galera_cluster_size", state->primary ? state->cluster_size : 0,
+              "Members of its Primary component; 0 outside one.");
+    put_gauge(writer, "galera_receive_queue", (int64_t)state->receive_queue,
+              "Write sets waiting to be applied.");
+    put_gauge(writer, "galera_failed_starts", state->failed_starts,
+              "Starts in a row that failed before it was synced.");
 }
 
 static void write_host(struct writer *writer, const Mha__StatusReply *status)
 {
-    counter(
+    begin_counter(
         writer, "stalls_total",
         "Times the agent was late by half an election timeout, because of a busy or paused machine or disk.");
-    sample(writer, "cause", "machine", (int64_t)status->machine_stalls);
-    sample(writer, "cause", "disk", (int64_t)status->disk_stalls);
-    simple(writer, "disk_free_bytes", (int64_t)(status->disk_free_mb << 20),
-           "Free space on the disk with the agent's data_dir.");
+    put_sample(writer, "cause", "machine", (int64_t)status->machine_stalls);
+    put_sample(writer, "cause", "disk", (int64_t)status->disk_stalls);
+    put_gauge(writer, "disk_free_bytes", (int64_t)(status->disk_free_mb << 20),
+              "Free space on the disk with the agent's data_dir.");
 }
 
 static void write_events(struct writer *writer, const uint64_t counts[HOOK_KINDS])
 {
     for (enum hook_kind kind = HOOK_NONE + 1; kind < HOOK_KINDS; kind++)
-        sample(writer, "event", hook_names[kind], (int64_t)counts[kind]);
+        put_sample(writer, "event", hook_names[kind], (int64_t)counts[kind]);
 }
 
 static void write_hooks(struct writer *writer, const struct hook_counts *hooks)
 {
-    counter(writer, "hook_runs_total", "Hook programs run by mha4rdb-hooks; absent if it has never run.");
+    begin_counter(writer, "hook_runs_total",
+                  "Hook programs run by mha4rdb-hooks; absent if it has never run.");
     write_events(writer, hooks->runs);
-    counter(writer, "hook_failures_total", "Hook programs that failed or timed out.");
+    begin_counter(writer, "hook_failures_total", "Hook programs that failed or timed out.");
     write_events(writer, hooks->failures);
 }
 

@@ -13,7 +13,7 @@
 
 #define PLACE_BYTES (PLACE_HOST_BYTES + 16) /* a mark, host and port */
 
-static json_t *key(const char *host, unsigned port)
+static json_t *key_json(const char *host, unsigned port)
 {
     return json_pack("{s:o s:i}", "Hostname", text_to_json(host), "Port", (int)port);
 }
@@ -61,7 +61,7 @@ static bool is_up(const Mha__NodeStatus *node)
     return (node->self || node->reachable) && node->database && node->database->state == MHA__DB_STATE__DB_UP;
 }
 
-static bool replicates(const Mha__NodeStatus *node)
+static bool is_replicating(const Mha__NodeStatus *node)
 {
     const Mha__DbObservation *database = node->database;
 
@@ -73,7 +73,7 @@ static bool replicates(const Mha__NodeStatus *node)
 static json_t *errant_transactions(const Mha__NodeStatus *node)
 {
     bool none =
-        strcmp(node->role, "primary") == 0 || (strcmp(node->role, "replica") == 0 && replicates(node));
+        strcmp(node->role, "primary") == 0 || (strcmp(node->role, "replica") == 0 && is_replicating(node));
 
     return none ? json_string("") : json_null();
 }
@@ -83,7 +83,7 @@ static const char *promotion_rule(unsigned priority)
     return priority == PRIORITY_NEVER ? "must_not" : priority == PRIORITY_DEFAULT ? "neutral" : "prefer";
 }
 
-static json_t *instance(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+static json_t *instance_json(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     static const Mha__DbObservation nothing = MHA__DB_OBSERVATION__INIT;
     const Mha__DbObservation *database = node->database ? node->database : &nothing;
@@ -95,25 +95,25 @@ static json_t *instance(const Mha__StatusReply *status, const Mha__NodeStatus *n
 
     return json_pack(
         "{s:o s:o s:o s:o s:o s:b s:o s:i s:i s:b s:b s:{s:I s:b} s:s s:o s:b s:b s:o s:s s:s}", "Key",
-        key(host, port), "InstanceAlias", text_to_json(node->name), "MasterKey", key(source, source_port),
-        "ClusterName", cluster_name(status), "SuggestedClusterAlias", text_to_json(status->cluster),
-        "ReadOnly", !database->open, "Version", text_to_json(database->version), "ReplicationIOThreadState",
-        receiver, "ReplicationSQLThreadState", applier, "ReplicationIOThreadRuning", receiver == 1,
-        "ReplicationSQLThreadRuning", applier == 1, "ReplicationLagSeconds", "Int64",
-        (json_int_t)(database->lag_ms / 1000), "Valid", receiver == 1 && applier == 1, "LastIOError", "",
-        "LastSQLError", text_to_json(is_housekeeping(database) ? "" : database->trouble), "IsLastCheckValid",
-        is_up(node), "IsDowntimed", node_is_in_maintenance(status, node), "GtidErrant",
-        errant_transactions(node), "DataCenter", "", "PromotionRule",
-        promotion_rule(node_priority(status, node)));
+        key_json(host, port), "InstanceAlias", text_to_json(node->name), "MasterKey",
+        key_json(source, source_port), "ClusterName", cluster_name(status), "SuggestedClusterAlias",
+        text_to_json(status->cluster), "ReadOnly", !database->open, "Version",
+        text_to_json(database->version), "ReplicationIOThreadState", receiver, "ReplicationSQLThreadState",
+        applier, "ReplicationIOThreadRuning", receiver == 1, "ReplicationSQLThreadRuning", applier == 1,
+        "ReplicationLagSeconds", "Int64", (json_int_t)(database->lag_ms / 1000), "Valid",
+        receiver == 1 && applier == 1, "LastIOError", "", "LastSQLError",
+        text_to_json(is_housekeeping(database) ? "" : database->trouble), "IsLastCheckValid", is_up(node),
+        "IsDowntimed", node_is_in_maintenance(status, node), "GtidErrant", errant_transactions(node),
+        "DataCenter", "", "PromotionRule", promotion_rule(node_priority(status, node)));
 }
 
-static json_t *success(const char *message, const char *details)
+static json_t *success_json(const char *message, const char *details)
 {
     return json_pack("{s:s s:o s:o}", "Code", "OK", "Message", text_to_json(message), "Details",
                      text_to_json(details));
 }
 
-static json_t *refusal(int *code, const char *message)
+static json_t *refusal_json(int *code, const char *message)
 {
     *code = 500;
     return json_pack("{s:s s:o s:n}", "Code", "ERROR", "Message", text_to_json(message), "Details");
@@ -165,7 +165,7 @@ static bool means_this_cluster(const Mha__StatusReply *status, const char *hint)
 /* ---- the primary ---- */
 
 /* A primary that clients can write to. Of itself this node says so only while it has the permit to write. */
-static const Mha__NodeStatus *writable(const struct status_view *view)
+static const Mha__NodeStatus *writable_primary(const struct status_view *view)
 {
     const Mha__NodeStatus *primary =
         status_has_open_primary(view->status) ? status_primary(view->status) : NULL;
@@ -173,12 +173,12 @@ static const Mha__NodeStatus *writable(const struct status_view *view)
     return primary && primary->self && status_view_not_primary(view) ? NULL : primary;
 }
 
-static json_t *masters(const struct status_view *view)
+static json_t *masters_json(const struct status_view *view)
 {
     json_t *array = json_array();
 
-    if (writable(view))
-        json_array_append_new(array, instance(view->status, writable(view)));
+    if (writable_primary(view))
+        json_array_append_new(array, instance_json(view->status, writable_primary(view)));
     return array;
 }
 
@@ -187,7 +187,7 @@ static json_t *masters(const struct status_view *view)
 typedef bool chooser(const Mha__StatusReply *status, const Mha__NodeStatus *node, const void *by);
 
 /* `by`: a node. */
-static bool follows(const Mha__StatusReply *status, const Mha__NodeStatus *node, const void *by)
+static bool follows_node(const Mha__StatusReply *status, const Mha__NodeStatus *node, const void *by)
 {
     char host[PLACE_HOST_BYTES];
     unsigned port = place_split(node->database ? node->database->source : "", host, sizeof host);
@@ -211,7 +211,7 @@ static bool is_downtimed(const Mha__StatusReply *status, const Mha__NodeStatus *
 }
 
 /* `by`: a part of its host:port, its name, its version or its cluster's name. */
-static bool matches(const Mha__StatusReply *status, const Mha__NodeStatus *node, const void *by)
+static bool matches_search(const Mha__StatusReply *status, const Mha__NodeStatus *node, const void *by)
 {
     char place[PLACE_BYTES];
 
@@ -221,38 +221,38 @@ static bool matches(const Mha__StatusReply *status, const Mha__NodeStatus *node,
 }
 
 /* `choose` NULL: all. */
-static json_t *instances(const Mha__StatusReply *status, chooser *choose, const void *by)
+static json_t *instances_json(const Mha__StatusReply *status, chooser *choose, const void *by)
 {
     json_t *array = json_array();
 
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
         if (node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && (!choose || choose(status, node, by)))
-            json_array_append_new(array, instance(status, node));
+            json_array_append_new(array, instance_json(status, node));
     }
     return array;
 }
 
 /* ---- the tree, with orchestrator's marks and words ---- */
 
-static const char *branch(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+static const char *branch_mark(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     const Mha__NodeStatus *primary = status_primary(status);
 
-    return !primary || node == primary ? "" : replicates(node) ? "+ " : "- ";
+    return !primary || node == primary ? "" : is_replicating(node) ? "+ " : "- ";
 }
 
 /* `width`: of a table's first column; 0: it is no table. */
 static void draw_node(FILE *out, const Mha__StatusReply *status, const Mha__NodeStatus *node, int width)
 {
     const Mha__DbObservation *database = node->database;
-    bool stopped = is_up(node) && database->source[0] && !replicates(node);
+    bool stopped = is_up(node) && database->source[0] && !is_replicating(node);
     enum health_cause cause = node_health_cause(node);
     bool well = is_up(node) && (cause == HEALTH_OK || cause == HEALTH_HOUSEKEEPING);
     char place[PLACE_BYTES], lag[32], between = width ? '|' : ',';
 
-    name_place(node, branch(status, node), place);
-    if (replicates(node))
+    name_place(node, branch_mark(status, node), place);
+    if (is_replicating(node))
         snprintf(lag, sizeof lag, "%llus", (unsigned long long)(database->lag_ms / 1000));
     else
         snprintf(lag, sizeof lag, "%s", stopped ? "null" : is_up(node) && database->open ? "0s" : "unknown");
@@ -268,14 +268,14 @@ static int first_column(const Mha__StatusReply *status)
 
     for (size_t i = 0; i < status->n_nodes; i++) {
         char place[PLACE_BYTES];
-        name_place(status->nodes[i], branch(status, status->nodes[i]), place);
+        name_place(status->nodes[i], branch_mark(status, status->nodes[i]), place);
         if (status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && strlen(place) > width)
             width = strlen(place);
     }
     return (int)width;
 }
 
-static json_t *topology(const Mha__StatusReply *status, bool tabulated)
+static json_t *topology_json(const Mha__StatusReply *status, bool tabulated)
 {
     const Mha__NodeStatus *primary = status_primary(status);
     int width = tabulated ? first_column(status) : 0;
@@ -294,7 +294,7 @@ static json_t *topology(const Mha__StatusReply *status, bool tabulated)
     if (fclose(out) == 0) {
         if (size)
             tree[size - 1] = '\0';
-        json = success(status->cluster, tree);
+        json = success_json(status->cluster, tree);
     }
     free(tree);
     return json;
@@ -307,8 +307,8 @@ static json_t *answer_instance(const Mha__StatusReply *status, const char *place
     const Mha__NodeStatus *node = find_instance(status, place);
 
     if (!node)
-        return refusal(code, "no member of this cluster has that host and port");
-    return replicas ? instances(status, follows, node) : instance(status, node);
+        return refusal_json(code, "no member of this cluster has that host and port");
+    return replicas ? instances_json(status, follows_node, node) : instance_json(status, node);
 }
 
 static json_t *answer_cluster(const struct status_view *view, const char *verb, const char *hint, int *code)
@@ -316,21 +316,22 @@ static json_t *answer_cluster(const struct status_view *view, const char *verb, 
     const Mha__StatusReply *status = view->status;
 
     if (!means_this_cluster(status, hint))
-        return refusal(code, "no cluster or member of that name is known here");
+        return refusal_json(code, "no cluster or member of that name is known here");
     if (strcmp(verb, "cluster-info") == 0)
         return cluster_info(status);
     if (strcmp(verb, "cluster") == 0)
-        return instances(status, NULL, NULL);
+        return instances_json(status, NULL, NULL);
     if (strcmp(verb, "cluster-osc-replicas") == 0)
-        return instances(status, can_be_watched, NULL);
+        return instances_json(status, can_be_watched, NULL);
     if (strcmp(verb, "downtimed") == 0)
-        return instances(status, is_downtimed, NULL);
+        return instances_json(status, is_downtimed, NULL);
     if (strcmp(verb, "topology") == 0 || strcmp(verb, "topology-tabulated") == 0)
-        return topology(status, strcmp(verb, "topology") != 0);
-    return writable(view) ? instance(status, writable(view)) : refusal(code, "no primary takes writes now");
+        return topology_json(status, strcmp(verb, "topology") != 0);
+    return writable_primary(view) ? instance_json(status, writable_primary(view))
+                                  : refusal_json(code, "no primary takes writes now");
 }
 
-static const char *searched_for(const struct query *query)
+static const char *search_term(const struct query *query)
 {
     for (unsigned i = 0; i < query->count; i++)
         if (strcmp(query->parameters[i].name, "s") == 0)
@@ -354,31 +355,31 @@ static json_t *answer_query(const struct status_view *view, const struct query *
         return json_string(why ? "Not leader" : "OK");
     }
     if (!status_view_is_fresh(view))
-        return refusal(code, "the agent does not respond");
+        return refusal_json(code, "the agent does not respond");
     if (strcmp(path, "routed-leader-check") == 0) /* without a leader: could this node answer, too? */
         return json_string("OK");
     if (strcmp(path, "masters") == 0)
-        return masters(view);
+        return masters_json(view);
     if (strcmp(path, "all-instances") == 0)
-        return instances(status, NULL, NULL);
+        return instances_json(status, NULL, NULL);
     if (strcmp(path, "downtimed") == 0)
-        return instances(status, is_downtimed, NULL);
+        return instances_json(status, is_downtimed, NULL);
     if (strcmp(path, "clusters-info") == 0)
         return json_pack("[o]", cluster_info(status));
     if (strcmp(path, "check-global-recoveries") == 0)
-        return status_pause(status) ? success("Global recoveries disabled", "disabled")
-                                    : success("Global recoveries enabled", "enabled");
+        return status_pause(status) ? success_json("Global recoveries disabled", "disabled")
+                                    : success_json("Global recoveries enabled", "enabled");
     rest = path + strcspn(path, "/");
     snprintf(verb, sizeof verb, "%.*s", (int)(rest - path), path);
     rest += *rest == '/';
     if (strcmp(verb, "search") == 0)
-        return instances(status, matches, rest[0] ? rest : searched_for(query));
+        return instances_json(status, matches_search, rest[0] ? rest : search_term(query));
     if (strcmp(verb, "instance") == 0 || strcmp(verb, "instance-replicas") == 0)
         return answer_instance(status, rest, strcmp(verb, "instance") != 0, code);
     for (unsigned i = 0; i < sizeof of_clusters / sizeof of_clusters[0]; i++)
         if (strcmp(verb, of_clusters[i]) == 0)
             return answer_cluster(view, verb, rest, code);
-    return refusal(code, "mha4rdb answers only questions here, and not this one; commands are mhactl's");
+    return refusal_json(code, "mha4rdb answers only questions here, and not this one; commands are mhactl's");
 }
 
 bool orchestrator_is_asked(const char *target)
@@ -403,5 +404,5 @@ json_t *orchestrator_answer(const struct status_view *view, const char *target, 
     plain[length] = '\0';
     *code = 200;
     wrong = query_parse(plain, &query);
-    return wrong ? refusal(code, wrong) : answer_query(view, &query, code);
+    return wrong ? refusal_json(code, wrong) : answer_query(view, &query, code);
 }

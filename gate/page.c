@@ -71,7 +71,7 @@ void page_answer(int code, struct gate_answer *out)
 
 /* ---- its events ---- */
 
-static json_t *milliseconds(uint64_t us)
+static json_t *milliseconds_json(uint64_t us)
 {
     return json_integer((json_int_t)(us / 1000));
 }
@@ -80,7 +80,7 @@ static json_t *since_to_json(const struct status_view *view, const struct since_
 {
     if (!item || !item->from_us || item->from_us > view->now_us)
         return json_null();
-    return json_pack("{s:o s:b}", "ms", milliseconds(view->now_us - item->from_us), "at_least",
+    return json_pack("{s:o s:b}", "ms", milliseconds_json(view->now_us - item->from_us), "at_least",
                      !item->seen_before);
 }
 
@@ -107,7 +107,7 @@ static json_t *findings_to_json(const struct status_view *view)
     if (!view->check || view->now_us - view->checked_us > MS_TO_US(FINDINGS_PACE_MS + FINDINGS_WAIT_MS))
         return json_null();
     check = check_to_json(view->check);
-    json_object_set_new(check, "ms_ago", milliseconds(view->now_us - view->checked_us));
+    json_object_set_new(check, "ms_ago", milliseconds_json(view->now_us - view->checked_us));
     json_object_set_new(check, "error", text_or_null(view->check->error));
     return check;
 }
@@ -119,11 +119,11 @@ static json_t *event_to_json(const struct status_view *view)
     if (event)
         json_object_set_new(
             event, "page",
-            json_pack("{s:o s:o s:o s:o s:o}", "now_ms", milliseconds(view->wall_us), "silent_ms",
-                      status_view_is_fresh(view) ? json_null() : milliseconds(view->now_us - view->heard_us),
-                      "service", view->since ? since_to_json(view, &view->since->service) : json_null(),
-                      "members", view->status ? since_members_to_json(view) : json_object(), "check",
-                      findings_to_json(view)));
+            json_pack(
+                "{s:o s:o s:o s:o s:o}", "now_ms", milliseconds_json(view->wall_us), "silent_ms",
+                status_view_is_fresh(view) ? json_null() : milliseconds_json(view->now_us - view->heard_us),
+                "service", view->since ? since_to_json(view, &view->since->service) : json_null(), "members",
+                view->status ? since_members_to_json(view) : json_object(), "check", findings_to_json(view)));
     return event;
 }
 

@@ -6,7 +6,7 @@
 #include "common/base/text.h"
 
 /* In place. A "+" means a space after the "?" alone. */
-static const char *decode(char *text, bool plus_is_space)
+static const char *percent_decode(char *text, bool plus_is_space)
 {
     char *to = text;
 
@@ -44,7 +44,7 @@ static const char *read_parameters(char *text, struct query *out)
             *value++ = '\0';
         else
             value = item + strlen(item);
-        if ((wrong = decode(item, true)) || (wrong = decode(value, true)))
+        if ((wrong = percent_decode(item, true)) || (wrong = percent_decode(value, true)))
             return wrong;
         out->parameters[out->count].name = item;
         out->parameters[out->count++].value = value;
@@ -81,7 +81,8 @@ const char *query_parse(const char *target, struct query *out)
     parameters = strchr(out->text, '?');
     if (parameters)
         *parameters++ = '\0';
-    if ((wrong = decode(out->text, false)) || (parameters && (wrong = read_parameters(parameters, out))))
+    if ((wrong = percent_decode(out->text, false)) ||
+        (parameters && (wrong = read_parameters(parameters, out))))
         return wrong;
     for (length = strlen(out->text); length > 1 && out->text[length - 1] == '/'; length--)
         out->text[length - 1] = '\0';

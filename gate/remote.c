@@ -65,7 +65,7 @@ static void leave_line(struct session *session)
         bufferevent_enable(TAILQ_FIRST(line)->agent, EV_READ);
 }
 
-static void hang_up(struct session *session)
+static void disconnect_from_agent(struct session *session)
 {
     leave_line(session);
     loop_free_event(&session->spoken);
@@ -77,13 +77,13 @@ static void hang_up(struct session *session)
 
 static void end_session(struct session *session)
 {
-    hang_up(session);
+    disconnect_from_agent(session);
     TAILQ_REMOVE(&session->remote->sessions, session, entry);
     free(session);
 }
 
 /* From this side; what was sent still leaves. */
-static void drop(struct session *session)
+static void drop_session(struct session *session)
 {
     struct net_conn *conn = session->conn;
 
@@ -93,7 +93,7 @@ static void drop(struct session *session)
 }
 
 /* This and what calls it may end the session. */
-static void answer(struct session *session, Mha__ControlReply *reply)
+static void send_reply(struct session *session, Mha__ControlReply *reply)
 {
     uint8_t bytes[1024];
     size_t size = mha__control_reply__get_packed_size(reply);
@@ -101,24 +101,24 @@ static void answer(struct session *session, Mha__ControlReply *reply)
     if (size > 0 && size <= sizeof bytes &&
         net_conn_send(session->conn, bytes, mha__control_reply__pack(reply, bytes)))
         return;
-    drop(session);
+    drop_session(session);
 }
 
 /* `unheard`: no agent has done anything for the request, so that another host's may be asked. */
-static void refuse(struct session *session, const char *why, bool unheard)
+static void refuse_request(struct session *session, const char *why, bool unheard)
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
 
     reply.error = (char *)why;
     reply.unheard = unheard;
-    answer(session, &reply);
+    send_reply(session, &reply);
 }
 
 /* ---- the agent ---- */
 
 /* With the time of this host, without which another one cannot tell when a lease ends. Two packed messages
  * in a row are read as one. */
-static bool pass_back(struct session *session, const uint8_t *data, size_t size)
+static bool relay_reply(struct session *session, const uint8_t *data, size_t size)
 {
     Mha__ControlReply stamp = MHA__CONTROL_REPLY__INIT;
     uint8_t *bytes;
@@ -145,8 +145,8 @@ static void on_reply(struct bufferevent *bev, void *context)
     case FRAMES_NONE:
         return;
     case FRAMES_BAD:
-        hang_up(session);
-        refuse(session, "the agent's response cannot be read; see its log", false);
+        disconnect_from_agent(session);
+        refuse_request(session, "the agent's response cannot be read; see its log", false);
         return;
     case FRAMES_ONE:
         break;
@@ -154,10 +154,10 @@ static void on_reply(struct bufferevent *bev, void *context)
     session->busy = false;
     leave_line(session);
     event_add(session->spoken, NULL);
-    sent = pass_back(session, data, size);
+    sent = relay_reply(session, data, size);
     frames_drain(bev, size);
     if (!sent)
-        drop(session);
+        drop_session(session);
 }
 
 static void on_agent_gone(struct bufferevent *bev, short what, void *context)
@@ -167,14 +167,15 @@ static void on_agent_gone(struct bufferevent *bev, short what, void *context)
 
     (void)bev;
     (void)what;
-    hang_up(session);
+    disconnect_from_agent(session);
     if (asked && session->may_repeat)
-        refuse(session, "the agent of this host closed the connection before responding", true);
+        refuse_request(session, "the agent of this host closed the connection before responding", true);
     else if (asked)
-        refuse(session,
-               "the agent of this host closed the connection before responding; the request may have been "
-               "carried out: see mhactl status",
-               false);
+        refuse_request(
+            session,
+            "the agent of this host closed the connection before responding; the request may have been "
+            "carried out: see mhactl status",
+            false);
 }
 
 static void on_spoken(evutil_socket_t fd, short what, void *context)
@@ -188,7 +189,7 @@ static void on_spoken(evutil_socket_t fd, short what, void *context)
     bufferevent_enable(TAILQ_FIRST(&session->remote->line)->agent, EV_READ);
 }
 
-static bool dial(struct session *session)
+static bool dial_agent(struct session *session)
 {
     const char *path = session->remote->settings->remote_socket;
     int fd = io_connect(path, SOCK_STREAM);
@@ -209,9 +210,9 @@ static bool dial(struct session *session)
              "the agent of this host does not respond (%s: %s); try another host, or see `systemctl status "
              "mha4rdb-agent` there",
              path, strerror(errno));
-    hang_up(session);
+    disconnect_from_agent(session);
     io_close(&fd);
-    refuse(session, why, true);
+    refuse_request(session, why, true);
     return false;
 }
 
@@ -226,7 +227,7 @@ static bool is_revoked(const struct gate_settings *settings, const char *name)
 }
 
 /* Says who asks, whatever the request itself says of that. */
-static void pass_on(struct session *session, Mha__ControlRequest *request)
+static void relay_request(struct session *session, Mha__ControlRequest *request)
 {
     Mha__Visitor visitor = MHA__VISITOR__INIT, *claimed = request->visitor;
     size_t size;
@@ -244,7 +245,7 @@ static void pass_on(struct session *session, Mha__ControlRequest *request)
     session->busy = bytes && frames_send(session->agent, bytes, size, CONTROL_REQUEST_BYTES_MAX * 2);
     free(bytes);
     if (!session->busy)
-        refuse(session, "out of memory on this host; try another one", true);
+        refuse_request(session, "out of memory on this host; try another one", true);
 }
 
 static void on_frame(void *context, struct net_conn *conn, const uint8_t *data, size_t size)
@@ -258,14 +259,15 @@ static void on_frame(void *context, struct net_conn *conn, const uint8_t *data, 
     if (session->busy || !net_conn_sent(conn)) {
         log_warning("%s@%s sent a request before the last was answered; connection closed", session->who.name,
                     session->address);
-        drop(session);
+        drop_session(session);
         return;
     }
     request = size <= CONTROL_REQUEST_BYTES_MAX ? mha__control_request__unpack(NULL, size, data) : NULL;
     if (!request)
-        refuse(session, "the request cannot be read; install the same version on both machines", false);
-    else if (session->agent || dial(session))
-        pass_on(session, request);
+        refuse_request(session, "the request cannot be read; install the same version on both machines",
+                       false);
+    else if (session->agent || dial_agent(session))
+        relay_request(session, request);
     mha__control_request__free_unpacked(request, NULL);
 }
 
@@ -285,7 +287,7 @@ static bool has_room(const struct remote *remote, const struct client_identity *
 }
 
 /* Programs come again every second: the log has it once in a while, and each of them is told why. */
-static void turn_away(struct remote *remote, struct net_conn *conn)
+static void refuse_connection(struct remote *remote, struct net_conn *conn)
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     char why[256];
@@ -313,7 +315,7 @@ static void on_accepted(void *context, struct net_conn *conn)
     if (!session || !client_identity_parse(net_conn_identity(conn), &session->who) ||
         !has_room(remote, &session->who)) {
         free(session);
-        turn_away(remote, conn);
+        refuse_connection(remote, conn);
         return;
     }
     session->remote = remote;
@@ -333,7 +335,7 @@ static void on_closed(void *context, struct net_conn *conn, const char *why)
         end_session(session);
 }
 
-static bool derive(void *context, const char *identity, uint8_t key[NET_KEY_BYTES])
+static bool derive_key(void *context, const char *identity, uint8_t key[NET_KEY_BYTES])
 {
     const struct remote *remote = context;
     struct client_identity who;
@@ -365,7 +367,7 @@ enum error_code remote_open(struct event_base *base, const struct gate_settings 
     if (code == ERR_OK)
         code = net_limit_memory(remote->net, err);
     if (code == ERR_OK)
-        code = net_group_new_derived(remote->net, derive, &callbacks, remote, &remote->group, err);
+        code = net_group_new_derived(remote->net, derive_key, &callbacks, remote, &remote->group, err);
     if (code == ERR_OK)
         code = gate_listen_open(&settings->remote, &fd, err);
     if (code == ERR_OK)

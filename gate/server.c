@@ -46,7 +46,7 @@ static void on_accept(struct evconnlistener *socket, evutil_socket_t fd, struct 
     gate_clients_accept(server->clients, listener->settings, listener->certificate, fd);
 }
 
-static void accept_again(evutil_socket_t fd, short what, void *context)
+static void resume_accepting(evutil_socket_t fd, short what, void *context)
 {
     struct server *server = context;
 
@@ -107,7 +107,7 @@ enum error_code gate_server_open(struct event_base *base, const struct gate_sett
         return error_set(err, ERR_NO_MEMORY, "no memory for the listeners");
     server->base = base;
     server->settings = settings;
-    server->accept_again = evtimer_new(base, accept_again, server);
+    server->accept_again = evtimer_new(base, resume_accepting, server);
     server->refresh = event_new(base, -1, EV_PERSIST, on_refresh, server);
     server->clients = clients_new(base, settings, watch);
     if (!server->accept_again || !server->refresh || !server->clients ||

@@ -20,7 +20,7 @@ static const Mha__ClusterState *state_of(const Mha__StatusReply *status)
     return status->state ? status->state : &none;
 }
 
-static void place(const Mha__StatusReply *status, uint64_t id, struct event_place *out)
+static void fill_place(const Mha__StatusReply *status, uint64_t id, struct event_place *out)
 {
     const Mha__NodeStatus *node = status_find_node(status, id);
 
@@ -46,7 +46,7 @@ static void list_hosts(struct hook_event *event, const Mha__StatusReply *status)
 
         if (node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER)
             continue;
-        place(status, node->id, &it);
+        fill_place(status, node->id, &it);
         if (heard && strcmp(it.name, event->new.name) != 0)
             add_host(event->new_replicas, sizeof event->new_replicas, it.host);
         if (strcmp(it.name, event->old.name) == 0)
@@ -110,8 +110,8 @@ static char *make_json(const struct hook_event *event, const Mha__StatusReply *s
     return text;
 }
 
-static void begin(struct hook_event *event, enum hook_kind kind, uint64_t epoch, const struct hook_told *told,
-                  const struct status_view *view)
+static void begin_event(struct hook_event *event, enum hook_kind kind, uint64_t epoch,
+                        const struct hook_told *told, const struct status_view *view)
 {
     const Mha__NodeStatus *self = status_view_self(view);
 
@@ -132,8 +132,8 @@ static void begin(struct hook_event *event, enum hook_kind kind, uint64_t epoch,
 }
 
 /* `lost`: the epoch that the change ended, or will end. */
-static bool finish(struct hook_event *event, const struct status_view *view, uint64_t lost, bool known,
-                   size_t change)
+static bool finish_event(struct hook_event *event, const struct status_view *view, uint64_t lost, bool known,
+                         size_t change)
 {
     snprintf(event->recovery, sizeof event->recovery, "%s-%" PRIu64, event->cluster, lost);
     list_hosts(event, view->status);
@@ -152,19 +152,19 @@ bool hook_event_make(struct hook_event *event, const struct next *next, const st
     const Mha__Change *change = is_change ? find_change(status, next->epoch, &index) : NULL;
     uint64_t lost = next->epoch, old = 0;
 
-    begin(event, next->kind, next->epoch, told, view);
+    begin_event(event, next->kind, next->epoch, told, view);
     switch (next->kind) {
     case HOOK_PROMOTED:
-        place(status, self->id, &event->new);
+        fill_place(status, self->id, &event->new);
         if (change && change->from != change->to)
             old = change->from;
         break;
     case HOOK_DEMOTED:
-        place(status, state->primary->node, &event->new);
+        fill_place(status, state->primary->node, &event->new);
         old = self->id;
         break;
     case HOOK_FAILOVER_BEGUN:
-        place(status, self->id, &event->new);
+        fill_place(status, self->id, &event->new);
         /* fall through */
     default: { /* the primary of that epoch */
         const Mha__Change *its = find_change(status, next->epoch, &index);
@@ -174,12 +174,12 @@ bool hook_event_make(struct hook_event *event, const struct next *next, const st
         COPY(event->by, "automatic");
     }
     }
-    place(status, old, &event->old);
+    fill_place(status, old, &event->old);
     if (change) {
         take_change(event, change);
         lost = index ? state->history[index - 1]->epoch : 0;
     }
-    return finish(event, view, lost, change != NULL, index);
+    return finish_event(event, view, lost, change != NULL, index);
 }
 
 bool hook_event_make_before(struct hook_event *event, const struct hook_told *told,
@@ -188,13 +188,13 @@ bool hook_event_make_before(struct hook_event *event, const struct hook_told *to
     const Mha__StatusReply *status = view->status;
     const Mha__NodeStatus *target = status_find_name(status, to);
 
-    begin(event, HOOK_BEFORE_SWITCHOVER, status_epoch(status), told, view);
+    begin_event(event, HOOK_BEFORE_SWITCHOVER, status_epoch(status), told, view);
     event->change = status_change_name(MHA__CHANGE_KIND__CHANGE_SWITCHOVER);
     COPY(event->reason, "an operator asked for it");
     COPY(event->by, by);
-    place(status, status_view_self(view)->id, &event->old);
-    place(status, target ? target->id : 0, &event->new);
-    return finish(event, view, event->epoch, false, 0);
+    fill_place(status, status_view_self(view)->id, &event->old);
+    fill_place(status, target ? target->id : 0, &event->new);
+    return finish_event(event, view, event->epoch, false, 0);
 }
 
 void hook_event_free(struct hook_event *event)

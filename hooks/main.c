@@ -34,7 +34,7 @@ static void warn_of_access(const char *path, const char *config)
 }
 
 /* Each program is looked at again before it is run. `config`: NULL unless root checks for another user. */
-static int check(const struct hooks_settings *settings, const char *config)
+static int check_programs(const struct hooks_settings *settings, const char *config)
 {
     struct stat facts;
     struct error err;
@@ -64,7 +64,7 @@ static void lock_config(const char *path)
                     strerror(errno));
 }
 
-static int run(const struct hooks_settings *settings)
+static int run_hooks(const struct hooks_settings *settings)
 {
     struct event_base *base = event_base_new();
     struct program_signals signals = {0};
@@ -104,9 +104,9 @@ int main(int argc, char **argv)
         return PROGRAM_EXIT_USAGE;
     }
     if (program.check_only)
-        return check(&settings, geteuid() == 0 ? program.config_path : NULL);
+        return check_programs(&settings, geteuid() == 0 ? program.config_path : NULL);
     log_set_level(settings.log_level);
-    check(&settings, NULL); /* the others are run */
+    check_programs(&settings, NULL); /* the others are run */
     lock_config(program.config_path);
-    return run(&settings);
+    return run_hooks(&settings);
 }

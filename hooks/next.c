@@ -22,7 +22,7 @@ static const Mha__Primary *primary_of(const Mha__StatusReply *status)
     return status && status->state && status->state->primary ? status->state->primary : &none;
 }
 
-static void fire(struct decision *decision, enum hook_kind kind, uint64_t epoch)
+static void fire_event(struct decision *decision, enum hook_kind kind, uint64_t epoch)
 {
     decision->next = (struct next){.kind = kind, .epoch = epoch};
 }
@@ -37,7 +37,7 @@ static void fire_if_it_lasts(struct decision *decision, enum hook_kind kind, uin
     decision->after = (struct next_wait){
         .kind = kind, .epoch = epoch, .since_us = known ? decision->before.since_us : decision->view->now_us};
     if (decision->view->now_us >= decision->after.since_us + length_us)
-        fire(decision, kind, epoch);
+        fire_event(decision, kind, epoch);
     else
         decision->next.again_us = decision->after.since_us + length_us;
 }
@@ -63,11 +63,11 @@ static void detect_promotion(struct decision *decision)
     uint64_t epoch = decision->primary->epoch;
 
     if (!change || change->epoch != epoch) {
-        fire(decision, HOOK_PROMOTED, epoch);
+        fire_event(decision, HOOK_PROMOTED, epoch);
         return;
     }
     if (failed_over_from(decision, state->n_history - 1) > decision->told->begun)
-        fire(decision, HOOK_FAILOVER_BEGUN, failed_over_from(decision, state->n_history - 1));
+        fire_event(decision, HOOK_FAILOVER_BEGUN, failed_over_from(decision, state->n_history - 1));
     else
         fire_if_it_lasts(decision, HOOK_PROMOTED, epoch, change->complete ? 0 : NEXT_ANNOUNCED_US);
 }
@@ -88,7 +88,7 @@ static void detect_loss(struct decision *decision)
 
     if (decision->primary->node != decision->self->id) {
         if (decision->primary->epoch > decision->told->epoch && is_closed(decision))
-            fire(decision, HOOK_DEMOTED, decision->primary->epoch);
+            fire_event(decision, HOOK_DEMOTED, decision->primary->epoch);
         return;
     }
     if (decision->told->role == HOOK_FENCED || (switchover && switchover->from == decision->self->id))
@@ -101,7 +101,7 @@ static void detect_loss(struct decision *decision)
 
 /* ---- the leader, while nobody serves ---- */
 
-static bool serves(const struct decision *decision)
+static bool has_serving_primary(const struct decision *decision)
 {
     const Mha__NodeStatus *primary = status_primary(decision->status);
 
@@ -118,8 +118,8 @@ static void detect_failover(struct decision *decision)
         return;
     if (decision->primary->node != decision->self->id && decision->self->promotable &&
         decision->told->begun < epoch)
-        fire(decision, HOOK_FAILOVER_BEGUN, epoch);
-    else if (!serves(decision) && decision->told->failed < epoch)
+        fire_event(decision, HOOK_FAILOVER_BEGUN, epoch);
+    else if (!has_serving_primary(decision) && decision->told->failed < epoch)
         fire_if_it_lasts(decision, HOOK_FAILOVER_FAILED, epoch, NEXT_FAILED_US);
 }
 

@@ -19,7 +19,7 @@ struct question {
     void *context;
 };
 
-static void reply(struct control_request *request, unsigned timeout_ms, const char *refusal)
+static void send_reply(struct control_request *request, unsigned timeout_ms, const char *refusal)
 {
     Mha__BeforeSwitchoverReply message = MHA__BEFORE_SWITCHOVER_REPLY__INIT;
 
@@ -35,7 +35,7 @@ void question_answer(struct question *question, const char *refusal)
     question->request = NULL;
     event_del(question->deadline);
     if (request)
-        reply(request, hooks_settings_time(question->settings, HOOK_BEFORE_SWITCHOVER), refusal);
+        send_reply(request, hooks_settings_time(question->settings, HOOK_BEFORE_SWITCHOVER), refusal);
 }
 
 bool question_get(const struct question *question, struct question_facts *out)
@@ -66,8 +66,8 @@ static bool may_ask(const struct question *question, uid_t uid)
     return uid == 0 || (stat(question->settings->observe_socket, &facts) == 0 && facts.st_uid == uid);
 }
 
-static void begin(struct question *question, struct control_request *request,
-                  const Mha__BeforeSwitchoverRequest *asked)
+static void begin_question(struct question *question, struct control_request *request,
+                           const Mha__BeforeSwitchoverRequest *asked)
 {
     unsigned ms = hooks_settings_time(question->settings, HOOK_BEFORE_SWITCHOVER);
 
@@ -85,15 +85,15 @@ static void on_request(void *context, struct control_request *request, const uin
     Mha__BeforeSwitchoverRequest *asked = mha__before_switchover_request__unpack(NULL, size, data);
 
     if (!may_ask(question, control_request_uid(request)))
-        reply(request, 0, "only the agent may use this socket");
+        send_reply(request, 0, "only the agent may use this socket");
     else if (!asked)
-        reply(request, 0, "the request cannot be read; is mha4rdb-hooks the same version as the agent?");
+        send_reply(request, 0, "the request cannot be read; is mha4rdb-hooks the same version as the agent?");
     else if (!asked->run)
-        reply(request, hooks_settings_time(question->settings, HOOK_BEFORE_SWITCHOVER), "");
+        send_reply(request, hooks_settings_time(question->settings, HOOK_BEFORE_SWITCHOVER), "");
     else if (question->request)
-        reply(request, 0, "the hooks for another switchover are still running");
+        send_reply(request, 0, "the hooks for another switchover are still running");
     else
-        begin(question, request, asked);
+        begin_question(question, request, asked);
     mha__before_switchover_request__free_unpacked(asked, NULL);
 }
 

@@ -33,7 +33,7 @@ struct runner {
     struct repeat complaint;
 };
 
-static void save(struct runner *runner)
+static void save_state(struct runner *runner)
 {
     const char *path = runner->settings->hooks_state;
 
@@ -58,7 +58,7 @@ static void end_event(struct runner *runner)
     else
         runner->state.told.count++;
     hook_event_free(&runner->event);
-    save(runner);
+    save_state(runner);
     check_soon(runner);
 }
 
@@ -104,9 +104,10 @@ static bool is_asked(const struct runner *runner)
            facts.number == runner->question;
 }
 
-static void run_next(struct runner *runner);
+static void run_next_hook(struct runner *runner);
 
-static void ended(struct runner *runner, const struct hook_settings *hook, bool well, const char *why)
+static void note_hook_ended(struct runner *runner, const struct hook_settings *hook, bool well,
+                            const char *why)
 {
     char refusal[RUN_CAUSE_BYTES + 512];
 
@@ -117,12 +118,12 @@ static void ended(struct runner *runner, const struct hook_settings *hook, bool 
     } else {
         log_info("%s: %s is done", hook_names[hook->on], hook->run);
     }
-    save(runner);
+    save_state(runner);
     if (!well && is_asked(runner)) {
         snprintf(refusal, sizeof refusal, "%s refuses it: %s", hook->run, why);
         question_answer(runner->asked, refusal);
     }
-    run_next(runner);
+    run_next_hook(runner);
 }
 
 static void log_program_line(void *context, const char *line)
@@ -144,10 +145,10 @@ static void on_program_ended(void *context)
         snprintf(why, sizeof why, "%s (%s)", result->cause, result->how);
     else
         snprintf(why, sizeof why, "%s", result->how);
-    ended(runner, &runner->settings->list[runner->position - 1], result->status == 0, why);
+    note_hook_ended(runner, &runner->settings->list[runner->position - 1], result->status == 0, why);
 }
 
-static enum error_code start(struct runner *runner, const struct hook_settings *hook, struct error *err)
+static enum error_code start_hook(struct runner *runner, const struct hook_settings *hook, struct error *err)
 {
     bool for_all;
     char **arguments, **environment;
@@ -176,7 +177,7 @@ static enum error_code start(struct runner *runner, const struct hook_settings *
     return code;
 }
 
-static void run_next(struct runner *runner)
+static void run_next_hook(struct runner *runner)
 {
     const struct hooks_settings *settings = runner->settings;
     struct error err;
@@ -198,8 +199,8 @@ static void run_next(struct runner *runner)
             log_notice("%s: ended before %s was run", hook_names[hook->on], hook->run);
             break;
         }
-        if (start(runner, hook, &err) != ERR_OK)
-            ended(runner, hook, false, err.text);
+        if (start_hook(runner, hook, &err) != ERR_OK)
+            note_hook_ended(runner, hook, false, err.text);
         return;
     }
     if (is_asked(runner))
@@ -217,9 +218,9 @@ static void begin_event(struct runner *runner, bool made)
         return;
     }
     if (runner->event.kind != HOOK_BEFORE_SWITCHOVER && next_begun(&runner->state.told, &runner->next))
-        save(runner);
+        save_state(runner);
     runner->position = 0;
-    run_next(runner);
+    run_next_hook(runner);
 }
 
 static void check_timer(struct runner *runner)
@@ -229,14 +230,14 @@ static void check_timer(struct runner *runner)
 
     if (runner->event.kind) {
         if (!runner->program.run.child.pid) /* it was undecided */
-            run_next(runner);
+            run_next_hook(runner);
         return;
     }
     status_watch_view(runner->watch, &view);
     if (!view.status)
         return;
     if (next_begin(&runner->state.told, &view))
-        save(runner);
+        save_state(runner);
     if (question_get(runner->asked, &question)) {
         runner->question = question.number;
         begin_event(runner, hook_event_make_before(&runner->event, &runner->state.told, &view, question.to,

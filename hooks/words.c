@@ -37,7 +37,7 @@ struct list {
     bool failed;
 };
 
-__attribute__((format(printf, 2, 3))) static void add(struct list *list, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static void add_word(struct list *list, const char *format, ...)
 {
     va_list arguments;
     int length;
@@ -63,7 +63,7 @@ __attribute__((format(printf, 2, 3))) static void add(struct list *list, const c
     list->texts[list->count] = NULL;
 }
 
-static char **finish(struct list *list)
+static char **finish_list(struct list *list)
 {
     if (!list->failed)
         return list->texts;
@@ -84,26 +84,27 @@ static void add_mha_place(struct list *list, const char *which, const struct eve
 {
     if (!place->name[0])
         return;
-    add(list, "--%s_host=%s", which, place->host);
-    add(list, "--%s_ip=%s", which, place->host);
-    add(list, "--%s_port=%u", which, place->port);
+    add_word(list, "--%s_host=%s", which, place->host);
+    add_word(list, "--%s_ip=%s", which, place->host);
+    add_word(list, "--%s_port=%u", which, place->port);
 }
 
 static void add_report(struct list *list, const struct hook_event *event, const char *outcome)
 {
     const struct event_place *old = &event->old, *new = &event->new;
 
-    add(list, "--orig_master_host=%s", old->host);
+    add_word(list, "--orig_master_host=%s", old->host);
     if (new->name[0]) {
-        add(list, "--new_master_host=%s", new->host);
-        add(list, "--new_slave_hosts=%s", event->new_replicas);
+        add_word(list, "--new_master_host=%s", new->host);
+        add_word(list, "--new_slave_hosts=%s", event->new_replicas);
     }
-    add(list, "--subject=%s: %s %s", event->cluster, event->change, outcome);
+    add_word(list, "--subject=%s: %s %s", event->cluster, event->change, outcome);
     if (new->name[0])
-        add(list, "--body=The primary of %s is %s (%s), epoch %" PRIu64 ". %s%s: %s", event->cluster,
-            new->name, new->address, event->epoch, old->name[0] ? "It was " : "", old->name, event->reason);
+        add_word(list, "--body=The primary of %s is %s (%s), epoch %" PRIu64 ". %s%s: %s", event->cluster,
+                 new->name, new->address, event->epoch, old->name[0] ? "It was " : "", old->name,
+                 event->reason);
     else
-        add(list, "--body=%s", event->reason);
+        add_word(list, "--body=%s", event->reason);
 }
 
 char **hook_event_arguments(const struct hook_event *event, enum hook_style style, const char *program)
@@ -111,24 +112,24 @@ char **hook_event_arguments(const struct hook_event *event, enum hook_style styl
     const char *word = words[event->kind][style];
     struct list list = {0};
 
-    add(&list, "%s", program);
+    add_word(&list, "%s", program);
     switch (style) {
     case STYLE_PLAIN:
         break;
     case STYLE_PATRONI:
-        add(&list, "%s", word);
-        add(&list, "%s", event->kind == HOOK_DEMOTED ? "replica" : "primary");
-        add(&list, "%s", event->cluster);
+        add_word(&list, "%s", word);
+        add_word(&list, "%s", event->kind == HOOK_DEMOTED ? "replica" : "primary");
+        add_word(&list, "%s", event->cluster);
         break;
     case STYLE_KEEPALIVED:
-        add(&list, "INSTANCE");
-        add(&list, "%s", event->cluster);
-        add(&list, "%s", word);
-        add(&list, "100");
+        add_word(&list, "INSTANCE");
+        add_word(&list, "%s", event->cluster);
+        add_word(&list, "%s", word);
+        add_word(&list, "100");
         break;
     case STYLE_MHA:
     case STYLE_MHA_STOP:
-        add(&list, "--command=%s", word);
+        add_word(&list, "--command=%s", word);
         add_mha_place(&list, "orig_master", &event->old);
         if (style == STYLE_MHA)
             add_mha_place(&list, "new_master", &event->new);
@@ -137,13 +138,13 @@ char **hook_event_arguments(const struct hook_event *event, enum hook_style styl
         add_report(&list, event, word);
         break;
     }
-    return finish(&list);
+    return finish_list(&list);
 }
 
 /* ---- environment ---- */
 
 /* What is ours alone: a program that spoke to the service manager would speak for us. */
-static bool is_own(const char *variable)
+static bool is_own_variable(const char *variable)
 {
     static const char *const own[] = {"NOTIFY_SOCKET=", "JOURNAL_STREAM=", "MHA4RDB_", "ORC_"};
 
@@ -160,33 +161,33 @@ static void add_reason(struct list *list, const struct hook_event *event)
     const char *given = host ? strstr(host, " (") : NULL;
 
     if (given && given[strlen(given) - 1] == ')')
-        add(list, "MHA4RDB_REASON=%s: %.*s", event->reason, (int)strlen(given) - 3, given + 2);
+        add_word(list, "MHA4RDB_REASON=%s: %.*s", event->reason, (int)strlen(given) - 3, given + 2);
     else
-        add(list, "MHA4RDB_REASON=%s", event->reason);
+        add_word(list, "MHA4RDB_REASON=%s", event->reason);
 }
 
-static void add_own(struct list *list, const struct hook_event *event)
+static void add_own_variables(struct list *list, const struct hook_event *event)
 {
-    add(list, "MHA4RDB_EVENT=%s", hook_names[event->kind]);
-    add(list, "MHA4RDB_EVENT_ID=%s", event->id);
-    add(list, "MHA4RDB_CLUSTER=%s", event->cluster);
-    add(list, "MHA4RDB_NODE=%s", event->node);
-    add(list, "MHA4RDB_ROLE=%s", event->role);
-    add(list, "MHA4RDB_EPOCH=%" PRIu64, event->epoch);
-    add(list, "MHA4RDB_KIND=%s", event->change);
+    add_word(list, "MHA4RDB_EVENT=%s", hook_names[event->kind]);
+    add_word(list, "MHA4RDB_EVENT_ID=%s", event->id);
+    add_word(list, "MHA4RDB_CLUSTER=%s", event->cluster);
+    add_word(list, "MHA4RDB_NODE=%s", event->node);
+    add_word(list, "MHA4RDB_ROLE=%s", event->role);
+    add_word(list, "MHA4RDB_EPOCH=%" PRIu64, event->epoch);
+    add_word(list, "MHA4RDB_KIND=%s", event->change);
     add_reason(list, event);
-    add(list, "MHA4RDB_BY=%s", event->by);
-    add(list, "MHA4RDB_AT=%s", event->at);
-    add(list, "MHA4RDB_OLD_PRIMARY=%s", event->old.name);
-    add(list, "MHA4RDB_OLD_PRIMARY_ADDRESS=%s", event->old.address);
-    add(list, "MHA4RDB_NEW_PRIMARY=%s", event->new.name);
-    add(list, "MHA4RDB_NEW_PRIMARY_ADDRESS=%s", event->new.address);
-    add(list, "MHA4RDB_VIP=%s", event->vip);
-    add(list, "MHA4RDB_DATA_LOSS=%s", event->may_lose ? "possible" : "none");
+    add_word(list, "MHA4RDB_BY=%s", event->by);
+    add_word(list, "MHA4RDB_AT=%s", event->at);
+    add_word(list, "MHA4RDB_OLD_PRIMARY=%s", event->old.name);
+    add_word(list, "MHA4RDB_OLD_PRIMARY_ADDRESS=%s", event->old.address);
+    add_word(list, "MHA4RDB_NEW_PRIMARY=%s", event->new.name);
+    add_word(list, "MHA4RDB_NEW_PRIMARY_ADDRESS=%s", event->new.address);
+    add_word(list, "MHA4RDB_VIP=%s", event->vip);
+    add_word(list, "MHA4RDB_DATA_LOSS=%s", event->may_lose ? "possible" : "none");
     if (event->outage_us)
-        add(list, "MHA4RDB_DURATION_MS=%" PRIu64, event->outage_us / 1000);
+        add_word(list, "MHA4RDB_DURATION_MS=%" PRIu64, event->outage_us / 1000);
     else
-        add(list, "MHA4RDB_DURATION_MS=");
+        add_word(list, "MHA4RDB_DURATION_MS=");
 }
 
 static const char *orchestrator_command(const struct hook_event *event)
@@ -202,31 +203,31 @@ static void add_orchestrators(struct list *list, const struct hook_event *event)
 {
     bool successful = event->kind == HOOK_PROMOTED || event->kind == HOOK_DEMOTED;
 
-    add(list, "ORC_FAILURE_TYPE=DeadMaster");
-    add(list, "ORC_INSTANCE_TYPE=master");
-    add(list, "ORC_IS_MASTER=true");
-    add(list, "ORC_IS_CO_MASTER=false");
-    add(list, "ORC_IS_DOWNTIMED=%s", event->old.in_maintenance ? "true" : "false");
-    add(list, "ORC_AUTO_MASTER_RECOVERY=%s", event->paused ? "false" : "true");
-    add(list, "ORC_AUTO_INTERMEDIATE_MASTER_RECOVERY=false");
-    add(list, "ORC_FAILURE_DESCRIPTION=%s", event->reason);
-    add(list, "ORC_COMMAND=%s", orchestrator_command(event));
-    add(list, "ORC_FAILED_HOST=%s", event->old.host);
-    add(list, "ORC_FAILED_PORT=%u", event->old.port);
-    add(list, "ORC_FAILURE_CLUSTER=%s", event->old.address);
-    add(list, "ORC_FAILURE_CLUSTER_ALIAS=%s", event->cluster);
-    add(list, "ORC_FAILURE_CLUSTER_DOMAIN=%s", event->vip);
-    add(list, "ORC_COUNT_REPLICAS=%u", event->replica_count);
-    add(list, "ORC_REPLICA_HOSTS=%s", event->replicas);
-    add(list, "ORC_LOST_REPLICAS=%s", event->lost);
-    add(list, "ORC_ORCHESTRATOR_HOST=%s", event->node);
-    add(list, "ORC_RECOVERY_UID=%s", event->recovery);
-    add(list, "ORC_IS_SUCCESSFUL=%s", successful ? "true" : "false");
+    add_word(list, "ORC_FAILURE_TYPE=DeadMaster");
+    add_word(list, "ORC_INSTANCE_TYPE=master");
+    add_word(list, "ORC_IS_MASTER=true");
+    add_word(list, "ORC_IS_CO_MASTER=false");
+    add_word(list, "ORC_IS_DOWNTIMED=%s", event->old.in_maintenance ? "true" : "false");
+    add_word(list, "ORC_AUTO_MASTER_RECOVERY=%s", event->paused ? "false" : "true");
+    add_word(list, "ORC_AUTO_INTERMEDIATE_MASTER_RECOVERY=false");
+    add_word(list, "ORC_FAILURE_DESCRIPTION=%s", event->reason);
+    add_word(list, "ORC_COMMAND=%s", orchestrator_command(event));
+    add_word(list, "ORC_FAILED_HOST=%s", event->old.host);
+    add_word(list, "ORC_FAILED_PORT=%u", event->old.port);
+    add_word(list, "ORC_FAILURE_CLUSTER=%s", event->old.address);
+    add_word(list, "ORC_FAILURE_CLUSTER_ALIAS=%s", event->cluster);
+    add_word(list, "ORC_FAILURE_CLUSTER_DOMAIN=%s", event->vip);
+    add_word(list, "ORC_COUNT_REPLICAS=%u", event->replica_count);
+    add_word(list, "ORC_REPLICA_HOSTS=%s", event->replicas);
+    add_word(list, "ORC_LOST_REPLICAS=%s", event->lost);
+    add_word(list, "ORC_ORCHESTRATOR_HOST=%s", event->node);
+    add_word(list, "ORC_RECOVERY_UID=%s", event->recovery);
+    add_word(list, "ORC_IS_SUCCESSFUL=%s", successful ? "true" : "false");
     if (!event->new.name[0])
         return;
-    add(list, "ORC_SUCCESSOR_HOST=%s", event->new.host);
-    add(list, "ORC_SUCCESSOR_PORT=%u", event->new.port);
-    add(list, "ORC_SUCCESSOR_ALIAS=%s", event->new.name);
+    add_word(list, "ORC_SUCCESSOR_HOST=%s", event->new.host);
+    add_word(list, "ORC_SUCCESSOR_PORT=%u", event->new.port);
+    add_word(list, "ORC_SUCCESSOR_ALIAS=%s", event->new.name);
 }
 
 char **hook_event_environment(const struct hook_event *event, const char *const *inherited)
@@ -234,9 +235,9 @@ char **hook_event_environment(const struct hook_event *event, const char *const 
     struct list list = {0};
 
     for (; *inherited; inherited++)
-        if (!is_own(*inherited))
-            add(&list, "%s", *inherited);
-    add_own(&list, event);
+        if (!is_own_variable(*inherited))
+            add_word(&list, "%s", *inherited);
+    add_own_variables(&list, event);
     add_orchestrators(&list, event);
-    return finish(&list);
+    return finish_list(&list);
 }

@@ -14,12 +14,12 @@ struct readings {
     uint64_t agreed_us; /* by another member; 0: none has the time */
 };
 
-static uint64_t clamp(uint64_t us, struct span span)
+static uint64_t clamp_to_span(uint64_t us, struct span span)
 {
     return MIN(MAX(us, span.low_us), span.high_us);
 }
 
-static uint64_t apart(uint64_t a_us, uint64_t b_us)
+static uint64_t distance_us(uint64_t a_us, uint64_t b_us)
 {
     return MAX(a_us, b_us) - MIN(a_us, b_us);
 }
@@ -44,7 +44,7 @@ static struct span span_of_most(const struct readings *readings)
     return most;
 }
 
-static void gather(const struct gauges *gauges, struct member_time time, struct readings *out)
+static void gather_readings(const struct gauges *gauges, struct member_time time, struct readings *out)
 {
     *out = (struct readings){.count = 1, .clocks = {{time.wall_us, time.wall_us}}};
     for (const struct gauge *gauge = gauges->others; gauge < gauges->others + gauges->count; gauge++) {
@@ -64,17 +64,17 @@ static uint64_t follow_nearest(const struct readings *readings, uint64_t us, uin
     uint64_t best_us = us;
 
     for (unsigned i = 0; i < readings->count; i++) {
-        uint64_t shown_us = clamp(us, readings->clocks[i]);
+        uint64_t shown_us = clamp_to_span(us, readings->clocks[i]);
 
-        if (apart(shown_us, us) <= within_us) {
-            within_us = apart(shown_us, us);
+        if (distance_us(shown_us, us) <= within_us) {
+            within_us = distance_us(shown_us, us);
             best_us = shown_us;
         }
     }
     return best_us;
 }
 
-static uint64_t guess(const struct readings *readings, uint64_t not_before_us)
+static uint64_t guess_time_us(const struct readings *readings, uint64_t not_before_us)
 {
     uint64_t best_us = readings->most.high_us;
 
@@ -104,38 +104,38 @@ void agreement_follow(struct agreement *agreement, struct gauges *gauges, struct
     const struct member_time time = input.time;
     const uint64_t within_us = gauges->prompt_us, passed_us = time.now_us - agreement->at.now_us;
     bool confirmed = agreement->doubt_us && await_readings(agreement, gauges, input);
-    bool jumped = agreement->own_us && apart(agreement->own_us + passed_us, time.wall_us) > within_us;
+    bool jumped = agreement->own_us && distance_us(agreement->own_us + passed_us, time.wall_us) > within_us;
     uint64_t us = agreement->at.wall_us ? agreement->at.wall_us + passed_us : 0, target_us;
     struct readings readings;
     bool agree;
 
-    gather(gauges, time, &readings);
+    gather_readings(gauges, time, &readings);
     agree = gauges->count == 0 ||
             (readings.count > 1 && readings.most.high_us <= readings.most.low_us + within_us);
     if (!agreement->anchored && (agree || readings.agreed_us)) {
         agreement->anchored = true;
-        us = readings.agreed_us ?: clamp(time.wall_us, readings.most);
+        us = readings.agreed_us ?: clamp_to_span(time.wall_us, readings.most);
     }
     if (!agreement->anchored)
         target_us = readings.count > 1 || input.alone
-                        ? guess(&readings, input.logged_us - MIN(input.logged_us, within_us))
+                        ? guess_time_us(&readings, input.logged_us - MIN(input.logged_us, within_us))
                         : 0;
-    else if (agree && clamp(time.wall_us, readings.most) == time.wall_us)
+    else if (agree && clamp_to_span(time.wall_us, readings.most) == time.wall_us)
         target_us = time.wall_us;
     else if (readings.count > 1)
-        target_us = clamp(follow_nearest(&readings, us, within_us), readings.most);
+        target_us = clamp_to_span(follow_nearest(&readings, us, within_us), readings.most);
     else
         target_us = follow_nearest(&readings, us, within_us);
     if (confirmed)
         agreement->doubt_us = 0;
     if (gauges->count == 0 || !agreement->anchored || (confirmed && !jumped) ||
-        apart(target_us, us) <= within_us)
+        distance_us(target_us, us) <= within_us)
         us = target_us;
     else
         jumped = true;
     if (jumped && !agreement->doubt_us && readings.count > 1)
         agreement->doubt_us = time.now_us;
-    agreement->disputed = us && !agree && (readings.count > 1 || apart(us, time.wall_us) > within_us);
+    agreement->disputed = us && !agree && (readings.count > 1 || distance_us(us, time.wall_us) > within_us);
     agreement->at = (struct member_time){time.now_us, us};
     agreement->own_us = time.wall_us;
 }
@@ -148,6 +148,7 @@ int64_t agreement_error_us(const struct agreement *agreement, const struct gauge
     for (const struct gauge *gauge = gauges->others; gauge < gauges->others + gauges->count; gauge++)
         if (gauge->id == id && gauges_are_valid(gauges, gauge->read_us, at.now_us))
             shown_us = gauge->wall_us + at.now_us - gauge->read_us;
-    return at.wall_us && apart(shown_us, at.wall_us) > gauges->prompt_us ? (int64_t)(shown_us - at.wall_us)
-                                                                         : 0;
+    return at.wall_us && distance_us(shown_us, at.wall_us) > gauges->prompt_us
+               ? (int64_t)(shown_us - at.wall_us)
+               : 0;
 }

@@ -5,7 +5,7 @@
 #define ON_THEIR_WAY_BYTES_MAX (1024 * 1024)
 #define UNASKED_BYTES (2 * 1024 * 1024) /* for what nobody can refuse: results, clients and their tubes */
 
-static void include(struct budget *budget, const struct gauge *gauge, uint64_t queue_bytes)
+static void include_gauge(struct budget *budget, const struct gauge *gauge, uint64_t queue_bytes)
 {
     const struct gauge_room *room = &gauge->room;
     uint64_t bytes_max = room->stuck ? 0 : room->bytes_max;
@@ -28,11 +28,11 @@ struct budget budget_make(const struct gauges *gauges, const struct gauge *own, 
                             .waits = own->room.crowded || outbox_bytes >= ON_THEIR_WAY_BYTES_MAX,
                             .operators_bytes_max = UINT64_MAX};
 
-    include(&budget, own, queue_bytes);
+    include_gauge(&budget, own, queue_bytes);
     for (const struct gauge *gauge = gauges->others; gauge < gauges->others + gauges->count; gauge++) {
         if (!gauges_are_valid(gauges, gauge->heard_us, now_us))
             continue;
-        include(&budget, gauge, queue_bytes);
+        include_gauge(&budget, gauge, queue_bytes);
         budget.waits |= gauge->room.crowded && now_us < gauge->heard_us + crowded_us;
     }
     return budget;

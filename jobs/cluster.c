@@ -7,7 +7,7 @@
 
 #define PACE_US 1000000u
 
-static void look(const struct jobs_cluster *cluster, struct status_view *view)
+static void read_view(const struct jobs_cluster *cluster, struct status_view *view)
 {
     *view = (struct status_view){0};
     if (cluster->watch)
@@ -18,7 +18,7 @@ const Mha__StatusReply *jobs_cluster_status(const struct jobs_cluster *cluster)
 {
     struct status_view view;
 
-    look(cluster, &view);
+    read_view(cluster, &view);
     return status_view_is_fresh(&view) && view.status->formed && view.status->has_quorum &&
                    !view.status->removed[0]
                ? view.status
@@ -40,7 +40,7 @@ void jobs_cluster_give_way(struct jobs_cluster *cluster)
     struct status_view view;
     bool serves;
 
-    look(cluster, &view);
+    read_view(cluster, &view);
     serves = serving_primary(&view)[0];
     if (serves != cluster->served)
         group_rest(cluster->group, serves ? 0 : view.now_us + cluster->settings->group.election_us / 4);
@@ -53,7 +53,7 @@ void jobs_cluster_facts(struct jobs_cluster *cluster, struct runner_facts *out)
     struct status_view view;
     bool known;
 
-    look(cluster, &view);
+    read_view(cluster, &view);
     known = view.status && view.status->formed;
     *out = (struct runner_facts){.node = group->node,
                                  .hosts = cluster->hosts,
@@ -88,8 +88,8 @@ unsigned jobs_cluster_founders(const struct jobs_cluster *cluster, const struct 
 }
 
 /* The well voter with the longest log; NULL: none. */
-static const struct raft_peer_status *successor(const struct jobs_cluster *cluster,
-                                                const struct raft_status *raft, bool must_know_cluster)
+static const struct raft_peer_status *best_successor(const struct jobs_cluster *cluster,
+                                                     const struct raft_status *raft, bool must_know_cluster)
 {
     const struct raft_peer_status *best = NULL;
     struct group_member member;
@@ -110,7 +110,8 @@ static const struct raft_peer_status *successor(const struct jobs_cluster *clust
 
 bool jobs_cluster_hand_over(const struct jobs_cluster *cluster, const struct raft_status *raft)
 {
-    const struct raft_peer_status *peer = successor(cluster, raft, true) ?: successor(cluster, raft, false);
+    const struct raft_peer_status *peer =
+        best_successor(cluster, raft, true) ?: best_successor(cluster, raft, false);
 
     if (peer)
         group_transfer(cluster->group, peer->id, NULL);
@@ -136,14 +137,14 @@ static enum error_code change_members(const struct jobs_cluster *cluster, const 
     return ERR_OK;
 }
 
-static enum error_code lead(const struct jobs_cluster *cluster, const struct raft_status *raft,
-                            struct error *err)
+static enum error_code tend_leadership(const struct jobs_cluster *cluster, const struct raft_status *raft,
+                                       struct error *err)
 {
     const Mha__StatusReply *status = jobs_cluster_status(cluster);
     /* An arbiter's host fires no schedule, so any database host is better. */
-    const struct raft_peer_status *peer = successor(cluster, raft, true)
+    const struct raft_peer_status *peer = best_successor(cluster, raft, true)
                                               ?: cluster->watch ? NULL
-                                                                : successor(cluster, raft, false);
+                                                                : best_successor(cluster, raft, false);
 
     if (group_cannot_store(cluster->group)[0])
         jobs_cluster_hand_over(cluster, raft);
@@ -180,7 +181,7 @@ void jobs_cluster_follow(struct jobs_cluster *cluster, const struct raft_status 
     health_tell(&cluster->health, jobs_cluster_status(cluster) != NULL);
     failed = follow_keys(cluster, &err) != ERR_OK;
     if (raft->role == RAFT_LEADER && (raft->ready || group_cannot_store(cluster->group)[0]) &&
-        lead(cluster, raft, &err) != ERR_OK)
+        tend_leadership(cluster, raft, &err) != ERR_OK)
         failed = error_prefix(&err, "the queue's members cannot follow the cluster's yet");
     if (failed && repeat_is_due(&cluster->trouble, now_us, err.text))
         log_warning("%s", err.text);

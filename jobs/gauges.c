@@ -6,7 +6,7 @@
 /* Release 0.3.0 takes the zero for the start of a JobHealth, and drops what it cannot unpack as one. */
 static const uint8_t prefix[] = {0, 0xf};
 
-static struct gauge *find(struct gauges *gauges, uint64_t id)
+static struct gauge *find_gauge(struct gauges *gauges, uint64_t id)
 {
     for (unsigned i = 0; i < gauges->count; i++)
         if (gauges->others[i].id == id)
@@ -25,7 +25,7 @@ void gauges_follow(struct gauges *gauges, const struct raft_status *raft)
             gauges->others[i] = gauges->others[--gauges->count];
     }
     for (unsigned k = 0; k < raft->peer_count; k++)
-        if (!find(gauges, raft->peers[k].id))
+        if (!find_gauge(gauges, raft->peers[k].id))
             gauges->others[gauges->count++] = (struct gauge){.id = raft->peers[k].id, .wants_one = true};
 }
 
@@ -51,8 +51,8 @@ size_t gauges_pack(const struct gauges *gauges, const struct gauge *to, const st
     return sizeof prefix + mha__job_gauge__pack(&message, out + sizeof prefix);
 }
 
-static void note(const struct gauges *gauges, struct gauge *gauge, const Mha__JobGauge *message,
-                 uint64_t now_us)
+static void note_reading(const struct gauges *gauges, struct gauge *gauge, const Mha__JobGauge *message,
+                         uint64_t now_us)
 {
     /* The echo may be a little ahead, since the sender's clock has its own rate. */
     bool prompt = message->echo_us &&
@@ -81,8 +81,8 @@ bool gauges_take(struct gauges *gauges, const void *data, size_t size, uint64_t 
     if (size < sizeof prefix || memcmp(data, prefix, sizeof prefix) != 0)
         return false;
     message = mha__job_gauge__unpack(NULL, size - sizeof prefix, (const uint8_t *)data + sizeof prefix);
-    if (message && (gauge = find(gauges, message->host)))
-        note(gauges, gauge, message, now_us);
+    if (message && (gauge = find_gauge(gauges, message->host)))
+        note_reading(gauges, gauge, message, now_us);
     mha__job_gauge__free_unpacked(message, NULL);
     return true;
 }

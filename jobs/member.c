@@ -137,7 +137,7 @@ int64_t member_clock_error_us(const struct member *member, uint64_t id)
 /* ---- as the leader ---- */
 
 /* A new leader continues from the last entry. That was stamped no later than now, so the clock cannot gain. */
-static bool leads(struct member *member, const struct raft_status *raft, uint64_t now_us)
+static bool is_ready_leader(struct member *member, const struct raft_status *raft, uint64_t now_us)
 {
     if (raft->ready && member->clock_term != raft->term) {
         member->clock_term = raft->term;
@@ -178,7 +178,7 @@ bool member_receive(struct member *member, const struct raft_status *raft, struc
         return true;
     if (size == 0 || *(const uint8_t *)data == 0)
         return false;
-    if (size <= sizeof member->entry - STAMP_BYTES && leads(member, raft, time.now_us)) {
+    if (size <= sizeof member->entry - STAMP_BYTES && is_ready_leader(member, raft, time.now_us)) {
         memcpy(member->entry, data, size);
         stamp_and_propose(member, size, member_read_clock(member, time), 0);
     }
@@ -197,7 +197,7 @@ static bool is_silent(const struct member *member, const struct raft_status *raf
 }
 
 /* Returns in how many milliseconds it has something to do. */
-static uint64_t lead(struct member *member, const struct raft_status *raft, struct member_time time)
+static uint64_t act_as_leader(struct member *member, const struct raft_status *raft, struct member_time time)
 {
     const struct queue *queue = member->queue;
     const struct session *silent = TAILQ_FIRST(&queue->sessions);
@@ -276,8 +276,8 @@ static void send_to_leader(struct member *member, const struct raft_status *raft
         member->callbacks.send(member->context, raft->leader, member->entry, size);
 }
 
-static void host(struct member *member, const struct raft_status *raft, struct member_time time,
-                 bool has_leader)
+static void act_as_host(struct member *member, const struct raft_status *raft, struct member_time time,
+                        bool has_leader)
 {
     uint64_t resend_after_us = member->config.election_us / STEPS_PER_ELECTION;
     const struct batch *batch;
@@ -311,16 +311,16 @@ uint64_t member_step(struct member *member, const struct raft_status *raft, stru
 {
     struct member_time time = hosts_time;
     uint64_t next_us = member->config.election_us / STEPS_PER_ELECTION;
-    bool is_leader = leads(member, raft, time.now_us);
+    bool is_leader = is_ready_leader(member, raft, time.now_us);
 
     follow_members(member, raft, time.now_us);
     time = member_read_clock(member, hosts_time);
     send_gauges(member, raft, hosts_time);
     /* A follower is `current` once its leader is ready; before that, the leader would drop what it is sent. */
-    host(member, raft, time,
-         is_leader || (raft->current && raft->leader && raft->leader != member->config.id));
+    act_as_host(member, raft, time,
+                is_leader || (raft->current && raft->leader && raft->leader != member->config.id));
     if (is_leader && time.wall_us) {
-        uint64_t due_in_ms = lead(member, raft, time);
+        uint64_t due_in_ms = act_as_leader(member, raft, time);
 
         if (due_in_ms < next_us / 1000)
             next_us = MS_TO_US(due_in_ms);

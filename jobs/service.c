@@ -47,31 +47,31 @@ struct service {
     int exit_status;
 };
 
-static struct member_time now(void)
+static struct member_time current_time(void)
 {
     return (struct member_time){clock_now_us(), clock_wall_us()};
 }
 
-static void wake(void *context)
+static void wake_service(void *context)
 {
     event_active(((struct service *)context)->work, EV_TIMEOUT, 0);
 }
 
 /* ---- the member's callbacks ---- */
 
-static uint64_t propose(void *context, const void *data, size_t size)
+static uint64_t propose_entry(void *context, const void *data, size_t size)
 {
     uint64_t index;
 
     return group_propose(((struct service *)context)->group, data, size, &index, NULL) == ERR_OK ? index : 0;
 }
 
-static void send_to(void *context, uint64_t to, const void *data, size_t size)
+static void send_to_member(void *context, uint64_t to, const void *data, size_t size)
 {
     group_send(((struct service *)context)->group, to, data, size);
 }
 
-static void replied(void *context, const struct reply *reply)
+static void on_replied(void *context, const struct reply *reply)
 {
     struct service *service = context;
 
@@ -105,18 +105,18 @@ static void submit_step(void *context, const Mha__JobStep *step)
     member_submit(((struct service *)context)->member, &command);
 }
 
-static enum error_code launch(void *context, unsigned slot, const struct job *task, uint64_t until_us,
-                              struct error *err)
+static enum error_code launch_task(void *context, unsigned slot, const struct job *task, uint64_t until_us,
+                                   struct error *err)
 {
     return launches_start(((struct service *)context)->launches, slot, task, until_us, err);
 }
 
-static void extend(void *context, unsigned slot, uint64_t until_us)
+static void extend_lease(void *context, unsigned slot, uint64_t until_us)
 {
     launches_extend(((struct service *)context)->launches, slot, until_us);
 }
 
-static void stop(void *context, unsigned slot)
+static void stop_task(void *context, unsigned slot)
 {
     launches_stop(((struct service *)context)->launches, slot);
 }
@@ -131,11 +131,11 @@ static uint64_t next_instant(void *context, const Mha__Schedule *schedule, uint6
 
 /* ---- the group's callbacks ---- */
 
-static enum error_code apply(void *context, uint64_t index, uint64_t term, const void *data, size_t size,
-                             struct error *err)
+static enum error_code apply_entry(void *context, uint64_t index, uint64_t term, const void *data,
+                                   size_t size, struct error *err)
 {
     (void)term;
-    wake(context);
+    wake_service(context);
     return member_apply(((struct service *)context)->member, index, data, size, err);
 }
 
@@ -161,10 +161,10 @@ static void on_message(void *context, uint64_t from, const void *data, size_t si
     struct raft_status raft;
 
     group_status(service->group, &raft);
-    if (!member_receive(service->member, &raft, now(), data, size) &&
+    if (!member_receive(service->member, &raft, current_time(), data, size) &&
         health_take(&service->cluster.health, from, data, size))
         member_note_older(service->member, clock_now_us());
-    wake(service);
+    wake_service(service);
 }
 
 static void on_fatal(void *context, const char *why)
@@ -181,8 +181,8 @@ static void on_fatal(void *context, const char *why)
 static enum error_code open_group(struct service *service, const struct group_settings *group,
                                   struct error *err)
 {
-    static const struct group_callbacks callbacks = {.apply = apply,
-                                                     .changed = wake,
+    static const struct group_callbacks callbacks = {.apply = apply_entry,
+                                                     .changed = wake_service,
                                                      .message = on_message,
                                                      .fatal = on_fatal,
                                                      .write_state = write_state,
@@ -312,14 +312,14 @@ static void on_work(evutil_socket_t fd, short what, void *context)
     if (service->port)
         port_step(service->port);
     if (service->runner) {
-        struct member_time time = member_read_clock(service->member, now());
+        struct member_time time = member_read_clock(service->member, current_time());
 
         desk_step(service->desk);
         jobs_cluster_facts(&service->cluster, &facts);
         runner_step(service->runner, member_queue(service->member), &facts, raft.ready && time.wall_us, time);
     }
     jobs_cluster_follow(&service->cluster, &raft);
-    timer_set(service->timer, member_step(service->member, &raft, now()));
+    timer_set(service->timer, member_step(service->member, &raft, current_time()));
     if (!service->stop_by_us)
         note_state(service, &raft);
     else if (may_exit(service, &raft))
@@ -329,7 +329,7 @@ static void on_work(evutil_socket_t fd, short what, void *context)
 static void on_status(void *context)
 {
     jobs_cluster_give_way(&((struct service *)context)->cluster);
-    wake(context);
+    wake_service(context);
 }
 
 static void on_stop(evutil_socket_t number, short what, void *context)
@@ -346,7 +346,7 @@ static void on_stop(evutil_socket_t number, short what, void *context)
     if (!service->stop_by_us)
         service->stop_by_us =
             clock_now_us() + MS_TO_US(SUPERVISOR_TERM_MS) + 2 * service->settings->group.election_us;
-    wake(service);
+    wake_service(service);
 }
 
 static void on_drain(evutil_socket_t number, short what, void *context)
@@ -379,7 +379,8 @@ static enum error_code listen_for_members(struct service *service, struct error 
 
 static enum error_code start_for_operators(struct service *service, struct error *err)
 {
-    static const struct runner_callbacks callbacks = {submit_step, launch, extend, stop, next_instant};
+    static const struct runner_callbacks callbacks = {submit_step, launch_task, extend_lease, stop_task,
+                                                      next_instant};
     const struct jobs_settings *settings = service->settings;
     uint64_t id;
 
@@ -393,9 +394,10 @@ static enum error_code start_for_operators(struct service *service, struct error
     return desk_open(service->base, &service->cluster, service->member, service->work, &service->desk, err);
 }
 
-static enum error_code start(struct service *service, struct error *err)
+static enum error_code start_service(struct service *service, struct error *err)
 {
-    static const struct member_callbacks callbacks = {propose, send_to, replied, session_lost};
+    static const struct member_callbacks callbacks = {propose_entry, send_to_member, on_replied,
+                                                      session_lost};
     const struct jobs_settings *settings = service->settings;
     struct member_config config = {.election_us = settings->group.election_us,
                                    .jobs_max = settings->jobs_max,
@@ -403,7 +405,7 @@ static enum error_code start(struct service *service, struct error *err)
 
     service->base = memory_or_exit(event_base_new());
     service->work = memory_or_exit(event_new(service->base, -1, 0, on_work, service));
-    service->timer = memory_or_exit(timer_new_light(service->base, wake, service));
+    service->timer = memory_or_exit(timer_new_light(service->base, wake_service, service));
     service->drain = memory_or_exit(evsignal_new(service->base, SIGUSR1, on_drain, service));
     if (evsignal_add(service->drain, NULL) != 0 ||
         !program_watch_signals(&service->signals, service->base, on_stop, service))
@@ -428,10 +430,10 @@ int jobs_service_run(const struct jobs_settings *settings)
 
     health_begin(&service.cluster.health, settings->group.election_us);
     service.cluster.health.own.port_open = settings->beanstalk.listen[0];
-    if (start(&service, &err) == ERR_OK) {
+    if (start_service(&service, &err) == ERR_OK) {
         log_notice("version %s, node %s", MHA_VERSION, settings->group.node);
         notify_manager("READY=1");
-        wake(&service);
+        wake_service(&service);
         event_base_dispatch(service.base);
     } else {
         log_error("%s", err.text);

@@ -26,7 +26,7 @@ def compare(what, code, where, manual):
 
 
 def check_metrics():
-    code = {f"mha4rdb_{name}" for name in re.findall(r'\b(?:simple|gauge|counter)\(\s*writer,\s*"(\w+)"', read("gate/metrics.c"))}
+    code = {f"mha4rdb_{name}" for name in re.findall(r'\b(?:put_gauge|begin_gauge|begin_counter)\(\s*writer,\s*"(\w+)"', read("gate/metrics.c"))}
     compare("the metric", code, "mha4rdb-metrics(7)", set(re.findall(r"^\.It Cm (\w+)", read("man/mha4rdb-metrics.7"), re.M)))
     for path in glob.glob("packaging/monitoring/*"):
         asked = set(re.findall(r"\bmha4rdb_(?!as_patroni)\w+", read(path)))
@@ -45,7 +45,7 @@ def check_hooks():
     names = re.search(r"hook_names\[HOOK_KINDS\] = \{(.*?)\};", read("common/status/hook_state.c"), re.S).group(1)
     events = set(re.findall(r'"(\w+)"', names))
     compare("the event", events, "mha4rdb-hooks(8)", set(re.findall(r"^\.It Cm (\w+)", page, re.M)))
-    variables = set(re.findall(r'add\(list, "((?:MHA4RDB|ORC)_\w+)=', read("hooks/words.c")))
+    variables = set(re.findall(r'add_word\(list, "((?:MHA4RDB|ORC)_\w+)=', read("hooks/words.c")))
     tags = " ".join(re.findall(r"^\.It Ev (.*)", page, re.M))
     compare("the variable", variables, "mha4rdb-hooks(8)", set(re.findall(r"\b(?:MHA4RDB|ORC)_\w+", tags)))
 

@@ -20,7 +20,7 @@ static uint32_t get_u32(const uint8_t *at)
 }
 
 /* All `size` bytes; an end before them is an error. */
-static enum error_code read_all(struct net_stream *stream, void *data, size_t size, struct error *err)
+static enum error_code read_exactly(struct net_stream *stream, void *data, size_t size, struct error *err)
 {
     uint8_t *at = data;
 
@@ -46,11 +46,11 @@ static enum error_code read_failure(struct net_stream *stream, struct error *err
     char why[256] = "";
     uint32_t size;
 
-    TRY(read_all(stream, header, sizeof header, err));
+    TRY(read_exactly(stream, header, sizeof header, err));
     size = get_u32(header);
     if (size >= sizeof why)
         return error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
-    TRY(read_all(stream, why, size, err));
+    TRY(read_exactly(stream, why, size, err));
     return error_set(err, ERR_REFUSED, "the donor: %s", why);
 }
 
@@ -62,9 +62,9 @@ enum error_code chunks_ask(struct net_stream *stream, const char *token, uint64_
 
     make_hello(token, hello);
     TRY(net_stream_write(stream, hello, HELLO_BYTES, err));
-    TRY(read_all(stream, total, sizeof total, err));
+    TRY(read_exactly(stream, total, sizeof total, err));
     if (get_u32(total) == FAILED && get_u32(total + 4) == FAILED) {
-        TRY(read_all(stream, total, 4, err));
+        TRY(read_exactly(stream, total, 4, err));
         return read_failure(stream, err);
     }
     *total_bytes = (uint64_t)get_u32(total) << 32 | get_u32(total + 4);
@@ -81,7 +81,7 @@ enum error_code chunks_read(struct net_stream *stream, void *data, size_t size, 
 {
     uint8_t header[4];
     uint32_t length;
-    enum error_code code = read_all(stream, header, sizeof header, err);
+    enum error_code code = read_exactly(stream, header, sizeof header, err);
 
     *got = 0;
     if (code != ERR_OK)
@@ -91,7 +91,7 @@ enum error_code chunks_read(struct net_stream *stream, void *data, size_t size, 
         return read_failure(stream, err);
     if (length > size || length > CHUNK_BYTES_MAX)
         return error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
-    TRY(read_all(stream, data, length, err));
+    TRY(read_exactly(stream, data, length, err));
     *got = length;
     return ERR_OK;
 }
@@ -101,7 +101,7 @@ enum error_code chunks_hear(struct net_stream *stream, const char *token, struct
     char expected[HELLO_BYTES + 1], said[HELLO_BYTES];
     uint8_t refusal[8];
 
-    TRY(read_all(stream, said, sizeof said, err));
+    TRY(read_exactly(stream, said, sizeof said, err));
     make_hello(token, expected);
     if (CRYPTO_memcmp(said, expected, HELLO_BYTES) == 0)
         return ERR_OK;
@@ -119,7 +119,7 @@ enum error_code chunks_begin(struct net_stream *stream, uint64_t total_bytes, st
     put_u32(total, (uint32_t)(total_bytes >> 32));
     put_u32(total + 4, (uint32_t)total_bytes);
     TRY(net_stream_write(stream, total, sizeof total, err));
-    TRY(read_all(stream, &go, 1, err));
+    TRY(read_exactly(stream, &go, 1, err));
     if (go != 'g')
         return error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
     return ERR_OK;

@@ -21,7 +21,7 @@ struct way {
     char bytes[BUFFER_BYTES];
 };
 
-static int fail(const char *what)
+static int report_errno(const char *what)
 {
     fprintf(stderr, "mha4rdb-rebuild: %s: %s\n", what, strerror(errno));
     return 1;
@@ -38,7 +38,7 @@ static bool may_read(const struct way *way)
 }
 
 /* false: broken. */
-static bool move_on(struct way *way, bool readable, bool writable)
+static bool move_bytes(struct way *way, bool readable, bool writable)
 {
     if (readable && may_read(way)) {
         ssize_t got = read(way->from, way->bytes + way->used, sizeof way->bytes - way->used);
@@ -60,7 +60,7 @@ static bool move_on(struct way *way, bool readable, bool writable)
     return true;
 }
 
-static int join(int fd)
+static int relay_stdio(int fd)
 {
     static struct way in, out;
     bool shut = false;
@@ -73,10 +73,10 @@ static int join(int fd)
                                 {.fd = may_read(&out) ? out.from : -1, .events = POLLIN},
                                 {.fd = may_write(&out) ? out.to : -1, .events = POLLOUT}};
         if (poll(fds, 4, -1) < 0 && errno != EINTR)
-            return fail("poll");
-        if (!move_on(&out, fds[2].revents != 0, fds[3].revents != 0))
-            return fail("the service");
-        if (!move_on(&in, fds[0].revents != 0, fds[1].revents != 0)) {
+            return report_errno("poll");
+        if (!move_bytes(&out, fds[2].revents != 0, fds[3].revents != 0))
+            return report_errno("the service");
+        if (!move_bytes(&in, fds[0].revents != 0, fds[1].revents != 0)) {
             in.ended = true; /* the script has ended early: what it says comes by the other way */
             in.used = 0;
         }
@@ -88,7 +88,7 @@ static int join(int fd)
     if (out.used == END_BYTES && memcmp(out.bytes, CONNECT_END, END_BYTES) == 0)
         return 0;
     if (write(STDOUT_FILENO, out.bytes, out.used) < 0)
-        return fail("standard output");
+        return report_errno("standard output");
     fprintf(stderr, "the service failed; `journalctl -u 'mha4rdb-*'` shows why\n");
     return 1;
 }
@@ -99,19 +99,19 @@ int connect_run(const char *path)
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), status;
 
     if (fd < 0)
-        return fail("no socket");
+        return report_errno("no socket");
     if (strlen(path) >= sizeof address.sun_path) {
         errno = ENAMETOOLONG;
         close(fd);
-        return fail(path);
+        return report_errno(path);
     }
     strcpy(address.sun_path, path);
     if (connect(fd, (struct sockaddr *)&address, sizeof address) != 0) {
-        status = fail(path);
+        status = report_errno(path);
         close(fd);
         return status;
     }
-    status = join(fd);
+    status = relay_stdio(fd);
     close(fd);
     return status;
 }

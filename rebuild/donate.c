@@ -64,9 +64,9 @@ static enum error_code own_place(const struct rebuild_run *run, char *out, size_
 }
 
 /* The first one who knows the token. */
-static enum error_code meet(struct rebuild_run *run, int listener, const char *token, struct timeout *timeout,
-                            const struct net_stream_waiter *waiter, struct net_stream **out,
-                            struct error *err)
+static enum error_code accept_recipient(struct rebuild_run *run, int listener, const char *token,
+                                        struct timeout *timeout, const struct net_stream_waiter *waiter,
+                                        struct net_stream **out, struct error *err)
 {
     const struct group_settings *group = &run->settings->group;
     uint64_t end_us = clock_now_us() + OFFER_US;
@@ -106,8 +106,9 @@ static enum error_code keep_rate(struct rebuild_run *run, uint64_t began_us, uin
     return due_us > now_us ? run_pause(run, due_us - now_us, err) : ERR_OK;
 }
 
-static enum error_code pump(struct rebuild_run *run, const struct run *command, struct net_stream *stream,
-                            struct census *census, uint64_t total_bytes, struct error *err)
+static enum error_code pump_copy(struct rebuild_run *run, const struct run *command,
+                                 struct net_stream *stream, struct census *census, uint64_t total_bytes,
+                                 struct error *err)
 {
     char *bytes = malloc(READ_BYTES);
     uint64_t began_us = clock_now_us(), sent = 0;
@@ -135,7 +136,7 @@ static enum error_code pump(struct rebuild_run *run, const struct run *command, 
     return code;
 }
 
-static enum error_code serve(struct rebuild_run *run, struct net_stream *stream, struct error *err)
+static enum error_code serve_copy(struct rebuild_run *run, struct net_stream *stream, struct error *err)
 {
     const struct db_settings *database = &run->settings->database;
     uint64_t total_bytes = 0;
@@ -154,7 +155,7 @@ static enum error_code serve(struct rebuild_run *run, struct net_stream *stream,
     }
     io_close(&order.kept_file);
     if (code == ERR_OK)
-        code = pump(run, &command, stream, census, total_bytes, err);
+        code = pump_copy(run, &command, stream, census, total_bytes, err);
     if (code == ERR_OK)
         code = run_wait_for_child(run, &command, UINT64_MAX, err);
     run_stop(&command);
@@ -193,10 +194,10 @@ enum error_code donate_run(struct rebuild_run *run, struct error *err)
     TRY(own_place(run, address, sizeof address, err));
     TRY(net_stream_listen(address, &listener, &port, err));
     run_report(&offer);
-    code = meet(run, listener, token, &timeout, &waiter, &stream, err);
+    code = accept_recipient(run, listener, token, &timeout, &waiter, &stream, err);
     close(listener);
     if (code == ERR_OK)
-        code = serve(run, stream, err);
+        code = serve_copy(run, stream, err);
     net_stream_free(stream);
     return code;
 }

@@ -12,7 +12,7 @@
 
 #define PROGRAM "mha4rdb-rebuild"
 
-static int usage(void)
+static int print_usage(void)
 {
     fputs("usage: " PROGRAM " connect SOCKET\n"
           "       " PROGRAM " receive|donate -c agent.conf [-l LOCKFILE]   (started by mha4rdb-agent)\n"
@@ -21,7 +21,7 @@ static int usage(void)
     return 2;
 }
 
-static int finish(const struct rebuild_run *run, enum error_code code, const struct error *err)
+static int report_outcome(const struct rebuild_run *run, enum error_code code, const struct error *err)
 {
     struct rebuild_line last = {.verb = code == ERR_OK ? REBUILD_DONE : REBUILD_FAILED, .why = err->text};
     const char *text = err->text;
@@ -49,13 +49,13 @@ static int run_program(char **argv, const char *config_path, const char *lock_pa
     int status;
 
     if (code != ERR_OK)
-        return finish(&run, code, &err);
+        return report_outcome(&run, code, &err);
     log_set_level(settings.log_level);
     while (*kinds && strcmp((*kinds)->name, settings.database.kind->name) != 0)
         kinds++;
     run.kind = *kinds;
     if (!run.kind)
-        return finish(&run, db_kind_exec(settings.database.kind, argv, &err), &err);
+        return report_outcome(&run, db_kind_exec(settings.database.kind, argv, &err), &err);
     code = run_begin(&run, &settings, &err);
     if (code == ERR_OK && strcmp(verb, "donate") == 0)
         code = run.order.verb == REBUILD_DONATE
@@ -66,7 +66,7 @@ static int run_program(char **argv, const char *config_path, const char *lock_pa
                    ? receive_run(&run, lock_path, &err)
                    : error_set(&err, ERR_INVALID,
                                "the request is not a receive request, or no lock file is named");
-    status = finish(&run, code, &err);
+    status = report_outcome(&run, code, &err);
     run_end(&run);
     return status;
 }
@@ -84,7 +84,7 @@ int rebuild_main(int argc, char **argv, const struct rebuild_kind *const *kinds)
     if (argc == 3 && strcmp(argv[1], "connect") == 0)
         return connect_run(argv[2]);
     if (argc < 2 || (strcmp(argv[1], "receive") != 0 && strcmp(argv[1], "donate") != 0))
-        return usage();
+        return print_usage();
     optind = 2;
     while ((option = getopt(argc, argv, "c:l:")) != -1) {
         if (option == 'c')
@@ -92,10 +92,10 @@ int rebuild_main(int argc, char **argv, const struct rebuild_kind *const *kinds)
         else if (option == 'l')
             lock_path = optarg;
         else
-            return usage();
+            return print_usage();
     }
     if (optind != argc)
-        return usage();
+        return print_usage();
     log_open(PROGRAM, LOG_LEVEL_INFO);
     signal(SIGINT, SIG_IGN); /* a Ctrl-C for the agent: it decides */
     signal(SIGHUP, SIG_IGN);

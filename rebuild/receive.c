@@ -100,7 +100,7 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
 }
 
 /* Compares, and saves the errant transactions. */
-static enum error_code save(struct receive *receive, struct error *err)
+static enum error_code find_and_save_errant(struct receive *receive, struct error *err)
 {
     struct rebuild_run *run = receive->run;
     struct position theirs, known;
@@ -137,7 +137,7 @@ static enum error_code save(struct receive *receive, struct error *err)
 
 /* An earlier rebuild has saved what there was, and has begun to destroy: nothing here counts any more.
  * What is to be replaced file by file is half-made, and need not start: nobody waits for that. */
-static enum error_code begin_again(struct receive *receive, struct error *err)
+static enum error_code resume_rebuild(struct receive *receive, struct error *err)
 {
     struct position known;
     enum error_code code = must_run(receive) ? server_reach(receive->run, receive->own, err)
@@ -162,7 +162,7 @@ static enum error_code begin_again(struct receive *receive, struct error *err)
 
 /* Somebody has removed the binary log with its errant transactions, and the server cannot start without it:
  * there is nothing to save. This applies only if none of them was acknowledged to a client. */
-static bool has_lost_it(const struct receive *receive)
+static bool has_lost_errant_log(const struct receive *receive)
 {
     char which[256];
 
@@ -180,7 +180,7 @@ static enum error_code compare_and_save(struct receive *receive, struct error *e
     struct position known;
     enum error_code code = server_reach(receive->run, receive->own, err);
 
-    if (code == ERR_IO && has_lost_it(receive)) {
+    if (code == ERR_IO && has_lost_errant_log(receive)) {
         receive->kind->close(receive->own);
         code = receive->kind->position(receive->donor, &receive->theirs, err);
         read_known(receive, &known);
@@ -188,12 +188,12 @@ static enum error_code compare_and_save(struct receive *receive, struct error *e
     }
     if (code == ERR_OK)
         code = receive->kind->quiet(receive->run, receive->own, err);
-    return code == ERR_OK ? save(receive, err) : code;
+    return code == ERR_OK ? find_and_save_errant(receive, err) : code;
 }
 
 /* Nothing is saved of data that a restore has made obsolete. But the agent goes by the number of the epoch
  * record, and another cluster's may be lower too. A server that is down was judged by the restore's note. */
-static enum error_code abandon(struct receive *receive, struct error *err)
+static enum error_code abandon_data(struct receive *receive, struct error *err)
 {
     const struct rebuild_kind *kind = receive->kind;
     struct position theirs;
@@ -233,9 +233,9 @@ static enum error_code receive_copy(struct receive *receive, const char *lock_pa
     TRY(receive->kind->connect_other(receive->donor, settings, run->order.host, run->order.port, "the donor",
                                      err));
     if (run->order.abandoned && !receive_is_marked(receive))
-        TRY(abandon(receive, err));
+        TRY(abandon_data(receive, err));
     receive->unfinished = receive_is_marked(receive);
-    TRY(receive->unfinished ? begin_again(receive, err) : compare_and_save(receive, err));
+    TRY(receive->unfinished ? resume_rebuild(receive, err) : compare_and_save(receive, err));
     if (is_connected(receive))
         TRY(receive->kind->check_donor(receive, err));
     if (receive->restored.fd >= 0)

@@ -64,7 +64,7 @@ static void free_pair(struct pair *pair)
     free(pair);
 }
 
-static struct bufferevent *other(const struct pair *pair, const struct bufferevent *side)
+static struct bufferevent *other_side(const struct pair *pair, const struct bufferevent *side)
 {
     return side == pair->near ? pair->far : pair->near;
 }
@@ -72,7 +72,7 @@ static struct bufferevent *other(const struct pair *pair, const struct buffereve
 static void on_read(struct bufferevent *from, void *arg)
 {
     struct pair *pair = arg;
-    struct bufferevent *to = other(pair, from);
+    struct bufferevent *to = other_side(pair, from);
 
     if (from == pair->far)
         atomic_fetch_add(&pair->relay->bytes, evbuffer_get_length(bufferevent_get_input(from)));
@@ -84,7 +84,7 @@ static void on_read(struct bufferevent *from, void *arg)
 /* All that waited is written. */
 static void on_written(struct bufferevent *to, void *arg)
 {
-    bufferevent_enable(other(arg, to), EV_READ);
+    bufferevent_enable(other_side(arg, to), EV_READ);
 }
 
 static void on_last_written(struct bufferevent *to, void *arg)
@@ -103,7 +103,7 @@ static void on_end_of_last(struct bufferevent *side, short what, void *arg)
 static void on_event(struct bufferevent *side, short what, void *arg)
 {
     struct pair *pair = arg;
-    struct bufferevent *to = other(pair, side);
+    struct bufferevent *to = other_side(pair, side);
 
     if (what & BEV_EVENT_CONNECTED) {
         sockets_prepare(bufferevent_getfd(side), SILENCE_MS);
@@ -173,7 +173,7 @@ static void on_stop(evutil_socket_t fd, short what, void *arg)
     event_base_loopbreak(relay->base);
 }
 
-static void *run(void *arg)
+static void *run_relay(void *arg)
 {
     struct relay *relay = arg;
 
@@ -181,7 +181,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-static enum error_code listen_here(struct relay *relay, struct error *err)
+static enum error_code listen_on_loopback(struct relay *relay, struct error *err)
 {
     struct sockaddr_in here = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof here;
@@ -196,7 +196,7 @@ static enum error_code listen_here(struct relay *relay, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code make(struct relay *relay, unsigned rate_mb, struct error *err)
+static enum error_code start_relay(struct relay *relay, unsigned rate_mb, struct error *err)
 {
     size_t tick_bytes = rate_mb ? (size_t)rate_mb * 1000 * TICK_MS : INT32_MAX / BURST_TICKS;
     struct timeval tick = {.tv_usec = TICK_MS * 1000};
@@ -215,8 +215,8 @@ static enum error_code make(struct relay *relay, unsigned rate_mb, struct error 
     relay->stop_event = event_new(relay->base, relay->stop_fd, EV_READ, on_stop, relay);
     if (!relay->group || !relay->stop_event || event_add(relay->stop_event, NULL) != 0)
         return error_set(err, ERR_NO_MEMORY, "no memory for the relay");
-    code = listen_here(relay, err);
-    if (code == ERR_OK && pthread_create(&relay->thread, NULL, run, relay) != 0)
+    code = listen_on_loopback(relay, err);
+    if (code == ERR_OK && pthread_create(&relay->thread, NULL, run_relay, relay) != 0)
         code = error_set(err, ERR_NO_MEMORY, "no thread for the relay");
     relay->running = code == ERR_OK;
     return code;
@@ -235,7 +235,7 @@ enum error_code relay_start(struct relay **out, const struct sockaddr *donor, so
     }
     memcpy(&relay->donor, donor, size);
     relay->donor_size = size;
-    code = make(relay, rate_mb, err);
+    code = start_relay(relay, rate_mb, err);
     if (code == ERR_OK)
         *out = relay;
     else

@@ -12,7 +12,7 @@
 #include "rebuild/server.h"
 
 /* A restore has time limits of its own. */
-static enum error_code hear(struct receive *receive, enum rebuild_verb verb, struct error *err)
+static enum error_code await_verb(struct receive *receive, enum rebuild_verb verb, struct error *err)
 {
     struct restored *restored = &receive->restored;
     struct rebuild_line line;
@@ -50,7 +50,7 @@ enum error_code restored_find(struct receive *receive, struct error *err)
                    : error_set(err, ERR_IO, "the restore behind %s cannot be reached: %s", path,
                                strerror(errno));
     run_phase(receive->run, RESTORE_PHASE);
-    return hear(receive, REBUILD_OFFER, err);
+    return await_verb(receive, REBUILD_OFFER, err);
 }
 
 static enum error_code check_primary(struct receive *receive, struct query *primary, struct error *err)
@@ -68,7 +68,7 @@ static enum error_code check_primary(struct receive *receive, struct query *prim
     return receive->kind->check_restored(receive, primary, &now, err);
 }
 
-static enum error_code check(struct receive *receive, struct error *err)
+static enum error_code check_against_primary(struct receive *receive, struct error *err)
 {
     struct query *primary = receive->kind->open();
     enum error_code code =
@@ -103,16 +103,16 @@ enum error_code restored_copy(struct receive *receive, struct error *err)
 {
     bool was_running = receive->kind->is_connected(receive->own);
 
-    TRY(check(receive, err));
+    TRY(check_against_primary(receive, err));
     if (!receive->unfinished)
         TRY(receive_recheck(receive, err));
     run_phase(receive->run, "preparing");
     TRY(stop_and_mark(receive, err));
     restore_socket_send(receive->restored.fd, &(struct rebuild_line){.verb = REBUILD_WANT});
-    TRY(hear(receive, REBUILD_DONE, err));
+    TRY(await_verb(receive, REBUILD_DONE, err));
     TRY(receive->kind->start_restored(receive, err));
     /* Some checks need this server's identity. */
-    return !was_running ? check(receive, err) : ERR_OK;
+    return !was_running ? check_against_primary(receive, err) : ERR_OK;
 }
 
 void restored_finish(struct receive *receive, const char *why)

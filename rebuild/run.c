@@ -13,7 +13,7 @@
 
 #define REPORT_US 200000u
 
-static enum error_code cancelled(struct error *err)
+static enum error_code cancelled_error(struct error *err)
 {
     return error_set(err, ERR_BUSY, "cancelled");
 }
@@ -61,7 +61,7 @@ enum error_code run_wait_until(struct rebuild_run *run, int fd, short events, ui
         if (now_us >= until_us)
             return ERR_OK;
     }
-    return cancelled(err);
+    return cancelled_error(err);
 }
 
 enum error_code run_wait(struct rebuild_run *run, int fd, short events, struct error *err)

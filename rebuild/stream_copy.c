@@ -33,8 +33,8 @@ static enum error_code dial_with_any_key(const char *address, const struct group
     return code;
 }
 
-static enum error_code dial(struct receive *receive, const struct net_stream_waiter *waiter,
-                            struct net_stream **stream, uint64_t *total_bytes, struct error *err)
+static enum error_code dial_donor(struct receive *receive, const struct net_stream_waiter *waiter,
+                                  struct net_stream **stream, uint64_t *total_bytes, struct error *err)
 {
     const struct group_settings *group = &receive->run->settings->group;
     struct rebuild_line want = {.verb = REBUILD_WANT}, offer;
@@ -96,8 +96,8 @@ static void hear_line(void *context, const char *line)
         snprintf(taker->why, sizeof taker->why, "%s", line + 7);
 }
 
-static enum error_code feed(struct rebuild_run *run, struct stream_taker *taker, const char *data,
-                            size_t size, struct error *err)
+static enum error_code feed_command(struct rebuild_run *run, struct stream_taker *taker, const char *data,
+                                    size_t size, struct error *err)
 {
     while (size > 0) {
         ssize_t n = write(taker->command.in, data, size);
@@ -114,8 +114,8 @@ static enum error_code feed(struct rebuild_run *run, struct stream_taker *taker,
     return ERR_OK;
 }
 
-static enum error_code pump(struct rebuild_run *run, struct net_stream *stream, uint64_t total_bytes,
-                            struct stream_taker *taker, struct error *err)
+static enum error_code pump_copy(struct rebuild_run *run, struct net_stream *stream, uint64_t total_bytes,
+                                 struct stream_taker *taker, struct error *err)
 {
     char *chunk = malloc(CHUNK_BYTES_MAX);
     uint64_t done = 0;
@@ -126,7 +126,7 @@ static enum error_code pump(struct rebuild_run *run, struct net_stream *stream, 
         code = chunks_read(stream, chunk, CHUNK_BYTES_MAX, &got, err);
         if (code != ERR_OK || got == 0)
             break;
-        code = feed(run, taker, chunk, got, err);
+        code = feed_command(run, taker, chunk, got, err);
         done += got;
         run_progress(run, done, total_bytes > done ? total_bytes : done);
         while (run_read(&taker->command))
@@ -146,7 +146,7 @@ static enum error_code await_command(struct rebuild_run *run, struct run *comman
     return run_wait_for_child(run, command, UINT64_MAX, err);
 }
 
-static enum error_code explain(const struct stream_taker *taker, struct error *err)
+static enum error_code explain_failure(const struct stream_taker *taker, struct error *err)
 {
     const struct run_result *result = &taker->command.result;
 
@@ -156,8 +156,8 @@ static enum error_code explain(const struct stream_taker *taker, struct error *e
                      result->status != 0 ? result->how : "reported no position", result->cause);
 }
 
-static enum error_code take(struct receive *receive, struct net_stream *stream, uint64_t total_bytes,
-                            struct stream_taker *taker, struct error *err)
+static enum error_code take_copy(struct receive *receive, struct net_stream *stream, uint64_t total_bytes,
+                                 struct stream_taker *taker, struct error *err)
 {
     struct rebuild_run *run = receive->run;
     enum error_code sent, code = run_start_receive(run, &taker->command, hear_line, taker, err);
@@ -166,7 +166,7 @@ static enum error_code take(struct receive *receive, struct net_stream *stream, 
         return code;
     code = chunks_go(stream, err);
     if (code == ERR_OK)
-        code = pump(run, stream, total_bytes, taker, err);
+        code = pump_copy(run, stream, total_bytes, taker, err);
     sent = code;
     if (sent == ERR_OK) {
         io_close(&taker->command.in);
@@ -176,7 +176,7 @@ static enum error_code take(struct receive *receive, struct net_stream *stream, 
     if (sent == ERR_OK || taker->stopped_reading) {
         code = await_command(run, &taker->command, err);
         if (code == ERR_OK && (taker->command.result.status != 0 || !taker->position[0] || sent != ERR_OK))
-            code = explain(taker, err);
+            code = explain_failure(taker, err);
         taker->unsettled = sent == ERR_OK && taker->command.child.pid > 0;
     }
     run_stop(&taker->command);
@@ -185,8 +185,8 @@ static enum error_code take(struct receive *receive, struct net_stream *stream, 
 
 /* ---- the course ---- */
 
-static enum error_code finish(struct receive *receive, const struct stream_copy_kind *kind,
-                              const struct stream_taker *taker, struct error *err)
+static enum error_code finish_copy(struct receive *receive, const struct stream_copy_kind *kind,
+                                   const struct stream_taker *taker, struct error *err)
 {
     enum error_code code;
 
@@ -200,7 +200,7 @@ static enum error_code finish(struct receive *receive, const struct stream_copy_
 
 /* What was there is there again; only the marker may stay. But what an earlier rebuild has left half-made is
  * no database yet. */
-static void restore(struct receive *receive, const struct stream_taker *taker)
+static void restore_old_server(struct receive *receive, const struct stream_taker *taker)
 {
     struct error err;
 
@@ -225,7 +225,7 @@ enum error_code stream_copy(struct receive *receive, const struct stream_copy_ki
     bool stopped = false;
     enum error_code code;
 
-    code = dial(receive, &waiter, &stream, &total_bytes, err);
+    code = dial_donor(receive, &waiter, &stream, &total_bytes, err);
     if (code == ERR_OK)
         code = check_space(receive, kind, total_bytes, err);
     if (code == ERR_OK)
@@ -238,11 +238,11 @@ enum error_code stream_copy(struct receive *receive, const struct stream_copy_ki
     if (code == ERR_OK)
         code = receive_mark(receive, err);
     if (code == ERR_OK)
-        code = take(receive, stream, total_bytes, &taker, err);
+        code = take_copy(receive, stream, total_bytes, &taker, err);
     net_stream_free(stream);
     if (code == ERR_OK)
-        code = finish(receive, kind, &taker, err);
+        code = finish_copy(receive, kind, &taker, err);
     else if (stopped)
-        restore(receive, &taker);
+        restore_old_server(receive, &taker);
     return code;
 }

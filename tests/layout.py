@@ -122,6 +122,16 @@ def retired_error_forms() -> list[str]:
             for path, text in texts.items() for form, pattern in RETIRED.items() for match in re.finditer(pattern, text)]
 
 
+# Terms of the field, and a constructor named after its type.
+ONE_WORD_NAMES = {"get32", "get64", "hmac", "put32", "put64", "span"}
+
+
+def one_word_functions() -> list[str]:
+    static = re.compile(r"(?m)^(?:__attribute__\(\(.*\)\)\s)?static\b(?:__attribute__\(\(.*\)\)|[^;={}()])*?\b([a-z0-9]+)\(")
+    return [f"{path}: the static function {name} needs a name that says what it acts on"
+            for path in sources("*.[ch]") for name in sorted(set(static.findall(path.read_text())) - ONE_WORD_NAMES)]
+
+
 def unknown_folders() -> list[str]:
     folders = {path.parts[0] for pattern in ("*/*.c", "*/*/*.c") for path in pathlib.Path().glob(pattern)}
     return [f"{folder}/ is not in USES of tests/layout.py" for folder in sorted(folders - {*USES, "tests", "build"})]
@@ -136,7 +146,7 @@ def symbols_defined_twice(objects: list[pathlib.Path]) -> list[str]:
 def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
-    problems += private_renames() + health_comparisons() + risen_counts()
+    problems += private_renames() + health_comparisons() + risen_counts() + one_word_functions()
     problems += retired_error_forms()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0

@@ -28,7 +28,7 @@ static bool is_v6(const struct address *address)
     return address->settings->address.family == AF_INET6;
 }
 
-static int remove_from(struct address *address, int index)
+static int remove_from_link(struct address *address, int index)
 {
     unsigned removed = 0;
     int problem = netlink_remove(address->netlink, index, &address->settings->address, &removed);
@@ -149,7 +149,7 @@ bool address_is_gone(struct address *address)
 
     if (address->facts.own || (!address->lease.held && address->index == 0))
         return true; /* the virtual one is not there */
-    if (address->lease.held || remove_from(address, address->index) != 0)
+    if (address->lease.held || remove_from_link(address, address->index) != 0)
         return false;
     lease_done(&address->lease, LEASE_REMOVE, started_us, clock_now_us(), true);
     return true;
@@ -170,7 +170,7 @@ static void note_outcome(struct address *address, enum lease_action action, int 
     }
 }
 
-static int carry_out(struct address *address, const struct lease_step *step)
+static int carry_out_step(struct address *address, const struct lease_step *step)
 {
     switch (step->action) {
     case LEASE_PROBE:
@@ -183,7 +183,7 @@ static int carry_out(struct address *address, const struct lease_step *step)
         return netlink_put(address->netlink, address->index, &address->settings->address,
                            address->settings->prefix_length, step->lifetime_s, address->number);
     case LEASE_REMOVE:
-        return remove_from(address, address->index);
+        return remove_from_link(address, address->index);
     case LEASE_ANNOUNCE:
         /* A client that came too early would be dropped, and wait for a second. */
         address->settling = address->settling && address->lease.announced == 0;
@@ -197,7 +197,7 @@ static int carry_out(struct address *address, const struct lease_step *step)
 
 static void remove_stray(struct address *address)
 {
-    int problem = remove_from(address, address->stray_index);
+    int problem = remove_from_link(address, address->stray_index);
 
     if (problem)
         log_error("%s is also on another interface (number %d) and cannot be removed there: %s",
@@ -257,7 +257,7 @@ uint64_t address_run(struct address *address, bool may_leave)
             remove_stray(address);
         if (step.action == LEASE_WAIT || (step.action == LEASE_REMOVE && !may_leave))
             break;
-        problem = carry_out(address, &step);
+        problem = carry_out_step(address, &step);
         lease_done(&address->lease, step.action, started_us, clock_now_us(), problem == 0);
         added = added || (step.action == LEASE_ADD && problem == 0);
         /* No ARP here (loopback, a tunnel): nobody to ask or to tell. Or the interface is just gone, as

@@ -31,7 +31,7 @@ struct ending {
     unsigned count, ended[VIPD_ADDRESSES_MAX];
 };
 
-static struct destroy_request to_destroy(const struct inet_diag_msg *found, uint16_t flags)
+static struct destroy_request destroy_request_for(const struct inet_diag_msg *found, uint16_t flags)
 {
     return (struct destroy_request){
         .header = {.nlmsg_len = sizeof(struct destroy_request),
@@ -42,7 +42,7 @@ static struct destroy_request to_destroy(const struct inet_diag_msg *found, uint
 }
 
 /* The requests go many at a time, a third of the cost, and unacknowledged: what fails has ended by itself. */
-static int flush(struct ending *ending)
+static int flush_requests(struct ending *ending)
 {
     size_t size = ending->count * sizeof ending->requests[0];
 
@@ -56,24 +56,24 @@ static int flush(struct ending *ending)
 /* One without an inode is no process's: the server has not accepted it yet, and to end it while the listener
  * is closed is a use after free in many kernels of 2025 and 2026 ("tcp: avoid double destroy in tcp_abort()
  * of an unaccepted child"). */
-static int end_one(void *context, unsigned address, const struct inet_diag_msg *found)
+static int end_connection(void *context, unsigned address, const struct inet_diag_msg *found)
 {
     struct ending *ending = context;
 
     if (found->idiag_inode == 0)
         return 0;
-    ending->requests[ending->count++] = to_destroy(found, 0);
+    ending->requests[ending->count++] = destroy_request_for(found, 0);
     ending->ended[address]++;
-    return ending->count == DESTROYED_AT_ONCE ? flush(ending) : 0;
+    return ending->count == DESTROYED_AT_ONCE ? flush_requests(ending) : 0;
 }
 
 /* Tries both requests, with no state and for a connection that nobody has. That also loads the kernel's
  * module and touches the memory, before it matters. 0 or an errno. */
-static int try_out(const struct vipd_settings *settings, int netlink)
+static int try_requests(const struct vipd_settings *settings, int netlink)
 {
     const struct inet_diag_msg nobody = {.idiag_family = AF_INET, .id.idiag_src = {INADDR_BROADCAST}};
-    const struct destroy_request request = to_destroy(&nobody, NLM_F_ACK);
-    int problem = diag_list(settings, 1, 0, end_one, NULL);
+    const struct destroy_request request = destroy_request_for(&nobody, NLM_F_ACK);
+    int problem = diag_list(settings, 1, 0, end_connection, NULL);
     struct {
         struct nlmsghdr header;
         struct nlmsgerr outcome;
@@ -101,7 +101,7 @@ static void answer_questions(int keeper, void *context)
 {
     const struct vipd_settings *settings = context;
     const int netlink = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    const int unable = netlink < 0 ? errno : try_out(settings, netlink);
+    const int unable = netlink < 0 ? errno : try_requests(settings, netlink);
     struct question question;
 
     if (unable)
@@ -111,11 +111,11 @@ static void answer_questions(int keeper, void *context)
                     strerror(unable));
     while (recv(keeper, &question, sizeof question, 0) == sizeof question) {
         struct ending ending = {.until_us = question.until_us, .netlink = netlink};
-        int problem =
-            unable ? 0
-                   : diag_list(settings, (vipd_set)question.addresses, DIAG_STATES_OPEN, end_one, &ending);
+        int problem = unable ? 0
+                             : diag_list(settings, (vipd_set)question.addresses, DIAG_STATES_OPEN,
+                                         end_connection, &ending);
 
-        problem = problem ? problem : flush(&ending);
+        problem = problem ? problem : flush_requests(&ending);
         send(keeper, "", 1, MSG_NOSIGNAL);
         for (unsigned i = 0; i < settings->address_count; i++)
             if (question.addresses >> i & 1)

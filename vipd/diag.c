@@ -18,7 +18,8 @@ struct condition {
 };
 
 /* Only this older form of the request, which `ss` uses too, does both families at once. */
-static int ask(int netlink, const struct vipd_settings *settings, vipd_set addresses, uint32_t states)
+static int request_dump(int netlink, const struct vipd_settings *settings, vipd_set addresses,
+                        uint32_t states)
 {
     struct {
         struct nlmsghdr header;
@@ -56,7 +57,7 @@ int diag_list(const struct vipd_settings *settings, vipd_set addresses, uint32_t
     static char packet[BUFFER_BYTES] __attribute__((aligned(8)));
     /* Opened for each list: what an earlier one has left unread is gone with its socket. */
     int netlink = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    int problem = netlink < 0 ? errno : ask(netlink, settings, addresses, states);
+    int problem = netlink < 0 ? errno : request_dump(netlink, settings, addresses, states);
 
     while (problem == 0) {
         ssize_t left = recv(netlink, packet, sizeof packet, 0);

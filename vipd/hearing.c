@@ -15,7 +15,7 @@
 #define SYN 0x02
 #define ACK 0x10
 
-static int attach(int socket, struct sock_filter *program, unsigned short length)
+static int attach_program(int socket, struct sock_filter *program, unsigned short length)
 {
     const struct sock_fprog fprog = {.len = length, .filter = program};
 
@@ -26,7 +26,7 @@ static int attach(int socket, struct sock_filter *program, unsigned short length
 #define LOAD(width, offset) BPF_STMT(BPF_LD | (width) | BPF_ABS, offset)
 
 /* Offsets are from the IP header on. Only what was sent to this host: the rest does not wake anybody. */
-static int filter(const struct hearing *hearing)
+static int set_filter(const struct hearing *hearing)
 {
     const bool new_only = hearing->new_only, v6 = hearing->address.family == AF_INET6;
     const struct sock_filter v4_header = BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, 0),
@@ -46,7 +46,7 @@ static int filter(const struct hearing *hearing)
     };
     /* clang-format on */
 
-    return attach(hearing->socket, program, sizeof program / sizeof program[0]);
+    return attach_program(hearing->socket, program, sizeof program / sizeof program[0]);
 }
 
 void hearing_start(const struct hearing *hearing, int interface)
@@ -56,7 +56,7 @@ void hearing_start(const struct hearing *hearing, int interface)
                                           htons(hearing->address.family == AF_INET6 ? ETH_P_IPV6 : ETH_P_IP),
                                       .sll_ifindex = interface};
 
-    filter(hearing);
+    set_filter(hearing);
     /* Fails where the interface is gone, and then nothing arrives there. */
     (void)!bind(hearing->socket, (const struct sockaddr *)&where, sizeof where);
 }
@@ -67,13 +67,13 @@ void hearing_stop(const struct hearing *hearing)
 {
     struct sock_filter nothing = BPF_STMT(BPF_RET | BPF_K, 0);
 
-    attach(hearing->socket, &nothing, 1);
+    attach_program(hearing->socket, &nothing, 1);
 }
 
-static bool open_one(struct ip_address address, bool new_only, struct hearing *out)
+static bool open_hearing(struct ip_address address, bool new_only, struct hearing *out)
 {
     *out = (struct hearing){socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0), address, new_only};
-    return out->socket >= 0 && filter(out) == 0;
+    return out->socket >= 0 && set_filter(out) == 0;
 }
 
 void hearing_begin(struct hearings *hearings, const struct vipd_settings *settings, int server)
@@ -93,8 +93,8 @@ void hearing_begin(struct hearings *hearings, const struct vipd_settings *settin
                 "%s: cannot notify the clients of a lost host: no raw socket: %s; the unit must allow "
                 "AF_INET and AF_INET6",
                 settings->addresses[i].text, strerror(errno));
-        fine = open_one(address, false, &hearings->listeners[i]) &&
-               open_one(address, true, &hearings->arrivals[i]);
+        fine = open_hearing(address, false, &hearings->listeners[i]) &&
+               open_hearing(address, true, &hearings->arrivals[i]);
     }
     if (fine)
         hearings->helper = privileges_start(settings, ROLE_CLIENTS, clients_run, hearings);

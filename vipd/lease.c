@@ -12,12 +12,12 @@
 static const uint32_t burst_us[] = {0, 50000, 150000, 350000, 1000000};
 #define BURST_COUNT (sizeof burst_us / sizeof burst_us[0])
 
-static uint64_t later(uint64_t a, uint64_t b)
+static uint64_t max_us(uint64_t a, uint64_t b)
 {
     return a > b ? a : b;
 }
 
-static uint64_t sooner(uint64_t a, uint64_t b)
+static uint64_t min_us(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
@@ -66,7 +66,7 @@ enum lease_verdict lease_grant(struct vip_lease *lease, uint64_t now_us, uint64_
             0; /* its lifetime there was made for a later deadline: refresh it to this one */
     lease->deadline_us = deadline_us;
     lease->length_us = deadline_us - now_us;
-    lease->remove_by_us = deadline_us - sooner(removal_cost_us(lease), lease->length_us / 3);
+    lease->remove_by_us = deadline_us - min_us(removal_cost_us(lease), lease->length_us / 3);
     return LEASE_ACCEPTED;
 }
 
@@ -92,7 +92,7 @@ void lease_set_held(struct vip_lease *lease, uint64_t now_us, bool held)
          * not. */
         lease->kernel_until_us = 0;
     } else if (lease->deadline_us) {
-        lease->retry_us = later(lease->retry_us, later(now_us, lease->added_us + LEASE_PUT_BACK_US));
+        lease->retry_us = max_us(lease->retry_us, max_us(now_us, lease->added_us + LEASE_PUT_BACK_US));
     }
     lease->held = held;
 }
@@ -124,9 +124,9 @@ void lease_see_other(struct vip_lease *lease, uint64_t now_us)
 uint64_t lease_removal_lead_us(const struct vip_lease *lease)
 {
     /* A short lease, of a fast profile, gives up no more than a twentieth for its connections. */
-    uint64_t connections_us = sooner(LEASE_CONNECTIONS_US, lease->length_us / 20);
+    uint64_t connections_us = min_us(LEASE_CONNECTIONS_US, lease->length_us / 20);
 
-    return sooner(removal_cost_us(lease) + connections_us, lease->length_us / 3);
+    return min_us(removal_cost_us(lease) + connections_us, lease->length_us / 3);
 }
 
 /* A step that gives the address a lifetime in the kernel: the remaining lease in whole seconds, rounded up.
@@ -144,11 +144,11 @@ static struct lease_step act_with_lifetime(struct vip_lease *lease, enum lease_a
 static struct lease_step wait_until(const struct vip_lease *lease, uint64_t wake_us)
 {
     if (lease->conflict)
-        wake_us = sooner(wake_us, lease->conflict_us + LEASE_CONFLICT_MEMORY_US);
+        wake_us = min_us(wake_us, lease->conflict_us + LEASE_CONFLICT_MEMORY_US);
     return (struct lease_step){.action = LEASE_WAIT, .wake_us = wake_us};
 }
 
-static struct lease_step act(enum lease_action action)
+static struct lease_step step_for(enum lease_action action)
 {
     return (struct lease_step){.action = action};
 }
@@ -159,7 +159,7 @@ static struct lease_step next_unleased(const struct vip_lease *lease, uint64_t n
         return wait_until(lease, LEASE_NEVER);
     if (now_us < lease->retry_us)
         return wait_until(lease, lease->retry_us);
-    return act(LEASE_REMOVE);
+    return step_for(LEASE_REMOVE);
 }
 
 static struct lease_step next_to_take(struct vip_lease *lease, uint64_t now_us, uint64_t end_us)
@@ -167,12 +167,12 @@ static struct lease_step next_to_take(struct vip_lease *lease, uint64_t now_us, 
     if (!lease->there)
         return wait_until(lease, end_us);
     if (now_us < lease->retry_us)
-        return wait_until(lease, sooner(lease->retry_us, end_us));
+        return wait_until(lease, min_us(lease->retry_us, end_us));
     if (!lease->taken && lease->link_up) {
         if (!lease->probed)
-            return act(LEASE_PROBE);
+            return step_for(LEASE_PROBE);
         if (now_us < lease->probe_until_us)
-            return wait_until(lease, sooner(lease->probe_until_us, end_us));
+            return wait_until(lease, min_us(lease->probe_until_us, end_us));
     }
     return act_with_lifetime(lease, LEASE_ADD, now_us);
 }
@@ -184,12 +184,12 @@ static struct lease_step next_to_keep(struct vip_lease *lease, uint64_t now_us, 
     if (lease->kernel_until_us < lease->deadline_us) {
         if (now_us >= lease->retry_us)
             return act_with_lifetime(lease, LEASE_REFRESH, now_us);
-        wake_us = sooner(wake_us, lease->retry_us);
+        wake_us = min_us(wake_us, lease->retry_us);
     }
     if (lease->link_up) {
         if (now_us >= lease->announce_us)
-            return act(LEASE_ANNOUNCE);
-        wake_us = sooner(wake_us, lease->announce_us);
+            return step_for(LEASE_ANNOUNCE);
+        wake_us = min_us(wake_us, lease->announce_us);
     }
     return wait_until(lease, wake_us);
 }

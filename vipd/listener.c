@@ -31,7 +31,7 @@ static bool is_served(const char *path)
 }
 
 /* On a file system without ACLs everybody may connect, and is turned away unless it is the peer. */
-static bool admit(const char *path, uid_t peer)
+static bool admit_peer(const char *path, uid_t peer)
 {
     const uint16_t both = htole16(ACL_READ | ACL_WRITE);
     const struct {
@@ -65,7 +65,7 @@ enum error_code listener_open(const struct vipd_settings *settings, int *out, st
         what = "cannot replace the socket left by an earlier run";
     else if (bind(*out, (struct sockaddr *)&where, sizeof where) < 0 || listen(*out, BACKLOG) < 0)
         what = "cannot be bound";
-    else if (settings->peer_uid != geteuid() && !admit(path, settings->peer_uid))
+    else if (settings->peer_uid != geteuid() && !admit_peer(path, settings->peer_uid))
         what = "cannot be given to peer_user";
     if (!what)
         return ERR_OK;

@@ -132,7 +132,7 @@ static enum error_code start_helpers(struct error *err)
 }
 
 /* Everything that needs more than CAP_NET_ADMIN, then the end of that. */
-static enum error_code start(struct error *err)
+static enum error_code start_keeper(struct error *err)
 {
     sigset_t set;
 
@@ -157,7 +157,7 @@ static enum error_code start(struct error *err)
 }
 
 /* What an earlier run left on the interfaces goes before anybody is served. */
-static void clean_up(void)
+static void remove_leftovers(void)
 {
     EACH_ADDRESS (address) {
         if (address->index == 0)
@@ -217,7 +217,7 @@ static void watch_helper(struct pollfd *watched, int *helper, const char *job)
 enum { POLL_TIMER, POLL_SIGNALS, POLL_NETLINK, POLL_SERVER, POLL_RESET, POLL_CLIENTS, POLL_ANNOUNCE };
 
 /* Until SIGTERM or SIGINT; false: until the agent cannot be heard any more. */
-static bool serve(void)
+static bool serve_agent(void)
 {
     struct pollfd polls[POLL_ANNOUNCE + VIPD_ADDRESSES_MAX] = {
         {timer, POLLIN, 0},  {signals, POLLIN, 0},       {netlink.events, POLLIN, 0},
@@ -244,7 +244,7 @@ static bool serve(void)
 
 /* Removes the addresses and reports that to the agent. false: the kernel refused, and will remove them when
  * their lifetimes end. */
-static bool stop(void)
+static bool stop_keeper(void)
 {
     bool held = true;
 
@@ -280,18 +280,18 @@ int main(int argc, char **argv)
         return status;
     log_set_level(settings.log_level);
     log_never_wait();
-    if (start(&err) != ERR_OK) {
+    if (start_keeper(&err) != ERR_OK) {
         log_error("%s", err.text);
         _exit(EXIT_FAILURE);
     }
     if (!rescan_addresses())
         _exit(EXIT_FAILURE);
-    clean_up();
+    remove_leftovers();
     log_notice("version " MHA_VERSION ": %u address%s, socket %s", settings.address_count,
                settings.address_count == 1 ? "" : "es", settings.socket);
     notify_manager("READY=1");
-    if (!(signalled = serve()))
+    if (!(signalled = serve_agent()))
         log_error("the helper that serves the agent has exited; vipd ends too, to be started again");
-    _exit(stop() && signalled ? EXIT_SUCCESS
-                              : EXIT_FAILURE); /* exit(3) may need calls that are not allowed */
+    _exit(stop_keeper() && signalled ? EXIT_SUCCESS
+                                     : EXIT_FAILURE); /* exit(3) may need calls that are not allowed */
 }

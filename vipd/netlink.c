@@ -79,7 +79,7 @@ static struct nlattr *find_inside(const struct nlattr *outer, int type)
 
 /* The value of an attribute that has `size` bytes, or any number for 0; else NULL. `fixed`: what precedes the
  * attributes. */
-static const void *find(struct nlmsghdr *header, int fixed, int type, int size)
+static const void *find_attribute(struct nlmsghdr *header, int fixed, int type, int size)
 {
     const struct nlattr *found = nlmsg_find_attr(header, fixed, type);
 
@@ -89,9 +89,9 @@ static const void *find(struct nlmsghdr *header, int fixed, int type, int size)
 static void report_link(struct nlmsghdr *header, const struct netlink_callbacks *callbacks)
 {
     const struct ifinfomsg *info = nlmsg_data(header);
-    const char *name = find(header, sizeof *info, IFLA_IFNAME, 0);
-    const uint8_t *mac = find(header, sizeof *info, IFLA_ADDRESS, MAC_BYTES);
-    const uint32_t *event = find(header, sizeof *info, IFLA_EVENT, sizeof *event);
+    const char *name = find_attribute(header, sizeof *info, IFLA_IFNAME, 0);
+    const uint8_t *mac = find_attribute(header, sizeof *info, IFLA_ADDRESS, MAC_BYTES);
+    const uint32_t *event = find_attribute(header, sizeof *info, IFLA_EVENT, sizeof *event);
     const struct nlattr *v6 = find_inside(
         find_inside(nlmsg_find_attr(header, sizeof *info, IFLA_AF_SPEC), AF_INET6), IFLA_INET6_CONF);
     struct netlink_link link = {0};
@@ -116,8 +116,9 @@ static void report_link(struct nlmsghdr *header, const struct netlink_callbacks 
 static bool is_leased(const struct netlink *netlink, struct nlmsghdr *header)
 {
     const struct ifaddrmsg *info = nlmsg_data(header);
-    const uint8_t *mark = find(header, sizeof *info, ADDRESS_PROTOCOL, 1);
-    const struct ifa_cacheinfo *lifetime = find(header, sizeof *info, IFA_CACHEINFO, sizeof *lifetime);
+    const uint8_t *mark = find_attribute(header, sizeof *info, ADDRESS_PROTOCOL, 1);
+    const struct ifa_cacheinfo *lifetime =
+        find_attribute(header, sizeof *info, IFA_CACHEINFO, sizeof *lifetime);
 
     if (!lifetime || lifetime->ifa_valid == UINT32_MAX)
         return false; /* some kernels keep the mark when the lifetime is changed by hand */
@@ -133,10 +134,10 @@ static void report_address(const struct netlink *netlink, struct nlmsghdr *heade
 {
     const struct ifaddrmsg *info = nlmsg_data(header);
     const bool v6 = info->ifa_family == AF_INET6;
-    const void *local = find(header, sizeof *info, IFA_LOCAL, v6 ? 16 : 4);
+    const void *local = find_attribute(header, sizeof *info, IFA_LOCAL, v6 ? 16 : 4);
 
     if (!local && v6) /* it has IFA_LOCAL only with a peer */
-        local = find(header, sizeof *info, IFA_ADDRESS, 16);
+        local = find_attribute(header, sizeof *info, IFA_ADDRESS, 16);
     if (!local || (!v6 && info->ifa_family != AF_INET))
         return;
     callbacks->address(callbacks->context,
@@ -151,8 +152,8 @@ static void report_address(const struct netlink *netlink, struct nlmsghdr *heade
                                                         (v6 && info->ifa_scope == RT_SCOPE_LINK)});
 }
 
-static void report(const struct netlink *netlink, struct nlmsghdr *header,
-                   const struct netlink_callbacks *callbacks)
+static void report_message(const struct netlink *netlink, struct nlmsghdr *header,
+                           const struct netlink_callbacks *callbacks)
 {
     if (header->nlmsg_type == RTM_NEWLINK || header->nlmsg_type == RTM_DELLINK)
         report_link(header, callbacks);
@@ -161,7 +162,7 @@ static void report(const struct netlink *netlink, struct nlmsghdr *header,
 }
 
 /* One packet from the kernel (nobody else is listened to) into `packet`. Its length, or -errno. */
-static int receive(int fd)
+static int receive_packet(int fd)
 {
     struct sockaddr_nl from;
     socklen_t from_size = sizeof from;
@@ -180,13 +181,13 @@ static int receive(int fd)
 bool netlink_read(struct netlink *netlink, const struct netlink_callbacks *callbacks)
 {
     for (int i = 0; i < EVENT_PACKETS_AT_ONCE; i++) {
-        int left = receive(netlink->events);
+        int left = receive_packet(netlink->events);
 
         if (left < 0)
             return left != -ENOBUFS;
         EACH_MESSAGE (header, left) {
             if (header->nlmsg_pid != netlink->port) /* else we asked for it ourselves */
-                report(netlink, header, callbacks);
+                report_message(netlink, header, callbacks);
         }
     }
     return true;
@@ -195,20 +196,20 @@ bool netlink_read(struct netlink *netlink, const struct netlink_callbacks *callb
 bool netlink_discard(struct netlink *netlink)
 {
     for (int i = 0; i < EVENT_PACKETS_AT_ONCE; i++)
-        if (receive(netlink->events) == -EAGAIN)
+        if (receive_packet(netlink->events) == -EAGAIN)
             return true;
     return false;
 }
 
 /* Sends the message, and reads the answers up to their end; 0 or the kernel's errno. `callbacks` may be NULL. */
-static int ask(struct netlink *netlink, const struct netlink_callbacks *callbacks)
+static int ask_kernel(struct netlink *netlink, const struct netlink_callbacks *callbacks)
 {
     const struct nlmsghdr *request = nlmsg_hdr(netlink->message);
 
     if (send(netlink->requests, request, request->nlmsg_len, 0) < 0)
         return errno;
     for (;;) {
-        int left = receive(netlink->requests);
+        int left = receive_packet(netlink->requests);
 
         if (left < 0)
             return -left;
@@ -220,13 +221,13 @@ static int ask(struct netlink *netlink, const struct netlink_callbacks *callback
             if (header->nlmsg_type == NLMSG_ERROR)
                 return -((const struct nlmsgerr *)nlmsg_data(header))->error;
             if (callbacks)
-                report(netlink, header, callbacks);
+                report_message(netlink, header, callbacks);
         }
     }
 }
 
 /* Starts the message afresh. It has room for a page, and no request comes near that. */
-static void begin(struct netlink *netlink, int type, int flags, void *fixed, size_t size)
+static void begin_message(struct netlink *netlink, int type, int flags, void *fixed, size_t size)
 {
     nlmsg_hdr(netlink->message)->nlmsg_len = NLMSG_HDRLEN;
     nlmsg_put(netlink->message, netlink->port, ++netlink->sequence, type, 0, NLM_F_REQUEST | flags);
@@ -237,11 +238,11 @@ int netlink_dump(struct netlink *netlink, const struct netlink_callbacks *callba
 {
     int problem;
 
-    begin(netlink, RTM_GETLINK, NLM_F_DUMP, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
-    if (callbacks->link && (problem = ask(netlink, callbacks)) != 0)
+    begin_message(netlink, RTM_GETLINK, NLM_F_DUMP, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
+    if (callbacks->link && (problem = ask_kernel(netlink, callbacks)) != 0)
         return problem;
-    begin(netlink, RTM_GETADDR, NLM_F_DUMP, &(struct ifaddrmsg){0}, sizeof(struct ifaddrmsg));
-    return ask(netlink, callbacks);
+    begin_message(netlink, RTM_GETADDR, NLM_F_DUMP, &(struct ifaddrmsg){0}, sizeof(struct ifaddrmsg));
+    return ask_kernel(netlink, callbacks);
 }
 
 static void note_ipv6(void *context, const struct netlink_link *link)
@@ -253,8 +254,9 @@ int netlink_check_ipv6(struct netlink *netlink, int index)
 {
     int problem = 0;
 
-    begin(netlink, RTM_GETLINK, NLM_F_ACK, &(struct ifinfomsg){.ifi_index = index}, sizeof(struct ifinfomsg));
-    ask(netlink, &(struct netlink_callbacks){note_ipv6, NULL, &problem});
+    begin_message(netlink, RTM_GETLINK, NLM_F_ACK, &(struct ifinfomsg){.ifi_index = index},
+                  sizeof(struct ifinfomsg));
+    ask_kernel(netlink, &(struct netlink_callbacks){note_ipv6, NULL, &problem});
     return problem;
 }
 
@@ -267,8 +269,8 @@ static void begin_address(struct netlink *netlink, int type, int index, const st
                               .ifa_scope = for_host ? RT_SCOPE_HOST : RT_SCOPE_UNIVERSE,
                               .ifa_index = (uint32_t)index};
 
-    begin(netlink, type, NLM_F_ACK | (type == RTM_NEWADDR ? NLM_F_CREATE | NLM_F_REPLACE : 0), &fixed,
-          sizeof fixed);
+    begin_message(netlink, type, NLM_F_ACK | (type == RTM_NEWADDR ? NLM_F_CREATE | NLM_F_REPLACE : 0), &fixed,
+                  sizeof fixed);
     nla_put(netlink->message, IFA_LOCAL, (int)ip_address_size(address), address->bytes);
 }
 
@@ -284,12 +286,12 @@ static void put_route(struct netlink *netlink, int index, const struct ip_addres
                           .rtm_protocol = RTPROT_KERNEL,
                           .rtm_type = RTN_UNICAST};
 
-    begin(netlink, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE, &fixed, sizeof fixed);
+    begin_message(netlink, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE, &fixed, sizeof fixed);
     nla_put(netlink->message, RTA_DST, sizeof network.bytes, network.bytes);
     nla_put_u32(netlink->message, RTA_OIF, (uint32_t)index);
     nla_put_u32(netlink->message, RTA_PRIORITY, ROUTE_METRIC + number);
     nla_put_u32(netlink->message, RTA_EXPIRES, lifetime_s + ROUTE_LONGER_S);
-    ask(netlink, NULL);
+    ask_kernel(netlink, NULL);
 }
 
 int netlink_put(struct netlink *netlink, int index, const struct ip_address *address, unsigned prefix_length,
@@ -304,7 +306,7 @@ int netlink_put(struct netlink *netlink, int index, const struct ip_address *add
     nla_put_u8(netlink->message, ADDRESS_PROTOCOL, NETLINK_PROTOCOL_MARK);
     if (v6)
         nla_put_u32(netlink->message, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
-    problem = ask(netlink, NULL);
+    problem = ask_kernel(netlink, NULL);
     if (problem == 0 && v6 && prefix_length < 128 && index != LOOPBACK)
         put_route(netlink, index, address, prefix_length, lifetime_s, number);
     return problem;
@@ -324,11 +326,11 @@ int netlink_remove(struct netlink *netlink, int index, const struct ip_address *
 
         if (address->family == AF_INET6) {
             begin_address(netlink, RTM_GETADDR, index, address, 0);
-            problem = ask(netlink, &(struct netlink_callbacks){NULL, note_prefix, &prefix_length});
+            problem = ask_kernel(netlink, &(struct netlink_callbacks){NULL, note_prefix, &prefix_length});
         }
         begin_address(netlink, RTM_DELADDR, index, address, prefix_length);
         if (problem == 0)
-            problem = ask(netlink, NULL);
+            problem = ask_kernel(netlink, NULL);
         /* The last two: there is no IPv6 on the interface, or on the host. */
         if (problem == EADDRNOTAVAIL || problem == ENODEV || problem == ENXIO || problem == EOPNOTSUPP)
             return 0;

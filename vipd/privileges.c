@@ -89,14 +89,14 @@ static void take_precedence(enum role role)
         log_info("no real-time scheduling: %s; on a busy host, allow it with LimitRTPRIO=2", strerror(errno));
 }
 
-static bool has(unsigned capability)
+static bool has_capability(unsigned capability)
 {
     return capng_get_caps_process() == 0 && capng_have_capability(CAPNG_EFFECTIVE, capability);
 }
 
 enum error_code privileges_check(struct error *err)
 {
-    if (has(CAP_NET_ADMIN) && has(CAP_NET_RAW))
+    if (has_capability(CAP_NET_ADMIN) && has_capability(CAP_NET_RAW))
         return ERR_OK;
     return error_set(err, ERR_REFUSED,
                      "CAP_NET_ADMIN and CAP_NET_RAW are missing; start vipd as root, or with "
@@ -106,7 +106,8 @@ enum error_code privileges_check(struct error *err)
 /* Prepares a set with that one capability, or none. Returns what of it can be applied. */
 static capng_select_t keep_only(unsigned capability, bool keep)
 {
-    capng_select_t what = has(CAP_SETPCAP) ? CAPNG_SELECT_ALL : CAPNG_SELECT_CAPS | CAPNG_SELECT_AMBIENT;
+    capng_select_t what =
+        has_capability(CAP_SETPCAP) ? CAPNG_SELECT_ALL : CAPNG_SELECT_CAPS | CAPNG_SELECT_AMBIENT;
 
     capng_clear(CAPNG_SELECT_ALL);
     if (keep)
@@ -202,7 +203,8 @@ bool privileges_read_settings(int argc, char **argv, struct vipd_settings *out, 
     bool got;
 
     if (child == 0) {
-        if (capng_apply(keep_only(CAP_DAC_READ_SEARCH, has(CAP_DAC_READ_SEARCH))) < 0 && has(CAP_NET_ADMIN))
+        if (capng_apply(keep_only(CAP_DAC_READ_SEARCH, has_capability(CAP_DAC_READ_SEARCH))) < 0 &&
+            has_capability(CAP_NET_ADMIN))
             log_warning("the configuration is read with capabilities, which cannot be dropped: %s",
                         strerror(errno));
         exit(vipd_settings_deliver(argc, argv, end));

@@ -12,7 +12,7 @@
 
 #include "agent/cluster/policy_internal.h"
 
-static bool names(const struct acknowledgers *who, const char *name)
+static bool includes_name(const struct acknowledgers *who, const char *name)
 {
     for (unsigned i = 0; i < who->count; i++)
         if (strcmp(who->names[i], name) == 0)
@@ -88,7 +88,7 @@ bool policy_acknowledgers_are(const struct policy_input *input, struct policy_ou
             return false;
         }
     for (size_t i = 0; i < db->n_acknowledgers; i++)
-        if (!names(who, db->acknowledgers[i])) {
+        if (!includes_name(who, db->acknowledgers[i])) {
             set_acknowledging(input, output, db->acknowledgers[i], false);
             return false;
         }

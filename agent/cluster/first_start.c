@@ -34,8 +34,8 @@ static const Mha__DbObservation *ready_db(const struct policy_input *input, cons
 
 /* Whether its data would do for the cluster though `other` is given up, or follows: what of the other is lost
  * then, in `missing`, if that is known. */
-static bool contains(const Mha__DbObservation *db, const Mha__DbObservation *other,
-                     struct position_missing *missing)
+static bool contains_data_of(const Mha__DbObservation *db, const Mha__DbObservation *other,
+                             struct position_missing *missing)
 {
     struct position whole, part;
 
@@ -58,7 +58,7 @@ static const struct policy_node *not_contained(const struct policy_input *input,
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *other = &input->nodes[i];
         const Mha__DbObservation *theirs = other->arbiter || other->learner ? NULL : ready_db(input, other);
-        if (other != node && theirs && (!db || !contains(db, theirs, missing)))
+        if (other != node && theirs && (!db || !contains_data_of(db, theirs, missing)))
             return other;
     }
     return NULL;
@@ -81,9 +81,9 @@ static void explain_pair(const struct policy_input *input, struct policy_output 
 {
     const Mha__DbObservation *db = ready_db(input, node), *theirs = ready_db(input, other);
     struct position_missing missing, back;
-    bool mutual = !contains(theirs, db, &back);
+    bool mutual = !contains_data_of(theirs, db, &back);
 
-    contains(db, theirs, &missing);
+    contains_data_of(db, theirs, &missing);
     if (cannot_be_compared(db) || cannot_be_compared(theirs))
         policy_set_reason(output,
                           "first start refused: the data on %s cannot be compared (no GTIDs). Data "
@@ -126,8 +126,8 @@ static void explain_divergence(const struct policy_input *input, struct policy_o
         for (unsigned j = i + 1; j < input->node_count; j++) {
             const struct policy_node *node = &input->nodes[i], *other = &input->nodes[j];
             if (node->arbiter || node->learner || other->arbiter || other->learner ||
-                contains(ready_db(input, node), ready_db(input, other), &missing) ||
-                contains(ready_db(input, other), ready_db(input, node), &missing))
+                contains_data_of(ready_db(input, node), ready_db(input, other), &missing) ||
+                contains_data_of(ready_db(input, other), ready_db(input, node), &missing))
                 continue;
             explain_pair(input, output, node, other);
             return;
@@ -136,7 +136,8 @@ static void explain_divergence(const struct policy_input *input, struct policy_o
 }
 
 /* The one that is to be the first primary; NULL: `output` says why none is. */
-static const struct policy_node *choose(const struct policy_input *input, struct policy_output *output)
+static const struct policy_node *choose_first_primary(const struct policy_input *input,
+                                                      struct policy_output *output)
 {
     const struct cluster_init *init = &input->state->init;
     const struct policy_node *chosen = init->id ? policy_find_node(input, init->node) : NULL, *late;
@@ -184,7 +185,7 @@ static const struct policy_node *choose(const struct policy_input *input, struct
     return chosen;
 }
 
-static const char *reason(const struct policy_input *input)
+static const char *first_start_reason(const struct policy_input *input)
 {
     bool all_empty = true;
 
@@ -205,7 +206,7 @@ void policy_first_start(const struct policy_input *input, struct policy_output *
 
     if (input->db && policy_dead(input->db) && policy_can_start(input))
         output->server_op = SERVER_OP_START_IN_PLACE;
-    chosen = choose(input, output);
+    chosen = choose_first_primary(input, output);
     if (!chosen)
         return;
     if (!chosen->self) {
@@ -222,7 +223,7 @@ void policy_first_start(const struct policy_input *input, struct policy_output *
                                                .replaces_epoch = 0,
                                                .at_us = input->now_us,
                                                .change = MHA__CHANGE_KIND__CHANGE_FIRST_START};
-    snprintf(output->command.text, sizeof output->command.text, "%s", reason(input));
+    snprintf(output->command.text, sizeof output->command.text, "%s", first_start_reason(input));
     snprintf(output->command.by, sizeof output->command.by, "%s",
              policy_asked_by(input->state, output->command.change));
     output->command.sync.version = input->state->sync.version + 1;

@@ -115,7 +115,7 @@ static void start_server(struct policy_tracker *tracker, const struct policy_inp
  * own, who is not counted by the primary's server stands by, and changes over when that changes. Who is
  * counted there, but by the committed rule is no member, is withdrawn there any moment, or its copy of the
  * rule is old: until that is settled it stands by, too. (With named waits it is enough not to be named.) */
-static bool stands_by(const struct policy_input *input, const Mha__DbObservation *primary)
+static bool should_stand_by(const struct policy_input *input, const Mha__DbObservation *primary)
 {
     if (!policy_distinguishes_nodes(input, primary))
         return false;
@@ -179,8 +179,8 @@ static void wait_longer(struct policy_tracker *tracker, const struct policy_inpu
 /* Whether to repeat the order to follow. It is repeated at growing intervals, until the server receives as
  * ordered and applies. That includes an applier that stopped on a temporary error: with the same source, the
  * order restarts only the applier, and loses nothing. */
-static bool follows_again(struct policy_tracker *tracker, const struct policy_input *input,
-                          struct policy_output *output)
+static bool should_repeat_follow(struct policy_tracker *tracker, const struct policy_input *input,
+                                 struct policy_output *output)
 {
     if (is_mute(input))
         return is_due_again(tracker, input, output);
@@ -241,13 +241,13 @@ static void name_rebuild(const struct policy_input *input, struct policy_output 
 
 /* It follows the primary of this term, and only how is to be changed, or its receiver has failed: in both
  * ways it keeps what it has. */
-static void change_over(struct policy_tracker *tracker, const struct policy_input *input,
-                        struct policy_output *output, const struct policy_node *primary,
-                        const Mha__DbObservation *theirs)
+static void adjust_following(struct policy_tracker *tracker, const struct policy_input *input,
+                             struct policy_output *output, const struct policy_node *primary,
+                             const Mha__DbObservation *theirs)
 {
     const Mha__DbObservation *db = input->db;
-    bool standing_by = stands_by(input, theirs);
-    bool again = follows_again(tracker, input, output);
+    bool standing_by = should_stand_by(input, theirs);
+    bool again = should_repeat_follow(tracker, input, output);
 
     name_rebuild(input, output, primary);
     /* One that is not connected tells only by which account it is to be: the server itself retries a lost
@@ -375,9 +375,9 @@ static bool still_follows(const struct policy_input *input, const struct policy_
 /* Somebody may have written on it while its agent was away. Commits would wait if it were frozen for the
  * comparison, so what it held at the first probe is compared with the primary's next reports. false: they
  * lack some of it, or it does not follow any more. */
-static bool goes_on(struct policy_tracker *tracker, const struct policy_input *input,
-                    struct policy_output *output, const struct policy_node *primary,
-                    const Mha__DbObservation *theirs)
+static bool follows_while_comparing(struct policy_tracker *tracker, const struct policy_input *input,
+                                    struct policy_output *output, const struct policy_node *primary,
+                                    const Mha__DbObservation *theirs)
 {
     struct position there;
     uint64_t until_us;
@@ -391,7 +391,7 @@ static bool goes_on(struct policy_tracker *tracker, const struct policy_input *i
     if (!tracker->own_mark_us)
         tracker->own_mark_us = input->now_us;
     if (position_contains(&there, &tracker->own_mark)) {
-        order_follow(input, output, primary, stands_by(input, theirs));
+        order_follow(input, output, primary, should_stand_by(input, theirs));
         return true;
     }
     until_us = tracker->own_mark_us + input->settings.election_us / 2;
@@ -429,7 +429,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         return;
     if (told)
         tracker->own_mark_us = 0;
-    else if (goes_on(tracker, input, output, primary, theirs))
+    else if (follows_while_comparing(tracker, input, output, primary, theirs))
         return;
     /* It still receives from whom it was told before, or from whom it was before it was ours: only what no
      * longer grows can be compared. */
@@ -448,7 +448,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         return;
     }
     if (told) {
-        change_over(tracker, input, output, primary, theirs);
+        adjust_following(tracker, input, output, primary, theirs);
         return;
     }
     /* What the end of a fence reports still shows the log as it was before. */
@@ -506,7 +506,7 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
                           primary->name);
         return;
     }
-    order_follow(input, output, primary, stands_by(input, theirs));
+    order_follow(input, output, primary, should_stand_by(input, theirs));
 }
 
 void policy_follow(struct policy_tracker *tracker, const struct policy_input *input,

@@ -4,7 +4,7 @@
 
 #include "agent/cluster/policy_internal.h"
 
-static const char *recall(const struct former_names *seen, uint64_t id)
+static const char *recall_name(const struct former_names *seen, uint64_t id)
 {
     for (unsigned i = 0; id && i < FORMER_NAMES_MAX; i++)
         if (seen->ids[i] == id)
@@ -12,9 +12,9 @@ static const char *recall(const struct former_names *seen, uint64_t id)
     return NULL;
 }
 
-static void remember(struct former_names *seen, const struct policy_node *node)
+static void remember_name(struct former_names *seen, const struct policy_node *node)
 {
-    if (!node->id || !node->name[0] || recall(seen, node->id))
+    if (!node->id || !node->name[0] || recall_name(seen, node->id))
         return;
     seen->ids[seen->next] = node->id;
     snprintf(seen->names[seen->next], CLUSTER_NAME_BYTES, "%s", node->name);
@@ -24,7 +24,7 @@ static void remember(struct former_names *seen, const struct policy_node *node)
 static bool name_if_gone(const struct former_names *seen, const struct policy_input *input, uint64_t id,
                          struct cluster_command *command)
 {
-    const char *name = policy_find_node(input, id) ? NULL : recall(seen, id);
+    const char *name = policy_find_node(input, id) ? NULL : recall_name(seen, id);
 
     if (!name)
         return false;
@@ -39,7 +39,7 @@ bool former_names_step(struct former_names *seen, const struct policy_input *inp
     const struct cluster_state *state = input->state;
 
     for (unsigned i = 0; i < input->node_count; i++)
-        remember(seen, &input->nodes[i]);
+        remember_name(seen, &input->nodes[i]);
     /* Only while it serves: a promotion does not wait for this. */
     if (input->raft->role != RAFT_LEADER || !input->raft->ready || state->level < LEVEL_OPERATIONS ||
         state->primary.epoch != input->raft->term || !state->primary.opened)

@@ -237,8 +237,8 @@ static void let_old_primary_go_before(const struct policy_input *input, struct p
     policy_hand_over(input, output, old->id);
 }
 
-static void take_over(struct policy_tracker *tracker, const struct policy_input *input,
-                      struct policy_output *output)
+static void take_over_as_primary(struct policy_tracker *tracker, const struct policy_input *input,
+                                 struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
 
@@ -321,7 +321,7 @@ void policy_lead(struct policy_tracker *tracker, const struct policy_input *inpu
     else if (policy_serving_here(input))
         policy_serve(tracker, input, output);
     else
-        take_over(tracker, input, output);
+        take_over_as_primary(tracker, input, output);
     serves = input->db && input->db->open && input->db->state == MHA__DB_STATE__DB_UP;
     if (!serves && !output->transfer_to)
         policy_end_exclusions(tracker, input, output); /* one that serves does more: policy_keep_exclusions */

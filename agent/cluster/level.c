@@ -112,7 +112,7 @@ bool policy_has_level(const struct policy_input *input, unsigned level, char *er
 }
 
 /* A node that can apply what is committed, and so lead; a promotable one first. NULL: none. */
-static const struct policy_node *able_other(const struct policy_input *input)
+static const struct policy_node *other_able_leader(const struct policy_input *input)
 {
     const struct policy_node *able = NULL;
 
@@ -128,8 +128,8 @@ static const struct policy_node *able_other(const struct policy_input *input)
 }
 
 /* A server that was never opened by a cluster is nobody's to close, and the leadership gave it no power. */
-static bool demotes(const struct policy_tracker *tracker, const struct policy_input *input,
-                    struct policy_output *output)
+static bool demote_outdated_node(const struct policy_tracker *tracker, const struct policy_input *input,
+                                 struct policy_output *output)
 {
     if (input->db && input->db->open && input->db->foreign) {
         output->end_lease = output->released = true;
@@ -151,7 +151,7 @@ static void stop_receiving(const struct policy_input *input, struct policy_outpu
 void policy_stand_back(const struct policy_tracker *tracker, const struct policy_input *input,
                        struct policy_output *output)
 {
-    const struct policy_node *able = able_other(input);
+    const struct policy_node *able = other_able_leader(input);
 
     output->promotable = false;
     output->campaign_delay_us = STAND_BACK_ELECTIONS * input->settings.election_us;
@@ -160,7 +160,7 @@ void policy_stand_back(const struct policy_tracker *tracker, const struct policy
          * vipd end it in time. */
         output->vip_leave = !input->db || input->db->open;
         stop_receiving(input, output);
-    } else if (demotes(tracker, input, output) && able) {
+    } else if (demote_outdated_node(tracker, input, output) && able) {
         policy_hand_over(input, output, able->id);
         return;
     }

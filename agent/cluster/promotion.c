@@ -70,7 +70,7 @@ bool policy_start_loses_nothing(const struct policy_input *input)
 }
 
 /* This start of its database holds what it acknowledged as a member. */
-static bool counts_as(const struct sync_member *member, const Mha__DbObservation *db)
+static bool counts_as_member(const struct sync_member *member, const Mha__DbObservation *db)
 {
     return db->incarnation == member->incarnation || db->received_is_durable;
 }
@@ -79,8 +79,8 @@ static bool counts_as(const struct sync_member *member, const Mha__DbObservation
  * it acknowledged, unless its data went back (a backup restored): then the others have more of its own
  * server's transactions, the one that wrote the epoch's record. Anything else that only they have is
  * errant. */
-static bool has_more(const struct policy_input *input, const struct policy_node *node,
-                     const Mha__DbObservation *theirs)
+static bool has_more_than_candidate(const struct policy_input *input, const struct policy_node *node,
+                                    const Mha__DbObservation *theirs)
 {
     const struct cluster_primary *primary = &input->state->primary;
     struct position mine, other, record, own;
@@ -114,7 +114,8 @@ struct represented {
     const struct policy_node *more; /* one that has more than the candidate; NULL: none */
 };
 
-static struct represented represent(const struct policy_input *input, const struct policy_node *candidate)
+static struct represented count_represented(const struct policy_input *input,
+                                            const struct policy_node *candidate)
 {
     const struct cluster_state *state = input->state;
     const Mha__DbObservation *own = policy_fresh_db(input, candidate);
@@ -131,11 +132,11 @@ static struct represented represent(const struct policy_input *input, const stru
         if (!db || is_suspect(input, node))
             continue;
         if (node != candidate && own && was_reset_since(db, own)) {
-            reset = has_more(input, candidate, db) ? node : reset;
+            reset = has_more_than_candidate(input, candidate, db) ? node : reset;
             continue;
         }
-        r.heard += counts_as(member, db);
-        if (node != candidate && !r.more && has_more(input, candidate, db))
+        r.heard += counts_as_member(member, db);
+        if (node != candidate && !r.more && has_more_than_candidate(input, candidate, db))
             r.more = node;
     }
     r.needed = r.others >= state->sync.acks ? r.others - state->sync.acks + 1 : 1;
@@ -146,7 +147,7 @@ static struct represented represent(const struct policy_input *input, const stru
 
 bool policy_old_primary_suffices(const struct policy_input *input, const struct policy_node *old)
 {
-    return !has_more(input, old, input->db) && !represent(input, old).more;
+    return !has_more_than_candidate(input, old, input->db) && !count_represented(input, old).more;
 }
 
 /* Not a member, or not as it was: others represent all acknowledged writes, and it has all that they have. */
@@ -157,7 +158,7 @@ static bool holds_what_others_represent(const struct policy_input *input, const 
     if (input->state->sync.acks == 0 || node->learner || node->id == input->state->primary.node ||
         !policy_frozen_db(input, node) || policy_fresh_db(input, node)->incarnation == 0)
         return false;
-    r = represent(input, node);
+    r = count_represented(input, node);
     return r.heard >= r.needed && !r.more;
 }
 
@@ -262,7 +263,7 @@ bool policy_promotable(const struct policy_input *input, const struct policy_nod
                  (unsigned long long)state->primary.epoch, state->primary.epoch_position);
         return false;
     }
-    if (!member || counts_as(member, db) || holds_what_others_represent(input, node))
+    if (!member || counts_as_member(member, db) || holds_what_others_represent(input, node))
         return true;
     const Mha__DbObservation *old = old_primary_whole(input);
     if (old && policy_has_all_of(db, old, old->executed))
@@ -322,7 +323,7 @@ static const struct policy_node *who_was_not_reset(const struct policy_input *in
         if (!db || node->self || !policy_node_reachable(input, node) || !was_reset_since(input->db, db) ||
             !policy_promotable(input, node, why, sizeof why))
             continue;
-        r = represent(input, node);
+        r = count_represented(input, node);
         if (!r.more && r.heard >= r.needed)
             return node;
     }
@@ -342,7 +343,7 @@ bool policy_positions_heard(const struct policy_input *input, const struct polic
         return true;
     if (policy_may_lose(input) && !cluster_sync_find(&state->sync, input->self->id))
         return true; /* nobody represents anything; who holds more is preferred all the same */
-    r = represent(input, input->self);
+    r = count_represented(input, input->self);
     if (r.more) {
         snprintf(why, why_size, "%s holds writes that this node lacks%s", r.more->name,
                  policy_is_other_history(input->db, policy_fresh_db(input, r.more))
@@ -472,7 +473,7 @@ void policy_sync_after_promotion(const struct policy_input *input, struct sync_s
         const struct policy_node *node = policy_find_node(input, member->node);
         const Mha__DbObservation *db = policy_frozen_db(input, node);
         if (!db || node->self || policy_is_leaving(node) || policy_is_too_old(node) ||
-            !counts_as(member, db) || is_suspect(input, node) || policy_doubt(input, node) ||
+            !counts_as_member(member, db) || is_suspect(input, node) || policy_doubt(input, node) ||
             (!db->drained && !db->applying) || /* told to follow it may drop what it cannot apply */
             policy_is_other_history(db, input->db) || !policy_holds(input->db->received, db->executed) ||
             !policy_holds(input->db->received, db->received))

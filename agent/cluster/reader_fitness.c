@@ -74,7 +74,7 @@ static const Mha__DbObservation *serving_primary(const struct policy_input *inpu
     return db && db->open && !policy_dead(db) ? db : NULL;
 }
 
-static bool replicates(const struct policy_input *input)
+static bool is_replicating(const struct policy_input *input)
 {
     const Mha__DbObservation *db = own_server(input);
 
@@ -109,7 +109,7 @@ static void compare_marks(struct reader_fitness *fitness, const struct policy_in
         return;
     fitness->compared_us = db->observed_us;
     while (fitness->mark_count && position_contains(&applied, &fitness->marks[0].end)) {
-        if (replicates(input) && db->observed_us < fitness->marks[0].at_us + most_us / 2)
+        if (is_replicating(input) && db->observed_us < fitness->marks[0].at_us + most_us / 2)
             fitness->current = true;
         drop_oldest_mark(fitness);
     }
@@ -135,7 +135,7 @@ static void measure_lag(struct reader_fitness *fitness, const struct policy_inpu
         take_mark(fitness, primary, most_us, input->now_us);
         compare_marks(fitness, input, most_us);
     }
-    if (!primary || is_primary(input) || replicates(input))
+    if (!primary || is_primary(input) || is_replicating(input))
         fitness->astray_us = 0;
     else if (!fitness->astray_us)
         fitness->astray_us = input->now_us;
@@ -150,7 +150,7 @@ static const char *why_not_current(const struct reader_fitness *fitness, const s
         return "its server cannot be observed";
     if (!serving_primary(input) && !input->settings.kind->galera)
         return "its lag is not known, as no primary serves";
-    if (!replicates(input))
+    if (!is_replicating(input))
         return "it does not replicate from the primary";
     if (input->settings.kind->galera ||
         (fitness->mark_count && fitness->compared_us > fitness->marks[0].at_us + most_us / 2))
@@ -180,7 +180,7 @@ void readers_judge(struct reader_fitness *fitness, const struct reader_facts *fa
             obstacle = why_not_current(fitness, input, facts->lag_most_us);
     }
     fitness->obstacle = obstacle ? obstacle : "";
-    if (obstacle || is_primary(input) || !replicates(input))
+    if (obstacle || is_primary(input) || !is_replicating(input))
         fitness->steady_us = 0;
     else if (!fitness->steady_us)
         fitness->steady_us = input->now_us;

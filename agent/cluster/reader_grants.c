@@ -16,8 +16,8 @@ const Mha__ReaderClaim *readers_claim_of(const struct policy_node *node, const c
 
 /* Only from a report that was made after this leader's election: no earlier leader has granted anything since,
  * and the node refuses what one did. */
-static const Mha__ReaderClaim *claim_now(const struct policy_input *input, const struct policy_node *node,
-                                         const char *address)
+static const Mha__ReaderClaim *current_claim(const struct policy_input *input, const struct policy_node *node,
+                                             const char *address)
 {
     const Mha__ReaderClaim *claim = readers_claim_of(node, address);
 
@@ -51,8 +51,8 @@ static uint64_t lease_length_us(const struct policy_input *input)
 
 /* ---- who has it ---- */
 
-static void inherit(struct readers *readers, struct reader_grant *grant, const struct policy_input *input,
-                    const char *address)
+static void inherit_grant(struct readers *readers, struct reader_grant *grant,
+                          const struct policy_input *input, const char *address)
 {
     /* A node that was removed a moment ago may still have it, and is not asked. */
     bool all_free =
@@ -60,7 +60,7 @@ static void inherit(struct readers *readers, struct reader_grant *grant, const s
 
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
-        const Mha__ReaderClaim *claim = claim_now(input, node, address);
+        const Mha__ReaderClaim *claim = current_claim(input, node, address);
 
         if (claim && claim->leased) {
             grant->inherited = false;
@@ -78,7 +78,7 @@ static bool is_released(const struct reader_grant *grant, const struct policy_in
                         const char *address)
 {
     const struct policy_node *node = policy_find_node(input, grant->node);
-    const Mha__ReaderClaim *claim = claim_now(input, node, address);
+    const Mha__ReaderClaim *claim = current_claim(input, node, address);
 
     return claim && node->report->readers->run == grant->run && claim->free_us > grant->stamp_us &&
            input->now_us >= grant->floor_us;
@@ -86,14 +86,14 @@ static bool is_released(const struct reader_grant *grant, const struct policy_in
 
 static bool can_hold(const struct policy_input *input, const struct policy_node *node, const char *address)
 {
-    const Mha__ReaderClaim *claim = claim_now(input, node, address);
+    const Mha__ReaderClaim *claim = current_claim(input, node, address);
 
     return claim && (claim->able || claim->leased) && !node->report->readers->obstacle[0] &&
            input->now_us - node->reported_us <= input->settings.election_us;
 }
 
-static void renew(struct reader_grant *grant, const struct policy_input *input,
-                  const struct policy_node *node)
+static void renew_grant(struct reader_grant *grant, const struct policy_input *input,
+                        const struct policy_node *node)
 {
     const Mha__ReaderReport *report = node->report->readers;
 
@@ -162,8 +162,8 @@ static bool should_move(const struct readers *readers, const struct reader_grant
 }
 
 /* One at a time, so that each move is chosen by what the last one came to. */
-static void spread(struct readers *readers, const struct reader_facts *facts,
-                   const struct policy_input *input)
+static void spread_addresses(struct readers *readers, const struct reader_facts *facts,
+                             const struct policy_input *input)
 {
     for (unsigned i = 0; i < facts->count; i++)
         if (readers->grants[i].revoked || readers->grants[i].inherited)
@@ -175,13 +175,13 @@ static void spread(struct readers *readers, const struct reader_facts *facts,
         }
 }
 
-static void keep(struct readers *readers, struct reader_grant *grant, const struct policy_input *input,
-                 const char *address)
+static void maintain_grant(struct readers *readers, struct reader_grant *grant,
+                           const struct policy_input *input, const char *address)
 {
     const struct policy_node *node;
 
     if (grant->inherited)
-        inherit(readers, grant, input, address);
+        inherit_grant(readers, grant, input, address);
     if (input->now_us >= grant->until_us || is_released(grant, input, address))
         *grant = (struct reader_grant){0};
     if (grant->inherited || grant->revoked)
@@ -191,7 +191,7 @@ static void keep(struct readers *readers, struct reader_grant *grant, const stru
         return;
     readers->news |= !grant->node;
     grant->node = node->id;
-    renew(grant, input, node);
+    renew_grant(grant, input, node);
 }
 
 static void begin_term(struct readers *readers, const struct policy_input *input)
@@ -219,6 +219,6 @@ void readers_grant(struct readers *readers, const struct reader_facts *facts,
     if (!is_confirmed(input))
         return;
     for (unsigned i = 0; i < facts->count; i++)
-        keep(readers, &readers->grants[i], input, facts->addresses[i].vip->address);
-    spread(readers, facts, input);
+        maintain_grant(readers, &readers->grants[i], input, facts->addresses[i].vip->address);
+    spread_addresses(readers, facts, input);
 }

@@ -116,8 +116,8 @@ static const Mha__ReaderGrant *grant_for(const struct reader_facts *facts, const
 }
 
 /* An agent that was killed leaves its lease with vipd. The next one carries on, so the address need not move. */
-static void adopt(struct readers *readers, struct reader_lease *lease, const struct reader_fact *fact,
-                  uint64_t now_us)
+static void adopt_lease(struct readers *readers, struct reader_lease *lease, const struct reader_fact *fact,
+                        uint64_t now_us)
 {
     if (lease->known || !fact->connected)
         return;
@@ -129,13 +129,13 @@ static void adopt(struct readers *readers, struct reader_lease *lease, const str
     readers->fitness.current = true;
 }
 
-static void give_up(struct reader_lease *lease, uint64_t now_us)
+static void give_up_lease(struct reader_lease *lease, uint64_t now_us)
 {
     lease->until_us = 0;
     lease->void_us = now_us;
 }
 
-static void take(struct reader_lease *lease, const Mha__ReaderGrant *grant, uint64_t term)
+static void take_grant(struct reader_lease *lease, const Mha__ReaderGrant *grant, uint64_t term)
 {
     uint64_t until_us = grant->stamp_us + grant->length_us - grant->length_us / 10;
 
@@ -174,12 +174,12 @@ static void follow_grant(struct readers *readers, const struct reader_facts *fac
     if (keeps_failing(lease, fact, input)) {
         lease->failed_us = now_us;
         lease->failures += lease->failures <= DOUBLINGS_MAX;
-        give_up(lease, now_us);
+        give_up_lease(lease, now_us);
     } else if (readers->fitness.obstacle[0] || (grant && !grant->length_us) ||
                (!lease->until_us && !is_able(lease, fact, now_us, input->settings.election_us))) {
-        give_up(lease, now_us);
+        give_up_lease(lease, now_us);
     } else if (grant) {
-        take(lease, grant, input->raft->term);
+        take_grant(lease, grant, input->raft->term);
     }
     /* vipd removes the address a little before the end. What is left then is not worth taking it again. */
     if (lease->until_us <= now_us + (fact->vip->held ? 0 : input->settings.election_us / 4))
@@ -198,10 +198,10 @@ void readers_decide(struct readers *readers, const struct reader_facts *facts,
     if (!readers->inherited_us) {
         readers->inherited_us = now_us + READERS_LEASE_ELECTIONS * election_us;
         for (unsigned i = 0; i < facts->count; i++)
-            give_up(&readers->leases[i], now_us);
+            give_up_lease(&readers->leases[i], now_us);
     }
     for (unsigned i = 0; i < facts->count; i++) {
-        adopt(readers, &readers->leases[i], &facts->addresses[i], now_us);
+        adopt_lease(readers, &readers->leases[i], &facts->addresses[i], now_us);
         leased = leased || readers->leases[i].until_us > now_us;
     }
     readers_judge(&readers->fitness, facts, input, leased);

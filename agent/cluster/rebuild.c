@@ -155,7 +155,7 @@ static const struct policy_node *choose_donor(const struct policy_input *input,
 }
 
 /* What was asked for by the state is over here, and nothing of it is under way. */
-static bool is_over(const struct policy_input *input, const struct cluster_exclusion *exclusion)
+static bool is_exclusion_over(const struct policy_input *input, const struct cluster_exclusion *exclusion)
 {
     if (exclusion->cancelled)
         return true;
@@ -258,8 +258,8 @@ static void wait_after_vain(const struct policy_tracker *tracker, const struct p
     policy_wake_at(output, at_us);
 }
 
-static void begin(const struct policy_tracker *tracker, const struct policy_input *input,
-                  struct policy_output *output, const struct cluster_exclusion *exclusion)
+static void begin_rebuild(const struct policy_tracker *tracker, const struct policy_input *input,
+                          struct policy_output *output, const struct cluster_exclusion *exclusion)
 {
     const struct policy_node *donor = choose_donor(input, exclusion);
     uint64_t at_us = again_at_us(input, exclusion), after_us = after_vain_us(tracker, input, exclusion);
@@ -293,14 +293,14 @@ static void begin(const struct policy_tracker *tracker, const struct policy_inpu
 
 /* What runs here and is not asked for any more is ended; what is over here the leader hears of. Whether a
  * rebuild is still asked for. */
-static bool keep_own(const struct policy_input *input, struct policy_output *output,
-                     const struct cluster_exclusion *exclusion)
+static bool track_own_rebuild(const struct policy_input *input, struct policy_output *output,
+                              const struct cluster_exclusion *exclusion)
 {
     bool wanted = exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_REBUILD && !exclusion->cancelled;
 
     if (input->rebuilding) {
         output->rebuild_cancel = !wanted || exclusion->id != input->rebuild_id || donor_may_lack_rows(input);
-    } else if (exclusion && is_over(input, exclusion)) {
+    } else if (exclusion && is_exclusion_over(input, exclusion)) {
         output->aside_over = exclusion->id;
         return false;
     }
@@ -334,7 +334,7 @@ bool policy_rebuild_self(const struct policy_tracker *tracker, const struct poli
                          struct policy_output *output)
 {
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, input->self->id);
-    bool wanted = keep_own(input, output, exclusion);
+    bool wanted = track_own_rebuild(input, output, exclusion);
 
     if (input->rebuilding) {
         policy_set_reason(output, output->rebuild_cancel ? "ending the rebuild of its database"
@@ -343,7 +343,7 @@ bool policy_rebuild_self(const struct policy_tracker *tracker, const struct poli
     }
     if (wanted && input->raft->current && open_primary(input) &&
         !cluster_sync_find(&input->state->sync, input->self->id) && !(input->db && input->db->open)) {
-        begin(tracker, input, output, exclusion);
+        begin_rebuild(tracker, input, output, exclusion);
         if (output->rebuild_from)
             return true;
     }
@@ -368,8 +368,8 @@ static void propose_end(struct policy_output *output, const struct cluster_exclu
     snprintf(output->command.text, sizeof output->command.text, "%s%s", outcome, detail);
 }
 
-static void end_if_over(struct policy_tracker *tracker, const struct policy_input *input,
-                        struct policy_output *output, const struct cluster_exclusion *exclusion)
+static void end_exclusion_if_over(struct policy_tracker *tracker, const struct policy_input *input,
+                                  struct policy_output *output, const struct cluster_exclusion *exclusion)
 {
     const struct policy_node *node = policy_find_node(input, exclusion->node);
     const Mha__NodeReport *report = node ? node->report : NULL;
@@ -424,7 +424,8 @@ static bool awaits_first_copy(const struct policy_input *input, const struct pol
 
 /* Data that were never this cluster's, on a host that has just come, say, are given up only by an operator's
  * word: where the primary has all that is there nothing is. */
-static bool by_itself(const struct policy_input *input, const struct policy_node *node, enum policy_need need)
+static bool may_rebuild_automatically(const struct policy_input *input, const struct policy_node *node,
+                                      enum policy_need need)
 {
     const Mha__DbObservation *db = policy_fresh_db(input, node);
 
@@ -441,8 +442,8 @@ static bool by_itself(const struct policy_input *input, const struct policy_node
     return input->settings.rejoin_auto;
 }
 
-static void exclude(struct policy_tracker *tracker, const struct policy_input *input,
-                    struct policy_output *output)
+static void exclude_for_rebuild(struct policy_tracker *tracker, const struct policy_input *input,
+                                struct policy_output *output)
 {
     for (unsigned i = 0; i < input->node_count && !output->propose; i++) {
         const struct policy_node *node = &input->nodes[i];
@@ -450,7 +451,7 @@ static void exclude(struct policy_tracker *tracker, const struct policy_input *i
         uint64_t since_us = in_need_since(tracker, input, i, need);
         uint64_t least_us = need == NEED_PURGED ? RECEIVER_FAILS_US : input->settings.election_us;
         if (need == NEED_NONE || cluster_exclusion_find(input->state, node->id) ||
-            !by_itself(input, node, need))
+            !may_rebuild_automatically(input, node, need))
             continue;
         if (need == NEED_DIVERGED && input->db->observed_us <= since_us)
             continue; /* this probe is older than what the node received last */
@@ -493,11 +494,11 @@ void policy_end_init(const struct policy_input *input, struct policy_output *out
 void policy_end_exclusions(struct policy_tracker *tracker, const struct policy_input *input,
                            struct policy_output *output)
 {
-    keep_own(input, output, cluster_exclusion_find(input->state, input->self->id));
+    track_own_rebuild(input, output, cluster_exclusion_find(input->state, input->self->id));
     if (input->proposal_pending)
         return;
     for (unsigned i = 0; i < input->state->exclusion_count && !output->propose; i++)
-        end_if_over(tracker, input, output, &input->state->exclusions[i]);
+        end_exclusion_if_over(tracker, input, output, &input->state->exclusions[i]);
 }
 
 void policy_keep_exclusions(struct policy_tracker *tracker, const struct policy_input *input,
@@ -506,13 +507,13 @@ void policy_keep_exclusions(struct policy_tracker *tracker, const struct policy_
     if (input->proposal_pending || output->propose)
         return;
     policy_end_exclusions(tracker, input, output);
-    exclude(tracker, input, output);
+    exclude_for_rebuild(tracker, input, output);
     policy_end_init(input, output);
 }
 
 /* ---- what operators ask for ---- */
 
-static bool open_here(const struct policy_input *input, char *error, size_t size)
+static bool is_open_primary(const struct policy_input *input, char *error, size_t size)
 {
     if (input->raft->role != RAFT_LEADER)
         return text_refuse(error, size, "%s is not the leader now; try again", input->self->name);
@@ -561,7 +562,7 @@ bool policy_request_rebuild(const struct policy_input *input, uint64_t node, uin
 {
     const struct policy_node *target = policy_find_node(input, node), *from = policy_find_node(input, donor);
 
-    if (!open_here(input, error, error_size) ||
+    if (!is_open_primary(input, error, error_size) ||
         (!can_take_over(input, target) && !may_exclude(input, node, error, error_size)))
         return false;
     if (policy_kept_in_place(target))
@@ -614,7 +615,7 @@ bool policy_request_cancel(const struct policy_input *input, uint64_t node, stru
 bool policy_request_drain(const struct policy_input *input, uint64_t node, struct cluster_command *command,
                           char *error, size_t error_size)
 {
-    if (!open_here(input, error, error_size) || !may_exclude(input, node, error, error_size))
+    if (!is_open_primary(input, error, error_size) || !may_exclude(input, node, error, error_size))
         return false;
     *command = (struct cluster_command){
         .kind = COMMAND_EXCLUSION, .node = node, .aside = MHA__ASIDE_KIND__ASIDE_DRAIN, .by_operator = true};

@@ -38,7 +38,7 @@ static bool has_number(const struct position *position, const struct position_it
     return false;
 }
 
-static bool went_back(const struct position *before, const struct position *now)
+static bool position_went_back(const struct position *before, const struct position *now)
 {
     if (before->kind != POSITION_GTID_LIST)
         return before->kind == POSITION_GTID_SET && !position_contains(now, before);
@@ -61,7 +61,7 @@ static void update_replica(struct received_memory *memory, enum db_op op, const 
     struct position received;
 
     if (op != DB_OP_PROMOTE && position_parse(db->received, &received) &&
-        went_back(&memory->received, &received)) {
+        position_went_back(&memory->received, &received)) {
         memory->note.dropped++;
         memory->note.lost_by_start = true;
     } else if (restarted) {
@@ -70,7 +70,7 @@ static void update_replica(struct received_memory *memory, enum db_op op, const 
 }
 
 /* Those that stop or start a thread. */
-static enum db_op noted(enum db_op op)
+static enum db_op op_to_note(enum db_op op)
 {
     return op == DB_OP_FREEZE || op == DB_OP_DRAIN || op == DB_OP_FOLLOW || op == DB_OP_PROMOTE ? op
                                                                                                 : DB_OP_NONE;
@@ -79,10 +79,10 @@ static enum db_op noted(enum db_op op)
 /* What an earlier one did may show only now. */
 static enum db_op under_way(const struct received_note *note, enum db_op op)
 {
-    return note->op == DB_OP_FOLLOW || note->op == DB_OP_PROMOTE || !noted(op) ? note->op : op;
+    return note->op == DB_OP_FOLLOW || note->op == DB_OP_PROMOTE || !op_to_note(op) ? note->op : op;
 }
 
-static bool same(const struct received_note *a, const struct received_note *b)
+static bool notes_equal(const struct received_note *a, const struct received_note *b)
 {
     return a->incarnation == b->incarnation && a->receiver == b->receiver && a->applier == b->applier &&
            a->stopped == b->stopped && a->dropped == b->dropped && a->lost_by_start == b->lost_by_start &&
@@ -124,7 +124,7 @@ bool received_update(struct received_memory *memory, enum db_op op, const struct
             db->incarnation += note->dropped;
         db->received_is_durable = is_durable(memory, db);
         note->op = under_way(note, op);
-        return !same(&before, note);
+        return !notes_equal(&before, note);
     }
     if (db->incarnation != note->incarnation) {
         note->incarnation = db->incarnation;
@@ -141,13 +141,13 @@ bool received_update(struct received_memory *memory, enum db_op op, const struct
         note->receiver = db->receiver_thread;
         note->applier = db->applier_thread;
     }
-    note->op = noted(op);
+    note->op = op_to_note(op);
     db->incarnation += note->dropped;
     if (member && member->incarnation == db->incarnation)
         note->lost_by_start = false;
     end_unsynced(&memory->unsynced, member && member->incarnation == db->incarnation, db);
     db->received_is_durable = is_durable(memory, db);
-    return !same(&before, note);
+    return !notes_equal(&before, note);
 }
 
 void received_complete_order(const struct received_memory *memory, struct db_order *order)

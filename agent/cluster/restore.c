@@ -32,7 +32,8 @@ static bool command_runs(const struct policy_input *input, const struct policy_n
     return node && policy_node_reachable(input, node) && node->report && node->report->restoring;
 }
 
-static struct policy_restore *tracked(struct policy_tracker *tracker, const struct policy_input *input)
+static struct policy_restore *tracked_restore(struct policy_tracker *tracker,
+                                              const struct policy_input *input)
 {
     const struct cluster_restore *restore = &input->state->restore;
 
@@ -43,7 +44,7 @@ static struct policy_restore *tracked(struct policy_tracker *tracker, const stru
 }
 
 __attribute__((format(printf, 3, 4))) static void
-give_up(const struct policy_input *input, struct policy_output *output, const char *format, ...)
+give_up_restore(const struct policy_input *input, struct policy_output *output, const char *format, ...)
 {
     char *text = output->command.text;
     va_list args;
@@ -127,14 +128,14 @@ static void give_up_for_archive(const struct policy_input *input, struct policy_
 {
     bool known = input->archive_error && input->archive_error[0];
 
-    give_up(input, output, "the last writes on %s were not archived in time%s%s", input->self->name,
-            known ? ": " : "", known ? input->archive_error : "");
+    give_up_restore(input, output, "the last writes on %s were not archived in time%s%s", input->self->name,
+                    known ? ": " : "", known ? input->archive_error : "");
 }
 
 bool policy_stop_for_restore(struct policy_tracker *tracker, const struct policy_input *input,
                              struct policy_output *output)
 {
-    struct policy_restore *memory = tracked(tracker, input);
+    struct policy_restore *memory = tracked_restore(tracker, input);
     bool late;
 
     if (!memory->id ||
@@ -145,13 +146,13 @@ bool policy_stop_for_restore(struct policy_tracker *tracker, const struct policy
     output->db_watch = true;
     policy_set_reason(output, "restore: stopping writes, and archiving the last of them");
     if (!stop_is_due(input)) {
-        give_up(input, output, "%s was lost while writes were being stopped",
-                policy_node_name(input, input->state->restore.node));
+        give_up_restore(input, output, "%s was lost while writes were being stopped",
+                        policy_node_name(input, input->state->restore.node));
     } else if (input->failed_op == DB_OP_CLOSE && input->failed_us > memory->closing_us) {
-        give_up(input, output, "writes could not be stopped: %s", input->failed_error);
+        give_up_restore(input, output, "writes could not be stopped: %s", input->failed_error);
     } else if (!end_is_marked(memory, input)) {
         if (late)
-            give_up(input, output, "writes could not be stopped in time");
+            give_up_restore(input, output, "writes could not be stopped in time");
     } else if (mark_is_archived(memory, input)) {
         output->propose = true;
         output->command = (struct cluster_command){
@@ -183,7 +184,7 @@ bool policy_keep_restored(const struct policy_input *input, struct policy_output
     return true;
 }
 
-static void promote(const struct policy_input *input, struct policy_output *output)
+static void propose_promotion(const struct policy_input *input, struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
 
@@ -223,7 +224,7 @@ void policy_lead_restore(const struct policy_tracker *tracker, const struct poli
     } else if (policy_serving_here(input) || input->raft->lease_ended) {
         output->renew_term = true;
     } else if (ready) {
-        promote(input, output);
+        propose_promotion(input, output);
     } else {
         policy_keep_restored(input, output);
     }
@@ -256,16 +257,16 @@ static void give_up_overdue(const struct policy_input *input, struct policy_outp
     bool ready = policy_restore_is_ready(input, node);
 
     if (!policy_node_reachable(input, node))
-        give_up(input, output, "%s is unreachable", node->name);
+        give_up_restore(input, output, "%s is unreachable", node->name);
     else if (input->state->restore.stopped && ready)
-        give_up(input, output, "%s did not take over the leadership", node->name);
+        give_up_restore(input, output, "%s did not take over the leadership", node->name);
     else if (!ready && !command_runs(input, node))
-        give_up(input, output, "the restored database on %s is not usable%s%s", node->name,
-                db && db->trouble[0] ? ": " : "", db ? db->trouble : "");
+        give_up_restore(input, output, "the restored database on %s is not usable%s%s", node->name,
+                        db && db->trouble[0] ? ": " : "", db ? db->trouble : "");
     else if (!policy_serving_here(input) || !input->db || !input->db->open)
-        give_up(input, output, "there is no primary that could archive the last writes");
+        give_up_restore(input, output, "there is no primary that could archive the last writes");
     else if (!stop_is_due(input))
-        give_up(input, output, "%s could not leave the sync set", node->name);
+        give_up_restore(input, output, "%s could not leave the sync set", node->name);
     else
         give_up_for_archive(input, output);
 }
@@ -283,12 +284,13 @@ void policy_watch_restore(struct policy_tracker *tracker, const struct policy_in
     if (!restore->id || input->raft->role != RAFT_LEADER || !input->raft->ready || output->propose)
         return;
     if (!node)
-        give_up(input, output, "the restored node has left the cluster");
+        give_up_restore(input, output, "the restored node has left the cluster");
     else if (report && report->aside_over == restore->id)
-        give_up(input, output, "the command on %s ended before the restored data was in place", node->name);
+        give_up_restore(input, output, "the command on %s ended before the restored data was in place",
+                        node->name);
     else if (!restore->stopped && is_member(input) && !policy_serving_here(input))
-        give_up(input, output, "the primary was lost, and the data on %s may be needed", node->name);
-    else if (is_overdue(tracked(tracker, input), input))
+        give_up_restore(input, output, "the primary was lost, and the data on %s may be needed", node->name);
+    else if (is_overdue(tracked_restore(tracker, input), input))
         give_up_overdue(input, output);
 }
 

@@ -18,7 +18,7 @@ static const struct policy_node *last_served(const struct policy_input *input)
     return id ? policy_find_node(input, id) : NULL;
 }
 
-static bool serves_here(const struct policy_input *input)
+static bool own_server_serves(const struct policy_input *input)
 {
     const Mha__DbObservation *db = input->db;
 
@@ -27,7 +27,7 @@ static bool serves_here(const struct policy_input *input)
 }
 
 /* The own server does not serve now, and did at the last turn. */
-static uint64_t ended_here(const struct policy_tracker *tracker, const struct policy_input *input)
+static uint64_t own_service_end_us(const struct policy_tracker *tracker, const struct policy_input *input)
 {
     const struct policy_service *service = &tracker->service;
     const Mha__DbObservation *db = input->db;
@@ -48,7 +48,7 @@ static uint64_t ended_here(const struct policy_tracker *tracker, const struct po
     return ended_us < input->now_us ? ended_us : input->now_us;
 }
 
-static void track_own(struct policy_tracker *tracker, const struct policy_input *input)
+static void track_own_service(struct policy_tracker *tracker, const struct policy_input *input)
 {
     struct policy_service *service = &tracker->service;
     uint64_t epoch = input->state->primary.epoch;
@@ -57,7 +57,7 @@ static void track_own(struct policy_tracker *tracker, const struct policy_input 
         service->quorum_us = input->raft->round_sent_us;
     else if (policy_paused_here(input))
         service->quorum_us = 0;
-    if (serves_here(input) && input->state->primary.opened) {
+    if (own_server_serves(input) && input->state->primary.opened) {
         if (service->epoch != epoch)
             service->before_us = service->until_us;
         service->epoch = epoch;
@@ -67,12 +67,12 @@ static void track_own(struct policy_tracker *tracker, const struct policy_input 
     } else if (service->here && input->db && input->db->state != MHA__DB_STATE__DB_UNKNOWN &&
                input->db->state != MHA__DB_STATE__DB_REFUSED) {
         service->here = false;
-        service->until_us = ended_here(tracker, input);
+        service->until_us = own_service_end_us(tracker, input);
     }
 }
 
 /* When nobody served any more, as that node knows it. 0: it does not. */
-static uint64_t told_by(const struct policy_node *node)
+static uint64_t reported_end_us(const struct policy_node *node)
 {
     const Mha__NodeReport *report = node->report;
     const Mha__DbObservation *db = report ? report->database : NULL;
@@ -95,16 +95,16 @@ void policy_track_service(struct policy_tracker *tracker, const struct policy_in
     service->elsewhere = last && !last->self && policy_node_reachable(input, last) && last->report &&
                          last->report->unserved_us == 1;
     if (input->state->primary.node == input->self->id || (last && last->self)) {
-        track_own(tracker, input);
+        track_own_service(tracker, input);
     } else {
         service->here = false;
-        until_us = last ? told_by(last) : 0;
+        until_us = last ? reported_end_us(last) : 0;
         if (until_us)
             service->until_us = until_us;
     }
     /* An agent that has restarted asks the others. */
     for (unsigned i = 0; i < input->node_count && service->until_us == 0 && last; i++)
-        service->until_us = told_by(&input->nodes[i]);
+        service->until_us = reported_end_us(&input->nodes[i]);
 }
 
 uint64_t policy_unserved_us(const struct policy_tracker *tracker, const Mha__DbObservation *db,

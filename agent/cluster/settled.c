@@ -12,8 +12,8 @@ static unsigned holders_needed(const struct policy_tracker *tracker, const struc
 }
 
 /* What a promotion can count on that member to hold; NULL: nothing. */
-static const char *held_by(const struct policy_tracker *tracker, const struct policy_input *input,
-                           const struct sync_member *member)
+static const char *position_held_by(const struct policy_tracker *tracker, const struct policy_input *input,
+                                    const struct sync_member *member)
 {
     if (tracker->change == RULE_CHANGE_DROP && tracker->change_node == member->node)
         return NULL;
@@ -39,7 +39,7 @@ static void add_held(struct position *settled, const struct policy_tracker *trac
     struct position part;
 
     for (unsigned i = 0; i < sync->count; i++)
-        held[i] = held_by(tracker, input, &sync->members[i]);
+        held[i] = position_held_by(tracker, input, &sync->members[i]);
     for (unsigned i = 0; i < sync->count; i++) {
         if (!held[i] || !position_parse(held[i], &part) ||
             (part.kind == POSITION_TIMELINE && !policy_holds(held[i], input->state->primary.epoch_position)))

@@ -89,7 +89,7 @@ static void watch_database(struct step *step)
     action->length_us = WATCH_US;
 }
 
-static void rebuild(struct step *step)
+static void add_rebuild_action(struct step *step)
 {
     const struct policy_input *input = &step->input;
     const struct policy_node *donor = policy_find_node(input, step->output.rebuild_from);
@@ -160,7 +160,7 @@ void step_decide(struct step *step, struct policy_tracer *tracer)
     }
     if (output->server_op != SERVER_OP_NONE && !step->facts.server_command && !step->stopping)
         step_add(step, STEP_START_SERVER);
-    rebuild(step);
+    add_rebuild_action(step);
     adopt_restored(step);
     proposed = output->propose && !step->proposed_index ? &output->command : NULL;
     if (policy_mode(&step->input)->compares_positions &&

@@ -151,7 +151,7 @@ bool policy_describe_no_quorum(const struct policy_input *input, char *text, siz
     return true;
 }
 
-static void summarise(const struct policy_input *input, char *text, size_t size)
+static void summarise_cluster(const struct policy_input *input, char *text, size_t size)
 {
     const struct cluster_state *state = input->state;
     const struct policy_node *primary = policy_find_node(input, state->primary.node);
@@ -187,7 +187,7 @@ void policy_summary(const struct policy_input *input, char *text, size_t size)
         snprintf(text, size, "Ask another node: this node's view of the cluster is out of date. %s.",
                  input->cannot_apply);
     else
-        summarise(input, text, size);
+        summarise_cluster(input, text, size);
     if (!input->cannot_apply)
         brake_describe(input, text, size);
     policy_describe_restore(input, text, size);

@@ -5,10 +5,10 @@
 
 #include "agent/cluster/policy_internal.h"
 
-__attribute__((format(printf, 4, 5))) static void propose(const struct policy_input *input,
-                                                          struct policy_output *output,
-                                                          const struct sync_set *sync, const char *format,
-                                                          ...)
+__attribute__((format(printf, 4, 5))) static void propose_sync_set(const struct policy_input *input,
+                                                                   struct policy_output *output,
+                                                                   const struct sync_set *sync,
+                                                                   const char *format, ...)
 {
     va_list arguments;
 
@@ -31,7 +31,7 @@ void policy_propose_join(const struct policy_input *input, struct policy_output 
     sync.members[sync.count++] = (struct sync_member){node->id, policy_fresh_db(input, node)->incarnation};
     if (sync.acks == 0)
         sync.acks = 1;
-    propose(input, output, &sync, "%s joined the sync set%s", node->name, why);
+    propose_sync_set(input, output, &sync, "%s joined the sync set%s", node->name, why);
 }
 
 void policy_propose_leave(const struct policy_input *input, struct policy_output *output, uint64_t node,
@@ -43,7 +43,7 @@ void policy_propose_leave(const struct policy_input *input, struct policy_output
     for (unsigned i = 0; i < old->count; i++)
         if (old->members[i].node != node)
             sync.members[sync.count++] = old->members[i];
-    propose(input, output, &sync, "%s left the sync set: %s", policy_node_name(input, node), why);
+    propose_sync_set(input, output, &sync, "%s left the sync set: %s", policy_node_name(input, node), why);
 }
 
 void policy_propose_raise(const struct policy_input *input, struct policy_output *output)
@@ -51,7 +51,7 @@ void policy_propose_raise(const struct policy_input *input, struct policy_output
     struct sync_set sync = input->state->sync;
 
     sync.acks++;
-    propose(input, output, &sync, "more acknowledgements");
+    propose_sync_set(input, output, &sync, "more acknowledgements");
 }
 
 void policy_propose_lower(const struct policy_input *input, struct policy_output *output, const char *format,
@@ -69,5 +69,5 @@ void policy_propose_lower(const struct policy_input *input, struct policy_output
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    propose(input, output, &sync, "%s", text);
+    propose_sync_set(input, output, &sync, "%s", text);
 }

@@ -49,7 +49,7 @@
 #define PREPARE_TIMEOUT_US 10000000u
 
 /* All zero for one that is not tracked. */
-static struct policy_near near_of(const struct policy_tracker *tracker, uint64_t id)
+static struct policy_near nearness_of(const struct policy_tracker *tracker, uint64_t id)
 {
     for (unsigned i = 0; i < tracker->near_count; i++)
         if (tracker->near[i].id == id)
@@ -57,14 +57,14 @@ static struct policy_near near_of(const struct policy_tracker *tracker, uint64_t
     return (struct policy_near){.id = 0};
 }
 
-static bool lately(const struct policy_input *input, uint64_t when_us)
+static bool is_recent(const struct policy_input *input, uint64_t when_us)
 {
     return when_us && input->now_us - when_us <= POLICY_NEAR_US;
 }
 
 static bool was_near(const struct policy_tracker *tracker, const struct policy_input *input, uint64_t id)
 {
-    return lately(input, near_of(tracker, id).near_us);
+    return is_recent(input, nearness_of(tracker, id).near_us);
 }
 
 bool policy_is_near(const struct policy_tracker *tracker, const struct policy_input *input,
@@ -162,7 +162,7 @@ static unsigned first_gone(const struct policy_tracker *tracker, const struct po
 }
 
 /* It has just come in, and lacks what it missed while it changed over. */
-static bool fetches(const struct policy_input *input, const struct policy_member *member)
+static bool is_catching_up(const struct policy_input *input, const struct policy_member *member)
 {
     return member->lacks_since_us && input->now_us < member->joined_us + 2 * POLICY_CHANGE_OVER_US;
 }
@@ -181,14 +181,14 @@ static bool is_needed_yet(const struct policy_tracker *tracker, const struct pol
         return false;
     for (unsigned i = 0; i < tracker->node_count; i++)
         others += tracker->nodes[i].id != node && tracker->nodes[i].trouble_since_us == 0 &&
-                  (leaves || !fetches(input, &tracker->nodes[i]));
+                  (leaves || !is_catching_up(input, &tracker->nodes[i]));
     return others < input->state->sync.acks;
 }
 
 /* "drop a member at k >= 1: withdraw its acknowledgement at the primary (seen done), take P = the end of the
  * log, wait until k of the remaining members hold P, then commit" */
-static void drop(struct policy_tracker *tracker, const struct policy_input *input,
-                 struct policy_output *output, uint64_t node, const char *why)
+static void drop_member(struct policy_tracker *tracker, const struct policy_input *input,
+                        struct policy_output *output, uint64_t node, const char *why)
 {
     const struct sync_set *sync = &input->state->sync;
     struct acknowledgers who;
@@ -215,8 +215,8 @@ static void drop(struct policy_tracker *tracker, const struct policy_input *inpu
 /* Too few are sound for k acknowledgements. Commit first: a standby joins at the same k, or k goes down by
  * one; with k = 0 the primary is the only member, whatever the others were. So it is where no standby can
  * be let in before k is lower. */
-static void weaken(struct policy_tracker *tracker, const struct policy_input *input,
-                   struct policy_output *output, uint64_t node, const char *why)
+static void replace_or_lower_acks(struct policy_tracker *tracker, const struct policy_input *input,
+                                  struct policy_output *output, uint64_t node, const char *why)
 {
     const struct policy_node *standby =
         policy_accounts_are_locked(input) ? NULL : next_to_join(tracker, input);
@@ -241,9 +241,9 @@ static bool deal_with_gone(struct policy_tracker *tracker, const struct policy_i
     if (gone == tracker->node_count)
         return false;
     if (sound >= input->state->sync.acks)
-        drop(tracker, input, output, tracker->nodes[gone].id, tracker->nodes[gone].trouble);
+        drop_member(tracker, input, output, tracker->nodes[gone].id, tracker->nodes[gone].trouble);
     else
-        weaken(tracker, input, output, tracker->nodes[gone].id, tracker->nodes[gone].trouble);
+        replace_or_lower_acks(tracker, input, output, tracker->nodes[gone].id, tracker->nodes[gone].trouble);
     return true;
 }
 
@@ -275,9 +275,9 @@ static bool took_too_long(const struct policy_tracker *tracker, const struct pol
 /* It is allowed to acknowledge while no commit waits for it, and changes over: once it is seen to do so, and
  * to hold what was the end of the log a moment ago, commits can wait for it without a stall. true: they can.
  */
-static bool prepared(const struct policy_tracker *tracker, const struct policy_input *input,
-                     struct policy_output *output, const struct policy_node *node,
-                     const struct acknowledgers *who)
+static bool prepare_standby(const struct policy_tracker *tracker, const struct policy_input *input,
+                            struct policy_output *output, const struct policy_node *node,
+                            const struct acknowledgers *who)
 {
     const Mha__DbObservation *replica = policy_fresh_db(input, node);
 
@@ -379,7 +379,7 @@ static void raise_first(struct policy_tracker *tracker, const struct policy_inpu
         return;
     policy_begin_change(tracker, input, RULE_CHANGE_FIRST, node->id);
     who.names[0] = node->name;
-    if (!prepared(tracker, input, output, node, &who) || !replica)
+    if (!prepare_standby(tracker, input, output, node, &who) || !replica)
         return;
     /* The rule is in force before it is committed: an earlier start of its database may have acknowledged
      * what this one has lost. All that lies before an end of the log that is seen later than this start. */
@@ -395,8 +395,8 @@ static void raise_first(struct policy_tracker *tracker, const struct policy_inpu
 
 /* "raise k: tell the database first, wait until k members hold the end of the log of that moment, then
  * commit". true: that is the step now. */
-static bool raise(struct policy_tracker *tracker, const struct policy_input *input,
-                  struct policy_output *output)
+static bool raise_acks(struct policy_tracker *tracker, const struct policy_input *input,
+                       struct policy_output *output)
 {
     const struct sync_set *sync = &input->state->sync;
     bool under_way = tracker->change == RULE_CHANGE_RAISE;
@@ -444,7 +444,7 @@ static bool is_outdone(const struct policy_input *input, uint64_t member, uint64
 /* Where one replica counts, when a standby has joined: who is no longer needed. Rather whom the new one has
  * outdone, or one in trouble (as the new one may be for a moment, while it changes over), else the new one;
  * 0: nobody. */
-static uint64_t surplus(const struct policy_tracker *tracker, const struct policy_input *input)
+static uint64_t surplus_member(const struct policy_tracker *tracker, const struct policy_input *input)
 {
     uint64_t last;
 
@@ -462,14 +462,14 @@ static uint64_t surplus(const struct policy_tracker *tracker, const struct polic
 
 /* Where one replica counts one replica is enough, and another one takes its place if it has outdone that.
  * With more acknowledgements to count, what a broken one has received may be a copy that is needed. */
-static const struct policy_node *wanted(const struct policy_tracker *tracker,
-                                        const struct policy_input *input)
+static const struct policy_node *wanted_standby(const struct policy_tracker *tracker,
+                                                const struct policy_input *input)
 {
     if (!policy_one_replica_counts(input))
         return next_to_join(tracker, input);
     for (unsigned i = 0; i < input->node_count && tracker->node_count == 1; i++)
         if (policy_is_near(tracker, input, &input->nodes[i]) &&
-            (lately(input, near_of(tracker, input->nodes[i].id).applied_us) ||
+            (is_recent(input, nearness_of(tracker, input->nodes[i].id).applied_us) ||
              !has_candidate(tracker, input)) &&
             is_outdone(input, tracker->nodes[0].id, input->nodes[i].id))
             return &input->nodes[i];
@@ -485,9 +485,9 @@ static bool drop_never_promoted(struct policy_tracker *tracker, const struct pol
     if (!node || !has_candidate(tracker, input))
         return false;
     if (tracker->node_count > input->state->sync.acks)
-        drop(tracker, input, output, node->id, "its priority is \"never\"");
+        drop_member(tracker, input, output, node->id, "its priority is \"never\"");
     else
-        weaken(tracker, input, output, node->id, "its priority is \"never\"");
+        replace_or_lower_acks(tracker, input, output, node->id, "its priority is \"never\"");
     return true;
 }
 
@@ -496,7 +496,7 @@ static void keep_members(struct policy_tracker *tracker, const struct policy_inp
                          struct policy_output *output)
 {
     const struct sync_set *sync = &input->state->sync;
-    uint64_t extra = surplus(tracker, input);
+    uint64_t extra = surplus_member(tracker, input);
     const struct policy_node *node;
     struct acknowledgers who;
 
@@ -509,19 +509,19 @@ static void keep_members(struct policy_tracker *tracker, const struct policy_inp
         return;
     }
     if (extra) {
-        drop(tracker, input, output, extra, "the set holds only one replica, and another has joined");
+        drop_member(tracker, input, output, extra, "the set holds only one replica, and another has joined");
         return;
     }
     if (drop_never_promoted(tracker, input, output))
         return;
     if (tracker->change == RULE_CHANGE_DROP)
         policy_end_change(tracker); /* it has come back in time */
-    if (raise(tracker, input, output))
+    if (raise_acks(tracker, input, output))
         return;
     policy_acknowledgers(tracker, input, &who);
     if (!policy_rule_is(input, output, sync->acks, &who))
         return;
-    node = wanted(tracker, input);
+    node = wanted_standby(tracker, input);
     if (node)
         policy_propose_join(input, output, node, "");
 }

@@ -8,13 +8,13 @@
 
 /* ---- lines ---- */
 
-static void begin(struct policy_tracer *tracer, const char *what)
+static void begin_line(struct policy_tracer *tracer, const char *what)
 {
     text_clear(&tracer->text);
     text_add(&tracer->text, "policy %s", what);
 }
 
-static void end(struct policy_tracer *tracer, uint64_t now_us)
+static void end_line(struct policy_tracer *tracer, uint64_t now_us)
 {
     if (!tracer->text.failed)
         tracer->line(tracer->context, now_us, tracer->text.data);
@@ -26,7 +26,7 @@ static void end_part(struct policy_tracer *tracer, uint64_t now_us, unsigned par
     struct text *told = &tracer->told[part], before = *told;
     if (before.data != NULL && !before.failed && strcmp(before.data, tracer->text.data) == 0)
         return;
-    end(tracer, now_us);
+    end_line(tracer, now_us);
     *told = tracer->text;
     tracer->text = before;
 }
@@ -43,8 +43,8 @@ void policy_trace_new(struct policy_tracer *tracer, uint64_t now_us)
     if (tracer->line == NULL)
         return;
     policy_tracer_end(tracer);
-    begin(tracer, "new");
-    end(tracer, now_us);
+    begin_line(tracer, "new");
+    end_line(tracer, now_us);
 }
 
 /* ---- the input ---- */
@@ -52,7 +52,7 @@ void policy_trace_new(struct policy_tracer *tracer, uint64_t now_us)
 void policy_trace_settings(struct policy_tracer *tracer, uint64_t now_us,
                            const struct policy_settings *settings)
 {
-    begin(tracer, "settings");
+    begin_line(tracer, "settings");
     fields_write(&tracer->text, "", policy_trace_settings_fields, settings);
     text_add(&tracer->text, " kind=%s", settings->kind->name);
     end_part(tracer, now_us, TRACE_SETTINGS);
@@ -60,7 +60,7 @@ void policy_trace_settings(struct policy_tracer *tracer, uint64_t now_us,
 
 void policy_trace_raft(struct policy_tracer *tracer, uint64_t now_us, const struct raft_status *raft)
 {
-    begin(tracer, "raft");
+    begin_line(tracer, "raft");
     fields_write(&tracer->text, "", policy_trace_raft_fields, raft);
     for (unsigned i = 0; i < raft->peer_count; i++) {
         char prefix[16];
@@ -72,7 +72,7 @@ void policy_trace_raft(struct policy_tracer *tracer, uint64_t now_us, const stru
 
 void policy_trace_db(struct policy_tracer *tracer, uint64_t now_us, const Mha__DbObservation *db)
 {
-    begin(tracer, db == NULL ? "db none" : "db");
+    begin_line(tracer, db == NULL ? "db none" : "db");
     if (db != NULL)
         trace_message_write(&tracer->text, "", &db->base);
     end_part(tracer, now_us, TRACE_DB);
@@ -80,7 +80,7 @@ void policy_trace_db(struct policy_tracer *tracer, uint64_t now_us, const Mha__D
 
 void policy_trace_vip(struct policy_tracer *tracer, uint64_t now_us, const Mha__VipState *vip)
 {
-    begin(tracer, vip == NULL ? "vip none" : "vip");
+    begin_line(tracer, vip == NULL ? "vip none" : "vip");
     if (vip != NULL)
         trace_message_write(&tracer->text, "", &vip->base);
     end_part(tracer, now_us, TRACE_VIP);
@@ -91,7 +91,7 @@ void policy_trace_node(struct policy_tracer *tracer, uint64_t now_us, unsigned i
                        const struct policy_node *node)
 {
     struct policy_node told = *node;
-    begin(tracer, "node");
+    begin_line(tracer, "node");
     text_add(&tracer->text, " i=%u%s%s", i, node->heard_us == now_us ? " heard-now" : "",
              node->reported_us == now_us ? " reported-now" : "");
     if (told.heard_us == now_us)
@@ -106,7 +106,7 @@ void policy_trace_report(struct policy_tracer *tracer, uint64_t now_us, unsigned
                          const Mha__NodeReport *report, const Mha__DbObservation *db,
                          const Mha__VipState *vip)
 {
-    begin(tracer, "report");
+    begin_line(tracer, "report");
     text_add(&tracer->text, " i=%u", i);
     if (report == NULL) {
         text_add(&tracer->text, " none");
@@ -162,7 +162,7 @@ static void add_command(struct text *text, const struct cluster_command *command
 
 static void write_output(struct policy_tracer *tracer, uint64_t now_us, const struct policy_output *output)
 {
-    begin(tracer, "-> do");
+    begin_line(tracer, "-> do");
     fields_write(&tracer->text, "db_", policy_trace_order_fields, &output->order);
     fields_write(&tracer->text, "", policy_trace_output_fields, output);
     for (unsigned i = 0; i < output->order.name_count; i++) {
@@ -171,7 +171,7 @@ static void write_output(struct policy_tracer *tracer, uint64_t now_us, const st
     }
     if (output->propose)
         add_command(&tracer->text, &output->command);
-    end(tracer, now_us);
+    end_line(tracer, now_us);
 }
 
 void policy_trace_decide(struct policy_tracer *tracer, struct policy_tracker *tracker,
@@ -179,9 +179,9 @@ void policy_trace_decide(struct policy_tracer *tracer, struct policy_tracker *tr
 {
     if (tracer->line != NULL) {
         write_parts(tracer, input);
-        begin(tracer, "decide");
+        begin_line(tracer, "decide");
         add_rest(&tracer->text, input);
-        end(tracer, input->now_us);
+        end_line(tracer, input->now_us);
     }
     policy_track(tracker, input);
     policy_mode(input)->decide(tracker, input, output);
@@ -196,16 +196,16 @@ void policy_trace_request(struct policy_tracer *tracer, const struct policy_inpu
     if (tracer->line == NULL || request->kind == POLICY_REQUEST_NONE)
         return;
     write_parts(tracer, input);
-    begin(tracer, "request");
+    begin_line(tracer, "request");
     fields_write(&tracer->text, "", policy_trace_request_fields, request);
     add_rest(&tracer->text, input);
-    end(tracer, input->now_us);
-    begin(tracer, error[0] == '\0' ? "-> granted" : "-> refused error=");
+    end_line(tracer, input->now_us);
+    begin_line(tracer, error[0] == '\0' ? "-> granted" : "-> refused error=");
     if (error[0] != '\0')
         text_add_value(&tracer->text, error);
     else if (command != NULL)
         add_command(&tracer->text, command);
-    end(tracer, input->now_us);
+    end_line(tracer, input->now_us);
 }
 
 /* ---- the state ---- */
@@ -229,17 +229,17 @@ void policy_trace_applied(struct policy_tracer *tracer, uint64_t now_us, uint64_
 {
     if (tracer->line == NULL)
         return;
-    begin(tracer, "apply");
+    begin_line(tracer, "apply");
     text_add(&tracer->text, " index=%" PRIu64 " data=", index);
     text_add_hex(&tracer->text, data, size);
-    end(tracer, now_us);
-    begin(tracer, "-> applied");
+    end_line(tracer, now_us);
+    begin_line(tracer, "-> applied");
     if (void_because != NULL) {
         text_add(&tracer->text, " void=");
         text_add_value(&tracer->text, void_because);
     }
     add_state(&tracer->text, state);
-    end(tracer, now_us);
+    end_line(tracer, now_us);
 }
 
 void policy_trace_restored(struct policy_tracer *tracer, uint64_t now_us, uint64_t index, const void *data,
@@ -247,11 +247,11 @@ void policy_trace_restored(struct policy_tracer *tracer, uint64_t now_us, uint64
 {
     if (tracer->line == NULL)
         return;
-    begin(tracer, "restore");
+    begin_line(tracer, "restore");
     text_add(&tracer->text, " index=%" PRIu64 " data=", index);
     text_add_hex(&tracer->text, data, size);
-    end(tracer, now_us);
-    begin(tracer, "-> restored");
+    end_line(tracer, now_us);
+    begin_line(tracer, "-> restored");
     add_state(&tracer->text, state);
-    end(tracer, now_us);
+    end_line(tracer, now_us);
 }

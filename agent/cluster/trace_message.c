@@ -5,7 +5,7 @@
 
 #define KEY_BYTES 128
 
-static const void *at(const ProtobufCMessage *message, unsigned offset)
+static const void *field_at(const ProtobufCMessage *message, unsigned offset)
 {
     return (const char *)message + offset;
 }
@@ -69,13 +69,13 @@ void trace_message_write(struct text *text, const char *prefix, const ProtobufCM
 {
     for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
-        const void *value = at(message, field->offset);
+        const void *value = field_at(message, field->offset);
         char key[KEY_BYTES];
         if (field->label != PROTOBUF_C_LABEL_REPEATED) {
             write_value(text, prefix, field->name, field, value, false);
             continue;
         }
-        size_t count = *(const size_t *)at(message, field->quantifier_offset);
+        size_t count = *(const size_t *)field_at(message, field->quantifier_offset);
         for (size_t n = 0; n < count; n++) {
             snprintf(key, sizeof key, "%s[%zu]", field->name, n);
             write_value(text, prefix, key, field,

@@ -22,7 +22,8 @@ struct assessment {
     const char *obstacle[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
 };
 
-__attribute__((format(printf, 3, 4))) static void append(char *text, size_t size, const char *format, ...)
+__attribute__((format(printf, 3, 4))) static void append_on_one_line(char *text, size_t size,
+                                                                     const char *format, ...)
 {
     size_t used = strlen(text);
     va_list args;
@@ -82,11 +83,11 @@ static bool describe_fault(const struct policy_input *input, const struct verdic
             first = finding;
     }
     if (failing)
-        append(text, size, "%.400s", failing_of(input, node));
+        append_on_one_line(text, size, "%.400s", failing_of(input, node));
     else if (first)
-        append(text, size, "%.64s: %.400s", first->subject, first->problem);
+        append_on_one_line(text, size, "%.64s: %.400s", first->subject, first->problem);
     if (count > 1)
-        append(text, size, " (and %u more)", count - 1);
+        append_on_one_line(text, size, " (and %u more)", count - 1);
     return failing || (first && first->fatal);
 }
 
@@ -99,10 +100,11 @@ static bool describe_vip_trouble(const struct policy_input *input, const struct 
     if (!input->settings.has_vip || node->arbiter || !vip)
         return false;
     if (vip->trouble[0])
-        append(text, size, "VIP: %s", vip->trouble);
+        append_on_one_line(text, size, "VIP: %s", vip->trouble);
     for (size_t i = 0; i < vip->n_additional && !text[0]; i++)
         if (vip->additional[i]->trouble[0])
-            append(text, size, "VIP: %s: %s", vip->additional[i]->address, vip->additional[i]->trouble);
+            append_on_one_line(text, size, "VIP: %s: %s", vip->additional[i]->address,
+                               vip->additional[i]->trouble);
     return text[0] != '\0';
 }
 
@@ -117,10 +119,10 @@ static bool describe_other_vip(const struct policy_input *input, const struct po
                  strcmp(own, input->state->vip.address) == 0;
 
     if (node->report && used[0] && strcmp(own, used) != 0 && !ahead)
-        append(text, size, "VIP: it would take %s, but clients use %s", own, used);
+        append_on_one_line(text, size, "VIP: it would take %s, but clients use %s", own, used);
     else if (node->report && policy_vip_lacking(node->report->vip, served))
-        append(text, size, "VIP: it would not take %s, which its agent.conf does not name",
-               policy_vip_lacking(node->report->vip, served));
+        append_on_one_line(text, size, "VIP: it would not take %s, which its agent.conf does not name",
+                           policy_vip_lacking(node->report->vip, served));
     return text[0] != '\0';
 }
 
@@ -129,7 +131,7 @@ static void add_cause(struct node_health *health, enum health_cause cause, const
 {
     if (!text[0])
         return;
-    append(health->text, sizeof health->text, "%s%s", health->text[0] ? "; " : "", text);
+    append_on_one_line(health->text, sizeof health->text, "%s%s", health->text[0] ? "; " : "", text);
     if (health_level_of(cause) > health_level_of(health->cause))
         health->cause = cause;
 }
@@ -284,7 +286,7 @@ static struct outcome without_sync_member(const struct assessment *all, const st
     return (struct outcome){"writes wait until it leaves the sync set automatically, then continue", true};
 }
 
-static struct outcome without(const struct assessment *all, const struct policy_node *node)
+static struct outcome outcome_without(const struct assessment *all, const struct policy_node *node)
 {
     if (!node->learner && !has_spare_vote(all))
         return (struct outcome){"no quorum: everything is fenced until a member is back", false};
@@ -306,15 +308,16 @@ static void append_causes(const struct assessment *all, char *text, size_t size)
     for (unsigned i = 0; i < all->input->node_count; i++) {
         const char *cause = all->fault[i][0] ? all->fault[i] : all->successors ? NULL : all->obstacle[i];
         if (cause)
-            append(text, size, "; %s: %s", all->input->nodes[i].name, cause);
+            append_on_one_line(text, size, "; %s: %s", all->input->nodes[i].name, cause);
     }
 }
 
 static void describe_outage(const struct takeover_time *takeover, char *text, size_t size)
 {
-    append(text, size, "; writes stop for about %.*f s", takeover->ms < 9950, (double)takeover->ms / 1000);
+    append_on_one_line(text, size, "; writes stop for about %.*f s", takeover->ms < 9950,
+                       (double)takeover->ms / 1000);
     if (takeover->doubt[0])
-        append(text, size, " (uncertain: %s)", takeover->doubt);
+        append_on_one_line(text, size, " (uncertain: %s)", takeover->doubt);
 }
 
 /* The causes are given once: in the line of the primary, or of this node while the primary is not heard. */
@@ -326,25 +329,26 @@ static void describe_failures(const struct assessment *all, const struct takeove
 
     append_causes(all, causes, sizeof causes);
     if (all->voters == 1) {
-        append(text, size,
-               "Any failure of this host stops the service until it is back: there is no other node%s.",
-               causes);
+        append_on_one_line(
+            text, size,
+            "Any failure of this host stops the service until it is back: there is no other node%s.", causes);
         return;
     }
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         bool explained =
             all->primary && policy_node_reachable(input, all->primary) ? node == all->primary : node->self;
-        struct outcome outcome = without(all, node);
+        struct outcome outcome = outcome_without(all, node);
         if (!policy_node_reachable(input, node))
             continue;
         if (text[0] && strlen(text) + 1 < size)
             strcat(text, "\n");
-        append(text, size, "If %s fails: %s", node->name, outcome.then);
+        append_on_one_line(text, size, "If %s fails: %s", node->name, outcome.then);
         if (node == all->primary && takeover->ms)
             describe_outage(takeover, text, size);
-        append(text, size, "%s%s.", holds_readers(node) ? "; its readers are disconnected" : "",
-               explained && (has_fault(all) || (node == all->primary && !outcome.harmless)) ? causes : "");
+        append_on_one_line(
+            text, size, "%s%s.", holds_readers(node) ? "; its readers are disconnected" : "",
+            explained && (has_fault(all) || (node == all->primary && !outcome.harmless)) ? causes : "");
     }
 }
 
@@ -352,20 +356,21 @@ static void describe_failures(const struct assessment *all, const struct takeove
 static void describe_redundancy(const struct assessment *all, char *text, size_t size)
 {
     if (!all->primary)
-        append(text, size, "there is no primary");
+        append_on_one_line(text, size, "there is no primary");
     else if (all->input->state->pause.id)
-        append(text, size, "there is no failover during a pause; mhactl resume ends it");
+        append_on_one_line(text, size, "there is no failover during a pause; mhactl resume ends it");
     else if (all->voters == 1)
-        append(text, size, "there is no other node");
+        append_on_one_line(text, size, "there is no other node");
     else if (!has_spare_vote(all))
-        append(text, size, "%u of %u members are reachable; if one more fails, no server can accept writes",
-               all->heard, all->voters);
+        append_on_one_line(text, size,
+                           "%u of %u members are reachable; if one more fails, no server can accept writes",
+                           all->heard, all->voters);
     else if (all->successors == 0)
-        append(text, size, "no node could take over from %s", all->primary->name);
+        append_on_one_line(text, size, "no node could take over from %s", all->primary->name);
     else if (has_fault(all) && !is_endangered(all, NULL))
-        append(text, size, "a rebuild after a failover may fail");
+        append_on_one_line(text, size, "a rebuild after a failover may fail");
     else if (!without_primary(all).harmless)
-        append(text, size, "a safe takeover from %s is not assured", all->primary->name);
+        append_on_one_line(text, size, "a safe takeover from %s is not assured", all->primary->name);
     else
         return;
     append_causes(all, text, size);
@@ -397,8 +402,8 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
         all.successors += all.successor[i];
     }
     if (input->cannot_apply) {
-        append(out->redundancy_lost, sizeof out->redundancy_lost,
-               "this node's view of the cluster is out of date: ask another node");
+        append_on_one_line(out->redundancy_lost, sizeof out->redundancy_lost,
+                           "this node's view of the cluster is out of date: ask another node");
         return;
     }
     out->successors = all.successors;

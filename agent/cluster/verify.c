@@ -8,7 +8,7 @@
 
 /* ---- the note ---- */
 
-static bool forget(struct verify_note *note)
+static bool forget_note(struct verify_note *note)
 {
     bool had = note->epoch != 0;
 
@@ -24,13 +24,13 @@ bool verify_update(struct verify_note *note, const struct policy_input *input,
 {
     if (policy_serving_here(input) && input->state->primary.opened && input->db && input->db->open &&
         !input->self->report->shortfall[0])
-        return forget(note);
+        return forget_note(note);
     if (!proposed || proposed->kind != COMMAND_PROMOTE ||
         proposed->change == MHA__CHANGE_KIND__CHANGE_RESTART)
         return false;
     if (input->state->primary.node == 0 || input->state->primary.node == input->self->id ||
         strlen(input->db->executed) >= sizeof note->position)
-        return forget(note);
+        return forget_note(note);
     note->epoch = proposed->epoch;
     note->numbers_since_us = input->db->numbers_since_us;
     snprintf(note->position, sizeof note->position, "%s", input->db->executed);
@@ -80,7 +80,7 @@ void verify_read(const char *text, struct verify_note *note)
 
     if (sscanf(text, "%" SCNu64 " %" SCNu64 "%n", &note->epoch, &note->numbers_since_us, &length) != 2 ||
         text[length] != '\n' || strlen(text + length + 1) >= sizeof note->position)
-        forget(note);
+        forget_note(note);
     else
         snprintf(note->position, sizeof note->position, "%s", text + length + 1);
 }

@@ -11,7 +11,7 @@ static const Mha__VipState *vip_of(const struct policy_input *input, const struc
     return node && node->report && policy_node_reachable(input, node) ? node->report->vip : NULL;
 }
 
-static const char *obstacle(const struct policy_input *input)
+static const char *why_no_vip_change(const struct policy_input *input)
 {
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
         return "the leader has just changed; try again";
@@ -31,8 +31,8 @@ bool policy_request_vip(const struct policy_input *input, const char *address,
 
     if (!ip_address_parse(address, &parsed))
         return text_refuse(error, size, "\"%.64s\" is not " IP_ADDRESS_WANTED, address);
-    if (obstacle(input))
-        return text_refuse(error, size, "%s", obstacle(input));
+    if (why_no_vip_change(input))
+        return text_refuse(error, size, "%s", why_no_vip_change(input));
     if (!policy_has_level(input, LEVEL_OPERATIONS, error, size))
         return false;
     *command = (struct cluster_command){.kind = COMMAND_VIP};
@@ -109,7 +109,7 @@ const struct policy_node *policy_vip_holder(const struct policy_input *input)
     return holder;
 }
 
-static bool holds(Mha__VipState *const *states, size_t count, const char *address)
+static bool holds_address(Mha__VipState *const *states, size_t count, const char *address)
 {
     for (size_t i = 0; i < count; i++)
         if (states[i]->held && strcmp(states[i]->address, address) == 0)
@@ -121,8 +121,8 @@ const struct policy_node *policy_address_holder(const struct policy_input *input
 {
     for (unsigned i = 0; i < input->node_count; i++) {
         const Mha__VipState *vip = vip_of(input, &input->nodes[i]);
-        if (vip && (holds(vip->additional, vip->n_additional, address) ||
-                    holds(vip->readers, vip->n_readers, address)))
+        if (vip && (holds_address(vip->additional, vip->n_additional, address) ||
+                    holds_address(vip->readers, vip->n_readers, address)))
             return &input->nodes[i];
     }
     return NULL;

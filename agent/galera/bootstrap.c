@@ -40,7 +40,7 @@ static uint64_t shared_seqno(const struct policy_input *input)
 }
 
 /* Every other node gets a fork. It ends once that node is seen waiting short of it (view.c). */
-static void propose(const struct policy_input *input, struct policy_output *output, bool forced)
+static void propose_bootstrap(const struct policy_input *input, struct policy_output *output, bool forced)
 {
     const struct galera_record *before = &input->state->galera;
     const Mha__GaleraState *own = input->db->galera;
@@ -107,5 +107,5 @@ void galera_bootstrap(const struct policy_input *input, struct policy_output *ou
     else if (!input->db_busy && !end_rebuilds(input, output) &&
              (!galera_bootstraps_here(input) || galera_data_of(input, chosen) != GALERA_DATA_OURS ||
               input->db->galera->seqno < state->galera.seqno))
-        propose(input, output, state->force.id != 0);
+        propose_bootstrap(input, output, state->force.id != 0);
 }

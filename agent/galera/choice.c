@@ -70,7 +70,7 @@ static bool all_are_heard(const struct policy_input *input, char *why, size_t si
 
 /* Of nodes at the same position: one whose server starts; the one chosen before, as its order may still take effect;
  * one that can then be the writer, and rather without a handover. */
-static unsigned preference(const struct policy_input *input, const struct policy_node *node)
+static unsigned node_preference(const struct policy_input *input, const struct policy_node *node)
 {
     char why[POLICY_WHY_BYTES];
 
@@ -82,7 +82,7 @@ static unsigned preference(const struct policy_input *input, const struct policy
            (node->id == input->raft->leader);
 }
 
-static const struct policy_node *highest(const struct policy_input *input)
+static const struct policy_node *most_advanced_node(const struct policy_input *input)
 {
     const struct policy_node *best = NULL;
     uint64_t seqno = 0;
@@ -94,7 +94,7 @@ static const struct policy_node *highest(const struct policy_input *input)
             ((galera_rebuild_of(input, node) || policy_doubt(input, node)) && !has_acknowledged(input, node)))
             continue;
         if (!best || state->seqno > seqno ||
-            (state->seqno == seqno && preference(input, node) > preference(input, best))) {
+            (state->seqno == seqno && node_preference(input, node) > node_preference(input, best))) {
             best = node;
             seqno = state->seqno;
         }
@@ -105,7 +105,7 @@ static const struct policy_node *highest(const struct policy_input *input)
 /* Servers with a history may have peers of which no agent knows, so an operator chooses among those. */
 static const struct policy_node *choose_first(const struct policy_input *input, char *why, size_t size)
 {
-    const struct policy_node *chosen = NULL, *best = highest(input);
+    const struct policy_node *chosen = NULL, *best = most_advanced_node(input);
 
     if (best) {
         snprintf(why, size,
@@ -175,7 +175,7 @@ static bool holds_all_acknowledged(const struct policy_input *input, const struc
 
 const struct policy_node *galera_choose(const struct policy_input *input, char *why, size_t size)
 {
-    const struct policy_node *best = highest(input);
+    const struct policy_node *best = most_advanced_node(input);
     unsigned unmanaged = galera_unmanaged(input);
 
     if (unmanaged) {

@@ -9,7 +9,7 @@
 
 /* An open server may be so under a lease that the worker and vipd enforce: that of a pause, or of a term of which
  * this agent, just started, knows nothing yet. One without an epoch record is not ours yet. */
-static void follow(const struct policy_input *input, struct policy_output *output)
+static void decide_as_follower(const struct policy_input *input, struct policy_output *output)
 {
     const Mha__DbObservation *db = input->db;
 
@@ -20,8 +20,8 @@ static void follow(const struct policy_input *input, struct policy_output *outpu
         policy_shut(input, output, "this node is not the leader");
 }
 
-static void lead(struct policy_tracker *tracker, const struct policy_input *input,
-                 struct policy_output *output)
+static void decide_as_leader(struct policy_tracker *tracker, const struct policy_input *input,
+                             struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
 
@@ -54,8 +54,8 @@ static uint64_t campaign_delay_us(const struct policy_input *input, bool promota
     return !promotable && galera_best_other(input, galera_promotable) ? input->settings.election_us : 0;
 }
 
-static void decide(struct policy_tracker *tracker, const struct policy_input *input,
-                   struct policy_output *output)
+static void decide_turn(struct policy_tracker *tracker, const struct policy_input *input,
+                        struct policy_output *output)
 {
     bool leads = input->raft->role == RAFT_LEADER;
 
@@ -72,9 +72,9 @@ static void decide(struct policy_tracker *tracker, const struct policy_input *in
         galera_promotable(input, input->self, output->waiting_for, sizeof output->waiting_for);
     output->campaign_delay_us = campaign_delay_us(input, output->promotable);
     if (leads)
-        lead(tracker, input, output);
+        decide_as_leader(tracker, input, output);
     else
-        follow(input, output);
+        decide_as_follower(input, output);
     if (!output->lease_epoch)
         galera_keep_server(&tracker->galera, input, output);
     policy_watch_restore(tracker, input, output);
@@ -91,7 +91,7 @@ static bool has_successor(const struct policy_input *input)
 }
 
 const struct policy_mode galera_mode = {
-    .decide = decide,
+    .decide = decide_turn,
     .has_successor = has_successor,
     .request_switchover = galera_request_switchover,
     .request_failover = galera_request_failover,

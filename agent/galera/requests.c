@@ -115,7 +115,7 @@ bool galera_request_failover(const struct policy_input *input, uint64_t to, bool
     return true;
 }
 
-static bool contains(const Mha__GaleraState *whole, const Mha__GaleraState *part)
+static bool contains_data_of(const Mha__GaleraState *whole, const Mha__GaleraState *part)
 {
     if (part->uuid[0] && strcmp(whole->uuid, part->uuid) == 0)
         return whole->seqno >= part->seqno;
@@ -144,7 +144,7 @@ bool galera_request_init(const struct policy_input *input, uint64_t node, bool d
                 error, size,
                 "the position of %s is unknown: wait until mhactl status shows it, or add --discard-others",
                 theirs ? chosen->name : other->name);
-        if (theirs && other != chosen && !contains(galera_waiting(input, chosen), theirs))
+        if (theirs && other != chosen && !contains_data_of(galera_waiting(input, chosen), theirs))
             return text_refuse(error, size,
                                "%s has data that %s lacks; add --discard-others if that may be discarded "
                                "(nothing of it is saved)",
@@ -154,8 +154,8 @@ bool galera_request_init(const struct policy_input *input, uint64_t node, bool d
     return true;
 }
 
-static void compare(const struct policy_input *input, const struct policy_node *node,
-                    const Mha__GaleraState *target, char *text, size_t size)
+static void compare_with_target(const struct policy_input *input, const struct policy_node *node,
+                                const Mha__GaleraState *target, char *text, size_t size)
 {
     const Mha__GaleraState *last =
         node->report && node->report->database ? node->report->database->galera : NULL;
@@ -187,7 +187,7 @@ void galera_explain_force(const struct policy_input *input, uint64_t to, char *t
              target->name, state->seqno, input->state->galera.seqno);
     for (unsigned i = 0; i < input->node_count; i++)
         if (!input->nodes[i].arbiter && &input->nodes[i] != target)
-            compare(input, &input->nodes[i], state, text, size);
+            compare_with_target(input, &input->nodes[i], state, text, size);
     text_append(text, size,
                 "Missing transactions may have been acknowledged. A node that has any stays stopped until "
                 "you rebuild it.\n");

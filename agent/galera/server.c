@@ -28,7 +28,7 @@
 #define AGAIN_US 1000000u
 #define AGAIN_DOUBLINGS 6u
 
-static void track(uint64_t *since_us, bool holds, uint64_t now_us)
+static void track_condition(uint64_t *since_us, bool holds, uint64_t now_us)
 {
     if (!holds || !*since_us)
         *since_us = holds ? now_us : 0;
@@ -112,14 +112,15 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
                   own->local_state == WSREP_JOINED && own->receive_queue;
     const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
 
-    track(&since->waiting_us, galera_waiting(input, input->self) != NULL, input->now_us);
-    track(&since->hung_us,
-          own && db->state == MHA__DB_STATE__DB_HUNG && !policy_is_held_up(db) && !db->answers_again,
-          input->now_us);
-    track(&since->outside_us, outside && could_have_rejoined(input), input->now_us);
-    track(&since->stranded_us, (outside || joining) && needs_bootstrap(input), input->now_us);
-    track(&since->bootstrap_us, galera_bootstraps_here(input), input->now_us);
-    track(&since->gathered_us, since->outside_us && all_have_gathered(input), input->now_us);
+    track_condition(&since->waiting_us, galera_waiting(input, input->self) != NULL, input->now_us);
+    track_condition(&since->hung_us,
+                    own && db->state == MHA__DB_STATE__DB_HUNG && !policy_is_held_up(db) &&
+                        !db->answers_again,
+                    input->now_us);
+    track_condition(&since->outside_us, outside && could_have_rejoined(input), input->now_us);
+    track_condition(&since->stranded_us, (outside || joining) && needs_bootstrap(input), input->now_us);
+    track_condition(&since->bootstrap_us, galera_bootstraps_here(input), input->now_us);
+    track_condition(&since->gathered_us, since->outside_us && all_have_gathered(input), input->now_us);
     track_value(&since->stuck_us, &since->stuck_seqno, behind ? db->galera->seqno + 1 : 0, input->now_us);
     if (!since->waiting_us || !galera_is_synced(input, leader_of(input)))
         since->queued_behind = 0;
@@ -161,8 +162,8 @@ static bool order_start(const struct policy_galera *since, const struct policy_i
     return output->order.op == DB_OP_GALERA;
 }
 
-static void bootstrap(const struct policy_galera *since, const struct policy_input *input,
-                      struct policy_output *output)
+static void bootstrap_server(const struct policy_galera *since, const struct policy_input *input,
+                             struct policy_output *output)
 {
     const struct galera_record *record = &input->state->galera;
 
@@ -330,7 +331,8 @@ static bool order_join(const struct policy_galera *since, const struct policy_in
     return true;
 }
 
-static void join(struct policy_galera *since, const struct policy_input *input, struct policy_output *output)
+static void join_component(struct policy_galera *since, const struct policy_input *input,
+                           struct policy_output *output)
 {
     const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
 
@@ -341,12 +343,13 @@ static void join(struct policy_galera *since, const struct policy_input *input, 
     since->rebuild_id = rebuild ? rebuild->id : 0;
 }
 
-static void start(struct policy_galera *since, const struct policy_input *input, struct policy_output *output)
+static void start_server(struct policy_galera *since, const struct policy_input *input,
+                         struct policy_output *output)
 {
     if (galera_bootstraps_here(input))
-        bootstrap(since, input, output);
+        bootstrap_server(since, input, output);
     else if (galera_is_synced(input, leader_of(input)))
-        join(since, input, output);
+        join_component(since, input, output);
     else if (galera_unmanaged(input) && !input->state->force.id && !galera_fork_of(input, input->self) &&
              galera_data_of(input, input->self) == GALERA_DATA_OURS &&
              !galera_rebuild_of(input, input->self) &&
@@ -428,7 +431,7 @@ void galera_keep_server(struct policy_galera *since, const struct policy_input *
         break;
     case MHA__GALERA_PHASE__GALERA_WAITING: /* in a maintenance too: then the operator has started it */
         if (!policy_is_being_restored(input, input->self) && !input->state->restore.stopped)
-            start(since, input, output);
+            start_server(since, input, output);
         break;
     case MHA__GALERA_PHASE__GALERA_STARTING:
     case MHA__GALERA_PHASE__GALERA_RUNNING:

@@ -185,7 +185,7 @@ static void describe_service(const struct policy_input *input, const struct poli
             unmanaged, unmanaged == 1 ? "s" : "ve");
 }
 
-static void summarise(const struct policy_input *input, char *text, size_t size)
+static void summarise_cluster(const struct policy_input *input, char *text, size_t size)
 {
     const struct policy_node *writer = writer_of(input),
                              *leader = policy_find_node(input, input->raft->leader);
@@ -215,7 +215,7 @@ void galera_summary(const struct policy_input *input, char *text, size_t size)
         return;
     }
     if (!policy_describe_no_quorum(input, text, size))
-        summarise(input, text, size);
+        summarise_cluster(input, text, size);
     policy_describe_restore(input, text, size);
 }
 

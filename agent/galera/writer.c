@@ -43,7 +43,7 @@ static const struct policy_node *better_leader(const struct policy_input *input,
                : NULL;
 }
 
-static void promote(const struct policy_input *input, struct policy_output *output)
+static void propose_promotion(const struct policy_input *input, struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
     const struct policy_node *old = policy_find_node(input, state->primary.node);
@@ -102,7 +102,7 @@ void galera_take_over(const struct policy_input *input, struct policy_output *ou
     } else if (input->raft->lease_ended) {
         output->renew_term = true;
     } else if (output->promotable) {
-        promote(input, output);
+        propose_promotion(input, output);
     }
 }
 
@@ -141,8 +141,8 @@ static const char *trouble_of(struct policy_tracker *tracker, const struct polic
 }
 
 /* Whatever comes next does so in another term. */
-static void give_up(const struct policy_tracker *tracker, const struct policy_input *input,
-                    struct policy_output *output, const struct policy_node *other, const char *reason)
+static void give_up_term(const struct policy_tracker *tracker, const struct policy_input *input,
+                         struct policy_output *output, const struct policy_node *other, const char *reason)
 {
     if (!policy_demote(tracker, input, output, reason))
         return;
@@ -215,7 +215,7 @@ void galera_serve(struct policy_tracker *tracker, const struct policy_input *inp
 
     output->waiting_for[0] = '\0';
     if (trouble) {
-        give_up(tracker, input, output, other, trouble);
+        give_up_term(tracker, input, output, other, trouble);
         return;
     }
     output->lease_epoch = input->raft->term;

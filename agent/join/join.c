@@ -97,7 +97,7 @@ static struct invited *find_slot(struct join *join)
 
 /* ---- questions ---- */
 
-static void answer(struct net_conn *conn, Mha__JoinReply *reply)
+static void answer_and_close(struct net_conn *conn, Mha__JoinReply *reply)
 {
     size_t size;
     uint8_t *bytes = message_pack(&reply->base, &size);
@@ -116,7 +116,7 @@ static void answer_text(struct net_conn *conn, const char *error, bool again)
 
     reply.error = (char *)error;
     reply.again = again;
-    answer(conn, &reply);
+    answer_and_close(conn, &reply);
 }
 
 /* Neither key alone is sure to reach every member then. */
@@ -142,7 +142,7 @@ static void describe_namesake(const struct agent *agent, const struct group_memb
 }
 
 /* A file that listed both the host and such a predecessor might have two arbiters, or one address twice. */
-static void leave_out(Mha__JoinReply *reply, const char *name)
+static void leave_out_node(Mha__JoinReply *reply, const char *name)
 {
     size_t kept = 0;
 
@@ -182,8 +182,8 @@ static void give_settings(const struct invited *invited, struct net_conn *conn, 
             strcmp(admission->replaces, admission->name) == 0)
             describe_namesake(invited->join->agent, place.predecessor, host, &reply);
         if (place.predecessor_first)
-            leave_out(&reply, admission->replaces);
-        answer(conn, &reply);
+            leave_out_node(&reply, admission->replaces);
+        answer_and_close(conn, &reply);
     }
     join_settings_free(settings);
 }
@@ -206,8 +206,8 @@ static void on_leader_answered(void *context, const Mha__ControlReply *reply)
 }
 
 /* `answered` gets the result as its context. NULL: it could not be sent. */
-static struct entering *forward(const struct invited *invited, struct net_conn *conn, uint64_t to,
-                                Mha__ControlRequest *request, forward_answered answered)
+static struct entering *forward_for_host(const struct invited *invited, struct net_conn *conn, uint64_t to,
+                                         Mha__ControlRequest *request, forward_answered answered)
 {
     struct join *join = invited->join;
     struct entering *entering = calloc(1, sizeof *entering);
@@ -238,28 +238,29 @@ static void ask_leader(const struct invited *invited, struct net_conn *conn, str
         return;
     }
     struct entering *entering =
-        agent->raft.leader ? forward(invited, conn, agent->raft.leader, &request, on_leader_answered) : NULL;
+        agent->raft.leader ? forward_for_host(invited, conn, agent->raft.leader, &request, on_leader_answered)
+                           : NULL;
     if (entering)
         memcpy(entering->text, next->text, sizeof entering->text);
     else
         answer_text(conn, "no leader of the cluster is reachable; see mhactl status there", true);
 }
 
-static void carry_out(const struct invited *invited, struct net_conn *conn, struct join_next *next)
+static void carry_out_step(const struct invited *invited, struct net_conn *conn, struct join_next *next)
 {
     Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
 
     reply.member = true;
     if (next->what == JOIN_NEXT_DONE)
-        answer(conn, &reply);
+        answer_and_close(conn, &reply);
     else if (next->what == JOIN_NEXT_CHANGE)
         ask_leader(invited, conn, next);
     else
         answer_text(conn, next->text, next->what == JOIN_NEXT_WAIT);
 }
 
-static void let_in(const struct invited *invited, struct net_conn *conn,
-                   const struct admission_cluster *cluster, const Mha__JoinRequest *asked)
+static void admit_host(const struct invited *invited, struct net_conn *conn,
+                       const struct admission_cluster *cluster, const Mha__JoinRequest *asked)
 {
     struct group_non_member seen[GROUP_NON_MEMBERS_MAX];
     unsigned count = group_non_members(invited->join->agent->group, seen, GROUP_NON_MEMBERS_MAX);
@@ -269,11 +270,11 @@ static void let_in(const struct invited *invited, struct net_conn *conn,
     for (unsigned i = 0; i < count; i++)
         presented |= strcmp(seen[i].name, asked->name) == 0 && strcmp(seen[i].address, asked->address) == 0;
     join_next_to_enter(&invited->admission, cluster, asked, presented, clock_now_us(), &next);
-    carry_out(invited, conn, &next);
+    carry_out_step(invited, conn, &next);
 }
 
-static void take_over(const struct invited *invited, struct net_conn *conn,
-                      const struct admission_cluster *cluster, const Mha__JoinRequest *asked)
+static void take_over_member(const struct invited *invited, struct net_conn *conn,
+                             const struct admission_cluster *cluster, const Mha__JoinRequest *asked)
 {
     struct agent *agent = invited->join->agent;
     Mha__StatusReply *status = api_status_make(agent, 0);
@@ -286,7 +287,7 @@ static void take_over(const struct invited *invited, struct net_conn *conn,
     if (group_settled(agent->group))
         join_next_to_take_over(&invited->admission, cluster, asked, status, &next);
     api_status_free(status);
-    carry_out(invited, conn, &next);
+    carry_out_step(invited, conn, &next);
 }
 
 static void answer_configuration(struct net_conn *conn, const Mha__ControlReply *read)
@@ -297,7 +298,7 @@ static void answer_configuration(struct net_conn *conn, const Mha__ControlReply 
     reply.again = reply.error[0] != '\0';
     if (read)
         reply.configuration = read->configuration;
-    answer(conn, &reply);
+    answer_and_close(conn, &reply);
 }
 
 static void on_configuration(void *context, const Mha__ControlReply *reply)
@@ -339,7 +340,7 @@ static void give_configuration(const struct invited *invited, struct net_conn *c
     if (!primary) {
         checks_configuration(join->checks, &own);
         answer_configuration(conn, &own);
-    } else if (!forward(invited, conn, primary, &request, on_configuration)) {
+    } else if (!forward_for_host(invited, conn, primary, &request, on_configuration)) {
         answer_configuration(conn, NULL);
     }
 }
@@ -387,9 +388,9 @@ static void take_question(struct invited *invited, struct net_conn *conn, const 
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_SETTINGS) {
         give_settings(invited, conn, admission_find_place(admission, &cluster, asked));
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_ENTER) {
-        let_in(invited, conn, &cluster, asked);
+        admit_host(invited, conn, &cluster, asked);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER) {
-        take_over(invited, conn, &cluster, asked);
+        take_over_member(invited, conn, &cluster, asked);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_CONFIGURATION && !invited->admission.arbiter) {
         give_configuration(invited, conn);
     } else {

@@ -37,7 +37,7 @@ struct join_settings {
 };
 
 static void __attribute__((format(printf, 3, 4)))
-add(struct join_settings *all, const char *name, const char *format, ...)
+add_setting(struct join_settings *all, const char *name, const char *format, ...)
 {
     Mha__JoinSetting *setting = &all->settings[all->count];
     va_list arguments;
@@ -58,11 +58,11 @@ static void add_times(struct join_settings *all, const struct group_settings *gr
     const char *profile = group_profile_name(group->heartbeat_us, group->election_us);
 
     if (profile) {
-        add(all, "profile", "\"%s\"", profile);
+        add_setting(all, "profile", "\"%s\"", profile);
         return;
     }
-    add(all, "heartbeat_ms", "%llu", (unsigned long long)group->heartbeat_us / 1000);
-    add(all, "election_ms", "%llu", (unsigned long long)group->election_us / 1000);
+    add_setting(all, "heartbeat_ms", "%llu", (unsigned long long)group->heartbeat_us / 1000);
+    add_setting(all, "election_ms", "%llu", (unsigned long long)group->election_us / 1000);
 }
 
 static bool is_inherited(const struct setting_entry *entry, const struct agent_settings *settings)
@@ -90,7 +90,7 @@ static void add_inherited(struct join_settings *all, const struct agent_settings
         if (value.failed)
             reply->error = (char *)"the agent is out of memory";
         else
-            add(all, name, "%s", value.data);
+            add_setting(all, name, "%s", value.data);
         text_free(&value);
     }
 }

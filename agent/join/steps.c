@@ -7,7 +7,7 @@
 
 #define CAUGHT_UP_MS 2000
 
-static void change(struct join_next *out, Mha__MemberChange kind, const char *name, bool drain)
+static void set_member_change(struct join_next *out, Mha__MemberChange kind, const char *name, bool drain)
 {
     out->what = JOIN_NEXT_CHANGE;
     mha__member_request__init(&out->change);
@@ -35,7 +35,7 @@ void join_next_to_enter(const struct admission *admission, const struct admissio
         snprintf(out->text, sizeof out->text, "its %s has not connected to %s",
                  asked->arbiter ? "arbiter" : "agent", cluster->self);
     else if (!old)
-        change(out, MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD, asked->name, false);
+        set_member_change(out, MHA__MEMBER_CHANGE__MEMBER_CHANGE_ADD, asked->name, false);
     else if (!admission_may_displace(cluster, old, out->text))
         out->what = JOIN_NEXT_REFUSE;
     else if (!named && !place.itself && old->heard_us && now_us < old->heard_us + JOIN_SILENT_US)
@@ -43,9 +43,9 @@ void join_next_to_enter(const struct admission *admission, const struct admissio
     else if (strcmp(old->name, asked->name) == 0 && old->arbiter == asked->arbiter &&
              !(named && old->arbiter))
         /* Never drained: a server that still acknowledges would go on doing so, with its namesake's account. */
-        change(out, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE, old->name, false);
+        set_member_change(out, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REPLACE, old->name, false);
     else
-        change(out, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE, old->name, true);
+        set_member_change(out, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE, old->name, true);
 }
 
 /* Without `leaving`, would a replica still have what the primary commits? */
@@ -75,7 +75,7 @@ void join_next_to_take_over(const struct admission *admission, const struct admi
     else if (old && !old->arbiter && !has_other_replica(status, old->id))
         snprintf(out->text, sizeof out->text, "%s stays until another replica has caught up", old->name);
     else if (old)
-        change(out, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE, old->name, true);
+        set_member_change(out, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE, old->name, true);
     else if (cluster->count >= 3 && !status_is_redundant(status, why, sizeof why))
         snprintf(out->text, sizeof out->text, "the cluster is not redundant yet: %s", why);
     else

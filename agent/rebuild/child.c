@@ -214,7 +214,7 @@ static enum error_code start_donation(struct rebuild_child *child, const char *t
     return ERR_OK;
 }
 
-static void donate_again(struct rebuild_child *child)
+static void restart_donation(struct rebuild_child *child)
 {
     char to[NODE_BYTES];
     struct error err;
@@ -243,7 +243,7 @@ static void on_ended(void *context)
     else
         log_warning("the copy for %s: %s", process->other, process->why);
     if (child->donates_again)
-        donate_again(child);
+        restart_donation(child);
     else if (child->answer)
         give_answer(child, NULL, process->why[0] ? process->why : "the donor exited immediately");
 }

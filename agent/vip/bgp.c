@@ -11,7 +11,7 @@
 
 /* The kernel matches the ports, so a busy server's connections are not copied out. Only this older form of the
  * request does both families at once. */
-static int find(struct inet_diag_sockid ports)
+static int find_connection(struct inet_diag_sockid ports)
 {
     const struct {
         struct nlmsghdr header;
@@ -37,7 +37,8 @@ static int find(struct inet_diag_sockid ports)
 
 int bgp_find_session(void)
 {
-    int problem = find((struct inet_diag_sockid){.idiag_dport = htons(BGP_PORT)});
+    int problem = find_connection((struct inet_diag_sockid){.idiag_dport = htons(BGP_PORT)});
 
-    return problem == ENOENT ? find((struct inet_diag_sockid){.idiag_sport = htons(BGP_PORT)}) : problem;
+    return problem == ENOENT ? find_connection((struct inet_diag_sockid){.idiag_sport = htons(BGP_PORT)})
+                             : problem;
 }

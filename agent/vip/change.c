@@ -3,28 +3,28 @@
 #include <stdio.h>
 #include <string.h>
 
-static void enter(struct vip_change *change, enum vip_phase phase, uint64_t until_us)
+static void enter_phase(struct vip_change *change, enum vip_phase phase, uint64_t until_us)
 {
     change->phase = phase;
     change->until_us = until_us;
     change->switches = phase == VIP_RELEASING || (change->switches && phase != VIP_IDLE);
 }
 
-static enum vip_change_action fail(struct vip_change *change, uint64_t now_us, const char *why)
+static enum vip_change_action fail_change(struct vip_change *change, uint64_t now_us, const char *why)
 {
     snprintf(change->trouble, sizeof change->trouble, "cannot change to %s: %s", change->address, why);
     change->retry_us = change->retry_us ? 2 * change->retry_us : VIP_CHANGE_RETRY_US;
     if (change->retry_us > VIP_CHANGE_RETRY_MAX_US)
         change->retry_us = VIP_CHANGE_RETRY_MAX_US;
-    enter(change, VIP_IDLE, now_us + change->retry_us);
+    enter_phase(change, VIP_IDLE, now_us + change->retry_us);
     return VIP_DO_NOTHING;
 }
 
-static enum vip_change_action succeed(struct vip_change *change)
+static enum vip_change_action complete_change(struct vip_change *change)
 {
     change->done = true;
     change->trouble[0] = '\0';
-    enter(change, VIP_IDLE, 0);
+    enter_phase(change, VIP_IDLE, 0);
     return VIP_DO_NOTHING;
 }
 
@@ -34,7 +34,7 @@ static bool is_in_force(const struct vip_change *change, const struct vip_change
     return strcmp(facts->leased, change->address) == 0 && facts->vipd->connected && facts->vipd->interface[0];
 }
 
-static enum vip_change_action begin(struct vip_change *change, const struct vip_change_facts *facts)
+static enum vip_change_action begin_change(struct vip_change *change, const struct vip_change_facts *facts)
 {
     if (facts->id != change->id) {
         *change = (struct vip_change){.id = facts->id};
@@ -44,14 +44,14 @@ static enum vip_change_action begin(struct vip_change *change, const struct vip_
     if (!change->id || change->done || !facts->may_begin || facts->now_us < change->until_us)
         return VIP_DO_NOTHING;
     if (!facts->vipd->connected)
-        return fail(change, facts->now_us, facts->vipd->reason);
-    enter(change, VIP_CHECKING, facts->now_us + VIP_CHANGE_EDITOR_US);
+        return fail_change(change, facts->now_us, facts->vipd->reason);
+    enter_phase(change, VIP_CHECKING, facts->now_us + VIP_CHANGE_EDITOR_US);
     return VIP_DO_CHECK;
 }
 
-static enum vip_change_action save(struct vip_change *change, uint64_t now_us)
+static enum vip_change_action save_address(struct vip_change *change, uint64_t now_us)
 {
-    enter(change, VIP_SAVING, now_us + VIP_CHANGE_EDITOR_US);
+    enter_phase(change, VIP_SAVING, now_us + VIP_CHANGE_EDITOR_US);
     return VIP_DO_SAVE;
 }
 
@@ -60,62 +60,63 @@ static enum vip_change_action hear_editor(struct vip_change *change, const struc
     uint64_t now_us = facts->now_us;
 
     if (!facts->answer)
-        return now_us < change->until_us ? VIP_DO_NOTHING
-                                         : fail(change, now_us, "mha4rdb-vip@.service does not respond");
+        return now_us < change->until_us
+                   ? VIP_DO_NOTHING
+                   : fail_change(change, now_us, "mha4rdb-vip@.service does not respond");
     if (facts->answer[0])
-        return fail(change, now_us, facts->answer);
+        return fail_change(change, now_us, facts->answer);
     if (change->phase == VIP_SAVING) {
-        enter(change, VIP_RETURNING, now_us + VIP_CHANGE_VIPD_US);
+        enter_phase(change, VIP_RETURNING, now_us + VIP_CHANGE_VIPD_US);
         return change->switches ? VIP_DO_ADOPT : VIP_DO_NOTHING;
     }
     if (facts->id != change->id || !facts->may_begin)
-        enter(change, VIP_IDLE, now_us);
+        enter_phase(change, VIP_IDLE, now_us);
     else if (is_in_force(change, facts))
-        return save(change, now_us);
+        return save_address(change, now_us);
     else
-        enter(change, VIP_RELEASING, now_us + VIP_CHANGE_VIPD_US);
+        enter_phase(change, VIP_RELEASING, now_us + VIP_CHANGE_VIPD_US);
     return VIP_DO_NOTHING;
 }
 
-static enum vip_change_action advance(struct vip_change *change, const struct vip_change_facts *facts)
+static enum vip_change_action advance_change(struct vip_change *change, const struct vip_change_facts *facts)
 {
     const struct vip_state *vipd = facts->vipd;
 
     switch (change->phase) {
     case VIP_IDLE:
-        return begin(change, facts);
+        return begin_change(change, facts);
     case VIP_CHECKING:
     case VIP_SAVING:
         return hear_editor(change, facts);
     case VIP_RELEASING:
         if (vipd->released_epoch >= facts->term && !vipd->held)
-            return save(change, facts->now_us);
+            return save_address(change, facts->now_us);
         break;
     case VIP_RETURNING:
         if (!vipd->connected)
             break;
         if (is_in_force(change, facts))
-            return succeed(change);
-        fail(
+            return complete_change(change);
+        fail_change(
             change, facts->now_us,
             "it is in vipd.conf, but the running mha4rdb-vipd does not know it; restart vipd with that file");
         return VIP_DO_REVERT;
     }
     if (facts->now_us < change->until_us)
         return VIP_DO_NOTHING;
-    return fail(change, facts->now_us,
-                !vipd->connected   ? vipd->reason
-                : vipd->trouble[0] ? vipd->trouble
-                                   : "mha4rdb-vipd has not released the old address");
+    return fail_change(change, facts->now_us,
+                       !vipd->connected   ? vipd->reason
+                       : vipd->trouble[0] ? vipd->trouble
+                                          : "mha4rdb-vipd has not released the old address");
 }
 
 enum vip_change_action vip_change_next(struct vip_change *change, const struct vip_change_facts *facts)
 {
-    enum vip_change_action action = advance(change, facts);
+    enum vip_change_action action = advance_change(change, facts);
 
     /* Whatever failed, the host has the address: its files were edited by hand, or vipd was only slow. */
     if (change->phase == VIP_IDLE && change->trouble[0] && is_in_force(change, facts))
-        return succeed(change);
+        return complete_change(change);
     return action;
 }
 

@@ -52,7 +52,7 @@ struct vip_clients {
     struct watched addresses[]; /* the first is the primary's first */
 };
 
-static void disconnect(struct vip_clients *clients, uint64_t again_us)
+static void disconnect_from_vipd(struct vip_clients *clients, uint64_t again_us)
 {
     loop_free_event(&clients->readable);
     loop_free_event(&clients->writable);
@@ -74,7 +74,7 @@ static bool send_request(const struct vip_clients *clients, uint64_t id, const P
            0;
 }
 
-static struct watched *find(struct vip_clients *clients, const char *address)
+static struct watched *find_watched(struct vip_clients *clients, const char *address)
 {
     for (unsigned i = 0; i < clients->count; i++)
         if (strcmp(clients->addresses[i].address, address) == 0)
@@ -97,7 +97,7 @@ static void ask_for_clients(struct vip_clients *clients, bool ipv6)
 }
 
 /* As many whole parts as a packet holds, from `part` on, and of the address's family; the next part. */
-static unsigned fill(const struct watched *watched, unsigned part, bool v6, uint8_t *out, size_t *size)
+static unsigned fill_packet(const struct watched *watched, unsigned part, bool v6, uint8_t *out, size_t *size)
 {
     for (*size = 0; part < RELAY_PARTS && *size + watched->others.parts[part].size <= NOTIFY_BYTES; part++) {
         const struct relay_part *kept = &watched->others.parts[part];
@@ -118,7 +118,7 @@ static void notify_rest(struct watched *watched)
         Mha__VipTell tell = MHA__VIP_TELL__INIT;
         uint64_t who[NOTIFY_BYTES / sizeof(uint64_t)];
         size_t size;
-        unsigned next = fill(watched, watched->told_parts, v6, (uint8_t *)who, &size);
+        unsigned next = fill_packet(watched, watched->told_parts, v6, (uint8_t *)who, &size);
 
         tell.address = watched->address;
         tell.clients = who;
@@ -141,7 +141,7 @@ static void on_writable(evutil_socket_t fd, short what, void *context)
         notify_rest(&clients->addresses[i]);
 }
 
-static void on_again(void *context)
+static void on_notify_again(void *context)
 {
     struct watched *watched = context;
 
@@ -152,7 +152,7 @@ static void on_again(void *context)
 }
 
 /* true: that node lacks more of this list. */
-static bool pass_to(struct watched *watched, unsigned node)
+static bool relay_to_node(struct watched *watched, unsigned node)
 {
     static struct relay_message message; /* large, and of the loop's thread alone */
     const struct vip_clients *clients = watched->clients;
@@ -171,7 +171,7 @@ static bool pass_to(struct watched *watched, unsigned node)
 }
 
 /* One message to each node at a time: the next one goes once that has left this process. */
-static void pass_on(void *context)
+static void relay_lists(void *context)
 {
     struct vip_clients *clients = context;
     bool rest = false;
@@ -180,7 +180,7 @@ static void pass_on(void *context)
         struct watched *watched = &clients->addresses[(clients->turn + i) % clients->count];
 
         for (unsigned node = 0; watched->held && node < watched->own.node_count; node++)
-            rest = pass_to(watched, node) || rest;
+            rest = relay_to_node(watched, node) || rest;
     }
     clients->turn = (clients->turn + 1) % clients->count;
     timer_set(clients->rest, rest ? clock_now_us() + PASS_AGAIN_US : 0);
@@ -197,7 +197,7 @@ void vip_clients_reach(struct vip_clients *clients, const uint64_t *nodes, unsig
         return;
     for (unsigned i = 0; i < clients->count; i++)
         relay_reach(&clients->addresses[i].own, nodes, count);
-    pass_on(clients);
+    relay_lists(clients);
 }
 
 static void on_state(struct watched *watched, const Mha__VipState *state)
@@ -210,7 +210,7 @@ static void on_state(struct watched *watched, const Mha__VipState *state)
     watched->held = state->held;
     if (state->held && state->clients) {
         relay_take(&watched->own, state->clients);
-        pass_on(watched->clients);
+        relay_lists(watched->clients);
     }
     if (!came)
         return;
@@ -235,17 +235,17 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
             return;
         state = size > 0 ? mha__vip_state__unpack(NULL, (size_t)size, packet) : NULL;
         if (!state) {
-            disconnect(clients, DIAL_AGAIN_US);
+            disconnect_from_vipd(clients, DIAL_AGAIN_US);
             return;
         }
         able = state->lists_clients;
-        if (able && (watched = find(clients, state->address)))
+        if (able && (watched = find_watched(clients, state->address)))
             on_state(watched, state);
         if (state->ipv6)
             ask_for_clients(clients, true);
         mha__vip_state__free_unpacked(state, NULL);
         if (!able) {
-            disconnect(clients, UPGRADED_US);
+            disconnect_from_vipd(clients, UPGRADED_US);
             return;
         }
     }
@@ -262,7 +262,8 @@ static void on_dial(void *context)
         clients->writable = event_new(clients->base, clients->fd, EV_WRITE, on_writable, clients);
     }
     if (!clients->readable || !clients->writable || event_add(clients->readable, NULL) < 0) {
-        disconnect(clients, DIAL_AGAIN_US); /* the agent's other connection says what is wrong (vip.h) */
+        disconnect_from_vipd(clients,
+                             DIAL_AGAIN_US); /* the agent's other connection says what is wrong (vip.h) */
         return;
     }
     ask_for_clients(clients, false);
@@ -270,14 +271,14 @@ static void on_dial(void *context)
 }
 
 /* false: no memory. */
-static bool watch(struct vip_clients *clients, const char *address)
+static bool watch_address(struct vip_clients *clients, const char *address)
 {
     struct watched *watched = &clients->addresses[clients->count++];
 
     watched->clients = clients;
     watched->told_parts = RELAY_PARTS;
     strcpy(watched->address, address);
-    watched->again = timer_new(clients->base, on_again, watched);
+    watched->again = timer_new(clients->base, on_notify_again, watched);
     return watched->again != NULL;
 }
 
@@ -302,12 +303,12 @@ enum error_code vip_clients_new(struct event_base *base, const char *socket_path
     clients->fd = -1;
     strcpy(clients->socket_path, socket_path);
     clients->dial = timer_new(base, on_dial, clients);
-    clients->rest = timer_new(base, pass_on, clients);
-    made = clients->dial && clients->rest && watch(clients, address);
+    clients->rest = timer_new(base, relay_lists, clients);
+    made = clients->dial && clients->rest && watch_address(clients, address);
     for (unsigned i = 0; made && i < others->additional.count; i++)
-        made = watch(clients, others->additional.addresses[i]);
+        made = watch_address(clients, others->additional.addresses[i]);
     for (unsigned i = 0; made && i < others->readers.count; i++)
-        made = watch(clients, others->readers.addresses[i]);
+        made = watch_address(clients, others->readers.addresses[i]);
     if (!made) {
         vip_clients_free(clients);
         return error_set(err, ERR_NO_MEMORY, "no memory for the clients of the virtual IP");
@@ -337,12 +338,12 @@ void vip_clients_free(struct vip_clients *clients)
 void vip_clients_set_address(struct vip_clients *clients, const char *address)
 {
     snprintf(clients->addresses[0].address, VIP_ADDRESS_BYTES, "%s", address);
-    disconnect(clients, 0);
+    disconnect_from_vipd(clients, 0);
 }
 
 void vip_clients_heard(struct vip_clients *clients, const Mha__VipClients *heard)
 {
-    struct watched *named = find(clients, heard->address);
+    struct watched *named = find_watched(clients, heard->address);
 
     for (size_t i = 0; i < heard->n_parts; i++)
         relay_list_take(&clients->addresses[0].others, heard->parts[i]);

@@ -11,7 +11,7 @@
 #define PACKET_BYTES_MAX 4096 /* vipd.proto */
 #define NO_ANSWER "mha4rdb-vip@.service exited without a response; see journalctl -u 'mha4rdb-vip@*'"
 
-static void answer(struct vip_editor *editor, const char *text)
+static void set_answer(struct vip_editor *editor, const char *text)
 {
     snprintf(editor->text, sizeof editor->text, "%s", text);
     editor->answer = editor->text;
@@ -25,11 +25,11 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
     Mha__VipEdited *reply = size > 0 ? mha__vip_edited__unpack(NULL, (size_t)size, packet) : NULL;
 
     (void)what;
-    answer(context, reply && (reply->ok || reply->error[0]) ? reply->error : NO_ANSWER);
+    set_answer(context, reply && (reply->ok || reply->error[0]) ? reply->error : NO_ANSWER);
     mha__vip_edited__free_unpacked(reply, NULL);
 }
 
-static void ask(struct vip_editor *editor, const Mha__VipEdit *edit)
+static void send_edit(struct vip_editor *editor, const Mha__VipEdit *edit)
 {
     uint8_t packet[PACKET_BYTES_MAX];
 
@@ -37,7 +37,7 @@ static void ask(struct vip_editor *editor, const Mha__VipEdit *edit)
     if (mha__vip_edit__get_packed_size(edit) > sizeof packet ||
         send(event_get_fd(editor->readable), packet, mha__vip_edit__pack(edit, packet), MSG_NOSIGNAL) < 0 ||
         event_add(editor->readable, NULL) < 0)
-        answer(editor, NO_ANSWER);
+        set_answer(editor, NO_ANSWER);
 }
 
 void vip_editor_check(struct vip_editor *editor, const char *path, const Mha__VipEdit *edit,
@@ -50,7 +50,7 @@ void vip_editor_check(struct vip_editor *editor, const char *path, const Mha__Vi
     editor->wake = wake;
     fd = io_connect(path, SOCK_SEQPACKET);
     if (fd >= 0 && (editor->readable = event_new(event_get_base(wake), fd, EV_READ, on_readable, editor))) {
-        ask(editor, edit);
+        send_edit(editor, edit);
         return;
     }
     snprintf(why, sizeof why,
@@ -58,7 +58,7 @@ void vip_editor_check(struct vip_editor *editor, const char *path, const Mha__Vi
              "0.3.0 or later: systemctl restart mha4rdb-vipd",
              path, strerror(errno));
     io_close(&fd);
-    answer(editor, why);
+    set_answer(editor, why);
 }
 
 void vip_editor_save(struct vip_editor *editor, bool restart)
@@ -67,7 +67,7 @@ void vip_editor_save(struct vip_editor *editor, bool restart)
 
     edit.save = true;
     edit.restart = restart;
-    ask(editor, &edit);
+    send_edit(editor, &edit);
 }
 
 void vip_editor_close(struct vip_editor *editor)

@@ -5,7 +5,7 @@
 
 #include "agent/settings.h"
 
-static bool has(const struct vip_list *list, const char *host)
+static bool has_host(const struct vip_list *list, const char *host)
 {
     for (unsigned i = 0; i < list->count; i++)
         if (ip_host_equal(list->addresses[i], host))
@@ -15,7 +15,9 @@ static bool has(const struct vip_list *list, const char *host)
 
 const char *vip_settings_key_of(const struct vip_settings *settings, const char *host)
 {
-    return has(&settings->additional, host) ? "additional" : has(&settings->readers, host) ? "readers" : NULL;
+    return has_host(&settings->additional, host) ? "additional"
+           : has_host(&settings->readers, host)  ? "readers"
+                                                 : NULL;
 }
 
 /* `text` may be `out`. */

@@ -100,7 +100,7 @@ static void dial_later(struct vip *vip)
     vip->backoff_ms = vip->backoff_ms * 2 < BACKOFF_MAX_MS ? vip->backoff_ms * 2 : BACKOFF_MAX_MS;
 }
 
-static void disconnect(struct vip *vip, const char *reason)
+static void disconnect_from_vipd(struct vip *vip, const char *reason)
 {
     loop_free_event(&vip->readable);
     io_close(&vip->fd);
@@ -191,7 +191,7 @@ static void on_last_word(struct vip *vip)
     vip->leased = false;
     note_release(vip);
     /* At once: a lease that is sent here now would be read by nobody, and count as one. */
-    disconnect(vip, "mha4rdb-vipd was stopped, and has removed the virtual IP");
+    disconnect_from_vipd(vip, "mha4rdb-vipd was stopped, and has removed the virtual IP");
 }
 
 static void on_state(struct vip *vip, const Mha__VipState *message)
@@ -262,17 +262,18 @@ static void on_readable(evutil_socket_t fd, short what, void *context)
             continue;
         }
         if (size <= 0) {
-            disconnect(vip, vip->answered_id ? "mha4rdb-vipd has closed the connection; see its log"
-                            : strchr(vip->address, ':')
-                                ? "mha4rdb-vipd refuses this agent; restart it if it is too old for IPv6, or "
-                                  "make this user its peer_user"
-                                : "mha4rdb-vipd refuses this agent; make this user its peer_user");
+            disconnect_from_vipd(
+                vip, vip->answered_id ? "mha4rdb-vipd has closed the connection; see its log"
+                     : strchr(vip->address, ':')
+                         ? "mha4rdb-vipd refuses this agent; restart it if it is too old for IPv6, or "
+                           "make this user its peer_user"
+                         : "mha4rdb-vipd refuses this agent; make this user its peer_user");
             return;
         }
         message = mha__vip_state__unpack(NULL, (size_t)size, packet);
         if (!message) {
-            disconnect(vip,
-                       "the response of mha4rdb-vipd cannot be read; is it the same version as the agent?");
+            disconnect_from_vipd(
+                vip, "the response of mha4rdb-vipd cannot be read; is it the same version as the agent?");
             return;
         }
         connected = take_message(vip, message);
@@ -289,10 +290,10 @@ static void fail_to_dial(struct vip *vip, int why)
 
     snprintf(reason, sizeof reason, "mha4rdb-vipd cannot be reached at %s: %s; %s", vip->socket_path,
              strerror(why), why == EACCES ? "make this user its peer_user" : "is it running?");
-    disconnect(vip, reason);
+    disconnect_from_vipd(vip, reason);
 }
 
-static void dial(struct vip *vip)
+static void dial_vipd(struct vip *vip)
 {
     vip->fd = io_connect(vip->socket_path, SOCK_SEQPACKET);
     if (vip->fd < 0) {
@@ -315,7 +316,7 @@ static void on_timer(void *context)
     struct vip *vip = context;
 
     if (vip->fd < 0)
-        dial(vip);
+        dial_vipd(vip);
     else
         set_unconnected(vip, VIP_SILENT "; is it stopped?");
 }
@@ -348,7 +349,7 @@ enum error_code vip_new(struct event_base *base, const char *socket_path, const 
     }
     set_text(vip->state.reason, "mha4rdb-vipd has not responded yet");
     vip->told = vip->state;
-    dial(vip);
+    dial_vipd(vip);
     *out = vip;
     return ERR_OK;
 }
@@ -406,7 +407,7 @@ void vip_set_address(struct vip *vip, const char *address)
     set_text(vip->state.reason, "mha4rdb-vipd has not responded yet");
     set_text(vip->state.trouble, "");
     vip->backoff_ms = BACKOFF_FIRST_MS;
-    dial(vip);
+    dial_vipd(vip);
 }
 
 void vip_ask(struct vip *vip)

@@ -60,7 +60,7 @@ static enum error_code ask_agent(struct archiver *archiver, struct error *err)
     return ERR_OK;
 }
 
-static const Mha__DbObservation *database(const struct archiver *archiver)
+static const Mha__DbObservation *own_database(const struct archiver *archiver)
 {
     return status_view_self(&archiver->view)->database;
 }
@@ -121,7 +121,7 @@ static enum error_code read_end(struct archiver *archiver, const struct line *li
 }
 
 /* After every error, and now and then: files may have been removed. */
-static enum error_code load(struct archiver *archiver, struct error *err)
+static enum error_code load_repository(struct archiver *archiver, struct error *err)
 {
     const struct backup_settings *settings = &archiver->command->settings;
     struct repository_owner owner;
@@ -162,7 +162,8 @@ static enum error_code translate_goal(struct archiver *archiver, struct error *e
             digest = digest_number(digest, status->nodes[i]->database->incarnation);
             count++;
         }
-    joined = digest != archiver->ready_digest && count >= archiver->ready_count && database(archiver)->open;
+    joined =
+        digest != archiver->ready_digest && count >= archiver->ready_count && own_database(archiver)->open;
     archiver->settled = archiver->goal;
     task_phase("reading the server's log", 0);
     TRY(archiver->command->kind->log->find_end(archiver->source, joined, &archiver->goal, err));
@@ -183,12 +184,12 @@ static enum error_code set_goal(struct archiver *archiver, struct error *err)
             err, ERR_BUSY,
             "the agent does not know yet which transactions the replicas hold; see mhactl status");
     archiver->goal_us = archiver->view.wall_us;
-    archiver->incarnation = database(archiver)->incarnation;
+    archiver->incarnation = own_database(archiver)->incarnation;
     if (translates)
         return translate_goal(archiver, err);
     /* In a new epoch the members that count may still be behind what an earlier one settled. */
     if (!archiver->why_new[0] && position_contains(&archiver->end.to, &archiver->goal) &&
-        position_parse(database(archiver)->executed, &executed) &&
+        position_parse(own_database(archiver)->executed, &executed) &&
         position_contains(&executed, &archiver->end.to))
         archiver->goal = archiver->end.to;
     return ERR_OK;
@@ -202,7 +203,7 @@ static enum error_code check_descent(struct archiver *archiver, struct error *er
     bool forked =
         !archiver->why_new[0] && !archiver->command->kind->log->find_end &&
         archiver->last.epoch != archiver->epoch &&
-        rival_has_forked(status, database(archiver)->executed, archiver->last.epoch, &archiver->end.to);
+        rival_has_forked(status, own_database(archiver)->executed, archiver->last.epoch, &archiver->end.to);
     struct position ignored;
     uint64_t mark;
 
@@ -219,8 +220,8 @@ static enum error_code check_descent(struct archiver *archiver, struct error *er
 }
 
 /* The next piece, or the first of a new line. *plain is replaced. */
-static enum error_code fetch(struct archiver *archiver, struct piece_head *head, int *plain,
-                             struct error *err)
+static enum error_code fetch_piece(struct archiver *archiver, struct piece_head *head, int *plain,
+                                   struct error *err)
 {
     const struct backup_settings *settings = &archiver->command->settings;
     const struct log_kind *log = archiver->command->kind->log;
@@ -249,7 +250,8 @@ static void release_log(struct archiver *archiver)
         log_warning("cannot tell the server how much log to keep: %s", err.text);
 }
 
-static enum error_code store(struct archiver *archiver, struct piece_head *head, int plain, struct error *err)
+static enum error_code store_piece(struct archiver *archiver, struct piece_head *head, int plain,
+                                   struct error *err)
 {
     const struct backup_settings *settings = &archiver->command->settings;
     struct piece_name name = {.number = 1, .epoch = archiver->epoch};
@@ -260,7 +262,7 @@ static enum error_code store(struct archiver *archiver, struct piece_head *head,
 
     /* What was read is this epoch's log only if the epoch and the server have lasted. */
     TRY(ask_agent(archiver, err));
-    if (database(archiver)->incarnation != archiver->incarnation)
+    if (own_database(archiver)->incarnation != archiver->incarnation)
         return error_set(err, ERR_BUSY, "the server restarted while its log was being read");
     task_phase("reading the repository", 0);
     TRY(check_writer(archiver, true, err));
@@ -272,7 +274,7 @@ static enum error_code store(struct archiver *archiver, struct piece_head *head,
     }
     TRY(annotate(&archiver->annotator, archiver->repository,
                  &(struct annotated_piece){line, name.number, archiver->end.time_us, seen_us,
-                                           database(archiver)->version, head, plain},
+                                           own_database(archiver)->version, head, plain},
                  err));
     head->time_us = next_piece_time(begins ? 0 : archiver->end.time_us, head->latest_us, archiver->goal_us,
                                     !archiver->behind);
@@ -304,7 +306,7 @@ static bool needs_piece(const struct archiver *archiver)
            clock_now_us() >= archiver->stored_us + next_idle_period_us(&archiver->command->settings);
 }
 
-static enum error_code extend(struct archiver *archiver, struct error *err)
+static enum error_code extend_line(struct archiver *archiver, struct error *err)
 {
     struct piece_head head;
     enum error_code code;
@@ -314,12 +316,12 @@ static enum error_code extend(struct archiver *archiver, struct error *err)
         archiver->behind = false;
         return ERR_OK;
     }
-    code = fetch(archiver, &head, &plain, err);
+    code = fetch_piece(archiver, &head, &plain, err);
     if (code == ERR_CORRUPT && !archiver->why_new[0]) {
         end_line(archiver, err->text);
         code = set_goal(archiver, err);
         if (code == ERR_OK)
-            code = fetch(archiver, &head, &plain, err);
+            code = fetch_piece(archiver, &head, &plain, err);
     }
     if (code == ERR_OK) {
         bool moved = !position_contains(&head.from, &head.to);
@@ -331,14 +333,14 @@ static enum error_code extend(struct archiver *archiver, struct error *err)
         if (!moved && !reached)
             code = error_set(err, ERR_IO, "the server's log ends before the position that the agent reports");
         else if (moved || needs_piece(archiver))
-            code = store(archiver, &head, plain, err);
+            code = store_piece(archiver, &head, plain, err);
     }
     io_close(&plain);
     return code;
 }
 
 /* The agent compares the position with its server's. */
-static void describe(const struct archiver *archiver, bool reached, struct archived *out)
+static void describe_archived(const struct archiver *archiver, bool reached, struct archived *out)
 {
     bool translates = archiver->command->kind->log->find_end;
 
@@ -368,15 +370,15 @@ enum error_code archiver_round(const struct command *command, uint64_t epoch, un
             return error_set(err, ERR_NO_MEMORY, "out of memory");
         release_log(&archiver); /* up to nothing: it keeps its log even if the repository is away */
     }
-    code = load(&archiver, err);
+    code = load_repository(&archiver, err);
     if (code == ERR_OK) {
         if (!archiver.behind)
             code = set_goal(&archiver, err);
         if (code == ERR_OK)
             code = check_descent(&archiver, err);
         if (code == ERR_OK)
-            code = extend(&archiver, err);
-        describe(&archiver, code == ERR_OK && !archiver.behind, out);
+            code = extend_line(&archiver, err);
+        describe_archived(&archiver, code == ERR_OK && !archiver.behind, out);
     }
     if (code != ERR_OK) {
         archiver.loaded_us = 0;

@@ -114,7 +114,7 @@ static enum error_code choose_line(struct copier *copier, struct error *err)
     return code;
 }
 
-static enum error_code give_up(struct copier *copier, const char *why, struct error *err)
+static enum error_code give_up_copy(struct copier *copier, const char *why, struct error *err)
 {
     copier->hopeless = true;
     return error_set(err, ERR_REFUSED, "line %u %s; see mhactl status", copier->line.number, why);
@@ -130,7 +130,7 @@ static enum error_code check_beginning(struct copier *copier, struct error *err)
         code = inventory_first_piece(copier->repository, &line, &copier->manifest, line.piece_count - 1,
                                      &first, err);
     if (code == ERR_OK && !first.exists)
-        code = give_up(copier, "lacks the log from the beginning of the copy", err);
+        code = give_up_copy(copier, "lacks the log from the beginning of the copy", err);
     line_free(&line);
     return code;
 }
@@ -143,7 +143,7 @@ static enum error_code check_covered(struct copier *copier, struct error *err)
 
     if (code == ERR_OK && (line.name.number != copier->line.number || line.name.epoch != copier->line.epoch ||
                            !line.piece_count))
-        code = give_up(copier, "ended during the copy", err);
+        code = give_up_copy(copier, "ended during the copy", err);
     else if (code == ERR_OK)
         code = repository_read_head(copier->repository, line.name, &line.pieces[line.piece_count - 1],
                                     &copier->head, err);
@@ -152,7 +152,7 @@ static enum error_code check_covered(struct copier *copier, struct error *err)
         return code;
     if (copier->head.mark != manifest->mark ||
         position_compare(&copier->head.to, &manifest->to) == POSITION_DIVERGED)
-        return give_up(copier, "has a different history from this server", err);
+        return give_up_copy(copier, "has a different history from this server", err);
     if (!position_contains(&copier->head.to, &manifest->to))
         return error_set(err, ERR_TIMEOUT,
                          "the archived log has not reached the end of the copy; see mhactl status");
@@ -160,7 +160,7 @@ static enum error_code check_covered(struct copier *copier, struct error *err)
 }
 
 /* Hours of copying are not thrown away for a short outage of the primary or the repository. */
-static enum error_code complete(struct copier *copier, struct error *err)
+static enum error_code await_covering_log(struct copier *copier, struct error *err)
 {
     const struct backup_settings *settings = &copier->command->settings;
     uint64_t since_us = clock_now_us();
@@ -181,7 +181,7 @@ static enum error_code complete(struct copier *copier, struct error *err)
     }
 }
 
-static enum error_code make(struct copier *copier, struct error *err)
+static enum error_code make_copy(struct copier *copier, struct error *err)
 {
     const struct command *command = copier->command;
     struct manifest *manifest = &copier->manifest;
@@ -191,7 +191,7 @@ static enum error_code make(struct copier *copier, struct error *err)
 
     manifest->ended_us = clock_wall_us();
     if (code == ERR_OK)
-        code = complete(copier, err);
+        code = await_covering_log(copier, err);
     if (code != ERR_OK) {
         struct error ignored;
 
@@ -220,7 +220,7 @@ enum error_code copier_run(struct command *command, struct error *err)
     if (code == ERR_OK)
         code = choose_line(&copier, err);
     if (code == ERR_OK)
-        code = make(&copier, err);
+        code = make_copy(&copier, err);
     repository_close(copier.repository);
     return code;
 }

@@ -46,7 +46,7 @@ static bool is_closing(const struct status_view *view)
            !status_switchover(view->status);
 }
 
-static bool follows(const Mha__NodeStatus *node)
+static bool is_healthy_replica(const Mha__NodeStatus *node)
 {
     const Mha__DbObservation *database = node->database;
 
@@ -70,7 +70,7 @@ static bool is_of_earlier_series(const Mha__StatusReply *status, const Mha__Node
 static bool any_follows(const Mha__StatusReply *status)
 {
     for (size_t i = 0; i < status->n_nodes; i++)
-        if (follows(status->nodes[i]))
+        if (is_healthy_replica(status->nodes[i]))
             return true;
     return false;
 }
@@ -182,7 +182,7 @@ const char *next_why_no_copy(const struct status_view *view)
         return "the agent is not responding";
     if ((why = next_why_give_way(view, next_own_epoch(view))))
         return why;
-    if (status_view_not_primary(view) && !follows(self))
+    if (status_view_not_primary(view) && !is_healthy_replica(self))
         return "this node is neither the open primary nor a working replica";
     if (is_of_earlier_series(view->status, self))
         return "this server is of an earlier series than the primary's, whose log its copy could not replay";
@@ -294,8 +294,9 @@ static bool wants_verification(const struct next *next, uint64_t wall_us)
 
 static bool can_work(const struct next *next, const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
-    return follows(node) && !is_of_earlier_series(status, node) && !node->database->applier_delay_s &&
-           node->database->lag_ms <= LAG_MAX_MS && !is_aside(status, node, MHA__ASIDE_KIND__ASIDE_REBUILD) &&
+    return is_healthy_replica(node) && !is_of_earlier_series(status, node) &&
+           !node->database->applier_delay_s && node->database->lag_ms <= LAG_MAX_MS &&
+           !is_aside(status, node, MHA__ASIDE_KIND__ASIDE_REBUILD) &&
            !is_aside(status, node, MHA__ASIDE_KIND__ASIDE_DRAIN) && has_service(node) &&
            strcmp(node->backup->identity, next->settings->identity) == 0;
 }
@@ -344,7 +345,7 @@ static void forget_failures(struct job_state *state)
     state->error[0] = '\0';
 }
 
-static void want(struct job_state *state, bool wanted, uint64_t now_us)
+static void set_wanted(struct job_state *state, bool wanted, uint64_t now_us)
 {
     if (!wanted)
         state->wanted_us = 0;
@@ -388,8 +389,8 @@ void next_observe(struct next *next, const struct status_view *view)
         jobs[JOB_SURVEY].prompted = true;
         jobs[JOB_COPY].wanted_us = jobs[JOB_VERIFY].wanted_us = 0;
     }
-    want(&jobs[JOB_COPY], wants_copy(next, view), view->now_us);
-    want(&jobs[JOB_VERIFY], wants_verification(next, view->wall_us), view->now_us);
+    set_wanted(&jobs[JOB_COPY], wants_copy(next, view), view->now_us);
+    set_wanted(&jobs[JOB_VERIFY], wants_verification(next, view->wall_us), view->now_us);
 }
 
 void next_surveyed(struct next *next, const struct survey *survey)

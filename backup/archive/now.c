@@ -47,7 +47,7 @@ static enum error_code await_cluster(struct now *now, struct error *err)
     return code;
 }
 
-static enum error_code work(void *context, struct error *err)
+static enum error_code run_copier(void *context, struct error *err)
 {
     return copier_run(((struct now *)context)->command, err);
 }
@@ -91,7 +91,7 @@ enum error_code backup_now(struct command *command, struct error *err)
         return err->code;
     now.worker = (struct worker){.base = base,
                                  .context = &now,
-                                 .work = work,
+                                 .work = run_copier,
                                  .done = on_done,
                                  .show = task_print_progress,
                                  .timeout_us = COPIER_TIMEOUT_FACTOR * SECONDS(command->settings.timeout_s)};

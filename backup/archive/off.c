@@ -29,7 +29,7 @@ static enum error_code disable_unit(const struct backup_settings *settings, stru
     return tool_run(&(struct run_order){.argv = argv}, clock_now_us() + STOP_US, err);
 }
 
-static enum error_code set_aside(const struct backup_settings *settings, struct error *err)
+static enum error_code set_settings_aside(const struct backup_settings *settings, struct error *err)
 {
     char aside[BACKUP_PATH_BYTES + 8];
 
@@ -84,7 +84,7 @@ enum error_code backup_off(struct command *command, struct error *err)
     struct error cause;
 
     TRY(disable_unit(settings, err));
-    TRY(set_aside(settings, err));
+    TRY(set_settings_aside(settings, err));
     TRY(command_become_service(command, err));
     TRY(stop_service(settings, err));
     told = command_ask_agent(command, &off.base, AGENT_MS, &reply, err);

@@ -11,7 +11,7 @@
 
 #define AGAIN_US 2000000u
 
-static void complain(struct report *report, const char *why)
+static void log_report_failure(struct report *report, const char *why)
 {
     if (repeat_is_due(&report->complaint, clock_now_us(), why))
         log_warning("%s: cannot report to the agent: %s", report->socket_path, why);
@@ -38,7 +38,7 @@ static void on_readable(struct bufferevent *bev, void *context)
     reply = mha__control_reply__unpack(NULL, size, data);
     frames_drain(bev, size);
     if (reply && reply->error[0])
-        complain(report, reply->error);
+        log_report_failure(report, reply->error);
     mha__control_reply__free_unpacked(reply, NULL);
 }
 
@@ -49,13 +49,13 @@ static void on_event(struct bufferevent *bev, short what, void *context)
     report_close(context);
 }
 
-static bool dial(struct report *report)
+static bool dial_agent(struct report *report)
 {
     const char *why;
 
     report->bev = status_dial(report->base, report->socket_path, &why);
     if (!report->bev) {
-        complain(report, why);
+        log_report_failure(report, why);
         return false;
     }
     bufferevent_setcb(report->bev, on_readable, NULL, on_event, report);
@@ -72,7 +72,7 @@ void report_offer(struct report *report, Mha__BackupState *state, uint64_t now_u
 
     request.body_case = MHA__CONTROL_REQUEST__BODY_BACKUP;
     request.backup = state;
-    if (report->awaits_reply || (!report->bev && !dial(report)) ||
+    if (report->awaits_reply || (!report->bev && !dial_agent(report)) ||
         !(bytes = malloc(mha__control_request__get_packed_size(&request))))
         return;
     size = mha__control_request__pack(&request, bytes);

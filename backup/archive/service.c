@@ -63,7 +63,7 @@ static struct command *with_current_passwords(const struct service *service)
     return service->command;
 }
 
-static enum error_code archive(void *context, struct error *err)
+static enum error_code run_archive_job(void *context, struct error *err)
 {
     struct service *service = context;
 
@@ -71,26 +71,26 @@ static enum error_code archive(void *context, struct error *err)
                           service->sightings, &service->archived, err);
 }
 
-static enum error_code survey(void *context, struct error *err)
+static enum error_code run_survey_job(void *context, struct error *err)
 {
     struct service *service = context;
 
     return survey_repository(&service->command->settings, &service->surveyed, err);
 }
 
-static enum error_code copy(void *context, struct error *err)
+static enum error_code run_copy_job(void *context, struct error *err)
 {
     log_info("making a copy");
     return copier_run(with_current_passwords(context), err);
 }
 
-static enum error_code verify(void *context, struct error *err)
+static enum error_code run_verify_job(void *context, struct error *err)
 {
     task_phase("verifying", 0);
     return backup_verify(((struct service *)context)->command, err);
 }
 
-static enum error_code prune(void *context, struct error *err)
+static enum error_code run_prune_job(void *context, struct error *err)
 {
     task_phase("pruning", 0);
     return backup_prune(((struct service *)context)->command, err);
@@ -101,16 +101,16 @@ static const struct {
     enum error_code (*work)(void *context, struct error *err);
     unsigned timeout_factor; /* times timeout_s */
 } jobs[JOB_COUNT] = {
-    [JOB_ARCHIVE] = {"archiving", archive, 1},
-    [JOB_SURVEY] = {"checking the repository", survey, 1},
-    [JOB_COPY] = {"copying", copy, COPIER_TIMEOUT_FACTOR},
-    [JOB_VERIFY] = {"verifying", verify, COPIER_TIMEOUT_FACTOR},
-    [JOB_PRUNE] = {"pruning", prune, COPIER_TIMEOUT_FACTOR},
+    [JOB_ARCHIVE] = {"archiving", run_archive_job, 1},
+    [JOB_SURVEY] = {"checking the repository", run_survey_job, 1},
+    [JOB_COPY] = {"copying", run_copy_job, COPIER_TIMEOUT_FACTOR},
+    [JOB_VERIFY] = {"verifying", run_verify_job, COPIER_TIMEOUT_FACTOR},
+    [JOB_PRUNE] = {"pruning", run_prune_job, COPIER_TIMEOUT_FACTOR},
 };
 
 /* ---- the loop ---- */
 
-static void wake(void *context)
+static void wake_service(void *context)
 {
     event_active(((struct service *)context)->tick, EV_TIMEOUT, 0);
 }
@@ -144,10 +144,10 @@ static void on_done(struct worker *worker, const struct error *err)
         }
     }
     next_ended(next, job, worker->cancelled ? NULL : err->text, now_us);
-    wake(service);
+    wake_service(service);
 }
 
-static void start(struct service *service, enum job job, uint64_t now_us)
+static void start_job(struct service *service, enum job job, uint64_t now_us)
 {
     struct worker *worker = &service->workers[job];
 
@@ -254,7 +254,7 @@ static void note_settled(struct service *service, const struct status_view *view
         sightings_add(service->sightings, (struct sighting){view->wall_us, log->rank(&settled)});
 }
 
-static void wind_up(struct service *service, const struct status_view *view)
+static void wind_up_service(struct service *service, const struct status_view *view)
 {
     const struct next *next = &service->next;
     uint64_t archived_us = service->archived.archived_us;
@@ -288,7 +288,7 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
     next_observe(&service->next, &view);
     note_settled(service, &view);
     if (service->next.stop_us)
-        wind_up(service, &view);
+        wind_up_service(service, &view);
     if (service->leaving)
         return;
     if (service->broken_line != next_broken_line(&service->next, &view)) {
@@ -300,7 +300,7 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
         if ((job == JOB_ARCHIVE || job == JOB_PRUNE) && service->epochs[job] != service->next.epoch)
             worker_cancel(&service->workers[job], "this node is no longer the primary");
         if (worker_is_ready(&service->workers[job]) && next_is_due(&service->next, &view, job))
-            start(service, job, view.now_us);
+            start_job(service, job, view.now_us);
     }
     tell_agent(service, view.now_us);
 }
@@ -317,10 +317,10 @@ static void on_signal(evutil_socket_t number, short what, void *context)
         service->next.stop_us = clock_now_us();
         service->owes_round = service->next.epoch != 0;
     }
-    wake(service);
+    wake_service(service);
 }
 
-static void run(struct service *service)
+static void run_service(struct service *service)
 {
     const struct backup_settings *settings = &service->command->settings;
     struct worker *workers = service->workers;
@@ -334,11 +334,11 @@ static void run(struct service *service)
     workers[JOB_SURVEY].result = &service->surveyed;
     workers[JOB_SURVEY].result_size = sizeof service->surveyed;
     service->report = (struct report){.base = service->base, .socket_path = settings->control_socket};
-    status_watch_on_news(service->watch, wake, service);
+    status_watch_on_news(service->watch, wake_service, service);
     log_notice("version %s, repository %s", MHA_VERSION, settings->repository);
     notify_manager("READY=1");
     memory_release_startup();
-    wake(service);
+    wake_service(service);
     event_base_dispatch(service->base);
     for (enum job job = 0; job < JOB_COUNT; job++)
         worker_close(&workers[job]);
@@ -366,7 +366,7 @@ enum error_code backup_serve(struct command *command, struct error *err)
     else
         code = state_dir_lock(&command->settings, LOCK_OF_SERVICE, err);
     if (code == ERR_OK)
-        run(&service);
+        run_service(&service);
     program_forget_signals(&signals);
     loop_free_event(&hangup);
     loop_free_event(&service.tick);

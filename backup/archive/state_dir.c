@@ -32,7 +32,8 @@ static const struct field label_fields[] = {
     FIELD_END,
 };
 
-static enum error_code failed(const struct backup_settings *settings, const char *name, struct error *err)
+static enum error_code state_file_error(const struct backup_settings *settings, const char *name,
+                                        struct error *err)
 {
     return error_set(err, ERR_IO, "%s/%s: %s; see state_dir in %s", settings->state_dir, name,
                      strerror(errno), settings->path);
@@ -44,15 +45,15 @@ enum error_code state_dir_lock(const struct backup_settings *settings, const cha
     int fd;
 
     if (!file_make_folder(settings->state_dir, 0700, NULL))
-        return failed(settings, "", err);
+        return state_file_error(settings, "", err);
     fd = open(PATH_OF(settings, lock), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
-        return failed(settings, lock, err);
+        return state_file_error(settings, lock, err);
     if (fcntl(fd, F_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0)
         return ERR_OK;
     code = errno == EAGAIN || errno == EACCES
                ? error_set(err, ERR_BUSY, "another mha4rdb-backup is using %s", settings->state_dir)
-               : failed(settings, lock, err);
+               : state_file_error(settings, lock, err);
     close(fd);
     return code;
 }
@@ -72,7 +73,7 @@ pid_t state_dir_holder(const struct backup_settings *settings, const char *lock)
 enum error_code state_dir_scratch(const struct backup_settings *settings, int *fd, struct error *err)
 {
     *fd = file_open_scratch(settings->state_dir);
-    return *fd < 0 ? failed(settings, "", err) : ERR_OK;
+    return *fd < 0 ? state_file_error(settings, "", err) : ERR_OK;
 }
 
 static void spool_clear(const struct backup_settings *settings)
@@ -95,13 +96,13 @@ enum error_code spool_fill(const struct backup_settings *settings, struct reposi
     spool_clear(settings);
     packed = open(PATH_OF(settings, SPOOL_PIECE), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (packed < 0)
-        return failed(settings, SPOOL_PIECE, err);
+        return state_file_error(settings, SPOOL_PIECE, err);
     code = repository_pack_piece(repository, head, plain, packed, err);
     close(packed);
     memcpy(label.identity, settings->identity, sizeof label.identity);
     fields_write(&text, "", label_fields, &label);
     if (code == ERR_OK && (text.failed || !note_write(PATH_OF(settings, SPOOL_LABEL), text.data)))
-        code = failed(settings, SPOOL_LABEL, err);
+        code = state_file_error(settings, SPOOL_LABEL, err);
     text_free(&text);
     if (code != ERR_OK)
         spool_clear(settings);
@@ -117,9 +118,9 @@ static enum error_code read_label(const struct backup_settings *settings, struct
     char text[512] = "";
 
     if (fd < 0)
-        return errno == ENOENT ? ERR_OK : failed(settings, SPOOL_LABEL, err);
+        return errno == ENOENT ? ERR_OK : state_file_error(settings, SPOOL_LABEL, err);
     if (read(fd, text, sizeof text - 1) < 0)
-        code = failed(settings, SPOOL_LABEL, err);
+        code = state_file_error(settings, SPOOL_LABEL, err);
     else if (words_read(&words, text))
         fields_read(&words, "", label_fields, label);
     words_free(&words);
@@ -139,7 +140,7 @@ enum error_code spool_send(const struct backup_settings *settings, struct reposi
         if (packed < 0) {
             bool lost = errno == ENOENT;
 
-            failed(settings, SPOOL_PIECE, err);
+            state_file_error(settings, SPOOL_PIECE, err);
             if (lost)
                 spool_clear(settings);
             return ERR_IO;

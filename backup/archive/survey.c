@@ -64,8 +64,8 @@ static void count_files(struct repository *repository, const struct line *line, 
 }
 
 /* As above, an error does not fail the survey. `out` then stays as it is. */
-static void examine(struct repository *repository, struct line_name line, const char *copy,
-                    struct newest_copy *out)
+static void examine_copy(struct repository *repository, struct line_name line, const char *copy,
+                         struct newest_copy *out)
 {
     struct manifest manifest;
     struct error err;
@@ -81,8 +81,8 @@ static void examine(struct repository *repository, struct line_name line, const 
         snprintf(out->gap, sizeof out->gap, "%s", code ? err.text : "");
 }
 
-static void summarise(const struct backup_settings *settings, struct repository *repository,
-                      const struct line *line, struct survey *out)
+static void summarise_line(const struct backup_settings *settings, struct repository *repository,
+                           const struct line *line, struct survey *out)
 {
     const struct survey before = *out;
     const struct copy_entry *failed = next_summarise(line, clock_wall_us(), out);
@@ -102,7 +102,7 @@ static void summarise(const struct backup_settings *settings, struct repository 
         out->newest = before.newest;
     for (size_t i = 0; i < line->copy_count; i++)
         if (line->copies[i].whole && !line->copies[i].damaged && line->copies[i].began_us == out->copied_us)
-            examine(repository, line->name, line->copies[i].name, &out->newest);
+            examine_copy(repository, line->name, line->copies[i].name, &out->newest);
 }
 
 enum error_code survey_repository(const struct backup_settings *settings, struct survey *out,
@@ -117,7 +117,7 @@ enum error_code survey_repository(const struct backup_settings *settings, struct
     if (code == ERR_OK)
         code = survey_newest_line(repository, &line, err);
     if (code == ERR_OK) {
-        summarise(settings, repository, &line, out);
+        summarise_line(settings, repository, &line, out);
         out->contested = rival_is_alive(settings, repository_claims(repository), clock_wall_us());
         code = check_packing(settings, repository, err);
     }

@@ -31,7 +31,7 @@ static void send_progress(const struct progress *progress)
     send(to_parent, &news, sizeof news, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-static bool work_once(const struct worker *worker)
+static bool work_and_report(const struct worker *worker)
 {
     struct news news = {.ended = true};
     struct iovec parts[] = {{&news, sizeof news}, {worker->result, worker->result_size}};
@@ -62,10 +62,10 @@ static bool be_worker(void *context)
     task_begin();
     sigprocmask(SIG_SETMASK, &launch->mask, NULL);
     task_show_progress(send_progress);
-    if (work_once(worker) && worker->stays) {
+    if (work_and_report(worker) && worker->stays) {
         memory_release_startup(); /* the first round also logged in to the server */
         while (task_wait(to_parent, POLLIN, TASK_FOR_EVER, &err) == ERR_OK &&
-               read(to_parent, &order, 1) == 1 && work_once(worker))
+               read(to_parent, &order, 1) == 1 && work_and_report(worker))
             malloc_trim(0); /* a large piece leaves megabytes of freed buffers behind */
     }
     return true;
@@ -73,7 +73,7 @@ static bool be_worker(void *context)
 
 /* ---- in the parent ---- */
 
-static void finish(struct worker *worker, const struct error *err)
+static void finish_work(struct worker *worker, const struct error *err)
 {
     if (!worker->running)
         return;
@@ -103,7 +103,7 @@ static bool take_news(struct worker *worker)
             await_end(worker);
         else if (!worker->leaving)
             event_del(worker->deadline);
-        finish(worker, &news.err);
+        finish_work(worker, &news.err);
     } else if (worker->running && !worker->leaving) {
         worker->progress = news.progress;
         loop_add_after(worker->deadline, worker->timeout_us);
@@ -120,7 +120,7 @@ static void on_news(evutil_socket_t fd, short what, void *context)
     take_news(context);
 }
 
-static void release(struct worker *worker)
+static void release_worker(struct worker *worker)
 {
     loop_free_event(&worker->news);
     loop_free_event(&worker->end);
@@ -143,9 +143,9 @@ static void on_end(evutil_socket_t fd, short what, void *context)
         continue;
     if (!child_reap(&worker->child, how, sizeof how, NULL))
         return;
-    release(worker);
+    release_worker(worker);
     error_set(&err, ERR_IO, "the worker process %s", how);
-    finish(worker, &err);
+    finish_work(worker, &err);
 }
 
 static void on_deadline(evutil_socket_t fd, short what, void *context)
@@ -163,10 +163,10 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
     }
     error_set(&err, ERR_TIMEOUT, "no progress for %u s while %s", (unsigned)(worker->timeout_us / 1000000),
               worker->progress.phase ? worker->progress.phase : "starting");
-    finish(worker, &err);
+    finish_work(worker, &err);
 }
 
-static enum error_code start(struct worker *worker, struct error *err)
+static enum error_code start_worker(struct worker *worker, struct error *err)
 {
     struct launch launch = {.worker = worker};
     enum error_code code;
@@ -192,7 +192,7 @@ static enum error_code start(struct worker *worker, struct error *err)
         code = error_set(err, ERR_IO, "cannot start a worker: %s", strerror(errno));
         child_discard(&worker->child);
     }
-    release(worker);
+    release_worker(worker);
     return code;
 }
 
@@ -210,8 +210,8 @@ void worker_launch(struct worker *worker)
     worker->progress = (struct progress){0};
     if (worker->child.pid) {
         send(worker->socket, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT); /* if it has died, on_end follows */
-    } else if (start(worker, &err) != ERR_OK) {
-        finish(worker, &err);
+    } else if (start_worker(worker, &err) != ERR_OK) {
+        finish_work(worker, &err);
         return;
     }
     loop_add_after(worker->deadline, worker->timeout_us);
@@ -231,6 +231,6 @@ void worker_close(struct worker *worker)
     if (!worker->child.pid)
         return;
     child_kill(&worker->child);
-    release(worker);
+    release_worker(worker);
     worker->running = false;
 }

@@ -30,7 +30,7 @@ enum error_code writer_withdraw(const struct command *command, struct repository
 
 /* A primary that has been replaced, and does not know it yet, would take its successor for a rival. And a clone that
  * has just started leads in a new term, but is still the primary of the epoch that it shares with the original. */
-static enum error_code confirm(const struct command *command, uint64_t epoch, struct error *err)
+static enum error_code confirm_primary(const struct command *command, uint64_t epoch, struct error *err)
 {
     Mha__StatusRequest request = MHA__STATUS_REQUEST__INIT;
     Mha__ControlReply *reply = NULL;
@@ -45,15 +45,16 @@ static enum error_code confirm(const struct command *command, uint64_t epoch, st
     return code;
 }
 
-static enum error_code look(const struct command *command, struct repository *repository,
-                            const Mha__StatusReply *status, struct standing *standing, struct error *err)
+static enum error_code check_claims(const struct command *command, struct repository *repository,
+                                    const Mha__StatusReply *status, struct standing *standing,
+                                    struct error *err)
 {
     TRY(repository_check_owner(repository, err));
     *standing = rival_judge(repository_claims(repository), status);
     if (!standing->refused && !standing->rival.epoch)
         return ERR_OK;
     if (!standing->refused)
-        TRY(confirm(command, standing->own.epoch, err));
+        TRY(confirm_primary(command, standing->own.epoch, err));
     if (standing->refused || !standing->own.time_us)
         return writer_withdraw(command, repository, status, err);
     TRY(repository_lock_out(repository, standing->rival, err));
@@ -66,10 +67,10 @@ enum error_code writer_check(const struct command *command, struct repository *r
 {
     struct standing standing = {0};
 
-    TRY(look(command, repository, status, &standing, err));
+    TRY(check_claims(command, repository, status, &standing, err));
     if (!claims || is_within(standing.own.time_us, DAY_US))
         return ERR_OK;
     /* Of two that claim at the same moment, at least one then sees the other. */
     TRY(repository_put_claim(repository, standing.own, err));
-    return look(command, repository, status, &standing, err);
+    return check_claims(command, repository, status, &standing, err);
 }

@@ -35,7 +35,7 @@ enum error_code command_ask_agent(const struct command *command, const ProtobufC
     return ERR_REFUSED;
 }
 
-static enum error_code become(struct command_user user, struct error *err)
+static enum error_code become_user(struct command_user user, struct error *err)
 {
     const struct passwd *entry;
 
@@ -60,7 +60,7 @@ struct command_user command_service_user(const struct command *command)
 
 enum error_code command_become_service(const struct command *command, struct error *err)
 {
-    return become(command_service_user(command), err);
+    return become_user(command_service_user(command), err);
 }
 
 struct errand {
@@ -76,7 +76,7 @@ static bool do_errand(void *context)
     pid_t parent = getppid();
     struct error result = {0};
 
-    result.code = become(errand->user, &result);
+    result.code = become_user(errand->user, &result);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent) /* a change of user clears it */
         return false;
     if (result.code == ERR_OK)

@@ -31,8 +31,8 @@ static const char *repository_problem(const char *repository)
     return NULL;
 }
 
-static enum error_code join(const char *folder, const char *typed, char out[BACKUP_PATH_BYTES],
-                            struct error *err)
+static enum error_code join_path(const char *folder, const char *typed, char out[BACKUP_PATH_BYTES],
+                                 struct error *err)
 {
     int length = snprintf(out, BACKUP_PATH_BYTES, "%s%s%s", folder, folder[0] ? "/" : "", typed);
 
@@ -50,7 +50,7 @@ enum error_code backup_absolute_path(const char *typed, char out[BACKUP_PATH_BYT
 
     if (typed[0] != '/' && !getcwd(folder, sizeof folder))
         return error_set(err, ERR_INVALID, "%s: %s; give an absolute path", typed, strerror(errno));
-    return join(folder, typed, out, err);
+    return join_path(folder, typed, out, err);
 }
 
 enum error_code backup_settings_set_repository(struct backup_settings *settings, const char *typed,
@@ -59,10 +59,10 @@ enum error_code backup_settings_set_repository(struct backup_settings *settings,
     const char *problem = repository_problem(typed);
 
     return problem ? error_set(err, ERR_INVALID, "%s is not a repository; %s", typed, problem)
-                   : join("", typed, settings->repository, err);
+                   : join_path("", typed, settings->repository, err);
 }
 
-static bool exists(const char *path)
+static bool path_may_exist(const char *path)
 {
     return access(path, F_OK) == 0 || errno != ENOENT;
 }
@@ -161,10 +161,10 @@ enum error_code backup_settings_read(const char *path, struct backup_settings *o
     backup_settings_beside(out, "agent.conf", out->agent_path);
     backup_settings_beside(out, "backup.key", out->key_file);
     backup_settings_beside(out, "rclone.conf", out->rclone_config);
-    if (exists(path))
+    if (path_may_exist(path))
         code = settings_read_file(path, rows, out, err);
     config_show(NULL); /* -T is about backup.conf */
-    out->member = exists(out->agent_path);
+    out->member = path_may_exist(out->agent_path);
     if (code == ERR_OK && out->member)
         code = settings_read_file(out->agent_path, agent_rows, out, err);
     return code;

@@ -12,7 +12,7 @@
 #define WATCHED " watched="
 #define SEEN " seen="
 
-static const struct sighting *at(const struct sightings *sightings, uint64_t index)
+static const struct sighting *sighting_at(const struct sightings *sightings, uint64_t index)
 {
     return &sightings->ring[index % SIGHTINGS_MAX];
 }
@@ -20,7 +20,7 @@ static const struct sighting *at(const struct sightings *sightings, uint64_t ind
 void sightings_add(struct sightings *sightings, struct sighting now)
 {
     uint64_t count = sightings->count;
-    const struct sighting *last = count ? at(sightings, count - 1) : NULL;
+    const struct sighting *last = count ? sighting_at(sightings, count - 1) : NULL;
 
     if (last && now.rank < last->rank)
         sightings->count = count = 0;
@@ -36,19 +36,19 @@ void sightings_write(const struct sightings *sightings, uint64_t from, struct si
     uint64_t count = sightings->count, kept = SIGHTINGS_MAX - RING_MARGIN;
     uint64_t oldest = count > kept ? count - kept : 0, first = count, stop, step;
 
-    while (first > oldest && at(sightings, first - 1)->rank > from)
+    while (first > oldest && sighting_at(sightings, first - 1)->rank > from)
         first--;
-    for (stop = first; stop < count && at(sightings, stop)->rank < end.rank;)
+    for (stop = first; stop < count && sighting_at(sightings, stop)->rank < end.rank;)
         stop++;
-    if (stop < count && at(sightings, stop)->time_us < end.time_us)
-        end.time_us = at(sightings, stop)->time_us;
+    if (stop < count && sighting_at(sightings, stop)->time_us < end.time_us)
+        end.time_us = sighting_at(sightings, stop)->time_us;
     if (count)
-        text_append(detail, size, WATCHED "%" PRIu64, at(sightings, oldest)->time_us);
+        text_append(detail, size, WATCHED "%" PRIu64, sighting_at(sightings, oldest)->time_us);
     text_append(detail, size, SEEN);
     step = (stop - first) / IN_PIECE_MAX + 1;
-    for (uint64_t i = first; i < stop && at(sightings, i)->time_us < end.time_us; i += step)
-        text_append(detail, size, "%" PRIu64 ":%" PRIu64 ",", at(sightings, i)->rank,
-                    at(sightings, i)->time_us);
+    for (uint64_t i = first; i < stop && sighting_at(sightings, i)->time_us < end.time_us; i += step)
+        text_append(detail, size, "%" PRIu64 ":%" PRIu64 ",", sighting_at(sightings, i)->rank,
+                    sighting_at(sightings, i)->time_us);
     text_append(detail, size, "%" PRIu64 ":%" PRIu64, end.rank, end.time_us);
 }
 

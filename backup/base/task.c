@@ -22,7 +22,7 @@ static struct {
     void (*divert)(uint64_t bytes);
 } phase;
 
-static void cancel(int number)
+static void cancel_task(int number)
 {
     (void)number;
     cancelled = 1;
@@ -30,7 +30,7 @@ static void cancel(int number)
 
 void task_begin(void)
 {
-    struct sigaction action = {.sa_handler = cancel}, before;
+    struct sigaction action = {.sa_handler = cancel_task}, before;
 
     cancelled = 0;
     phase.divert = NULL;
@@ -88,7 +88,7 @@ enum error_code task_pause(uint64_t us, struct error *err)
 }
 
 /* After a read or write that failed. ERR_OK: try again. */
-static enum error_code recover(int fd, short events, struct error *err)
+static enum error_code wait_to_retry_io(int fd, short events, struct error *err)
 {
     if (errno != EINTR && errno != EAGAIN)
         return error_set(err, ERR_IO, "%s", strerror(errno));
@@ -102,7 +102,7 @@ enum error_code task_write(int fd, const void *data, size_t size, struct error *
     for (size_t done = 0; code == ERR_OK && done < size;) {
         ssize_t put = write(fd, (const char *)data + done, size - done);
 
-        code = put < 0 ? recover(fd, POLLOUT, err) : task_check(err);
+        code = put < 0 ? wait_to_retry_io(fd, POLLOUT, err) : task_check(err);
         done += put > 0 ? (size_t)put : 0;
     }
     return code;
@@ -117,7 +117,7 @@ enum error_code task_read(int fd, void *data, size_t size, size_t *got, struct e
 
         if (more == 0)
             break;
-        code = more < 0 ? recover(fd, POLLIN, err) : task_check(err);
+        code = more < 0 ? wait_to_retry_io(fd, POLLIN, err) : task_check(err);
         *got += more > 0 ? (size_t)more : 0;
     }
     return code;

@@ -61,8 +61,8 @@ static enum error_code set_position(const struct backup_node *before, struct bac
 }
 
 /* The anchor also takes this server past the beginning of the line. */
-static enum error_code copy(const struct backup_settings *settings, struct repository *repository,
-                            struct line_name line, struct manifest *manifest, struct error *err)
+static enum error_code make_copy(const struct backup_settings *settings, struct repository *repository,
+                                 struct line_name line, struct manifest *manifest, struct error *err)
 {
     struct backup_node before = {0}, after = {0};
     struct donor_request request;
@@ -90,6 +90,6 @@ const struct backup_kind backup_galera = {
     .log = &log_galera,
     .local = &local_galera,
     .check_server = check_server,
-    .copy = copy,
+    .copy = make_copy,
     .restore = copy_restore_mariadb,
 };

@@ -28,7 +28,8 @@ static Mha__LauncherReport *read_report(const struct db_settings *settings)
     return got > 0 ? mha__launcher_report__unpack(NULL, (size_t)got, bytes) : NULL;
 }
 
-static enum error_code ask(const struct db_settings *settings, struct local_places *out, struct error *err)
+static enum error_code ask_for_places(const struct db_settings *settings, struct local_places *out,
+                                      struct error *err)
 {
     Mha__LauncherReport *report = read_report(settings);
     enum error_code code = ERR_OK;
@@ -46,7 +47,7 @@ static enum error_code ask(const struct db_settings *settings, struct local_plac
 
 const struct local_kind local_galera = {.script = "mariadb-receive",
                                         .has_launcher = true,
-                                        .ask = ask,
+                                        .ask = ask_for_places,
                                         .key = "ib_logfile0",
                                         .shelf = ".mha4rdb-kept.sst", /* the SST script spares that ending */
                                         MYSQLD_KEEPS};

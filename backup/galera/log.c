@@ -92,8 +92,8 @@ static enum error_code find_end(struct log_source *source, bool joined, struct p
     return code;
 }
 
-static enum error_code begin(struct log_source *source, const struct position *settled, struct position *from,
-                             uint64_t *mark, struct error *err)
+static enum error_code begin_line(struct log_source *source, const struct position *settled,
+                                  struct position *from, uint64_t *mark, struct error *err)
 {
     (void)err;
     source->fetched = source->end;
@@ -114,7 +114,8 @@ struct fetch {
 };
 
 /* What precedes a fault is kept; the next round meets the fault again. */
-static enum error_code read_from(struct fetch *fetch, const struct sieve_cursor *cursor, struct error *err)
+static enum error_code read_from_cursor(struct fetch *fetch, const struct sieve_cursor *cursor,
+                                        struct error *err)
 {
     enum error_code code;
 
@@ -137,7 +138,7 @@ static enum error_code seek_and_read(struct fetch *fetch, struct error *err)
     while (code == ERR_OK && count && !fetch->sieve.joined && !fetch->sieve.began_before) {
         struct sieve_cursor cursor = backup_node_cursor(files[--count]);
 
-        code = read_from(fetch, &cursor, err);
+        code = read_from_cursor(fetch, &cursor, err);
     }
     free(files);
     if (code != ERR_OK || fetch->sieve.joined)
@@ -156,7 +157,7 @@ static enum error_code read_piece(struct fetch *fetch, struct error *err)
     if (head->mark != source->node.mark || head->from.count != 1 || !head->from.items[0].sequence)
         return error_set(err, ERR_CORRUPT, "Galera has begun a new history");
     if (source->fetched.number == head->from.items[0].sequence &&
-        (code = read_from(fetch, &source->fetched, err)) != ERR_CORRUPT)
+        (code = read_from_cursor(fetch, &source->fetched, err)) != ERR_CORRUPT)
         return code;
     return seek_and_read(fetch, err);
 }
@@ -201,7 +202,8 @@ static enum error_code fetch_piece(struct log_source *source, const struct posit
     return ERR_OK;
 }
 
-static enum error_code holds(const struct position *position, const char *id, bool *held, struct error *err)
+static enum error_code holds_transaction(const struct position *position, const char *id, bool *held,
+                                         struct error *err)
 {
     if (strncmp(id, "0-", 2) == 0 && gtid_holds_mariadb(position, id, held, err) == ERR_OK)
         return ERR_OK;
@@ -211,7 +213,7 @@ static enum error_code holds(const struct position *position, const char *id, bo
 }
 
 /* Galera's seqno. A transaction that logs none has used one all the same. */
-static uint64_t rank(const struct position *position)
+static uint64_t position_rank(const struct position *position)
 {
     return position->items[0].sequence / SIEVE_STEP + position->items[0].sequence % SIEVE_STEP;
 }
@@ -220,10 +222,10 @@ const struct log_kind log_galera = {
     .open = open_source,
     .close = close_source,
     .find_end = find_end,
-    .begin = begin,
+    .begin = begin_line,
     .fetch = fetch_piece,
     .scan = scan_binlog,
-    .holds = holds,
-    .rank = rank,
+    .holds = holds_transaction,
+    .rank = position_rank,
     .logical = true,
 };

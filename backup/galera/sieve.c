@@ -45,8 +45,8 @@ void sieve_begin_piece(struct sieve *sieve, struct piece_head *head, uint32_t fr
     head->transactions = head->latest_us = 0;
 }
 
-static enum error_code fault(const struct sieve *sieve, enum error_code code, const char *what,
-                             struct error *err)
+static enum error_code binlog_error(const struct sieve *sieve, enum error_code code, const char *what,
+                                    struct error *err)
 {
     return error_set(err, code, "the binary log %s has %s after offset %" PRIu64, sieve->cursor.place.file,
                      what, sieve->cursor.place.offset);
@@ -54,8 +54,8 @@ static enum error_code fault(const struct sieve *sieve, enum error_code code, co
 
 /* ---- the piece ---- */
 
-static enum error_code put_at(struct sieve *sieve, uint64_t at, const uint8_t *bytes, size_t size,
-                              struct error *err)
+static enum error_code write_at_offset(struct sieve *sieve, uint64_t at, const uint8_t *bytes, size_t size,
+                                       struct error *err)
 {
     if ((at != sieve->written && fseeko(sieve->out, (off_t)at, SEEK_SET) != 0) ||
         fwrite(bytes, size, 1, sieve->out) != 1)
@@ -69,10 +69,11 @@ static enum error_code begin_taking(struct sieve *sieve, struct error *err)
     uint32_t format_bytes = sieve->head->transactions ? 0 : event_get(sieve->format + EVENT_AT_SIZE);
 
     if (sieve->breach)
-        return fault(sieve, ERR_CORRUPT, sieve->breach, err);
+        return binlog_error(sieve, ERR_CORRUPT, sieve->breach, err);
     sieve->taking = true;
     sieve->gtid_at = sieve->head->bytes + format_bytes;
-    return format_bytes ? put_at(sieve, sieve->head->bytes, sieve->format, format_bytes, err) : ERR_OK;
+    return format_bytes ? write_at_offset(sieve, sieve->head->bytes, sieve->format, format_bytes, err)
+                        : ERR_OK;
 }
 
 static enum error_code end_taking(struct sieve *sieve, uint64_t number, struct error *err)
@@ -81,14 +82,15 @@ static enum error_code end_taking(struct sieve *sieve, uint64_t number, struct e
     uint64_t end = sieve->written;
 
     if (number <= sieve->cursor.number || number > sieve->until)
-        return fault(sieve, ERR_CORRUPT, "transactions out of Galera's order", err);
+        return binlog_error(sieve, ERR_CORRUPT, "transactions out of Galera's order", err);
     event_put(sieve->gtid + EVENT_AT_SERVER, sieve->server->history);
     event_put(sieve->gtid + GTID_AT_NUMBER, (uint32_t)number);
     event_put(sieve->gtid + GTID_AT_NUMBER + 4, (uint32_t)(number >> 32));
     event_put(sieve->gtid + GTID_AT_DOMAIN, 0);
     if (sieve->parser.checksums)
         event_set_checksum(sieve->gtid);
-    if (put_at(sieve, sieve->gtid_at, sieve->gtid, event_get(sieve->gtid + EVENT_AT_SIZE), err) != ERR_OK)
+    if (write_at_offset(sieve, sieve->gtid_at, sieve->gtid, event_get(sieve->gtid + EVENT_AT_SIZE), err) !=
+        ERR_OK)
         return ERR_IO;
     head->to.items[0].sequence = number;
     head->bytes = end;
@@ -156,7 +158,7 @@ static enum error_code take_between(struct sieve *sieve, const struct event *eve
         struct position seen = sieve->at.logged;
 
         if (!event_gtid_list(event, &sieve->at.logged))
-            return fault(sieve, ERR_REFUSED, "an unreadable list of GTIDs", err);
+            return binlog_error(sieve, ERR_REFUSED, "an unreadable list of GTIDs", err);
         if (!position_contains(&seen, &sieve->at.logged))
             sieve->breach = "a gap";
     } else if (event->type == EVENT_STOP) {
@@ -174,9 +176,9 @@ static enum error_code begin_transaction(struct sieve *sieve, const struct event
     const struct position_item *gtid = &sieve->parser.gtid.items[0], *last = &sieve->cursor.gtid;
 
     if (event->type != EVENT_MARIADB_GTID || event->size > sizeof sieve->gtid)
-        return fault(sieve, ERR_REFUSED, "an unreadable GTID", err);
+        return binlog_error(sieve, ERR_REFUSED, "an unreadable GTID", err);
     if (sieve->taking)
-        return fault(sieve, ERR_CORRUPT, "an incomplete transaction", err);
+        return binlog_error(sieve, ERR_CORRUPT, "an incomplete transaction", err);
     memcpy(sieve->gtid, event->bytes, event->size);
     sieve->seqno = sieve->stamp = 0;
     sieve->local = gtid->domain == sieve->server->local_domain && gtid->server == sieve->server->local_server;
@@ -227,7 +229,7 @@ static enum error_code end_transaction(struct sieve *sieve, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code take(struct sieve *sieve, const struct event *event, struct error *err)
+static enum error_code take_event(struct sieve *sieve, const struct event *event, struct error *err)
 {
     if (sieve->role == ROLE_FORMAT)
         return take_format(sieve, event, err);
@@ -236,7 +238,7 @@ static enum error_code take(struct sieve *sieve, const struct event *event, stru
     if (sieve->role != ROLE_STRAY)
         return take_part(sieve, event, err);
     sieve->breach = "an incident or a change without a GTID";
-    return sieve->taking ? fault(sieve, ERR_CORRUPT, sieve->breach, err) : ERR_OK;
+    return sieve->taking ? binlog_error(sieve, ERR_CORRUPT, sieve->breach, err) : ERR_OK;
 }
 
 enum error_code sieve_more(struct sieve *sieve, const uint8_t *bytes, size_t size, struct error *err)
@@ -244,15 +246,15 @@ enum error_code sieve_more(struct sieve *sieve, const uint8_t *bytes, size_t siz
     bool kept = sieve->taking && sieve->role != ROLE_BETWEEN;
 
     if (size > sieve->left)
-        return fault(sieve, ERR_REFUSED, "an unreadable event", err);
+        return binlog_error(sieve, ERR_REFUSED, "an unreadable event", err);
     sieve->left -= (uint32_t)size;
     if (sieve->parser.checksums && (kept || sieve->role == ROLE_BEGINS || sieve->role == ROLE_ENDS)) {
         sieve->checksum = (uint32_t)crc32(sieve->checksum, bytes, (uInt)size);
         if (!sieve->left && sieve->checksum != EVENT_CHECKSUM_RESIDUE)
-            return fault(sieve, ERR_REFUSED, "a wrong checksum", err);
+            return binlog_error(sieve, ERR_REFUSED, "a wrong checksum", err);
     }
-    if (kept && put_at(sieve, sieve->role == ROLE_BEGINS ? sieve->gtid_at : sieve->written, bytes, size,
-                       err) != ERR_OK)
+    if (kept && write_at_offset(sieve, sieve->role == ROLE_BEGINS ? sieve->gtid_at : sieve->written, bytes,
+                                size, err) != ERR_OK)
         return ERR_IO;
     return !sieve->left && sieve->role == ROLE_ENDS ? end_transaction(sieve, err) : ERR_OK;
 }
@@ -266,9 +268,9 @@ enum error_code sieve_event(struct sieve *sieve, const uint8_t *bytes, size_t si
         return ERR_OK;
     sieve->role = event_parse(&sieve->parser, bytes, size, &event);
     if (sieve->role == ROLE_DAMAGED || sieve->left)
-        return fault(sieve, ERR_REFUSED, "an unreadable event", err);
+        return binlog_error(sieve, ERR_REFUSED, "an unreadable event", err);
     sieve->left = event.size;
     sieve->checksum = 0;
-    TRY(take(sieve, &event, err));
+    TRY(take_event(sieve, &event, err));
     return sieve_more(sieve, bytes, size, err);
 }

@@ -75,7 +75,7 @@ static enum error_code take_turn(struct cloning *cloning, struct error *err)
 }
 
 /* The server goes on cloning after its client has gone. */
-static enum error_code clear(const struct cloning *cloning, struct error *err)
+static enum error_code clear_clone(const struct cloning *cloning, struct error *err)
 {
     struct donor_request request = {.verb = "clear", .folder = cloning->folder};
     struct query sql;
@@ -89,7 +89,7 @@ static enum error_code clear(const struct cloning *cloning, struct error *err)
 }
 
 /* Returns the copy's outcome. A cancellation can also arrive meanwhile: a rebuild ends the clone and the task. */
-static enum error_code clean_up(const struct cloning *cloning, enum error_code code, struct error *err)
+static enum error_code clean_up_clone(const struct cloning *cloning, enum error_code code, struct error *err)
 {
     struct error why;
     bool cleared;
@@ -99,7 +99,7 @@ static enum error_code clean_up(const struct cloning *cloning, enum error_code c
             code = ERR_BUSY;
             task_clean_up();
         }
-        cleared = clear(cloning, &why) == ERR_OK;
+        cleared = clear_clone(cloning, &why) == ERR_OK;
     } while (!cleared && task_check(NULL) != ERR_OK);
     if (!cleared)
         log_warning("a clone may be left in %s until the next copy: %s", cloning->folder, why.text);
@@ -115,8 +115,8 @@ static enum error_code no_room(const struct cloning *cloning, uint64_t left, str
 }
 
 /* Progress is judged by the disk: the server reports it only with the performance schema. */
-static enum error_code watch(const struct cloning *cloning, const struct query *sql, uint64_t before,
-                             struct error *err)
+static enum error_code watch_clone(const struct cloning *cloning, const struct query *sql, uint64_t before,
+                                   struct error *err)
 {
     uint64_t last = before, done = 0, moved_us = clock_now_us();
     enum error_code code;
@@ -153,7 +153,7 @@ static enum error_code make_clone(const struct cloning *cloning, struct error *e
     query_quote(&sql, path, statement + strlen(statement), sizeof statement - strlen(statement));
     task_phase("cloning", cloning->bytes);
     if (mysql_send_query(sql.mysql, statement, strlen(statement)) != 0 ||
-        ((code = watch(cloning, &sql, left, err)) == ERR_OK && mysql_read_query_result(sql.mysql)))
+        ((code = watch_clone(cloning, &sql, left, err)) == ERR_OK && mysql_read_query_result(sql.mysql)))
         code = error_set(err, ERR_IO, "cloning into %s failed: %s", cloning->folder, mysql_error(sql.mysql));
     if (code == ERR_OK) /* a table outside InnoDB may have got rows meanwhile */
         code = check_donor(cloning, &sql, err);
@@ -161,8 +161,8 @@ static enum error_code make_clone(const struct cloning *cloning, struct error *e
     return code;
 }
 
-static enum error_code store(const struct cloning *cloning, struct repository *repository,
-                             struct line_name line, struct manifest *manifest, struct error *err)
+static enum error_code store_clone(const struct cloning *cloning, struct repository *repository,
+                                   struct line_name line, struct manifest *manifest, struct error *err)
 {
     struct donor_request request = {.verb = "send", .folder = cloning->folder};
     enum error_code code = stream_writer_open(repository, line, manifest, COPY_STREAM, &request.writer, err);
@@ -186,7 +186,7 @@ enum error_code copy_by_clone(const struct backup_settings *settings, struct rep
     if (code == ERR_OK)
         code = take_turn(&cloning, err);
     if (code == ERR_OK)
-        code = clear(&cloning, err);
+        code = clear_clone(&cloning, err);
     if (code == ERR_OK)
         code = refuse_outside(&own, err);
     if (code == ERR_OK)
@@ -197,9 +197,9 @@ enum error_code copy_by_clone(const struct backup_settings *settings, struct rep
             code = copy_end(settings, &own, manifest, err);
         if (code == ERR_OK) {
             coverage_finish(&(struct census){0}, &settings->database, manifest);
-            code = store(&cloning, repository, line, manifest, err);
+            code = store_clone(&cloning, repository, line, manifest, err);
         }
-        code = clean_up(&cloning, code, err);
+        code = clean_up_clone(&cloning, code, err);
     }
     query_close(&own);
     query_close(&cloning.guard);

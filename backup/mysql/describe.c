@@ -199,7 +199,7 @@ static void note_event(struct description *description, const struct event *even
 }
 
 /* Unpacks more of the current inner event, and keeps only its beginning. false: that needs more input. */
-static bool unpack(struct description *description, ZSTD_inBuffer *in)
+static bool unpack_inner_event(struct description *description, ZSTD_inBuffer *in)
 {
     uint8_t discarded[STATEMENT_BYTES];
     uint32_t have = description->inner_bytes;
@@ -220,7 +220,7 @@ void describe_more_payload(struct description *description, struct span part)
 {
     ZSTD_inBuffer in = {part.data, part.size, 0};
 
-    while (description->unpacking && unpack(description, &in)) {
+    while (description->unpacking && unpack_inner_event(description, &in)) {
         struct event event;
 
         if (description->inner_bytes < EVENT_HEADER_BYTES)
@@ -250,7 +250,7 @@ void describe_event(struct description *description, const struct event *event)
     describe_more_payload(description, body);
 }
 
-static void summarise(struct description *description, enum change change, const char *verb)
+static void summarise_change(struct description *description, enum change change, const char *verb)
 {
     for (unsigned i = 0; i < description->table_count; i++)
         if (description->tables[i].changes & change)
@@ -269,9 +269,9 @@ void describe_finish(struct description *description, struct log_entry *entry)
             text_add(&description->rewritten, "%s\n", table->name);
     }
     description->summary[0] = '\0';
-    summarise(description, DELETES, "deletes from");
-    summarise(description, UPDATES, "updates");
-    summarise(description, INSERTS, "inserts into");
+    summarise_change(description, DELETES, "deletes from");
+    summarise_change(description, UPDATES, "updates");
+    summarise_change(description, INSERTS, "inserts into");
     if (description->effect)
         text_append(description->summary, SUMMARY_BYTES, "%s%s", description->summary[0] ? ": " : "",
                     description->statement);

@@ -23,13 +23,13 @@ struct unsent {
     char bytes[BUFFER_BYTES + 1];
 };
 
-static uint64_t deadline(const struct backup_settings *settings)
+static uint64_t donor_deadline_us(const struct backup_settings *settings)
 {
     return clock_now_us() + (uint64_t)settings->timeout_s * 1000000u;
 }
 
-static enum error_code pass_on(const struct donor_request *request, struct unsent *unsent, size_t size,
-                               struct error *err)
+static enum error_code pass_on_output(const struct donor_request *request, struct unsent *unsent, size_t size,
+                                      struct error *err)
 {
     enum error_code code =
         request->writer ? stream_writer_add(request->writer, unsent->bytes, size, err) : ERR_OK;
@@ -46,7 +46,7 @@ static enum error_code read_stream(const struct backup_settings *settings,
                                    struct error *err)
 {
     for (;;) {
-        enum error_code code = task_wait(stream, POLLIN, deadline(settings), err);
+        enum error_code code = task_wait(stream, POLLIN, donor_deadline_us(settings), err);
         ssize_t got;
 
         if (code == ERR_TIMEOUT)
@@ -58,7 +58,7 @@ static enum error_code read_stream(const struct backup_settings *settings,
             return got == 0 ? ERR_OK : error_set(err, ERR_IO, "mysql-donate: %s", strerror(errno));
         unsent->size += (size_t)got;
         if (unsent->size > DONOR_REPORT_BYTES)
-            TRY(pass_on(request, unsent, unsent->size - DONOR_REPORT_BYTES, err));
+            TRY(pass_on_output(request, unsent, unsent->size - DONOR_REPORT_BYTES, err));
     }
 }
 
@@ -78,7 +78,7 @@ static enum error_code read_report(struct donor_request *request, struct unsent 
         return error_set(err, ERR_IO, "%s failed:%s", request->locks ? "mariadb-backup" : "mysql-donate",
                          line + strcspn(line, " "));
     snprintf(request->result, sizeof request->result, "%s", line + 3);
-    return pass_on(request, unsent, at, err);
+    return pass_on_output(request, unsent, at, err);
 }
 
 enum error_code donor_run(const struct backup_settings *settings, struct donor_request *request,
@@ -112,7 +112,7 @@ enum error_code donor_run(const struct backup_settings *settings, struct donor_r
     if (pump_finish(pump, err) != ERR_OK)
         code = err->code;
     if (code == ERR_OK)
-        code = tool_finish(&tool, deadline(settings), err);
+        code = tool_finish(&tool, donor_deadline_us(settings), err);
     if (code == ERR_OK)
         code = read_report(request, unsent, err);
     if (code == ERR_OK && request->writer)

@@ -28,7 +28,7 @@ struct dump {
     uint8_t part[1 + EVENT_KNOWN_BYTES]; /* of a message, which is a status byte and an event */
 };
 
-static enum error_code refill(struct dump *dump, struct error *err)
+static enum error_code refill_buffer(struct dump *dump, struct error *err)
 {
     enum error_code code = task_wait(dump->fd, POLLIN, clock_now_us() + MS_TO_US(SILENCE_S * 1000), err);
     ssize_t got;
@@ -46,13 +46,13 @@ static enum error_code refill(struct dump *dump, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code receive(struct dump *dump, uint8_t *out, size_t size, struct error *err)
+static enum error_code receive_bytes(struct dump *dump, uint8_t *out, size_t size, struct error *err)
 {
     while (size) {
         struct span taken;
 
         if (!dump->unread.size)
-            TRY(refill(dump, err));
+            TRY(refill_buffer(dump, err));
         taken = span_take(&dump->unread, MIN(size, dump->unread.size));
         out = mempcpy(out, taken.data, taken.size);
         size -= taken.size;
@@ -60,7 +60,7 @@ static enum error_code receive(struct dump *dump, uint8_t *out, size_t size, str
     return ERR_OK;
 }
 
-static bool goes_on(const struct dump *dump)
+static bool packet_continues(const struct dump *dump)
 {
     return dump->packet_left || dump->continued;
 }
@@ -70,16 +70,16 @@ static enum error_code receive_part(struct dump *dump, struct error *err)
 {
     enum error_code code = ERR_OK;
 
-    for (dump->size = 0; code == ERR_OK && dump->size < sizeof dump->part && goes_on(dump);) {
+    for (dump->size = 0; code == ERR_OK && dump->size < sizeof dump->part && packet_continues(dump);) {
         size_t size = MIN(dump->packet_left, sizeof dump->part - dump->size);
         uint8_t header[4] = {0};
 
         if (size) {
-            code = receive(dump, dump->part + dump->size, size, err);
+            code = receive_bytes(dump, dump->part + dump->size, size, err);
             dump->size += size;
             dump->packet_left -= (uint32_t)size;
         } else {
-            code = receive(dump, header, sizeof header, err);
+            code = receive_bytes(dump, header, sizeof header, err);
             dump->packet_left = event_get(header) & PACKET_FULL;
             dump->continued = dump->packet_left == PACKET_FULL;
         }
@@ -95,7 +95,8 @@ enum error_code dump_lacks_privilege(const char *user, struct error *err)
                      user);
 }
 
-static enum error_code refused(const struct dump *dump, const char *user, const char *file, struct error *err)
+static enum error_code dump_refusal(const struct dump *dump, const char *user, const char *file,
+                                    struct error *err)
 {
     struct span text = {dump->part, dump->size, false};
     uint64_t number = span_number(&text, 3) >> 8;
@@ -119,15 +120,16 @@ static enum error_code receive_events(int fd, const char *user, const struct dum
         if (code != ERR_OK || !dump.size || dump.part[0] == STATUS_END)
             break;
         if (dump.part[0])
-            return refused(&dump, user, reader->place->file, err);
+            return dump_refusal(&dump, user, reader->place->file, err);
         code = reader->take(reader->context, true, dump.part + 1, dump.size - 1, err);
-        while (code == ERR_OK && goes_on(&dump) && (code = receive_part(&dump, err)) == ERR_OK && dump.size)
+        while (code == ERR_OK && packet_continues(&dump) && (code = receive_part(&dump, err)) == ERR_OK &&
+               dump.size)
             code = reader->take(reader->context, false, dump.part, dump.size, err);
     }
     return code;
 }
 
-static enum error_code request(MYSQL *mysql, const struct log_place *place, struct error *err)
+static enum error_code request_dump(MYSQL *mysql, const struct log_place *place, struct error *err)
 {
     enum { AT_COMMAND = 4, AT_OFFSET = 5, AT_FLAGS = 9, AT_FILE = 15 };
     bool mariadb = connection_server(mysql).kind == DIALECT_MARIADB;
@@ -170,7 +172,7 @@ enum error_code dump_read(const struct db_settings *database, const struct dump_
 
     if (!mysql)
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
-    if (log_in(mysql, database, err) != ERR_OK || request(mysql, reader->place, err) != ERR_OK)
+    if (log_in(mysql, database, err) != ERR_OK || request_dump(mysql, reader->place, err) != ERR_OK)
         code = error_prefix(err, "cannot ask this server for its binary log");
     else
         code = receive_events(connection_fd(mysql), database->user, reader, err);

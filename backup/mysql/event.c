@@ -202,14 +202,14 @@ static bool read_mysql_gtid(struct event_parser *parser, const struct event *eve
     return read && id.first > 0 && id.first <= INT64_MAX && parser->length > event->size;
 }
 
-static bool says(const struct event *event, const char *word)
+static bool statement_is(const struct event *event, const char *word)
 {
     struct span database, text = event_statement(event, &database);
 
     return text.size == strlen(word) && memcmp(text.data, word, text.size) == 0;
 }
 
-static enum event_role go_on(struct event_parser *parser, const struct event *event)
+static enum event_role continue_transaction(struct event_parser *parser, const struct event *event)
 {
     bool ends;
 
@@ -219,7 +219,7 @@ static enum event_role go_on(struct event_parser *parser, const struct event *ev
             return ROLE_DAMAGED;
         ends = parser->bytes == parser->length;
     } else if (event->type == EVENT_QUERY || event->type == EVENT_COMPRESSED_QUERY) {
-        ends = parser->standalone || says(event, "COMMIT") || says(event, "ROLLBACK");
+        ends = parser->standalone || statement_is(event, "COMMIT") || statement_is(event, "ROLLBACK");
     } else {
         ends = event->type == EVENT_XID || event->type == EVENT_XA_PREPARE;
     }
@@ -256,6 +256,6 @@ enum event_role event_parse(struct event_parser *parser, const uint8_t *bytes, s
         parser->open = false;
         return ROLE_STRAY;
     default:
-        return parser->open ? go_on(parser, out) : ROLE_STRAY;
+        return parser->open ? continue_transaction(parser, out) : ROLE_STRAY;
     }
 }

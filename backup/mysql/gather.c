@@ -32,25 +32,26 @@ void gather_begin(struct gather *gather, const struct log_place *place, const st
     check_done(gather);
 }
 
-static enum error_code unwritten(struct error *err)
+static enum error_code write_error(struct error *err)
 {
     return error_set(err, ERR_IO, "cannot write a piece of the log: %s", strerror(errno));
 }
 
-static enum error_code put(struct gather *gather, const uint8_t *bytes, size_t size, struct error *err)
+static enum error_code write_bytes(struct gather *gather, const uint8_t *bytes, size_t size,
+                                   struct error *err)
 {
     gather->written += size;
-    return fwrite(bytes, size, 1, gather->out) == 1 ? ERR_OK : unwritten(err);
+    return fwrite(bytes, size, 1, gather->out) == 1 ? ERR_OK : write_error(err);
 }
 
-static enum error_code fault(const struct gather *gather, enum error_code code, const char *what,
-                             struct error *err)
+static enum error_code binlog_error(const struct gather *gather, enum error_code code, const char *what,
+                                    struct error *err)
 {
     return error_set(err, code, "the binary log %s has %s after offset %" PRIu64, gather->place.file, what,
                      gather->place.offset);
 }
 
-static enum error_code gap(const struct gather *gather, struct error *err)
+static enum error_code gap_error(const struct gather *gather, struct error *err)
 {
     return error_set(err, ERR_CORRUPT, "the binary log lacks the transactions that follow %s",
                      gtid_format(&gather->head->to).text);
@@ -79,9 +80,9 @@ static enum error_code take_between(struct gather *gather, const struct event *e
 
         position_merge(&seen, &gather->head->to);
         if (!event_gtid_list(event, &place->logged))
-            return fault(gather, ERR_REFUSED, "an unreadable list of GTIDs", err);
+            return binlog_error(gather, ERR_REFUSED, "an unreadable list of GTIDs", err);
         if (!gtid_covers(&seen, &place->logged))
-            return gap(gather, err);
+            return gap_error(gather, err);
     } else if (event->type == EVENT_ROTATE && gather->parser.has_format) { /* the first repeats the request */
         span_take(&name, 8);
         snprintf(place->file, sizeof place->file, "%.*s", (int)name.size, name.data);
@@ -98,7 +99,7 @@ static enum error_code begin_transaction(struct gather *gather, struct error *er
     enum gtid_place where = gtid_locate(&head->to, &gather->place.logged, gtid);
 
     if (gather->taking)
-        return fault(gather, ERR_CORRUPT, "an incomplete transaction", err);
+        return binlog_error(gather, ERR_CORRUPT, "an incomplete transaction", err);
     if (where == GTID_PASSED) {
         gather->stray = false;
         return ERR_OK;
@@ -107,15 +108,16 @@ static enum error_code begin_transaction(struct gather *gather, struct error *er
     if (gather->done)
         return ERR_OK;
     if (gather->stray)
-        return fault(gather, ERR_CORRUPT, "an incident or a change without a GTID", err);
+        return binlog_error(gather, ERR_CORRUPT, "an incident or a change without a GTID", err);
     if (where == GTID_AFTER_GAP)
-        return gap(gather, err);
+        return gap_error(gather, err);
     gather->taking = true;
     if (gather->written != head->bytes && fseeko(gather->out, (off_t)head->bytes, SEEK_SET) != 0)
-        return unwritten(err);
+        return write_error(err);
     gather->written = head->bytes;
-    return head->transactions ? ERR_OK
-                              : put(gather, gather->format, event_get(gather->format + EVENT_AT_SIZE), err);
+    return head->transactions
+               ? ERR_OK
+               : write_bytes(gather, gather->format, event_get(gather->format + EVENT_AT_SIZE), err);
 }
 
 /* Maintenance that was run on this server while it was a replica. No position names it. */
@@ -132,7 +134,7 @@ static enum error_code end_transaction(struct gather *gather, struct error *err)
 
     if (gather->taking) {
         if (!position_merge(&head->to, &parser->gtid))
-            return fault(gather, ERR_CORRUPT, "GTIDs of too many origins", err);
+            return binlog_error(gather, ERR_CORRUPT, "GTIDs of too many origins", err);
         head->bytes = gather->written;
         head->transactions++;
         if (head->latest_us < parser->time_us)
@@ -154,7 +156,7 @@ static enum error_code take_part(struct gather *gather, const struct event *even
     return gather->role == ROLE_BEGINS ? begin_transaction(gather, err) : ERR_OK;
 }
 
-static enum error_code take(struct gather *gather, const struct event *event, struct error *err)
+static enum error_code take_event(struct gather *gather, const struct event *event, struct error *err)
 {
     if (gather->role == ROLE_FORMAT)
         return take_format(gather, event, err);
@@ -163,7 +165,7 @@ static enum error_code take(struct gather *gather, const struct event *event, st
     if (gather->role != ROLE_STRAY)
         return take_part(gather, event, err);
     gather->stray = true;
-    return gather->taking ? fault(gather, ERR_CORRUPT, "an incident", err) : ERR_OK;
+    return gather->taking ? binlog_error(gather, ERR_CORRUPT, "an incident", err) : ERR_OK;
 }
 
 enum error_code gather_more(struct gather *gather, const uint8_t *bytes, size_t size, struct error *err)
@@ -171,14 +173,14 @@ enum error_code gather_more(struct gather *gather, const uint8_t *bytes, size_t 
     bool kept = gather->taking && gather->role != ROLE_BETWEEN;
 
     if (size > gather->left)
-        return fault(gather, ERR_REFUSED, "an unreadable event", err);
+        return binlog_error(gather, ERR_REFUSED, "an unreadable event", err);
     gather->left -= (uint32_t)size;
     if (gather->parser.checksums && (kept || gather->role == ROLE_BEGINS)) {
         gather->checksum = (uint32_t)crc32(gather->checksum, bytes, (uInt)size);
         if (!gather->left && gather->checksum != EVENT_CHECKSUM_RESIDUE)
-            return fault(gather, ERR_REFUSED, "a wrong checksum", err);
+            return binlog_error(gather, ERR_REFUSED, "a wrong checksum", err);
     }
-    if (kept && put(gather, bytes, size, err) != ERR_OK)
+    if (kept && write_bytes(gather, bytes, size, err) != ERR_OK)
         return ERR_IO;
     return !gather->left && gather->role == ROLE_ENDS ? end_transaction(gather, err) : ERR_OK;
 }
@@ -189,9 +191,9 @@ enum error_code gather_event(struct gather *gather, const uint8_t *bytes, size_t
 
     gather->role = event_parse(&gather->parser, bytes, size, &event);
     if (gather->role == ROLE_DAMAGED || gather->left)
-        return fault(gather, ERR_REFUSED, "an unreadable event", err);
+        return binlog_error(gather, ERR_REFUSED, "an unreadable event", err);
     gather->left = event.size;
     gather->checksum = 0;
-    TRY(take(gather, &event, err));
+    TRY(take_event(gather, &event, err));
     return gather_more(gather, bytes, size, err);
 }

@@ -74,8 +74,9 @@ uint64_t gtid_rank(const struct position *position)
     return sum;
 }
 
-static enum error_code holds(enum position_kind kind, const char *example, const struct position *position,
-                             const char *id, bool *held, struct error *err)
+static enum error_code holds_gtid(enum position_kind kind, const char *example,
+                                  const struct position *position, const char *id, bool *held,
+                                  struct error *err)
 {
     struct position gtid;
 
@@ -90,11 +91,12 @@ static enum error_code holds(enum position_kind kind, const char *example, const
 enum error_code gtid_holds_mariadb(const struct position *position, const char *id, bool *held,
                                    struct error *err)
 {
-    return holds(POSITION_GTID_LIST, "0-11-84964", position, id, held, err);
+    return holds_gtid(POSITION_GTID_LIST, "0-11-84964", position, id, held, err);
 }
 
 enum error_code gtid_holds_mysql(const struct position *position, const char *id, bool *held,
                                  struct error *err)
 {
-    return holds(POSITION_GTID_SET, "3e11fa47-71ca-11e1-9e33-c80aa9429562:84964", position, id, held, err);
+    return holds_gtid(POSITION_GTID_SET, "3e11fa47-71ca-11e1-9e33-c80aa9429562:84964", position, id, held,
+                      err);
 }

@@ -26,7 +26,7 @@ static const char *const own_folders[] = {"#*", "mysql", "performance_schema", N
 static const char *const of_databases[] = {"db.opt", "*.frm", "*.ibd", "*.isl", "*.sdi",
                                            "*.MYD",  "*.CSM", "*.ARZ", NULL};
 
-static bool matches(const char *const *patterns, const char *name)
+static bool matches_pattern(const char *const *patterns, const char *name)
 {
     while (*patterns && fnmatch(*patterns, name, 0) != 0)
         patterns++;
@@ -44,7 +44,7 @@ static bool is_database(const char *path)
         return errno != EACCES; /* then it is not the server's; any other error is to be reported */
     while (!found && (entry = readdir(folder))) {
         empty = empty && entry->d_name[0] == '.';
-        found = matches(of_databases, entry->d_name);
+        found = matches_pattern(of_databases, entry->d_name);
     }
     closedir(folder);
     return found || empty;
@@ -59,10 +59,10 @@ enum local_keep mysqld_keep(const char *datadir, const char *relative, const str
         return fnmatch("*.isl", relative, 0) == 0 ? KEEP_POINTER : KEEP_IT;
     snprintf(path, sizeof path, "%s/%s", datadir, relative);
     if (stat(path, &target) == 0 && S_ISDIR(target.st_mode))
-        return matches(own_folders, relative) || is_database(path) ? KEEP_IT : KEEP_NOT;
-    if (matches(wanted, relative))
+        return matches_pattern(own_folders, relative) || is_database(path) ? KEEP_IT : KEEP_NOT;
+    if (matches_pattern(wanted, relative))
         return KEEP_IT;
-    return matches(unwanted, relative) || facts->st_uid != geteuid() ? KEEP_NOT : KEEP_IT;
+    return matches_pattern(unwanted, relative) || facts->st_uid != geteuid() ? KEEP_NOT : KEEP_IT;
 }
 
 static bool is_mariadb(const struct restore_order *order)
@@ -70,7 +70,7 @@ static bool is_mariadb(const struct restore_order *order)
     return strcmp(order->settings->database.kind->name, "mysql") != 0;
 }
 
-static enum error_code start(struct scratch *scratch, struct error *err)
+static enum error_code start_scratch_server(struct scratch *scratch, struct error *err)
 {
     if (!file_remove_tree(SCRATCH_FOLDER))
         return error_set(err, ERR_IO, "cannot clear %s: %s", scratch->order->directory, strerror(errno));
@@ -98,7 +98,7 @@ enum error_code mysqld_prove(const struct restore_order *order, struct error *er
 
     scratch.use = SCRATCH_READS;
     if (code == ERR_OK)
-        code = start(&scratch, err);
+        code = start_scratch_server(&scratch, err);
     /* Only Aria's files are open for writing. */
     if (code == ERR_OK)
         code = scratch.mariadb ? scratch_stop(&scratch, err) : check_position(&scratch, err);
@@ -131,7 +131,7 @@ enum error_code mysqld_revive(const struct restore_order *order, bool proved, st
     if (code == ERR_OK && !proved)
         code = refuse_outside_tables(order->directory, err);
     if (code == ERR_OK)
-        code = start(&scratch, err);
+        code = start_scratch_server(&scratch, err);
     if (code == ERR_OK && !scratch.mariadb)
         code = query_run(&scratch.sql, err, "RESET REPLICA ALL");
     if (code == ERR_OK)

@@ -7,7 +7,8 @@
 
 #define READ_S 30
 
-static enum error_code ask(const struct db_settings *settings, struct local_places *out, struct error *err)
+static enum error_code ask_for_places(const struct db_settings *settings, struct local_places *out,
+                                      struct error *err)
 {
     struct query own;
     enum error_code code;
@@ -33,11 +34,14 @@ static enum error_code ask(const struct db_settings *settings, struct local_plac
     return code;
 }
 
-const struct local_kind local_mariadb = {
-    .script = "mariadb-receive", .ask = ask, .key = "ib_logfile0", .shelf = ".mha4rdb-kept", MYSQLD_KEEPS};
+const struct local_kind local_mariadb = {.script = "mariadb-receive",
+                                         .ask = ask_for_places,
+                                         .key = "ib_logfile0",
+                                         .shelf = ".mha4rdb-kept",
+                                         MYSQLD_KEEPS};
 const struct local_kind local_mysql = {.script = "mariadb-receive",
                                        .option = "--mysql",
-                                       .ask = ask,
+                                       .ask = ask_for_places,
                                        .key = "mysql.ibd",
                                        .shelf = ".mha4rdb-kept",
                                        .confined = true,

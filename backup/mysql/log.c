@@ -67,8 +67,8 @@ enum error_code cut_read_mark(struct query *own, uint64_t *mark, struct error *e
 }
 
 /* A copy needs the log only from its own end on, by when a replica has applied what is settled now. */
-static enum error_code begin(struct log_source *source, const struct position *settled, struct position *from,
-                             uint64_t *mark, struct error *err)
+static enum error_code begin_line(struct log_source *source, const struct position *settled,
+                                  struct position *from, uint64_t *mark, struct error *err)
 {
     struct query own;
     enum error_code code = query_connect_own(&own, source->database, READ_S, err);
@@ -123,7 +123,7 @@ static enum error_code check_history(struct fetch *fetch, struct error *err)
 }
 
 /* The newest file that begins within the archive. */
-static enum error_code seek(struct fetch *fetch, struct log_place *place, struct error *err)
+static enum error_code find_first_file(struct fetch *fetch, struct log_place *place, struct error *err)
 {
     char(*files)[LOG_FILE_BYTES] = NULL, history[QUERY_TEXT_BYTES];
     struct position before;
@@ -150,7 +150,7 @@ static enum error_code seek(struct fetch *fetch, struct log_place *place, struct
 }
 
 /* A new line gets past the damage only if it can begin in a later file. */
-static enum error_code damaged(const struct fetch *fetch, struct error *err)
+static enum error_code classify_damage(const struct fetch *fetch, struct error *err)
 {
     if (strcmp(fetch->gather.place.file, fetch->newest) != 0)
         return err->code = ERR_CORRUPT;
@@ -165,7 +165,7 @@ static enum error_code feed_gather(void *gather, bool begins, const uint8_t *byt
 }
 
 /* Reads from the source's place, and moves it on. A place that led to an error is forgotten. */
-static enum error_code read_once(struct fetch *fetch, struct error *err)
+static enum error_code read_from_place(struct fetch *fetch, struct error *err)
 {
     struct log_place *place = &fetch->source->place;
     struct dump_reader reader = {&fetch->gather.place, &fetch->gather.done, feed_gather, &fetch->gather};
@@ -173,7 +173,7 @@ static enum error_code read_once(struct fetch *fetch, struct error *err)
     enum error_code code;
 
     if (seeks)
-        TRY(seek(fetch, place, err));
+        TRY(find_first_file(fetch, place, err));
     gather_begin(&fetch->gather, place, fetch->settled, fetch->head, fetch->out);
     code = dump_read(fetch->source->database, &reader, err);
     *place = fetch->gather.place;
@@ -184,7 +184,7 @@ static enum error_code read_once(struct fetch *fetch, struct error *err)
     /* What precedes a fault is kept, and a fault counts only if seeking afresh does not avoid it. */
     if ((code == ERR_REFUSED || code == ERR_CORRUPT) && (fetch->head->transactions || !seeks))
         return ERR_OK;
-    return code == ERR_REFUSED ? damaged(fetch, err) : code;
+    return code == ERR_REFUSED ? classify_damage(fetch, err) : code;
 }
 
 static enum error_code read_piece(struct fetch *fetch, struct error *err)
@@ -200,7 +200,7 @@ static enum error_code read_piece(struct fetch *fetch, struct error *err)
         else if (i)
             code = task_pause(SYNC_PAUSE_US, err);
         if (code == ERR_OK)
-            code = read_once(fetch, err);
+            code = read_from_place(fetch, err);
     }
     if (code == ERR_OK)
         code = plugins_note(&fetch->own, fetch->head, err);
@@ -240,7 +240,7 @@ static enum error_code fetch_piece(struct log_source *source, const struct posit
 const struct log_kind log_mariadb = {
     .open = open_source,
     .close = close_source,
-    .begin = begin,
+    .begin = begin_line,
     .fetch = fetch_piece,
     .scan = scan_binlog,
     .holds = gtid_holds_mariadb,
@@ -251,7 +251,7 @@ const struct log_kind log_mariadb = {
 const struct log_kind log_mysql = {
     .open = open_source,
     .close = close_source,
-    .begin = begin,
+    .begin = begin_line,
     .fetch = fetch_piece,
     .scan = scan_binlog,
     .holds = gtid_holds_mysql,

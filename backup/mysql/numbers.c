@@ -27,7 +27,7 @@ void numbers_newest(const struct position *state, struct position *out)
             out->items[out->count++] = state->items[i];
 }
 
-static bool reaches(const struct position *a, const struct position *b)
+static bool reaches_position(const struct position *a, const struct position *b)
 {
     for (unsigned i = 0; i < b->count; i++)
         if (last_of(a, b->items[i].domain)->sequence < b->items[i].sequence)
@@ -37,7 +37,7 @@ static bool reaches(const struct position *a, const struct position *b)
 
 bool numbers_level(const struct position *a, const struct position *b)
 {
-    return reaches(a, b) && reaches(b, a);
+    return reaches_position(a, b) && reaches_position(b, a);
 }
 
 void numbers_held(const struct position *copied, const struct position *until, struct position *out)
@@ -52,7 +52,7 @@ void numbers_held(const struct position *copied, const struct position *until, s
     }
 }
 
-static bool jump_over(struct position *state, const struct position *end)
+static bool jump_past_position(struct position *state, const struct position *end)
 {
     struct position beyond;
 
@@ -70,10 +70,10 @@ static bool jump_over(struct position *state, const struct position *end)
 
 bool numbers_jump(struct position *state, const struct position *ends, size_t end_count)
 {
-    bool fits = jump_over(state, state);
+    bool fits = jump_past_position(state, state);
 
     for (size_t i = 0; fits && i < end_count; i++)
-        fits = jump_over(state, &ends[i]);
+        fits = jump_past_position(state, &ends[i]);
     return fits;
 }
 

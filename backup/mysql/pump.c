@@ -54,7 +54,7 @@ static bool pauses_galera(struct pump *pump)
 }
 
 /* Without an answer, the last one stands. */
-static void look(struct pump *pump)
+static void observe_server(struct pump *pump)
 {
     enum { TIME = 5, STATE, INFO };
     MYSQL_RES *result;
@@ -98,11 +98,11 @@ static bool is_empty(const struct pump *pump)
     return pump->head == pump->tail && pump->sent == pump->size;
 }
 
-static void judge(struct pump *pump)
+static void check_lock_wait(struct pump *pump)
 {
     if (pump->in < 0 || clock_now_us() < pump->looked_us + MS_TO_US(LOOK_MS))
         return;
-    look(pump);
+    observe_server(pump);
     pump->looked_us = clock_now_us();
     if (!pump->waiting)
         pump->moved_us = pump->looked_us;
@@ -113,7 +113,7 @@ static void judge(struct pump *pump)
 }
 
 /* How much of `most` can be moved at once at that place of the ring. */
-static size_t span(const struct pump *pump, uint64_t at, uint64_t most)
+static size_t movable_bytes(const struct pump *pump, uint64_t at, uint64_t most)
 {
     return MIN(MIN(most, BLOCK_BYTES), pump->capacity - at % pump->capacity);
 }
@@ -124,12 +124,13 @@ static void spool_failed(struct pump *pump, ssize_t done)
               strerror(done < 0 ? errno : ENOSPC));
 }
 
-static void take(struct pump *pump)
+static void read_input(struct pump *pump)
 {
     bool direct = is_empty(pump);
-    ssize_t done, got = direct ? read(pump->in, pump->block, BLOCK_BYTES)
-                               : read(pump->in, pump->spare,
-                                      span(pump, pump->tail, pump->capacity - (pump->tail - pump->head)));
+    ssize_t done,
+        got = direct ? read(pump->in, pump->block, BLOCK_BYTES)
+                     : read(pump->in, pump->spare,
+                            movable_bytes(pump, pump->tail, pump->capacity - (pump->tail - pump->head)));
 
     pump->moved_us = clock_now_us();
     if (got <= 0) {
@@ -145,12 +146,12 @@ static void take(struct pump *pump)
     }
 }
 
-static void give(struct pump *pump)
+static void write_output(struct pump *pump)
 {
     ssize_t done;
 
     if (pump->sent == pump->size) {
-        done = pread(pump->spool, pump->block, span(pump, pump->head, pump->tail - pump->head),
+        done = pread(pump->spool, pump->block, movable_bytes(pump, pump->head, pump->tail - pump->head),
                      (off_t)(pump->head % pump->capacity));
         if (done <= 0) {
             spool_failed(pump, done);
@@ -165,7 +166,7 @@ static void give(struct pump *pump)
         pump->sent += (size_t)done;
 }
 
-static void *run(void *context)
+static void *run_pump(void *context)
 {
     struct pump *pump = context;
     sigset_t all;
@@ -181,10 +182,10 @@ static void *run(void *context)
         if (fds[1].revents & POLLERR)
             break;
         if (fds[1].revents)
-            give(pump);
+            write_output(pump);
         if (fds[0].revents)
-            take(pump);
-        judge(pump);
+            read_input(pump);
+        check_lock_wait(pump);
     }
     if (pump->in >= 0)
         child_kill(&pump->producer);
@@ -216,8 +217,8 @@ enum error_code pump_start(const struct backup_settings *settings, const struct 
         code = tool_pipe(ends, err);
     pump->in = *stream;
     pump->out = ends[1];
-    if (code == ERR_OK &&
-        (fcntl(pump->out, F_SETFL, O_NONBLOCK) != 0 || pthread_create(&pump->thread, NULL, run, pump) != 0))
+    if (code == ERR_OK && (fcntl(pump->out, F_SETFL, O_NONBLOCK) != 0 ||
+                           pthread_create(&pump->thread, NULL, run_pump, pump) != 0))
         code = error_set(err, ERR_NO_MEMORY, "no thread for the copy");
     if (code != ERR_OK) {
         io_close(&ends[0]);

@@ -150,7 +150,7 @@ static enum error_code check_position(const struct replay *replay, struct error 
                      gtid_format(&replay->until).text);
 }
 
-static const char *column(MYSQL_RES *result, MYSQL_ROW row, const char *name)
+static const char *column_value(MYSQL_RES *result, MYSQL_ROW row, const char *name)
 {
     for (unsigned i = 0; row && i < mysql_num_fields(result); i++)
         if (row[i] && strcmp(mysql_fetch_field_direct(result, i)->name, name) == 0)
@@ -179,10 +179,12 @@ static enum error_code check_applier(struct replay *replay, struct error *err)
 
     TRY(query_ask(&replay->scratch->sql, false, &result, err, "%s", replay->words->status));
     row = mysql_fetch_row(result);
-    if (strcmp(column(result, row, replay->scratch->mariadb ? "Slave_SQL_Running" : "Replica_SQL_Running"),
-               "Yes") != 0)
-        code = stop_explain(replay->scratch, column(result, row, "Last_SQL_Error"), err);
-    show_progress(replay, column(result, row, "Relay_Log_File"), column(result, row, "Relay_Log_Pos"));
+    if (strcmp(
+            column_value(result, row, replay->scratch->mariadb ? "Slave_SQL_Running" : "Replica_SQL_Running"),
+            "Yes") != 0)
+        code = stop_explain(replay->scratch, column_value(result, row, "Last_SQL_Error"), err);
+    show_progress(replay, column_value(result, row, "Relay_Log_File"),
+                  column_value(result, row, "Relay_Log_Pos"));
     mysql_free_result(result);
     return code;
 }
@@ -195,9 +197,9 @@ static enum error_code note_work(const struct replay *replay, uint64_t *busy_us,
     enum error_code code = query_ask(&replay->scratch->sql, false, &result, err, "SHOW PROCESSLIST");
 
     while (code == ERR_OK && (row = mysql_fetch_row(result))) {
-        const char *state = column(result, row, "State");
+        const char *state = column_value(result, row, "State");
 
-        if (strcmp(column(result, row, "User"), "system user") == 0 &&
+        if (strcmp(column_value(result, row, "User"), "system user") == 0 &&
             !strstr(state, "has read all relay log") && !strstr(state, "Waiting for work from") &&
             !strstr(state, "Waiting for an event from"))
             *busy_us = clock_now_us();
@@ -285,7 +287,7 @@ static enum error_code settle_skipped(struct replay *replay, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code apply(struct replay *replay, struct error *err)
+static enum error_code apply_relay_log(struct replay *replay, struct error *err)
 {
     struct query *sql = &replay->scratch->sql;
     enum error_code code = plugins_install(sql, &replay->plugins, err);
@@ -330,7 +332,7 @@ enum error_code replay_log(struct scratch *scratch, struct feed *feed, struct er
     if (code == ERR_OK)
         code = settle_skipped(&replay, err);
     if (code == ERR_OK && replay.cut.transactions)
-        code = apply(&replay, err);
+        code = apply_relay_log(&replay, err);
     if (code == ERR_OK && scratch->mariadb) /* those that were locked */
         code = adopt_outside_tables(scratch, err);
     if (code == ERR_OK)

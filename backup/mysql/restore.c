@@ -36,7 +36,7 @@ static const char *const links[] = {"*/*.isl", NULL};
 static const char *const leftovers[] = {SCRATCH_FOLDER "/", "#clone/",  "xtrabackup_*", "mariadb_backup_*",
                                         "backup-my.cnf",    "auto.cnf", "*.info",       NULL};
 
-static bool matches(const char *const *patterns, const char *path, bool folder)
+static bool matches_pattern(const char *const *patterns, const char *path, bool folder)
 {
     for (; *patterns; patterns++) {
         size_t stem = strlen(*patterns) - 1;
@@ -48,8 +48,8 @@ static bool matches(const char *const *patterns, const char *path, bool folder)
     return false;
 }
 
-static enum error_code remove_all(const struct scratch *scratch, const char *const *patterns, unsigned *count,
-                                  struct error *err)
+static enum error_code remove_matching(const struct scratch *scratch, const char *const *patterns,
+                                       unsigned *count, struct error *err)
 {
     char root[PATH_MAX];
     int length = snprintf(root, sizeof root, "%s/.", scratch->order->directory);
@@ -62,7 +62,7 @@ static enum error_code remove_all(const struct scratch *scratch, const char *con
         return error_set(err, ERR_IO, "%s: %s", root, strerror(errno));
     while (code == ERR_OK && (entry = fts_read(walk))) {
         if (entry->fts_level == 0 || entry->fts_info == FTS_DP ||
-            !matches(patterns, entry->fts_path + length + 1, entry->fts_info == FTS_D))
+            !matches_pattern(patterns, entry->fts_path + length + 1, entry->fts_info == FTS_D))
             continue;
         fts_set(walk, entry, FTS_SKIP);
         if (!file_remove_tree(entry->fts_path))
@@ -73,7 +73,7 @@ static enum error_code remove_all(const struct scratch *scratch, const char *con
     return code;
 }
 
-static enum error_code unpack(const struct scratch *scratch, struct feed *feed, struct error *err)
+static enum error_code unpack_copy(const struct scratch *scratch, struct feed *feed, struct error *err)
 {
     const char *directory = scratch->order->directory;
     char program[PATH_MAX];
@@ -113,7 +113,7 @@ static enum error_code unpack(const struct scratch *scratch, struct feed *feed, 
 
 /* NAME.isl leads to the live server's file of a table with DATA DIRECTORY. Without it, InnoDB uses the copied file
  * beside it. mariadb-backup reads only the copy's backup-my.cnf, whose paths are overridden. */
-static enum error_code prepare(const struct scratch *scratch, struct text *advice, struct error *err)
+static enum error_code prepare_copy(const struct scratch *scratch, struct text *advice, struct error *err)
 {
     char program[PATH_MAX], target[PATH_MAX + 16], memory[48], files[PATH_MAX];
     const char *argv[] = {program, "--prepare", target, memory, files, "--innodb-undo-directory=.", NULL};
@@ -123,7 +123,7 @@ static enum error_code prepare(const struct scratch *scratch, struct text *advic
                              : NULL;
     struct run tool;
     unsigned outside;
-    enum error_code code = remove_all(scratch, links, &outside, err);
+    enum error_code code = remove_matching(scratch, links, &outside, err);
 
     task_phase("preparing the copy", 0);
     if (outside)
@@ -346,7 +346,7 @@ enum error_code copy_finish_restore(struct scratch *scratch, struct text *advice
     if (code == ERR_OK)
         code = scratch_stop(scratch, err);
     if (code == ERR_OK)
-        code = remove_all(scratch, leftovers, &removed, err);
+        code = remove_matching(scratch, leftovers, &removed, err);
     if (code == ERR_OK && !scratch->order->in_place)
         code = advise_on_start(scratch, advice, err);
     if (code == ERR_OK && syncfs(scratch->directory) != 0)
@@ -354,16 +354,16 @@ enum error_code copy_finish_restore(struct scratch *scratch, struct text *advice
     return code;
 }
 
-static enum error_code restore(const struct restore_order *order, bool mariadb, struct feed *feed,
-                               struct text *advice, struct error *err)
+static enum error_code restore_copy(const struct restore_order *order, bool mariadb, struct feed *feed,
+                                    struct text *advice, struct error *err)
 {
     struct scratch scratch;
     enum error_code code = scratch_open(&scratch, order, mariadb, err);
 
     if (code == ERR_OK)
-        code = unpack(&scratch, feed, err);
+        code = unpack_copy(&scratch, feed, err);
     if (code == ERR_OK && mariadb)
-        code = prepare(&scratch, advice, err);
+        code = prepare_copy(&scratch, advice, err);
     if (code == ERR_OK)
         code = scratch_start(&scratch, err);
     if (code == ERR_OK)
@@ -377,10 +377,10 @@ static enum error_code restore(const struct restore_order *order, bool mariadb, 
 enum error_code copy_restore_mariadb(const struct restore_order *order, struct feed *feed,
                                      struct text *advice, struct error *err)
 {
-    return restore(order, true, feed, advice, err);
+    return restore_copy(order, true, feed, advice, err);
 }
 
-static enum error_code move_up(const char *path, struct error *err)
+static enum error_code move_entries_up(const char *path, struct error *err)
 {
     DIR *folder = opendir(path);
     const struct dirent *entry;
@@ -407,11 +407,11 @@ enum error_code copy_restore_mysql(const struct restore_order *order, struct fee
     char path[PATH_MAX];
 
     if (!order->in_place)
-        return restore(order, false, feed, advice, err);
+        return restore_copy(order, false, feed, advice, err);
     snprintf(path, sizeof path, "%s/mha4rdb-data", order->directory);
     below.directory = path;
     if (mkdir(path, 0700) != 0)
         return error_set(err, ERR_IO, "%s cannot be created: %s", path, strerror(errno));
-    TRY(restore(&below, false, feed, advice, err));
-    return move_up(path, err);
+    TRY(restore_copy(&below, false, feed, advice, err));
+    return move_entries_up(path, err);
 }

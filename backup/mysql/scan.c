@@ -27,13 +27,14 @@ struct walk {
     uint8_t window[4 * EVENT_KNOWN_BYTES];
 };
 
-static enum error_code damaged(const struct walk *walk, struct error *err)
+static enum error_code damage_error(const struct walk *walk, struct error *err)
 {
     return error_set(err, ERR_CORRUPT, "a piece of the binary log is damaged at offset %" PRIu64, walk->at);
 }
 
 /* The bytes from `at` to `end`, or the first EVENT_KNOWN_BYTES of them. */
-static enum error_code look(struct walk *walk, uint64_t at, uint64_t end, struct span *out, struct error *err)
+static enum error_code peek_bytes(struct walk *walk, uint64_t at, uint64_t end, struct span *out,
+                                  struct error *err)
 {
     size_t size = (size_t)MIN(end - at, EVENT_KNOWN_BYTES);
 
@@ -43,7 +44,7 @@ static enum error_code look(struct walk *walk, uint64_t at, uint64_t end, struct
         if (got < 0)
             return error_set(err, ERR_IO, "cannot read a piece of the binary log: %s", strerror(errno));
         if ((size_t)got < size)
-            return damaged(walk, err);
+            return damage_error(walk, err);
         if (task_check(err) != ERR_OK)
             return ERR_BUSY;
         walk->window_at = at;
@@ -53,7 +54,7 @@ static enum error_code look(struct walk *walk, uint64_t at, uint64_t end, struct
     return ERR_OK;
 }
 
-static enum error_code describe_next(struct walk *walk, const struct event *event, struct error *err)
+static enum error_code describe_next_event(struct walk *walk, const struct event *event, struct error *err)
 {
     uint64_t end = walk->at + event->size - (walk->parser.checksums ? EVENT_CHECKSUM_BYTES : 0);
     struct span part = {0};
@@ -62,27 +63,27 @@ static enum error_code describe_next(struct walk *walk, const struct event *even
     if (event->type != EVENT_PAYLOAD)
         return ERR_OK;
     for (uint64_t at = walk->at + EVENT_HEADER_BYTES + event->body.size; at < end; at += part.size) {
-        TRY(look(walk, at, end, &part, err));
+        TRY(peek_bytes(walk, at, end, &part, err));
         describe_more_payload(walk->description, part);
     }
     return ERR_OK;
 }
 
 /* The next event has `role`, where ROLE_INSIDE also stands for ROLE_ENDS. */
-static enum error_code step(struct walk *walk, enum event_role role, struct error *err)
+static enum error_code walk_event(struct walk *walk, enum event_role role, struct error *err)
 {
     struct span bytes = {0};
     struct event event;
     enum event_role found;
     enum error_code code = ERR_OK;
 
-    TRY(look(walk, walk->at, walk->size, &bytes, err));
+    TRY(peek_bytes(walk, walk->at, walk->size, &bytes, err));
     found = event_parse(&walk->parser, bytes.data, bytes.size, &event);
     if ((found == ROLE_ENDS ? ROLE_INSIDE : found) != role || event.size > walk->size - walk->at)
-        return damaged(walk, err);
+        return damage_error(walk, err);
     walk->obstacle = role == ROLE_INSIDE ? walk->obstacle ?: describe_obstacle(&event) : NULL;
     if (walk->description)
-        code = describe_next(walk, &event, err);
+        code = describe_next_event(walk, &event, err);
     walk->at += event.size;
     return code;
 }
@@ -98,24 +99,24 @@ static enum error_code walk_begin(struct walk *walk, const struct piece_head *he
     walk->before = walk->after = head->from;
     if (walk->size == 0)
         return ERR_OK;
-    TRY(look(walk, 0, walk->size, &magic, err));
+    TRY(peek_bytes(walk, 0, walk->size, &magic, err));
     if (magic.size < BINLOG_MAGIC_BYTES || memcmp(magic.data, BINLOG_MAGIC, BINLOG_MAGIC_BYTES) != 0)
-        return damaged(walk, err);
+        return damage_error(walk, err);
     walk->at = BINLOG_MAGIC_BYTES;
     if (walk->at < walk->size)
-        code = step(walk, ROLE_FORMAT, err);
+        code = walk_event(walk, ROLE_FORMAT, err);
     walk->format_end = walk->at;
     return code;
 }
 
-static enum error_code walk_next(struct walk *walk, struct error *err)
+static enum error_code walk_transaction(struct walk *walk, struct error *err)
 {
     position_merge(&walk->before, &walk->parser.gtid);
-    TRY(step(walk, ROLE_BEGINS, err));
+    TRY(walk_event(walk, ROLE_BEGINS, err));
     while (walk->parser.open)
-        TRY(step(walk, ROLE_INSIDE, err));
+        TRY(walk_event(walk, ROLE_INSIDE, err));
     if (!position_merge(&walk->after, &walk->parser.gtid))
-        return damaged(walk, err);
+        return damage_error(walk, err);
     return ERR_OK;
 }
 
@@ -146,7 +147,7 @@ enum error_code scan_binlog(const struct piece_head *head, int plain, bool descr
     }
     code = walk_begin(walk, head, plain, err);
     while (code == ERR_OK && walk->at < walk->size) {
-        code = walk_next(walk, err);
+        code = walk_transaction(walk, err);
         if (code == ERR_OK && !visit_last(walk, visit, context))
             break;
     }
@@ -157,7 +158,7 @@ enum error_code scan_binlog(const struct piece_head *head, int plain, bool descr
 
 /* ---- cut.h ---- */
 
-static enum error_code put(int relay, const void *data, size_t size, struct error *err)
+static enum error_code write_relay_log(int relay, const void *data, size_t size, struct error *err)
 {
     return task_write(relay, data, size, err) == ERR_OK ? ERR_OK
                                                         : error_prefix(err, "cannot write a relay log");
@@ -168,8 +169,8 @@ static enum error_code put_range(struct walk *walk, uint64_t at, uint64_t end, i
     struct span part = {0};
 
     for (; at < end; at += part.size) {
-        TRY(look(walk, at, end, &part, err));
-        TRY(put(relay, part.data, part.size, err));
+        TRY(peek_bytes(walk, at, end, &part, err));
+        TRY(write_relay_log(relay, part.data, part.size, err));
     }
     return ERR_OK;
 }
@@ -188,7 +189,7 @@ static enum error_code put_head(struct walk *walk, int relay, struct error *err)
     event_put(previous + EVENT_AT_SIZE, size);
     if (walk->parser.checksums)
         event_set_checksum(previous);
-    return put(relay, previous, size, err);
+    return write_relay_log(relay, previous, size, err);
 }
 
 enum error_code cut_piece(struct cut *cut, const struct piece_head *head, int plain, int relay,
@@ -204,7 +205,7 @@ enum error_code cut_piece(struct cut *cut, const struct piece_head *head, int pl
     while (code == ERR_OK && walk->at < walk->size) {
         uint64_t start = walk->at;
 
-        code = walk_next(walk, err);
+        code = walk_transaction(walk, err);
         if (code != ERR_OK || !position_contains(cut->until, &walk->parser.gtid) ||
             gtid_locate(&cut->from, &walk->before, &walk->parser.gtid) == GTID_PASSED)
             continue;

@@ -285,8 +285,8 @@ static enum error_code write_account(struct scratch *scratch, struct error *err)
 }
 
 /* `option` and `another` may be NULL. */
-static enum error_code launch(struct scratch *scratch, const char *option, const char *another,
-                              struct error *err)
+static enum error_code launch_server(struct scratch *scratch, const char *option, const char *another,
+                                     struct error *err)
 {
     const char *argv[7] = {scratch->program,
                            SPRINTF("--defaults-file=%s/" OPTIONS, scratch->order->directory),
@@ -305,10 +305,10 @@ static enum error_code launch(struct scratch *scratch, const char *option, const
  * own files, any such transaction may have been acknowledged. */
 static enum error_code roll_back_unlogged(struct scratch *scratch, struct error *err)
 {
-    enum error_code code = launch(scratch,
-                                  scratch->use == SCRATCH_RECOVERS ? "--tc-heuristic-recover=COMMIT"
-                                                                   : "--tc-heuristic-recover=ROLLBACK",
-                                  "--log-bin=" SCRATCH_FOLDER "/log", err);
+    enum error_code code = launch_server(scratch,
+                                         scratch->use == SCRATCH_RECOVERS ? "--tc-heuristic-recover=COMMIT"
+                                                                          : "--tc-heuristic-recover=ROLLBACK",
+                                         "--log-bin=" SCRATCH_FOLDER "/log", err);
 
     if (code == ERR_OK)
         code = wait_for_end(scratch, &scratch->server, err);
@@ -326,7 +326,7 @@ enum error_code scratch_start(struct scratch *scratch, struct error *err)
         return error_set(err, ERR_IO, "%s: %s", scratch->order->directory, strerror(errno));
     if (scratch->use == SCRATCH_READS) { /* it must not store an account */
         TRY(write_options(scratch, err));
-        return launch(scratch, "--skip-grant-tables", NULL, err);
+        return launch_server(scratch, "--skip-grant-tables", NULL, err);
     }
     code = write_options(scratch, err);
     if (code == ERR_OK)
@@ -334,7 +334,7 @@ enum error_code scratch_start(struct scratch *scratch, struct error *err)
     if (code == ERR_OK && scratch->mariadb && scratch->use != SCRATCH_REVIVES)
         code = roll_back_unlogged(scratch, err);
     snprintf(init, sizeof init, "--init-file=%s/" INIT, scratch->order->directory);
-    return code == ERR_OK ? launch(scratch, init, NULL, err) : code;
+    return code == ERR_OK ? launch_server(scratch, init, NULL, err) : code;
 }
 
 enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error *err)

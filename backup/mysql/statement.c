@@ -11,7 +11,7 @@ struct reader {
     void *context;
 };
 
-static bool skip(struct span *text, const char *prefix)
+static bool skip_prefix(struct span *text, const char *prefix)
 {
     size_t length = strlen(prefix);
 
@@ -23,7 +23,7 @@ static bool skip(struct span *text, const char *prefix)
 
 static void skip_past(struct span *text, const char *end)
 {
-    while (text->size && !skip(text, end))
+    while (text->size && !skip_prefix(text, end))
         span_take(text, 1);
 }
 
@@ -31,16 +31,16 @@ static void skip_past(struct span *text, const char *end)
 static void skip_space(struct span *text)
 {
     while (text->size) {
-        if (skip(text, "/*!") || skip(text, "/*M!"))
+        if (skip_prefix(text, "/*!") || skip_prefix(text, "/*M!"))
             while (text->size && isdigit(*text->data))
                 span_take(text, 1);
-        else if (skip(text, "/*"))
+        else if (skip_prefix(text, "/*"))
             skip_past(text, "*/");
-        else if (skip(text, "#") || skip(text, "--"))
+        else if (skip_prefix(text, "#") || skip_prefix(text, "--"))
             skip_past(text, "\n");
         else if (isspace(*text->data))
             span_take(text, 1);
-        else if (!skip(text, "*/"))
+        else if (!skip_prefix(text, "*/"))
             break;
     }
 }
@@ -50,7 +50,7 @@ static bool in_word(uint8_t c)
     return isalnum(c) || c == '_' || c == '$' || c >= 0x80;
 }
 
-static void advance(struct reader *reader)
+static void next_token(struct reader *reader)
 {
     struct span *text = &reader->rest;
     size_t length = 0;
@@ -65,7 +65,7 @@ static void advance(struct reader *reader)
     while (text->size && (reader->quoted || (in_word((uint8_t)first[0]) && in_word(*text->data)))) {
         char c = (char)span_number(text, 1);
 
-        if (reader->quoted && c == first[0] && !skip(text, first))
+        if (reader->quoted && c == first[0] && !skip_prefix(text, first))
             break;
         if (c == '\\' && first[0] == '\'')
             c = (char)span_number(text, 1);
@@ -76,13 +76,13 @@ static void advance(struct reader *reader)
 }
 
 /* Passes the token if it is one of the `words`, which are separated by spaces. */
-static bool take(struct reader *reader, const char *words)
+static bool take_keyword(struct reader *reader, const char *words)
 {
     while (*words && !reader->quoted) {
         size_t length = strcspn(words, " ");
 
         if (strncasecmp(reader->token, words, length) == 0 && !reader->token[length]) {
-            advance(reader);
+            next_token(reader);
             return true;
         }
         words += length + (words[length] != '\0');
@@ -90,21 +90,21 @@ static bool take(struct reader *reader, const char *words)
     return false;
 }
 
-static void take_all(struct reader *reader, const char *words)
+static void take_keywords(struct reader *reader, const char *words)
 {
-    while (take(reader, words))
+    while (take_keyword(reader, words))
         ;
 }
 
 static bool take_later(struct reader *reader, const char *words)
 {
-    for (; !reader->ended; advance(reader))
-        if (take(reader, words))
+    for (; !reader->ended; next_token(reader))
+        if (take_keyword(reader, words))
             return true;
     return false;
 }
 
-static void report(const struct reader *reader, const char *database, const char *table)
+static void report_table(const struct reader *reader, const char *database, const char *table)
 {
     if (reader->found)
         reader->found(reader->context, database, table);
@@ -112,40 +112,40 @@ static void report(const struct reader *reader, const char *database, const char
 
 static void take_tables(struct reader *reader)
 {
-    take_all(reader, "IF EXISTS");
+    take_keywords(reader, "IF EXISTS");
     do {
         char first[SQL_NAME_BYTES];
 
         strcpy(first, reader->token);
-        advance(reader);
-        if (take(reader, ".")) {
-            report(reader, first, reader->token);
-            advance(reader);
+        next_token(reader);
+        if (take_keyword(reader, ".")) {
+            report_table(reader, first, reader->token);
+            next_token(reader);
         } else {
-            report(reader, "", first);
+            report_table(reader, "", first);
         }
-    } while (take(reader, ", TO"));
+    } while (take_keyword(reader, ", TO"));
 }
 
 /* false: it is neither a table nor a database. */
 static bool take_object(struct reader *reader)
 {
-    if (take(reader, "TABLE TABLES SEQUENCE")) {
+    if (take_keyword(reader, "TABLE TABLES SEQUENCE")) {
         take_tables(reader);
         return true;
     }
-    if (!take(reader, "DATABASE SCHEMA"))
+    if (!take_keyword(reader, "DATABASE SCHEMA"))
         return false;
-    take_all(reader, "IF EXISTS");
-    report(reader, reader->token, "*");
+    take_keywords(reader, "IF EXISTS");
+    report_table(reader, reader->token, "*");
     return true;
 }
 
 static enum statement_effect read_drop(struct reader *reader)
 {
-    if (take(reader, "TEMPORARY"))
+    if (take_keyword(reader, "TEMPORARY"))
         return EFFECT_OTHER;
-    if (take(reader, "VIEW") || (take(reader, "INDEX") && take_later(reader, "ON")))
+    if (take_keyword(reader, "VIEW") || (take_keyword(reader, "INDEX") && take_later(reader, "ON")))
         take_tables(reader);
     else
         take_object(reader);
@@ -154,8 +154,8 @@ static enum statement_effect read_drop(struct reader *reader)
 
 static enum statement_effect read_alter(struct reader *reader)
 {
-    take_all(reader, "ONLINE IGNORE");
-    if (!take(reader, "TABLE"))
+    take_keywords(reader, "ONLINE IGNORE");
+    if (!take_keyword(reader, "TABLE"))
         return EFFECT_OTHER;
     take_tables(reader);
     return take_later(reader, "DROP TRUNCATE DISCARD") ? EFFECT_DESTROYS : EFFECT_REWRITES;
@@ -165,37 +165,38 @@ enum statement_effect statement_read(struct span text, statement_table *found, v
 {
     struct reader reader = {.rest = text, .found = found, .context = context};
 
-    advance(&reader);
-    if (take(&reader, "SET") && !(take(&reader, "STATEMENT") && take_later(&reader, "FOR")))
+    next_token(&reader);
+    if (take_keyword(&reader, "SET") && !(take_keyword(&reader, "STATEMENT") && take_later(&reader, "FOR")))
         return EFFECT_OTHER;
-    if (take(&reader, "DROP"))
+    if (take_keyword(&reader, "DROP"))
         return read_drop(&reader);
-    if (take(&reader, "ALTER"))
+    if (take_keyword(&reader, "ALTER"))
         return read_alter(&reader);
-    if (take(&reader, "CREATE"))
-        return take(&reader, "OR") && take(&reader, "REPLACE") && take_object(&reader) ? EFFECT_DESTROYS
-                                                                                       : EFFECT_OTHER;
-    if (take(&reader, "RENAME"))
+    if (take_keyword(&reader, "CREATE"))
+        return take_keyword(&reader, "OR") && take_keyword(&reader, "REPLACE") && take_object(&reader)
+                   ? EFFECT_DESTROYS
+                   : EFFECT_OTHER;
+    if (take_keyword(&reader, "RENAME"))
         return take_object(&reader) ? EFFECT_REWRITES : EFFECT_OTHER;
-    if (take(&reader, "TRUNCATE")) {
-        take(&reader, "TABLE");
+    if (take_keyword(&reader, "TRUNCATE")) {
+        take_keyword(&reader, "TABLE");
         take_tables(&reader);
         return EFFECT_DESTROYS;
     }
-    if (take(&reader, "DELETE UPDATE")) {
-        take_all(&reader, "LOW_PRIORITY QUICK IGNORE FROM");
+    if (take_keyword(&reader, "DELETE UPDATE")) {
+        take_keywords(&reader, "LOW_PRIORITY QUICK IGNORE FROM");
         take_tables(&reader);
         return EFFECT_REWRITES;
     }
-    return take(&reader, "FLUSH ANALYZE OPTIMIZE REPAIR") ? EFFECT_MAINTAINS : EFFECT_OTHER;
+    return take_keyword(&reader, "FLUSH ANALYZE OPTIMIZE REPAIR") ? EFFECT_MAINTAINS : EFFECT_OTHER;
 }
 
 /* Passes the token and an equals sign. Whether a quoted value follows. */
 static bool take_option(struct reader *reader, const char *name)
 {
-    if (!take(reader, name))
+    if (!take_keyword(reader, name))
         return false;
-    take(reader, "=");
+    take_keyword(reader, "=");
     return reader->quoted;
 }
 
@@ -203,21 +204,23 @@ const char *statement_obstacle(struct span text)
 {
     struct reader reader = {.rest = text};
 
-    advance(&reader);
-    if (take(&reader, "SET") && !(take(&reader, "STATEMENT") && take_later(&reader, "FOR")))
+    next_token(&reader);
+    if (take_keyword(&reader, "SET") && !(take_keyword(&reader, "STATEMENT") && take_later(&reader, "FOR")))
         return NULL;
-    if (!take(&reader, "ALTER CREATE"))
+    if (!take_keyword(&reader, "ALTER CREATE"))
         return NULL;
-    take_all(&reader, "ONLINE IGNORE OR REPLACE");
-    if (take(&reader, "INSTANCE"))
-        return take(&reader, "ROTATE") ? "ALTER INSTANCE ROTATE needs the server's encryption keys" : NULL;
-    if (!take(&reader, "TABLE TABLESPACE"))
+    take_keywords(&reader, "ONLINE IGNORE OR REPLACE");
+    if (take_keyword(&reader, "INSTANCE"))
+        return take_keyword(&reader, "ROTATE") ? "ALTER INSTANCE ROTATE needs the server's encryption keys"
+                                               : NULL;
+    if (!take_keyword(&reader, "TABLE TABLESPACE"))
         return NULL;
-    take_all(&reader, "IF NOT EXISTS");
+    take_keywords(&reader, "IF NOT EXISTS");
     take_tables(&reader);
     while (!reader.ended) {
-        if (take(&reader, "IMPORT")) { /* not a reserved word */
-            if (take(&reader, "PARTITION") ? take_later(&reader, "TABLESPACE") : take(&reader, "TABLESPACE"))
+        if (take_keyword(&reader, "IMPORT")) { /* not a reserved word */
+            if (take_keyword(&reader, "PARTITION") ? take_later(&reader, "TABLESPACE")
+                                                   : take_keyword(&reader, "TABLESPACE"))
                 return "IMPORT TABLESPACE reads a file that is not in the log";
         } else if (take_option(&reader, "ENCRYPTION")) {
             if (strcasecmp(reader.token, "Y") == 0)
@@ -226,7 +229,7 @@ const char *statement_obstacle(struct span text)
             if (strchr(reader.token + (strncmp(reader.token, "./", 2) == 0 ? 2 : 0), '/'))
                 return "a tablespace's file is outside the data directory";
         } else {
-            advance(&reader);
+            next_token(&reader);
         }
     }
     return NULL;

@@ -19,7 +19,7 @@ struct failure {
     size_t length;
 };
 
-static bool precedes(const struct position *a, const struct position *b)
+static bool gtid_precedes(const struct position *a, const struct position *b)
 {
     if (a->kind == POSITION_GTID_SET)
         return position_compare_origins(a->intervals, b->intervals) == 0 &&
@@ -27,14 +27,14 @@ static bool precedes(const struct position *a, const struct position *b)
     return a->items[0].domain == b->items[0].domain && a->items[0].sequence < b->items[0].sequence;
 }
 
-static void consider(struct failure *first, const char *id, const char *cause, const char *end)
+static void keep_earliest_failure(struct failure *first, const char *id, const char *cause, const char *end)
 {
     char text[ID_BYTES];
     struct position gtid;
 
     snprintf(text, sizeof text, "%.*s", (int)strcspn(id, "', "), id);
     if (position_parse(text, &gtid) && gtid.count == 1 &&
-        (!first->gtid.count || precedes(&gtid, &first->gtid)))
+        (!first->gtid.count || gtid_precedes(&gtid, &first->gtid)))
         *first = (struct failure){gtid, cause, (size_t)(end - cause)};
 }
 
@@ -48,7 +48,7 @@ static void read_mariadb(const char *log, struct failure *first)
         while (id > log && strncmp(id, MARIADB_ID, strlen(MARIADB_ID)) != 0)
             id--;
         if (id > log)
-            consider(first, id + strlen(MARIADB_ID), log + strlen(MARIADB_BEGINS), id);
+            keep_earliest_failure(first, id + strlen(MARIADB_ID), log + strlen(MARIADB_BEGINS), id);
     }
 }
 
@@ -56,11 +56,11 @@ static void read_mariadb(const char *log, struct failure *first)
 static void read_mysql(const char *log, struct failure *first)
 {
     for (const char *cause; (log = strstr(log, MYSQL_BEGINS)) && (cause = strstr(log, "; ")); log = cause)
-        consider(first, log + strlen(MYSQL_BEGINS), cause + 2, strchrnul(cause, '\n'));
+        keep_earliest_failure(first, log + strlen(MYSQL_BEGINS), cause + 2, strchrnul(cause, '\n'));
 }
 
-static enum error_code blame(const struct restore_order *order, const struct failure *failure,
-                             struct error *err)
+static enum error_code blame_transaction(const struct restore_order *order, const struct failure *failure,
+                                         struct error *err)
 {
     struct gtid_text id = gtid_format(&failure->gtid);
     char cause[256];
@@ -85,7 +85,7 @@ enum error_code stop_explain(struct scratch *scratch, const char *status, struct
     if (code == ERR_OK && log && pread(scratch->server.kept, log, LOG_BYTES, 0) > 0)
         (scratch->mariadb ? read_mariadb : read_mysql)(log, &first);
     if (code == ERR_OK)
-        code = first.gtid.count ? blame(scratch->order, &first, err)
+        code = first.gtid.count ? blame_transaction(scratch->order, &first, err)
                                 : error_set(err, ERR_IO, "the replay stopped: %s", status);
     free(log);
     return code;

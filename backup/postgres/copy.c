@@ -22,7 +22,7 @@ struct copy {
     struct pg_omitted omitted;
 };
 
-static enum error_code unexpected(struct error *err)
+static enum error_code unexpected_answer(struct error *err)
 {
     return error_set(err, ERR_IO, "the server's answer to BASE_BACKUP is not understood");
 }
@@ -44,15 +44,15 @@ static enum error_code add_setting(struct copy *copy, const char *name, struct e
     return ERR_OK;
 }
 
-static enum error_code expect(struct copy *copy, ExecStatusType status, int columns, PGresult **result,
-                              struct error *err)
+static enum error_code expect_result(struct copy *copy, ExecStatusType status, int columns, PGresult **result,
+                                     struct error *err)
 {
     if (pg_receive_next(pg_server_sender(&copy->server), result, err) != ERR_OK)
         return error_prefix(err, "BASE_BACKUP");
     if (PQresultStatus(*result) == status && PQnfields(*result) >= columns)
         return ERR_OK;
     PQclear(*result);
-    return unexpected(err);
+    return unexpected_answer(err);
 }
 
 static enum error_code receive_lsn(struct copy *copy, uint64_t *lsn, struct error *err)
@@ -60,10 +60,10 @@ static enum error_code receive_lsn(struct copy *copy, uint64_t *lsn, struct erro
     PGresult *row;
     bool valid;
 
-    TRY(expect(copy, PGRES_TUPLES_OK, 1, &row, err));
+    TRY(expect_result(copy, PGRES_TUPLES_OK, 1, &row, err));
     valid = PQntuples(row) == 1 && lsn_parse(PQgetvalue(row, 0, 0), lsn);
     PQclear(row);
-    return valid ? ERR_OK : unexpected(err);
+    return valid ? ERR_OK : unexpected_answer(err);
 }
 
 static enum error_code receive_sizes(struct copy *copy, struct error *err)
@@ -72,7 +72,7 @@ static enum error_code receive_sizes(struct copy *copy, struct error *err)
     PGresult *rows;
     int count;
 
-    TRY(expect(copy, PGRES_TUPLES_OK, 3, &rows, err));
+    TRY(expect_result(copy, PGRES_TUPLES_OK, 3, &rows, err));
     count = PQntuples(rows);
     for (int i = 0; i < count; i++)
         bytes += strtoull(PQgetvalue(rows, i, 2), NULL, 10) * 1024;
@@ -116,7 +116,7 @@ static enum error_code take_message(struct copy *copy, const char *data, size_t 
     }
     if (data[0] == 'n' && strlen(data) < size)
         return begin_stream(copy, data + 1, data + strlen(data) + 1, err);
-    return data[0] == 'p' ? ERR_OK : unexpected(err);
+    return data[0] == 'p' ? ERR_OK : unexpected_answer(err);
 }
 
 static enum error_code receive_streams(struct copy *copy, struct error *err)
@@ -124,7 +124,7 @@ static enum error_code receive_streams(struct copy *copy, struct error *err)
     enum error_code code = ERR_OK;
     PGresult *result;
 
-    TRY(expect(copy, PGRES_COPY_OUT, 0, &result, err));
+    TRY(expect_result(copy, PGRES_COPY_OUT, 0, &result, err));
     PQclear(result);
     for (size_t size = 1; code == ERR_OK && size > 0;) {
         char *data;

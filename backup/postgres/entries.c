@@ -49,7 +49,7 @@ static void count_record(struct wal_entries *entries, const struct wal_record *r
     work->deletes += record->type == WAL_DELETE;
 }
 
-static void collect(struct wal_entries *entries, uint32_t xid, struct wal_work *sum)
+static void collect_work(struct wal_entries *entries, uint32_t xid, struct wal_work *sum)
 {
     struct wal_work *work = place_of(entries, xid);
 
@@ -107,7 +107,7 @@ static void read_outcome(struct wal_entries *entries, struct span rest, struct w
     span_take(&rest, flags & HAS_DATABASE ? 8 : 0);
     children = take_list(&rest, flags & HAS_CHILDREN, 4);
     while (children.size > 0)
-        collect(entries, (uint32_t)wal_take_number(&children, 4), &entry->work);
+        collect_work(entries, (uint32_t)wal_take_number(&children, 4), &entry->work);
     if ((flags & HAS_FILES) && entry->type != WAL_ABORT_PREPARED)
         entry->removed = rest.size >= 4 ? wal_number_at(rest, 0, 4) : 1;
     take_list(&rest, flags & HAS_FILES, 12);
@@ -120,7 +120,7 @@ static bool end_transaction(struct wal_entries *entries, const struct wal_record
     struct span rest = wal_record_parts(record).main;
     struct wal_entry entry = entry_at(record);
 
-    collect(entries, record->xid, &entry.work);
+    collect_work(entries, record->xid, &entry.work);
     span_take(&rest, record->type == WAL_PREPARE ? PREPARE_TIME_OFFSET : 0);
     entry.time_us = wal_take_number(&rest, 8) + YEAR_2000_US;
     if (record->info & INFO_HAS_FLAGS)

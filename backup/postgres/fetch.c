@@ -67,7 +67,8 @@ static struct log_source *open_source(const struct backup_settings *settings)
     " AND (SELECT count(*) + 1 FROM pg_get_replication_slots()) < "                                        \
     "current_setting('max_replication_slots')::int"
 
-static enum error_code release(struct log_source *source, const struct position *stored, struct error *err)
+static enum error_code release_log(struct log_source *source, const struct position *stored,
+                                   struct error *err)
 {
     char ignored[1];
     enum error_code code = pg_server_value(&source->server, stored ? CREATE_SLOT : DROP_SLOT, NULL, ignored,
@@ -84,7 +85,8 @@ static enum error_code release(struct log_source *source, const struct position 
 
 /* ---- where a line begins ---- */
 
-static enum error_code identify(struct pg_server *server, const struct position *settled, struct error *err)
+static enum error_code identify_server(struct pg_server *server, const struct position *settled,
+                                       struct error *err)
 {
     struct position_timeline end = history_end(settled);
 
@@ -96,8 +98,8 @@ static enum error_code identify(struct pg_server *server, const struct position 
 }
 
 /* A copy of a standby begins at the last checkpoint that it has replayed. */
-static enum error_code begin(struct log_source *source, const struct position *settled, struct position *from,
-                             uint64_t *mark, struct error *err)
+static enum error_code begin_line(struct log_source *source, const struct position *settled,
+                                  struct position *from, uint64_t *mark, struct error *err)
 {
     struct pg_server *server = &source->server;
     char redo[24];
@@ -106,7 +108,7 @@ static enum error_code begin(struct log_source *source, const struct position *s
         server, CREATE_SLOT "; SELECT redo_lsn FROM pg_control_checkpoint()", NULL, redo, sizeof redo, err);
 
     if (code == ERR_OK)
-        code = identify(server, settled, err);
+        code = identify_server(server, settled, err);
     pg_server_disconnect(server);
     if (code != ERR_OK)
         return code;
@@ -189,7 +191,7 @@ static enum error_code explain_early_end(struct pg_session *sender, struct error
     return error_set(err, ERR_IO, "the server stopped sending");
 }
 
-static enum error_code stream(struct round *round, struct position_timeline until, struct error *err)
+static enum error_code stream_wal(struct round *round, struct position_timeline until, struct error *err)
 {
     struct pg_session *sender = pg_server_sender(round->server);
     uint64_t shown_us = clock_now_us();
@@ -246,7 +248,7 @@ static enum error_code fill_piece(struct round *round, const struct position *se
     struct wal_walk *walk = &round->walk;
     uint64_t end = history_end(settled).lsn;
 
-    TRY(identify(server, settled, err));
+    TRY(identify_server(server, settled, err));
     TRY(check_history(server, head, err));
     TRY(wal_walk_begin(walk, &server->format, round->from, take_record, round, err));
     round->entries.major = server->format.major;
@@ -258,9 +260,9 @@ static enum error_code fill_piece(struct round *round, const struct position *se
             history_file_at(&server->position, walk->at, server->format.segment_bytes);
 
         until.lsn = MIN(until.lsn, end);
-        TRY(stream(round, until, err));
+        TRY(stream_wal(round, until, err));
         if (!server->sender.connection && walk->at < end)
-            TRY(identify(server, settled, err));
+            TRY(identify_server(server, settled, err));
     }
     wal_entries_flush(&round->entries, clock_wall_us());
     history_cut(&server->position, walk->whole, &head->to);
@@ -283,8 +285,8 @@ static enum error_code write_detail(const struct log_source *source, struct piec
     return head->detail[0] ? ERR_OK : error_set(err, ERR_NO_MEMORY, "no memory for a piece");
 }
 
-static enum error_code fetch(struct log_source *source, const struct position *settled,
-                             struct piece_head *head, int out, struct error *err)
+static enum error_code fetch_piece(struct log_source *source, const struct position *settled,
+                                   struct piece_head *head, int out, struct error *err)
 {
     struct round *round = calloc(1, sizeof *round);
     enum error_code code;
@@ -311,9 +313,9 @@ static enum error_code fetch(struct log_source *source, const struct position *s
 const struct log_kind log_postgresql = {
     .open = open_source,
     .close = close_source,
-    .begin = begin,
-    .fetch = fetch,
-    .release = release,
+    .begin = begin_line,
+    .fetch = fetch_piece,
+    .release = release_log,
     .scan = pg_piece_scan,
     .holds = pg_position_holds,
 };

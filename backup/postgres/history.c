@@ -21,7 +21,7 @@ struct position_timeline history_end(const struct position *position)
     return position->timelines[position->count - 1];
 }
 
-static bool append(struct position *position, struct position_timeline next)
+static bool append_timeline(struct position *position, struct position_timeline next)
 {
     struct position_timeline last = history_end(position);
 
@@ -39,10 +39,10 @@ bool history_parse(const char *text, struct position_timeline end, struct positi
         int at = 0;
 
         if (*text != '#' && (sscanf(text, "%" SCNu32 "%n", &left.timeline, &at) != 1 ||
-                             !lsn_parse(text + at, &left.lsn) || !append(out, left)))
+                             !lsn_parse(text + at, &left.lsn) || !append_timeline(out, left)))
             return false;
     }
-    return append(out, end);
+    return append_timeline(out, end);
 }
 
 /* Of the timeline that has the byte before `lsn`. */

@@ -16,7 +16,7 @@
 
 #define SEGMENT_NAME_LENGTH 24
 
-static bool is(const char *pattern, const char *path)
+static bool path_matches(const char *pattern, const char *path)
 {
     return fnmatch(pattern, path, FNM_PATHNAME) == 0;
 }
@@ -43,22 +43,23 @@ enum local_keep pg_keep(const char *datadir, const char *relative, const struct 
 
     if (strcmp(relative, "pg_wal") == 0)
         return KEEP_LOG_FOLDER;
-    if (is("pg_tblspc/*", relative))
+    if (path_matches("pg_tblspc/*", relative))
         return KEEP_TABLESPACE;
-    if (is("pg_tblspc/*/*", relative)) /* another version's server may share the place */
+    if (path_matches("pg_tblspc/*/*", relative)) /* another version's server may share the place */
         kept = sscanf(name, "PG_%u_", &major) == 1 && major == major_of(datadir);
-    else if (is("pg_wal/*", relative))
-        kept =
-            is_segment(name) || is("*.history", name) || is("archive_status", name) || is("summaries", name);
-    else if (is("pg_*", relative))
-        kept =
-            S_ISDIR(facts->st_mode) && !is("pg_log", name) && !is("pg_hba*", name) && !is("pg_ident*", name);
-    else if (is("*", relative))
-        kept = is("base", name) || is("global", name) || is("PG_VERSION", name) || is("backup_label", name);
+    else if (path_matches("pg_wal/*", relative))
+        kept = is_segment(name) || path_matches("*.history", name) || path_matches("archive_status", name) ||
+               path_matches("summaries", name);
+    else if (path_matches("pg_*", relative))
+        kept = S_ISDIR(facts->st_mode) && !path_matches("pg_log", name) && !path_matches("pg_hba*", name) &&
+               !path_matches("pg_ident*", name);
+    else if (path_matches("*", relative))
+        kept = path_matches("base", name) || path_matches("global", name) ||
+               path_matches("PG_VERSION", name) || path_matches("backup_label", name);
     return kept ? KEEP_IT : KEEP_NOT;
 }
 
-static enum error_code begin(struct pg_restore *restore, struct error *err)
+static enum error_code begin_restore(struct pg_restore *restore, struct error *err)
 {
     const char *directory = restore->order->directory;
 
@@ -91,7 +92,7 @@ enum error_code pg_prove(const struct restore_order *order, struct error *err)
 {
     struct pg_restore restore = {.order = order, .kept = PG_KEPT_PROVE};
 
-    TRY(begin(&restore, err));
+    TRY(begin_restore(&restore, err));
     TRY(copy_control_file(err));
     TRY(pg_replay(&restore, err));
     return pg_places_sync(&restore, err);
@@ -136,7 +137,7 @@ enum error_code pg_revive(const struct restore_order *order, bool proved, struct
     struct pg_restore restore = {.order = order, .kept = PG_KEPT_REVIVE};
 
     (void)proved, (void)advice;
-    TRY(begin(&restore, err));
+    TRY(begin_restore(&restore, err));
     TRY(skip_timelines(&restore, err));
     TRY(pg_replay(&restore, err));
     return pg_places_sync(&restore, err);

@@ -6,7 +6,8 @@
 
 #define ASK_US 30000000u
 
-static enum error_code ask(const struct db_settings *settings, struct local_places *out, struct error *err)
+static enum error_code ask_for_places(const struct db_settings *settings, struct local_places *out,
+                                      struct error *err)
 {
     struct pg_session session;
     enum error_code code;
@@ -23,7 +24,7 @@ static enum error_code ask(const struct db_settings *settings, struct local_plac
 
 const struct local_kind local_postgresql = {
     .script = "postgresql-receive",
-    .ask = ask,
+    .ask = ask_for_places,
     .key = PG_CONTROL_FILE,
     .shelf = ".mha4rdb-kept/pgsql_tmp", /* pg_basebackup and pg_rewind copy nothing of that name */
     .unkept = "unlogged tables are emptied",

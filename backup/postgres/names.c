@@ -13,7 +13,7 @@
 /* A schema is older than its tables, unless they were moved there. */
 #define NEWER_OIDS (1u << 20)
 
-static uint32_t rotate(uint32_t value, unsigned bits)
+static uint32_t rotate_left(uint32_t value, unsigned bits)
 {
     return value << bits | value >> (32 - bits);
 }
@@ -29,12 +29,12 @@ static uint32_t hash_name(const char *name)
 
         v[place / 4] += (uint32_t)(uint8_t)name[at] << place % 4 * 8;
         for (unsigned i = 0; at % 12 == 11 && i < sizeof mixing; i++) {
-            v[i % 3] = (v[i % 3] - v[(i + 2) % 3]) ^ rotate(v[(i + 2) % 3], mixing[i]);
+            v[i % 3] = (v[i % 3] - v[(i + 2) % 3]) ^ rotate_left(v[(i + 2) % 3], mixing[i]);
             v[(i + 2) % 3] += v[(i + 1) % 3];
         }
     }
     for (unsigned i = 0; i < sizeof closing; i++)
-        v[(i + 2) % 3] = (v[(i + 2) % 3] ^ v[(i + 1) % 3]) - rotate(v[(i + 1) % 3], closing[i]);
+        v[(i + 2) % 3] = (v[(i + 2) % 3] ^ v[(i + 1) % 3]) - rotate_left(v[(i + 1) % 3], closing[i]);
     return v[2];
 }
 
@@ -78,7 +78,7 @@ static bool lists_name(struct span messages, uint32_t name_hash)
         if (cache == RELATION_CACHE)
             newest = MAX(newest, value);
         else if (cache == NAME_CACHE || cache == NAME_CACHE_18)
-            schema = MIN(schema, oid_of(rotate(value ^ name_hash, 24)));
+            schema = MIN(schema, oid_of(rotate_left(value ^ name_hash, 24)));
     }
     return schema <= newest + NEWER_OIDS;
 }

@@ -45,8 +45,8 @@ static const char *next_staged(const struct pg_restore *restore, const char *fol
 }
 
 /* A tablespace may take the place of one that is dropped earlier in the log. */
-static enum error_code stage(struct pg_restore *restore, const char *place, const char *link,
-                             struct error *err)
+static enum error_code stage_place(struct pg_restore *restore, const char *place, const char *link,
+                                   struct error *err)
 {
     char folder[PATH_MAX + sizeof STAGED];
     const char *known = NULL;
@@ -70,7 +70,7 @@ enum error_code pg_places_add_wal(struct pg_restore *restore, struct error *err)
         return ERR_OK;
     if (!file_remove_tree("pg_wal"))
         return pg_restore_failed("remove", "pg_wal", err);
-    TRY(stage(restore, place, "pg_wal", err));
+    TRY(stage_place(restore, place, "pg_wal", err));
     return mkdir("pg_wal/archive_status", 0700) == 0 ? ERR_OK : pg_restore_failed("write to", "pg_wal", err);
 }
 
@@ -92,7 +92,7 @@ static enum error_code stage_tablespace(struct pg_restore *restore, unsigned oid
             "a tablespace needs the directory %s: %s; create it for the server's user, with mode "
             "0700",
             location, strerror(errno));
-    return stage(restore, place, link, err);
+    return stage_place(restore, place, link, err);
 }
 
 enum error_code pg_places_add_tablespace(struct pg_restore *restore, unsigned oid, const char *location,

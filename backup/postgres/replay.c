@@ -183,7 +183,7 @@ static void add_overrides(const struct pg_restore *restore, struct text *text)
                  lsn_text(restore->last_record).text);
 }
 
-static enum error_code configure(const struct pg_restore *restore, struct error *err)
+static enum error_code write_configuration(const struct pg_restore *restore, struct error *err)
 {
     struct text settings = {0}, overrides = {0}, access = {0}, empty = {0};
     enum error_code code;
@@ -381,7 +381,7 @@ enum error_code pg_replay(struct pg_restore *restore, struct error *err)
 {
     if (!restore->kept)
         task_phase("replaying the log", restore->until.lsn - restore->redo);
-    TRY(configure(restore, err));
+    TRY(write_configuration(restore, err));
     TRY(run_server(restore, err));
     if (restore->order->as_replica && !file_rename("recovery.signal", "standby.signal"))
         return pg_restore_failed("create", "standby.signal", err);

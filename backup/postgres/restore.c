@@ -38,7 +38,8 @@ static enum error_code read_order(struct pg_restore *restore, struct error *err)
 /* ---- the copy ---- */
 
 /* Leaves out what made it a member, and what would lead to the live tablespaces. */
-static enum error_code unpack(struct feed *feed, unsigned stream, const char *folder, struct error *err)
+static enum error_code unpack_stream(struct feed *feed, unsigned stream, const char *folder,
+                                     struct error *err)
 {
     const char *argv[] = {"tar",
                           "--extract",
@@ -90,7 +91,7 @@ static enum error_code unpack_copy(struct pg_restore *restore, struct feed *feed
             snprintf(folder, sizeof folder, "pg_tblspc/%u", oid);
             TRY(pg_places_add_tablespace(restore, oid, words_find(&restore->detail, name) ?: "", err));
         }
-        TRY(unpack(feed, i, folder, err));
+        TRY(unpack_stream(feed, i, folder, err));
     }
     return ERR_OK;
 }
@@ -150,7 +151,7 @@ static bool has_unlogged(void)
     return any;
 }
 
-static void advise(const struct pg_restore *restore, struct text *advice)
+static void add_advice(const struct pg_restore *restore, struct text *advice)
 {
     const char *libraries = words_find(&restore->detail, PG_COPY_LIBRARIES);
 
@@ -192,7 +193,7 @@ static enum error_code restore_postgresql(const struct restore_order *order, str
     enum error_code code = build_directory(&restore, feed, err);
 
     if (code == ERR_OK)
-        advise(&restore, advice);
+        add_advice(&restore, advice);
     else
         pg_places_remove(&restore);
     words_free(&restore.detail);

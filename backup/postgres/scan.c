@@ -75,7 +75,7 @@ static bool show_entry(void *context, const struct wal_entry *entry)
     return scan->visit(scan->context, &scan->shown);
 }
 
-static enum error_code walk_on(void *walk, const void *data, size_t size, struct error *err)
+static enum error_code feed_walk(void *walk, const void *data, size_t size, struct error *err)
 {
     return wal_walk_add(walk, data, size, err);
 }
@@ -92,7 +92,7 @@ static enum error_code walk_piece(struct scan *scan, const struct words *detail,
     scan->entries.context = scan;
     wal_entries_load(&scan->entries, words_find(detail, PG_PIECE_OPEN) ?: "");
     TRY(wal_walk_begin(walk, &format, from, wal_entries_add, &scan->entries, err));
-    TRY(pg_piece_read(scan->head, plain, from, to, walk_on, walk, &walk->stopped, err));
+    TRY(pg_piece_read(scan->head, plain, from, to, feed_walk, walk, &walk->stopped, err));
     if (walk->stopped)
         return ERR_OK;
     if (walk->whole != to)

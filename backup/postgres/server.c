@@ -98,7 +98,7 @@ static enum error_code connect_sender(struct pg_server *server, struct error *er
 }
 
 /* "" if there is no such column. */
-static const char *column(const PGresult *row, int number)
+static const char *column_value(const PGresult *row, int number)
 {
     return PQntuples(row) > 0 && number < PQnfields(row) ? PQgetvalue(row, 0, number) : "";
 }
@@ -112,14 +112,14 @@ enum error_code pg_server_identify(struct pg_server *server, struct error *err)
 
     TRY(connect_sender(server, err));
     TRY(pg_query(&server->sender, "IDENTIFY_SYSTEM", NULL, &row, err));
-    server->system_identifier = strtoull(column(row, 0), NULL, 10);
-    end.timeline = (uint32_t)strtoul(column(row, 1), NULL, 10);
-    valid = lsn_parse(column(row, 2), &end.lsn);
+    server->system_identifier = strtoull(column_value(row, 0), NULL, 10);
+    end.timeline = (uint32_t)strtoul(column_value(row, 1), NULL, 10);
+    valid = lsn_parse(column_value(row, 2), &end.lsn);
     PQclear(row);
     snprintf(command, sizeof command, "TIMELINE_HISTORY %" PRIu32, end.timeline);
     if (end.timeline > 1 && pg_query(&server->sender, command, NULL, &file, err) != ERR_OK)
         return error_prefix(err, "%s", command);
-    valid = valid && history_parse(column(file, 1), end, &server->position);
+    valid = valid && history_parse(column_value(file, 1), end, &server->position);
     PQclear(file);
     return valid ? ERR_OK
                  : error_set(err, ERR_IO, "the server's history of timeline %" PRIu32 " is invalid",

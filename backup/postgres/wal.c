@@ -26,7 +26,7 @@ uint64_t wal_number_at(struct span bytes, size_t offset, size_t size)
 
 /* ---- the walk ---- */
 
-static enum error_code damaged(uint64_t lsn, const char *why, struct error *err)
+static enum error_code damage_error(uint64_t lsn, const char *why, struct error *err)
 {
     char place[20];
 
@@ -59,10 +59,10 @@ enum error_code wal_walk_begin(struct wal_walk *walk, const struct wal_format *f
     walk->visit = visit;
     walk->context = context;
     if (!wal_format_is_valid(format))
-        return damaged(lsn, "impossible page or segment size", err);
+        return damage_error(lsn, "impossible page or segment size", err);
     if (lsn % 8 != 0 || lsn > INT64_MAX ||
         (page_offset(walk) > 0 && page_offset(walk) < page_header_bytes(walk)))
-        return damaged(lsn, "no record can end there", err);
+        return damage_error(lsn, "no record can end there", err);
     return ERR_OK;
 }
 
@@ -74,10 +74,10 @@ static enum error_code enter_page(struct wal_walk *walk, struct error *err)
     bool first = page % walk->format.segment_bytes == 0;
 
     if (wal_number_at(header, 8, 8) != page || first != !!(flags & PAGE_LONG_HEADER))
-        return damaged(page, "the page belongs elsewhere", err);
+        return damage_error(page, "the page belongs elsewhere", err);
     if (first && (wal_number_at(header, 32, 4) != walk->format.segment_bytes ||
                   wal_number_at(header, 36, 4) != walk->format.page_bytes))
-        return damaged(page, "the segment has another page or segment size", err);
+        return damage_error(page, "the segment has another page or segment size", err);
     if (flags & PAGE_OVERWRITES) {
         walk->have = 0;
         walk->headless = false;
@@ -87,7 +87,7 @@ static enum error_code enter_page(struct wal_walk *walk, struct error *err)
         walk->record.length = (uint32_t)left + WAL_HEADER_BYTES;
     }
     if (left != (walk->have ? walk->record.length - walk->have : 0))
-        return damaged(page, "the page does not continue the previous one", err);
+        return damage_error(page, "the page does not continue the previous one", err);
     return ERR_OK;
 }
 
@@ -102,9 +102,9 @@ static enum error_code check_record(struct wal_walk *walk, struct error *err)
         return ERR_OK;
     record->bytes = (struct span){.data = walk->kept, .size = MIN(record->length, WAL_KEPT_BYTES)};
     if (crc32c(walk->crc, walk->kept, WAL_CRC_OFFSET) != wal_number_at(record->bytes, WAL_CRC_OFFSET, 4))
-        return damaged(record->begin, "wrong checksum", err);
+        return damage_error(record->begin, "wrong checksum", err);
     if (walk->previous && wal_number_at(record->bytes, 8, 8) != walk->previous)
-        return damaged(record->begin, "the record does not follow the previous one", err);
+        return damage_error(record->begin, "the record does not follow the previous one", err);
     walk->previous = record->begin;
     record->xid = (uint32_t)wal_number_at(record->bytes, 4, 4);
     record->info = walk->kept[16];
@@ -135,7 +135,7 @@ static enum error_code add_to_record(struct wal_walk *walk, struct span part, st
     if (record->length == 0 && walk->have >= sizeof record->length) {
         memcpy(&record->length, walk->kept, sizeof record->length);
         if (record->length < WAL_HEADER_BYTES)
-            return damaged(record->begin, "no record begins there", err);
+            return damage_error(record->begin, "no record begins there", err);
     }
     return walk->have == record->length ? check_record(walk, err) : ERR_OK;
 }

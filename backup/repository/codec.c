@@ -12,12 +12,12 @@
 #define KEY_PREFIX "AGE-SECRET-KEY-1"
 #define KEY_LENGTH 74
 
-static bool take(char *to, size_t size, const char *text)
+static bool copy_text(char *to, size_t size, const char *text)
 {
     return text && (size_t)snprintf(to, size, "%s", text) < size;
 }
 
-static enum error_code damaged(struct error *err)
+static enum error_code damage_error(struct error *err)
 {
     return error_set(err, ERR_CORRUPT, "damaged: a field is missing or invalid");
 }
@@ -28,7 +28,7 @@ static enum error_code check_format(uint64_t format, struct error *err)
         return error_set(err, ERR_NEWER,
                          "it has format %" PRIu64 ", but this release reads only format %d; upgrade mha4rdb",
                          format, REPOSITORY_FORMAT);
-    return format ? ERR_OK : damaged(err);
+    return format ? ERR_OK : damage_error(err);
 }
 
 char *codec_format_head(const struct piece_head *head)
@@ -78,12 +78,12 @@ enum error_code codec_parse_head(char *text, struct piece_head *out, struct erro
             text_parse_number(value_of(text, end, "mark"), UINT64_MAX, &out->mark) &&
             text_parse_number(value_of(text, end, "bytes"), UINT64_MAX, &out->bytes) &&
             text_parse_number(value_of(text, end, "transactions"), UINT64_MAX, &out->transactions) &&
-            take(out->detail, sizeof out->detail, value_of(text, end, "detail"));
+            copy_text(out->detail, sizeof out->detail, value_of(text, end, "detail"));
     TRY(check_format(format, err));
-    return sound ? ERR_OK : damaged(err);
+    return sound ? ERR_OK : damage_error(err);
 }
 
-static char *dump(json_t *object)
+static char *dump_json(json_t *object)
 {
     char *bare = json_dumps(object, JSON_INDENT(2)), *text = NULL;
 
@@ -94,7 +94,7 @@ static char *dump(json_t *object)
     return text;
 }
 
-static enum error_code load(const char *text, json_t **object, struct error *err)
+static enum error_code load_json(const char *text, json_t **object, struct error *err)
 {
     json_error_t problem;
 
@@ -106,7 +106,7 @@ static enum error_code load(const char *text, json_t **object, struct error *err
 
 static bool get_text(const json_t *object, const char *key, char *to, size_t size)
 {
-    return take(to, size, json_string_value(json_object_get(object, key)));
+    return copy_text(to, size, json_string_value(json_object_get(object, key)));
 }
 
 static bool get_number(const json_t *object, const char *key, uint64_t *out)
@@ -145,13 +145,13 @@ char *codec_format_manifest(const struct manifest *manifest)
         }
     }
     /* The mark may need all 64 bits, which JSON's numbers lack. */
-    return dump(json_pack("{si ss ss sI sI ss ss ss ss ss sb si si so}", "format", REPOSITORY_FORMAT, "node",
-                          manifest->node, "server_version", manifest->server_version, "began_us",
-                          (json_int_t)manifest->began_us, "ended_us", (json_int_t)manifest->ended_us, "from",
-                          from, "to", to, "mark", path_format("%" PRIu64, manifest->mark).text, "detail",
-                          manifest->detail, "uncovered", manifest->uncovered, "incomplete",
-                          manifest->incomplete, "keep_days", (int)manifest->keep_days, "keep_monthly",
-                          (int)manifest->keep_monthly, "streams", streams));
+    return dump_json(json_pack("{si ss ss sI sI ss ss ss ss ss sb si si so}", "format", REPOSITORY_FORMAT,
+                               "node", manifest->node, "server_version", manifest->server_version, "began_us",
+                               (json_int_t)manifest->began_us, "ended_us", (json_int_t)manifest->ended_us,
+                               "from", from, "to", to, "mark", path_format("%" PRIu64, manifest->mark).text,
+                               "detail", manifest->detail, "uncovered", manifest->uncovered, "incomplete",
+                               manifest->incomplete, "keep_days", (int)manifest->keep_days, "keep_monthly",
+                               (int)manifest->keep_monthly, "streams", streams));
 }
 
 static bool get_streams(const json_t *streams, struct manifest *out)
@@ -176,7 +176,7 @@ static bool get_streams(const json_t *streams, struct manifest *out)
 enum error_code codec_parse_manifest(const char *text, struct manifest *out, struct error *err)
 {
     json_t *object;
-    enum error_code code = load(text, &object, err);
+    enum error_code code = load_json(text, &object, err);
 
     memset(out, 0, sizeof *out);
     if (code == ERR_OK &&
@@ -187,7 +187,7 @@ enum error_code codec_parse_manifest(const char *text, struct manifest *out, str
           text_parse_number(json_string_value(json_object_get(object, "mark")), UINT64_MAX, &out->mark) &&
           get_text(object, "detail", out->detail, sizeof out->detail) &&
           get_streams(json_object_get(object, "streams"), out)))
-        code = damaged(err);
+        code = damage_error(err);
     get_text(object, "uncovered", out->uncovered, sizeof out->uncovered);
     printable_make(out->uncovered);
     out->incomplete = json_is_true(json_object_get(object, "incomplete"));
@@ -203,15 +203,15 @@ char *codec_format_gap(const struct gap *gap)
 
     if (!position_format(&gap->before, before, sizeof before))
         return NULL;
-    return dump(json_pack("{si ss sI ss ss ss ss}", "format", REPOSITORY_FORMAT, "before", before, "time_us",
-                          (json_int_t)gap->time_us, "first", gap->first, "last", gap->last, "version",
-                          gap->version, "cause", gap->cause));
+    return dump_json(json_pack("{si ss sI ss ss ss ss}", "format", REPOSITORY_FORMAT, "before", before,
+                               "time_us", (json_int_t)gap->time_us, "first", gap->first, "last", gap->last,
+                               "version", gap->version, "cause", gap->cause));
 }
 
 enum error_code codec_parse_gap(const char *text, struct gap *out, struct error *err)
 {
     json_t *object;
-    enum error_code code = load(text, &object, err);
+    enum error_code code = load_json(text, &object, err);
 
     if (code == ERR_OK &&
         !(get_position(object, "before", &out->before) && get_number(object, "time_us", &out->time_us) &&
@@ -219,27 +219,27 @@ enum error_code codec_parse_gap(const char *text, struct gap *out, struct error 
           get_text(object, "last", out->last, sizeof out->last) &&
           get_text(object, "version", out->version, sizeof out->version) &&
           get_text(object, "cause", out->cause, sizeof out->cause)))
-        code = damaged(err);
+        code = damage_error(err);
     json_decref(object);
     return code;
 }
 
 char *codec_format_owner(const struct repository_owner *owner, const char *public_key)
 {
-    return dump(json_pack("{si ss ss ss}", "format", REPOSITORY_FORMAT, "identity", owner->identity, "kind",
-                          owner->kind, "public_key", public_key));
+    return dump_json(json_pack("{si ss ss ss}", "format", REPOSITORY_FORMAT, "identity", owner->identity,
+                               "kind", owner->kind, "public_key", public_key));
 }
 
 enum error_code codec_parse_owner(const char *text, struct repository_owner *out, char public_key[KEY_BYTES],
                                   struct error *err)
 {
     json_t *object;
-    enum error_code code = load(text, &object, err);
+    enum error_code code = load_json(text, &object, err);
 
     if (code == ERR_OK && !(get_text(object, "identity", out->identity, sizeof out->identity) &&
                             out->identity[0] && get_text(object, "kind", out->kind, sizeof out->kind) &&
                             get_text(object, "public_key", public_key, KEY_BYTES)))
-        code = damaged(err);
+        code = damage_error(err);
     json_decref(object);
     return code;
 }
@@ -262,7 +262,7 @@ enum error_code codec_parse_key(char *file, size_t size, char key[KEY_BYTES], st
                              KEY_LENGTH);
         if (key[0] && strcmp(key, line) != 0)
             return error_set(err, ERR_INVALID, "it holds several keys; keep only that of the backups");
-        take(key, KEY_BYTES, line);
+        copy_text(key, KEY_BYTES, line);
     }
     return key[0] ? ERR_OK : error_set(err, ERR_INVALID, "it is not a key: no line begins with " KEY_PREFIX);
 }

@@ -18,7 +18,7 @@
 
 #define STEP_BYTES (8 << 20)
 
-static enum error_code failed(const char *action, struct error *err)
+static enum error_code directory_error(const char *action, struct error *err)
 {
     int cause = errno;
     const struct passwd *user = cause == EACCES ? getpwuid(geteuid()) : NULL;
@@ -56,7 +56,7 @@ static bool sync_folder(int folder)
 }
 
 /* -1: errno says why, and is ELOOP for a link. */
-static int enter(int folder, const char *name, int mode)
+static int enter_folder(int folder, const char *name, int mode)
 {
     int fd = openat(folder, name, mode | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     struct stat about;
@@ -72,20 +72,20 @@ static bool make_folder(int folder, const char *name)
 
     if (mkdirat(folder, name, 0700) != 0)
         return errno == EEXIST;
-    fd = enter(folder, name, O_RDONLY);
+    fd = enter_folder(folder, name, O_RDONLY);
     inherit_access(fd, folder, 02777);
     io_close(&fd);
     return sync_folder(folder);
 }
 
 /* Gives up `folder` for the one at `path` below it. -1: errno says why. */
-static int descend(int folder, struct path path, bool create)
+static int descend_path(int folder, struct path path, bool create)
 {
     char *rest = path.text;
 
     for (const char *name; folder >= 0 && (name = strsep(&rest, "/"));)
         if (*name) {
-            int next = !create || make_folder(folder, name) ? enter(folder, name, O_PATH) : -1;
+            int next = !create || make_folder(folder, name) ? enter_folder(folder, name, O_PATH) : -1;
 
             io_close(&folder);
             folder = next;
@@ -98,13 +98,13 @@ static int open_root(const struct storage *storage, bool create)
 {
     struct path named = path_format("%.*s", (int)storage->named_length, storage->root.text);
 
-    return descend(open(named.text, O_PATH | O_DIRECTORY | O_CLOEXEC),
-                   path_format("%s", storage->root.text + storage->named_length), create);
+    return descend_path(open(named.text, O_PATH | O_DIRECTORY | O_CLOEXEC),
+                        path_format("%s", storage->root.text + storage->named_length), create);
 }
 
 static int open_folder(const struct storage *storage, struct path path, bool create)
 {
-    return descend(open_root(storage, false), path, create);
+    return descend_path(open_root(storage, false), path, create);
 }
 
 static struct path folder_of(const char *path)
@@ -135,7 +135,7 @@ static bool remove_file(const struct storage *storage, struct path path)
     return true;
 }
 
-static enum error_code prepare(const struct storage *storage, bool create, struct error *err)
+static enum error_code prepare_root(const struct storage *storage, bool create, struct error *err)
 {
     const char *root = storage->root.text;
     int folder = open_root(storage, create);
@@ -143,12 +143,12 @@ static enum error_code prepare(const struct storage *storage, bool create, struc
     bool denied;
 
     if (folder < 0)
-        return failed(create ? "create it" : "write there", err);
+        return directory_error(create ? "create it" : "write there", err);
     close(folder);
     if (access(root, W_OK | X_OK) == 0)
         return ERR_OK;
     denied = errno == EACCES;
-    failed("write there", err);
+    directory_error("write there", err);
     if (denied && stat(root, &about) == 0 && about.st_uid != geteuid())
         text_append(err->text, sizeof err->text,
                     "; it belongs to uid %u. Add the user to a group that has the same id on all hosts, then "
@@ -165,7 +165,7 @@ static enum error_code list_below(int fd, const char *below, unsigned depth, int
     const struct dirent *entry;
 
     if (!folder)
-        return errno == ENOENT ? ERR_OK : failed("list it", err);
+        return errno == ENOENT ? ERR_OK : directory_error("list it", err);
     while (code == ERR_OK && (errno = 0, entry = readdir(folder))) {
         struct path name = path_join(below, entry->d_name);
         struct stat about;
@@ -174,34 +174,34 @@ static enum error_code list_below(int fd, const char *below, unsigned depth, int
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 || strchr(name.text, '\n'))
             continue;
         if (fstatat(dirfd(folder), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) != 0)
-            code = errno == ENOENT ? ERR_OK : failed("list it", err);
+            code = errno == ENOENT ? ERR_OK : directory_error("list it", err);
         else if (!S_ISREG(about.st_mode) && !S_ISDIR(about.st_mode))
             continue;
         else if (dprintf(out, "%lld;%s%s\n", (long long)about.st_size, name.text,
                          S_ISDIR(about.st_mode) ? "/" : "") < 0)
-            code = failed("list it", err);
+            code = directory_error("list it", err);
         else if (S_ISDIR(about.st_mode) && depth > 1)
-            code = list_below(enter(fd, entry->d_name, O_RDONLY), name.text, depth - 1, out, err);
+            code = list_below(enter_folder(fd, entry->d_name, O_RDONLY), name.text, depth - 1, out, err);
     }
     if (code == ERR_OK && errno)
-        code = failed("list it", err);
+        code = directory_error("list it", err);
     closedir(folder);
     return code;
 }
 
-static enum error_code list(const struct storage *storage, const char *folder, unsigned depth, int out,
-                            struct error *err)
+static enum error_code list_folder(const struct storage *storage, const char *folder, unsigned depth, int out,
+                                   struct error *err)
 {
     int top = open_folder(storage, path_format("%s", folder), false);
-    int fd = top < 0 ? -1 : enter(top, ".", O_RDONLY);
+    int fd = top < 0 ? -1 : enter_folder(top, ".", O_RDONLY);
 
     io_close(&top);
     return list_below(fd, "", depth, out, err);
 }
 
 /* Flushes as it goes: one long sync at the end would look like a hang, and hold up the server's own. */
-static enum error_code fill(const struct storage *storage, int file, int in, uint64_t limit,
-                            struct error *err)
+static enum error_code fill_file(const struct storage *storage, int file, int in, uint64_t limit,
+                                 struct error *err)
 {
     uint64_t start = job_bytes();
 
@@ -210,13 +210,13 @@ static enum error_code fill(const struct storage *storage, int file, int in, uin
         TRY(job_copy(in, file, MIN(STEP_BYTES, limit - done), err));
         if (sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0 &&
             errno != ENOSYS)
-            return failed("write it", err);
+            return directory_error("write it", err);
     }
-    return fsync(file) == 0 ? ERR_OK : failed("write it", err);
+    return fsync(file) == 0 ? ERR_OK : directory_error("write it", err);
 }
 
-static enum error_code put(const struct storage *storage, const char *path, int in, uint64_t limit,
-                           struct error *err)
+static enum error_code put_file(const struct storage *storage, const char *path, int in, uint64_t limit,
+                                struct error *err)
 {
     int folder = open_folder(storage, folder_of(path), true), file = -1;
     enum error_code code;
@@ -224,7 +224,7 @@ static enum error_code put(const struct storage *storage, const char *path, int 
     uint32_t random;
 
     if (folder < 0)
-        return failed("create its folder", err);
+        return directory_error("create its folder", err);
     while (file < 0 && getrandom(&random, sizeof random, 0) == sizeof random) {
         draft = path_format("%s" DRAFT_MARK "%08x", path, random);
         file = openat(folder, basename(draft.text), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
@@ -233,15 +233,15 @@ static enum error_code put(const struct storage *storage, const char *path, int 
     }
     if (file < 0) {
         io_close(&folder);
-        return failed("create it", err);
+        return directory_error("create it", err);
     }
     inherit_access(file, folder, 0644);
-    code = fill(storage, file, in, limit, err);
+    code = fill_file(storage, file, in, limit, err);
     if (close(file) != 0 && code == ERR_OK)
-        code = failed("write it", err);
+        code = directory_error("write it", err);
     if (code == ERR_OK &&
         (renameat(folder, basename(draft.text), folder, basename(path)) != 0 || !sync_folder(folder)))
-        code = failed("put it in place", err);
+        code = directory_error("put it in place", err);
     close(folder);
     if (code != ERR_OK)
         remove_file(storage, draft);
@@ -266,7 +266,7 @@ static int open_file(int folder, const char *name)
     return -1;
 }
 
-static enum error_code get(const struct storage *storage, const char *path, int out, struct error *err)
+static enum error_code get_file(const struct storage *storage, const char *path, int out, struct error *err)
 {
     int folder = open_folder(storage, folder_of(path), false);
     int file = folder < 0 ? -1 : open_file(folder, basename(path));
@@ -274,7 +274,8 @@ static enum error_code get(const struct storage *storage, const char *path, int 
 
     io_close(&folder);
     if (file < 0) /* a share that has gone is not damage */
-        return errno == ENOENT && access(storage->root.text, F_OK) == 0 ? ERR_OK : failed("read it", err);
+        return errno == ENOENT && access(storage->root.text, F_OK) == 0 ? ERR_OK
+                                                                        : directory_error("read it", err);
     code = job_copy(file, out, JOB_ALL, err);
     close(file);
     return code;
@@ -292,7 +293,7 @@ static enum error_code remove_files(const struct storage *storage, const char *f
     while (code == ERR_OK && fgets(name.text, sizeof name.text, file)) {
         name.text[strcspn(name.text, "\n")] = '\0';
         if (!remove_file(storage, path_join(folder, name.text)))
-            code = failed("remove its files", err);
+            code = directory_error("remove its files", err);
         job_advance(0);
     }
     fclose(file);
@@ -300,4 +301,4 @@ static enum error_code remove_files(const struct storage *storage, const char *f
 }
 
 const struct storage_kind storage_directory = {
-    .prepare = prepare, .list = list, .put = put, .get = get, .remove = remove_files};
+    .prepare = prepare_root, .list = list_folder, .put = put_file, .get = get_file, .remove = remove_files};

@@ -64,7 +64,7 @@ static int by_piece(const void *left, const void *right)
     return COMPARE(a->piece, b->piece) ?: COMPARE(a->written_us, b->written_us);
 }
 
-static enum error_code read_one(struct repository *repository, struct path path, struct gaps *out,
+static enum error_code read_gap(struct repository *repository, struct path path, struct gaps *out,
                                 struct error *err)
 {
     struct gap *gap = &out->list[out->count];
@@ -97,7 +97,7 @@ enum error_code gaps_read(struct repository *repository, struct line_name line, 
     if (count)
         qsort(list, count, sizeof *list, by_piece);
     for (; code == ERR_OK && at < count; at++)
-        code = read_one(repository, path_of_gap(line, list[at]), out, err);
+        code = read_gap(repository, path_of_gap(line, list[at]), out, err);
     text_free(&names.bytes);
     return code;
 }

@@ -55,7 +55,7 @@ struct search {
     const struct manifest *manifest;
 };
 
-static enum error_code uncovered(const struct search *search, struct error *err)
+static enum error_code missing_piece_error(const struct search *search, struct error *err)
 {
     return error_set(err, ERR_CORRUPT, "the log of line %u is missing a piece that the copy %s needs",
                      search->line->name.number, search->manifest->name);
@@ -76,7 +76,7 @@ static enum error_code reach_end(const struct search *search, size_t limit, size
             return ERR_OK;
         if (*at == limit) {
             if (code == ERR_OK)
-                code = uncovered(search, err);
+                code = missing_piece_error(search, err);
             return code;
         }
         *at += MIN(step, limit - *at);
@@ -98,7 +98,7 @@ static enum error_code locate_near(const struct search *search, size_t index, st
     out->last = MAX(out->first, out->last);
     TRY(inventory_first_piece(search->repository, line, search->manifest, out->first, &first, err));
     if (!first.exists)
-        return uncovered(search, err);
+        return missing_piece_error(search, err);
     out->first = first.index - (first.index > run.first);
     return reach_end(search, run.last, &out->last, err);
 }
@@ -112,7 +112,7 @@ enum error_code inventory_locate(struct repository *repository, const struct lin
     struct piece_range run;
 
     if (line->piece_count == 0)
-        return uncovered(&search, err);
+        return missing_piece_error(&search, err);
     run = chain_run(line->pieces, line->piece_count,
                     chain_at_time(line->pieces, line->piece_count, manifest->ended_us));
     code = locate_near(&search, run.first, out, err);
@@ -157,7 +157,8 @@ enum error_code inventory_check_latest(struct repository *repository, struct lin
     return code;
 }
 
-static enum error_code examine(struct repository *repository, struct listed_copy *copy, struct error *err)
+static enum error_code examine_copy(struct repository *repository, struct listed_copy *copy,
+                                    struct error *err)
 {
     struct manifest manifest;
     enum error_code code =
@@ -201,7 +202,7 @@ enum error_code inventory_read(struct repository *repository, struct inventory *
             struct listed_copy *copy = &out->copies[out->copy_count++];
 
             *copy = (struct listed_copy){.line = &out->lines[i], .entry = entry, .ended_us = entry->began_us};
-            code = entry->whole ? examine(repository, copy, err) : ERR_OK;
+            code = entry->whole ? examine_copy(repository, copy, err) : ERR_OK;
         }
     /* A share that went away meanwhile would make everything look missing. */
     if (code == ERR_OK)

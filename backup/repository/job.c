@@ -79,7 +79,7 @@ enum error_code job_wait(struct job *job, int fd, short events, struct error *er
     return error_set(err, ERR_TIMEOUT, "%s: no progress for %u s", job->shared->subject, job->timeout_s);
 }
 
-static void forget(struct job *job)
+static void forget_job(struct job *job)
 {
     child_leave(&job->child);
     munmap(job->shared, sizeof *job->shared);
@@ -104,7 +104,7 @@ enum error_code job_finish(struct job *job, uint64_t *bytes, struct error *err)
         code = error_set(err, shared->error.code, "%s: %s", shared->subject, shared->error.text);
     if (bytes)
         *bytes = shared->bytes;
-    forget(job);
+    forget_job(job);
     return code;
 }
 
@@ -115,7 +115,7 @@ void job_stop(struct job *job)
     child_kill(&job->child);
     poll(&(struct pollfd){.fd = job->child.pidfd, .events = POLLIN}, 1, LOOK_MS);
     waitpid(job->child.pid, NULL, WNOHANG);
-    forget(job);
+    forget_job(job);
 }
 
 void job_advance(uint64_t bytes)

@@ -9,7 +9,7 @@
 #define LONGEST_COPY_US (7 * DAY_US)
 #define REPLICA_LAG_US (DAY_US / 4) /* how far before its beginning a copy under way may need the log */
 
-static uint64_t before(uint64_t time_us, uint64_t span_us)
+static uint64_t time_before(uint64_t time_us, uint64_t span_us)
 {
     return time_us - MIN(time_us, span_us);
 }
@@ -21,7 +21,7 @@ static uint64_t end_of(const struct line *line)
 
 /* The moment that lies `left_us` of archiving before the end. A pause counts as one day at most, so neither a long
  * outage nor a clock that jumps ahead makes everything expire at once. */
-static uint64_t go_back(const struct inventory *inventory, uint64_t left_us)
+static uint64_t find_horizon(const struct inventory *inventory, uint64_t left_us)
 {
     uint64_t at_us = UINT64_MAX;
 
@@ -64,7 +64,7 @@ static void keep_recent(struct retention *retention, uint64_t now_us)
         bool recent = copy->ended_us > retention->horizon_us, stays = recent || !superseded;
 
         if (copy->state == COPY_UNFINISHED) /* it may be under way */
-            stays = copy->entry->began_us > before(now_us, superseded ? DAY_US : LONGEST_COPY_US);
+            stays = copy->entry->began_us > time_before(now_us, superseded ? DAY_US : LONGEST_COPY_US);
         if (copy->state == COPY_USABLE)
             stays |= covered != copy->line && end_of(copy->line) >= retention->horizon_us;
         if (is_sound(copy)) {
@@ -103,7 +103,7 @@ static void keep_monthly(struct retention *retention, unsigned count)
         }
 }
 
-static size_t log_from(const struct retention *retention, const struct line *line)
+static size_t first_kept_piece(const struct retention *retention, const struct line *line)
 {
     const struct inventory *inventory = retention->inventory;
     size_t from = line->piece_count;
@@ -119,8 +119,8 @@ static size_t log_from(const struct retention *retention, const struct line *lin
         if (copy->line != line || retention->copies[i] != KEEP_WITH_LOG)
             continue;
         if (copy->state != COPY_USABLE)
-            first =
-                chain_at_time(line->pieces, line->piece_count, before(copy->entry->began_us, REPLICA_LAG_US));
+            first = chain_at_time(line->pieces, line->piece_count,
+                                  time_before(copy->entry->began_us, REPLICA_LAG_US));
         from = MIN(from, first);
     }
     return from;
@@ -134,11 +134,11 @@ bool keep_decide(const struct inventory *inventory, uint64_t now_us, unsigned da
                               .log_from = calloc(inventory->line_count + 1, sizeof *out->log_from)};
     if (!out->copies || !out->log_from)
         return false;
-    out->horizon_us = MIN(before(now_us, days * DAY_US), go_back(inventory, days * DAY_US));
+    out->horizon_us = MIN(time_before(now_us, days * DAY_US), find_horizon(inventory, days * DAY_US));
     keep_recent(out, now_us);
     keep_monthly(out, monthly);
     for (size_t i = 0; i < inventory->line_count; i++)
-        out->log_from[i] = log_from(out, &inventory->lines[i]);
+        out->log_from[i] = first_kept_piece(out, &inventory->lines[i]);
     return true;
 }
 

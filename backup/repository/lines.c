@@ -14,7 +14,7 @@ struct array {
     const char *prefix; /* of the listed names */
 };
 
-static void add(struct array *array, const void *item)
+static void add_item(struct array *array, const void *item)
 {
     if (array->count == array->room) {
         void *grown = reallocarray(array->items, array->room * 2 + 16, array->size);
@@ -29,14 +29,14 @@ static void add(struct array *array, const void *item)
     memcpy((char *)array->items + array->count++ * array->size, item, array->size);
 }
 
-static void sort(struct array *array, int (*compare)(const void *, const void *))
+static void sort_items(struct array *array, int (*compare)(const void *, const void *))
 {
     if (array->count > 1)
         qsort(array->items, array->count, array->size, compare);
 }
 
-static enum error_code collect(struct repository *repository, const char *folder, unsigned depth,
-                               storage_visit *visit, struct array *array, struct error *err)
+static enum error_code collect_items(struct repository *repository, const char *folder, unsigned depth,
+                                     storage_visit *visit, struct array *array, struct error *err)
 {
     enum error_code code = storage_list(&repository->storage, folder, depth, visit, array, err);
 
@@ -50,7 +50,7 @@ static void see_piece(void *context, const char *name, uint64_t bytes)
 
     if (name_parse_piece(path_join(pieces->prefix, name).text, &piece)) {
         piece.stored_bytes = bytes;
-        add(pieces, &piece);
+        add_item(pieces, &piece);
     }
 }
 
@@ -61,10 +61,10 @@ static void see_folder(void *context, const char *name, uint64_t bytes)
 
     (void)bytes;
     if (strcmp(end, "/") == 0)
-        add(context, &number);
+        add_item(context, &number);
 }
 
-static int descending(const void *left, const void *right)
+static int by_number_descending(const void *left, const void *right)
 {
     return COMPARE(*(const unsigned long *)right, *(const unsigned long *)left);
 }
@@ -74,15 +74,15 @@ static enum error_code collect_end(struct repository *repository, const char *lo
                                    struct error *err)
 {
     struct array folders = {.size = sizeof(unsigned long)};
-    enum error_code code = collect(repository, log, 1, see_folder, &folders, err);
+    enum error_code code = collect_items(repository, log, 1, see_folder, &folders, err);
 
-    sort(&folders, descending);
+    sort_items(&folders, by_number_descending);
     for (size_t i = 0, filled = 0; code == ERR_OK && i < folders.count && filled < 2; i++) {
         struct path folder = path_format("%04lu", ((unsigned long *)folders.items)[i]);
         size_t before = pieces->count;
 
         pieces->prefix = folder.text;
-        code = collect(repository, path_join(log, folder.text).text, 1, see_piece, pieces, err);
+        code = collect_items(repository, path_join(log, folder.text).text, 1, see_piece, pieces, err);
         pieces->prefix = "";
         filled += pieces->count > before;
     }
@@ -96,7 +96,7 @@ static enum error_code read_chain(struct repository *repository, struct line *li
     struct array pieces = {.size = sizeof *line->pieces, .prefix = ""};
     struct path log = path_in_line(line->name, "log");
     enum error_code code = end_only ? collect_end(repository, log.text, &pieces, err)
-                                    : collect(repository, log.text, 2, see_piece, &pieces, err);
+                                    : collect_items(repository, log.text, 2, see_piece, &pieces, err);
 
     line->pieces = pieces.items;
     line->piece_count = chain_select(pieces.items, pieces.count);
@@ -129,7 +129,7 @@ static void see_copy_file(void *context, const char *name, uint64_t bytes)
     if (name_parse_verdict(slash + 1, &verdict, &time_us))
         copy->last_us[verdict] = MAX(copy->last_us[verdict], time_us);
     if (copy == &fresh)
-        add(copies, &fresh);
+        add_item(copies, &fresh);
 }
 
 static int by_name(const void *left, const void *right)
@@ -143,10 +143,10 @@ static enum error_code read_copies(struct repository *repository, struct line *l
 {
     struct array copies = {.size = sizeof(struct seen_copy)};
     enum error_code code =
-        collect(repository, path_in_line(line->name, "copy").text, 2, see_copy_file, &copies, err);
+        collect_items(repository, path_in_line(line->name, "copy").text, 2, see_copy_file, &copies, err);
     const struct seen_copy *seen = copies.items;
 
-    sort(&copies, by_name);
+    sort_items(&copies, by_name);
     if (code == ERR_OK && !(line->copies = calloc(copies.count + 1, sizeof *line->copies)))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
     for (; code == ERR_OK && line->copy_count < copies.count; seen++) {
@@ -197,7 +197,7 @@ static void see_line(void *context, const char *name, uint64_t bytes)
 
     (void)bytes;
     if (name_parse_line(name, &line.name))
-        add(context, &line);
+        add_item(context, &line);
 }
 
 static int by_age(const void *left, const void *right)
@@ -211,7 +211,7 @@ enum error_code repository_list_lines(struct repository *repository, struct line
                                       struct error *err)
 {
     struct array lines = {.size = sizeof(struct seen_line)};
-    enum error_code code = collect(repository, "", 1, see_line, &lines, err);
+    enum error_code code = collect_items(repository, "", 1, see_line, &lines, err);
     struct seen_line *seen = lines.items;
 
     *names = NULL;
@@ -223,7 +223,7 @@ enum error_code repository_list_lines(struct repository *repository, struct line
         seen[i].last_epoch = line.piece_count ? line.pieces[line.piece_count - 1].epoch : line.name.epoch;
         line_free(&line);
     }
-    sort(&lines, by_age);
+    sort_items(&lines, by_age);
     if (code == ERR_OK && !(*names = calloc(lines.count + 1, sizeof **names)))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
     for (; code == ERR_OK && *count < lines.count; ++*count)

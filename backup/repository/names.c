@@ -40,7 +40,7 @@ struct path path_join(const char *folder, const char *name)
     return path_format("%s%s%s", folder, joined ? "" : "/", name);
 }
 
-static struct path stamp(uint64_t time_us)
+static struct path format_stamp(uint64_t time_us)
 {
     time_t seconds = (time_t)(time_us / SECOND_US);
     struct path path;
@@ -58,7 +58,7 @@ static bool parse_stamp(const char *text, uint64_t *time_us)
     if (!strptime(text, STAMP_FORMAT, &parts) || parts.tm_year < 70)
         return false;
     *time_us = (uint64_t)timegm(&parts) * SECOND_US;
-    return strncmp(text, stamp(*time_us).text, STAMP_LENGTH) == 0;
+    return strncmp(text, format_stamp(*time_us).text, STAMP_LENGTH) == 0;
 }
 
 struct path path_in_line(struct line_name line, const char *rest)
@@ -80,7 +80,7 @@ struct path name_of_piece(const struct piece_name *name)
 {
     return path_format("%04" PRIu64 "/%09" PRIu64 ".e%" PRIu64 ".e%" PRIu64 ".%s.zst.age",
                        name->number / PIECES_PER_FOLDER, name->number, name->epoch, name->previous_epoch,
-                       stamp(name->time_us).text);
+                       format_stamp(name->time_us).text);
 }
 
 struct path name_of_part(const char *stream, unsigned part)
@@ -90,25 +90,26 @@ struct path name_of_part(const char *stream, unsigned part)
 
 struct path name_of_verdict(enum verdict verdict, uint64_t time_us)
 {
-    return path_format("%s.%s.%06u.txt", verdicts[verdict], stamp(time_us).text,
+    return path_format("%s.%s.%06u.txt", verdicts[verdict], format_stamp(time_us).text,
                        (unsigned)(time_us % SECOND_US));
 }
 
 struct path name_of_owner(unsigned number, const char *identity, uint64_t renewed_us)
 {
-    return renewed_us ? path_format("%04u-%s_%s.json", number, identity, stamp(renewed_us).text)
+    return renewed_us ? path_format("%04u-%s_%s.json", number, identity, format_stamp(renewed_us).text)
                       : path_format("%04u-%s.json", number, identity);
 }
 
 struct path name_of_claim(const struct claim *claim)
 {
     return path_format("%04u.e%" PRIu64 ".%" PRIu64 ".%s.%s", claim->owner, claim->epoch, claim->promoted_us,
-                       stamp(claim->time_us).text, claim->refused ? "refused" : "writes");
+                       format_stamp(claim->time_us).text, claim->refused ? "refused" : "writes");
 }
 
 void manifest_set_name(struct manifest *manifest)
 {
-    snprintf(manifest->name, sizeof manifest->name, "%s-%s", stamp(manifest->began_us).text, manifest->node);
+    snprintf(manifest->name, sizeof manifest->name, "%s-%s", format_stamp(manifest->began_us).text,
+             manifest->node);
 }
 
 bool name_parse_owner(const char *name, uint64_t *renewed_us)

@@ -98,7 +98,7 @@ struct order {
     struct piece_head *head;
 };
 
-static enum error_code decrypt(const struct order *order, int out, struct error *err)
+static enum error_code decrypt_piece(const struct order *order, int out, struct error *err)
 {
     struct run age = {0};
     enum error_code code;
@@ -129,7 +129,7 @@ static enum error_code read_head(int in, struct piece_head *head, struct error *
     return codec_parse_head(text, head, err);
 }
 
-static enum error_code expand(const struct order *order, int in, int plain, struct error *err)
+static enum error_code expand_piece(const struct order *order, int in, int plain, struct error *err)
 {
     struct run zstd = {0};
     off_t written = 0;
@@ -149,19 +149,19 @@ static enum error_code expand(const struct order *order, int in, int plain, stru
 }
 
 /* All of it is decrypted even for the head, so that nobody continues the chain after a truncated piece. */
-static enum error_code unpack(const void *context, int plain, struct error *err)
+static enum error_code unpack_piece(const void *context, int plain, struct error *err)
 {
     const struct order *order = context;
     int frames;
     off_t size;
 
     TRY(pack_scratch_file(order->source->settings, &frames, err));
-    TRY(decrypt(order, frames, err));
+    TRY(decrypt_piece(order, frames, err));
     size = lseek(frames, 0, SEEK_END);
     lseek(frames, 0, SEEK_SET);
     TRY(read_head(frames, order->head, err));
     return order->head_only || lseek(frames, 0, SEEK_CUR) == size ? ERR_OK
-                                                                  : expand(order, frames, plain, err);
+                                                                  : expand_piece(order, frames, plain, err);
 }
 
 /* ---- outside ---- */
@@ -180,10 +180,11 @@ enum error_code unpacking_start(struct unpacking *unpacking, const struct reposi
     *unpacking = (struct unpacking){.head = head, .plain = -1};
     code = head_only ? ERR_OK : pack_scratch_file(source->settings, &unpacking->plain, err);
     if (code == ERR_OK)
-        code = storage_start(
-            &repository->storage, path,
-            (struct job_order){.work = unpack, .context = &order, .file = head_only ? 0 : unpacking->plain},
-            &unpacking->job, err);
+        code = storage_start(&repository->storage, path,
+                             (struct job_order){.work = unpack_piece,
+                                                .context = &order,
+                                                .file = head_only ? 0 : unpacking->plain},
+                             &unpacking->job, err);
     if (code != ERR_OK)
         unpacking_stop(unpacking);
     return code;

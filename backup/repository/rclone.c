@@ -23,8 +23,8 @@ struct call {
     bool may_be_missing;
 };
 
-static enum error_code start(struct run *tool, const struct storage *storage, const struct call *call,
-                             struct error *err)
+static enum error_code start_rclone(struct run *tool, const struct storage *storage, const struct call *call,
+                                    struct error *err)
 {
     const char *config = storage->settings->rclone_config;
     struct path place = path_join(storage->root.text + strlen(STORAGE_RCLONE), call->path);
@@ -56,7 +56,7 @@ static enum error_code start(struct run *tool, const struct storage *storage, co
 
 static off_t measured;
 
-static int measure(const char *path, const struct stat *about, int type)
+static int measure_file(const char *path, const struct stat *about, int type)
 {
     (void)path;
     if (type == FTW_F)
@@ -85,7 +85,7 @@ static void read_complaint(const struct run *tool, char *out, size_t size)
             text_append(out, size, strncmp(word, "\"http", 5) == 0 ? ":%.0s" : " %s", word);
 }
 
-static enum error_code finish(struct run *tool, const struct call *call, struct error *err)
+static enum error_code finish_rclone(struct run *tool, const struct call *call, struct error *err)
 {
     enum error_code code;
     char complaint[ERROR_TEXT_BYTES];
@@ -96,7 +96,7 @@ static enum error_code finish(struct run *tool, const struct call *call, struct 
 
         measured = lseek(call->in, 0, SEEK_CUR) + lseek(call->out, 0, SEEK_CUR);
         if (call->directory)
-            ftw(call->directory, measure, 4);
+            ftw(call->directory, measure_file, 4);
         if (measured != before)
             job_advance(0);
     }
@@ -111,12 +111,12 @@ static enum error_code finish(struct run *tool, const struct call *call, struct 
                : code;
 }
 
-static enum error_code run(const struct storage *storage, struct call call, struct error *err)
+static enum error_code run_rclone(const struct storage *storage, struct call call, struct error *err)
 {
     struct run tool = {0};
 
-    TRY(start(&tool, storage, &call, err));
-    return finish(&tool, &call, err);
+    TRY(start_rclone(&tool, storage, &call, err));
+    return finish_rclone(&tool, &call, err);
 }
 
 /* Passes its input or its output through a pipe, to count the bytes. */
@@ -132,7 +132,7 @@ static enum error_code run_counted(const struct storage *storage, struct call ca
     TRY(tool_pipe(ends, err));
     piped.in = call.in ? ends[0] : 0;
     piped.out = call.in ? 0 : ends[1];
-    code = start(&tool, storage, &piped, err);
+    code = start_rclone(&tool, storage, &piped, err);
     io_close(&ends[call.in ? 0 : 1]);
     if (code == ERR_OK)
         code = job_copy(call.in ?: ends[0], call.out ?: ends[1], limit, err);
@@ -142,17 +142,17 @@ static enum error_code run_counted(const struct storage *storage, struct call ca
     io_close(&ends[call.in ? 1 : 0]);
     if (code != ERR_OK && !broken)
         return code;
-    TRY(finish(&tool, &call, err));
+    TRY(finish_rclone(&tool, &call, err));
     return code;
 }
 
-static enum error_code list(const struct storage *storage, const char *folder, unsigned depth, int out,
-                            struct error *err)
+static enum error_code list_folder(const struct storage *storage, const char *folder, unsigned depth, int out,
+                                   struct error *err)
 {
     struct path limit = path_format("--max-depth=%u", depth),
                 path = path_format("%s%s", folder, *folder ? "/" : "");
 
-    return run(
+    return run_rclone(
         storage,
         (struct call){
             "lsf", path.text, {"--format=sp", "--recursive", limit.text}, .out = out, .may_be_missing = true},
@@ -160,15 +160,15 @@ static enum error_code list(const struct storage *storage, const char *folder, u
 }
 
 /* Without --size, rclone sends the checksums that locked buckets demand. */
-static enum error_code put(const struct storage *storage, const char *path, int in, uint64_t limit,
-                           struct error *err)
+static enum error_code put_file(const struct storage *storage, const char *path, int in, uint64_t limit,
+                                struct error *err)
 {
     struct call call = {"rcat", path, {"--buffer-size=0"}, .in = in};
 
-    return limit == JOB_ALL ? run(storage, call, err) : run_counted(storage, call, limit, err);
+    return limit == JOB_ALL ? run_rclone(storage, call, err) : run_counted(storage, call, limit, err);
 }
 
-static enum error_code get(const struct storage *storage, const char *path, int out, struct error *err)
+static enum error_code get_file(const struct storage *storage, const char *path, int out, struct error *err)
 {
     return run_counted(storage, (struct call){"cat", path, .out = out, .may_be_missing = true}, JOB_ALL, err);
 }
@@ -176,26 +176,26 @@ static enum error_code get(const struct storage *storage, const char *path, int 
 static enum error_code get_many(const struct storage *storage, int names, const char *directory,
                                 struct error *err)
 {
-    return run(storage,
-               (struct call){"copy",
-                             "",
-                             {directory, "--files-from-raw=-", "--transfers=16", "--buffer-size=0",
-                              "--multi-thread-streams=0", "--use-server-modtime"},
-                             .in = names,
-                             .directory = directory},
-               err);
+    return run_rclone(storage,
+                      (struct call){"copy",
+                                    "",
+                                    {directory, "--files-from-raw=-", "--transfers=16", "--buffer-size=0",
+                                     "--multi-thread-streams=0", "--use-server-modtime"},
+                                    .in = names,
+                                    .directory = directory},
+                      err);
 }
 
 /* Not `purge`, which also destroys the old versions in a versioned bucket. */
 static enum error_code remove_files(const struct storage *storage, const char *folder, int names,
                                     struct error *err)
 {
-    TRY(run(storage,
-            (struct call){"delete", folder, {"--files-from-raw=-"}, .in = names, .may_be_missing = true},
-            err));
-    run(storage, (struct call){"rmdirs", .path = folder}, err); /* an empty folder does no harm */
+    TRY(run_rclone(
+        storage, (struct call){"delete", folder, {"--files-from-raw=-"}, .in = names, .may_be_missing = true},
+        err));
+    run_rclone(storage, (struct call){"rmdirs", .path = folder}, err); /* an empty folder does no harm */
     return ERR_OK;
 }
 
 const struct storage_kind storage_rclone = {
-    .list = list, .put = put, .get = get, .get_many = get_many, .remove = remove_files};
+    .list = list_folder, .put = put_file, .get = get_file, .get_many = get_many, .remove = remove_files};

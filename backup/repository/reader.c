@@ -75,7 +75,7 @@ static struct path path_at(const struct piece_reader *reader, size_t index)
     return path_of_piece(reader->line->name, &reader->line->pieces[index]);
 }
 
-static enum error_code fetch(const void *context, int file, struct error *err)
+static enum error_code fetch_batch(const void *context, int file, struct error *err)
 {
     const struct piece_reader *reader = context;
     const struct storage *storage = &reader->repository->storage;
@@ -98,7 +98,7 @@ static enum error_code request_batch(struct piece_reader *reader, struct error *
         bytes += reader->line->pieces[reader->requested++].stored_bytes;
     TRY(room_check(reader->cache.settings, reader->cache.root.text, bytes, err));
     return storage_start(&reader->repository->storage, path_in_line(reader->line->name, "log").text,
-                         (struct job_order){.work = fetch, .context = reader}, &reader->batch, err);
+                         (struct job_order){.work = fetch_batch, .context = reader}, &reader->batch, err);
 }
 
 static enum error_code await_batch(struct piece_reader *reader, struct error *err)
@@ -129,8 +129,8 @@ struct piece_reader *piece_reader_new(struct repository *repository, const struc
     return reader;
 }
 
-static enum error_code take_next(struct piece_reader *reader, struct piece_head *head, int *plain,
-                                 struct error *err)
+static enum error_code take_next_piece(struct piece_reader *reader, struct piece_head *head, int *plain,
+                                       struct error *err)
 {
     const struct piece_name *name = &reader->line->pieces[reader->next];
     const struct storage *storage = &reader->repository->storage;
@@ -166,7 +166,7 @@ enum error_code piece_reader_next(struct piece_reader *reader, struct piece_head
 {
     *plain = -1;
     if (!reader->failure.code && reader->next < reader->end)
-        reader->failure.code = take_next(reader, head, plain, &reader->failure);
+        reader->failure.code = take_next_piece(reader, head, plain, &reader->failure);
     if (!reader->failure.code)
         return ERR_OK;
     io_close(plain);

@@ -46,7 +46,7 @@ enum error_code storage_run(const struct storage *storage, const char *path, str
     return job_finish(&job, NULL, err);
 }
 
-static enum error_code run(job_work *work, struct request request, int file, struct error *err)
+static enum error_code run_request(job_work *work, struct request request, int file, struct error *err)
 {
     if (file < 0)
         return error_set(err, ERR_IO, "cannot create a file in memory: %s", strerror(errno));
@@ -54,7 +54,7 @@ static enum error_code run(job_work *work, struct request request, int file, str
                        (struct job_order){.work = work, .context = &request, .file = file}, err);
 }
 
-static enum error_code prepare(const void *context, int file, struct error *err)
+static enum error_code prepare_root(const void *context, int file, struct error *err)
 {
     const struct request *request = context;
 
@@ -64,11 +64,12 @@ static enum error_code prepare(const void *context, int file, struct error *err)
 
 enum error_code storage_prepare(const struct storage *storage, bool create, struct error *err)
 {
-    return storage->kind->prepare ? run(prepare, (struct request){storage, "", .create = create}, 0, err)
-                                  : ERR_OK;
+    return storage->kind->prepare
+               ? run_request(prepare_root, (struct request){storage, "", .create = create}, 0, err)
+               : ERR_OK;
 }
 
-static enum error_code list(const void *context, int file, struct error *err)
+static enum error_code list_folder(const void *context, int file, struct error *err)
 {
     const struct request *request = context;
 
@@ -79,7 +80,8 @@ enum error_code storage_list(const struct storage *storage, const char *folder, 
                              storage_visit *visit, void *context, struct error *err)
 {
     int file = io_memory_file("listing", "");
-    enum error_code code = run(list, (struct request){storage, folder, .depth = depth}, file, err);
+    enum error_code code =
+        run_request(list_folder, (struct request){storage, folder, .depth = depth}, file, err);
     FILE *listing = code ? NULL : fdopen(file, "r");
     char row[sizeof(struct path)];
 
@@ -101,7 +103,7 @@ enum error_code storage_list(const struct storage *storage, const char *folder, 
     return ERR_OK;
 }
 
-static enum error_code put(const void *context, int file, struct error *err)
+static enum error_code put_file(const void *context, int file, struct error *err)
 {
     const struct request *request = context;
 
@@ -111,7 +113,7 @@ static enum error_code put(const void *context, int file, struct error *err)
 
 enum error_code storage_put_file(const struct storage *storage, const char *path, int file, struct error *err)
 {
-    return run(put, (struct request){storage, .path = path}, file, err);
+    return run_request(put_file, (struct request){storage, .path = path}, file, err);
 }
 
 enum error_code storage_put_text(const struct storage *storage, const char *path, const char *text,
@@ -144,7 +146,7 @@ enum error_code storage_get_text(const struct storage *storage, const char *path
                                  struct error *err)
 {
     int file = io_memory_file("text", "");
-    enum error_code code = run(get_text, (struct request){storage, .path = path}, file, err);
+    enum error_code code = run_request(get_text, (struct request){storage, .path = path}, file, err);
 
     *text = NULL;
     if (code == ERR_OK) {
@@ -180,13 +182,13 @@ static void remove_batch(struct removal *removal)
     if (!removal->error.code && removal->names.size > 0) {
         int names = io_memory_file("names", removal->names.data);
 
-        removal->error.code = run(remove_named, removal->request, names, &removal->error);
+        removal->error.code = run_request(remove_named, removal->request, names, &removal->error);
         io_close(&names);
     }
     text_clear(&removal->names);
 }
 
-static void consider(void *context, const char *name, uint64_t bytes)
+static void consider_removal(void *context, const char *name, uint64_t bytes)
 {
     struct removal *removal = context;
 
@@ -200,7 +202,7 @@ enum error_code storage_remove(const struct storage *storage, const char *folder
                                void *context, struct error *err)
 {
     struct removal removal = {.request = {storage, .path = folder}, .picks = picks, .context = context};
-    enum error_code code = storage_list(storage, folder, DEPTH_ALL, consider, &removal, err);
+    enum error_code code = storage_list(storage, folder, DEPTH_ALL, consider_removal, &removal, err);
 
     remove_batch(&removal);
     text_free(&removal.names);

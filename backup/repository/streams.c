@@ -63,7 +63,7 @@ static enum error_code get_parts(const void *context, int out, struct error *err
     return poll(&(struct pollfd){.fd = out}, 1, 0) > 0 ? ERR_OK : code;
 }
 
-static enum error_code start(struct pipeline *pipeline, bool writes, struct error *err)
+static enum error_code start_pipeline(struct pipeline *pipeline, bool writes, struct error *err)
 {
     const struct pack_key *key = &pipeline->repository->key;
     int plain[2] = {-1, -1}, between[2] = {-1, -1}, packed[2] = {-1, -1};
@@ -100,7 +100,7 @@ static enum error_code start(struct pipeline *pipeline, bool writes, struct erro
     return code;
 }
 
-static void stop(struct pipeline *pipeline)
+static void stop_pipeline(struct pipeline *pipeline)
 {
     job_stop(&pipeline->job);
     run_stop(&pipeline->age);
@@ -108,7 +108,7 @@ static void stop(struct pipeline *pipeline)
     io_close(&pipeline->plain);
 }
 
-static enum error_code blame(const struct pipeline *pipeline, enum error_code code, struct error *err)
+static enum error_code blame_parts(const struct pipeline *pipeline, enum error_code code, struct error *err)
 {
     struct path parts = path_format("%s/%s.%s", pipeline->folder.text, pipeline->stream.name,
                                     pipeline->stream.parts == 1 ? "0000" : "*");
@@ -117,14 +117,14 @@ static enum error_code blame(const struct pipeline *pipeline, enum error_code co
 }
 
 /* One failure brings down the rest; the cause is the one nearest to the storage. */
-static enum error_code finish(struct pipeline *pipeline, struct error *err)
+static enum error_code finish_pipeline(struct pipeline *pipeline, struct error *err)
 {
     const struct pack_key *key = &pipeline->repository->key;
 
     io_close(&pipeline->plain);
     TRY(job_finish(&pipeline->job, &pipeline->stream.stored_bytes, err));
-    TRY(blame(pipeline, pack_finish(&pipeline->age, key, err), err));
-    return blame(pipeline, pack_finish(&pipeline->zstd, key, err), err);
+    TRY(blame_parts(pipeline, pack_finish(&pipeline->age, key, err), err));
+    return blame_parts(pipeline, pack_finish(&pipeline->zstd, key, err), err);
 }
 
 enum error_code stream_writer_open(struct repository *repository, struct line_name line,
@@ -144,7 +144,7 @@ enum error_code stream_writer_open(struct repository *repository, struct line_na
     writer->pipeline.repository = repository;
     writer->pipeline.folder = path_in_copy(line, manifest->name, "");
     strcpy(writer->pipeline.stream.name, stream);
-    code = start(&writer->pipeline, true, err);
+    code = start_pipeline(&writer->pipeline, true, err);
     if (code != ERR_OK) {
         stream_writer_free(writer);
         return code;
@@ -153,7 +153,7 @@ enum error_code stream_writer_open(struct repository *repository, struct line_na
     return ERR_OK;
 }
 
-static enum error_code send_all(struct pipeline *pipeline, const char *data, size_t size, struct error *err)
+static enum error_code send_bytes(struct pipeline *pipeline, const char *data, size_t size, struct error *err)
 {
     enum error_code code =
         pipeline->plain < 0 ? error_set(err, ERR_INTERNAL, "the stream has ended") : ERR_OK;
@@ -165,22 +165,22 @@ static enum error_code send_all(struct pipeline *pipeline, const char *data, siz
             data += sent;
             size -= (size_t)sent;
         } else if (errno != EAGAIN && errno != EINTR) {
-            code = finish(pipeline, err);
+            code = finish_pipeline(pipeline, err);
             if (code == ERR_OK)
                 code = error_set(err, ERR_IO, "zstd stopped reading");
         }
     }
     if (code != ERR_OK)
-        stop(pipeline);
+        stop_pipeline(pipeline);
     return code;
 }
 
-static enum error_code flush(struct stream_writer *writer, struct error *err)
+static enum error_code flush_writer(struct stream_writer *writer, struct error *err)
 {
     size_t size = writer->buffered;
 
     writer->buffered = 0;
-    return send_all(&writer->pipeline, writer->buffer, size, err);
+    return send_bytes(&writer->pipeline, writer->buffer, size, err);
 }
 
 enum error_code stream_writer_add(struct stream_writer *writer, const void *data, size_t size,
@@ -189,11 +189,11 @@ enum error_code stream_writer_add(struct stream_writer *writer, const void *data
     bool large = size >= BUFFER_BYTES / 4;
 
     if (large || writer->buffered + size > BUFFER_BYTES)
-        TRY(flush(writer, err));
+        TRY(flush_writer(writer, err));
     writer->pipeline.stream.bytes += size;
     task_advance(size);
     if (large || size == 0)
-        return send_all(&writer->pipeline, data, size, err);
+        return send_bytes(&writer->pipeline, data, size, err);
     memcpy(writer->buffer + writer->buffered, data, size);
     writer->buffered += size;
     return ERR_OK;
@@ -206,8 +206,8 @@ enum error_code stream_writer_finish(struct stream_writer *writer, struct error 
 
     if (manifest->stream_count == COPY_STREAMS_MAX)
         return error_set(err, ERR_REFUSED, "a copy can have at most %d streams", COPY_STREAMS_MAX);
-    TRY(flush(writer, err));
-    TRY(finish(&writer->pipeline, err));
+    TRY(flush_writer(writer, err));
+    TRY(finish_pipeline(&writer->pipeline, err));
     stream->parts = (unsigned)((stream->stored_bytes - 1) / writer->pipeline.repository->part_bytes + 1);
     manifest->streams[manifest->stream_count++] = *stream;
     return ERR_OK;
@@ -216,12 +216,12 @@ enum error_code stream_writer_finish(struct stream_writer *writer, struct error 
 void stream_writer_free(struct stream_writer *writer)
 {
     if (writer)
-        stop(&writer->pipeline);
+        stop_pipeline(&writer->pipeline);
     free(writer);
 }
 
 /* Moves what the readable pipe `in` has; *moved is 0 at its end. */
-static enum error_code relay(int in, int out, ssize_t *moved, struct error *err)
+static enum error_code relay_pipe(int in, int out, ssize_t *moved, struct error *err)
 {
     char buffer[64 << 10];
 
@@ -241,12 +241,12 @@ enum error_code repository_get_stream(struct repository *repository, struct line
     struct pipeline pipeline = {.repository = repository,
                                 .folder = path_in_copy(line, manifest->name, ""),
                                 .stream = manifest->streams[stream]};
-    enum error_code code = start(&pipeline, false, err);
+    enum error_code code = start_pipeline(&pipeline, false, err);
     uint64_t bytes = 0;
     ssize_t moved;
 
     while (code == ERR_OK && !(code = job_wait(&pipeline.job, pipeline.plain, POLLIN, err))) {
-        code = relay(pipeline.plain, out, &moved, err);
+        code = relay_pipe(pipeline.plain, out, &moved, err);
         if (code == ERR_IO)
             error_prefix(err, "cannot write the unpacked copy");
         if (code != ERR_OK || moved == 0)
@@ -255,12 +255,13 @@ enum error_code repository_get_stream(struct repository *repository, struct line
         task_advance((uint64_t)moved);
     }
     if (code == ERR_OK)
-        code = finish(&pipeline, err);
+        code = finish_pipeline(&pipeline, err);
     if (code == ERR_OK && bytes != pipeline.stream.bytes)
-        code = blame(&pipeline,
-                     error_set(err, ERR_CORRUPT, "damaged: it holds %" PRIu64 " bytes instead of %" PRIu64,
-                               bytes, pipeline.stream.bytes),
-                     err);
-    stop(&pipeline);
+        code =
+            blame_parts(&pipeline,
+                        error_set(err, ERR_CORRUPT, "damaged: it holds %" PRIu64 " bytes instead of %" PRIu64,
+                                  bytes, pipeline.stream.bytes),
+                        err);
+    stop_pipeline(&pipeline);
     return code;
 }

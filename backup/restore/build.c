@@ -153,8 +153,8 @@ static enum error_code build_as_server(void *context, struct error *err)
     return code;
 }
 
-static enum error_code attempt(struct build *build, struct repository *repository, struct feed_damage *damage,
-                               struct error *err)
+static enum error_code attempt_build(struct build *build, struct repository *repository,
+                                     struct feed_damage *damage, struct error *err)
 {
     struct command_child child;
     enum error_code code;
@@ -182,8 +182,8 @@ static enum error_code try_copies(struct build *build, struct repository *reposi
     struct error ignored;
     enum error_code code;
 
-    while ((code = attempt(build, repository, &damage, err)) != ERR_OK && damage.in_copy && !this_copy_only &&
-           target_use_earlier_copy(repository, &build->plan, &ignored) == ERR_OK)
+    while ((code = attempt_build(build, repository, &damage, err)) != ERR_OK && damage.in_copy &&
+           !this_copy_only && target_use_earlier_copy(repository, &build->plan, &ignored) == ERR_OK)
         fprintf(stderr, "%s\nStarting again from the earlier copy %s.\n", err->text,
                 build->plan.manifest.name);
     if (code != ERR_OK && damage.in_log && damage.whole_until_us)

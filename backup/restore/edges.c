@@ -7,7 +7,7 @@
 
 #define PIECES_MAX 32 /* WAL also moves on without transactions */
 
-static bool visit(void *context, const struct log_entry *entry)
+static bool visit_entry(void *context, const struct log_entry *entry)
 {
     struct restore_plan *plan = context;
     bool kept = position_contains(&plan->until, entry->after);
@@ -19,14 +19,14 @@ static bool visit(void *context, const struct log_entry *entry)
     return kept;
 }
 
-static bool scan(struct repository *repository, struct restore_plan *plan, size_t index)
+static bool scan_piece(struct repository *repository, struct restore_plan *plan, size_t index)
 {
     struct piece_reader *reader = piece_reader_new(repository, &plan->line, index, 1);
     struct piece_head head;
     struct error ignored;
     int plain = -1;
     bool read = reader && piece_reader_next(reader, &head, &plain, &ignored) == ERR_OK &&
-                plan->log->scan(&head, plain, true, visit, plan, &ignored) == ERR_OK;
+                plan->log->scan(&head, plain, true, visit_entry, plan, &ignored) == ERR_OK;
 
     io_close(&plain);
     piece_reader_free(reader);
@@ -55,13 +55,13 @@ void edges_find(struct repository *repository, struct restore_plan *plan)
                          &plan->until, &found, &ignored) == ERR_OK &&
         found.exists)
         for (size_t i = 0; !plan->kept[0] && i < PIECES_MAX && run.first + i <= found.index; i++)
-            if (!scan(repository, plan, found.index - i))
+            if (!scan_piece(repository, plan, found.index - i))
                 break;
     if (!plan->removed[0] &&
         inventory_search(repository, line, (struct piece_range){last, run.last}, begins_within, &plan->until,
                          &found, &ignored) == ERR_OK &&
         found.exists)
         for (size_t i = 0; !plan->removed[0] && i < PIECES_MAX && found.index + i <= run.last; i++)
-            if (!scan(repository, plan, found.index + i))
+            if (!scan_piece(repository, plan, found.index + i))
                 break;
 }

@@ -22,7 +22,7 @@ union descriptor_room {
 static int progress_socket = -1;
 
 /* A failure shows at the next receive. */
-static void transmit(int socket, void *data, size_t size, int fd)
+static void send_message(int socket, void *data, size_t size, int fd)
 {
     union descriptor_room room = {
         .header = {.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
@@ -36,7 +36,7 @@ static void transmit(int socket, void *data, size_t size, int fd)
         shutdown(socket, SHUT_RDWR);
 }
 
-static enum error_code receive(int socket, void *data, size_t size, int *fd, struct error *err)
+static enum error_code receive_message(int socket, void *data, size_t size, int *fd, struct error *err)
 {
     union descriptor_room room;
     struct msghdr message = {.msg_iov = &(struct iovec){data, size},
@@ -55,13 +55,14 @@ static enum error_code receive(int socket, void *data, size_t size, int *fd, str
     return ERR_OK;
 }
 
-static enum error_code ask(const struct feed *feed, int request, int *fd, struct answer *answer,
-                           struct error *err)
+static enum error_code ask_feeder(const struct feed *feed, int request, int *fd, struct answer *answer,
+                                  struct error *err)
 {
     enum error_code code;
 
-    transmit(feed->socket, &request, sizeof request, *fd);
-    while ((code = receive(feed->socket, answer, sizeof *answer, fd, err)) == ERR_OK && !answer->final)
+    send_message(feed->socket, &request, sizeof request, *fd);
+    while ((code = receive_message(feed->socket, answer, sizeof *answer, fd, err)) == ERR_OK &&
+           !answer->final)
         task_advance(request == NEXT_PIECE ? 0 : answer->advanced);
     if (code != ERR_OK || answer->result.code == ERR_OK)
         return code;
@@ -72,7 +73,7 @@ enum error_code feed_stream(struct feed *feed, unsigned stream, int out, struct 
 {
     struct answer answer;
 
-    return ask(feed, (int)stream, &out, &answer, err);
+    return ask_feeder(feed, (int)stream, &out, &answer, err);
 }
 
 enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plain, struct error *err)
@@ -81,7 +82,7 @@ enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plai
     enum error_code code;
 
     *plain = -1;
-    code = ask(feed, NEXT_PIECE, plain, &answer, err);
+    code = ask_feeder(feed, NEXT_PIECE, plain, &answer, err);
     if (*plain >= 0)
         *head = answer.head;
     return code;
@@ -92,7 +93,7 @@ static void pass_progress(uint64_t bytes)
     static struct answer answer;
 
     answer.advanced = bytes;
-    transmit(progress_socket, &answer, offsetof(struct answer, result), -1);
+    send_message(progress_socket, &answer, offsetof(struct answer, result), -1);
 }
 
 void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan,
@@ -106,7 +107,7 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
 
     progress_socket = socket;
     task_divert_progress(pass_progress);
-    while (reader && receive(socket, &request, sizeof request, &out, NULL) == ERR_OK) {
+    while (reader && receive_message(socket, &request, sizeof request, &out, NULL) == ERR_OK) {
         int plain = -1;
 
         if ((unsigned)request < plan->manifest.stream_count) {
@@ -120,7 +121,7 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
                 damage->whole_until_us = answer.head.time_us;
         }
         io_close(&out);
-        transmit(socket, &answer, sizeof answer, plain);
+        send_message(socket, &answer, sizeof answer, plain);
         io_close(&plain);
     }
     task_divert_progress(NULL);

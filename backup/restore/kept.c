@@ -71,7 +71,7 @@ static bool is_away(const struct kept *kept)
     return kept->stage == KEPT_LENT || kept->stage == KEPT_GIVEN;
 }
 
-static enum error_code cannot(const char *verb, const char *path, struct error *err)
+static enum error_code file_error(const char *verb, const char *path, struct error *err)
 {
     return error_set(err, ERR_IO, "cannot %s %s: %s", verb, path, strerror(errno));
 }
@@ -106,9 +106,9 @@ static enum error_code write_record(void *context, struct error *err)
     written = !text.failed && note_write_public(path.text, text.data);
     text_free(&text);
     if (!written)
-        return cannot("write", path.text, err);
+        return file_error("write", path.text, err);
     if (!file_remove(key.text))
-        return cannot("remove", key.text, err);
+        return file_error("remove", key.text, err);
     return ERR_OK;
 }
 
@@ -119,7 +119,7 @@ static enum error_code remove_tree(void *context, struct error *err)
     return links_remove(tree_of(context, &tree), err);
 }
 
-static enum error_code remove_all(void *context, struct error *err)
+static enum error_code remove_kept_data(void *context, struct error *err)
 {
     struct job *job = context;
     struct kept_path record = file_of(job->shelf, job->kept->number, RECORD);
@@ -130,13 +130,13 @@ static enum error_code remove_all(void *context, struct error *err)
     }
     TRY(remove_tree(job, err));
     if (unlink(record.text) != 0 && errno != ENOENT)
-        return cannot("remove", record.text, err);
+        return file_error("remove", record.text, err);
     unlink(file_of(job->shelf, job->kept->number, RECORD ".new").text);
     memset(job->kept, 0, sizeof *job->kept);
     return ERR_OK;
 }
 
-static enum error_code tidy(struct job *job, struct error *err)
+static enum error_code tidy_kept_data(struct job *job, struct error *err)
 {
     struct kept *kept = job->kept;
     bool committed = access(file_of(job->shelf, kept->number, KEY).text, F_OK) == 0;
@@ -145,7 +145,7 @@ static enum error_code tidy(struct job *job, struct error *err)
         kept->stage = KEPT_WHOLE;
     /* The agent removes its note when the cluster adopts the data. */
     if (kept->stage == KEPT_VOID || (kept->stage == KEPT_GIVEN && !job->shelf->unfinished))
-        return remove_all(job, err);
+        return remove_kept_data(job, err);
     if (!job->shelf->unfinished && (kept->pending || kept->stage == KEPT_LENT)) {
         kept->pending = false;
         kept->stage = KEPT_WHOLE;
@@ -204,10 +204,10 @@ static enum error_code read_shelf(void *context, struct error *err)
     snprintf(shelf->root, sizeof shelf->root, "%.*s", (int)sizeof shelf->root - 1,
              access(inside.text, F_OK) == 0 ? inside.text : in_datadir(shelf, "", BESIDE).text);
     if (!(folder = opendir(shelf->root)))
-        return errno == ENOENT ? ERR_OK : cannot("read", shelf->root, err);
+        return errno == ENOENT ? ERR_OK : file_error("read", shelf->root, err);
     job->kept = shelf->list;
     while (code == ERR_OK && job->kept < shelf->list + RESTORE_KEPT_MAX && (entry = readdir(folder)))
-        if (read_record(shelf, entry->d_name, job->kept) && (code = tidy(job, err)) == ERR_OK)
+        if (read_record(shelf, entry->d_name, job->kept) && (code = tidy_kept_data(job, err)) == ERR_OK)
             job->kept += job->kept->number != 0;
     closedir(folder);
     return code;
@@ -220,7 +220,7 @@ static enum error_code try_link(void *context, struct error *err)
 
     unlink(trial.text);
     if (!file_make_folders(shelf->root, 0700) || link(key.text, trial.text) != 0 || unlink(trial.text) != 0)
-        return cannot("make hard links in", shelf->root, err);
+        return file_error("make hard links in", shelf->root, err);
     return ERR_OK;
 }
 
@@ -261,12 +261,12 @@ static enum error_code run_server(const struct job *job, bool revives, struct er
     return code;
 }
 
-static enum error_code prove(void *context, struct error *err)
+static enum error_code prove_kept_data(void *context, struct error *err)
 {
     return run_server(context, false, err);
 }
 
-static enum error_code commit(void *context, struct error *err)
+static enum error_code commit_kept_data(void *context, struct error *err)
 {
     struct job *job = context;
     struct kept_path key = in_datadir(job->shelf, "/", kind_of(job->shelf)->key),
@@ -274,14 +274,14 @@ static enum error_code commit(void *context, struct error *err)
 
     TRY(write_record(job, err));
     if (rename(key.text, taken.text) != 0)
-        return cannot("move", key.text, err);
+        return file_error("move", key.text, err);
     job->kept->stage = KEPT_WHOLE;
     if (!file_sync_folder_of(taken.text) || !file_sync_folder_of(key.text))
-        return cannot("sync", taken.text, err);
+        return file_error("sync", taken.text, err);
     return write_record(job, err);
 }
 
-static enum error_code stage(void *context, struct error *err)
+static enum error_code stage_kept_data(void *context, struct error *err)
 {
     struct job *job = context;
     struct tree tree;
@@ -291,13 +291,13 @@ static enum error_code stage(void *context, struct error *err)
     return links_stage(tree_of(job, &tree), err);
 }
 
-static enum error_code disown(void *context, struct error *err)
+static enum error_code disown_kept_data(void *context, struct error *err)
 {
     struct job *job = context;
     struct kept_path key = in_datadir(job->shelf, "/", kind_of(job->shelf)->key);
 
     if (!file_remove(key.text))
-        return cannot("remove", key.text, err);
+        return file_error("remove", key.text, err);
     job->kept->stage = KEPT_WHOLE;
     return write_record(job, err);
 }
@@ -325,15 +325,17 @@ static enum error_code tell_agent(const struct shelf *shelf, struct error *err)
     return code;
 }
 
-static enum error_code run(struct shelf *shelf, struct kept *kept, command_work *work, struct error *err)
+static enum error_code run_as_server(struct shelf *shelf, struct kept *kept, command_work *work,
+                                     struct error *err)
 {
     return restore_as_server(shelf->swap->command, work, &(struct job){.shelf = shelf, .kept = kept}, err);
 }
 
 /* Updates the agent's note even after an error, since the change may have been made by then. */
-static enum error_code change(struct shelf *shelf, struct kept *kept, command_work *work, struct error *err)
+static enum error_code change_kept_data(struct shelf *shelf, struct kept *kept, command_work *work,
+                                        struct error *err)
 {
-    enum error_code code = run(shelf, kept, work, err);
+    enum error_code code = run_as_server(shelf, kept, work, err);
     struct error later;
 
     return tell_agent(shelf, code == ERR_OK ? err : &later) == ERR_OK ? code : err->code;
@@ -349,7 +351,7 @@ enum error_code shelf_open(const struct swap *swap, struct shelf **out, struct e
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     shelf->swap = swap;
     shelf->unfinished = swap_has_note(swap, RESTORE_NOTE_FILE);
-    TRY(run(shelf, NULL, read_shelf, err));
+    TRY(run_as_server(shelf, NULL, read_shelf, err));
     return tell_agent(shelf, err);
 }
 
@@ -360,7 +362,7 @@ void shelf_close(struct shelf *shelf)
     if (!shelf)
         return;
     task_clean_up();
-    run(shelf, NULL, remove_empty, &ignored);
+    run_as_server(shelf, NULL, remove_empty, &ignored);
     rmdir(in_datadir(shelf, "", BESIDE).text);
     munmap(shelf, sizeof *shelf);
 }
@@ -404,13 +406,14 @@ enum error_code shelf_prepare(struct shelf *shelf, struct error *err)
                          RESTORE_KEPT_MAX);
     rmdir(beside.text);
     if (access(shelf->root, F_OK) == 0)
-        return run(shelf, NULL, try_link, err);
-    if (!kind_of(shelf)->confined && make_beside(shelf) && run(shelf, NULL, try_link, err) == ERR_OK)
+        return run_as_server(shelf, NULL, try_link, err);
+    if (!kind_of(shelf)->confined && make_beside(shelf) &&
+        run_as_server(shelf, NULL, try_link, err) == ERR_OK)
         return ERR_OK;
     rmdir(beside.text);
     snprintf(shelf->root, sizeof shelf->root, "%.*s", (int)sizeof shelf->root - 1,
              in_datadir(shelf, "/", kind_of(shelf)->shelf).text);
-    return run(shelf, NULL, try_link, err);
+    return run_as_server(shelf, NULL, try_link, err);
 }
 
 static uint64_t number_in(const char *text)
@@ -471,25 +474,26 @@ enum error_code kept_link(struct shelf *shelf, struct kept *kept, struct error *
 {
     task_phase("keeping the present data", 0);
     kept->usable = false;
-    return run(shelf, kept, link_tree, err);
+    return run_as_server(shelf, kept, link_tree, err);
 }
 
 enum error_code kept_prove(struct shelf *shelf, struct kept *kept, struct error *err)
 {
     task_phase("trying a server on the kept data", 0);
-    return run(shelf, kept, prove, err);
+    return run_as_server(shelf, kept, prove_kept_data, err);
 }
 
 enum error_code kept_commit(struct shelf *shelf, struct kept *kept, struct error *err)
 {
-    return change(shelf, kept, commit, err);
+    return change_kept_data(shelf, kept, commit_kept_data, err);
 }
 
 enum error_code kept_stage(struct shelf *shelf, struct kept *kept, const struct position *ends,
                            size_t end_count, struct error *err)
 {
     task_phase("preparing the kept data", 0);
-    return restore_as_server(shelf->swap->command, stage, &(struct job){shelf, kept, ends, end_count}, err);
+    return restore_as_server(shelf->swap->command, stage_kept_data,
+                             &(struct job){shelf, kept, ends, end_count}, err);
 }
 
 enum error_code kept_lend(struct shelf *shelf, struct kept *kept, struct error *err)
@@ -501,14 +505,14 @@ enum error_code kept_lend(struct shelf *shelf, struct kept *kept, struct error *
 enum error_code kept_give(struct shelf *shelf, struct kept *kept, struct error *err)
 {
     kept->stage = KEPT_GIVEN;
-    TRY(run(shelf, kept, write_record, err));
-    return run(shelf, kept, remove_tree, err);
+    TRY(run_as_server(shelf, kept, write_record, err));
+    return run_as_server(shelf, kept, remove_tree, err);
 }
 
 enum error_code kept_take_back(struct shelf *shelf, struct kept *kept, struct error *err)
 {
     if (kept->stage == KEPT_LENT)
-        return change(shelf, kept, disown, err);
+        return change_kept_data(shelf, kept, disown_kept_data, err);
     TRY(kept_link(shelf, kept, err));
     kept_prove(shelf, kept, err); /* there is no better copy, whatever that shows */
     TRY(task_check(err));
@@ -517,10 +521,10 @@ enum error_code kept_take_back(struct shelf *shelf, struct kept *kept, struct er
 
 enum error_code kept_save(struct shelf *shelf, struct kept *kept, struct error *err)
 {
-    return change(shelf, kept, write_record, err);
+    return change_kept_data(shelf, kept, write_record, err);
 }
 
 enum error_code kept_remove(struct shelf *shelf, struct kept *kept, struct error *err)
 {
-    return change(shelf, kept, remove_all, err);
+    return change_kept_data(shelf, kept, remove_kept_data, err);
 }

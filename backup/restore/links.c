@@ -32,7 +32,7 @@ struct entry {
     struct stat facts;
 };
 
-static struct path joined(const char *first, const char *between, const char *last)
+static struct path joined_path(const char *first, const char *between, const char *last)
 {
     struct path path;
 
@@ -41,7 +41,7 @@ static struct path joined(const char *first, const char *between, const char *la
     return path;
 }
 
-static bool cannot(const struct walk *walk, const char *verb, const char *path)
+static bool fail_walk(const struct walk *walk, const char *verb, const char *path)
 {
     error_set(walk->err, ERR_IO, "cannot %s %s: %s", verb, path, strerror(errno));
     return false;
@@ -61,10 +61,10 @@ static bool cut_apart(const struct walk *walk, char *path)
 /* The folders above it go too, unless they hold more. */
 static bool remove_apart(const struct walk *walk, const char *place)
 {
-    struct path path = joined(place, "", walk->order->apart);
+    struct path path = joined_path(place, "", walk->order->apart);
 
     if (!file_remove_tree(path.text))
-        return cannot(walk, "remove", path.text);
+        return fail_walk(walk, "remove", path.text);
     do
         *strrchr(path.text, '/') = '\0';
     while (strlen(path.text) > strlen(place) && rmdir(path.text) == 0);
@@ -76,7 +76,7 @@ static bool link_file(struct walk *walk, const char *from, const char *to)
     struct stat facts;
 
     if (link(from, to) != 0 || lstat(to, &facts) != 0)
-        return cannot(walk, "make a hard link to", from);
+        return fail_walk(walk, "make a hard link to", from);
     walk->bytes += (uint64_t)facts.st_blocks * 512;
     return true;
 }
@@ -89,7 +89,7 @@ static bool is_mounted(const char *path)
     if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, 0, &facts) == 0 &&
         (facts.stx_attributes & STATX_ATTR_MOUNT_ROOT))
         return true;
-    return stat(path, &own) == 0 && stat(joined(path, "/", "..").text, &above) == 0 &&
+    return stat(path, &own) == 0 && stat(joined_path(path, "/", "..").text, &above) == 0 &&
            own.st_dev != above.st_dev;
 }
 
@@ -98,10 +98,11 @@ static bool walk_folder(struct walk *walk, const char *from, const char *to, con
 /* The way there comes first, so that a removal finds whatever a crash has left. */
 static bool take_folder_apart(struct walk *walk, const struct entry *entry, const char *place)
 {
-    struct path apart = joined(place, "", walk->purpose == WALK_KEEP ? walk->order->apart : LINKS_STAGED);
+    struct path apart =
+        joined_path(place, "", walk->purpose == WALK_KEEP ? walk->order->apart : LINKS_STAGED);
 
     if (symlink(apart.text, entry->to.text) != 0)
-        return cannot(walk, "create", entry->to.text);
+        return fail_walk(walk, "create", entry->to.text);
     return walk_folder(walk, entry->from.text, apart.text, entry->relative.text);
 }
 
@@ -112,15 +113,15 @@ static bool take_folder_that_may_be_apart(struct walk *walk, const struct entry 
 
     if (walk->purpose == WALK_KEEP ? is_link || is_mounted(entry->from.text)
                                    : walk->purpose == WALK_STAGE && is_log) {
-        if (!realpath(joined(walk->order->datadir, "/", entry->relative.text).text, place.text))
-            return cannot(walk, "find", entry->from.text);
+        if (!realpath(joined_path(walk->order->datadir, "/", entry->relative.text).text, place.text))
+            return fail_walk(walk, "find", entry->from.text);
         return take_folder_apart(walk, entry, place.text);
     }
     if (!is_link)
         return walk_folder(walk, entry->from.text, entry->to.text, entry->relative.text);
     errno = EINVAL;
     if (readlink(entry->from.text, place.text, sizeof place.text - 1) < 0 || !cut_apart(walk, place.text))
-        return walk->purpose == WALK_REMOVE || cannot(walk, "follow", entry->from.text);
+        return walk->purpose == WALK_REMOVE || fail_walk(walk, "follow", entry->from.text);
     return walk->purpose == WALK_REMOVE ? remove_apart(walk, place.text)
                                         : take_folder_apart(walk, entry, place.text);
 }
@@ -135,22 +136,22 @@ static bool take_pointer(struct walk *walk, const struct entry *entry)
     folder = file;
     errno = EINVAL;
     if (file.text[0] != '/')
-        return walk->purpose == WALK_REMOVE || cannot(walk, "follow", entry->from.text);
+        return walk->purpose == WALK_REMOVE || fail_walk(walk, "follow", entry->from.text);
     name = strrchr(file.text, '/');
     folder.text[name - file.text] = '\0';
     if (walk->purpose != WALK_KEEP && !cut_apart(walk, folder.text))
-        return walk->purpose == WALK_REMOVE || cannot(walk, "follow", entry->from.text);
+        return walk->purpose == WALK_REMOVE || fail_walk(walk, "follow", entry->from.text);
     if (walk->purpose == WALK_REMOVE)
         return remove_apart(walk, folder.text);
     if (walk->purpose == WALK_KEEP)
-        folder = joined(folder.text, "", walk->order->apart);
-    linked = joined(folder.text, "", name);
+        folder = joined_path(folder.text, "", walk->order->apart);
+    linked = joined_path(folder.text, "", name);
     if (!note_write_public(entry->to.text, linked.text) || !file_make_folders(folder.text, 0700))
-        return cannot(walk, "make room for", linked.text);
+        return fail_walk(walk, "make room for", linked.text);
     if (walk->purpose == WALK_STAGE)
-        linked = joined(linked.text, "", LINKS_STAGED + 1);
+        linked = joined_path(linked.text, "", LINKS_STAGED + 1);
     return link_file(walk, file.text, linked.text) &&
-           (file_sync_folder_of(linked.text) || cannot(walk, "sync", linked.text));
+           (file_sync_folder_of(linked.text) || fail_walk(walk, "sync", linked.text));
 }
 
 static bool take_entry(struct walk *walk, const struct entry *entry)
@@ -172,7 +173,7 @@ static bool take_entry(struct walk *walk, const struct entry *entry)
         return true;
     /* No rebuild and no restore removes what any other symbolic link leads to. */
     if (S_ISLNK(entry->facts.st_mode) && realpath(entry->from.text, target.text))
-        return symlink(target.text, entry->to.text) == 0 || cannot(walk, "create", entry->to.text);
+        return symlink(target.text, entry->to.text) == 0 || fail_walk(walk, "create", entry->to.text);
     return !S_ISREG(entry->facts.st_mode) || link_file(walk, entry->from.text, entry->to.text);
 }
 
@@ -184,23 +185,24 @@ static bool walk_folder(struct walk *walk, const char *from, const char *to, con
     struct entry entry;
 
     if (!folder)
-        return (removing && errno == ENOENT) || cannot(walk, "read", from);
+        return (removing && errno == ENOENT) || fail_walk(walk, "read", from);
     if (!removing && !file_make_folders(to, 0700))
-        well = cannot(walk, "create", to);
+        well = fail_walk(walk, "create", to);
     while (well && (errno = 0, found = readdir(folder))) {
         if (found->d_name[0] == '.')
             continue;
-        entry.from = joined(from, "/", found->d_name);
-        entry.to = joined(to, "/", found->d_name);
-        entry.relative = joined(relative, relative[0] ? "/" : "", found->d_name);
+        entry.from = joined_path(from, "/", found->d_name);
+        entry.to = joined_path(to, "/", found->d_name);
+        entry.relative = joined_path(relative, relative[0] ? "/" : "", found->d_name);
         well = lstat(entry.from.text, &entry.facts) == 0 ? take_entry(walk, &entry)
-                                                         : cannot(walk, "read", entry.from.text);
+                                                         : fail_walk(walk, "read", entry.from.text);
     }
     if (well && errno)
-        well = cannot(walk, "read", from);
+        well = fail_walk(walk, "read", from);
     closedir(folder);
     task_advance(0);
-    return well && (removing || file_sync_folder_of(joined(to, "/", "any").text) || cannot(walk, "sync", to));
+    return well &&
+           (removing || file_sync_folder_of(joined_path(to, "/", "any").text) || fail_walk(walk, "sync", to));
 }
 
 enum error_code links_keep(const struct links_order *order, uint64_t *bytes, struct error *err)
@@ -216,8 +218,8 @@ enum error_code links_stage(const struct links_order *order, struct error *err)
 {
     struct walk walk = {.order = order, .purpose = WALK_STAGE, .err = err};
 
-    return walk_folder(&walk, order->tree, joined(order->datadir, "", LINKS_STAGED).text, "") ? ERR_OK
-                                                                                              : ERR_IO;
+    return walk_folder(&walk, order->tree, joined_path(order->datadir, "", LINKS_STAGED).text, "") ? ERR_OK
+                                                                                                   : ERR_IO;
 }
 
 enum error_code links_remove(const struct links_order *order, struct error *err)
@@ -225,7 +227,7 @@ enum error_code links_remove(const struct links_order *order, struct error *err)
     struct walk walk = {.order = order, .purpose = WALK_REMOVE, .err = err};
 
     return walk_folder(&walk, order->tree, "", "") &&
-                   (file_remove_tree(order->tree) || cannot(&walk, "remove", order->tree))
+                   (file_remove_tree(order->tree) || fail_walk(&walk, "remove", order->tree))
                ? ERR_OK
                : ERR_IO;
 }

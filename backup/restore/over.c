@@ -54,7 +54,7 @@ static enum error_code check_archiver(const Mha__NodeStatus *node, bool is_prima
 }
 
 /* Before the question, and again before anything is replaced. */
-static enum error_code check(const struct over *over, struct error *err)
+static enum error_code check_cluster(const struct over *over, struct error *err)
 {
     const Mha__NodeStatus *primary = open_primary(over);
 
@@ -82,8 +82,8 @@ static enum error_code check_repository(const struct over *over, struct error *e
 }
 
 /* `to` "": the best replica. */
-static enum error_code switch_over(const struct over *over, const char *to, bool only_check,
-                                   struct error *err)
+static enum error_code ask_for_switchover(const struct over *over, const char *to, bool only_check,
+                                          struct error *err)
 {
     Mha__SwitchoverRequest request = MHA__SWITCHOVER_REQUEST__INIT;
     Mha__ControlReply *reply;
@@ -101,10 +101,10 @@ static enum error_code switch_over(const struct over *over, const char *to, bool
 }
 
 /* So the old data serves until the restored server is known to run. */
-static enum error_code hand_over(const struct over *over, struct error *err)
+static enum error_code switch_to_replica(const struct over *over, struct error *err)
 {
     task_phase("switching over to a replica", 0);
-    if (switch_over(over, "", false, err) != ERR_OK)
+    if (ask_for_switchover(over, "", false, err) != ERR_OK)
         return error_prefix(
             err, "the switchover failed (see mhactl switchover --check, or run the restore on a replica)");
     return ERR_OK;
@@ -118,12 +118,12 @@ static enum error_code refuse_taking_over(const struct over *over, struct error 
 }
 
 /* It waits a while for the old primary to follow, which takes over again if the restore fails. */
-static enum error_code take_over(struct over *over, struct error *err)
+static enum error_code switch_to_this_node(struct over *over, struct error *err)
 {
     uint64_t until_us;
 
     task_phase("switching over to this node", 0);
-    if (switch_over(over, over->self->name, false, err) != ERR_OK)
+    if (ask_for_switchover(over, over->self->name, false, err) != ERR_OK)
         return refuse_taking_over(over, err);
     until_us = clock_now_us() + FOLLOW_US;
     while (over_read_status(over, err) == ERR_OK && task_pause(POLL_US, err) == ERR_OK)
@@ -157,7 +157,7 @@ static void print_course(const struct over *over)
     printf("%s\n", over->status->n_nodes > 1 ? " The other database hosts are then rebuilt from it." : "");
 }
 
-static enum error_code confirm(const struct command *command, struct error *err)
+static enum error_code confirm_with_operator(const struct command *command, struct error *err)
 {
     const char *cluster = command->settings.cluster;
     char line[256] = "", answer[256] = "";
@@ -243,7 +243,7 @@ static enum error_code prepare_keeping(struct over *over, struct error *err)
     over->keeps = !over->command->options.no_undo && (open_primary(over) || shelf_lacks_data(over->shelf));
     if (takes_over_first(over))
         TRY(check_archiver(over->self, false, err));
-    if (takes_over_first(over) && switch_over(over, over->self->name, true, err) != ERR_OK)
+    if (takes_over_first(over) && ask_for_switchover(over, over->self->name, true, err) != ERR_OK)
         return refuse_taking_over(over, err);
     if (over->keeps && shelf_prepare(over->shelf, err) != ERR_OK)
         return error_prefix(err, "the present data cannot be kept (--no-undo does without)");
@@ -277,7 +277,7 @@ static bool primary_has_all_of(const struct over *over, const struct kept *kept)
 }
 
 /* Beside a primary that has gone on, all that can be done is to let this node be rebuilt. */
-static enum error_code repair(struct over *over, struct error *err)
+static enum error_code repair_node(struct over *over, struct error *err)
 {
     bool is_replica = open_primary(over) && open_primary(over) != over->self;
     struct kept *away = shelf_find_away(over->shelf), *spare = NULL;
@@ -304,7 +304,7 @@ static enum error_code repair(struct over *over, struct error *err)
                ", which is used up: %s has gone on from that data.",
                spare->number, open_primary(over)->name);
     printf("\n");
-    code = confirm(over->command, err);
+    code = confirm_with_operator(over->command, err);
     if (code == ERR_OK)
         code = over_take_lock(over, &lock, err);
     if (code == ERR_OK)
@@ -354,14 +354,14 @@ static enum error_code plan_restore(struct over *over, struct error *err)
     return over_print_loss(over, err);
 }
 
-static enum error_code agree(struct over *over, struct error *err)
+static enum error_code plan_and_confirm(struct over *over, struct error *err)
 {
     TRY(over_read_status(over, err));
     over->without_primary = !open_primary(over);
     TRY(open_files(over, err));
     TRY(find_source(over, err));
-    TRY(repair(over, err));
-    TRY(check(over, err));
+    TRY(repair_node(over, err));
+    TRY(check_cluster(over, err));
     TRY(prepare_keeping(over, err));
     swap_close(&over->swap); /* a rebuild need not wait for an answer */
     TRY(repository_open(&over->command->settings, &over->repository, err));
@@ -369,11 +369,11 @@ static enum error_code agree(struct over *over, struct error *err)
     TRY((over->source ? plan_undo : plan_restore)(over, err));
     print_course(over);
     over_print_keeping(over);
-    return confirm(over->command, err);
+    return confirm_with_operator(over->command, err);
 }
 
 /* Another command may have changed the shelf while this one waited for its answer. */
-static enum error_code open_again(struct over *over, struct error *err)
+static enum error_code reopen_files(struct over *over, struct error *err)
 {
     uint64_t source = over->source ? over->source->number : 0;
     bool keeps = over->keeps;
@@ -390,7 +390,7 @@ static enum error_code open_again(struct over *over, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code build(struct over *over, struct error *err)
+static enum error_code build_data(struct over *over, struct error *err)
 {
     const Mha__NodeStatus *primary = status_primary(over->status);
     struct restore_plan *plan = &over->plan;
@@ -400,7 +400,7 @@ static enum error_code build(struct over *over, struct error *err)
     struct restore_place place = {
         .directory = over->swap.staged, .in_place = true, .running = is_known ? running : NULL};
     struct text advice = {0};
-    enum error_code code = open_again(over, err);
+    enum error_code code = reopen_files(over, err);
 
     if (code == ERR_OK)
         code = over->source
@@ -412,17 +412,17 @@ static enum error_code build(struct over *over, struct error *err)
     return code == ERR_OK ? swap_check(&over->swap, err) : code;
 }
 
-static enum error_code restore(struct over *over, struct error *err)
+static enum error_code restore_cluster(struct over *over, struct error *err)
 {
-    TRY(agree(over, err));
-    TRY(build(over, err));
+    TRY(plan_and_confirm(over, err));
+    TRY(build_data(over, err));
     TRY(over_read_status(over, err));
-    TRY(check(over, err));
+    TRY(check_cluster(over, err));
     TRY(task_check(err));
     if (hands_over_first(over))
-        TRY(hand_over(over, err));
+        TRY(switch_to_replica(over, err));
     if (takes_over_first(over))
-        TRY(take_over(over, err));
+        TRY(switch_to_this_node(over, err));
     TRY(over_switch(over, err));
     task_show_progress(NULL); /* it would overwrite the last line */
     printf("Restored: %s is the primary (epoch %" PRIu64 ").%s\n", status_primary(over->status)->name,
@@ -434,8 +434,9 @@ static enum error_code restore(struct over *over, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code run(struct command *command,
-                           enum error_code (*work)(struct over *over, struct error *err), struct error *err)
+static enum error_code run_as_root(struct command *command,
+                                   enum error_code (*work)(struct over *over, struct error *err),
+                                   struct error *err)
 {
     struct over over = {.command = command, .swap.lock = -1};
     enum error_code code =
@@ -456,10 +457,10 @@ enum error_code restore_over(struct command *command, struct error *err)
         return error_set(err, ERR_INVALID,
                          "--over restores this cluster's own backups; for others, use --into DIRECTORY or "
                          "mhactl setup --from");
-    return run(command, restore, err);
+    return run_as_root(command, restore_cluster, err);
 }
 
-static enum error_code release(struct over *over, struct error *err)
+static enum error_code release_kept_data(struct over *over, struct error *err)
 {
     const char *name = over->command->options.argument;
     struct kept *kept;
@@ -478,7 +479,7 @@ static enum error_code release(struct over *over, struct error *err)
         "This deletes the data that this host had at %s, %.0f MB in %s. There may be no other copy of it.\n",
         moment_format(kept->time_us).text, kept->bytes / 1e6,
         kept->stage == KEPT_WHOLE ? kept_path(over->shelf, kept).text : over->swap.places.datadir);
-    TRY(confirm(over->command, err));
+    TRY(confirm_with_operator(over->command, err));
     TRY(kept_remove(over->shelf, kept, err));
     printf("Released.\n");
     return ERR_OK;
@@ -488,5 +489,5 @@ enum error_code over_release(struct command *command, struct error *err)
 {
     if (!command->options.argument)
         return error_set(err, ERR_INVALID, "name the kept data by its number, which mhactl status shows");
-    return run(command, release, err);
+    return run_as_root(command, release_kept_data, err);
 }

@@ -44,7 +44,7 @@ enum error_code over_read_status(struct over *over, struct error *err)
 
 enum request { REQUEST_CHECK, REQUEST_BEGIN, REQUEST_CANCEL };
 
-static enum error_code ask(const struct over *over, enum request what, struct error *err)
+static enum error_code ask_agent(const struct over *over, enum request what, struct error *err)
 {
     Mha__RestoreRequest request = MHA__RESTORE_REQUEST__INIT;
     Mha__ControlReply *reply;
@@ -71,7 +71,7 @@ static enum error_code ask(const struct over *over, enum request what, struct er
 
 enum error_code over_check(const struct over *over, struct error *err)
 {
-    return ask(over, REQUEST_CHECK, err);
+    return ask_agent(over, REQUEST_CHECK, err);
 }
 
 /* ---- waiting for the agents ---- */
@@ -96,7 +96,7 @@ static bool may_swap(const struct over *over)
     return under_way(over) && (under_way(over)->stopped || !needed);
 }
 
-static bool serves(const struct over *over)
+static bool serves_restored_data(const struct over *over)
 {
     return over->status->state->restored_id == over->id && status_has_open_primary(over->status);
 }
@@ -174,7 +174,7 @@ static void hold_signals(int how)
 }
 
 /* Until it has succeeded, the data directory is as it was. */
-static enum error_code stop(struct over *over, struct error *err)
+static enum error_code stop_server(struct over *over, struct error *err)
 {
     struct swap *swap = &over->swap;
     /* Galera's agent goes by the note alone, and so lets files that are still whole rejoin. */
@@ -193,7 +193,7 @@ static enum error_code stop(struct over *over, struct error *err)
     return swap_write_note(swap, RESTORE_NOTE_FILE, note, err);
 }
 
-static void stand_down(struct over *over)
+static void undo_preparations(struct over *over)
 {
     struct error ignored;
 
@@ -207,7 +207,7 @@ static void stand_down(struct over *over)
 }
 
 /* In a child that outlives the command and its terminal: half of the files are of no use to anybody. */
-static enum error_code place(void *context, struct error *err)
+static enum error_code place_data(void *context, struct error *err)
 {
     struct over *over = context;
     struct swap *swap = &over->swap;
@@ -217,9 +217,9 @@ static enum error_code place(void *context, struct error *err)
     setsid();
     hold_signals(SIG_UNBLOCK);
     task_begin();
-    code = stop(over, err);
+    code = stop_server(over, err);
     if (code != ERR_OK) {
-        stand_down(over);
+        undo_preparations(over);
         return code;
     }
     if (over->kept)
@@ -228,12 +228,12 @@ static enum error_code place(void *context, struct error *err)
     return swap_release(swap, err);
 }
 
-static enum error_code begin(struct over *over, struct error *err)
+static enum error_code begin_restore(struct over *over, struct error *err)
 {
     const Mha__Restore *restore;
 
     task_phase("taking this node out of service", 0);
-    TRY(ask(over, REQUEST_BEGIN, err));
+    TRY(ask_agent(over, REQUEST_BEGIN, err));
     TRY(over_read_status(over, err));
     restore = over->status->state->restore;
     if (!restore || restore->node != over->self->id)
@@ -251,29 +251,29 @@ static enum error_code begin(struct over *over, struct error *err)
     return ERR_OK;
 }
 
-static void cancel(const struct over *over)
+static void cancel_restore(const struct over *over)
 {
     struct error why;
 
     task_clean_up();
-    if (ask(over, REQUEST_CANCEL, &why) != ERR_OK)
+    if (ask_agent(over, REQUEST_CANCEL, &why) != ERR_OK)
         fprintf(stderr, "%s; it goes on, even if you interrupt this command again\n", why.text);
 }
 
-static enum error_code finish(struct over *over, int *lock, struct error *err)
+static enum error_code finish_restore(struct over *over, int *lock, struct error *err)
 {
     bool interrupted = task_check(err) != ERR_OK;
     enum error_code code;
 
     if (interrupted) /* while the lock still keeps the primary from stopping */
-        cancel(over);
+        cancel_restore(over);
     io_close(lock);
     task_phase("switching to the restored data", 0);
-    code = wait_until(over, serves, err);
+    code = wait_until(over, serves_restored_data, err);
     if (code != ERR_BUSY || interrupted)
         return code;
-    cancel(over);
-    return wait_until(over, serves, err);
+    cancel_restore(over);
+    return wait_until(over, serves_restored_data, err);
 }
 
 enum error_code over_switch(struct over *over, struct error *err)
@@ -282,18 +282,18 @@ enum error_code over_switch(struct over *over, struct error *err)
     bool stopped_first, placed;
     enum error_code code = over_take_lock(over, &lock, err);
 
-    if (code != ERR_OK || (code = begin(over, err)) != ERR_OK) {
+    if (code != ERR_OK || (code = begin_restore(over, err)) != ERR_OK) {
         io_close(&lock);
         fprintf(stderr, "No data was changed.\n");
         return code;
     }
     stopped_first = under_way(over)->stopped;
     hold_signals(SIG_BLOCK);
-    code = command_work_as((struct command_user){geteuid(), getegid()}, place, over, err);
+    code = command_work_as((struct command_user){geteuid(), getegid()}, place_data, over, err);
     hold_signals(SIG_UNBLOCK);
     placed = code == ERR_OK;
     if (placed)
-        code = finish(over, &lock, err);
+        code = finish_restore(over, &lock, err);
     io_close(&lock);
     if (code == ERR_OK)
         return ERR_OK;

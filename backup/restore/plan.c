@@ -18,7 +18,7 @@ struct nearest {
     char options[256]; /* "": none so far */
 };
 
-static bool suggest(struct nearest *nearest, const char *text, uint64_t time_us)
+static bool suggest_target(struct nearest *nearest, const char *text, uint64_t time_us)
 {
     uint64_t distance_us =
         time_us > nearest->wanted_us ? time_us - nearest->wanted_us : nearest->wanted_us - time_us;
@@ -39,7 +39,7 @@ static bool suggest(struct nearest *nearest, const char *text, uint64_t time_us)
 
 static bool suggest_time(struct nearest *nearest, uint64_t time_us)
 {
-    return suggest(nearest, moment_format(time_us).text, time_us);
+    return suggest_target(nearest, moment_format(time_us).text, time_us);
 }
 
 /* What can be restored begins where a copy ends, and ends where the log does. */
@@ -51,7 +51,7 @@ static void suggest_edges(struct nearest *nearest)
 
     for (size_t i = line->piece_count; i-- > 0;)
         if (i + 1 == line->piece_count)
-            suggest(nearest, "latest", line->pieces[i].time_us);
+            suggest_target(nearest, "latest", line->pieces[i].time_us);
         else if (chain_follows_gap(line->pieces, i + 1) &&
                  repository_read_head(nearest->repository, line->name, &line->pieces[i], &head, &ignored) ==
                      ERR_OK)
@@ -73,8 +73,8 @@ static enum error_code name_nearest(struct nearest *nearest, const struct line_n
         nearest->names_line = i + 1 < count;
         TRY(repository_read_line(nearest->repository, names[i], false, &nearest->trial.line, err));
         if (names[i].number == nearest->refused->line.name.number && nearest->refused->instead[0])
-            suggest(nearest, nearest->refused->instead, nearest->refused->instead_us);
-        if (strcasecmp(text, "latest") == 0 || !suggest(nearest, text, nearest->wanted_us))
+            suggest_target(nearest, nearest->refused->instead, nearest->refused->instead_us);
+        if (strcasecmp(text, "latest") == 0 || !suggest_target(nearest, text, nearest->wanted_us))
             suggest_edges(nearest);
         line_free(&nearest->trial.line);
     }

@@ -39,7 +39,7 @@ struct seed {
 
 /* ---- the cluster ---- */
 
-static enum error_code look(struct seed *seed, struct error *err)
+static enum error_code read_status(struct seed *seed, struct error *err)
 {
     Mha__StatusRequest request = MHA__STATUS_REQUEST__INIT;
     const Mha__StatusReply *status;
@@ -109,9 +109,9 @@ static enum error_code check_history(const struct seed *seed, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code check(struct seed *seed, struct error *err)
+static enum error_code check_seed(struct seed *seed, struct error *err)
 {
-    TRY(look(seed, err));
+    TRY(read_status(seed, err));
     TRY(check_node(seed, err));
     return check_history(seed, err);
 }
@@ -120,12 +120,12 @@ static enum error_code wait_until_admitted(struct seed *seed, struct error *err)
 {
     uint64_t until_us = clock_now_us() + ADMITTED_US;
 
-    while ((look(seed, err) != ERR_OK || !seed->primary) && clock_now_us() < until_us)
+    while ((read_status(seed, err) != ERR_OK || !seed->primary) && clock_now_us() < until_us)
         TRY(task_pause(POLL_US, err));
     return ERR_OK;
 }
 
-static enum error_code ask(const struct seed *seed, Mha__RebuildAction action, struct error *err)
+static enum error_code ask_agent(const struct seed *seed, Mha__RebuildAction action, struct error *err)
 {
     Mha__RebuildRequest request = MHA__REBUILD_REQUEST__INIT;
     Mha__ControlReply *reply;
@@ -139,12 +139,12 @@ static enum error_code ask(const struct seed *seed, Mha__RebuildAction action, s
 
 static enum error_code wait_for_end(struct seed *seed, struct error *err)
 {
-    enum error_code code = look(seed, err);
+    enum error_code code = read_status(seed, err);
     uint64_t id = code == ERR_OK && seed->exclusion ? seed->exclusion->id : 0;
 
     while (code == ERR_OK && seed->exclusion && seed->exclusion->id == id)
         if ((code = task_pause(POLL_US, err)) == ERR_OK)
-            code = look(seed, err);
+            code = read_status(seed, err);
     return code;
 }
 
@@ -155,7 +155,7 @@ static enum error_code end_earlier_rebuild(struct seed *seed, struct error *err)
         return ERR_OK;
     task_phase("cancelling the earlier rebuild", 0);
     if (!seed->exclusion->cancelled)
-        TRY(ask(seed, MHA__REBUILD_ACTION__REBUILD_CANCEL, err));
+        TRY(ask_agent(seed, MHA__REBUILD_ACTION__REBUILD_CANCEL, err));
     return wait_for_end(seed, err);
 }
 
@@ -167,7 +167,7 @@ static enum error_code begin_rebuild(struct seed *seed, struct error *err)
     bool asked = false;
 
     task_phase("waiting for the node to leave the sync set", 0);
-    while (look(seed, err) == ERR_OK) {
+    while (read_status(seed, err) == ERR_OK) {
         if (is_in_phase(seed, RESTORE_PHASE))
             return ERR_OK;
         if (check_node(seed, err) == ERR_REFUSED)
@@ -176,13 +176,13 @@ static enum error_code begin_rebuild(struct seed *seed, struct error *err)
             return error_set(err, ERR_REFUSED, "the rebuild did not begin: %s; see mhactl status",
                              refusal.text);
         if (!seed->exclusion && !asked)
-            asked = ask(seed, MHA__REBUILD_ACTION__REBUILD_START, &refusal) == ERR_OK;
+            asked = ask_agent(seed, MHA__REBUILD_ACTION__REBUILD_START, &refusal) == ERR_OK;
         if (task_pause(POLL_US, err) != ERR_OK)
             break;
     }
     if (asked) { /* or it would copy a donor later */
         task_clean_up();
-        ask(seed, MHA__REBUILD_ACTION__REBUILD_CANCEL, &refusal);
+        ask_agent(seed, MHA__REBUILD_ACTION__REBUILD_CANCEL, &refusal);
     }
     return err->code;
 }
@@ -217,7 +217,7 @@ static enum error_code start_listening(struct seed *seed, struct error *err)
 }
 
 /* Rebuilds that were cancelled meanwhile are still in the queue. */
-static bool greet(struct seed *seed, const struct rebuild_line *line)
+static bool greet_rebuild(struct seed *seed, const struct rebuild_line *line)
 {
     while ((seed->rebuild = accept4(seed->listener, NULL, NULL, SOCK_CLOEXEC)) >= 0) {
         if (restore_socket_send(seed->rebuild, line))
@@ -227,7 +227,7 @@ static bool greet(struct seed *seed, const struct rebuild_line *line)
     return false;
 }
 
-static enum error_code hear(const struct seed *seed, enum rebuild_verb verb, struct error *err)
+static enum error_code await_verb(const struct seed *seed, enum rebuild_verb verb, struct error *err)
 {
     struct rebuild_line line;
     struct words words;
@@ -244,28 +244,28 @@ static enum error_code hear(const struct seed *seed, enum rebuild_verb verb, str
     return code;
 }
 
-static enum error_code hand_over(struct seed *seed, struct error *err)
+static enum error_code hand_over_data(struct seed *seed, struct error *err)
 {
     char position[REBUILD_LINE_BYTES_MAX / 2];
 
     if (!position_format(&seed->plan.until, position, sizeof position))
         return error_set(err, ERR_REFUSED, "the backup's position is too long");
-    if (!greet(seed, &(struct rebuild_line){
-                         .verb = REBUILD_OFFER, .known = position, .mark = seed->plan.manifest.mark}))
+    if (!greet_rebuild(seed, &(struct rebuild_line){
+                                 .verb = REBUILD_OFFER, .known = position, .mark = seed->plan.manifest.mark}))
         return error_set(err, ERR_REFUSED, "the rebuild was interrupted; see mhactl status");
     task_phase("checking for errant transactions", 0);
-    if (hear(seed, REBUILD_WANT, err) != ERR_OK)
+    if (await_verb(seed, REBUILD_WANT, err) != ERR_OK)
         return error_prefix(err, "no files were replaced");
     if (swap_files(&seed->swap, true, err) != ERR_OK)
         return error_prefix(err, "%s has no usable data until this command is run again", seed->node);
     restore_socket_send(seed->rebuild, &(struct rebuild_line){.verb = REBUILD_DONE});
     task_phase("starting the server", 0);
-    return hear(seed, REBUILD_DONE, err);
+    return await_verb(seed, REBUILD_DONE, err);
 }
 
 /* ---- the course ---- */
 
-static enum error_code stage(struct seed *seed, struct error *err)
+static enum error_code stage_data(struct seed *seed, struct error *err)
 {
     const struct restore_place place = {.directory = seed->swap.staged, .in_place = true, .as_replica = true};
     struct text advice = {0};
@@ -279,7 +279,7 @@ static enum error_code stage(struct seed *seed, struct error *err)
     return code == ERR_OK ? swap_check(&seed->swap, err) : code;
 }
 
-static enum error_code supply(struct seed *seed, bool joining, struct error *err)
+static enum error_code supply_data(struct seed *seed, bool joining, struct error *err)
 {
     const struct command *command = seed->command;
 
@@ -289,15 +289,15 @@ static enum error_code supply(struct seed *seed, bool joining, struct error *err
     TRY(restore_make_plan(seed->repository, command->kind->log, "latest", NULL, &seed->plan, err));
     if (joining)
         TRY(wait_until_admitted(seed, err));
-    TRY(check(seed, err));
+    TRY(check_seed(seed, err));
     TRY(end_earlier_rebuild(seed, err));
     /* An empty server would meanwhile replicate the primary's whole log. */
     if (joining)
         TRY(begin_rebuild(seed, err));
-    TRY(stage(seed, err));
+    TRY(stage_data(seed, err));
     TRY(begin_rebuild(seed, err));
-    TRY(check(seed, err));
-    return hand_over(seed, err);
+    TRY(check_seed(seed, err));
+    return hand_over_data(seed, err);
 }
 
 static void stop_listening(struct seed *seed, const char *why)
@@ -310,7 +310,7 @@ static void stop_listening(struct seed *seed, const char *why)
     if (why && seed->rebuild >= 0)
         restore_socket_send(seed->rebuild, &failed);
     else if (why)
-        greet(seed, &failed);
+        greet_rebuild(seed, &failed);
     io_close(&seed->rebuild);
     io_close(&seed->listener);
 }
@@ -337,7 +337,7 @@ static enum error_code seed_replica(const struct command *command, bool joining,
                          "a restore replaces the server's files, so run this as root on %s itself: mhactl "
                          "rebuild --node %s --from-backup",
                          named, named);
-    code = supply(&seed, joining, err);
+    code = supply_data(&seed, joining, err);
     swap_close(&seed.swap);
     stop_listening(&seed, code == ERR_OK ? NULL : err->text);
     if (code == ERR_OK) {

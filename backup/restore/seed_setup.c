@@ -22,8 +22,8 @@ static void print_needs(const struct manifest *manifest)
     words_free(&words);
 }
 
-static enum error_code replace(const struct command *command, struct repository *repository,
-                               const struct restore_plan *plan, struct error *err)
+static enum error_code replace_data(const struct command *command, struct repository *repository,
+                                    const struct restore_plan *plan, struct error *err)
 {
     struct swap swap;
     struct text advice = {0};
@@ -63,7 +63,7 @@ enum error_code seed_for_setup(struct command *command, struct error *err)
         print_needs(&plan.manifest);
     }
     if (code == ERR_OK && !options->check)
-        code = replace(command, repository, &plan, err);
+        code = replace_data(command, repository, &plan, err);
     restore_free_plan(&plan);
     repository_close(repository);
     return code;

@@ -81,7 +81,7 @@ enum error_code swap_remove_note(const struct swap *swap, const char *name, stru
 }
 
 /* flock(2) has no descriptor to wait on. */
-static enum error_code lock(const char *path, int flags, const char *holder, int *fd, struct error *err)
+static enum error_code take_lock(const char *path, int flags, const char *holder, int *fd, struct error *err)
 {
     uint64_t until_us = clock_now_us() + LOCK_US;
     enum error_code code = ERR_OK;
@@ -207,7 +207,7 @@ static enum error_code note_places(const struct swap *swap, struct error *err)
     return code;
 }
 
-static enum error_code resolve(const char *path, char out[BACKUP_PATH_BYTES], struct error *err)
+static enum error_code resolve_datadir(const char *path, char out[BACKUP_PATH_BYTES], struct error *err)
 {
     char real[PATH_MAX];
 
@@ -225,11 +225,11 @@ static enum error_code find_places(struct swap *swap, struct error *err)
     char named[BACKUP_PATH_BYTES] = "", *datadir = swap->places.datadir;
 
     if (command->options.datadir)
-        TRY(resolve(command->options.datadir, named, err));
+        TRY(resolve_datadir(command->options.datadir, named, err));
     if (!command->settings.member) {
         error_set(err, ERR_REFUSED, "this host is not a member of a cluster");
     } else if (ask_server(command, &swap->places, err) == ERR_OK) {
-        TRY(resolve(datadir, datadir, err));
+        TRY(resolve_datadir(datadir, datadir, err));
         if (named[0] && strcmp(named, datadir) != 0)
             return error_set(err, ERR_REFUSED, "the server runs in %s, not in %s; leave out --datadir",
                              datadir, named);
@@ -257,8 +257,8 @@ static enum error_code take_turn(struct swap *swap, struct error *err)
     struct path turn = agent_file(swap, RESTORE_TURN_FILE);
 
     if (!has_launcher(swap))
-        return lock(swap->places.datadir, 0, "another restore or a rebuild", &swap->lock, err);
-    return lock(turn.text, O_CREAT | O_NOFOLLOW, "another restore", &swap->lock, err);
+        return take_lock(swap->places.datadir, 0, "another restore or a rebuild", &swap->lock, err);
+    return take_lock(turn.text, O_CREAT | O_NOFOLLOW, "another restore", &swap->lock, err);
 }
 
 enum error_code swap_open(const struct command *command, struct swap *swap, struct error *err)
@@ -296,7 +296,7 @@ enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err
 
     task_phase("replacing the server's files", 0);
     if (has_launcher(swap))
-        TRY(lock(swap->places.datadir, 0, "mha4rdb-galera", &datadir, err));
+        TRY(take_lock(swap->places.datadir, 0, "mha4rdb-galera", &datadir, err));
     swap->touched = true;
     code = run_script(swap, as_replica ? "replica" : "new", err);
     io_close(&datadir);
@@ -353,7 +353,8 @@ enum error_code swap_stop(struct swap *swap, bool cleanly, struct error *err)
                         "A restore began to replace this node's database and did not finish.\n"
                         "The agent does not use the data. Run the restore again, or rebuild this node.\n",
                         err));
-    TRY(lock(agent_file(swap, WORKER_LOCK_FILE).text, 0, "the agent's worker or a rebuild", &worker, err));
+    TRY(take_lock(agent_file(swap, WORKER_LOCK_FILE).text, 0, "the agent's worker or a rebuild", &worker,
+                  err));
     io_close(&worker);
     TRY(stop_server(&settings->database,
                     cleanly ? (uint64_t)settings->rebuild.timeout_s * 1000000u : SERVER_END_US, err));
@@ -380,7 +381,7 @@ enum error_code swap_start(struct swap *swap, struct error *err)
     if (code == ERR_REFUSED)
         return error_prefix(err, "the server has the accounts of the backup, and refuses the agent");
     if (code == ERR_OK)
-        code = resolve(now.datadir, now.datadir, err);
+        code = resolve_datadir(now.datadir, now.datadir, err);
     if (code != ERR_OK)
         return error_prefix(err, "the server does not come up");
     if (strcmp(now.datadir, swap->places.datadir) != 0)

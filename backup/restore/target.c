@@ -93,14 +93,14 @@ static bool is_too_late(struct search *search, const struct log_entry *entry)
     return committed_us(search, entry->time_us, entry->after) > time_us;
 }
 
-static void propose(struct restore_plan *plan, const char *id, uint64_t time_us)
+static void propose_target(struct restore_plan *plan, const char *id, uint64_t time_us)
 {
     snprintf(plan->instead, sizeof plan->instead, "%s%s", id[0] ? "before:" : "",
              id[0] ? id : moment_format(time_us).text);
     plan->instead_us = time_us;
 }
 
-static bool visit(void *context, const struct log_entry *entry)
+static bool visit_entry(void *context, const struct log_entry *entry)
 {
     struct search *search = context;
     const struct target *target = search->target;
@@ -116,13 +116,13 @@ static bool visit(void *context, const struct log_entry *entry)
                                                                 : strcasecmp(entry->id, target->id) == 0;
         search->plan->until_us = entry->time_us;
     } else if (search->unwatched) {
-        propose(search->plan, entry->id, target->time_us);
+        propose_target(search->plan, entry->id, target->time_us);
     }
     search->plan->until = target->kind == TARGET_AFTER && search->exact ? *entry->after : *entry->before;
     return false;
 }
 
-static enum error_code scan(struct search *search, size_t index, struct error *err)
+static enum error_code scan_piece(struct search *search, size_t index, struct error *err)
 {
     struct piece_reader *reader = piece_reader_new(search->repository, &search->plan->line, index, 1);
     int plain = -1;
@@ -132,7 +132,7 @@ static enum error_code scan(struct search *search, size_t index, struct error *e
     search->plan->until = search->head.to;
     search->passed = search->head.from;
     if (code == ERR_OK)
-        code = search->log->scan(&search->head, plain, false, visit, search, err);
+        code = search->log->scan(&search->head, plain, false, visit_entry, search, err);
     io_close(&plain);
     piece_reader_free(reader);
     return code;
@@ -169,7 +169,7 @@ static enum error_code find_transaction(struct search *search, size_t *last, str
     if (!piece.exists)
         return refuse_gap(line, 0, err);
     if (holds_target(search, &piece.head.to)) {
-        TRY(scan(search, *last, err));
+        TRY(scan_piece(search, *last, err));
         /* Any LSN is a place in the log. */
         if (search->exact || piece.head.to.kind == POSITION_TIMELINE)
             return ERR_OK;
@@ -237,7 +237,7 @@ static enum error_code find_time(struct search *search, size_t *last, struct err
         search->plan->until = head->to;
         search->passed_any = head->latest_us && piece_committed_us(search) <= time_us;
         if (code == ERR_OK && piece_committed_us(search) > time_us)
-            code = scan(search, at, err);
+            code = scan_piece(search, at, err);
         if (code == ERR_OK && chain_follows_gap(line->pieces, at) && head->time_us > time_us &&
             !search->passed_any)
             return refuse_gap(line, at, err);
@@ -292,7 +292,7 @@ static enum error_code check_gaps(struct search *search, size_t last, struct err
         code = gap_refuse(gap, err);
         if (!gap->version[0])
             text_append(err->text, sizeof err->text, " (--skip leaves it out)");
-        propose(plan, gap->version[0] ? "" : gap->first, gap->time_us);
+        propose_target(plan, gap->version[0] ? "" : gap->first, gap->time_us);
     }
     free(gaps.list);
     return code;

@@ -37,7 +37,7 @@ struct change {
     char store[PATH_MAX];
 };
 
-static bool exists(const char *path)
+static bool path_exists(const char *path)
 {
     return access(path, F_OK) == 0;
 }
@@ -80,7 +80,7 @@ static bool agent_has(const char *name, const char *value)
     return strcmp(its, value) == 0;
 }
 
-static enum error_code begin(struct change *change, struct error *err)
+static enum error_code begin_change(struct change *change, struct error *err)
 {
     char data_dir[2 * SETUP_PATH_BYTES] = "/var/lib/mha4rdb/arbiter";
     const char *cluster = change->cluster;
@@ -91,7 +91,7 @@ static enum error_code begin(struct change *change, struct error *err)
     if (!group_name_valid(cluster) || strlen(cluster) >= SETUP_NAME_BYTES || strcmp(cluster, ".") == 0 ||
         strcmp(cluster, "..") == 0)
         return error_set(err, ERR_INVALID, "\"%s\" cannot be the name of an arbiter's cluster", cluster);
-    if (exists(FILES_ARBITER)) {
+    if (path_exists(FILES_ARBITER)) {
         TRY(file_read(FILES_ARBITER, &change->old, err));
         text_add_bytes(&change->text, change->old.data, change->old.size);
         change->listed = arbiter_conf_find(change->old.data, cluster, &change->entry);
@@ -102,7 +102,7 @@ static enum error_code begin(struct change *change, struct error *err)
     return change->text.failed ? error_set(err, ERR_NO_MEMORY, "out of memory") : ERR_OK;
 }
 
-static void end(struct change *change)
+static void end_change(struct change *change)
 {
     text_free(&change->old);
     text_free(&change->text);
@@ -115,23 +115,23 @@ static bool has_store(const struct change *change)
     char lock[sizeof change->store + 16];
 
     snprintf(lock, sizeof lock, "%s/" LOCK_FILE, change->store);
-    return exists(lock);
+    return path_exists(lock);
 }
 
 /* ---- steps ---- */
 
 /* Returns whether to carry it out. */
-static bool announce(const struct change *change, const char *subject, const char *what)
+static bool announce_step(const struct change *change, const char *subject, const char *what)
 {
     fprintf(change->out, "%s%s: %s\n", change->dry_run ? "# " : "", subject, what);
     fflush(change->out);
     return !change->dry_run;
 }
 
-static enum error_code command(const struct change *change, const char *subject, const char *what,
-                               const char *const *argv, struct error *err)
+static enum error_code run_command(const struct change *change, const char *subject, const char *what,
+                                   const char *const *argv, struct error *err)
 {
-    if (announce(change, subject, what))
+    if (announce_step(change, subject, what))
         return run_capture(argv, NULL, START_MS, NULL, err);
     for (; *argv; argv++)
         fprintf(change->out, "%s%c", *argv, argv[1] ? ' ' : '\n');
@@ -140,7 +140,7 @@ static enum error_code command(const struct change *change, const char *subject,
 
 static enum error_code delete_file(const struct change *change, const char *path, struct error *err)
 {
-    if (exists(path) && announce(change, path, "delete") && unlink(path) != 0)
+    if (path_exists(path) && announce_step(change, path, "delete") && unlink(path) != 0)
         return error_set(err, ERR_IO, "%s cannot be removed: %s", path, strerror(errno));
     return ERR_OK;
 }
@@ -157,7 +157,7 @@ static enum error_code check_file(struct error *err)
 }
 
 /* ERR_REFUSED: the reply's error. *too_old: it came without a version. */
-static enum error_code ask(const ProtobufCMessage *body, bool *too_old, struct error *err)
+static enum error_code ask_arbiter(const ProtobufCMessage *body, bool *too_old, struct error *err)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     struct control_client *connection = NULL;
@@ -185,22 +185,22 @@ static bool is_running(void)
     return listens || unit_is(UNIT, "ActiveState", "active");
 }
 
-static enum error_code reload(const struct change *change, bool may_restart, struct error *err)
+static enum error_code reload_arbiter(const struct change *change, bool may_restart, struct error *err)
 {
     Mha__ReloadRequest request = MHA__RELOAD_REQUEST__INIT;
     enum error_code code;
     bool too_old;
 
-    if (!is_running() || !announce(change, UNIT, "reload"))
+    if (!is_running() || !announce_step(change, UNIT, "reload"))
         return ERR_OK;
-    code = ask(&request.base, &too_old, err);
+    code = ask_arbiter(&request.base, &too_old, err);
     if (!too_old)
         return code;
     if (!may_restart)
         return ERR_OK;
     TRY(check_file(err));
-    return command(change, UNIT, "too old to reload, so restart it; its other clusters reconnect",
-                   ARGV("systemctl", "restart", UNIT), err);
+    return run_command(change, UNIT, "too old to reload, so restart it; its other clusters reconnect",
+                       ARGV("systemctl", "restart", UNIT), err);
 }
 
 static enum error_code write_file(const struct change *change, const char *what, struct error *err)
@@ -208,14 +208,14 @@ static enum error_code write_file(const struct change *change, const char *what,
     if (change->text.failed)
         return error_set(err, ERR_NO_MEMORY, "out of memory for " FILES_ARBITER);
     if ((change->old.data && strcmp(change->old.data, change->text.data) == 0) ||
-        !announce(change, FILES_ARBITER, what))
+        !announce_step(change, FILES_ARBITER, what))
         return ERR_OK;
     return file_write(FILES_ARBITER, change->text.data, FILE_PUBLIC, err);
 }
 
-static bool put_back(const struct change *change)
+static bool put_back_file(const struct change *change)
 {
-    if (!announce(change, FILES_ARBITER, "undo the change"))
+    if (!announce_step(change, FILES_ARBITER, "undo the change"))
         return false;
     return change->old.data ? file_write(FILES_ARBITER, change->old.data, FILE_PUBLIC, NULL) == ERR_OK
                             : unlink(FILES_ARBITER) == 0;
@@ -246,7 +246,7 @@ static enum error_code check_name(const struct change *change, const struct setu
         return error_set(err, ERR_REFUSED,
                          "this is a database host of a cluster named \"%s\"; its arbiter needs another host",
                          spec->cluster);
-    if ((change->listed || exists(key_file)) && compare_key(key_file, spec->key, &same, err) != ERR_OK)
+    if ((change->listed || path_exists(key_file)) && compare_key(key_file, spec->key, &same, err) != ERR_OK)
         return err->code = ERR_REFUSED;
     if (!same && !known)
         return error_set(err, ERR_REFUSED,
@@ -273,7 +273,7 @@ static bool needs_ipv6(const struct setup_spec *spec)
     return spec->ipv6;
 }
 
-static enum error_code render(struct change *change, const struct setup_spec *spec, struct error *err)
+static enum error_code render_file(struct change *change, const struct setup_spec *spec, struct error *err)
 {
     char listen[SETUP_ADDRESS_BYTES];
 
@@ -304,7 +304,7 @@ static enum error_code write_key(const struct change *change, const char *key, s
     enum error_code code = ERR_OK;
 
     snprintf(line, sizeof line, "%s\n", key);
-    if (announce(change, change->key_file, "write the cluster's key"))
+    if (announce_step(change, change->key_file, "write the cluster's key"))
         code = file_write(change->key_file, line, FILE_SECRET, err);
     explicit_bzero(line, sizeof line);
     return code;
@@ -319,12 +319,12 @@ static void show_entry(const struct change *change)
                 change->text.data + entry.element.begin);
 }
 
-static enum error_code enable(const struct change *change, const char *unit, struct error *err)
+static enum error_code enable_unit(const struct change *change, const char *unit, struct error *err)
 {
     if (unit_is(unit, "UnitFileState", "enabled") && unit_is(unit, "ActiveState", "active"))
         return ERR_OK;
-    return command(change, unit, "start, now and at each boot", ARGV("systemctl", "enable", "--now", unit),
-                   err);
+    return run_command(change, unit, "start, now and at each boot",
+                       ARGV("systemctl", "enable", "--now", unit), err);
 }
 
 static enum error_code runs_cluster(const struct change *change, struct error *err)
@@ -332,48 +332,49 @@ static enum error_code runs_cluster(const struct change *change, struct error *e
     Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
 
     status.cluster = (char *)change->cluster;
-    return ask(&status.base, NULL, err);
+    return ask_arbiter(&status.base, NULL, err);
 }
 
-static enum error_code add(struct change *change, const struct setup_spec *spec, struct error *err)
+static enum error_code add_cluster(struct change *change, const struct setup_spec *spec, struct error *err)
 {
-    bool new_key = !change->listed && !exists(change->key_file);
+    bool new_key = !change->listed && !path_exists(change->key_file);
 
     TRY(check_name(change, spec, err));
-    TRY(render(change, spec, err));
+    TRY(render_file(change, spec, err));
     if (new_key)
         TRY(write_key(change, spec->key, err));
     TRY(write_file(change, change->listed ? "update the cluster" : "add the cluster", err));
     if (change->dry_run)
         show_entry(change);
-    if ((!change->dry_run && check_file(err)) || reload(change, runs_cluster(change, err) != ERR_OK, err)) {
-        if (put_back(change) && new_key && !has_store(change))
+    if ((!change->dry_run && check_file(err)) ||
+        reload_arbiter(change, runs_cluster(change, err) != ERR_OK, err)) {
+        if (put_back_file(change) && new_key && !has_store(change))
             unlink(change->key_file);
         return err->code;
     }
-    TRY(enable(change, UNIT, err));
-    TRY(enable(change, NODES_UNIT, err));
+    TRY(enable_unit(change, UNIT, err));
+    TRY(enable_unit(change, NODES_UNIT, err));
     return change->dry_run ? ERR_OK : runs_cluster(change, err);
 }
 
 enum error_code arbiter_host_add(const struct setup_spec *spec, bool dry_run, FILE *out, struct error *err)
 {
     struct change change = {.cluster = spec->cluster, .dry_run = dry_run, .out = out};
-    enum error_code code = begin(&change, err);
+    enum error_code code = begin_change(&change, err);
 
     if (code == ERR_OK)
-        code = add(&change, spec, err);
-    end(&change);
+        code = add_cluster(&change, spec, err);
+    end_change(&change);
     return code;
 }
 
 /* ---- one less ---- */
 
-static enum error_code disable(const struct change *change, const char *unit, struct error *err)
+static enum error_code disable_unit(const struct change *change, const char *unit, struct error *err)
 {
-    return unit_is_in_use(unit)
-               ? command(change, unit, "stop and disable", ARGV("systemctl", "disable", "--now", unit), err)
-               : ERR_OK;
+    return unit_is_in_use(unit) ? run_command(change, unit, "stop and disable",
+                                              ARGV("systemctl", "disable", "--now", unit), err)
+                                : ERR_OK;
 }
 
 /* A key that an operator keeps elsewhere stays. The store goes last: it shows that something is left. */
@@ -388,8 +389,8 @@ static enum error_code delete_remains(const struct change *change, struct error 
         TRY(delete_file(change, next_key, err));
         TRY(delete_file(change, change->key_file, err));
     }
-    return has_store(change) ? command(change, change->store, "delete",
-                                       ARGV(AS_MHA4RDB, "rm", "-rf", "--", change->store), err)
+    return has_store(change) ? run_command(change, change->store, "delete",
+                                           ARGV(AS_MHA4RDB, "rm", "-rf", "--", change->store), err)
                              : ERR_OK;
 }
 
@@ -407,15 +408,15 @@ static bool is_last(const struct change *change)
     return last;
 }
 
-static enum error_code take_out(struct change *change, struct error *err)
+static enum error_code remove_cluster(struct change *change, struct error *err)
 {
     if (!change->listed && !has_store(change))
         return error_set(err, ERR_REFUSED, "there is no cluster \"%s\" on this host", change->cluster);
     TRY(garbd_remove(change->cluster, change->dry_run, change->out, err));
     if (is_last(change)) {
-        TRY(disable(change, UNIT, err));
-        if (!exists(FILES_AGENT))
-            TRY(disable(change, NODES_UNIT, err));
+        TRY(disable_unit(change, UNIT, err));
+        if (!path_exists(FILES_AGENT))
+            TRY(disable_unit(change, NODES_UNIT, err));
         TRY(delete_remains(change, err));
         return delete_file(change, FILES_ARBITER, err);
     }
@@ -423,20 +424,20 @@ static enum error_code take_out(struct change *change, struct error *err)
         conf_set_element(&change->text, &change->entry.element, NULL);
     if (change->listed)
         TRY(write_file(change, "remove the cluster", err));
-    if (reload(change, true, err) == ERR_OK)
+    if (reload_arbiter(change, true, err) == ERR_OK)
         return delete_remains(change, err);
     if (change->listed)
-        put_back(change);
+        put_back_file(change);
     return err->code;
 }
 
 enum error_code arbiter_host_remove(const char *cluster, bool dry_run, FILE *out, struct error *err)
 {
     struct change change = {.cluster = cluster, .dry_run = dry_run, .out = out};
-    enum error_code code = begin(&change, err);
+    enum error_code code = begin_change(&change, err);
 
     if (code == ERR_OK)
-        code = take_out(&change, err);
-    end(&change);
+        code = remove_cluster(&change, err);
+    end_change(&change);
     return code;
 }

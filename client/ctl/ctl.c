@@ -76,7 +76,7 @@ static const char *choose_socket(const struct ctl *ctl)
                : CONTROL_SOCKET;
 }
 
-static Mha__ControlRequest request_with(const ProtobufCMessage *body)
+static Mha__ControlRequest request_with_body(const ProtobufCMessage *body)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
 
@@ -98,7 +98,7 @@ static uint32_t timeout_or(const struct ctl *ctl, uint32_t default_ms)
 enum ctl_exit ctl_ask_whole(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms,
                             Mha__ControlReply **reply)
 {
-    Mha__ControlRequest request = request_with(body);
+    Mha__ControlRequest request = request_with_body(body);
     uint32_t timeout_ms = timeout_or(ctl, default_ms);
     struct error err;
     enum error_code code;
@@ -136,7 +136,7 @@ enum ctl_exit ctl_ask(struct ctl *ctl, const ProtobufCMessage *body, uint32_t de
 Mha__ControlReply *ctl_try_status(const struct ctl *ctl, const char *cluster)
 {
     Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
-    Mha__ControlRequest request = request_with(&status.base);
+    Mha__ControlRequest request = request_with_body(&status.base);
     uint32_t timeout_ms = timeout_or(ctl, CTL_TIMEOUT_MS);
     Mha__ControlReply *reply = NULL;
 

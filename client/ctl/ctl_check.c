@@ -17,7 +17,7 @@ static void print_finding(const struct ctl *ctl, const Mha__Finding *finding)
 }
 
 /* Was this node's name met in an earlier finding? */
-static bool met_before(const Mha__ControlReply *reply, size_t index)
+static bool node_appeared_earlier(const Mha__ControlReply *reply, size_t index)
 {
     for (size_t i = 0; i < index; i++)
         if (strcmp(reply->findings[i]->node, reply->findings[index]->node) == 0)
@@ -29,7 +29,7 @@ void check_print_findings(const struct ctl *ctl, const Mha__ControlReply *reply)
 {
     for (size_t i = 0; i < reply->n_findings; i++) {
         const char *node = reply->findings[i]->node;
-        if (met_before(reply, i))
+        if (node_appeared_earlier(reply, i))
             continue;
         fprintf(ctl->out, "%s%s%s\n", ctl_colour_on(ctl, CTL_BOLD), node[0] ? node : "the cluster",
                 ctl_colour_off(ctl, CTL_BOLD));

@@ -89,7 +89,7 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
 
 /* What would be lost, on ctl->err: from the state that the agent here knows, and in the words of the leader,
  * which knows all positions. CTL_OK: it was told, and the leader would do it. */
-static enum ctl_exit explain(struct ctl *ctl, const Mha__FailoverRequest *asked)
+static enum ctl_exit explain_loss(struct ctl *ctl, const Mha__FailoverRequest *asked)
 {
     Mha__FailoverRequest failover = *asked;
     Mha__ControlReply *answer, *status;
@@ -146,7 +146,7 @@ static enum ctl_exit force_failover(struct ctl *ctl, const struct command_line *
     failover.to = to;
     failover.accept_data_loss = accepted;
     failover.old_primary_is_off = option_is_given(line, "old-primary-is-off");
-    result = explain(ctl, &failover);
+    result = explain_loss(ctl, &failover);
     if (!accepted)
         fprintf(ctl->err, "mhactl failover: nothing was done: --accept-data-loss is required\n");
     if (result != CTL_OK || !accepted)

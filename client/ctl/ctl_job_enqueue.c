@@ -7,7 +7,7 @@
 #include "client/ctl/jobs.h"
 #include "common/base/clock.h"
 
-static enum ctl_exit report(struct ctl *ctl, const Mha__JobsReply *reply)
+static enum ctl_exit report_enqueued(struct ctl *ctl, const Mha__JobsReply *reply)
 {
     if (ctl->json)
         return ctl_print_json(ctl, job_added_to_json(reply));
@@ -18,8 +18,8 @@ static enum ctl_exit report(struct ctl *ctl, const Mha__JobsReply *reply)
     return CTL_OK;
 }
 
-static void explain(const struct ctl *ctl, const char *name, const Mha__ControlReply *reply,
-                    const unsigned *lines, size_t count)
+static void explain_refusal(const struct ctl *ctl, const char *name, const Mha__ControlReply *reply,
+                            const unsigned *lines, size_t count)
 {
     fprintf(ctl->err, "mhactl: ");
     if (reply->jobs && reply->jobs->item >= 1 && reply->jobs->item <= count)
@@ -27,14 +27,14 @@ static void explain(const struct ctl *ctl, const char *name, const Mha__ControlR
     job_print_line(ctl->err, "", reply->error);
 }
 
-static enum ctl_exit upload(struct ctl *ctl, const char *name, const struct job_file *file)
+static enum ctl_exit upload_jobs(struct ctl *ctl, const char *name, const struct job_file *file)
 {
     static const Mha__JobsReply none = MHA__JOBS_REPLY__INIT;
     Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
     enum ctl_exit result = CTL_OK;
 
     if (file->count == 0)
-        return report(ctl, &none);
+        return report_enqueued(ctl, &none);
     request.action = MHA__JOBS_ACTION__JOBS_ADD;
     if (job_file_count_part(file, 0) < file->count &&
         getrandom(&request.upload, sizeof request.upload, 0) < 0)
@@ -47,19 +47,19 @@ static enum ctl_exit upload(struct ctl *ctl, const char *name, const struct job_
         request.last = first + request.n_orders == file->count;
         result = job_ask_whole(ctl, &request, &reply);
         if (result == CTL_REFUSED)
-            explain(ctl, name, reply, file->lines + first, request.n_orders);
+            explain_refusal(ctl, name, reply, file->lines + first, request.n_orders);
         if (result != CTL_OK && !request.last && !(reply && reply->jobs))
             fprintf(ctl->err, "mhactl: nothing was enqueued\n");
         if (result == CTL_OK && request.last)
-            result = report(ctl, reply->jobs);
+            result = report_enqueued(ctl, reply->jobs);
         control_client_reply_free(reply);
     }
     return result;
 }
 
 /* Only a file with times in it needs the queue's clock. */
-static enum error_code parse(const struct ctl *ctl, const struct text *bytes, const char *tube,
-                             struct job_file *file, struct error *err)
+static enum error_code parse_jobs(const struct ctl *ctl, const struct text *bytes, const char *tube,
+                                  struct job_file *file, struct error *err)
 {
     size_t i = 0;
 
@@ -86,8 +86,8 @@ static enum ctl_exit enqueue_file(struct ctl *ctl, const struct command_line *li
                         "mhactl job enqueue: give --file FILE, or --file - for standard input\n");
     name = strcmp(path, "-") == 0 ? "standard input" : path;
     if (job_read_file(ctl, path, JOB_FILE_BYTES_MAX, &bytes)) {
-        if (parse(ctl, &bytes, tube, &file, &err) == ERR_OK) {
-            result = upload(ctl, name, &file);
+        if (parse_jobs(ctl, &bytes, tube, &file, &err) == ERR_OK) {
+            result = upload_jobs(ctl, name, &file);
         } else {
             fprintf(ctl->err, "mhactl: nothing was enqueued: %s", name);
             job_print_line(ctl->err, ": ", err.text);

@@ -50,7 +50,7 @@ static void say_what_is_next(const struct jobs_host *host, const struct request 
         text_add(said, strchr(request->allow, ' ') ? " --allow '%s'" : " --allow %s", request->allow);
 }
 
-static enum error_code switch_on(const struct request *request, struct text *said, struct error *err)
+static enum error_code enable_jobs(const struct request *request, struct text *said, struct error *err)
 {
     struct text allow = {0};
     struct jobs_host host;
@@ -69,7 +69,7 @@ static enum error_code switch_on(const struct request *request, struct text *sai
     return code;
 }
 
-static enum error_code switch_off(const struct request *request, struct text *said, struct error *err)
+static enum error_code disable_jobs(const struct request *request, struct text *said, struct error *err)
 {
     struct jobs_host host;
     char data_dir[PATH_MAX];
@@ -105,7 +105,7 @@ static enum ctl_exit switch_jobs(struct ctl *ctl, const struct request *request)
         return ctl_fail(ctl, CTL_REFUSED,
                         "mhactl job %s: this changes the host's files and services: run this as root\n",
                         request->word);
-    if ((on ? switch_on : switch_off)(request, &said, &err) != ERR_OK)
+    if ((on ? enable_jobs : disable_jobs)(request, &said, &err) != ERR_OK)
         result = ctl_fail(ctl, err.code == ERR_INVALID ? CTL_USAGE : CTL_REFUSED, "mhactl job %s: %s\n",
                           request->word, err.text);
     else if (ctl->json)

@@ -63,7 +63,7 @@ static enum error_code set_up_arbiter(struct joining *joining, struct error *err
     return joining->runs_garbd ? garbd_add(spec, joining->dry_run, out, err) : ERR_OK;
 }
 
-static enum ctl_exit set_up(struct joining *joining)
+static enum ctl_exit set_up_host(struct joining *joining)
 {
     struct ctl *ctl = joining->ctl;
     struct setup_plan *plan = NULL;
@@ -99,7 +99,7 @@ static bool has_joined(const struct joining *joining)
 }
 
 /* It is admitted first, because a restore may take longer than a code is valid. */
-static enum ctl_exit seed(const struct joining *joining)
+static enum ctl_exit enter_and_seed(const struct joining *joining)
 {
     struct run restore = {0};
     struct error err;
@@ -170,11 +170,12 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
     if (result == CTL_OK)
         result = join_get_configuration(&joining);
     if (result == CTL_OK)
-        result = set_up(&joining);
+        result = set_up_host(&joining);
     if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
         ctl->socket = arbiter_host_socket();
     if (result == CTL_OK && !joining.dry_run)
-        result = joining.source.from && !has_joined(&joining) ? seed(&joining) : join_enter(&joining);
+        result =
+            joining.source.from && !has_joined(&joining) ? enter_and_seed(&joining) : join_enter(&joining);
     if (result == CTL_OK && !joining.dry_run)
         result = join_become_member(&joining);
     if (result == CTL_OK && joining.uses_jobs)

@@ -29,7 +29,7 @@ struct rotation {
     struct error err;
 };
 
-static enum ctl_exit ask(const struct rotation *rotation, bool reload, Mha__ControlReply **reply)
+static enum ctl_exit ask_for_keys(const struct rotation *rotation, bool reload, Mha__ControlReply **reply)
 {
     Mha__KeyRequest key = MHA__KEY_REQUEST__INIT;
     enum ctl_exit result;
@@ -73,7 +73,7 @@ static enum error_code read_files(struct rotation *rotation)
 /* ---- the files ---- */
 
 /* With the owner, group and mode of the key file, and whole or not at all. */
-static enum error_code write_next(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
+static enum error_code write_next_key(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
 {
     char text[KEY_TEXT_BYTES];
     struct stat model;
@@ -112,7 +112,7 @@ static enum error_code cuts_nobody_off(struct rotation *rotation, const struct k
                            : key_state_allows(state, kept, drop, &rotation->err);
 }
 
-static enum error_code take_next(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
+static enum error_code accept_next_key(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
 {
     struct keyring *files = &rotation->files;
 
@@ -124,11 +124,11 @@ static enum error_code take_next(struct rotation *rotation, const uint8_t key[NE
     files->count = 2;
     memcpy(files->keys[1], key, NET_KEY_BYTES);
     TRY(cuts_nobody_off(rotation, files));
-    return write_next(rotation, key);
+    return write_next_key(rotation, key);
 }
 
 /* A second run makes no second key: half of the members might get the one, and half the other. */
-static enum error_code rotate(struct rotation *rotation, const char *argument)
+static enum error_code make_next_key(struct rotation *rotation, const char *argument)
 {
     const Mha__MemberKeys *ahead = key_state_ahead(rotation->before->keys, &rotation->files);
     const Mha__MemberKeys *behind = key_state_behind(rotation->before->keys);
@@ -149,7 +149,7 @@ static enum error_code rotate(struct rotation *rotation, const char *argument)
                          ahead->name);
     code = key_random(key, &rotation->err);
     if (code == ERR_OK)
-        code = take_next(rotation, key);
+        code = accept_next_key(rotation, key);
     explicit_bzero(key, sizeof key);
     return code;
 }
@@ -180,13 +180,13 @@ static enum error_code read_key(struct rotation *rotation, const char *path, uin
                      piped ? "the input" : path);
 }
 
-static enum error_code add(struct rotation *rotation, const char *path)
+static enum error_code import_next_key(struct rotation *rotation, const char *path)
 {
     uint8_t key[NET_KEY_BYTES];
     enum error_code code = read_key(rotation, path, key);
 
     if (code == ERR_OK)
-        code = take_next(rotation, key);
+        code = accept_next_key(rotation, key);
     explicit_bzero(key, sizeof key);
     return code;
 }
@@ -209,7 +209,7 @@ static enum error_code check_next_file(struct rotation *rotation)
     return ERR_OK;
 }
 
-static enum error_code finish(struct rotation *rotation, const char *argument)
+static enum error_code retire_old_key(struct rotation *rotation, const char *argument)
 {
     const Mha__MemberKeys *ahead = key_state_ahead(rotation->before->keys, &rotation->files);
     struct keyring kept = {.count = 1};
@@ -234,7 +234,7 @@ static enum error_code finish(struct rotation *rotation, const char *argument)
     return code;
 }
 
-static enum error_code cancel(struct rotation *rotation, const char *argument)
+static enum error_code discard_next_key(struct rotation *rotation, const char *argument)
 {
     (void)argument;
     rotation->files.count = 1;
@@ -249,16 +249,16 @@ typedef enum error_code key_change(struct rotation *rotation, const char *argume
 
 /* The members learn of the change as this one dials them again; the next command, on another host, counts on
  * that. */
-static enum ctl_exit reload(const struct rotation *rotation, Mha__ControlReply **reply)
+static enum ctl_exit reload_keys(const struct rotation *rotation, Mha__ControlReply **reply)
 {
     uint64_t until_us = clock_now_us() + RECONNECT_US;
-    enum ctl_exit result = ask(rotation, true, reply);
+    enum ctl_exit result = ask_for_keys(rotation, true, reply);
 
     while (result == CTL_OK && !key_state_reconnected(rotation->before->keys, (*reply)->keys) &&
            clock_now_us() < until_us) {
         control_client_reply_free(*reply);
         usleep(RECHECK_US);
-        result = ask(rotation, false, reply);
+        result = ask_for_keys(rotation, false, reply);
     }
     return result;
 }
@@ -278,7 +278,7 @@ static enum ctl_exit change_keys(struct rotation *rotation, key_change *change, 
             fprintf(ctl->err, "mhactl: %s\n", rotation->err.text);
             return code == ERR_REFUSED ? CTL_REFUSED : CTL_USAGE;
         }
-        result = reload(rotation, &after);
+        result = reload_keys(rotation, &after);
     }
     if (result == CTL_OK && ctl->json)
         result = ctl_print_json(ctl, key_state_to_json((after ? after : rotation->before)->keys));
@@ -294,7 +294,7 @@ static enum ctl_exit take_step(struct ctl *ctl, const struct command_line *line,
         .ctl = ctl, .cluster = option_text(line, "cluster"), .force = option_is_given(line, "force")};
     enum ctl_exit result;
 
-    result = ask(&rotation, false, &rotation.before);
+    result = ask_for_keys(&rotation, false, &rotation.before);
     if (result != CTL_OK)
         return result;
     result = change_keys(&rotation, change, line->word_count ? line->words[0] : NULL);
@@ -310,22 +310,22 @@ static enum ctl_exit show_keys(struct ctl *ctl, const struct command_line *line)
 
 static enum ctl_exit start_rotation(struct ctl *ctl, const struct command_line *line)
 {
-    return take_step(ctl, line, rotate);
+    return take_step(ctl, line, make_next_key);
 }
 
 static enum ctl_exit add_key(struct ctl *ctl, const struct command_line *line)
 {
-    return take_step(ctl, line, add);
+    return take_step(ctl, line, import_next_key);
 }
 
 static enum ctl_exit finish_rotation(struct ctl *ctl, const struct command_line *line)
 {
-    return take_step(ctl, line, finish);
+    return take_step(ctl, line, retire_old_key);
 }
 
 static enum ctl_exit cancel_rotation(struct ctl *ctl, const struct command_line *line)
 {
-    return take_step(ctl, line, cancel);
+    return take_step(ctl, line, discard_next_key);
 }
 
 static const struct usage_option status_options[] = {

@@ -23,7 +23,7 @@ struct leaving {
     char arbiter[2 * SETUP_NAME_BYTES]; /* the cluster that the arbiter leaves; "": none */
 };
 
-static enum ctl_exit refuse(struct ctl *ctl, const char *why)
+static enum ctl_exit refuse_to_leave(struct ctl *ctl, const char *why)
 {
     return ctl_fail(ctl, CTL_REFUSED, "mhactl leave: %s\n", why);
 }
@@ -37,7 +37,7 @@ static bool has_other_data(const Mha__StatusReply *status)
 }
 
 /* A primary hands over first: clients are interrupted as by a switchover, and no longer. */
-static enum ctl_exit hand_over(struct ctl *ctl)
+static enum ctl_exit ask_for_switchover(struct ctl *ctl)
 {
     Mha__SwitchoverRequest switchover = MHA__SWITCHOVER_REQUEST__INIT;
 
@@ -63,15 +63,16 @@ static enum ctl_exit leave_group(struct ctl *ctl, const Mha__StatusReply *status
     if (status->removed[0] || !status->formed || status->n_nodes < 2)
         return CTL_OK; /* it is already removed, or there is nobody else */
     if (!has_other_data(status))
-        return refuse(ctl, "the arbiter would be the only member left: first run `mhactl member remove` with "
-                           "its name, then `mhactl leave` on its host");
+        return refuse_to_leave(
+            ctl, "the arbiter would be the only member left: first run `mhactl member remove` with "
+                 "its name, then `mhactl leave` on its host");
     if (dry_run) {
         fprintf(ctl->out, "%smhactl member remove %s --drain\n\n", is_primary ? "mhactl switchover\n" : "",
                 status->self);
         return CTL_OK;
     }
     if (is_primary)
-        result = hand_over(ctl);
+        result = ask_for_switchover(ctl);
     return result == CTL_OK ? remove_member(ctl, status->self) : result;
 }
 
@@ -195,7 +196,7 @@ static bool may_be_last(const struct ctl *ctl)
 }
 
 /* Without a name everything leaves, but never several clusters of an arbiter at once. */
-static enum ctl_exit choose(struct ctl *ctl, const char *cluster, struct leaving *leaving)
+static enum ctl_exit choose_what_leaves(struct ctl *ctl, const char *cluster, struct leaving *leaving)
 {
     struct text agent = {0}, arbiter = {0};
     struct arbiter_entry entry = {0};
@@ -210,9 +211,10 @@ static enum ctl_exit choose(struct ctl *ctl, const char *cluster, struct leaving
         snprintf(leaving->arbiter, sizeof leaving->arbiter, "%s", cluster);
     } else if (!cluster && file_read(FILES_ARBITER, &arbiter, NULL) == ERR_OK) {
         if (!arbiter_conf_next(arbiter.data, &entry) || !entry.cluster[0])
-            result = refuse(ctl, "cannot find a cluster in " FILES_ARBITER "; run `mha4rdb-arbiter -t`");
+            result =
+                refuse_to_leave(ctl, "cannot find a cluster in " FILES_ARBITER "; run `mha4rdb-arbiter -t`");
         else if (arbiter_conf_next(arbiter.data, &entry))
-            result = refuse(
+            result = refuse_to_leave(
                 ctl, "the arbiter here votes for several clusters; name one: mhactl leave --cluster NAME");
         snprintf(leaving->arbiter, sizeof leaving->arbiter, "%s", entry.cluster);
     }
@@ -240,7 +242,7 @@ static void name_what_runs_on(FILE *out)
             list);
 }
 
-static enum ctl_exit leave(struct ctl *ctl, const struct leaving *leaving)
+static enum ctl_exit carry_out_leaving(struct ctl *ctl, const struct leaving *leaving)
 {
     bool undoes = leaving->agent || !leaving->named; /* also what a setup has only begun */
     enum ctl_exit result = CTL_OK;
@@ -254,18 +256,19 @@ static enum ctl_exit leave(struct ctl *ctl, const struct leaving *leaving)
                         "only the arbiter, run: mhactl leave --cluster %s --removed\n",
                         leaving->arbiter);
     if (leaving->removed && leaving->agent && has_backlog(ctl))
-        return refuse(ctl, "this server has not applied everything that it received, and may have the only "
-                           "copy of those writes. Try again once it has; `mhactl status` shows its progress. "
-                           "To discard them, run `systemctl stop mha4rdb-agent` first");
+        return refuse_to_leave(
+            ctl, "this server has not applied everything that it received, and may have the only "
+                 "copy of those writes. Try again once it has; `mhactl status` shows its progress. "
+                 "To discard them, run `systemctl stop mha4rdb-agent` first");
     /* A host that is removed and cannot undo its setup is left with a closed server. */
     if (undoes && setup_undo(true, NULL, &err) != ERR_OK)
-        return refuse(ctl, err.text);
+        return refuse_to_leave(ctl, err.text);
     if (leaving->arbiter[0] && (leaving->named || !leaving->removed))
         result = check_arbiter_is_out(ctl, leaving);
     if (result == CTL_OK && leaving->arbiter[0] &&
         (jobs_host_leave(leaving->arbiter, false, leaving->dry_run, ctl->out, &err) != ERR_OK ||
          arbiter_host_remove(leaving->arbiter, leaving->dry_run, ctl->out, &err) != ERR_OK))
-        result = refuse(ctl, err.text);
+        result = refuse_to_leave(ctl, err.text);
     if (result == CTL_OK && leaving->agent && !leaving->removed)
         result = ask_group(ctl, leaving->dry_run);
     if (result != CTL_OK)
@@ -274,7 +277,7 @@ static enum ctl_exit leave(struct ctl *ctl, const struct leaving *leaving)
         wait_for_queue(ctl);
     if (undoes && (jobs_host_leave(NULL, may_be_last(ctl), leaving->dry_run, ctl->out, &err) != ERR_OK ||
                    setup_undo(leaving->dry_run, ctl->out, &err) != ERR_OK)) {
-        refuse(ctl, err.text);
+        refuse_to_leave(ctl, err.text);
         if (!leaving->dry_run)
             fprintf(ctl->err,
                     "The cluster has removed this host; run `mhactl leave --removed`%s to finish.\n",
@@ -298,9 +301,9 @@ static enum ctl_exit leave_cluster(struct ctl *ctl, const struct command_line *l
     if (cluster && !cluster[0])
         return ctl_fail(ctl, CTL_USAGE, "mhactl leave: --cluster needs a name\n");
     if (geteuid() != 0)
-        return refuse(ctl, "this changes the host's files and services: run this as root");
-    result = choose(ctl, cluster, &leaving);
-    return result == CTL_OK ? leave(ctl, &leaving) : result;
+        return refuse_to_leave(ctl, "this changes the host's files and services: run this as root");
+    result = choose_what_leaves(ctl, cluster, &leaving);
+    return result == CTL_OK ? carry_out_leaving(ctl, &leaving) : result;
 }
 
 static const struct usage_option options[] = {

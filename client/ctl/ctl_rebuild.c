@@ -43,7 +43,7 @@ enum rebuild_progress rebuild_progress(const Mha__StatusReply *status, const cha
 }
 
 /* Until it is over, a line for each change; not among the JSON of the answer. */
-static enum ctl_exit watch(struct ctl *ctl, const char *name)
+static enum ctl_exit watch_rebuild(struct ctl *ctl, const char *name)
 {
     char last[256] = "", text[256];
     enum rebuild_progress progress;
@@ -101,7 +101,7 @@ static enum ctl_exit rebuild_node(struct ctl *ctl, const struct command_line *li
     rebuild.discard = discard;
     rebuild.action = cancel ? MHA__REBUILD_ACTION__REBUILD_CANCEL : MHA__REBUILD_ACTION__REBUILD_START;
     result = ctl_command(ctl, &rebuild.base, CTL_COMMAND_TIMEOUT_MS);
-    return result == CTL_OK && watched ? watch(ctl, node) : result;
+    return result == CTL_OK && watched ? watch_rebuild(ctl, node) : result;
 }
 
 static const struct usage_option shared_options[] = {

@@ -63,7 +63,7 @@ static enum ctl_exit find_under_way(struct ctl *ctl, bool *found)
     return CTL_OK;
 }
 
-static enum ctl_exit check(struct ctl *ctl)
+static enum ctl_exit check_cluster(struct ctl *ctl)
 {
     Mha__ControlReply *reply;
     enum ctl_exit result = ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply);
@@ -83,7 +83,7 @@ static enum ctl_exit check(struct ctl *ctl)
     return result == CTL_OK ? CTL_REFUSED : result;
 }
 
-static enum ctl_exit follow(struct ctl *ctl, const Mha__JobsReply *reply, bool wait)
+static enum ctl_exit follow_restart(struct ctl *ctl, const Mha__JobsReply *reply, bool wait)
 {
     const Mha__JobInfo *job = reply->jobs[0];
 
@@ -126,12 +126,12 @@ static enum ctl_exit restart_servers(struct ctl *ctl, const struct command_line 
     order.priority = JOBS_PRIORITY;
     order.args = &argument;
     order.n_args = primary_first;
-    result = at ? CTL_OK : check(ctl);
+    result = at ? CTL_OK : check_cluster(ctl);
     if (result == CTL_OK)
         result = job_ask_add(ctl, &order, &reply);
     if (result != CTL_OK)
         return result;
-    result = reply->jobs->n_jobs == 1 ? follow(ctl, reply->jobs, !at && !no_wait)
+    result = reply->jobs->n_jobs == 1 ? follow_restart(ctl, reply->jobs, !at && !no_wait)
                                       : ctl_fail(ctl, CTL_REFUSED, "mhactl: the response has no job\n");
     control_client_reply_free(reply);
     return result;

@@ -33,7 +33,7 @@ static void enter_zone(const Mha__Schedule *schedule)
     setenv("TZ", schedule->zone, 1);
 }
 
-static void print_next(const struct ctl *ctl, const Mha__Schedule *schedule)
+static void print_next_run(const struct ctl *ctl, const Mha__Schedule *schedule)
 {
     enter_zone(schedule);
     if (schedule->paused)
@@ -46,7 +46,7 @@ static void print_schedule(const struct ctl *ctl, const Mha__Schedule *schedule)
 {
     job_print_field(ctl, "Name", "%s", schedule->name);
     job_print_field(ctl, "When", "%s", schedule->cron);
-    print_next(ctl, schedule);
+    print_next_run(ctl, schedule);
     job_print_field(ctl, "Last success", "%s", job_time(schedule->last_success_ms).text);
     job_print_field(ctl, "Trouble", "%s", schedule->trouble);
     job_print_order(ctl, schedule->order);
@@ -63,7 +63,7 @@ static void print_schedule(const struct ctl *ctl, const Mha__Schedule *schedule)
 }
 
 /* For the requests whose reply has one schedule. */
-static enum ctl_exit ask_for_one(struct ctl *ctl, const Mha__JobsRequest *request)
+static enum ctl_exit ask_for_schedule(struct ctl *ctl, const Mha__JobsRequest *request)
 {
     Mha__ControlReply *reply;
     enum ctl_exit result = job_ask(ctl, request, &reply);
@@ -78,7 +78,7 @@ static enum ctl_exit ask_for_one(struct ctl *ctl, const Mha__JobsRequest *reques
         print_schedule(ctl, reply->jobs->schedules[0]);
     } else {
         job_print_line(ctl->out, "", reply->jobs->message);
-        print_next(ctl, reply->jobs->schedules[0]);
+        print_next_run(ctl, reply->jobs->schedules[0]);
     }
     control_client_reply_free(reply);
     return result;
@@ -126,7 +126,7 @@ static enum ctl_exit set_schedule(struct ctl *ctl, const struct command_line *li
     request.action = MHA__JOBS_ACTION__JOBS_SET;
     request.schedule = &schedule;
     if (job_order_make(ctl, line, 2, &typed))
-        result = ask_for_one(ctl, &request);
+        result = ask_for_schedule(ctl, &request);
     if (result == CTL_OK && jobs_verb_of(typed.order.verb) == JOBS_SCRIPT && !ctl->endpoints)
         warn_if_missing(ctl, typed.order.args[0]);
     text_free(&typed.input);
@@ -194,25 +194,25 @@ static enum ctl_exit by_name(struct ctl *ctl, const struct command_line *line, M
     request.name = line->words[0];
     if (action == MHA__JOBS_ACTION__JOBS_PAUSE || action == MHA__JOBS_ACTION__JOBS_REMOVE)
         return job_command(ctl, &request);
-    return ask_for_one(ctl, &request);
+    return ask_for_schedule(ctl, &request);
 }
 
-static enum ctl_exit show_one(struct ctl *ctl, const struct command_line *line)
+static enum ctl_exit show_schedule(struct ctl *ctl, const struct command_line *line)
 {
     return by_name(ctl, line, MHA__JOBS_ACTION__JOBS_SCHEDULES);
 }
 
-static enum ctl_exit pause_one(struct ctl *ctl, const struct command_line *line)
+static enum ctl_exit pause_schedule(struct ctl *ctl, const struct command_line *line)
 {
     return by_name(ctl, line, MHA__JOBS_ACTION__JOBS_PAUSE);
 }
 
-static enum ctl_exit resume_one(struct ctl *ctl, const struct command_line *line)
+static enum ctl_exit resume_schedule(struct ctl *ctl, const struct command_line *line)
 {
     return by_name(ctl, line, MHA__JOBS_ACTION__JOBS_RESUME);
 }
 
-static enum ctl_exit remove_one(struct ctl *ctl, const struct command_line *line)
+static enum ctl_exit remove_schedule(struct ctl *ctl, const struct command_line *line)
 {
     return by_name(ctl, line, MHA__JOBS_ACTION__JOBS_REMOVE);
 }
@@ -256,7 +256,7 @@ static const struct usage show_usage = {
     .place = WORDS_ANYWHERE,
     .examples = {"schedule show nightly"},
 };
-static const struct ctl_verb show_command = {&show_usage, VERB_ASKS, .run = show_one};
+static const struct ctl_verb show_command = {&show_usage, VERB_ASKS, .run = show_schedule};
 
 static const struct usage pause_usage = {
     .name = "schedule pause",
@@ -265,7 +265,7 @@ static const struct usage pause_usage = {
     .place = WORDS_ANYWHERE,
     .examples = {"schedule pause nightly"},
 };
-static const struct ctl_verb pause_command = {&pause_usage, VERB_ASKS, .run = pause_one};
+static const struct ctl_verb pause_command = {&pause_usage, VERB_ASKS, .run = pause_schedule};
 
 static const struct usage resume_usage = {
     .name = "schedule resume",
@@ -274,7 +274,7 @@ static const struct usage resume_usage = {
     .place = WORDS_ANYWHERE,
     .examples = {"schedule resume nightly"},
 };
-static const struct ctl_verb resume_command = {&resume_usage, VERB_ASKS, .run = resume_one};
+static const struct ctl_verb resume_command = {&resume_usage, VERB_ASKS, .run = resume_schedule};
 
 static const struct usage remove_usage = {
     .name = "schedule remove",
@@ -283,7 +283,7 @@ static const struct usage remove_usage = {
     .place = WORDS_ANYWHERE,
     .examples = {"schedule remove nightly"},
 };
-static const struct ctl_verb remove_command = {&remove_usage, VERB_ASKS, .run = remove_one};
+static const struct ctl_verb remove_command = {&remove_usage, VERB_ASKS, .run = remove_schedule};
 
 static const struct ctl_verb *const commands[] = {
     &set_command, &list_command, &show_command, &pause_command, &resume_command, &remove_command, NULL};

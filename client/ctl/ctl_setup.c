@@ -24,7 +24,7 @@ struct choices {
     struct backup_source source;
 };
 
-static enum ctl_exit fail(struct ctl *ctl, const struct error *err)
+static enum ctl_exit fail_setup(struct ctl *ctl, const struct error *err)
 {
     fprintf(ctl->err, "mhactl setup: %s\n", err->text);
     return err->code == ERR_INVALID ? CTL_USAGE : CTL_REFUSED;
@@ -81,7 +81,7 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
     }
 }
 
-static bool confirm(struct ctl *ctl, const struct setup_host *host)
+static bool confirm_with_operator(struct ctl *ctl, const struct setup_host *host)
 {
     char line[64], word[8];
 
@@ -92,8 +92,8 @@ static bool confirm(struct ctl *ctl, const struct setup_host *host)
            (strcasecmp(word, "y") == 0 || strcasecmp(word, "yes") == 0);
 }
 
-static enum error_code carry_out(struct ctl *ctl, const struct setup_plan *plan,
-                                 const struct choices *choices, struct error *err)
+static enum error_code carry_out_plan(struct ctl *ctl, const struct setup_plan *plan,
+                                      const struct choices *choices, struct error *err)
 {
     /* A script that captures the output may still have a terminal as its input, and would hang unseen. */
     bool ask = plan->holds_data && !choices->yes && !choices->source.from && ctl->terminal && ctl->screen;
@@ -103,12 +103,12 @@ static enum error_code carry_out(struct ctl *ctl, const struct setup_plan *plan,
         setup_print(plan, ctl->out);
         return ERR_OK;
     }
-    if (announced && ask && !confirm(ctl, &plan->host))
+    if (announced && ask && !confirm_with_operator(ctl, &plan->host))
         return error_set(err, ERR_REFUSED, "cancelled; nothing was changed");
     return setup_do(plan, ctl->out, err);
 }
 
-static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const struct choices *choices)
+static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const struct choices *choices)
 {
     const struct galera_choices galera = {choices->galera, choices->several_writers, choices->no_tls};
     struct setup_host host;
@@ -134,7 +134,7 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
     if (code == ERR_OK)
         code = setup_plan(spec, &host, &plan, &err);
     if (code != ERR_OK)
-        return fail(ctl, &err);
+        return fail_setup(ctl, &err);
     if (!host.agent_configured && !spec->galera.on)
         plan_notice(plan,
                     "Applications should connect to %s, because this server will not always be the primary. "
@@ -143,9 +143,9 @@ static enum ctl_exit set_up(struct ctl *ctl, struct setup_spec *spec, const stru
     if (setup_plan_steps(plan) == 0)
         fprintf(ctl->out, "This host is already set up: nothing was changed.\n");
     else
-        code = carry_out(ctl, plan, choices, &err);
+        code = carry_out_plan(ctl, plan, choices, &err);
     setup_plan_free(plan);
-    return code == ERR_OK ? CTL_OK : fail(ctl, &err);
+    return code == ERR_OK ? CTL_OK : fail_setup(ctl, &err);
 }
 
 static void print_after_restore(const struct backup_source *source, FILE *out)
@@ -204,10 +204,10 @@ static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *l
     if (source_check_options(&choices.source, &err) || take_vips(&spec, vips, false, &err) ||
         take_vips(&spec, readers, true, &err) ||
         vips_name_interfaces(&spec, interfaces->values, interfaces->count, &err))
-        return fail(ctl, &err);
+        return fail_setup(ctl, &err);
     snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
     snprintf(spec.node, sizeof spec.node, "%s", node);
-    result = set_up(ctl, &spec, &choices);
+    result = set_up_host(ctl, &spec, &choices);
     bool galera = spec.galera.on;
     explicit_bzero(&spec, sizeof spec);
     if (result != CTL_OK || choices.dry_run)

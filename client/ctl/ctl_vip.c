@@ -15,7 +15,7 @@
 /* ---- serve: root's end of mha4rdb-vip.socket, on standard input ---- */
 
 /* NULL: none came. */
-static Mha__VipEdit *receive(void)
+static Mha__VipEdit *receive_edit(void)
 {
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     uint8_t packet[PACKET_BYTES_MAX];
@@ -24,7 +24,7 @@ static Mha__VipEdit *receive(void)
     return size > 0 ? mha__vip_edit__unpack(NULL, (size_t)size, packet) : NULL;
 }
 
-static bool respond(const struct ctl *ctl, enum error_code code, struct error *err)
+static bool send_outcome(const struct ctl *ctl, enum error_code code, struct error *err)
 {
     Mha__VipEdited reply = MHA__VIP_EDITED__INIT;
     uint8_t packet[PACKET_BYTES_MAX];
@@ -38,8 +38,8 @@ static bool respond(const struct ctl *ctl, enum error_code code, struct error *e
     return reply.ok;
 }
 
-static enum error_code save(const struct ctl *ctl, const char *folder, const char *address, bool restart,
-                            struct error *err)
+static enum error_code save_address(const struct ctl *ctl, const char *folder, const char *address,
+                                    bool restart, struct error *err)
 {
     TRY(vip_edit_save(folder, address, err));
     fprintf(ctl->err, "the virtual IP in agent.conf and vipd.conf is now %s\n", address);
@@ -55,11 +55,12 @@ static enum ctl_exit serve_edit(struct ctl *ctl, const struct command_line *line
     Mha__VipEdit *check, *order = NULL;
     struct error err;
 
-    if (!(check = receive()))
+    if (!(check = receive_edit()))
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl vip serve: no request received; only mha4rdb-vip.socket runs this\n");
-    if (respond(ctl, vip_edit_check(folder, check, &err), &err) && (order = receive()) && order->save)
-        respond(ctl, save(ctl, folder, check->address, order->restart, &err), &err);
+    if (send_outcome(ctl, vip_edit_check(folder, check, &err), &err) && (order = receive_edit()) &&
+        order->save)
+        send_outcome(ctl, save_address(ctl, folder, check->address, order->restart, &err), &err);
     mha__vip_edit__free_unpacked(check, NULL);
     mha__vip_edit__free_unpacked(order, NULL);
     return CTL_OK;

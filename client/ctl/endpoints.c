@@ -91,7 +91,7 @@ enum error_code endpoint_wait(void *context, int fd, short events, struct error 
     }
 }
 
-static enum error_code receive(struct net_stream *stream, Mha__ControlReply **reply, struct error *err)
+static enum error_code receive_reply(struct net_stream *stream, Mha__ControlReply **reply, struct error *err)
 {
     uint8_t *data;
     size_t size;
@@ -107,8 +107,8 @@ static enum error_code receive(struct net_stream *stream, Mha__ControlReply **re
 }
 
 /* *reply, which may hold an error, only with ERR_OK. *unheard: no agent has got the request. */
-static enum error_code exchange(struct host *host, const Mha__ControlRequest *request,
-                                Mha__ControlReply **reply, bool *unheard, struct error *err)
+static enum error_code exchange_request(struct host *host, const Mha__ControlRequest *request,
+                                        Mha__ControlReply **reply, bool *unheard, struct error *err)
 {
     size_t size;
     uint8_t *data = message_pack(&request->base, &size);
@@ -120,7 +120,7 @@ static enum error_code exchange(struct host *host, const Mha__ControlRequest *re
     code = net_stream_send_frame(host->stream, data, size, err);
     free(data);
     if (code == ERR_OK)
-        code = receive(host->stream, reply, err);
+        code = receive_reply(host->stream, reply, err);
     if (code == ERR_TIMEOUT)
         return error_set(err, code, "%s: its agent does not respond; see `journalctl -u mha4rdb-agent` there",
                          host->endpoint);
@@ -133,7 +133,7 @@ static enum error_code exchange(struct host *host, const Mha__ControlRequest *re
     return code;
 }
 
-static bool knows(const Mha__ControlRequest *request, const Mha__StatusReply *status)
+static bool can_answer_request(const Mha__ControlRequest *request, const Mha__StatusReply *status)
 {
     if (request->body_case == MHA__CONTROL_REQUEST__BODY_STATUS && request->status->confirmed)
         return strcmp(status->leader, status->self) == 0;
@@ -142,7 +142,7 @@ static bool knows(const Mha__ControlRequest *request, const Mha__StatusReply *st
 
 /* Its status first, whatever is to be asked: a command that lay in the socket of an agent that hangs would be
  * carried out whenever that woke up. */
-static enum error_code greet(struct host *host, const struct question *question, struct error *err)
+static enum error_code greet_host(struct host *host, const struct question *question, struct error *err)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
@@ -160,8 +160,8 @@ static enum error_code greet(struct host *host, const struct question *question,
         return code;
     request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
     request.status = &status;
-    TRY(exchange(host, &request, &reply, &unheard, err));
-    host->knows = reply->status ? knows(question->request, reply->status) : reply->denied;
+    TRY(exchange_request(host, &request, &reply, &unheard, err));
+    host->knows = reply->status ? can_answer_request(question->request, reply->status) : reply->denied;
     mha__control_reply__free_unpacked(reply, NULL);
     return ERR_OK;
 }
@@ -182,7 +182,7 @@ static void note_trouble(struct question *question, enum error_code code, const 
                 text);
 }
 
-static uint64_t within(const struct question *question, unsigned ms)
+static uint64_t deadline_within(const struct question *question, unsigned ms)
 {
     uint64_t until_us = clock_now_us() + MS_TO_US(ms);
 
@@ -198,8 +198,8 @@ static void ask_host(struct host *host, struct question *question, bool last)
     bool unheard;
 
     host->timeout.deadline_us =
-        watches && !last ? within(question, ENDPOINT_TIMEOUT_MS) : question->deadline_us;
-    code = exchange(host, question->request, &question->reply, &unheard, &err);
+        watches && !last ? deadline_within(question, ENDPOINT_TIMEOUT_MS) : question->deadline_us;
+    code = exchange_request(host, question->request, &question->reply, &unheard, &err);
     question->over = code == ERR_OK || (!unheard && !request_is_read_only(question->request));
     if (code == ERR_OK && host->knows)
         memcpy(preferred, host->endpoint, sizeof preferred);
@@ -224,12 +224,12 @@ static void try_host(const char *endpoint, unsigned position, bool last, struct 
     host->timeout = (struct endpoint_timeout){.address = host->endpoint, .hint = ""};
     host->waiter = (struct net_stream_waiter){endpoint_wait, &host->timeout};
     host->timeout.deadline_us =
-        within(question, last && !question->spare ? LAST_TIMEOUT_MS : ENDPOINT_TIMEOUT_MS);
+        deadline_within(question, last && !question->spare ? LAST_TIMEOUT_MS : ENDPOINT_TIMEOUT_MS);
     if (question->spare) { /* which must have time left to answer */
         uint64_t half_us = clock_now_us() / 2 + question->deadline_us / 2;
         host->timeout.deadline_us = half_us < host->timeout.deadline_us ? half_us : host->timeout.deadline_us;
     }
-    code = greet(host, question, &err);
+    code = greet_host(host, question, &err);
     if (code != ERR_OK) {
         note_trouble(question, code, err.text);
     } else if (host->knows) {
@@ -242,7 +242,7 @@ static void try_host(const char *endpoint, unsigned position, bool last, struct 
     host_free(host);
 }
 
-static void ask_all(const char *list, struct question *question)
+static void ask_endpoints(const char *list, struct question *question)
 {
     char endpoint[ENDPOINT_BYTES], first[ENDPOINT_BYTES];
     unsigned left = 0;
@@ -272,7 +272,7 @@ enum error_code endpoints_ask(const char *list, const char *key_path, const Mha_
     *reply = NULL;
     if (code != ERR_OK)
         return code;
-    ask_all(list, &question);
+    ask_endpoints(list, &question);
     OPENSSL_cleanse(question.key, sizeof question.key);
     *reply = question.reply;
     if (*reply)

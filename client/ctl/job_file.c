@@ -144,7 +144,7 @@ static bool read_field(struct reader *reader, unsigned *seen, unsigned line, Mha
     return set_field(reader, field, quoted, line, order);
 }
 
-static bool keep(struct reader *reader, const Mha__JobOrder *order, unsigned line)
+static bool keep_order(struct reader *reader, const Mha__JobOrder *order, unsigned line)
 {
     struct job_file *file = reader->file;
 
@@ -192,14 +192,14 @@ static bool read_job(struct reader *reader)
     else if (reader->bytes > JOBS_UPLOAD_BYTES_MAX)
         text_append(refusal, sizeof refusal, "more than %d MiB of jobs; split the file",
                     JOBS_UPLOAD_BYTES_MAX >> 20);
-    else if (keep(reader, &order, line))
+    else if (keep_order(reader, &order, line))
         return true;
     scan->line = line;
     return json_scan_fail(scan, "%s", refusal[0] ? refusal : "out of memory");
 }
 
 /* Jobs and arrays of jobs, one after another. */
-static bool read_all(struct reader *reader)
+static bool read_jobs(struct reader *reader)
 {
     struct json_scan *scan = &reader->scan;
 
@@ -227,7 +227,7 @@ enum error_code job_file_parse(const char *bytes, size_t size, const char *tube,
         code = ERR_INVALID;
     else if (json_scan_peek(&reader.scan) < 0) /* as when the program that should write it has failed */
         code = error_set(err, ERR_INVALID, "it is empty");
-    else if (!read_all(&reader))
+    else if (!read_jobs(&reader))
         code = ERR_INVALID;
     for (unsigned i = 0; i < FIELDS; i++)
         text_free(&reader.values[i]);

@@ -4,7 +4,7 @@
 #include "client/ctl/jobs.h"
 
 /* The size of the character at `bytes`; 0: it is not UTF-8. */
-static size_t decode(const uint8_t *bytes, size_t left, uint32_t *code)
+static size_t decode_utf8(const uint8_t *bytes, size_t left, uint32_t *code)
 {
     static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
     size_t size = bytes[0] < 0x80 ? 1 : bytes[0] < 0xc0 ? 0 : bytes[0] < 0xe0 ? 2 : bytes[0] < 0xf0 ? 3 : 4;
@@ -34,7 +34,7 @@ bool job_text_add(struct text *out, const char *bytes, size_t size, enum job_tex
     text_add_bytes(out, "", 0);
     for (size_t at = 0; at < size;) {
         uint32_t code;
-        size_t length = decode((const uint8_t *)bytes + at, size - at, &code);
+        size_t length = decode_utf8((const uint8_t *)bytes + at, size - at, &code);
         bool ends_line = bytes[at] == '\r' && at + 1 < size && bytes[at + 1] == '\n';
 
         if (length && (use == JOB_TEXT_JSON || !is_control(code) ||
@@ -73,7 +73,7 @@ void job_set_cell(struct table *table, unsigned column, unsigned most, const cha
 
     job_text_add(&clean, text, strlen(text), JOB_TEXT_LINE);
     for (; most > 0 && size < clean.size && size < TABLE_CELL_BYTES - 8; most--)
-        size += decode((const uint8_t *)clean.data + size, clean.size - size, &code);
+        size += decode_utf8((const uint8_t *)clean.data + size, clean.size - size, &code);
     table_set(table, column, CTL_PLAIN, "%.*s%s", (int)size, size ? clean.data : "",
               size == 0           ? "-"
               : size < clean.size ? "..."

@@ -40,7 +40,7 @@ void job_print_choices(FILE *out, const Mha__JobInfo *job)
             restart ? "continues it" : "runs it again", job->id);
 }
 
-static void describe(const Mha__JobInfo *job, bool over, char *text, size_t size)
+static void describe_job(const Mha__JobInfo *job, bool over, char *text, size_t size)
 {
     bool waiting = strcmp(job->state, "waiting") == 0;
 
@@ -61,12 +61,12 @@ static void describe(const Mha__JobInfo *job, bool over, char *text, size_t size
         text_append(text, size, "; waiting for: %s", job->waiting_for);
 }
 
-static void tell(struct watch *watch, const Mha__JobInfo *job, struct watched *watched)
+static void report_job(struct watch *watch, const Mha__JobInfo *job, struct watched *watched)
 {
     char text[sizeof watched->said];
 
     watched->over = !job->open || job_is_dead_letter(job);
-    describe(job, watched->over, text, sizeof text);
+    describe_job(job, watched->over, text, sizeof text);
     if (strcmp(text, watched->said) != 0) {
         fprintf(watch->news, "%.8s ", strchr(job_time(clock_wall_us() / 1000).text, ' ') + 1);
         job_print_line(watch->news, "", text);
@@ -79,7 +79,7 @@ static void tell(struct watch *watch, const Mha__JobInfo *job, struct watched *w
         job_print_choices(watch->news, job);
 }
 
-static bool lasts(uint64_t *since_us, bool is_so, unsigned seconds)
+static bool has_lasted(uint64_t *since_us, bool is_so, unsigned seconds)
 {
     *since_us = !is_so ? 0 : *since_us ? *since_us : clock_now_us();
     return is_so && clock_now_us() > *since_us + seconds * SECOND_US;
@@ -112,16 +112,16 @@ static enum ctl_exit poll_job(struct watch *watch, size_t i)
         control_client_reply_free(watched->reply);
         watched->reply = reply;
         watch->jobs[i] = reply->jobs->jobs[0];
-        tell(watch, watch->jobs[i], watched);
+        report_job(watch, watch->jobs[i], watched);
     } else {
         control_client_reply_free(reply);
     }
-    if (lasts(&watch->trouble_us, !current, SILENCE_S))
+    if (has_lasted(&watch->trouble_us, !current, SILENCE_S))
         return ctl_fail(
             watch->ctl, CTL_UNREACHABLE,
             "mhactl: no news for %d seconds; the job is not cancelled: see `mhactl job watch %" PRIu64 "`\n",
             SILENCE_S, request.id);
-    if (lasts(&watched->unknown_us, current && !found, UNKNOWN_S))
+    if (has_lasted(&watched->unknown_us, current && !found, UNKNOWN_S))
         return ctl_fail(watch->ctl, CTL_REFUSED, "mhactl: how job %" PRIu64 " has ended is not known\n",
                         request.id);
     return CTL_OK;

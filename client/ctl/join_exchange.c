@@ -19,7 +19,7 @@
 
 /* ---- where to ---- */
 
-static bool accepts(const char *host, unsigned port, int family)
+static bool accepts_connections(const char *host, unsigned port, int family)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_family = family}, *found;
     struct error ignored;
@@ -36,8 +36,8 @@ static bool accepts(const char *host, unsigned port, int family)
 }
 
 /* This host's own address will be of the same family, so it must be the one that the members use. */
-static enum error_code resolve(struct join_listener *listener, const char *host, unsigned port,
-                               struct error *err)
+static enum error_code resolve_member(struct join_listener *listener, const char *host, unsigned port,
+                                      struct error *err)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
     struct ip_address ipv4 = {0}, ipv6 = {0};
@@ -56,8 +56,8 @@ static enum error_code resolve(struct join_listener *listener, const char *host,
     if (!ipv4.family && !ipv6.family)
         return error_set(err, ERR_INVALID, "%s is link-local; give the address that `mhactl invite` prints",
                          host);
-    bool only_ipv6 =
-        !ipv4.family || (ipv6.family && !accepts(host, port, AF_INET) && accepts(host, port, AF_INET6));
+    bool only_ipv6 = !ipv4.family || (ipv6.family && !accepts_connections(host, port, AF_INET) &&
+                                      accepts_connections(host, port, AF_INET6));
     ip_address_print(only_ipv6 ? &ipv6 : &ipv4, listener->ip);
     return ERR_OK;
 }
@@ -93,7 +93,7 @@ enum error_code join_find_listener(const char *host, const char *code, struct jo
         port == 0)
         return error_set(err, ERR_INVALID,
                          "\"%.200s\" is not a valid host; give a name, an address or host:port", host);
-    return resolve(out, name, port, err);
+    return resolve_member(out, name, port, err);
 }
 
 /* ---- the question ---- */
@@ -151,5 +151,6 @@ enum error_code join_ask(const struct join_listener *listener, const Mha__JoinRe
 
 bool join_namesake_runs(const Mha__JoinReply *reply)
 {
-    return reply->namesake_host[0] && accepts(reply->namesake_host, reply->namesake_port, AF_UNSPEC);
+    return reply->namesake_host[0] &&
+           accepts_connections(reply->namesake_host, reply->namesake_port, AF_UNSPEC);
 }

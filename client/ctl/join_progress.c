@@ -17,7 +17,7 @@ static bool wants_copy(const Mha__StatusReply *status, const Mha__DbObservation 
 }
 
 /* For good. The only replica stands by on its way into the sync set, and is not there yet. */
-static bool stands_by(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+static bool is_settled_standby(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     bool needed = !status->durability_available;
 
@@ -86,7 +86,7 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
         snprintf(text, size, "%s", db->trouble);
         return JOIN_IS_REFUSED;
     }
-    if (status_primary(status) == node || node->in_sync || stands_by(status, node)) {
+    if (status_primary(status) == node || node->in_sync || is_settled_standby(status, node)) {
         snprintf(text, size, "%s votes, and its server %s", status->self,
                  status_primary(status) == node ? "is the primary"
                  : node->in_sync                ? "is in sync"

@@ -20,8 +20,8 @@ enum ctl_exit join_fail(const struct joining *joining, const struct error *err)
                                                            : CTL_REFUSED;
 }
 
-static enum error_code ask(const struct joining *joining, Mha__JoinStep step, Mha__JoinReply **reply,
-                           struct error *err)
+static enum error_code request_step(const struct joining *joining, Mha__JoinStep step, Mha__JoinReply **reply,
+                                    struct error *err)
 {
     Mha__JoinRequest request = MHA__JOIN_REQUEST__INIT;
 
@@ -132,7 +132,7 @@ enum ctl_exit join_get_settings(struct joining *joining)
     enum ctl_exit result = CTL_OK;
 
     for (unsigned tries = 1;; tries++) {
-        if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_SETTINGS, &reply, &err) != ERR_OK)
+        if (request_step(joining, MHA__JOIN_STEP__JOIN_STEP_SETTINGS, &reply, &err) != ERR_OK)
             return join_fail(joining, &err);
         if (!reply->again || tries == SETTINGS_TRIES)
             break;
@@ -172,7 +172,8 @@ enum ctl_exit join_get_configuration(struct joining *joining)
         return CTL_OK;
     while (joining->gives_configuration) {
         mha__join_reply__free_unpacked(joining->configuration, NULL);
-        if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_CONFIGURATION, &joining->configuration, &err) != ERR_OK)
+        if (request_step(joining, MHA__JOIN_STEP__JOIN_STEP_CONFIGURATION, &joining->configuration, &err) !=
+            ERR_OK)
             return join_fail(joining, &err);
         if (!joining->configuration->error[0])
             break;
@@ -201,7 +202,7 @@ static bool complete_step(const struct joining *joining, Mha__JoinStep step, str
     for (;;) {
         Mha__JoinReply *reply;
         bool done = false, again = true;
-        if (ask(joining, step, &reply, err) == ERR_OK) {
+        if (request_step(joining, step, &reply, err) == ERR_OK) {
             done = reply->member;
             again = reply->again;
             error_set(err, ERR_REFUSED, "%s", reply->error);
@@ -243,6 +244,6 @@ void join_remind(const struct joining *joining)
     Mha__JoinReply *reply;
     struct error ignored;
 
-    if (ask(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, &reply, &ignored) == ERR_OK)
+    if (request_step(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, &reply, &ignored) == ERR_OK)
         mha__join_reply__free_unpacked(reply, NULL);
 }

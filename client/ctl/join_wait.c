@@ -111,7 +111,7 @@ struct waiting {
     char text[1024];
 };
 
-static enum ctl_exit give_up(struct ctl *ctl, const char *what, const char *why)
+static enum ctl_exit give_up_waiting(struct ctl *ctl, const char *what, const char *why)
 {
     return ctl_fail(
         ctl, CTL_REFUSED,
@@ -129,16 +129,16 @@ static enum ctl_exit take_status(struct ctl *ctl, const Mha__StatusReply *status
     waiting->progress = join_progress(status, text, sizeof text);
     if (waiting->progress != JOIN_DONE && waiting->copies && failed[0] &&
         rebuild_progress(status, status->self, ignored, sizeof ignored) == REBUILD_FAILED)
-        return give_up(ctl, "the copy of the data failed", failed);
+        return give_up_waiting(ctl, "the copy of the data failed", failed);
     /* The agent retries a copy that it began itself. A failure from before this command may be corrected. */
     if (waiting->progress != JOIN_DONE && waiting->progress != JOIN_COPIES && failed[0] &&
         waiting->no_failure)
-        return give_up(ctl, "the copy of the data failed", failed);
+        return give_up_waiting(ctl, "the copy of the data failed", failed);
     waiting->no_failure = !failed[0] || waiting->progress == JOIN_COPIES;
     if (waiting->progress != JOIN_IS_REFUSED)
         waiting->accepted_us = now_us;
     else if (now_us >= waiting->accepted_us + REFUSED_US)
-        return give_up(ctl, "its server cannot replicate", text);
+        return give_up_waiting(ctl, "its server cannot replicate", text);
     if (strcmp(text, waiting->text) != 0) {
         if (waiting->progress == JOIN_COPIES && node && (!node->rebuild || node->rebuild->done_bytes))
             waiting->deadline_us = now_us + REPLICATES_US;

@@ -65,7 +65,7 @@ bool json_scan_start(struct json_scan *scan, const char *bytes, size_t size, str
     return true;
 }
 
-static bool begins(const struct json_scan *scan, const char *text)
+static bool has_prefix(const struct json_scan *scan, const char *text)
 {
     return (size_t)(scan->end - scan->at) >= strlen(text) && memcmp(scan->at, text, strlen(text)) == 0;
 }
@@ -73,9 +73,9 @@ static bool begins(const struct json_scan *scan, const char *text)
 int json_scan_peek(struct json_scan *scan)
 {
     for (; scan->at < scan->end; scan->at++) {
-        if (*scan->at == '\n' || (*scan->at == '\r' && !begins(scan, "\r\n")))
+        if (*scan->at == '\n' || (*scan->at == '\r' && !has_prefix(scan, "\r\n")))
             scan->line++;
-        else if (*scan->at == MARK[0] && begins(scan, MARK)) /* also where files were joined */
+        else if (*scan->at == MARK[0] && has_prefix(scan, MARK)) /* also where files were joined */
             scan->at += TEXT_MARK_BYTES - 1;
         else if (*scan->at != ' ' && *scan->at != '\t' && *scan->at != '\r')
             return (uint8_t)*scan->at;
@@ -108,7 +108,7 @@ bool json_scan_expected(struct json_scan *scan, const char *expected)
     if (next < 0)
         return json_scan_fail(scan, "expected %s, but the file ends; is it cut off?", expected);
     for (unsigned i = 0; i < sizeof causes / sizeof causes[0]; i++)
-        if (begins(scan, causes[i][0]))
+        if (has_prefix(scan, causes[i][0]))
             return json_scan_fail(scan, "expected %s, but found %s", expected, causes[i][1]);
     while (length < 24 && scan->at + length < scan->end && isprint((uint8_t)scan->at[length]))
         length++;
@@ -201,9 +201,9 @@ static size_t literal_size(const struct json_scan *scan)
 {
     const char *at = scan->at, *end = scan->end;
 
-    if (begins(scan, "true") || begins(scan, "null"))
+    if (has_prefix(scan, "true") || has_prefix(scan, "null"))
         return 4;
-    if (begins(scan, "false"))
+    if (has_prefix(scan, "false"))
         return 5;
     skip_one_of(&at, end, "-");
     if (!skip_one_of(&at, end, "0") && !skip_digits(&at, end))

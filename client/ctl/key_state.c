@@ -41,7 +41,7 @@ const Mha__MemberKeys *key_state_behind(const Mha__KeyState *state)
     return NULL;
 }
 
-static bool has_any(const Mha__MemberKeys *member, const struct keyring *keyring)
+static bool shares_key(const Mha__MemberKeys *member, const struct keyring *keyring)
 {
     for (size_t i = 0; i < member->n_fingerprints; i++)
         if (keyring_find(keyring, member->fingerprints[i]) >= 0)
@@ -53,7 +53,7 @@ static bool is_cut_off(const Mha__MemberKeys *member, const struct keyring *kept
 {
     if (member->self)
         return false;
-    return member->n_fingerprints > 0 ? !has_any(member, kept) : drop == KEY_DROP_OLD;
+    return member->n_fingerprints > 0 ? !shares_key(member, kept) : drop == KEY_DROP_OLD;
 }
 
 /* A member drops the old key only once all have the new one. */

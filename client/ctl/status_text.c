@@ -16,7 +16,7 @@
 #define POSITION_WIDTH 32
 #define NOTE_BYTES 2048
 
-static void heading(struct table *facts, const char *name)
+static void add_heading(struct table *facts, const char *name)
 {
     table_add_row(facts);
     table_set(facts, 0, CTL_PLAIN, "  %s", name);
@@ -26,7 +26,7 @@ static void show_primary(struct table *facts, const Mha__StatusReply *status)
 {
     const Mha__NodeStatus *primary = status_primary(status);
 
-    heading(facts, "primary");
+    add_heading(facts, "primary");
     if (!primary)
         table_set(facts, 1, CTL_RED, "none yet");
     else if (!status_primary_open(status))
@@ -44,7 +44,7 @@ static void show_vip(struct table *facts, const Mha__StatusReply *status)
     const Mha__NodeStatus *primary = status_primary(status);
     bool right = primary && strcmp(primary->name, status->vip_holder) == 0;
 
-    heading(facts, "VIP");
+    add_heading(facts, "VIP");
     if (status->vip[0] == '\0')
         table_set(facts, 1, CTL_PLAIN, "none configured");
     else if (status->vip_holder[0] == '\0')
@@ -59,7 +59,7 @@ static void show_addresses(struct table *facts, const Mha__StatusReply *status)
     unsigned count = status_addresses(status, addresses);
 
     for (const struct status_address *at = addresses; at < addresses + count; at++) {
-        heading(facts, at->reader ? "reader VIP" : "VIP");
+        add_heading(facts, at->reader ? "reader VIP" : "VIP");
         table_set(facts, 1,
                   at->fallen_back  ? CTL_YELLOW
                   : at->in_service ? CTL_PLAIN
@@ -79,7 +79,7 @@ static void show_vip_change(struct table *facts, const Mha__StatusReply *status)
         return;
     for (size_t i = 0; i < change->n_awaited; i++)
         text_append(names, sizeof names, "%s%s", i ? ", " : "", status_node_name(status, change->awaited[i]));
-    heading(facts, "VIP change");
+    add_heading(facts, "VIP change");
     table_set(facts, 1, CTL_YELLOW, "to %s, waiting for %s", change->address, names);
 }
 
@@ -88,7 +88,7 @@ static void show_sync(struct table *facts, const Mha__StatusReply *status)
     const Mha__SyncSet *sync = status->state ? status->state->sync : NULL;
     char names[TABLE_CELL_BYTES / 2] = "";
 
-    heading(facts, "sync set");
+    add_heading(facts, "sync set");
     if (!sync || sync->n_members == 0) {
         table_set(facts, 1, CTL_YELLOW, "none yet");
         return;
@@ -108,7 +108,7 @@ static void show_galera_view(struct table *facts, const Mha__StatusReply *status
     const Mha__GaleraRecord *record = status->state ? status->state->galera : NULL;
     char names[TABLE_CELL_BYTES / 2] = "";
 
-    heading(facts, "last view");
+    add_heading(facts, "last view");
     for (size_t i = 0; record && i < record->n_members; i++)
         text_append(names, sizeof names, "%s%s", i ? ", " : "", status_node_name(status, record->members[i]));
     if (record)
@@ -129,7 +129,7 @@ static void show_standing_by(struct table *facts, const Mha__StatusReply *status
     }
     if (names[0] == '\0')
         return;
-    heading(facts, "standing by");
+    add_heading(facts, "standing by");
     table_set(facts, 1, CTL_PLAIN,
               "%s: replicates, but commits do not wait for it, so it may lack the latest", names);
 }
@@ -148,7 +148,7 @@ static void show_priorities(struct table *facts, const Mha__StatusReply *status)
     }
     if (list[0] == '\0')
         return;
-    heading(facts, "priority");
+    add_heading(facts, "priority");
     table_set(facts, 1, CTL_PLAIN, "%s", list);
 }
 
@@ -156,7 +156,7 @@ static void show_durability(struct table *facts, const Mha__StatusReply *status)
 {
     if (!status->durability_available)
         return;
-    heading(facts, "durability");
+    add_heading(facts, "durability");
     table_set(facts, 1, CTL_YELLOW,
               "available: commits wait for no replica, and a failover may lose %" PRIu64 ".%" PRIu64
               " s of acknowledged writes",
@@ -165,7 +165,7 @@ static void show_durability(struct table *facts, const Mha__StatusReply *status)
 
 static void show_quorum(struct table *facts, const Mha__StatusReply *status)
 {
-    heading(facts, "quorum");
+    add_heading(facts, "quorum");
     if (!status->formed)
         table_set(facts, 1, CTL_YELLOW, "the cluster is not formed yet");
     else if (!status->has_quorum)
@@ -188,14 +188,14 @@ static void show_exclusions(struct table *facts, const Mha__StatusReply *status)
         if (node)
             rebuild_describe(node, progress, sizeof progress);
         if (exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN) {
-            heading(facts, exclusion->reason[0] ? exclusion->reason : "drained");
+            add_heading(facts, exclusion->reason[0] ? exclusion->reason : "drained");
             table_set(facts, 1, CTL_YELLOW, "%s: %s", status_node_name(status, exclusion->node),
                       exclusion->note[0]         ? exclusion->note
                       : status_is_galera(status) ? "it is not made the writer"
                                                  : "it is kept out of the sync set");
             continue;
         }
-        heading(facts, "rebuild");
+        add_heading(facts, "rebuild");
         table_set(facts, 1, CTL_YELLOW, "%s%s: %s%s%s%s", status_node_name(status, exclusion->node),
                   exclusion->cancelled ? ", being cancelled" : "",
                   progress[0]             ? progress
@@ -213,18 +213,18 @@ static void show_under_way(struct table *facts, const Mha__StatusReply *status)
     const Mha__Force *force = status_force(status);
 
     if (switchover) {
-        heading(facts, "switchover");
+        add_heading(facts, "switchover");
         table_set(facts, 1, CTL_YELLOW, "in progress, from %s to %s",
                   status_node_name(status, switchover->from),
                   switchover->to ? status_node_name(status, switchover->to) : "the best candidate");
     }
     if (pause) {
-        heading(facts, "pause");
+        add_heading(facts, "pause");
         table_set(facts, 1, CTL_YELLOW, "in force, set for %" PRIu64 " s; %s stays the primary: no failover",
                   pause->length_us / 1000000, status_node_name(status, pause->holder));
     }
     if (status->state && status->state->init && status->state->init->id) {
-        heading(facts, "first start");
+        add_heading(facts, "first start");
         table_set(facts, 1, CTL_YELLOW, "an operator chose %s%s",
                   status_node_name(status, status->state->init->node),
                   status->state->init->discard_others && !status_is_galera(status)
@@ -233,7 +233,7 @@ static void show_under_way(struct table *facts, const Mha__StatusReply *status)
     }
     show_exclusions(facts, status);
     if (force) {
-        heading(facts, "failover");
+        add_heading(facts, "failover");
         table_set(facts, 1, CTL_YELLOW, "an operator accepted the loss of data for %s%s",
                   status_node_name(status, force->node),
                   force->old_primary_is_off ? " and declared the old primary powered off" : "");
@@ -245,13 +245,13 @@ static void show_upgrade(struct table *facts, const Mha__StatusReply *status)
 {
     if (!status->upgrade[0])
         return;
-    heading(facts, "upgrade");
+    add_heading(facts, "upgrade");
     table_set(facts, 1, CTL_YELLOW, "under way, %s", status->upgrade);
 }
 
 static void show_verdict(struct table *facts, const char *title, const char *text, bool faulty)
 {
-    heading(facts, title);
+    add_heading(facts, title);
     table_set(facts, 1, faulty ? CTL_YELLOW : CTL_PLAIN, "%s%s", text, faulty ? "; see the notes" : "");
 }
 
@@ -268,17 +268,17 @@ static void show_backups(struct table *facts, const Mha__StatusReply *status)
     show_verdict(facts, "backups", text, !findings_none(&faults));
     findings_free(&faults);
     if (summary.reference->backup->repository[0]) {
-        heading(facts, "repository");
+        add_heading(facts, "repository");
         table_set(facts, 1, CTL_PLAIN, "%s", summary.reference->backup->repository);
     }
     if (summary.reference->backup->uncovered[0] &&
         !summary.reference->backup->incomplete) { /* or a note has it */
-        heading(facts, "not covered");
+        add_heading(facts, "not covered");
         table_set(facts, 1, CTL_PLAIN, "%s", summary.reference->backup->uncovered);
     }
     for (size_t i = 0; i < status->n_nodes; i++)
         if (backup_describe_task(status->nodes[i], text)) {
-            heading(facts, "backup task");
+            add_heading(facts, "backup task");
             table_set(facts, 1, CTL_PLAIN, "%s: %s", status->nodes[i]->name, text);
         }
 }
@@ -295,7 +295,7 @@ static void show_jobs(struct table *facts, const Mha__JobsSummary *jobs)
     show_verdict(facts, "jobs", text, !findings_none(&faults));
     findings_free(&faults);
     if (jobs_describe_schedules(jobs, text)) {
-        heading(facts, "schedules");
+        add_heading(facts, "schedules");
         table_set(facts, 1, CTL_PLAIN, "%s", text);
     }
 }
@@ -303,12 +303,12 @@ static void show_jobs(struct table *facts, const Mha__JobsSummary *jobs)
 static void show_members(struct table *facts, const Mha__StatusReply *status)
 {
     if (status->changing[0]) {
-        heading(facts, "members");
+        add_heading(facts, "members");
         table_set(facts, 1, CTL_YELLOW, "%s", status->changing);
     }
     for (size_t i = 0; i < status->n_strangers; i++) {
         const Mha__Stranger *non_member = status->strangers[i];
-        heading(facts, "non-member");
+        add_heading(facts, "non-member");
         table_set(facts, 1, CTL_YELLOW,
                   "%s is trying to connect but is not a member; to admit it: mhactl member %s %s",
                   non_member->name, non_member->replaces ? "replace" : "add", non_member->name);
@@ -423,7 +423,7 @@ __attribute__((format(printf, 4, 5))) static void show_note(const struct ctl *ct
 }
 
 /* Somebody is there to acknowledge: then a commit that waits is one on its way, and not worth a word. */
-static bool acknowledged(const Mha__StatusReply *status, const Mha__NodeStatus *primary)
+static bool has_acknowledger(const Mha__StatusReply *status, const Mha__NodeStatus *primary)
 {
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
@@ -447,7 +447,7 @@ static void note_database(const struct ctl *ctl, bool *any, const Mha__StatusRep
         show_note(ctl, any, node->name, "%s", kind);
     /* of one that is not heard it is what was */
     if (database->waiting_commits > 0 && database->open && strcmp(node->role, "unknown") != 0 &&
-        !database->galera && !acknowledged(status, node))
+        !database->galera && !has_acknowledger(status, node))
         show_note(ctl, any, node->name, "%u commit%s for an acknowledgement", database->waiting_commits,
                   database->waiting_commits == 1 ? " waits" : "s wait");
 }
@@ -670,7 +670,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
     show_backups(&table, status);
     show_jobs(&table, status->jobs);
     if (status->confirmed) {
-        heading(&table, "confirmed");
+        add_heading(&table, "confirmed");
         table_set(&table, 1, CTL_GREEN, "by a majority, after this request was made");
     }
     table_print(&table, ctl);

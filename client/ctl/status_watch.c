@@ -54,7 +54,7 @@ static void print_json_line(const struct ctl *ctl, const Mha__StatusReply *statu
 }
 
 /* In one piece, or it would flicker. */
-static void redraw(const struct ctl *ctl, const Mha__StatusReply *status)
+static void redraw_status(const struct ctl *ctl, const Mha__StatusReply *status)
 {
     struct ctl other = *ctl;
     char *text = NULL;
@@ -73,7 +73,7 @@ void status_show_news(const struct ctl *ctl, const Mha__StatusReply *before, con
                       char **said)
 {
     if (ctl->screen && !ctl->json)
-        redraw(ctl, now);
+        redraw_status(ctl, now);
     else if (status_is_news(before, now) && ctl->json)
         print_json_line(ctl, now);
     else if (status_is_news(before, now) && (!before || !*said || strcmp(*said, now->summary) != 0))

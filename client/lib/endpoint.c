@@ -31,7 +31,7 @@ static int add_socket(const char *text, struct endpoints *out, struct why *why)
 }
 
 /* false: it is neither "host" nor "host:port", with an IPv6 address in brackets. */
-static bool split(const char *text, char host[HOST_BYTES], unsigned long *port)
+static bool split_address(const char *text, char host[HOST_BYTES], unsigned long *port)
 {
     bool bracket = text[0] == '[';
     size_t length = strcspn(text + bracket, bracket ? "]" : ":/");
@@ -86,7 +86,7 @@ static int add_host(const char *text, const char *key_file, struct endpoints *ou
             why, MHA4RDB_EINVAL,
             "\"%s\" is not an endpoint; put an IPv6 address in brackets, as in \"[2001:db8::11]:%d\"", text,
             CLIENT_KEY_PORT);
-    if (!split(text, host, &port))
+    if (!split_address(text, host, &port))
         return why_set(why, MHA4RDB_EINVAL,
                        "\"%s\" is not an endpoint; give a database host, as in \"db1\" or \"192.0.2.11:%d\", "
                        "or an agent's socket, as in \"" MHA4RDB_LOCAL "\"",
@@ -102,7 +102,7 @@ static int add_host(const char *text, const char *key_file, struct endpoints *ou
     return code;
 }
 
-static char *trim(char *text)
+static char *trim_spaces(char *text)
 {
     char *end = text + strlen(text);
 
@@ -120,7 +120,7 @@ int endpoints_read(const char *text, const char *key_file, struct endpoints *out
         return why_set(why, MHA4RDB_ENOMEM, "out of memory");
     rest = out->text;
     for (unsigned written = 0; rest; written++) {
-        const char *one = trim(strsep(&rest, ","));
+        const char *one = trim_spaces(strsep(&rest, ","));
         int code;
 
         if (written == ENDPOINTS_MAX)

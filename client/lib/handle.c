@@ -24,7 +24,7 @@ void handle_hang_up(struct mha4rdb *h)
 }
 
 /* On to the next endpoint: at once, unless all have failed, one after the other. */
-static void go_on(struct mha4rdb *h, uint64_t now_us)
+static void try_next_endpoint(struct mha4rdb *h, uint64_t now_us)
 {
     unsigned count = h->endpoints.count, rounds = h->failed / count;
 
@@ -37,7 +37,7 @@ static void go_on(struct mha4rdb *h, uint64_t now_us)
     h->denied = h->why.code == MHA4RDB_EAUTH ? h->denied + 1 : 0;
 }
 
-static void ask(struct mha4rdb *h, uint64_t after, uint64_t now_us)
+static void send_watch_request(struct mha4rdb *h, uint64_t after, uint64_t now_us)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__WatchRequest watch = MHA__WATCH_REQUEST__INIT;
@@ -73,7 +73,7 @@ static uint64_t came_after_us(const struct mha4rdb *h)
     return h->quiet_us > h->link.asked_us ? h->quiet_us : h->link.asked_us;
 }
 
-static void take(struct mha4rdb *h, Mha__ControlReply *reply, uint64_t now_us)
+static void take_reply(struct mha4rdb *h, Mha__ControlReply *reply, uint64_t now_us)
 {
     bool fresh = h->told && now_us < h->heard_us + VIEW_STALE_US;
     enum view_word word;
@@ -83,7 +83,7 @@ static void take(struct mha4rdb *h, Mha__ControlReply *reply, uint64_t now_us)
                 h->endpoints.items[h->at].name,
                 reply->error[0] ? reply->error : "it returned no status; is it an agent's socket?");
         mha__control_reply__free_unpacked(reply, NULL);
-        go_on(h, now_us);
+        try_next_endpoint(h, now_us);
         return;
     }
     word = view_judge(reply->status, h->told ? h->told->status : NULL, fresh, h->endpoints.count);
@@ -92,12 +92,12 @@ static void take(struct mha4rdb *h, Mha__ControlReply *reply, uint64_t now_us)
                 h->endpoints.items[h->at].name, reply->status->self);
     if (word == VIEW_PASS_OVER) {
         mha__control_reply__free_unpacked(reply, NULL);
-        go_on(h, now_us);
+        try_next_endpoint(h, now_us);
         return;
     }
     handle_know(h, reply, came_after_us(h));
     if (word == VIEW_TAKE_AND_GO) {
-        go_on(h, now_us);
+        try_next_endpoint(h, now_us);
         return;
     }
     h->failed = h->denied = 0;
@@ -105,9 +105,9 @@ static void take(struct mha4rdb *h, Mha__ControlReply *reply, uint64_t now_us)
     h->why = (struct why){.code = 0};
     if (h->link.remote && now_us >= h->compare_us) {
         h->compare_us = now_us + COMPARE_US;
-        ask(h, 0, now_us);
+        send_watch_request(h, 0, now_us);
     } else {
-        ask(h, reply->status->snapshot, now_us);
+        send_watch_request(h, reply->status->snapshot, now_us);
     }
 }
 
@@ -132,7 +132,7 @@ static void explain_silence(struct mha4rdb *h)
 }
 
 /* One try; false: there is nothing to do before something happens. */
-static bool turn(struct mha4rdb *h, uint64_t now_us)
+static bool run_turn(struct mha4rdb *h, uint64_t now_us)
 {
     Mha__ControlReply *reply;
 
@@ -140,22 +140,22 @@ static bool turn(struct mha4rdb *h, uint64_t now_us)
         if (now_us < h->again_us)
             return false;
         if (link_open(&h->link, &h->endpoints.items[h->at], &h->why) != 0) {
-            go_on(h, now_us);
+            try_next_endpoint(h, now_us);
             return true;
         }
-        ask(h, 0, now_us);
+        send_watch_request(h, 0, now_us);
     }
     if (link_step(&h->link, &reply, &h->why) != 0) {
-        go_on(h, now_us);
+        try_next_endpoint(h, now_us);
         return true;
     }
     if (reply) {
-        take(h, reply, now_us);
+        take_reply(h, reply, now_us);
         return true;
     }
     if (now_us >= timeout_us(h)) {
         explain_silence(h);
-        go_on(h, now_us);
+        try_next_endpoint(h, now_us);
         return true;
     }
     h->quiet_us = now_us;
@@ -180,7 +180,7 @@ void handle_refresh_view(struct mha4rdb *h, uint64_t now_us)
     h->news = false;
 }
 
-static void wind(const struct mha4rdb *h)
+static void set_timer(const struct mha4rdb *h)
 {
     uint64_t at_us = h->link.transport ? timeout_us(h) : h->again_us;
     struct itimerspec alarm = {.it_value = {0}};
@@ -195,10 +195,10 @@ static void wind(const struct mha4rdb *h)
 void handle_step(struct mha4rdb *h, uint64_t now_us)
 {
     /* An endpoint that answers without an end must not keep the application here. */
-    for (unsigned turns = 0; turns < 2 * ENDPOINTS_MAX && turn(h, now_us); turns++)
+    for (unsigned turns = 0; turns < 2 * ENDPOINTS_MAX && run_turn(h, now_us); turns++)
         ;
     handle_refresh_view(h, now_us);
-    wind(h);
+    set_timer(h);
 }
 
 bool handle_is_current(const struct mha4rdb *h, uint64_t since_us, uint64_t now_us)

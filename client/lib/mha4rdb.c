@@ -12,7 +12,7 @@
 #include "client/lib/handle.h"
 #include "common/base/clock.h"
 
-static int start(struct mha4rdb *h)
+static int start_loop(struct mha4rdb *h)
 {
     struct epoll_event event = {.events = EPOLLIN};
 
@@ -35,7 +35,7 @@ int mha4rdb_open(const char *endpoints, const char *key_file, struct mha4rdb **o
     h->loop = h->timer = -1;
     h->refused = endpoints_read(endpoints ? endpoints : MHA4RDB_LOCAL, key_file, &h->endpoints, &h->why);
     if (!h->refused)
-        h->refused = start(h);
+        h->refused = start_loop(h);
     return h->refused;
 }
 
@@ -82,7 +82,7 @@ void mha4rdb_on_change(struct mha4rdb *h, mha4rdb_change_fn *fn, void *arg)
 }
 
 /* false: its callback has closed the handle. */
-static bool report(struct mha4rdb *h)
+static bool report_change(struct mha4rdb *h)
 {
     struct view *before = h->reported;
 
@@ -113,11 +113,11 @@ int mha4rdb_dispatch(struct mha4rdb *h)
     if (h->inside)
         return refuse_inside(h);
     handle_step(h, clock_now_us());
-    report(h);
+    report_change(h);
     return 0;
 }
 
-static bool is_another(const struct view *view, const struct mha4rdb_view *after)
+static bool has_changed(const struct view *view, const struct mha4rdb_view *after)
 {
     return view && (!after || ((const struct view *)after)->change != view->change);
 }
@@ -135,7 +135,7 @@ static int nobody_answers(const struct mha4rdb *h)
     return h->why.code == MHA4RDB_EAUTH ? MHA4RDB_EAUTH : MHA4RDB_EIO;
 }
 
-static int in_vain(struct mha4rdb *h)
+static int explain_timeout(struct mha4rdb *h)
 {
     if (h->link.transport && h->answered)
         return why_set(&h->why, MHA4RDB_ETIMEOUT, "nothing changed before the timeout");
@@ -157,17 +157,17 @@ int mha4rdb_wait(struct mha4rdb *h, const struct mha4rdb_view *after, int timeou
         struct pollfd ready = {.fd = h->loop, .events = POLLIN};
 
         handle_step(h, now_us);
-        if (!report(h))
+        if (!report_change(h))
             return 0;
-        if (is_another(h->view, after) && handle_is_current(h, since_us, now_us))
+        if (has_changed(h->view, after) && handle_is_current(h, since_us, now_us))
             return 0;
         if (h->denied >= h->endpoints.count) { /* waiting will not help; the next call asks again */
             h->denied = 0;
             return MHA4RDB_EAUTH;
         }
         if (now_us >= deadline_us)
-            return in_vain(h);
-        poll(&ready, 1, sleep_ms(now_us, deadline_us, is_another(h->view, after)));
+            return explain_timeout(h);
+        poll(&ready, 1, sleep_ms(now_us, deadline_us, has_changed(h->view, after)));
     }
 }
 
@@ -180,8 +180,8 @@ const struct mha4rdb_view *mha4rdb_now(struct mha4rdb *h)
 /* ---- confirmed by a majority ---- */
 
 /* One answer of one endpoint; NULL: none, h->why says why. */
-static Mha__ControlReply *ask_once(struct mha4rdb *h, const struct endpoint *endpoint,
-                                   const Mha__ControlRequest *request, uint64_t deadline_us)
+static Mha__ControlReply *ask_endpoint(struct mha4rdb *h, const struct endpoint *endpoint,
+                                       const Mha__ControlRequest *request, uint64_t deadline_us)
 {
     Mha__ControlReply *reply = NULL;
     struct link link;
@@ -233,8 +233,8 @@ int mha4rdb_confirm(struct mha4rdb *h, int timeout_ms)
     request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
     request.status = &status;
     for (unsigned i = 0, count = h->endpoints.count; i < count && !reply; i++)
-        reply =
-            ask_once(h, &h->endpoints.items[(h->at + i) % count], &request, share_us(deadline_us, count - i));
+        reply = ask_endpoint(h, &h->endpoints.items[(h->at + i) % count], &request,
+                             share_us(deadline_us, count - i));
     if (!reply)
         return nobody_answers(h);
     h->why = (struct why){.code = 0};

@@ -10,8 +10,8 @@ const struct mha4rdb_node *mha4rdb_node_at(const struct mha4rdb_view *shown, siz
     return i < shown->nodes ? &view->nodes[i] : NULL;
 }
 
-static bool will_do(const struct view *view, const struct mha4rdb_node *node, int64_t lag_most_ms,
-                    bool or_primary)
+static bool is_eligible(const struct view *view, const struct mha4rdb_node *node, int64_t lag_most_ms,
+                        bool or_primary)
 {
     if (node == view->shown.primary)
         return or_primary;
@@ -25,11 +25,11 @@ static const struct mha4rdb_node *pick_in_turn(struct view *view, int64_t lag_mo
     unsigned count = 0, turn;
 
     for (; node < end; node++)
-        count += will_do(view, node, lag_most_ms, or_primary);
+        count += is_eligible(view, node, lag_most_ms, or_primary);
     if (count == 0)
         return NULL;
     turn = __atomic_fetch_add(&view->turn, 1, __ATOMIC_RELAXED) % count;
-    for (node = view->nodes; !will_do(view, node, lag_most_ms, or_primary) || turn-- > 0; node++)
+    for (node = view->nodes; !is_eligible(view, node, lag_most_ms, or_primary) || turn-- > 0; node++)
         ;
     return node;
 }

@@ -9,7 +9,7 @@
 
 /* ---- the socket of an agent on this host ---- */
 
-static ssize_t judge(ssize_t result, struct why *why)
+static ssize_t check_io_result(ssize_t result, struct why *why)
 {
     if (result > 0)
         return result;
@@ -24,12 +24,12 @@ static ssize_t judge(ssize_t result, struct why *why)
 
 static ssize_t local_receive(struct transport *transport, void *data, size_t size, struct why *why)
 {
-    return judge(recv(transport->fd, data, size, MSG_DONTWAIT), why);
+    return check_io_result(recv(transport->fd, data, size, MSG_DONTWAIT), why);
 }
 
 static ssize_t local_send(struct transport *transport, const void *data, size_t size, struct why *why)
 {
-    ssize_t sent = judge(send(transport->fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL), why);
+    ssize_t sent = check_io_result(send(transport->fd, data, size, MSG_DONTWAIT | MSG_NOSIGNAL), why);
 
     transport->events = EPOLLIN | (sent == 0 ? EPOLLOUT : 0);
     return sent;

@@ -27,7 +27,7 @@ struct remote {
 };
 
 /* `number`: errno; 0: it has closed the connection. */
-static ssize_t broken(const struct remote *remote, int number, struct why *why)
+static ssize_t connection_error(const struct remote *remote, int number, struct why *why)
 {
     if (number == ECONNREFUSED)
         why_set(why, MHA4RDB_EIO,
@@ -62,7 +62,7 @@ static ssize_t not_understood(const struct remote *remote, struct why *why)
 }
 
 /* What OpenSSL has to send, as far as the socket takes it; it takes nothing while it connects. */
-static ssize_t flush(struct remote *remote, struct why *why)
+static ssize_t flush_output(struct remote *remote, struct why *why)
 {
     for (;;) {
         ssize_t sent;
@@ -75,14 +75,14 @@ static ssize_t flush(struct remote *remote, struct why *why)
             return 0;
         sent = send(remote->transport.fd, remote->leaving, remote->leaving_size, MSG_DONTWAIT | MSG_NOSIGNAL);
         if (sent < 0)
-            return errno == EAGAIN || errno == EINTR ? 0 : broken(remote, errno, why);
+            return errno == EAGAIN || errno == EINTR ? 0 : connection_error(remote, errno, why);
         remote->leaving_size -= (size_t)sent;
         memmove(remote->leaving, remote->leaving + sent, remote->leaving_size);
     }
 }
 
 /* What has come is given to OpenSSL; as transport_kind's. */
-static ssize_t fill(struct remote *remote, struct why *why)
+static ssize_t fill_input(struct remote *remote, struct why *why)
 {
     uint8_t piece[PIECE_BYTES];
     ssize_t got = recv(remote->transport.fd, piece, sizeof piece, MSG_DONTWAIT);
@@ -90,7 +90,7 @@ static ssize_t fill(struct remote *remote, struct why *why)
     if (got < 0 && (errno == EAGAIN || errno == EINTR))
         return 0;
     if (got <= 0)
-        return broken(remote, got < 0 ? errno : 0, why);
+        return connection_error(remote, got < 0 ? errno : 0, why);
     if (BIO_write(SSL_get_rbio(remote->ssl), piece, (int)got) == got)
         return got;
     ERR_clear_error();
@@ -99,7 +99,8 @@ static ssize_t fill(struct remote *remote, struct why *why)
 }
 
 /* Writes `from`, or else reads `into`; the handshake comes first. */
-static ssize_t exchange(struct remote *remote, const void *from, void *into, size_t size, struct why *why)
+static ssize_t read_or_write_tls(struct remote *remote, const void *from, void *into, size_t size,
+                                 struct why *why)
 {
     for (unsigned i = 0; i < PIECES_MAX; i++) {
         size_t done = 0;
@@ -111,16 +112,16 @@ static ssize_t exchange(struct remote *remote, const void *from, void *into, siz
             from ? SSL_write_ex(remote->ssl, from, size, &done) : SSL_read_ex(remote->ssl, into, size, &done);
         kind = SSL_get_error(remote->ssl, result);
         if (kind == SSL_ERROR_ZERO_RETURN)
-            return broken(remote, 0, why);
+            return connection_error(remote, 0, why);
         if (kind != SSL_ERROR_NONE && kind != SSL_ERROR_WANT_READ)
             return not_understood(remote, why);
         if (done && !SSL_session_reused(remote->ssl)) /* OpenSSL's word for a handshake by the key */
             return not_understood(remote, why);
-        if (flush(remote, why) < 0)
+        if (flush_output(remote, why) < 0)
             return -1;
         if (done)
             return (ssize_t)done;
-        more = fill(remote, why);
+        more = fill_input(remote, why);
         if (more <= 0)
             return more;
     }
@@ -129,12 +130,12 @@ static ssize_t exchange(struct remote *remote, const void *from, void *into, siz
 
 static ssize_t remote_receive(struct transport *transport, void *data, size_t size, struct why *why)
 {
-    return exchange((struct remote *)transport, NULL, data, size, why);
+    return read_or_write_tls((struct remote *)transport, NULL, data, size, why);
 }
 
 static ssize_t remote_send(struct transport *transport, const void *data, size_t size, struct why *why)
 {
-    return exchange((struct remote *)transport, data, NULL, size, why);
+    return read_or_write_tls((struct remote *)transport, data, NULL, size, why);
 }
 
 static void remote_close(struct transport *transport)
@@ -192,7 +193,7 @@ struct transport *transport_dial_remote(const struct endpoint *endpoint, struct 
         ERR_clear_error();
         why_set(why, MHA4RDB_ENOMEM, "out of memory");
     } else if (!begin_to_connect(remote, endpoint)) {
-        broken(remote, errno, why);
+        connection_error(remote, errno, why);
     } else {
         return &remote->transport;
     }

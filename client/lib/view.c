@@ -48,7 +48,7 @@ struct texts {
     size_t size;
 };
 
-static const char *keep(struct texts *texts, const char *text)
+static const char *keep_text(struct texts *texts, const char *text)
 {
     size_t size = strlen(text) + 1;
     char *copy = texts->at;
@@ -63,26 +63,28 @@ static const char *keep(struct texts *texts, const char *text)
 static void fill_node(const Mha__StatusReply *told, const Mha__NodeStatus *node, struct texts *texts,
                       struct mha4rdb_node *out)
 {
-    *out = (struct mha4rdb_node){
-        .name = keep(texts, node->name), .role = role_of(told, node), .in_sync = node->in_sync, .lag_ms = -1};
+    *out = (struct mha4rdb_node){.name = keep_text(texts, node->name),
+                                 .role = role_of(told, node),
+                                 .in_sync = node->in_sync,
+                                 .lag_ms = -1};
     if (out->role == MHA4RDB_ARBITER)
         return;
-    out->host = node->database_host[0] ? keep(texts, node->database_host) : NULL;
+    out->host = node->database_host[0] ? keep_text(texts, node->database_host) : NULL;
     out->port = node->database_port;
     out->usable = node->database_host[0] && out->port && is_usable(told, node, out->role);
     if (out->role == MHA4RDB_REPLICA && out->usable)
         out->lag_ms = (int64_t)node->database->lag_ms;
 }
 
-static void fill(const Mha__StatusReply *told, struct texts *texts, struct mha4rdb_view *shown,
-                 struct mha4rdb_node *nodes)
+static void fill_view(const Mha__StatusReply *told, struct texts *texts, struct mha4rdb_view *shown,
+                      struct mha4rdb_node *nodes)
 {
     const Mha__Pause *pause = told->state ? told->state->pause : NULL;
 
-    shown->cluster = keep(texts, told->cluster);
+    shown->cluster = keep_text(texts, told->cluster);
     shown->epoch = epoch_of(told);
     shown->paused = pause && pause->id;
-    shown->vip = told->vip[0] ? keep(texts, told->vip) : NULL;
+    shown->vip = told->vip[0] ? keep_text(texts, told->vip) : NULL;
     shown->nodes = told->n_nodes;
     for (size_t i = 0; i < told->n_nodes; i++) {
         struct mha4rdb_node node;
@@ -90,7 +92,7 @@ static void fill(const Mha__StatusReply *told, struct texts *texts, struct mha4r
     }
 }
 
-static void sooner(uint64_t *until_us, uint64_t at_us)
+static void lower_deadline(uint64_t *until_us, uint64_t at_us)
 {
     if (at_us < *until_us)
         *until_us = at_us;
@@ -102,7 +104,7 @@ static void end_by_time(const Mha__StatusReply *told, uint64_t heard_us, uint64_
     view->until_us = UINT64_MAX;
     view->shown.fresh = now_us < heard_us + VIEW_STALE_US;
     if (view->shown.fresh)
-        sooner(&view->until_us, heard_us + VIEW_STALE_US);
+        lower_deadline(&view->until_us, heard_us + VIEW_STALE_US);
     for (size_t i = 0; i < told->n_nodes; i++) {
         struct mha4rdb_node *node = &view->nodes[i];
         if (node->role != MHA4RDB_PRIMARY || !node->usable)
@@ -112,7 +114,7 @@ static void end_by_time(const Mha__StatusReply *told, uint64_t heard_us, uint64_
             continue;
         }
         if (told->nodes[i]->self)
-            sooner(&view->until_us, told->primary_until_us);
+            lower_deadline(&view->until_us, told->primary_until_us);
         view->shown.primary = node;
     }
 }
@@ -150,12 +152,12 @@ struct view *view_make(const Mha__StatusReply *told, uint64_t heard_us, uint64_t
     size_t nodes_size = told->n_nodes * sizeof(struct mha4rdb_node);
     struct view *view;
 
-    fill(told, &texts, &measured, NULL);
+    fill_view(told, &texts, &measured, NULL);
     view = calloc(1, sizeof *view + nodes_size + texts.size);
     if (!view)
         return NULL;
     texts.at = (char *)view->nodes + nodes_size;
-    fill(told, &texts, &view->shown, view->nodes);
+    fill_view(told, &texts, &view->shown, view->nodes);
     end_by_time(told, heard_us, now_us, view);
     view->references = 1;
     if (before) {

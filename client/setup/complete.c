@@ -118,7 +118,7 @@ static enum error_code read_vips(const char *conf, struct setup_spec *spec, stru
     return code;
 }
 
-static enum error_code read_own(struct setup_spec *spec, struct error *err)
+static enum error_code read_own_configuration(struct setup_spec *spec, struct error *err)
 {
     char theirs[SETUP_SECRET_BYTES]; /* the key of the cluster that this host is to join; "": none */
     struct text conf = {0};
@@ -233,7 +233,7 @@ static enum error_code check_vips(struct setup_spec *spec, const struct setup_ho
 enum error_code setup_complete(struct setup_spec *spec, const struct setup_host *host, struct error *err)
 {
     if (spec->role != SETUP_ARBITER && host->agent_configured)
-        TRY(read_own(spec, err));
+        TRY(read_own_configuration(spec, err));
     else if (spec->role == SETUP_FIRST)
         TRY(make_secrets(spec, err));
     secret_keep(spec->key);

@@ -106,7 +106,8 @@ static bool restore_options(const struct setup_plan *plan, const struct step *st
 }
 
 /* A server that does not start with the new options gets its old ones, so that the service is back. */
-static enum error_code restart(const struct setup_plan *plan, const struct step *step, struct error *err)
+static enum error_code restart_with_new_options(const struct setup_plan *plan, const struct step *step,
+                                                struct error *err)
 {
     const struct undo_log_visitor visitor = {put_back_file, enable_unit, (char *)plan->host.options_file};
     const char *unit = plan->host.unit;
@@ -158,7 +159,7 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
     case STEP_COMMAND:
         return run_words(step->text, err);
     case STEP_RESTART:
-        return restart(plan, step, err);
+        return restart_with_new_options(plan, step, err);
     case STEP_DISABLE:
         TRY(undo_log_unit(step->path, err));
         return run_words(step->text, err);

@@ -51,7 +51,7 @@ void encryption_read_options(const char *help, struct setup_host *host)
     snprintf(host->tls.user, sizeof host->tls.user, "%s", owner ? owner->pw_name : "mysql");
 }
 
-static bool offers_now(const struct setup_host *host, const struct server_facts *facts)
+static bool offers_tls(const struct setup_host *host, const struct server_facts *facts)
 {
     bool certificate = server_has_value(facts, "ssl_cert") || server_has_value(facts, "ssl_key");
 
@@ -67,7 +67,7 @@ enum encryption_state encryption_state(const struct setup_host *host, const stru
 {
     if (host->tls.turned_off)
         return ENCRYPTION_TURNED_OFF;
-    if (facts->asked ? offers_now(host, facts) : host->tls.configured || generates_certificate(host))
+    if (facts->asked ? offers_tls(host, facts) : host->tls.configured || generates_certificate(host))
         return ENCRYPTION_OFFERED;
     if (server_has_value(facts, "ssl_cert")) /* it has read the certificate, and does not use it */
         return ENCRYPTION_TURNED_OFF;
@@ -126,7 +126,7 @@ bool encryption_is_wanted(const struct setup_spec *spec)
 /* ---- the plan ---- */
 
 /* ENCRYPTION_OFFERED also where there is nothing to do: setup does not change a member's TLS. */
-static enum encryption_state need(const struct rendering *rendering)
+static enum encryption_state encryption_need(const struct rendering *rendering)
 {
     return encryption_is_wanted(rendering->spec) && !agent_has_run(rendering->host)
                ? encryption_state(rendering->host, rendering->facts)
@@ -149,7 +149,7 @@ static bool uses_ours(const struct setup_host *host)
 enum error_code encryption_plan(struct setup_plan *plan, const struct rendering *rendering, struct error *err)
 {
     const struct setup_host *host = rendering->host;
-    enum encryption_state state = need(rendering);
+    enum encryption_state state = encryption_need(rendering);
 
     if (state == ENCRYPTION_TURNED_OFF)
         return error_set(err, ERR_REFUSED,
@@ -167,7 +167,7 @@ void encryption_render(const struct rendering *rendering, struct text *options)
 {
     char path[SETUP_PATH_BYTES];
 
-    if (options->data && need(rendering) == ENCRYPTION_NO_CERTIFICATE &&
+    if (options->data && encryption_need(rendering) == ENCRYPTION_NO_CERTIFICATE &&
         !option_get(options->data, "ssl_cert", path, sizeof path))
         text_add(options, "\n# A self-signed certificate, to encrypt replication. To use your own, change "
                           "these lines: they override earlier files.\n"
@@ -181,7 +181,7 @@ void encryption_compare(struct setup_plan *plan, const struct rendering *renderi
     if (first && !encryption_is_wanted(rendering->spec) &&
         encryption_state(rendering->host, rendering->facts) == ENCRYPTION_TURNED_OFF)
         plan_notice(plan, "Replication will NOT be encrypted, because this server has TLS turned off.");
-    if (need(rendering) == ENCRYPTION_OFFERED)
+    if (encryption_need(rendering) == ENCRYPTION_OFFERED)
         return;
     plan_notice(plan, "The server will offer TLS. Clients that prefer TLS will start using it; the others "
                       "connect as before.");

@@ -20,7 +20,7 @@
 #define COMMAND_MS (6 * 60 * 1000) /* more than the unit may take to stop and start */
 #define AS_MHA4RDB "env", "--chdir=/", "runuser", "-u", "mha4rdb", "--"
 
-static bool exists(const char *path)
+static bool path_exists(const char *path)
 {
     return access(path, F_OK) == 0;
 }
@@ -84,7 +84,7 @@ enum error_code jobs_host_find(const char *cluster, struct jobs_host *host, stru
 bool jobs_host_get(const struct jobs_host *host, const char *name, char *value, size_t size)
 {
     struct text text = {0};
-    bool set = file_read(exists(host->file) ? host->file : host->aside, &text, NULL) == ERR_OK &&
+    bool set = file_read(path_exists(host->file) ? host->file : host->aside, &text, NULL) == ERR_OK &&
                conf_get(text.data, name, value, size);
 
     text_free(&text);
@@ -98,10 +98,10 @@ void jobs_host_data_dir(const struct jobs_host *host, char *path, size_t size)
                  host->arbiter ? host->cluster : "");
 }
 
-static enum error_code render(const struct jobs_host *host, const char *allow, unsigned port,
-                              struct text *text, struct error *err)
+static enum error_code render_file(const struct jobs_host *host, const char *allow, unsigned port,
+                                   struct text *text, struct error *err)
 {
-    const char *source = exists(host->file) ? host->file : exists(host->aside) ? host->aside : NULL;
+    const char *source = path_exists(host->file) ? host->file : path_exists(host->aside) ? host->aside : NULL;
     char value[8192];
 
     TRY(source ? file_read(source, text, err) : file_read_sample(JOBS_FILE_NAME, text, err));
@@ -153,7 +153,7 @@ static bool runs_with_file(const struct jobs_host *host)
            to_us(wall) - to_us(file.st_ctim) > to_us(monotonic) - strtoll(started_us, NULL, 10);
 }
 
-static enum error_code systemctl(const char *verb, const struct jobs_host *host, struct error *err)
+static enum error_code run_systemctl(const char *verb, const struct jobs_host *host, struct error *err)
 {
     return run_capture(ARGV("systemctl", verb, host->unit), NULL, COMMAND_MS, NULL, err);
 }
@@ -175,17 +175,17 @@ static void take_cause(const struct jobs_host *host, time_t begun, struct error 
     text_free(&said);
 }
 
-static enum error_code start(const struct jobs_host *host, struct error *err)
+static enum error_code start_unit(const struct jobs_host *host, struct error *err)
 {
     time_t begun = time(NULL);
 
-    if (!runs_with_file(host) && systemctl("restart", host, err) != ERR_OK) {
-        systemctl("stop", host, NULL); /* or it keeps trying */
-        systemctl("reset-failed", host, NULL);
+    if (!runs_with_file(host) && run_systemctl("restart", host, err) != ERR_OK) {
+        run_systemctl("stop", host, NULL); /* or it keeps trying */
+        run_systemctl("reset-failed", host, NULL);
         take_cause(host, begun, err);
         return err->code;
     }
-    return unit_is(host->unit, "UnitFileState", "enabled") ? ERR_OK : systemctl("enable", host, err);
+    return unit_is(host->unit, "UnitFileState", "enabled") ? ERR_OK : run_systemctl("enable", host, err);
 }
 
 /* ---- on ---- */
@@ -198,7 +198,7 @@ static enum error_code put_into_force(const struct jobs_host *host, const char *
 
     if (changes)
         TRY(file_write(host->file, text, FILE_PUBLIC, err));
-    if (check_file(host, err) == ERR_OK && start(host, err) == ERR_OK) {
+    if (check_file(host, err) == ERR_OK && start_unit(host, err) == ERR_OK) {
         if (!old)
             unlink(host->aside);
         return ERR_OK;
@@ -207,8 +207,8 @@ static enum error_code put_into_force(const struct jobs_host *host, const char *
         unlink(host->file);
     else if (changes)
         file_write(host->file, old, FILE_PUBLIC, NULL);
-    systemctl(ran ? "start" : "stop", host, NULL);
-    if (!old && exists(host->aside))
+    run_systemctl(ran ? "start" : "stop", host, NULL);
+    if (!old && path_exists(host->aside))
         text_append(err->text, sizeof err->text, "\nThe settings came from %s.", host->aside);
     text_append(err->text, sizeof err->text, "\n%s",
                 unit_is(host->unit, "ActiveState", "active") ? "Jobs run here as before."
@@ -221,10 +221,10 @@ enum error_code jobs_host_switch_on(const struct jobs_host *host, const char *al
 {
     int lock = file_lock(FILES_CONFIGURATION);
     struct text old = {0}, text = {0};
-    enum error_code code = exists(host->file) ? file_read(host->file, &old, err) : ERR_OK;
+    enum error_code code = path_exists(host->file) ? file_read(host->file, &old, err) : ERR_OK;
 
     if (code == ERR_OK)
-        code = render(host, allow, port, &text, err);
+        code = render_file(host, allow, port, &text, err);
     if (code == ERR_OK)
         code = put_into_force(host, old.data, text.data, err);
     text_free(&old);
@@ -241,7 +241,7 @@ static bool has_store(const char *data_dir)
     char lock[PATH_MAX + 8];
 
     snprintf(lock, sizeof lock, "%s/" LOCK_FILE, data_dir);
-    return data_dir[0] == '/' && exists(lock);
+    return data_dir[0] == '/' && path_exists(lock);
 }
 
 /* The lock goes last: it shows that something is left. */
@@ -263,9 +263,9 @@ enum error_code jobs_host_switch_off(const struct jobs_host *host, bool delete_d
     enum error_code code = ERR_OK;
     char data_dir[PATH_MAX];
 
-    if (exists(host->file) || unit_is_in_use(host->unit))
+    if (path_exists(host->file) || unit_is_in_use(host->unit))
         code = run_capture(ARGV("systemctl", "disable", "--now", host->unit), NULL, COMMAND_MS, NULL, err);
-    systemctl("reset-failed", host, NULL);
+    run_systemctl("reset-failed", host, NULL);
     if (code == ERR_OK && !file_rename(host->file, host->aside) && errno != ENOENT)
         code = error_set(err, ERR_IO, "%s cannot be renamed: %s", host->file, strerror(errno));
     jobs_host_data_dir(host, data_dir, sizeof data_dir);
@@ -284,11 +284,11 @@ enum error_code jobs_host_leave(const char *cluster, bool last, bool dry_run, FI
         return ERR_OK;
     name_parts(&host, cluster ?: "", cluster != NULL);
     jobs_host_data_dir(&host, data_dir, sizeof data_dir);
-    if (!exists(host.file) && !exists(host.aside) && !has_store(data_dir))
+    if (!path_exists(host.file) && !path_exists(host.aside) && !has_store(data_dir))
         return ERR_OK;
     last = last && has_store(data_dir);
     snprintf(aside, sizeof aside, "%s.left", data_dir);
-    if (last && exists(aside))
+    if (last && path_exists(aside))
         return error_set(err, ERR_REFUSED, "%s has the jobs of an earlier cluster; remove it, and try again",
                          aside);
     fprintf(out, "%s%s: switch jobs off, and %s %s\n", dry_run ? "# " : "", host.unit,

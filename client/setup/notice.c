@@ -19,8 +19,8 @@ void plan_notice(struct setup_plan *plan, const char *format, ...)
     plan->failed = plan->failed || plan->notices.failed;
 }
 
-static bool becomes(const char *options, const struct server_facts *facts, const char *name,
-                    const char *expected)
+static bool variable_becomes(const char *options, const struct server_facts *facts, const char *name,
+                             const char *expected)
 {
     char value[64];
 
@@ -43,19 +43,20 @@ void notice_options(struct setup_plan *plan, const char *options, const struct s
                           "fail with error 1419 (or 1418). Existing ones keep working. To allow it, set "
                           "log_bin_trust_function_creators=1 in the server's options on every database host; "
                           "do not grant SUPER.");
-    if (logs && becomes(options, facts, "binlog_format", "ROW"))
+    if (logs && variable_becomes(options, facts, "binlog_format", "ROW"))
         plan_notice(plan, "The binary log will record rows instead of statements, and may grow faster.");
-    if (becomes(options, facts, "enforce_gtid_consistency", "ON"))
+    if (variable_becomes(options, facts, "enforce_gtid_consistency", "ON"))
         plan_notice(plan, "GTIDs will be enforced: a transaction that changes both InnoDB and "
                           "non-transactional tables can fail with error 1785.");
-    if (becomes(options, facts, "skip_name_resolve", "ON"))
+    if (variable_becomes(options, facts, "skip_name_resolve", "ON"))
         plan_notice(plan,
                     "From its next start the server will not resolve host names (skip_name_resolve). "
                     "Accounts must name addresses, and those at localhost work only through the socket.");
-    if ((server_has_value(facts, "mysqlx_port") || !facts->asked) && becomes(options, facts, "mysqlx", "OFF"))
+    if ((server_has_value(facts, "mysqlx_port") || !facts->asked) &&
+        variable_becomes(options, facts, "mysqlx", "OFF"))
         plan_notice(plan, "From its next start the server will not accept X Protocol connections.");
-    if (!logs || becomes(options, facts, "sync_binlog", "ON") ||
-        becomes(options, facts, "innodb_flush_log_at_trx_commit", "ON"))
+    if (!logs || variable_becomes(options, facts, "sync_binlog", "ON") ||
+        variable_becomes(options, facts, "innodb_flush_log_at_trx_commit", "ON"))
         plan_notice(plan, "Each commit will be synced to disk in two logs, which takes longer.");
 }
 

@@ -118,7 +118,7 @@ static const char questions[] =
     "'information_schema', 'performance_schema', '#mysql50#lost+found')"
     " AND SCHEMA_NAME NOT LIKE '#mysql50#.%';\n";
 
-static void note(struct server_facts *facts, const char *line, size_t length)
+static void note_fact(struct server_facts *facts, const char *line, size_t length)
 {
     size_t word = strcspn(line, "\t\n");
     struct text *list = NULL;
@@ -165,7 +165,7 @@ enum error_code setup_server_probe(const struct setup_host *host, struct server_
         code = server_ask(host, questions, &rows, err);
     for (const char *line = rows.data; code == ERR_OK && line && *line;) {
         size_t length = strcspn(line, "\n");
-        note(facts, line, length);
+        note_fact(facts, line, length);
         line += length + (line[length] == '\n');
     }
     if (code == ERR_OK && (facts->variables.failed || facts->accounts.failed || facts->named.failed))

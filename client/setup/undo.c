@@ -95,7 +95,7 @@ static enum error_code take_include_out(struct setup_plan *plan, struct error *e
     return code;
 }
 
-static enum error_code put_back(void *context, const char *path, const char *copy, struct error *err)
+static enum error_code put_back_file(void *context, const char *path, const char *copy, struct error *err)
 {
     struct setup_plan *plan = context;
     struct text old = {0};
@@ -125,7 +125,7 @@ static enum error_code put_back(void *context, const char *path, const char *cop
     return code;
 }
 
-static enum error_code enable(void *context, const char *unit, struct error *err)
+static enum error_code enable_unit(void *context, const char *unit, struct error *err)
 {
     (void)err;
     plan_add_command(context, STEP_COMMAND, "let systemd start the server again", "systemctl enable %s",
@@ -143,12 +143,12 @@ static void remove_manual(struct setup_plan *plan, const char *conf)
 
     for (unsigned i = 0; conf && i < sizeof secrets / sizeof secrets[0]; i++)
         if (conf_get(conf, secrets[i], path, sizeof path) && access(path, F_OK) == 0)
-            put_back(plan, path, NULL, NULL);
+            put_back_file(plan, path, NULL, NULL);
     for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++)
         if (files[i][0] && access(files[i], F_OK) == 0)
-            put_back(plan, files[i], NULL, NULL);
+            put_back_file(plan, files[i], NULL, NULL);
     if (plan->host.unit[0] && plan->host.server != &db_postgresql)
-        enable(plan, plan->host.unit, NULL);
+        enable_unit(plan, plan->host.unit, NULL);
 }
 
 /* ---- all of it ---- */
@@ -169,7 +169,7 @@ static void move_to_end(struct setup_plan *plan, const char *path)
 
 static enum error_code plan_undo(struct setup_plan *plan, const char *conf, struct error *err)
 {
-    const struct undo_log_visitor visitor = {put_back, enable, plan};
+    const struct undo_log_visitor visitor = {put_back_file, enable_unit, plan};
     struct server_facts facts = {0};
     const struct setup_kind *kind =
         conf ? setup_kind_of(plan->host.galera.member ? &db_galera : plan->host.server) : NULL;

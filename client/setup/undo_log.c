@@ -107,7 +107,7 @@ enum error_code undo_log_unit(const char *unit, struct error *err)
     return add_line(line, err);
 }
 
-static enum error_code visit(const struct undo_log_visitor *visitor, char *line, struct error *err)
+static enum error_code visit_line(const struct undo_log_visitor *visitor, char *line, struct error *err)
 {
     char from[2 * SETUP_PATH_BYTES];
 
@@ -134,7 +134,7 @@ enum error_code undo_log_visit(const struct undo_log_visitor *visitor, struct er
             list.data[--list.size] = '\0';
         line = strrchr(list.data, '\n');
         line = line ? line + 1 : list.data;
-        code = visit(visitor, line, err);
+        code = visit_line(visitor, line, err);
         *line = '\0';
         list.size = (size_t)(line - list.data);
     }

@@ -15,7 +15,7 @@
 
 #define THIRD_FD 3
 
-static void say(const char *text)
+static void write_stderr(const char *text)
 {
     if (text && write(STDERR_FILENO, text, strlen(text)) < 0)
         return; /* nobody is there to be told */
@@ -38,18 +38,18 @@ static bool place_descriptors(const struct child_order *order)
     return true;
 }
 
-static bool tie_to(pid_t parent)
+static bool tie_to_parent(pid_t parent)
 {
     return prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent;
 }
 
 /* Between fork and exec: async-signal-safe calls only (glibc's execvpe, too, allocates nothing). */
-static void become(const struct child_order *order, pid_t parent)
+static void exec_program(const struct child_order *order, pid_t parent)
 {
     struct sigaction action = {.sa_handler = SIG_DFL};
     sigset_t none;
 
-    if (order->dies_with_parent && !tie_to(parent))
+    if (order->dies_with_parent && !tie_to_parent(parent))
         _exit(127);
     if (!order->shares_session)
         setsid();
@@ -59,15 +59,15 @@ static void become(const struct child_order *order, pid_t parent)
     sigprocmask(SIG_SETMASK, &none, NULL);
     if (place_descriptors(order))
         execvpe(order->argv[0], (char *const *)order->argv, order->env ? (char *const *)order->env : environ);
-    say(order->argv[0]);
-    say(" cannot be executed: ");
-    say(strerrordesc_np(errno));
-    say("\n");
+    write_stderr(order->argv[0]);
+    write_stderr(" cannot be executed: ");
+    write_stderr(strerrordesc_np(errno));
+    write_stderr("\n");
     _exit(127);
 }
 
 /* After fork, in the parent. */
-static enum error_code watch(struct child *child, const char *name, struct error *err)
+static enum error_code watch_child(struct child *child, const char *name, struct error *err)
 {
     if (child->pid < 0) {
         *child = CHILD_NONE;
@@ -88,8 +88,8 @@ enum error_code child_start(struct child *child, const struct child_order *order
     *child = CHILD_NONE;
     child->pid = fork();
     if (child->pid == 0)
-        become(order, parent);
-    return watch(child, order->argv[0], err);
+        exec_program(order, parent);
+    return watch_child(child, order->argv[0], err);
 }
 
 enum error_code child_fork(struct child *child, const char *name, int fd, bool (*work)(void *context),
@@ -100,8 +100,8 @@ enum error_code child_fork(struct child *child, const char *name, int fd, bool (
     *child = CHILD_NONE;
     child->pid = fork();
     if (child->pid != 0)
-        return watch(child, name, err);
-    if (!tie_to(parent))
+        return watch_child(child, name, err);
+    if (!tie_to_parent(parent))
         _exit(127);
     for (int other = STDERR_FILENO + 1; other < fd; other++)
         close(other);
@@ -169,7 +169,7 @@ void child_leave(struct child *child)
 
 /* How much a line says about a failure. mariadb-binlog ends with a warning that follows from its error (tried
  * on 10.11), other programs with how they clean up, and age with where to report errors. */
-static int weight(const char *line)
+static int line_weight(const char *line)
 {
     if (line[strspn(line, " \t\r")] == '\0')
         return 0;
@@ -191,7 +191,7 @@ void child_last_words(int fd, char *text, size_t size)
                     end > (off_t)sizeof bytes - 1 ? end - (off_t)sizeof bytes + 1 : 0);
     bytes[got > 0 ? got : 0] = '\0';
     while ((line = strsep(&rest, "\n"))) {
-        int says = weight(line);
+        int says = line_weight(line);
         if (says == 0 || says < best)
             continue;
         best = says;

@@ -68,7 +68,7 @@ static int include_line(const char *text)
     }
 }
 
-static enum error_code refuse(struct config_file *file, int line, const char *why)
+static enum error_code refuse_file(struct config_file *file, int line, const char *why)
 {
     file->failed = true;
     if (line)
@@ -76,24 +76,24 @@ static enum error_code refuse(struct config_file *file, int line, const char *wh
     return error_set(file->err, ERR_INVALID, "%s: %s", file->path, why);
 }
 
-static enum error_code parse(struct config_file *file, const char *text)
+static enum error_code parse_file(struct config_file *file, const char *text)
 {
     struct config_mistake mistake;
     char why[sizeof mistake.text + 64];
     int line = include_line(text);
 
     if (line)
-        return refuse(file, line, "@include is not supported; put all settings into this file");
+        return refuse_file(file, line, "@include is not supported; put all settings into this file");
     if (config_read_string(&file->config, text))
         return ERR_OK;
     if (strstr(config_error_text(&file->config), "duplicate") && config_text_find_duplicate(text, &mistake))
-        return refuse(file, mistake.line, mistake.text);
+        return refuse_file(file, mistake.line, mistake.text);
     if (config_text_explain(text, &mistake)) {
         snprintf(why, sizeof why, "syntax error: %s", mistake.text);
-        return refuse(file, mistake.line, why);
+        return refuse_file(file, mistake.line, why);
     }
     snprintf(why, sizeof why, "%s; see mha4rdb.conf(5) for the syntax", config_error_text(&file->config));
-    return refuse(file, config_error_line(&file->config), why);
+    return refuse_file(file, config_error_line(&file->config), why);
 }
 
 enum error_code config_file_open(struct config_file *file, const char *path, struct error *err)
@@ -128,10 +128,11 @@ enum error_code config_file_open_large(struct config_file *file, const char *pat
             path, strerror(errno));
     }
     if (config_text_check_encoding(text, size, &mistake)) {
-        code = refuse(file, mistake.line, mistake.text);
+        code = refuse_file(file, mistake.line, mistake.text);
     } else {
         normalised = config_text_normalise(text);
-        code = normalised ? parse(file, normalised) : refuse(file, 0, "out of memory while reading it");
+        code = normalised ? parse_file(file, normalised)
+                          : refuse_file(file, 0, "out of memory while reading it");
         free(normalised);
     }
     free(text);

@@ -15,7 +15,7 @@ static bool is_name(const char *host)
 }
 
 /* Does `host` give these four numbers when it is read as decimal? */
-static bool reads_as(const char *host, struct in_addr number)
+static bool reads_as_decimal(const char *host, struct in_addr number)
 {
     for (int shift = 24; shift >= 0; shift -= 8) {
         char *end;
@@ -44,7 +44,7 @@ static void check_number(struct config_file *file, const config_setting_t *at, c
     }
     address = ip_address_from_bytes(AF_INET, &number);
     ip_address_print(&address, plain);
-    if (reads_as(host, number) || number.s_addr == INADDR_ANY)
+    if (reads_as_decimal(host, number) || number.s_addr == INADDR_ANY)
         config_warn(file, at, "\"%s\" is read as %s; write it that way", host, plain);
     else
         config_flag(file, at, "\"%s\" is read as %s; write four numbers, without leading zeros", host, plain);

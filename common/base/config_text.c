@@ -196,7 +196,7 @@ struct reading {
                         */
 };
 
-static struct token take(struct reading *reading)
+static struct token take_token(struct reading *reading)
 {
     struct token token = token_next(&reading->scan);
 
@@ -206,7 +206,7 @@ static struct token take(struct reading *reading)
     return token;
 }
 
-static int shown(const struct token *token)
+static int shown_length(const struct token *token)
 {
     return token->length > SHOWN_MAX ? SHOWN_MAX : (int)token->length;
 }
@@ -225,7 +225,7 @@ static bool explain_odd(struct reading *reading, const struct token *token)
         set_mistake(reading->out, token->line,
                     "there is an invisible character here, as in text copied from a web page; remove it, or "
                     "type a space%s%.*s%s",
-                    reading->name.length ? " (at \"" : "", shown(&reading->name), reading->name.start,
+                    reading->name.length ? " (at \"" : "", shown_length(&reading->name), reading->name.start,
                     reading->name.length ? "\")" : "");
     } else if (token->kind == TOKEN_OTHER_QUOTES) {
         size_t inner = token->length - quote;
@@ -235,8 +235,9 @@ static bool explain_odd(struct reading *reading, const struct token *token)
                 break;
             }
         set_mistake(reading->out, token->line,
-                    "%.*s is in the wrong kind of quotes; use plain double quotes: \"%.*s\"", shown(token),
-                    token->start, inner > SHOWN_MAX ? SHOWN_MAX : (int)inner, token->start + quote);
+                    "%.*s is in the wrong kind of quotes; use plain double quotes: \"%.*s\"",
+                    shown_length(token), token->start, inner > SHOWN_MAX ? SHOWN_MAX : (int)inner,
+                    token->start + quote);
     } else {
         return false;
     }
@@ -256,8 +257,8 @@ static void explain_word(struct reading *reading, const struct token *word)
         if (strlen(switches[i][0]) == word->length &&
             strncasecmp(word->start, switches[i][0], word->length) == 0) {
             set_mistake(reading->out, word->line, "\"%.*s\" is %.*s; write true or false: %.*s = %s;",
-                        shown(name), name->start, shown(word), word->start, shown(name), name->start,
-                        switches[i][1]);
+                        shown_length(name), name->start, shown_length(word), word->start, shown_length(name),
+                        name->start, switches[i][1]);
             return;
         }
     if (digits && digits < word->length &&
@@ -265,7 +266,7 @@ static void explain_word(struct reading *reading, const struct token *word)
                                      "NOPQRSTUVWXYZ%") == word->length - digits)
         set_mistake(reading->out, word->line,
                     "\"%.*s\" is %.*s; write a number without a unit: the setting's name gives the unit",
-                    shown(name), name->start, shown(word), word->start);
+                    shown_length(name), name->start, shown_length(word), word->start);
     else
         set_mistake(reading->out, word->line, "%.*s needs double quotes; write \"%.*s\"",
                     whole > SHOWN_MAX ? SHOWN_MAX : (int)whole, word->start,
@@ -298,7 +299,7 @@ static bool read_value(struct reading *reading, struct token *token)
     if (token->kind == TOKEN_END || token_is_mark(token, ";,})]=:") ||
         (!in_list(reading) && token->kind == TOKEN_WORD && token->line > name->last_line)) {
         set_mistake(reading->out, name->line, "\"%.*s\" has no value%s; give it one, or remove it",
-                    shown(name), name->start, token_is_mark(token, "=:") ? " after its first =" : "");
+                    shown_length(name), name->start, token_is_mark(token, "=:") ? " after its first =" : "");
         return false;
     }
     if (token->kind == TOKEN_WORD && !is_value(token)) {
@@ -311,12 +312,12 @@ static bool read_value(struct reading *reading, struct token *token)
         reading->open[reading->depth].bracket = *token->start;
         reading->open[reading->depth].line = token->line;
         reading->open[reading->depth++].name = *name;
-        *token = take(reading);
+        *token = take_token(reading);
         return true;
     }
-    *token = take(reading);
+    *token = take_token(reading);
     while (token->kind == TOKEN_STRING) /* strings side by side are one */
-        *token = take(reading);
+        *token = take_token(reading);
     return true;
 }
 
@@ -337,7 +338,7 @@ static bool read_close(struct reading *reading, struct token *token)
         return false;
     }
     reading->name = reading->open[--reading->depth].name;
-    *token = take(reading);
+    *token = take_token(reading);
     return true;
 }
 
@@ -350,32 +351,32 @@ static bool read_name(struct reading *reading, struct token *token)
     if (explain_odd(reading, token))
         return false;
     if (section)
-        word = take(reading);
+        word = take_token(reading);
     if (section && word.kind == TOKEN_WORD) {
         set_mistake(reading->out, token->line, "there are no sections here; write a group: %.*s = { ... };",
-                    shown(&word), word.start);
+                    shown_length(&word), word.start);
         return false;
     }
     if (token->kind != TOKEN_WORD) {
         set_mistake(reading->out, token->line,
-                    "found %.*s where a setting should begin; write name = value;%s", shown(token),
+                    "found %.*s where a setting should begin; write name = value;%s", shown_length(token),
                     token->start, token->kind == TOKEN_STRING ? " without quotes around the name" : "");
         return false;
     }
     reading->name = *token;
-    *token = take(reading);
+    *token = take_token(reading);
     if (token_is_mark(token, "=:")) {
-        *token = take(reading);
+        *token = take_token(reading);
         return true;
     }
     if (!explain_odd(reading, token))
         set_mistake(reading->out, word.line,
                     "%.*s is not followed by =; write name = value; or make it a comment with #",
-                    shown(&word), word.start);
+                    shown_length(&word), word.start);
     return false;
 }
 
-static bool read_next(struct reading *reading, struct token *token)
+static bool read_next_item(struct reading *reading, struct token *token)
 {
     if (token_is_mark(token, "})]"))
         return read_close(reading, token);
@@ -389,11 +390,11 @@ static bool read_separator(struct reading *reading, struct token *token)
 {
     if (!in_list(reading)) {
         if (token_is_mark(token, ";,"))
-            *token = take(reading);
+            *token = take_token(reading);
         return true;
     }
     if (token_is_mark(token, ",")) {
-        *token = take(reading);
+        *token = take_token(reading);
         return true;
     }
     if (token_is_mark(token, "})]") || token->kind == TOKEN_END || explain_odd(reading, token))
@@ -406,13 +407,13 @@ static bool read_separator(struct reading *reading, struct token *token)
 bool config_text_explain(const char *text, struct config_mistake *out)
 {
     struct reading reading = {.scan = {text, 1}, .out = out, .name = {.start = ""}};
-    struct token token = take(&reading);
+    struct token token = take_token(&reading);
     unsigned depth;
 
     *out = (struct config_mistake){0};
     while (token.kind != TOKEN_END) {
         depth = reading.depth;
-        if (!read_next(&reading, &token))
+        if (!read_next_item(&reading, &token))
             break;
         if (reading.depth <= depth && !read_separator(&reading, &token))
             break;
@@ -424,7 +425,8 @@ bool config_text_explain(const char *text, struct config_mistake *out)
         set_mistake(out, reading.open[reading.depth - 1].line,
                     "the %c of this line is never closed; \"%.*s\" ends "
                     "with %c;",
-                    reading.open[reading.depth - 1].bracket, shown(&reading.open[reading.depth - 1].name),
+                    reading.open[reading.depth - 1].bracket,
+                    shown_length(&reading.open[reading.depth - 1].name),
                     reading.open[reading.depth - 1].name.start,
                     strchr("{}()[]", reading.open[reading.depth - 1].bracket)[1]);
     return out->text[0] != '\0';

@@ -5,7 +5,7 @@
 #define WORD_END TOKEN_BLANKS "{}()[]=:;,\"'#"
 
 /* Bytes of a character that looks like a space, or like nothing, and is no blank; 0: it is another one. */
-static size_t invisible(const char *at)
+static size_t invisible_bytes(const char *at)
 {
     static const char *const characters[] = {
         "\xc2\xa0",     /* no-break space */
@@ -77,7 +77,7 @@ static const char *end_of_other_quotes(const char *at)
 
 static const char *end_of_word(const char *at)
 {
-    while (*at && !strchr(WORD_END, *at) && !invisible(at) && !token_other_quote(at) &&
+    while (*at && !strchr(WORD_END, *at) && !invisible_bytes(at) && !token_other_quote(at) &&
            !(at[0] == '/' && (at[1] == '/' || at[1] == '*')))
         at++;
     return at;
@@ -97,9 +97,9 @@ struct token token_next(struct token_scan *scan)
     } else if (*scan->at == '"') {
         token.kind = TOKEN_STRING;
         end = end_of_string(scan->at, &token.closed);
-    } else if (invisible(scan->at)) {
+    } else if (invisible_bytes(scan->at)) {
         token.kind = TOKEN_INVISIBLE;
-        end = scan->at + invisible(scan->at);
+        end = scan->at + invisible_bytes(scan->at);
     } else if (token_other_quote(scan->at)) {
         token.kind = TOKEN_OTHER_QUOTES;
         end = end_of_other_quotes(scan->at);

@@ -20,7 +20,7 @@ static const struct range {
     {"weekday", 0, 7, "sunmontuewedthufrisat"},
 };
 
-static bool skip(const char **at, char sign)
+static bool skip_char(const char **at, char sign)
 {
     bool found = **at == sign;
 
@@ -50,17 +50,17 @@ static bool read_item(const char **at, const struct range *range, uint64_t *valu
     bool weekdays = range == &ranges[CRON_WEEKDAY];
     unsigned from = range->first, to = weekdays ? 6 : range->last, step = 1;
 
-    if (!skip(at, '*') && !skip(at, '?')) {
+    if (!skip_char(at, '*') && !skip_char(at, '?')) {
         if (!read_value(at, range, &from))
             return false;
         if (**at != '/')
             to = from;
-        if (skip(at, '-') && !read_value(at, range, &to))
+        if (skip_char(at, '-') && !read_value(at, range, &to))
             return false;
     }
     if (weekdays && from && !to) /* fri-sun */
         to = 7;
-    if (skip(at, '/') && !read_value(at, &steps, &step))
+    if (skip_char(at, '/') && !read_value(at, &steps, &step))
         return false;
     for (unsigned value = from; value <= to; value += step)
         *values |= UINT64_C(1) << (weekdays ? value % 7 : value);
@@ -70,12 +70,12 @@ static bool read_item(const char **at, const struct range *range, uint64_t *valu
 static bool read_field(const char *at, const char *end, const struct range *range, uint64_t *values)
 {
     while (read_item(&at, range, values))
-        if (!skip(&at, ','))
+        if (!skip_char(&at, ','))
             return at == end;
     return false;
 }
 
-static const char *expand(const char *text)
+static const char *expand_alias(const char *text)
 {
     static const char *const names[][2] = {{"@hourly", "0 * * * *"},   {"@daily", "0 0 * * *"},
                                            {"@midnight", "0 0 * * *"}, {"@weekly", "0 0 * * 0"},
@@ -93,7 +93,7 @@ static const char *expand(const char *text)
 
 enum error_code cron_parse(const char *text, struct cron *out, struct error *err)
 {
-    const char *at = expand(text + strspn(text, BLANKS)), *fields[CRON_FIELDS];
+    const char *at = expand_alias(text + strspn(text, BLANKS)), *fields[CRON_FIELDS];
 
     *out = (struct cron){.either_day = true};
     for (unsigned i = 0; i < CRON_FIELDS; i++) {
@@ -121,25 +121,26 @@ enum error_code cron_parse(const char *text, struct cron *out, struct error *err
                : ERR_OK;
 }
 
-static bool has(const struct cron *cron, unsigned field, int value)
+static bool has_value(const struct cron *cron, unsigned field, int value)
 {
     return cron->values[field] >> value & 1;
 }
 
 /* The length in seconds of the day, hour or minute around `time` that does not match; 0: it matches. */
-static time_t mismatch(const struct cron *cron, time_t time)
+static time_t mismatch_length(const struct cron *cron, time_t time)
 {
     struct tm parts;
     bool day, weekday;
 
     gmtime_r(&time, &parts);
-    day = has(cron, CRON_DAY, parts.tm_mday);
-    weekday = has(cron, CRON_WEEKDAY, parts.tm_wday);
-    if (!has(cron, CRON_MONTH, parts.tm_mon + 1) || !(cron->either_day ? day || weekday : day && weekday))
+    day = has_value(cron, CRON_DAY, parts.tm_mday);
+    weekday = has_value(cron, CRON_WEEKDAY, parts.tm_wday);
+    if (!has_value(cron, CRON_MONTH, parts.tm_mon + 1) ||
+        !(cron->either_day ? day || weekday : day && weekday))
         return DAY_S;
-    if (!has(cron, CRON_HOUR, parts.tm_hour))
+    if (!has_value(cron, CRON_HOUR, parts.tm_hour))
         return 3600;
-    return has(cron, CRON_MINUTE, parts.tm_min) ? 0 : 60;
+    return has_value(cron, CRON_MINUTE, parts.tm_min) ? 0 : 60;
 }
 
 static time_t round_down(time_t time, time_t unit)
@@ -147,21 +148,21 @@ static time_t round_down(time_t time, time_t unit)
     return time - (time % unit + unit) % unit;
 }
 
-static time_t search(const struct cron *cron, time_t from, bool forwards)
+static time_t search_for_match(const struct cron *cron, time_t from, bool forwards)
 {
     for (time_t at = from, unit; llabs(at - from) <= LONGEST_GAP_S;
          at = round_down(at, unit) + (forwards ? unit : -60))
-        if (!(unit = mismatch(cron, at)))
+        if (!(unit = mismatch_length(cron, at)))
             return at;
     return -1;
 }
 
 time_t cron_next(const struct cron *cron, time_t time)
 {
-    return search(cron, round_down(time, 60) + 60, true);
+    return search_for_match(cron, round_down(time, 60) + 60, true);
 }
 
 time_t cron_last(const struct cron *cron, time_t time)
 {
-    return search(cron, round_down(time, 60), false);
+    return search_for_match(cron, round_down(time, 60), false);
 }

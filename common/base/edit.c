@@ -13,7 +13,7 @@ struct span {
     size_t begin, end;
 };
 
-static void put(struct text *text, struct span span, const char *value)
+static void replace_span(struct text *text, struct span span, const char *value)
 {
     struct text all = {0};
 
@@ -32,7 +32,7 @@ void text_replace(struct text *text, const char *from, const char *to)
 
     while (text->data && (found = strstr(text->data + at, from))) {
         at = (size_t)(found - text->data);
-        put(text, (struct span){at, at + strlen(from)}, to);
+        replace_span(text, (struct span){at, at + strlen(from)}, to);
         at += strlen(to);
     }
 }
@@ -50,9 +50,9 @@ static void put_aligned(struct text *text, struct span span, const char *value)
         char gap[160];
 
         snprintf(gap, sizeof gap, "%*s", (int)(column > length + 1 ? column - length : 1), "");
-        put(text, (struct span){behind, behind + blanks}, gap);
+        replace_span(text, (struct span){behind, behind + blanks}, gap);
     }
-    put(text, span, value);
+    replace_span(text, span, value);
 }
 
 /* ---- libconfig ---- */
@@ -189,7 +189,7 @@ static void add_setting(struct text *text, const char *name, const char *value, 
         text_add(&line, "%.*s    %s = %s;\n", (int)(group_end - at), text->data + at, last + 1, value);
     else
         text_add(&line, " %s = %s; ", last + 1, value);
-    put(text, (struct span){at, at}, line.data ? line.data : "");
+    replace_span(text, (struct span){at, at}, line.data ? line.data : "");
     text->failed = text->failed || line.failed;
     text_free(&line);
 }
@@ -243,7 +243,7 @@ void conf_remove(struct text *text, const char *name)
         if (span.end > text->size)
             span.end = text->size;
     }
-    put(text, span, "");
+    replace_span(text, span, "");
 }
 
 bool conf_next_element(const char *text, const char *list, struct conf_element *element)
@@ -269,11 +269,11 @@ void conf_set_element(struct text *text, const struct conf_element *element, con
     bool last = text->data[next] != ',';
 
     if (value) {
-        put(text, span, value);
+        replace_span(text, span, value);
         return;
     }
     if (!last)
-        put(text, (struct span){next, next + 1}, "");
+        replace_span(text, (struct span){next, next + 1}, "");
     if (text->failed)
         return;
     while (strchr(" \t", text->data[indent - 1]))
@@ -281,23 +281,23 @@ void conf_set_element(struct text *text, const struct conf_element *element, con
     rest = span.end + strspn(text->data + span.end, " \t\r");
     if (text->data[indent - 1] == '\n' && text->data[rest] == '\n')
         span = (struct span){indent, rest + 1};
-    put(text, span, "");
+    replace_span(text, span, "");
     if (last && element->comma && !text->failed)
-        put(text, (struct span){element->comma, element->comma + 1}, "");
+        replace_span(text, (struct span){element->comma, element->comma + 1}, "");
 }
 
 /* ---- option files ---- */
 
-static char underscored(char c)
+static char dash_to_underscore(char c)
 {
     return c == '-' ? '_' : c;
 }
 
 static bool is_option(const char *line, const char *name)
 {
-    if (strncmp(line, "loose", 5) == 0 && underscored(line[5]) == '_')
+    if (strncmp(line, "loose", 5) == 0 && dash_to_underscore(line[5]) == '_')
         line += 6;
-    for (; *name && underscored(*line) == underscored(*name); name++)
+    for (; *name && dash_to_underscore(*line) == dash_to_underscore(*name); name++)
         line++;
     return !*name && strchr(" \t=\n", *line); /* or the end of the text */
 }

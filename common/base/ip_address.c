@@ -21,7 +21,7 @@ struct ip_address ip_address_from_bytes(int family, const void *bytes)
     return address;
 }
 
-static bool parse(const char *text, size_t length, struct ip_address *out)
+static bool parse_address(const char *text, size_t length, struct ip_address *out)
 {
     bool brackets = length >= 2 && text[0] == '[' && text[length - 1] == ']';
     char plain[IP_ADDRESS_TEXT_BYTES];
@@ -46,7 +46,7 @@ static bool parse(const char *text, size_t length, struct ip_address *out)
 
 bool ip_address_parse(const char *text, struct ip_address *out)
 {
-    return parse(text, strlen(text), out);
+    return parse_address(text, strlen(text), out);
 }
 
 bool ip_address_parse_prefix(const char *text, struct ip_address *out, unsigned *prefix_length)
@@ -55,7 +55,7 @@ bool ip_address_parse_prefix(const char *text, struct ip_address *out, unsigned 
     unsigned mapped_bits, length;
     size_t digits;
 
-    if (!parse(text, (size_t)(slash - text), out))
+    if (!parse_address(text, (size_t)(slash - text), out))
         return false;
     *prefix_length = 8 * ip_address_size(out);
     if (!*slash)

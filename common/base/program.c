@@ -9,7 +9,7 @@
 #define OPTION_VERIFY_STORE 256
 #define OWN_OPTIONS_MAX 8
 
-static bool take_own(struct program *program, int option)
+static bool take_own_option(struct program *program, int option)
 {
     for (unsigned i = 0; i < program->own_count; i++)
         if (program->own[i].letter == option) {
@@ -55,7 +55,7 @@ bool program_read_options(struct program *program, int argc, char **argv, int *e
             fputs(program->usage, stdout);
             return false;
         default:
-            if (take_own(program, option))
+            if (take_own_option(program, option))
                 break;
             fputs(program->usage, stderr);
             *exit_status = PROGRAM_EXIT_USAGE;

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-static void begin(struct repeat *repeat, uint64_t now_us, const char *text)
+static void begin_series(struct repeat *repeat, uint64_t now_us, const char *text)
 {
     *repeat =
         (struct repeat){.count = 1, .since_us = now_us, .said_us = now_us, .interval_us = REPEAT_FIRST_US};
@@ -12,7 +12,7 @@ static void begin(struct repeat *repeat, uint64_t now_us, const char *text)
 bool repeat_is_due(struct repeat *repeat, uint64_t now_us, const char *text)
 {
     if (repeat->count == 0 || strncmp(repeat->text, text, sizeof repeat->text - 1) != 0) {
-        begin(repeat, now_us, text);
+        begin_series(repeat, now_us, text);
         return true;
     }
     repeat->count++;

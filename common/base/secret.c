@@ -17,7 +17,7 @@ static char secrets[SECRETS_MAX][SECRET_BYTES];
 static unsigned secret_count; /* so many were ever kept */
 static pthread_rwlock_t lock = PTHREAD_RWLOCK_INITIALIZER;
 
-static void keep(const char *text)
+static void keep_secret(const char *text)
 {
     bool known = strlen(text) < SECRET_MIN || strlen(text) >= SECRET_BYTES;
 
@@ -34,14 +34,14 @@ void secret_keep(const char *text)
     char quoted[SECRET_BYTES];
     size_t used = 0;
 
-    keep(text);
+    keep_secret(text);
     for (; *text && used + 3 < sizeof quoted; text++) {
         if (*text == '\'' || *text == '"' || *text == '\\')
             quoted[used++] = '\\';
         quoted[used++] = *text;
     }
     quoted[used] = '\0';
-    keep(quoted);
+    keep_secret(quoted);
 }
 
 static bool is_of_word(char c)
@@ -51,7 +51,7 @@ static bool is_of_word(char c)
 
 /* How much of `at` is the secret, or its beginning; 0: nothing. A password that is a part of some longer word
  * there, "mha4rdb" say, is none. */
-static size_t matches(const char *at, const char *secret, bool cut)
+static size_t match_length(const char *at, const char *secret, bool cut)
 {
     size_t same = 0;
 
@@ -71,7 +71,7 @@ void secret_hide(char *text, bool cut)
         size_t longest = 0;
         for (unsigned i = 0; i < SECRETS_MAX && secrets[i][0]; i++) {
             size_t length =
-                at > text && is_of_word(at[-1]) && is_of_word(at[0]) ? 0 : matches(at, secrets[i], cut);
+                at > text && is_of_word(at[-1]) && is_of_word(at[0]) ? 0 : match_length(at, secrets[i], cut);
             longest = length > longest ? length : longest;
         }
         if (longest < strlen(MASK))

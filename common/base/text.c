@@ -11,7 +11,7 @@
 
 /* ---- writing ---- */
 
-static bool reserve(struct text *text, size_t more)
+static bool reserve_room(struct text *text, size_t more)
 {
     if (text->failed)
         return false;
@@ -62,7 +62,7 @@ void text_free(struct text *text)
 
 void text_add_bytes(struct text *text, const char *bytes, size_t size)
 {
-    if (!reserve(text, size))
+    if (!reserve_room(text, size))
         return;
     memcpy(text->data + text->size, bytes, size);
     text->size += size;
@@ -75,7 +75,7 @@ void text_add(struct text *text, const char *format, ...)
     va_start(arguments, format);
     int length = vsnprintf(NULL, 0, format, arguments);
     va_end(arguments);
-    if (length < 0 || !reserve(text, (size_t)length))
+    if (length < 0 || !reserve_room(text, (size_t)length))
         return;
     va_start(arguments, format);
     vsnprintf(text->data + text->size, (size_t)length + 1, format, arguments);
@@ -123,7 +123,7 @@ void text_to_hex(char *out, const void *data, size_t size)
 
 void text_add_hex(struct text *text, const void *data, size_t size)
 {
-    if (!reserve(text, 2 * size))
+    if (!reserve_room(text, 2 * size))
         return;
     text_to_hex(text->data + text->size, data, size);
     text->size += 2 * size;
@@ -203,13 +203,13 @@ bool text_parse_number(const char *text, uint64_t max, uint64_t *out)
     return errno == 0 && *out <= max;
 }
 
-static int digit(char c)
+static int hex_digit(char c)
 {
     return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 /* Takes the quotes and escapes out in place; NULL: they do not end. */
-static char *unquote(char *from, char **out)
+static char *unquote_string(char *from, char **out)
 {
     char *to = from;
     *out = to;
@@ -218,8 +218,8 @@ static char *unquote(char *from, char **out)
             return NULL;
         if (*from != '\\') {
             *to++ = *from;
-        } else if (from[1] == 'x' && from[2] != '\0' && digit(from[2]) >= 0 && digit(from[3]) >= 0) {
-            *to++ = (char)(digit(from[2]) * 16 + digit(from[3]));
+        } else if (from[1] == 'x' && from[2] != '\0' && hex_digit(from[2]) >= 0 && hex_digit(from[3]) >= 0) {
+            *to++ = (char)(hex_digit(from[2]) * 16 + hex_digit(from[3]));
             from += 3;
         } else if (from[1] != '\0') {
             *to++ = *++from;
@@ -260,7 +260,7 @@ bool words_read(struct words *words, const char *line)
             *at++ = '\0';
             value = at;
             if (*at == '"')
-                at = unquote(at, &value);
+                at = unquote_string(at, &value);
             else
                 at += strcspn(at, " ");
         }

@@ -21,7 +21,7 @@ struct trace {
     struct text waiting;
 };
 
-static void end(struct trace *trace, const char *why)
+static void end_trace(struct trace *trace, const char *why)
 {
     log_warning("trace %s has ended: %s", trace->path, why);
     io_close(&trace->fd);
@@ -29,7 +29,7 @@ static void end(struct trace *trace, const char *why)
 }
 
 /* What another start of the program left may break off in the middle of a line. */
-static void begin(struct trace *trace)
+static void begin_trace(struct trace *trace)
 {
     char last = '\n';
     if (trace->bytes > 0 && pread(trace->fd, &last, 1, (off_t)trace->bytes - 1) == 1 && last != '\n')
@@ -59,7 +59,7 @@ enum error_code trace_open(const char *path, uint64_t bytes_max, struct trace **
         return ERR_IO;
     }
     trace->bytes = (uint64_t)status.st_size;
-    begin(trace);
+    begin_trace(trace);
     *out = trace;
     return ERR_OK;
 }
@@ -90,16 +90,16 @@ void trace_flush(struct trace *trace)
     if (trace == NULL || trace->fd < 0 || trace->waiting.size == 0)
         return;
     if (trace->waiting.failed) {
-        end(trace, "no memory");
+        end_trace(trace, "no memory");
         return;
     }
     if (trace->bytes + trace->waiting.size > trace->bytes_max) {
-        end(trace, "it has reached its size limit");
+        end_trace(trace, "it has reached its size limit");
         return;
     }
     ssize_t written = write(trace->fd, trace->waiting.data, trace->waiting.size);
     if (written != (ssize_t)trace->waiting.size) {
-        end(trace, written < 0 ? strerror(errno) : "the file system is full");
+        end_trace(trace, written < 0 ? strerror(errno) : "the file system is full");
         return;
     }
     trace->bytes += (uint64_t)written;

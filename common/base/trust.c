@@ -13,7 +13,7 @@
 #define LINKS_MAX 40 /* as the kernel */
 
 /* In a folder with the sticky bit, like /tmp, others can make files, but not move those of root. */
-static enum error_code check(const char *path, struct stat *facts, bool *for_all, struct error *err)
+static enum error_code check_component(const char *path, struct stat *facts, bool *for_all, struct error *err)
 {
     mode_t needed;
 
@@ -41,12 +41,12 @@ static enum error_code check(const char *path, struct stat *facts, bool *for_all
 
 /* Everything that the kernel passes on its way to the file, each link and where that leads included: the
  * program is run by the name that it was given, which scripts look at. */
-static enum error_code walk(const char *path, bool *for_all, struct error *err)
+static enum error_code walk_path(const char *path, bool *for_all, struct error *err)
 {
     char passed[PATH_MAX] = "", rest[PATH_MAX], target[PATH_MAX];
     const char *at = rest;
     struct stat facts;
-    enum error_code code = check("/", &facts, for_all, err);
+    enum error_code code = check_component("/", &facts, for_all, err);
 
     snprintf(rest, sizeof rest, "%s", path);
     for (unsigned links = 0; code == ERR_OK && *(at += strspn(at, "/"));) {
@@ -57,7 +57,7 @@ static enum error_code walk(const char *path, bool *for_all, struct error *err)
             return error_set(err, ERR_IO, "%s: %s", path, strerror(ENAMETOOLONG));
         snprintf(passed + used, sizeof passed - used, "/%.*s", (int)length, at);
         at += length;
-        code = check(passed, &facts, for_all, err);
+        code = check_component(passed, &facts, for_all, err);
         if (code != ERR_OK || !S_ISLNK(facts.st_mode))
             continue;
         size = readlink(passed, target, sizeof target);
@@ -104,7 +104,7 @@ enum error_code trust_program(const char *path, bool *for_all, struct error *err
     int fd;
 
     *for_all = true;
-    TRY(walk(path, for_all, err));
+    TRY(walk_path(path, for_all, err));
     if (stat(path, &facts) != 0 || !S_ISREG(facts.st_mode) || access(path, X_OK) != 0 ||
         (fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
         return error_set(err, ERR_REFUSED,

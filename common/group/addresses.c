@@ -25,7 +25,7 @@ const struct group_node *addresses_own_node(const struct raft_group *group)
 }
 
 /* false: not an address, or no memory; the link stays as it is. */
-static bool dial(struct peer *peer, const char *address)
+static bool dial_peer(struct peer *peer, const char *address)
 {
     struct net_link *link;
 
@@ -39,7 +39,7 @@ static bool dial(struct peer *peer, const char *address)
     return true;
 }
 
-static void adopt(struct peer *peer, const char *address)
+static void adopt_address(struct peer *peer, const char *address)
 {
     log_notice("cluster \"%s\": %s is at %s, no longer at %s", peer->group->cluster, peer->name, address,
                peer->address);
@@ -58,15 +58,15 @@ void addresses_follow_log(struct peer *peer, const char *address)
     uint64_t before = peer->logged_address;
 
     peer->logged_address = digest_of(address);
-    if (before != peer->logged_address && before == digest_of(peer->address) && dial(peer, address))
-        adopt(peer, address);
+    if (before != peer->logged_address && before == digest_of(peer->address) && dial_peer(peer, address))
+        adopt_address(peer, address);
 }
 
 void addresses_confirm(struct peer *peer)
 {
     peer->changed_us = clock_now_us();
     if (peer->tries_announced && peer->announced[0])
-        adopt(peer, peer->announced);
+        adopt_address(peer, peer->announced);
 }
 
 void addresses_tick(struct peer *peer, uint64_t now_us)
@@ -74,9 +74,9 @@ void addresses_tick(struct peer *peer, uint64_t now_us)
     if (!peer->name[0] || peers_connected(peer) || now_us < peer->changed_us + TRY_US)
         return;
     if (peer->tries_announced)
-        peer->tries_announced = !dial(peer, peer->address);
+        peer->tries_announced = !dial_peer(peer, peer->address);
     else if (peer->conn && strcmp(peer->announced, peer->address) != 0)
-        peer->tries_announced = dial(peer, peer->announced);
+        peer->tries_announced = dial_peer(peer, peer->announced);
 }
 
 bool group_is_unreachable(const struct raft_group *group, char *text, size_t size)

@@ -11,8 +11,8 @@
 
 /* An output of its own: what this turn has brought before counts for the change, and the new membership does
  * from here on. */
-static enum error_code propose(struct raft_group *group, const struct group_membership *membership,
-                               uint64_t *index, struct error *err)
+static enum error_code propose_membership(struct raft_group *group, const struct group_membership *membership,
+                                          uint64_t *index, struct error *err)
 {
     struct wire_bytes bytes;
     enum error_code failed;
@@ -110,7 +110,7 @@ void change_step(struct raft_group *group, uint64_t now_us)
     if (group_membership_voters(&group->membership) == 1 && group_membership_voters(&next) == 2 &&
         !can_all_vote(group, &status, now_us))
         return;
-    code = propose(group, &next, &index, &err);
+    code = propose_membership(group, &next, &index, &err);
     if (code != ERR_OK && code != ERR_BUSY && code != ERR_NOT_LEADER)
         log_warning("cluster \"%s\": a member cannot be added: %s", group->cluster, err.text);
 }
@@ -193,7 +193,7 @@ static enum error_code find_non_member(const struct raft_group *group, const cha
 }
 
 /* Not lost: who calls itself so as well came by mistake. */
-static bool is_there(const struct raft_group *group, const struct group_membership_member *member)
+static bool is_member_connected(const struct raft_group *group, const struct group_membership_member *member)
 {
     const struct peer *peer = peers_by_id((struct raft_group *)group, member->id);
 
@@ -220,7 +220,7 @@ static enum error_code make_change(const struct raft_group *group, enum group_ch
         return error_set(err, ERR_REFUSED, "%s leads the group; move that first: mhactl switchover", name);
     if (change != GROUP_REMOVE)
         TRY(find_non_member(group, name, &member, err));
-    if (change == GROUP_REPLACE && is_there(group, old))
+    if (change == GROUP_REPLACE && is_member_connected(group, old))
         return error_set(err, ERR_REFUSED,
                          "%s is connected with the identity that it has in the group, and another node is "
                          "using its name; stop one of them, or give it a name of its own",
@@ -254,7 +254,7 @@ enum error_code group_change_member(struct raft_group *group, enum group_change 
     TRY(check_idle(group, &status, name, err));
     TRY(make_change(group, change, name, &next, err));
     TRY(check_quorum(group, &next, &status, err));
-    return propose(group, &next, &index, err);
+    return propose_membership(group, &next, &index, err);
 }
 
 /* ---- for status ---- */

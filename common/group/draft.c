@@ -27,13 +27,13 @@ struct writer {
     uint8_t part[PART_BYTES];
 };
 
-static void count(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
+static void count_bytes(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
 {
     (void)data;
     ((struct writer *)buffer)->filling.size += size;
 }
 
-static void append(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
+static void append_bytes(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
 {
     struct writer *writer = (struct writer *)buffer;
 
@@ -63,16 +63,16 @@ static bool write_in_child(void *context)
     struct wire_bytes bytes;
 
     writer.store = group->store;
-    writer.buffer.append = count;
+    writer.buffer.append = count_bytes;
     group->callbacks.write_state(group->context, &writer.buffer);
     writer.code = wire_pack_snapshot(&head, &bytes, &writer.err);
     if (!writer.code) {
         size_t prefix_size = codec_snapshot_state_prefix(writer.filling.size, prefix);
 
         writer.filling.size += bytes.size + prefix_size;
-        writer.buffer.append = append;
-        append(&writer.buffer, bytes.size, bytes.data);
-        append(&writer.buffer, prefix_size, prefix);
+        writer.buffer.append = append_bytes;
+        append_bytes(&writer.buffer, bytes.size, bytes.data);
+        append_bytes(&writer.buffer, prefix_size, prefix);
         group->callbacks.write_state(group->context, &writer.buffer);
         free(bytes.data);
     }
@@ -84,7 +84,7 @@ static bool write_in_child(void *context)
 /* ---- one's own ---- */
 
 /* Raft has no output left, so its log and the store's end alike. */
-static enum error_code commit(struct raft_group *group, struct error *err)
+static enum error_code commit_draft(struct raft_group *group, struct error *err)
 {
     const struct draft *draft = &group->draft;
     struct raft_entry *entries;
@@ -103,13 +103,13 @@ static enum error_code commit(struct raft_group *group, struct error *err)
     return code;
 }
 
-static enum error_code finish(struct raft_group *group, struct error *err)
+static enum error_code finish_draft(struct raft_group *group, struct error *err)
 {
     struct raft_snapshot snapshot = {.index = group->draft.index, .term = group->draft.term};
     enum error_code code;
 
     TRY(store_map_snapshot(group->store, true, &snapshot, err));
-    code = commit(group, err);
+    code = commit_draft(group, err);
     if (code == ERR_OK)
         code = snapshots_adopt(group, &snapshot, &group->draft.membership, err);
     if (code != ERR_OK)
@@ -136,7 +136,7 @@ static void on_ended(evutil_socket_t fd, short what, void *context)
     child_leave(&group->draft.child);
     if (group->failed)
         return;
-    code = well ? finish(group, &err) : error_set(&err, ERR_BUSY, WRITER " %s", how);
+    code = well ? finish_draft(group, &err) : error_set(&err, ERR_BUSY, WRITER " %s", how);
     store_draft_discard(group->store);
     if (code == ERR_BUSY || code == ERR_NO_MEMORY)
         snapshots_postpone(group, err.text);
@@ -144,7 +144,7 @@ static void on_ended(evutil_socket_t fd, short what, void *context)
         engine_fail(group, err.text);
 }
 
-static enum error_code start(struct raft_group *group, struct error *err)
+static enum error_code start_draft(struct raft_group *group, struct error *err)
 {
     struct draft *draft = &group->draft;
 
@@ -168,7 +168,7 @@ void draft_begin(struct raft_group *group)
                                   .index = group->applied_index,
                                   .term = group->applied_term,
                                   .membership = group->applied_membership};
-    if (start(group, &err) == ERR_OK)
+    if (start_draft(group, &err) == ERR_OK)
         return;
     store_draft_discard(group->store);
     snapshots_postpone(group, err.text);

@@ -60,7 +60,8 @@ static void note_delay(struct raft_group *group, struct repeat *said, uint64_t *
 
 /* ---- messages ---- */
 
-static void hold(struct raft_group *group, uint64_t after_write, uint64_t to, struct wire_bytes *bytes)
+static void hold_message(struct raft_group *group, uint64_t after_write, uint64_t to,
+                         struct wire_bytes *bytes)
 {
     struct held_message *held = malloc(sizeof *held);
 
@@ -87,7 +88,7 @@ static void send_or_hold(struct raft_group *group, const struct raft_send *send)
             return;
         }
         if (send->after_write > group->durable_write) {
-            hold(group, send->after_write, message.to, &bytes);
+            hold_message(group, send->after_write, message.to, &bytes);
         } else {
             peers_send(group, message.to, &bytes);
             free(bytes.data);
@@ -154,7 +155,7 @@ static bool touches_membership(const struct raft_group *group, const struct raft
 }
 
 /* true: there was something to carry out. */
-static bool carry_out(struct raft_group *group)
+static bool carry_out_output(struct raft_group *group)
 {
     const struct raft_output *output = raft_trace_take(&group->tracer, group->raft);
     bool news = output->message_count > 0 || output->has_write || output->read_count > 0 ||
@@ -196,7 +197,7 @@ void engine_take_output(struct raft_group *group)
     group->output_due = false;
     group->due_entries = 0;
     group->due_bytes = 0;
-    if (carry_out(group) || group->output_notifies)
+    if (carry_out_output(group) || group->output_notifies)
         group->changed = true; /* the flush is under way, or comes in this turn */
     group->output_notifies = false;
     members_follow(group);
@@ -250,7 +251,7 @@ static bool apply_command(struct raft_group *group, const struct raft_entry *ent
     return failed == ERR_OK;
 }
 
-static void apply(struct raft_group *group)
+static void apply_committed(struct raft_group *group)
 {
     uint64_t term_before;
     struct error err;
@@ -298,7 +299,7 @@ static void answer_reads(struct raft_group *group)
     }
 }
 
-static void flush(struct raft_group *group)
+static void flush_group(struct raft_group *group)
 {
     if (group->raft && !group->failed) {
         /* Not when it is due: after a standstill the messages that wait come first, and set it again. */
@@ -306,7 +307,7 @@ static void flush(struct raft_group *group)
                    timer_late_us(group->timer, clock_now_us()),
                    "the machine was busy or paused: this program stalled for");
         sync_writes(group);
-        apply(group);
+        apply_committed(group);
         if (!group->failed)
             answer_reads(group);
         if (!group->failed)
@@ -344,11 +345,11 @@ static void on_flush(evutil_socket_t fd, short what, void *context)
     (void)what;
     engine_take_output(group);
     if (group->write_count == 0 || group->failed) {
-        flush(group);
+        flush_group(group);
         return;
     }
     if (group->large && !group->restore.memory) /* what is committed is on enough other disks */
-        apply(group);
+        apply_committed(group);
     if (!event_pending(group->sync, EV_TIMEOUT, NULL))
         event_add(group->sync, &(struct timeval){0});
 }
@@ -373,7 +374,7 @@ static void on_sync(evutil_socket_t fd, short what, void *context)
     }
     group->turns_without_sync = 0;
     engine_take_output(group); /* this turn's, too: the same sync covers it */
-    flush(group);
+    flush_group(group);
 }
 
 void group_rest(struct raft_group *group, uint64_t until_us)

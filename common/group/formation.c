@@ -33,7 +33,7 @@ bool formation_includes_us(const struct raft_group *group, const struct group_me
 }
 
 /* NULL: nobody, for all are to be let in. */
-static const char *coordinator(const struct raft_group *group)
+static const char *coordinator_name(const struct raft_group *group)
 {
     const char *least = NULL;
 
@@ -49,7 +49,7 @@ static bool forms_by_itself(const struct raft_group *group)
 
     for (unsigned i = 0; i < group->node_count; i++)
         founders += !group->nodes[i].joins;
-    return founders == 1 && strcmp(coordinator(group), group->name) == 0;
+    return founders == 1 && strcmp(coordinator_name(group), group->name) == 0;
 }
 
 /* On disk first; from then on this node is a member of the group and of no other. */
@@ -77,8 +77,8 @@ static enum error_code become_formed(struct raft_group *group, const struct grou
 }
 
 /* The founding membership: all configured nodes, as they greeted us. */
-static enum error_code found(const struct raft_group *group, struct group_membership *membership,
-                             struct error *err)
+static enum error_code make_founding_membership(const struct raft_group *group,
+                                                struct group_membership *membership, struct error *err)
 {
     memset(membership, 0, sizeof *membership);
     for (unsigned i = 0; i < group->node_count; i++) {
@@ -115,7 +115,8 @@ void formation_try(struct raft_group *group)
     struct error err;
     enum error_code failed;
 
-    if (group->formed || group->failed || !coordinator(group) || strcmp(coordinator(group), group->name) != 0)
+    if (group->formed || group->failed || !coordinator_name(group) ||
+        strcmp(coordinator_name(group), group->name) != 0)
         return;
     for (unsigned i = 0; i < group->node_count; i++) {
         const struct group_node *node = &group->nodes[i];
@@ -123,7 +124,7 @@ void formation_try(struct raft_group *group)
         if (peer && !node->joins && (!peers_connected(peer) || !peer->unformed || peer->id == 0))
             return;
     }
-    failed = found(group, &membership, &err);
+    failed = make_founding_membership(group, &membership, &err);
     if (failed == ERR_INVALID) { /* two nodes with one identity: a copied data directory */
         log_error("cluster \"%s\": the group cannot be formed: %s; was an mha4rdb data_dir copied?",
                   group->cluster, err.text);
@@ -192,7 +193,7 @@ enum error_code formation_restore(struct raft_group *group, struct error *err)
                              "the data directory has a log, but not the membership that it belongs to");
         if (!forms_by_itself(group))
             return ERR_OK;
-        TRY(found(group, &alone, err));
+        TRY(make_founding_membership(group, &alone, err));
         return become_formed(group, &alone, err);
     }
     /* A large one is not copied: see snapshots_map. */
@@ -220,7 +221,7 @@ void formation_explain(struct raft_group *group)
         if (!peers_connected(peer))
             text_append(group->forming, sizeof group->forming, "%s: %s; ", peer->name, peers_trouble(peer));
     }
-    if (coordinator(group))
+    if (coordinator_name(group))
         text_append(group->forming, sizeof group->forming, "%s forms it once all are connected",
-                    coordinator(group));
+                    coordinator_name(group));
 }

@@ -64,7 +64,7 @@ void greeting_forget(struct raft_group *group, uint64_t id)
 }
 
 /* One for each name, the newest that was seen; the one that was silent for longest gives way. */
-static void remember(struct raft_group *group, const struct wire_hello *hello)
+static void remember_non_member(struct raft_group *group, const struct wire_hello *hello)
 {
     struct non_member *slot = &group->non_members[0];
     const struct non_member *known = greeting_non_member(group, hello->name, clock_now_us());
@@ -104,7 +104,7 @@ static void remember(struct raft_group *group, const struct wire_hello *hello)
 #define REPLACED "%s has been replaced by the host at %.100s; run `mhactl leave` on the old one"
 
 /* It is ahead of us, and knows us both as members. */
-static bool vouches(const struct raft_group *group, const struct wire_hello *hello)
+static bool vouches_for_itself(const struct raft_group *group, const struct wire_hello *hello)
 {
     return group->formed && hello->formed && hello->membership_index > group->membership_index &&
            formation_includes_us(group, &hello->membership) &&
@@ -196,11 +196,12 @@ static void judge_member(struct raft_group *group, const struct wire_hello *hell
         snprintf(why, WIRE_REFUSED_BYTES,
                  "%s is not a member of the group; add it with `mhactl member add %s`", hello->name,
                  hello->name);
-    remember(group, hello);
+    remember_non_member(group, hello);
 }
 
 /* The member that vouches for itself may be one that is not configured here. */
-static void take_up(struct raft_group *group, const struct wire_hello *hello, char why[WIRE_REFUSED_BYTES])
+static void adopt_vouched_peer(struct raft_group *group, const struct wire_hello *hello,
+                               char why[WIRE_REFUSED_BYTES])
 {
     struct peer *peer = peers_by_name(group, hello->name);
     const struct group_membership_member *member = group_membership_by_id(&hello->membership, hello->id);
@@ -225,8 +226,8 @@ void greeting_judge(struct raft_group *group, const struct wire_hello *hello, ch
         return;
     if (hello->membership_index > group->listed_index && formation_includes_us(group, &hello->membership))
         group->listed_index = hello->membership_index;
-    if (vouches(group, hello))
-        take_up(group, hello, why);
+    if (vouches_for_itself(group, hello))
+        adopt_vouched_peer(group, hello, why);
     else if (group->formed)
         judge_member(group, hello, why);
     else

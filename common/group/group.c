@@ -264,7 +264,7 @@ bool group_member_keys(const struct raft_group *group, const char *name,
 
 /* ---- commanding ---- */
 
-static enum error_code explain(enum raft_code code, struct error *err)
+static enum error_code explain_raft_code(enum raft_code code, struct error *err)
 {
     switch (code) {
     case RAFT_OK:
@@ -304,9 +304,9 @@ enum error_code group_propose(struct raft_group *group, const void *data, size_t
     if (failed == ERR_OK)
         failed = engine_reserve(group, 1, size, err);
     if (failed == ERR_OK) {
-        failed = explain(raft_trace_propose(&group->tracer, group->raft, clock_now_us(), RAFT_ENTRY_COMMAND,
-                                            data, size, index),
-                         err);
+        failed = explain_raft_code(raft_trace_propose(&group->tracer, group->raft, clock_now_us(),
+                                                      RAFT_ENTRY_COMMAND, data, size, index),
+                                   err);
         engine_step_for_owner(group);
     }
     return failed;
@@ -321,7 +321,7 @@ enum error_code group_read(struct raft_group *group, uint64_t *read, struct erro
     if (failed == ERR_OK && group->reads_open == RAFT_READS_MAX)
         failed = error_set(err, ERR_BUSY, "%d reads are open already; try again", RAFT_READS_MAX);
     if (failed == ERR_OK) {
-        failed = explain(raft_trace_read(&group->tracer, group->raft, clock_now_us(), read), err);
+        failed = explain_raft_code(raft_trace_read(&group->tracer, group->raft, clock_now_us(), read), err);
         group->reads_open += !failed;
         engine_step_for_owner(group);
     }
@@ -399,7 +399,7 @@ enum error_code group_transfer(struct raft_group *group, uint64_t to, struct err
     enum error_code failed = check_running(group, err);
 
     if (failed == ERR_OK) {
-        failed = explain(raft_trace_transfer(&group->tracer, group->raft, clock_now_us(), to), err);
+        failed = explain_raft_code(raft_trace_transfer(&group->tracer, group->raft, clock_now_us(), to), err);
         engine_step_for_owner(group);
     }
     return failed;
@@ -410,7 +410,7 @@ enum error_code group_renew_term(struct raft_group *group, struct error *err)
     enum error_code failed = check_running(group, err);
 
     if (failed == ERR_OK) {
-        failed = explain(raft_trace_renew_term(&group->tracer, group->raft, clock_now_us()), err);
+        failed = explain_raft_code(raft_trace_renew_term(&group->tracer, group->raft, clock_now_us()), err);
         engine_step_for_owner(group);
     }
     return failed;

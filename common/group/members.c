@@ -99,8 +99,8 @@ static void log_membership_change(const struct raft_group *group, const struct g
 
 /* The newest before the entry at `index`. Raft lets nobody propose a change before the one before it is
  * committed, so this one is, and only the newest may come to nothing. */
-static enum error_code find_before(const struct raft_group *group, uint64_t index,
-                                   struct group_membership *out, struct error *err)
+static enum error_code find_membership_before(const struct raft_group *group, uint64_t index,
+                                              struct group_membership *out, struct error *err)
 {
     *out = group->snapshot_membership;
     while (index-- > group->snapshot_index + 1) {
@@ -123,8 +123,9 @@ void members_follow(struct raft_group *group)
     group->membership_dirty = false;
     raft_trace_status(&group->tracer, group->raft, clock_now_us(), &status);
     entry = status.membership_index ? raft_entry_at(group->raft, status.membership_index) : NULL;
-    if (entry && (wire_unpack_membership(entry->data, entry->size, &newest, &err) != ERR_OK ||
-                  find_before(group, status.membership_index, &group->membership_before, &err) != ERR_OK)) {
+    if (entry &&
+        (wire_unpack_membership(entry->data, entry->size, &newest, &err) != ERR_OK ||
+         find_membership_before(group, status.membership_index, &group->membership_before, &err) != ERR_OK)) {
         engine_fail(group, err.text); /* not reached: raft takes none that does not decode */
         return;
     }
@@ -167,7 +168,7 @@ static bool is_taken_over(const struct raft_group *group, const struct peer *pee
     return false;
 }
 
-static void dismiss(struct raft_group *group, struct peer *peer)
+static void dismiss_peer(struct raft_group *group, struct peer *peer)
 {
     peer->former_until_us = 0;
     peer->id = 0;
@@ -201,7 +202,7 @@ void members_tick(struct raft_group *group, uint64_t now_us)
 
     for (unsigned i = 0; i < group->peer_count; i++) {
         if (group->peers[i].former_until_us && now_us >= group->peers[i].former_until_us)
-            dismiss(group, &group->peers[i]);
+            dismiss_peer(group, &group->peers[i]);
         addresses_tick(&group->peers[i], now_us);
     }
     if (group->note_again && now_us >= group->noted_us + NOTE_AGAIN_US) {

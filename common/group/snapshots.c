@@ -157,7 +157,7 @@ static bool is_due(const struct raft_group *group, uint64_t now_us)
     return (entries >= GROUP_COMPACT_ENTRIES || bytes >= GROUP_COMPACT_BYTES) && quiet;
 }
 
-static enum error_code pack(struct raft_group *group, struct wire_bytes *out, struct error *err)
+static enum error_code pack_snapshot(struct raft_group *group, struct wire_bytes *out, struct error *err)
 {
     struct wire_snapshot snapshot = {.last_index = group->applied_index,
                                      .last_term = group->applied_term,
@@ -206,7 +206,8 @@ void snapshots_postpone(struct raft_group *group, const char *why)
 }
 
 /* On the disk, then in raft. */
-static enum error_code take(struct raft_group *group, const struct wire_bytes *bytes, struct error *err)
+static enum error_code take_snapshot(struct raft_group *group, const struct wire_bytes *bytes,
+                                     struct error *err)
 {
     struct store_snapshot stored = {.last_index = group->applied_index,
                                     .last_term = group->applied_term,
@@ -235,9 +236,9 @@ void snapshots_compact(struct raft_group *group)
         return;
     }
     engine_take_output(group); /* what has its room in the log that ends here */
-    code = pack(group, &bytes, &err);
+    code = pack_snapshot(group, &bytes, &err);
     if (code == ERR_OK) {
-        code = take(group, &bytes, &err);
+        code = take_snapshot(group, &bytes, &err);
         free(bytes.data);
     }
     if (code == ERR_BUSY || code == ERR_NO_MEMORY)

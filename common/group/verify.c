@@ -111,8 +111,8 @@ static void print_membership(const struct contents *contents, const struct found
     }
 }
 
-static void print(const char *dir, const struct contents *contents, const struct found_membership *found,
-                  FILE *out)
+static void print_contents(const char *dir, const struct contents *contents,
+                           const struct found_membership *found, FILE *out)
 {
     const struct raft_hard_state *hard_state = &contents->log.hard_state;
     const struct group_membership_member *voted =
@@ -142,7 +142,7 @@ static void print(const char *dir, const struct contents *contents, const struct
 }
 
 /* Every file is whole, and yet a start would not take what is in them. */
-static enum error_code unfit(const char *dir, struct error *err)
+static enum error_code unusable_store_error(const char *dir, struct error *err)
 {
     struct error what = *err;
 
@@ -163,10 +163,10 @@ int group_verify_store(const char *dir, FILE *out, FILE *errors)
         if (code == ERR_OK && contents.snapshot.data)
             code = check_with_raft(&contents, &found.of_snapshot, &err);
         if (code == ERR_INVALID || code == ERR_CORRUPT)
-            code = unfit(dir, &err);
+            code = unusable_store_error(dir, &err);
     }
     if (code == ERR_OK)
-        print(dir, &contents, &found, out);
+        print_contents(dir, &contents, &found, out);
     contents_free(&contents);
     if (code != ERR_OK)
         fprintf(errors, "%s\n", err.text);

@@ -126,8 +126,8 @@ int announce_bind(struct announce *announce, int index, const uint8_t *mac)
     return 0;
 }
 
-static int send_to(const struct announce *announce, const uint8_t mac[MAC_BYTES], const void *data,
-                   size_t size)
+static int send_to_mac(const struct announce *announce, const uint8_t mac[MAC_BYTES], const void *data,
+                       size_t size)
 {
     struct sockaddr_ll to = {.sll_family = AF_PACKET,
                              .sll_protocol = htons(is_v6(announce) ? ETH_P_IPV6 : ETH_P_ARP),
@@ -156,7 +156,7 @@ static int send_arp(const struct announce *announce, uint16_t operation, bool pr
         memcpy(arp.sender, announce->address.bytes, sizeof arp.sender);
     if (operation == ARPOP_REPLY)
         memcpy(arp.target_mac, everyone, MAC_BYTES);
-    return send_to(announce, everyone, &arp, sizeof arp);
+    return send_to_mac(announce, everyone, &arp, sizeof arp);
 }
 
 static int send_ndp(const struct announce *announce, bool probe)
@@ -183,7 +183,7 @@ static int send_ndp(const struct announce *announce, bool probe)
         ip_checksum_add(payload + IPPROTO_ICMPV6, (const uint8_t *)&ndp + offsetof(struct ip6_hdr, ip6_src),
                         2 * sizeof(struct in6_addr) + payload));
     memcpy(group_mac + 2, ndp.ip.ip6_dst.s6_addr + 12, 4);
-    return send_to(announce, group_mac, &ndp, size);
+    return send_to_mac(announce, group_mac, &ndp, size);
 }
 
 int announce_send(struct announce *announce)

@@ -36,13 +36,13 @@ static void stat_files(const struct certificate_files *settings, struct mark mar
             marks[i] = (struct mark){facts.st_mtim, facts.st_ino, facts.st_size};
 }
 
-static bool same(const struct mark *a, const struct mark *b)
+static bool marks_equal(const struct mark *a, const struct mark *b)
 {
     return a->changed.tv_sec == b->changed.tv_sec && a->changed.tv_nsec == b->changed.tv_nsec &&
            a->inode == b->inode && a->size == b->size;
 }
 
-static enum error_code refuse(struct error *err, const char *path, const char *remedy, const char *user)
+static enum error_code refuse_file(struct error *err, const char *path, const char *remedy, const char *user)
 {
     unsigned long code = ERR_peek_error(); /* the cause; what follows are its callers' */
     const char *why = ERR_SYSTEM_ERROR(code) ? strerror(ERR_GET_REASON(code)) : ERR_reason_error_string(code);
@@ -54,24 +54,24 @@ static enum error_code refuse(struct error *err, const char *path, const char *r
     return ERR_INVALID;
 }
 
-static enum error_code load(const struct certificate_files *settings, const char *user, SSL_CTX *context,
-                            struct error *err)
+static enum error_code load_certificates(const struct certificate_files *settings, const char *user,
+                                         SSL_CTX *context, struct error *err)
 {
     const char *ca = settings->client_ca;
     STACK_OF(X509_NAME) * names;
 
     ERR_clear_error();
     if (SSL_CTX_use_certificate_chain_file(context, settings->certificate) != 1)
-        return refuse(err, settings->certificate, "give a PEM file, with the server's certificate first",
-                      user);
+        return refuse_file(err, settings->certificate, "give a PEM file, with the server's certificate first",
+                           user);
     if (SSL_CTX_use_PrivateKey_file(context, settings->key, SSL_FILETYPE_PEM) != 1 ||
         SSL_CTX_check_private_key(context) != 1)
-        return refuse(err, settings->key, "give the certificate's key in PEM, without a password", user);
+        return refuse_file(err, settings->key, "give the certificate's key in PEM, without a password", user);
     if (!ca[0])
         return ERR_OK;
     names = SSL_load_client_CA_file(ca);
     if (!names || SSL_CTX_load_verify_locations(context, ca, NULL) != 1)
-        return refuse(err, ca, "give the CA certificates for client certificates, in PEM", NULL);
+        return refuse_file(err, ca, "give the CA certificates for client certificates, in PEM", NULL);
     SSL_CTX_set_client_CA_list(context, names);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
     return ERR_OK;
@@ -93,7 +93,7 @@ static enum error_code make_context(const struct certificate_files *settings, co
                                   SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     SSL_CTX_set_session_id_context(context, name, sizeof name - 1);
-    code = load(settings, user, context, err);
+    code = load_certificates(settings, user, context, err);
     if (code != ERR_OK) {
         SSL_CTX_free(context);
         return code;
@@ -132,7 +132,7 @@ void certificate_refresh(struct certificate *certificate)
 
     stat_files(certificate->settings, now);
     for (unsigned i = 0; i < FILES; i++)
-        changed |= !same(&now[i], &certificate->marks[i]);
+        changed |= !marks_equal(&now[i], &certificate->marks[i]);
     if (!changed)
         return;
     memcpy(certificate->marks, now, sizeof now);

@@ -69,7 +69,7 @@ void net_conn_destroy(struct net_conn *conn)
 }
 
 /* The end that the owner did not ask for. */
-static void lose(struct net_conn *conn, const char *why)
+static void lose_connection(struct net_conn *conn, const char *why)
 {
     if (conn->state == CONN_UNAUTHENTICATED && !conn->peer.tries_again)
         refusals_log(&conn->net->refusals, clock_now_us(), conn->address, why);
@@ -138,7 +138,7 @@ static void on_readable(struct bufferevent *bev, void *context)
                 "it sent a frame of %zu bytes, and 1 to %zu are allowed; is its version the same as ours?",
                 size, most);
             refusals_log(&conn->net->refusals, clock_now_us(), conn->address, why);
-            lose(conn, why);
+            lose_connection(conn, why);
             return;
         case FRAMES_ONE:
             event_del(conn->deadline);
@@ -172,12 +172,13 @@ static void on_authenticated(struct net_conn *conn)
     struct net_group *group = conn->peer.group;
 
     if (key_is_gone(conn)) { /* during the handshake */
-        lose(conn, KEY_IS_GONE);
+        lose_connection(conn, KEY_IS_GONE);
         return;
     }
     if (group->conn_count >= NET_CONNS_MAX) {
-        lose(conn, "more connections of one cluster are open than its members can need; are two nodes "
-                   "configured alike?");
+        lose_connection(conn,
+                        "more connections of one cluster are open than its members can need; are two nodes "
+                        "configured alike?");
         return;
     }
     list_remove(conn);
@@ -201,11 +202,11 @@ static void on_event(struct bufferevent *bev, short what, void *context)
         if (tls_authenticated(bufferevent_openssl_get_ssl(bev), &conn->peer))
             on_authenticated(conn);
         else
-            lose(conn, "its handshake did not prove that it knows a cluster's key");
+            lose_connection(conn, "its handshake did not prove that it knows a cluster's key");
         return;
     }
     net_explain(bev, what, &conn->peer, conn->state == CONN_UNAUTHENTICATED, why);
-    lose(conn, why);
+    lose_connection(conn, why);
 }
 
 static void on_deadline(evutil_socket_t fd, short what, void *context)
@@ -216,13 +217,13 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
     (void)fd;
     (void)what;
     if (conn->revoked) {
-        lose(conn, KEY_IS_GONE);
+        lose_connection(conn, KEY_IS_GONE);
         return;
     }
     snprintf(why, sizeof why, "it was silent for %d ms at the start (a port scan?)", NET_HANDSHAKE_MS);
     if (conn->state == CONN_OPEN)
         refusals_log(&conn->net->refusals, clock_now_us(), conn->address, why);
-    lose(conn, why);
+    lose_connection(conn, why);
 }
 
 /* ---- with a limit on memory ---- */
@@ -249,10 +250,10 @@ static void on_hello(evutil_socket_t fd, short what, void *context)
     case HELLO_COMING:
         break;
     case HELLO_ENDED:
-        lose(conn, NET_LEFT_UNKNOWN);
+        lose_connection(conn, NET_LEFT_UNKNOWN);
         break;
     case HELLO_FOREIGN:
-        lose(conn, "it is not an mha4rdb program: only TLS 1.3 with a key is accepted here");
+        lose_connection(conn, "it is not an mha4rdb program: only TLS 1.3 with a key is accepted here");
         break;
     case HELLO_WHOLE:
         event_del(conn->hello);
@@ -264,7 +265,7 @@ static void on_hello(evutil_socket_t fd, short what, void *context)
 
 static void on_evicted(void *context)
 {
-    lose(context, "it stalled, and others needed its memory");
+    lose_connection(context, "it stalled, and others needed its memory");
 }
 
 static void on_trim(evutil_socket_t fd, short what, void *context)
@@ -303,7 +304,7 @@ void net_conn_accept(struct net *net, int fd, const struct sockaddr *address, so
     sockets_address_text(address, size, conn->address);
     if (net->unauthenticated_count >= NET_UNAUTHENTICATED_MAX) {
         struct net_conn *oldest = TAILQ_FIRST(&net->unauthenticated);
-        lose(oldest, "too many unauthenticated connections are open, and this is the oldest");
+        lose_connection(oldest, "too many unauthenticated connections are open, and this is the oldest");
     }
     conn->state = CONN_UNAUTHENTICATED;
     TAILQ_INSERT_TAIL(&net->unauthenticated, conn, entry);

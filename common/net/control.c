@@ -58,14 +58,14 @@ struct control {
     struct sockaddr_un address;
 };
 
-static void complain(struct control *control, const char *text)
+static void log_complaint(struct control *control, const char *text)
 {
     /* one text for all: clients choose what is wrong, and could fill the log with it */
     if (repeat_is_due(&control->complaint, clock_now_us(), ""))
         log_warning("control socket %s: %s", control->address.sun_path, text);
 }
 
-static void destroy(struct control_client *client)
+static void destroy_client(struct control_client *client)
 {
     if (client->request)
         client->request->client = NULL;
@@ -113,15 +113,15 @@ static void on_readable(struct bufferevent *bev, void *context)
     case FRAMES_BAD:
         snprintf(text, sizeof text, "a client sent a frame of %zu bytes, and 1 to %d are allowed; closed",
                  size, CONTROL_REQUEST_BYTES_MAX);
-        complain(control, text);
-        destroy(client);
+        log_complaint(control, text);
+        destroy_client(client);
         return;
     case FRAMES_ONE:
         break;
     }
     request = calloc(1, sizeof *request);
     if (!request) {
-        destroy(client);
+        destroy_client(client);
         return;
     }
     request->client = client;
@@ -200,7 +200,7 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 {
     (void)bev;
     (void)what;
-    destroy(context);
+    destroy_client(context);
 }
 
 /* NULL: there is; else why not. */
@@ -239,7 +239,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
         client->bev =
             bufferevent_socket_new(control->base, fd, BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
     if (!client || !client->bev) {
-        complain(control, why ? why : "no memory for a client");
+        log_complaint(control, why ? why : "no memory for a client");
         free(client);
         close(fd);
         return;
@@ -254,7 +254,7 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
     bufferevent_enable(client->bev, EV_READ | EV_WRITE);
 }
 
-static void accept_again(evutil_socket_t fd, short what, void *context)
+static void resume_accepting(evutil_socket_t fd, short what, void *context)
 {
     struct control *control = context;
 
@@ -350,7 +350,7 @@ static enum error_code open_control(struct event_base *base, const char *path, b
         return failed;
     }
     signal(SIGPIPE, SIG_IGN);
-    control->accept_again = evtimer_new(base, accept_again, control);
+    control->accept_again = evtimer_new(base, resume_accepting, control);
     control->listener = evconnlistener_new(base, on_accept, control, LEV_OPT_CLOSE_ON_FREE, 0, fd);
     if (!control->listener)
         close(fd);
@@ -387,7 +387,7 @@ void control_free(struct control *control)
         return;
     unlink(control->address.sun_path);
     while (!LIST_EMPTY(&control->clients))
-        destroy(LIST_FIRST(&control->clients));
+        destroy_client(LIST_FIRST(&control->clients));
     if (control->listener)
         evconnlistener_free(control->listener);
     loop_free_event(&control->accept_again);

@@ -118,8 +118,8 @@ void control_client_close(struct control_client *connection)
     free(connection);
 }
 
-static enum error_code wait_for(const struct control_client *connection, short events, uint64_t deadline_us,
-                                struct error *err)
+static enum error_code wait_for_socket(const struct control_client *connection, short events,
+                                       uint64_t deadline_us, struct error *err)
 {
     struct pollfd poll_fd = {.fd = connection->fd, .events = events};
 
@@ -139,7 +139,8 @@ static enum error_code wait_for(const struct control_client *connection, short e
     }
 }
 
-static enum error_code broken(const struct control_client *connection, const char *why, struct error *err)
+static enum error_code connection_error(const struct control_client *connection, const char *why,
+                                        struct error *err)
 {
     return error_set(err, ERR_IO,
                      "%s: the connection closed without a response (%s): the agent was stopped or refused "
@@ -148,8 +149,8 @@ static enum error_code broken(const struct control_client *connection, const cha
 }
 
 /* Sends all of `data` (POLLOUT), or fills it (POLLIN). */
-static enum error_code transfer(const struct control_client *connection, short direction, uint8_t *data,
-                                size_t size, uint64_t deadline_us, struct error *err)
+static enum error_code move_bytes(const struct control_client *connection, short direction, uint8_t *data,
+                                  size_t size, uint64_t deadline_us, struct error *err)
 {
     while (size > 0) {
         ssize_t moved = direction == POLLIN ? recv(connection->fd, data, size, MSG_DONTWAIT)
@@ -158,11 +159,11 @@ static enum error_code transfer(const struct control_client *connection, short d
             data += moved;
             size -= (size_t)moved;
         } else if (moved == 0) {
-            return broken(connection, "end of file", err);
+            return connection_error(connection, "end of file", err);
         } else if (errno == EAGAIN) {
-            TRY(wait_for(connection, direction, deadline_us, err));
+            TRY(wait_for_socket(connection, direction, deadline_us, err));
         } else if (errno != EINTR) {
-            return broken(connection, strerror(errno), err);
+            return connection_error(connection, strerror(errno), err);
         }
     }
     return ERR_OK;
@@ -185,7 +186,7 @@ static enum error_code send_request(const struct control_client *connection,
     for (unsigned i = 0; i < LENGTH_BYTES; i++)
         frame[i] = (uint8_t)(size >> (8 * (LENGTH_BYTES - 1 - i)));
     mha__control_request__pack(request, frame + LENGTH_BYTES);
-    code = transfer(connection, POLLOUT, frame, LENGTH_BYTES + size, deadline_us, err);
+    code = move_bytes(connection, POLLOUT, frame, LENGTH_BYTES + size, deadline_us, err);
     free(frame);
     return code;
 }
@@ -198,7 +199,7 @@ static enum error_code receive_reply(const struct control_client *connection, ui
     size_t size = 0;
     uint8_t *data;
 
-    TRY(transfer(connection, POLLIN, length, sizeof length, deadline_us, err));
+    TRY(move_bytes(connection, POLLIN, length, sizeof length, deadline_us, err));
     for (unsigned i = 0; i < LENGTH_BYTES; i++)
         size = size << 8 | length[i];
     /* An empty frame is an empty message: done, nothing to say. */
@@ -210,7 +211,7 @@ static enum error_code receive_reply(const struct control_client *connection, ui
     data = malloc(size ? size : 1);
     if (!data)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    code = transfer(connection, POLLIN, data, size, deadline_us, err);
+    code = move_bytes(connection, POLLIN, data, size, deadline_us, err);
     if (code == ERR_OK) {
         *reply = mha__control_reply__unpack(NULL, size, data);
         if (!*reply)

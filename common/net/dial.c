@@ -24,7 +24,7 @@ struct race {
     int failure;
 };
 
-static bool watch(const struct race *race, int fd, unsigned events, unsigned number)
+static bool watch_descriptor(const struct race *race, int fd, unsigned events, unsigned number)
 {
     struct epoll_event event = {.events = events, .data.u32 = number};
 
@@ -38,7 +38,7 @@ static void note_failure(struct race *race, int failure)
         race->failure = failure;
 }
 
-static void begin_next(struct race *race)
+static void dial_next_address(struct race *race)
 {
     struct itimerspec time = {0};
 
@@ -50,7 +50,7 @@ static void begin_next(struct race *race)
         if (fd >= 0)
             (void)setsockopt(fd, IPPROTO_TCP, TCP_SYNCNT, &(int){SYN_RETRIES}, sizeof(int));
         if (fd >= 0 && (connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS) &&
-            watch(race, fd, EPOLLOUT, race->begun)) {
+            watch_descriptor(race, fd, EPOLLOUT, race->begun)) {
             race->sockets[race->begun++] = fd;
             race->running++;
             time.it_value.tv_nsec = race->next ? DIAL_NEXT_MS * 1000000L : 0;
@@ -82,7 +82,7 @@ static int take_news(struct race *race)
         epoll_ctl(race->all, EPOLL_CTL_DEL, fd, NULL);
         close(fd);
     }
-    begin_next(race);
+    dial_next_address(race);
     return -1;
 }
 
@@ -95,10 +95,10 @@ enum error_code dial_any(const struct addrinfo *addresses, const char *name,
     enum error_code code = ERR_OK;
 
     *fd = -1;
-    if (race.all < 0 || race.timer < 0 || !watch(&race, race.timer, EPOLLIN, TIMER))
+    if (race.all < 0 || race.timer < 0 || !watch_descriptor(&race, race.timer, EPOLLIN, TIMER))
         code = error_set(err, ERR_IO, "no socket: %s", strerror(errno));
     else
-        begin_next(&race);
+        dial_next_address(&race);
     while (code == ERR_OK && *fd < 0) {
         if (race.running == 0)
             code = error_set(err, ERR_IO, "%s cannot be reached: %s%s", name, strerror(race.failure),

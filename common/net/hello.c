@@ -11,7 +11,7 @@
 #define HEADERS_BYTES (SSL3_RT_HEADER_LENGTH + SSL3_HM_HEADER_LENGTH)
 
 /* 0: these are not the headers of a ClientHello that fills its record. */
-static size_t announced(const uint8_t *data)
+static size_t announced_size(const uint8_t *data)
 {
     size_t record = (size_t)data[3] << 8 | data[4];
     size_t message = (size_t)data[6] << 16 | (size_t)data[7] << 8 | data[8];
@@ -33,7 +33,7 @@ enum hello_result hello_peek(int fd, size_t *seen)
     if ((size_t)got <= *seen)
         return HELLO_ENDED;
     *seen = (size_t)got;
-    size = *seen < HEADERS_BYTES ? HEADERS_BYTES : announced(data);
+    size = *seen < HEADERS_BYTES ? HEADERS_BYTES : announced_size(data);
     if (size > sizeof data)
         size = 0;
     sockets_wake_at(fd, *seen < size ? size : 1);

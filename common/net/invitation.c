@@ -33,7 +33,7 @@ static unsigned times_power(unsigned value, unsigned power)
 }
 
 /* How often `from` is to be multiplied by a to become `to`; neither is 0. */
-static unsigned distance(unsigned from, unsigned to)
+static unsigned power_between(unsigned from, unsigned to)
 {
     unsigned power = 0;
 
@@ -42,7 +42,7 @@ static unsigned distance(unsigned from, unsigned to)
     return power;
 }
 
-static void add_up(const uint8_t *values, unsigned count, unsigned sums[2])
+static void compute_checksums(const uint8_t *values, unsigned count, unsigned sums[2])
 {
     sums[0] = sums[1] = 0;
     for (unsigned i = 0; i < count; i++) {
@@ -56,7 +56,7 @@ static void add_check(uint8_t values[COUNT])
 {
     unsigned sums[2], rest, first = 1;
 
-    add_up(values, DATA_COUNT, sums);
+    compute_checksums(values, DATA_COUNT, sums);
     rest = sums[1] ^ times_power(sums[0], COUNT - 1);
     while ((times_power(first, DATA_COUNT) ^ times_power(first, COUNT - 1)) != rest && first < 32)
         first++;
@@ -102,7 +102,7 @@ static int value_of(char c)
 
 static enum error_code explain_typo(const uint8_t values[COUNT], const unsigned sums[2], struct error *err)
 {
-    unsigned place = sums[0] && sums[1] ? distance(sums[0], sums[1]) : COUNT;
+    unsigned place = sums[0] && sums[1] ? power_between(sums[0], sums[1]) : COUNT;
     char group[GROUP + 1] = "";
 
     if (place >= COUNT)
@@ -135,7 +135,7 @@ enum error_code invitation_read(const char *text, uint8_t code[INVITATION_BYTES]
     if (count != COUNT)
         return error_set(err, ERR_INVALID, "the code has %u letters and digits, and %d are needed", count,
                          COUNT);
-    add_up(values, COUNT, sums);
+    compute_checksums(values, COUNT, sums);
     if (sums[0] || sums[1])
         return explain_typo(values, sums, err);
     memset(code, 0, INVITATION_BYTES);
@@ -146,8 +146,8 @@ enum error_code invitation_read(const char *text, uint8_t code[INVITATION_BYTES]
     return ERR_OK;
 }
 
-static void digest(const char *purpose, const uint8_t code[INVITATION_BYTES],
-                   uint8_t out[SHA256_DIGEST_LENGTH])
+static void digest_code(const char *purpose, const uint8_t code[INVITATION_BYTES],
+                        uint8_t out[SHA256_DIGEST_LENGTH])
 {
     uint8_t text[64];
     size_t length = strlen(purpose) + 1; /* the NUL keeps purposes apart */
@@ -164,8 +164,8 @@ void invitation_derive(const uint8_t code[INVITATION_BYTES], char identity[NET_C
     uint8_t name[SHA256_DIGEST_LENGTH];
 
     _Static_assert(NET_KEY_BYTES == SHA256_DIGEST_LENGTH, "a digest is a key");
-    digest("mha4rdb join: key", code, key);
-    digest("mha4rdb join: identity", code, name);
+    digest_code("mha4rdb join: key", code, key);
+    digest_code("mha4rdb join: identity", code, name);
     strcpy(identity, INVITATION_IDENTITY);
     text_to_hex(identity + strlen(identity), name, 8);
 }

@@ -24,7 +24,7 @@
 #define LOG_INTERVAL_US MS_TO_US(60000)
 
 /* Between 3/4 and 5/4 of it, so that two nodes that lost each other do not dial in step. */
-static uint64_t jitter(uint64_t us)
+static uint64_t add_jitter(uint64_t us)
 {
     uint32_t random;
 
@@ -56,7 +56,7 @@ static void back_off(struct net_link *link)
 
     if (link->state == LINK_UP && clock_now_us() - link->up_us >= STEADY_US)
         link->backoff_us = BACKOFF_MIN_US;
-    wait_us = jitter(link->backoff_us);
+    wait_us = add_jitter(link->backoff_us);
     link->backoff_us = link->backoff_us * 2 < most_us ? link->backoff_us * 2 : most_us;
     drop_connection(link);
     wait_and_dial(link, wait_us);
@@ -103,11 +103,11 @@ static void pause_in_a_crowd(struct net_link *link)
         up += other->state == LINK_UP;
     }
     if (group->net->group_count > CROWD_GROUPS && group->conn_count <= up)
-        wait_and_dial(link,
-                      jitter(link->backoff_us + (group->net->group_count - CROWD_GROUPS) * CROWD_PAUSE_US));
+        wait_and_dial(
+            link, add_jitter(link->backoff_us + (group->net->group_count - CROWD_GROUPS) * CROWD_PAUSE_US));
 }
 
-static void fail(struct net_link *link, const char *why)
+static void fail_link(struct net_link *link, const char *why)
 {
     const struct net_group *group = link->group;
     bool was_up = link->state == LINK_UP;
@@ -126,7 +126,7 @@ static void fail(struct net_link *link, const char *why)
     if (silence) {
         /* The wait was long enough; whoever answers again shall be found at once. */
         drop_connection(link);
-        wait_and_dial(link, jitter(BACKOFF_MIN_US));
+        wait_and_dial(link, add_jitter(BACKOFF_MIN_US));
     } else {
         back_off(link);
     }
@@ -176,7 +176,7 @@ static void on_readable(struct bufferevent *bev, void *context)
                 why, sizeof why,
                 "it sent a frame of %zu bytes, and 1 to %d are allowed; is its version the same as ours?",
                 size, NET_FRAME_BYTES_MAX);
-            fail(link, why);
+            fail_link(link, why);
             return;
         case FRAMES_ONE:
             link->busy = true;
@@ -196,11 +196,11 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 
     if (!(what & BEV_EVENT_CONNECTED)) {
         link->other_key = net_explain(bev, what, &link->peer, link->state == LINK_HANDSHAKE, link->trouble);
-        fail(link, link->trouble);
+        fail_link(link, link->trouble);
         return;
     }
     if (!tls_authenticated(bufferevent_openssl_get_ssl(bev), &link->peer)) {
-        fail(link, "it did not prove that it knows the cluster's key; is the address right?");
+        fail_link(link, "it did not prove that it knows the cluster's key; is the address right?");
         return;
     }
     event_del(link->timer);
@@ -223,7 +223,7 @@ static void begin_handshake(struct net_link *link)
     link->bev =
         net_bufferevent_new(link->group->net, link->fd, &link->peer, true, on_readable, on_event, link);
     if (!link->bev) {
-        fail(link, strerror(ENOMEM));
+        fail_link(link, strerror(ENOMEM));
         return;
     }
     link->fd = -1;
@@ -241,7 +241,7 @@ static void on_writable(evutil_socket_t fd, short what, void *context)
     if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &failed, &size) != 0)
         failed = errno;
     if (failed)
-        fail(link, strerror(failed));
+        fail_link(link, strerror(failed));
     else
         begin_handshake(link);
 }
@@ -258,18 +258,18 @@ static const struct evutil_addrinfo *next_address(const struct net_link *link)
     return next;
 }
 
-static void connect_to(struct net_link *link, const struct evutil_addrinfo *address)
+static void connect_to_address(struct net_link *link, const struct evutil_addrinfo *address)
 {
     link->state = LINK_CONNECTING;
     link->fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (link->fd < 0 ||
         (connect(link->fd, address->ai_addr, address->ai_addrlen) != 0 && errno != EINPROGRESS)) {
-        fail(link, strerror(errno));
+        fail_link(link, strerror(errno));
         return;
     }
     link->writable = event_new(link->group->net->base, link->fd, EV_WRITE, on_writable, link);
     if (!link->writable || event_add(link->writable, NULL) != 0) {
-        fail(link, strerror(ENOMEM));
+        fail_link(link, strerror(ENOMEM));
         return;
     }
     /* By default half a second, longer than any round trip on the ground; a lost SYN is sent again by the
@@ -280,11 +280,11 @@ static void connect_to(struct net_link *link, const struct evutil_addrinfo *addr
 static void connect_if_known(struct net_link *link)
 {
     if (link->addresses)
-        connect_to(link, next_address(link));
+        connect_to_address(link, next_address(link));
     else if (link->question)
         link->state = LINK_RESOLVING;
     else
-        fail(link, "no address to connect to");
+        fail_link(link, "no address to connect to");
 }
 
 static void on_resolved(void *context, struct evutil_addrinfo *found, const char *why)
@@ -310,7 +310,7 @@ static void on_resolved(void *context, struct evutil_addrinfo *found, const char
 
 /* A name is asked for at each dial, but waited for only where no address is known yet: a dead name server
  * holds nothing up, and an address that has changed is dialled next. */
-static void dial(struct net_link *link)
+static void dial_link(struct net_link *link)
 {
     if (link->host && !link->question)
         link->question = names_ask(link->group->net->base, link->host, link->port, on_resolved, link);
@@ -325,14 +325,15 @@ static void on_timer(evutil_socket_t fd, short what, void *context)
     (void)what;
     switch (link->state) {
     case LINK_WAITING:
-        dial(link);
+        dial_link(link);
         return;
     case LINK_CONNECTING:
-        fail(link, strerror(ETIMEDOUT));
+        fail_link(link, strerror(ETIMEDOUT));
         return;
     case LINK_HANDSHAKE:
-        fail(link, "it accepted the connection, but did not finish the handshake in time; is it hung, or not "
-                   "a member?");
+        fail_link(link,
+                  "it accepted the connection, but did not finish the handshake in time; is it hung, or not "
+                  "a member?");
         return;
     case LINK_RESOLVING: /* the question has a time limit of its own */
     case LINK_UP:

@@ -19,7 +19,7 @@ struct memory_budget {
     size_t bytes;
 };
 
-static void recheck_in(struct memory_budget *budget, unsigned us)
+static void schedule_recheck(struct memory_budget *budget, unsigned us)
 {
     if (memory_budget_is_wanted(budget))
         loop_add_after(budget->turn, us);
@@ -30,7 +30,7 @@ static bool has_space(const struct memory_budget *budget)
     return budget->bytes + BUDGET_HANDSHAKE_BYTES <= budget->rules->bytes;
 }
 
-static void stand_up(struct memory_budget *budget, struct budget_slot *slot)
+static void release_slot(struct memory_budget *budget, struct budget_slot *slot)
 {
     if (slot->use == BUDGET_NONE)
         return;
@@ -45,10 +45,10 @@ static void stand_up(struct memory_budget *budget, struct budget_slot *slot)
     }
 }
 
-static void sit_down(struct memory_budget *budget, struct budget_slot *slot, enum budget_use use,
-                     size_t bytes)
+static void assign_slot(struct memory_budget *budget, struct budget_slot *slot, enum budget_use use,
+                        size_t bytes)
 {
-    stand_up(budget, slot);
+    release_slot(budget, slot);
     TAILQ_INSERT_TAIL(use == BUDGET_WAITS ? &budget->line : &budget->holders, slot, entry);
     budget->counts[use]++;
     budget->bytes += bytes;
@@ -65,7 +65,7 @@ static uint64_t share_us(const struct memory_budget *budget)
     return MS_TO_US(BUDGET_WAIT_MS) * slots / (slots + budget->longest_queue);
 }
 
-static struct budget_slot *overdue(const struct memory_budget *budget)
+static struct budget_slot *overdue_slot(const struct memory_budget *budget)
 {
     bool spares_resting =
         budget->counts[BUDGET_RESTS] <= BUDGET_RESTING_KEPT && budget->counts[BUDGET_STALLS] > 0;
@@ -91,31 +91,31 @@ static void on_turn(evutil_socket_t fd, short what, void *context)
 
     (void)fd;
     (void)what;
-    while (memory_budget_is_wanted(budget) && !has_space(budget) && (slot = overdue(budget))) {
+    while (memory_budget_is_wanted(budget) && !has_space(budget) && (slot = overdue_slot(budget))) {
         budget->stalled += slot->use == BUDGET_STALLS;
         budget->rules->evict(slot->owner);
     }
     slot = TAILQ_FIRST(&budget->line);
     /* Those who stay may take the whole budget; one handshake at a time must still be possible. */
     if (!slot || (!has_space(budget) && budget->counts[BUDGET_STALLS] + budget->counts[BUDGET_RESTS] > 0)) {
-        recheck_in(budget, RECHECK_US);
+        schedule_recheck(budget, RECHECK_US);
         return;
     }
-    sit_down(budget, slot, BUDGET_STALLS, BUDGET_HANDSHAKE_BYTES);
-    recheck_in(budget, 0);
+    assign_slot(budget, slot, BUDGET_STALLS, BUDGET_HANDSHAKE_BYTES);
+    schedule_recheck(budget, 0);
     budget->rules->admit(slot->owner);
 }
 
 bool memory_budget_enter(struct memory_budget *budget, struct budget_slot *slot)
 {
     if (!memory_budget_is_wanted(budget) && has_space(budget)) {
-        sit_down(budget, slot, BUDGET_STALLS, BUDGET_HANDSHAKE_BYTES);
+        assign_slot(budget, slot, BUDGET_STALLS, BUDGET_HANDSHAKE_BYTES);
         return true;
     }
-    sit_down(budget, slot, BUDGET_WAITS, 0);
+    assign_slot(budget, slot, BUDGET_WAITS, 0);
     if (budget->counts[BUDGET_WAITS] > budget->longest_queue)
         budget->longest_queue = budget->counts[BUDGET_WAITS];
-    recheck_in(budget, 0);
+    schedule_recheck(budget, 0);
     return false;
 }
 
@@ -123,21 +123,21 @@ void memory_budget_hold(struct memory_budget *budget, struct budget_slot *slot, 
                         size_t bytes)
 {
     if (bytes == 0) {
-        stand_up(budget, slot);
+        release_slot(budget, slot);
     } else if (use != slot->use) {
-        sit_down(budget, slot, use, bytes);
+        assign_slot(budget, slot, use, bytes);
     } else {
         budget->bytes = budget->bytes - slot->bytes + bytes;
         slot->bytes = bytes;
     }
     if (has_space(budget))
-        recheck_in(budget, 0);
+        schedule_recheck(budget, 0);
 }
 
 void memory_budget_progress(struct memory_budget *budget, struct budget_slot *slot)
 {
     if (slot->bytes)
-        sit_down(budget, slot, slot->use, slot->bytes);
+        assign_slot(budget, slot, slot->use, slot->bytes);
 }
 
 void memory_budget_leave(struct memory_budget *budget, struct budget_slot *slot)

@@ -120,7 +120,7 @@ bool net_explain(struct bufferevent *bev, short what, const struct tls_peer *pee
 
 /* ---- the listener ---- */
 
-static void accept_again(evutil_socket_t fd, short what, void *context)
+static void resume_accepting(evutil_socket_t fd, short what, void *context)
 {
     struct net *net = context;
 
@@ -207,7 +207,7 @@ enum error_code net_new(struct event_base *base, struct net **out, struct error 
     LIST_INIT(&net->groups);
     TAILQ_INIT(&net->unauthenticated);
     TAILQ_INIT(&net->closing);
-    net->accept_again = evtimer_new(base, accept_again, net);
+    net->accept_again = evtimer_new(base, resume_accepting, net);
     failed = net->accept_again ? tls_context_new(&net->tls, err)
                                : error_set(err, ERR_NO_MEMORY, "no memory for the network");
     if (failed != ERR_OK) {

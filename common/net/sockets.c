@@ -15,25 +15,25 @@
 #define KEEPALIVE_INTERVAL_S 1
 #define KEEPALIVE_COUNT 3
 
-static void set(int fd, int level, int option, int value)
+static void set_option(int fd, int level, int option, int value)
 {
     (void)setsockopt(fd, level, option, &value, sizeof value);
 }
 
 void sockets_prepare(int fd, unsigned silence_ms)
 {
-    set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-    set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)silence_ms);
+    set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, (int)silence_ms);
     /* for a connection on which only the other side has something to say */
-    set(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-    set(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_IDLE_S);
-    set(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
-    set(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_COUNT);
+    set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+    set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, KEEPALIVE_IDLE_S);
+    set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
+    set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_COUNT);
 }
 
 void sockets_wake_at(int fd, size_t bytes)
 {
-    set(fd, SOL_SOCKET, SO_RCVLOWAT, (int)bytes);
+    set_option(fd, SOL_SOCKET, SO_RCVLOWAT, (int)bytes);
 }
 
 static unsigned port_of(const struct sockaddr *address)
@@ -63,7 +63,7 @@ unsigned sockets_local_port(int fd)
     return getsockname(fd, (struct sockaddr *)&local, &size) == 0 ? port_of((struct sockaddr *)&local) : 0;
 }
 
-static int listen_at(const char *host, unsigned port, int backlog, int *out)
+static int listen_at_address(const char *host, unsigned port, int backlog, int *out)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV}, *found;
     int problem = 0;
@@ -72,9 +72,9 @@ static int listen_at(const char *host, unsigned port, int backlog, int *out)
         return EADDRNOTAVAIL;
     *out = socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (*out >= 0) {
-        set(*out, SOL_SOCKET, SO_REUSEADDR, 1);
+        set_option(*out, SOL_SOCKET, SO_REUSEADDR, 1);
         if (found->ai_family == AF_INET6)
-            set(*out, IPPROTO_IPV6, IPV6_V6ONLY, 0);
+            set_option(*out, IPPROTO_IPV6, IPV6_V6ONLY, 0);
     }
     if (*out < 0 || bind(*out, found->ai_addr, found->ai_addrlen) != 0 || listen(*out, backlog) != 0) {
         problem = errno;
@@ -87,9 +87,9 @@ static int listen_at(const char *host, unsigned port, int backlog, int *out)
 int sockets_listen(const char *host, unsigned port, int backlog, int *fd)
 {
     bool all = strcmp(host, SOCKETS_ANY) == 0;
-    int problem = listen_at(all ? "::" : host, port, backlog, fd);
+    int problem = listen_at_address(all ? "::" : host, port, backlog, fd);
 
     if (all && (problem == EAFNOSUPPORT || problem == EADDRNOTAVAIL))
-        problem = listen_at("0.0.0.0", port, backlog, fd);
+        problem = listen_at_address("0.0.0.0", port, backlog, fd);
     return problem;
 }

@@ -36,21 +36,22 @@ struct net_stream {
     char address[SOCKETS_ADDRESS_BYTES];
 };
 
-static enum error_code split(const char *address, char host[HOST_BYTES], unsigned *port, struct error *err)
+static enum error_code split_address(const char *address, char host[HOST_BYTES], unsigned *port,
+                                     struct error *err)
 {
     if (!config_parse_address(address, host, HOST_BYTES, port))
         return error_set(err, ERR_INVALID, "\"%s\" is not an address; write host:port", address);
     return ERR_OK;
 }
 
-static enum error_code resolve(const char *address, struct addrinfo **out, struct error *err)
+static enum error_code resolve_address(const char *address, struct addrinfo **out, struct error *err)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     char host[HOST_BYTES], service[8];
     unsigned port;
     int result;
 
-    if (split(address, host, &port, err) != ERR_OK)
+    if (split_address(address, host, &port, err) != ERR_OK)
         return ERR_INVALID;
     snprintf(service, sizeof service, "%u", port);
     result = getaddrinfo(host, service, &hints, out);
@@ -65,7 +66,7 @@ enum error_code net_stream_listen(const char *address, int *fd, unsigned *port, 
     unsigned wanted;
     int failed;
 
-    if (split(address, host, &wanted, err) != ERR_OK)
+    if (split_address(address, host, &wanted, err) != ERR_OK)
         return ERR_INVALID;
     if (own_name_resolve(host, number, err) != ERR_OK)
         return error_prefix(err, "%s", address);
@@ -115,7 +116,8 @@ static enum error_code stream_new(int fd, bool dialled, const char *cluster, con
 }
 
 /* After a call of OpenSSL's returned `result`. ERR_OK: try again. */
-static enum error_code wait_for(struct net_stream *stream, int result, const char *what, struct error *err)
+static enum error_code wait_for_tls(struct net_stream *stream, int result, const char *what,
+                                    struct error *err)
 {
     int os_error = errno;
     unsigned long tls_error;
@@ -138,7 +140,7 @@ static enum error_code wait_for(struct net_stream *stream, int result, const cha
     }
 }
 
-static enum error_code handshake(struct net_stream *stream, struct error *err)
+static enum error_code complete_handshake(struct net_stream *stream, struct error *err)
 {
     for (;;) {
         char why[TLS_WHY_BYTES];
@@ -154,7 +156,7 @@ static enum error_code handshake(struct net_stream *stream, struct error *err)
             tls_explain(&stream->peer, ERR_peek_error(), why);
             return error_set(err, ERR_REFUSED, "%s: %s", stream->address, why);
         }
-        TRY(wait_for(stream, result, "the handshake with", err));
+        TRY(wait_for_tls(stream, result, "the handshake with", err));
     }
     if (tls_authenticated(stream->ssl, &stream->peer))
         return ERR_OK;
@@ -181,7 +183,7 @@ enum error_code net_stream_accept(int listener, const char *cluster, const struc
     sockets_address_text((struct sockaddr *)&address, size, (*out)->address);
     code = net_group_set_keys((*out)->group, keyring, err);
     if (code == ERR_OK)
-        code = handshake(*out, err);
+        code = complete_handshake(*out, err);
     if (code != ERR_OK) {
         net_stream_free(*out);
         *out = NULL;
@@ -197,7 +199,7 @@ enum error_code net_stream_dial(const char *address, const char *cluster, const 
     int fd = -1;
     enum error_code code;
 
-    TRY(resolve(address, &found, err));
+    TRY(resolve_address(address, &found, err));
     code = dial_any(found, address, waiter, &fd, err);
     freeaddrinfo(found);
     if (code == ERR_OK)
@@ -205,7 +207,7 @@ enum error_code net_stream_dial(const char *address, const char *cluster, const 
     if (code != ERR_OK)
         return code;
     snprintf((*out)->address, sizeof(*out)->address, "%s", address);
-    code = handshake(*out, err);
+    code = complete_handshake(*out, err);
     if (code != ERR_OK) {
         net_stream_free(*out);
         *out = NULL;
@@ -229,7 +231,7 @@ enum error_code net_stream_write(struct net_stream *stream, const void *data, si
             size -= done;
             continue;
         }
-        TRY(wait_for(stream, result, "sending to", err));
+        TRY(wait_for_tls(stream, result, "sending to", err));
     }
     return ERR_OK;
 }
@@ -246,7 +248,7 @@ enum error_code net_stream_read(struct net_stream *stream, void *data, size_t si
         result = SSL_read_ex(stream->ssl, data, size, got);
         if (result == 1 || SSL_get_error(stream->ssl, result) == SSL_ERROR_ZERO_RETURN)
             return ERR_OK;
-        TRY(wait_for(stream, result, "receiving from", err));
+        TRY(wait_for_tls(stream, result, "receiving from", err));
     }
 }
 
@@ -267,7 +269,7 @@ enum error_code net_stream_send_frame(struct net_stream *stream, const void *dat
     return code;
 }
 
-static enum error_code read_all(struct net_stream *stream, uint8_t *data, size_t size, struct error *err)
+static enum error_code read_exactly(struct net_stream *stream, uint8_t *data, size_t size, struct error *err)
 {
     while (size > 0) {
         size_t got;
@@ -287,7 +289,7 @@ enum error_code net_stream_receive_frame(struct net_stream *stream, size_t size_
     uint8_t header[FRAMES_HEADER_BYTES];
     enum error_code code;
 
-    TRY(read_all(stream, header, sizeof header, err));
+    TRY(read_exactly(stream, header, sizeof header, err));
     *size = 0;
     for (unsigned i = 0; i < sizeof header; i++)
         *size = *size << 8 | header[i];
@@ -297,7 +299,7 @@ enum error_code net_stream_receive_frame(struct net_stream *stream, size_t size_
     *data = malloc(*size);
     if (!*data)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    code = read_all(stream, *data, *size, err);
+    code = read_exactly(stream, *data, *size, err);
     if (code != ERR_OK)
         free(*data);
     return code;

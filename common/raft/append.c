@@ -36,7 +36,7 @@ static bool is_sane(const struct raft *raft, const struct raft_message *message)
 
 /* Raft, figure 2, AppendEntries 3 and 4. false: no memory, and what was stored is still a prefix of the
  * leader's log. */
-static bool store(struct raft *raft, const struct raft_message *message)
+static bool store_entries(struct raft *raft, const struct raft_message *message)
 {
     for (unsigned i = 0; i < message->entry_count; i++) {
         const struct raft_entry *entry = &message->entries[i];
@@ -60,7 +60,8 @@ static bool store(struct raft *raft, const struct raft_message *message)
 
 /* Dissertation 3.5: name the conflicting term and its first index, so that the leader skips the term at once.
  */
-static void hint(const struct raft *raft, const struct raft_message *message, struct raft_message *reply)
+static void add_conflict_hint(const struct raft *raft, const struct raft_message *message,
+                              struct raft_message *reply)
 {
     uint64_t term_here;
     if (!raft_log_term_at(&raft->log, message->log_index, &term_here)) {
@@ -105,11 +106,11 @@ void raft_append_receive(struct raft *raft, const struct raft_message *message)
         message->log_index < raft->log.base_index ||
         (raft_log_term_at(&raft->log, message->log_index, &term_here) && term_here == message->log_term);
     if (!matches) { /* figure 2, AppendEntries 2 */
-        hint(raft, message, &reply);
+        add_conflict_hint(raft, message, &reply);
         raft_output_send(raft, &reply, true);
         return;
     }
-    if (!store(raft, message)) {
+    if (!store_entries(raft, message)) {
         raft->dropped_messages++; /* no answer: the leader's next round finds out what is missing */
         return;
     }

@@ -64,7 +64,7 @@ void raft_chunks_round_answered(struct raft_peer *peer, uint64_t round)
 }
 
 /* Which byte the member wants next. */
-static void wanted(struct raft *raft, struct raft_peer *peer, uint64_t offset)
+static void note_wanted_offset(struct raft *raft, struct raft_peer *peer, uint64_t offset)
 {
     struct raft_chunks *chunks = &peer->chunks;
     if (offset > raft->snapshot.size || (offset == raft->snapshot.size && offset > 0)) {
@@ -100,6 +100,6 @@ void raft_chunks_receive_reply(struct raft *raft, unsigned i, const struct raft_
         raft_replicate_granted(raft, i, message->log_index);
         raft_transfer_step(raft);
     } else if (peer->chunks.index == message->log_index && raft->snapshot.term == message->log_term) {
-        wanted(raft, peer, message->offset);
+        note_wanted_offset(raft, peer, message->offset);
     }
 }

@@ -56,7 +56,7 @@ static uint64_t campaign_due_us(const struct raft *raft)
     return due_us < sticky_us ? sticky_us : due_us;
 }
 
-static void retry_after(struct raft *raft, uint64_t wait_us)
+static void schedule_retry(struct raft *raft, uint64_t wait_us)
 {
     raft->campaign_base_us = raft->now_us + wait_us;
     raft->campaign_retry = true;
@@ -85,7 +85,7 @@ void raft_election_follow(struct raft *raft, uint64_t term)
         raft->campaign_base_us = raft->now_us + raft->config.heartbeat_us;
         raft->campaign_retry = false;
     } else {
-        retry_after(raft, raft->config.heartbeat_us);
+        schedule_retry(raft, raft->config.heartbeat_us);
     }
     raft->courtesy_until_us = 0;
     raft->arbiter_due_us = 0;
@@ -145,7 +145,7 @@ static void ask_vote(struct raft *raft, unsigned peer)
                      true);
 }
 
-static void ask(struct raft *raft, unsigned peer)
+static void ask_peer(struct raft *raft, unsigned peer)
 {
     if (raft->role == RAFT_PRECANDIDATE)
         ask_prevote(raft, peer);
@@ -170,7 +170,7 @@ static void ask_everyone(struct raft *raft)
     for (unsigned i = 0; i < raft->membership.count; i++) {
         raft->peers[i].granted = raft->peers[i].refused = false;
         if (is_asked(raft, i))
-            ask(raft, i);
+            ask_peer(raft, i);
     }
 }
 
@@ -188,7 +188,7 @@ static bool has_quorum(const struct raft *raft)
     return votes >= raft_quorum_size(raft_membership_voters(&raft->membership));
 }
 
-static void count(struct raft *raft)
+static void count_votes(struct raft *raft)
 {
     if (!has_quorum(raft))
         return;
@@ -205,14 +205,14 @@ static void begin_prevote(struct raft *raft)
     raft->campaign_began_us = raft->now_us;
     raft->arbiter_due_us = 0;
     ask_everyone(raft);
-    count(raft);
+    count_votes(raft);
 }
 
 void raft_election_campaign(struct raft *raft, bool transfer)
 {
     if (!raft_log_reserve(&raft->log, 1)) { /* for the no-op of the leader */
         raft_election_follow(raft, 0);
-        retry_after(raft, raft->config.heartbeat_us);
+        schedule_retry(raft, raft->config.heartbeat_us);
         return;
     }
     raft->campaign_us = transfer ? raft->now_us : raft->campaign_began_us;
@@ -228,7 +228,7 @@ void raft_election_campaign(struct raft *raft, bool transfer)
     raft->hard.promised_us = raft_lease_promise_us(raft);
     raft_output_hard_state(raft);
     ask_everyone(raft);
-    count(raft);
+    count_votes(raft);
 }
 
 void raft_election_persisted(struct raft *raft)
@@ -237,7 +237,7 @@ void raft_election_persisted(struct raft *raft)
         return;
     /* The others are asked only now, however long the disk has taken. */
     raft->candidate_until_us = raft->now_us + raft->config.election_us;
-    count(raft);
+    count_votes(raft);
 }
 
 void raft_election_tick(struct raft *raft)
@@ -253,7 +253,7 @@ void raft_election_tick(struct raft *raft)
     if (raft->role == RAFT_CANDIDATE && raft->now_us >= raft->candidate_until_us) {
         raft->campaign_failures++;
         raft_election_follow(raft, 0);
-        retry_after(raft, 0);
+        schedule_retry(raft, 0);
         return;
     }
     if (raft->role == RAFT_PRECANDIDATE &&
@@ -269,7 +269,7 @@ void raft_election_tick(struct raft *raft)
         struct raft_peer *peer = &raft->peers[i];
         if (is_asked(raft, i) && raft->now_us >= peer->ask_us &&
             (raft->role == RAFT_PRECANDIDATE || !peer->granted))
-            ask(raft, i);
+            ask_peer(raft, i);
     }
 }
 
@@ -373,7 +373,7 @@ void raft_election_receive_prevote_reply(struct raft *raft, unsigned peer, const
         return;
     voter->granted = true;
     voter->granted_us = raft->now_us;
-    count(raft);
+    count_votes(raft);
 }
 
 void raft_election_receive_vote(struct raft *raft, const struct raft_message *message)
@@ -407,7 +407,7 @@ void raft_election_receive_vote(struct raft *raft, const struct raft_message *me
             raft_election_follow(raft, raft->hard.term);
             raft->courtesy_until_us = raft->now_us + raft->config.heartbeat_us;
             raft->arbiter_due_us = 0;
-            retry_after(raft, raft->config.election_us / 2);
+            schedule_retry(raft, raft->config.election_us / 2);
         }
     }
     reply.term = raft->hard.term;
@@ -425,7 +425,7 @@ void raft_election_receive_vote_reply(struct raft *raft, unsigned peer, const st
     struct raft_peer *voter = &raft->peers[peer];
     if (message->granted && message->term == raft->hard.term) {
         voter->granted = true;
-        count(raft);
+        count_votes(raft);
     } else if (!message->granted && !voter->refused) {
         /* Someone else asks for the same votes: give up soon, the ranks decide who asks first then. Each
          * failure lengthens the timeout, so that slow disks cannot make every campaign end before its answers

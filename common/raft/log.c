@@ -118,7 +118,7 @@ void raft_log_truncate(struct raft_log *log, uint64_t index)
 }
 
 /* After much has gone: the array is no longer than what is left deserves. */
-static void give_back(struct raft_log *log)
+static void shrink_log(struct raft_log *log)
 {
     if (log->capacity <= CAPACITY_MIN || log->count >= log->capacity / 4)
         return;
@@ -154,7 +154,7 @@ void raft_log_compact(struct raft_log *log, uint64_t index)
         log->pending_index = index + 1;
     if (log->durable_index < index)
         log->durable_index = index;
-    give_back(log);
+    shrink_log(log);
 }
 
 void raft_log_reset(struct raft_log *log, uint64_t base_index, uint64_t base_term)

@@ -72,7 +72,8 @@ static void find_self(struct raft *raft)
 }
 
 /* A leader tells the member that it removes: this slot gets the entry that says so, and with it the log. */
-static void depart(struct raft *raft, const struct raft_membership *old, const struct raft_peer *before)
+static void keep_departing_peer(struct raft *raft, const struct raft_membership *old,
+                                const struct raft_peer *before)
 {
     if (raft->role != RAFT_LEADER)
         return;
@@ -113,7 +114,7 @@ void raft_change_step(struct raft *raft)
 }
 
 /* The slots follow the members: what is known of one stays with its id. */
-static void adopt(struct raft *raft, const struct raft_membership *membership, uint64_t index)
+static void adopt_membership(struct raft *raft, const struct raft_membership *membership, uint64_t index)
 {
     struct raft_peer before[RAFT_SLOTS];
     struct raft_membership old = raft->membership;
@@ -122,7 +123,7 @@ static void adopt(struct raft *raft, const struct raft_membership *membership, u
     raft->membership = *membership;
     raft->membership_index = index;
     raft->departing = 0;
-    depart(raft, &old, before);
+    keep_departing_peer(raft, &old, before);
     find_self(raft);
     for (unsigned i = 0; i < membership->count; i++) {
         unsigned was = raft_membership_find(&old, membership->members[i].id);
@@ -145,7 +146,7 @@ void raft_change_restore(struct raft *raft)
 {
     struct raft_membership membership;
     uint64_t index = newest_up_to(raft, raft_log_last_index(&raft->log), &membership);
-    adopt(raft, &membership, index);
+    adopt_membership(raft, &membership, index);
 }
 
 void raft_change_truncated(struct raft *raft)
@@ -164,7 +165,7 @@ void raft_change_appended(struct raft *raft, const struct raft_entry *entry)
 {
     struct raft_membership membership;
     if (entry->kind == RAFT_ENTRY_MEMBERSHIP && raft_change_decode(raft, entry, &membership))
-        adopt(raft, &membership, raft_log_last_index(&raft->log));
+        adopt_membership(raft, &membership, raft_log_last_index(&raft->log));
 }
 
 /* ---- what may be proposed ---- */

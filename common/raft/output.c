@@ -24,7 +24,7 @@ void raft_output_hard_state(struct raft *raft)
     raft->hard_write = raft_output_next_write(raft);
 }
 
-static bool grow(struct raft *raft)
+static bool grow_sends(struct raft *raft)
 {
     unsigned capacity = raft->send_capacity == 0 ? 32 : raft->send_capacity * 2;
     struct raft_send *sends = realloc(raft->sends, capacity * sizeof *sends);
@@ -42,7 +42,7 @@ static bool grow(struct raft *raft)
 void raft_output_send(struct raft *raft, const struct raft_message *message, bool wait)
 {
     /* Without memory the message is lost; so may any message be, and the next round tries again. */
-    if (raft->send_count == raft->send_capacity && !grow(raft))
+    if (raft->send_count == raft->send_capacity && !grow_sends(raft))
         return;
     raft->sends[raft->send_count] = (struct raft_send){.message = *message};
     raft->sends[raft->send_count].message.from = raft->config.id;

@@ -40,7 +40,7 @@ static bool is_restored_valid(const struct raft *raft, const struct raft_restore
     return true;
 }
 
-static enum raft_code restore(struct raft *raft, const struct raft_restored *restored)
+static enum raft_code load_restored_state(struct raft *raft, const struct raft_restored *restored)
 {
     if (!is_restored_valid(raft, restored))
         return RAFT_INVALID;
@@ -76,7 +76,7 @@ enum raft_code raft_new(const struct raft_config *config, const struct raft_rest
     if (raft->config.chunk_bytes == 0)
         raft->config.chunk_bytes = RAFT_CHUNK_BYTES_DEFAULT;
     raft->now_us = now_us;
-    enum raft_code code = restore(raft, restored);
+    enum raft_code code = load_restored_state(raft, restored);
     if (code != RAFT_OK) {
         raft_free(raft);
         return code;
@@ -124,7 +124,7 @@ void raft_tick(struct raft *raft, uint64_t now_us)
     raft_input_end(raft);
 }
 
-static void dispatch(struct raft *raft, unsigned peer, const struct raft_message *message)
+static void dispatch_message(struct raft *raft, unsigned peer, const struct raft_message *message)
 {
     switch (message->kind) {
     case RAFT_PREVOTE:
@@ -185,7 +185,7 @@ void raft_receive(struct raft *raft, uint64_t now_us, const struct raft_message 
     raft_input_begin(raft, now_us);
     unsigned peer = raft_peer_slot(raft, message->from);
     if (is_for_us(raft, peer, message))
-        dispatch(raft, peer, message);
+        dispatch_message(raft, peer, message);
     else
         raft->dropped_messages++;
     raft_input_end(raft);
@@ -196,7 +196,7 @@ uint64_t raft_deadline_us(const struct raft *raft)
     return raft->role == RAFT_LEADER ? raft_replicate_deadline(raft) : raft_election_deadline(raft);
 }
 
-static const char *waits_for(const struct raft *raft)
+static const char *waiting_reason(const struct raft *raft)
 {
     if (raft->role != RAFT_LEADER)
         return raft_election_waits_for(raft);
@@ -250,7 +250,7 @@ void raft_status(struct raft *raft, uint64_t now_us, struct raft_status *out)
         .heard_leader_us = raft->heard_leader_us,
         .campaign_us = raft->campaign_us,
         .held_until_us = held_us > raft->now_us ? held_us : 0,
-        .waits_for = waits_for(raft),
+        .waits_for = waiting_reason(raft),
         .dropped_messages = raft->dropped_messages,
     };
     /* What is given out holds this node back until it has passed, whatever happens to its leadership. */

@@ -15,7 +15,7 @@ bool raft_read_wants_round(const struct raft *raft)
     return raft->read_count > 0 && raft->reads[raft->read_count - 1].round == 0;
 }
 
-static void finish(struct raft *raft, unsigned count, bool done)
+static void finish_reads(struct raft *raft, unsigned count, bool done)
 {
     for (unsigned i = 0; i < count; i++)
         raft->read_results[raft->read_result_count++] =
@@ -33,12 +33,12 @@ void raft_read_step(struct raft *raft)
     while (done < raft->read_count && raft->reads[done].round != 0 && raft->reads[done].round <= answered_us)
         done++;
     if (done > 0)
-        finish(raft, done, true);
+        finish_reads(raft, done, true);
 }
 
 void raft_read_lose(struct raft *raft)
 {
-    finish(raft, raft->read_count, false);
+    finish_reads(raft, raft->read_count, false);
 }
 
 enum raft_code raft_read(struct raft *raft, uint64_t now_us, uint64_t *read)

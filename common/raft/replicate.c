@@ -4,7 +4,7 @@
 
 #include "common/raft/quorum.h"
 
-static bool is_other(const struct raft *raft, unsigned peer)
+static bool is_other_member(const struct raft *raft, unsigned peer)
 {
     return peer != raft->self;
 }
@@ -60,7 +60,7 @@ void raft_replicate_lead(struct raft *raft)
     start_round(raft);
 }
 
-static void lose(struct raft *raft)
+static void lose_leadership(struct raft *raft)
 {
     raft_election_follow(raft, 0);
 }
@@ -73,13 +73,13 @@ void raft_replicate_tick(struct raft *raft)
     /* CheckQuorum (dissertation 6.2): a leader that nobody answers must not be taken for one. */
     bool is_alone = raft_membership_voters(&raft->membership) == 1 && raft_membership_is_self_voter(raft);
     if (raft->now_us - raft_lease_contact_us(raft) >= election_us && !is_alone) {
-        lose(raft);
+        lose_leadership(raft);
         return;
     }
     /* A disk that hangs while heartbeats go on would keep the group from electing a healthy leader (hashicorp
      * 503). */
     if (raft->write_done < raft->write_issued && raft->now_us - raft->write_since_us >= election_us) {
-        lose(raft);
+        lose_leadership(raft);
         return;
     }
     if (raft->transfer_to != 0 && raft->now_us >= raft->transfer_until_us)
@@ -181,7 +181,7 @@ void raft_replicate_flush(struct raft *raft)
         return;
     raft->round_queued = false;
     for (unsigned i = 0; i < raft_slot_count(raft); i++) {
-        if (is_other(raft, i))
+        if (is_other_member(raft, i))
             flush_peer(raft, i);
     }
 }
@@ -207,7 +207,7 @@ void raft_replicate_commit(struct raft *raft)
         raft->peers[i].commit_due = true;
     /* Dissertation 4.2.2: a leader that has removed itself leads until that is committed. */
     if (!raft_membership_is_self_voter(raft) && raft->membership_index <= raft->commit_index)
-        lose(raft);
+        lose_leadership(raft);
 }
 
 static void clear_inflight(struct raft_peer *peer, uint64_t up_to)
@@ -239,7 +239,7 @@ void raft_replicate_granted(struct raft *raft, unsigned i, uint64_t match)
     raft_change_step(raft);
 }
 
-static void refused(struct raft *raft, struct raft_peer *peer, const struct raft_message *message)
+static void handle_refusal(struct raft *raft, struct raft_peer *peer, const struct raft_message *message)
 {
     if (peer->mode == PEER_SNAPSHOT)
         return;                             /* that it lacks the snapshot's last entry is known */
@@ -286,7 +286,7 @@ void raft_replicate_receive_reply(struct raft *raft, unsigned i, const struct ra
     if (message->granted)
         raft_replicate_granted(raft, i, message->log_index);
     else
-        refused(raft, peer, message);
+        handle_refusal(raft, peer, message);
     if (raft_chunks_arbiter_is_behind(raft, i))
         raft_chunks_begin(raft, peer);
     raft_transfer_step(raft);

@@ -12,7 +12,7 @@ bool raft_snapshot_valid(const struct raft_snapshot *snapshot)
            snapshot->size <= RAFT_SNAPSHOT_BYTES_MAX && (snapshot->size == 0 || snapshot->data != NULL);
 }
 
-static void release(struct raft_snapshot *snapshot)
+static void release_snapshot(struct raft_snapshot *snapshot)
 {
     if (snapshot->release)
         snapshot->release(snapshot->data, snapshot->size);
@@ -20,9 +20,9 @@ static void release(struct raft_snapshot *snapshot)
         free((void *)snapshot->data);
 }
 
-static void own(struct raft *raft, const struct raft_snapshot *snapshot, const void *data)
+static void adopt_snapshot(struct raft *raft, const struct raft_snapshot *snapshot, const void *data)
 {
-    release(&raft->snapshot);
+    release_snapshot(&raft->snapshot);
     raft->snapshot = *snapshot;
     raft->snapshot.data = data;
 }
@@ -31,7 +31,7 @@ bool raft_snapshot_keep(struct raft *raft, const struct raft_snapshot *snapshot)
 {
     void *data = NULL;
     if (snapshot->release) {
-        own(raft, snapshot, snapshot->data);
+        adopt_snapshot(raft, snapshot, snapshot->data);
         return true;
     }
     if (snapshot->size > 0) {
@@ -40,14 +40,14 @@ bool raft_snapshot_keep(struct raft *raft, const struct raft_snapshot *snapshot)
             return false;
         memcpy(data, snapshot->data, snapshot->size);
     }
-    own(raft, snapshot, data);
+    adopt_snapshot(raft, snapshot, data);
     return true;
 }
 
 void raft_snapshot_free(struct raft *raft)
 {
     raft_snapshot_forget_incoming(raft);
-    release(&raft->snapshot);
+    release_snapshot(&raft->snapshot);
     raft->snapshot = (struct raft_snapshot){0};
 }
 
@@ -109,7 +109,7 @@ static bool is_sane(const struct raft *raft, const struct raft_message *message)
 }
 
 /* The log meets the snapshot: what follows its last entry stays. */
-static bool meets(const struct raft *raft, uint64_t index, uint64_t term)
+static bool log_meets_snapshot(const struct raft *raft, uint64_t index, uint64_t term)
 {
     uint64_t term_here = 0;
     bool known = raft_log_term_at(&raft->log, index, &term_here);
@@ -122,7 +122,7 @@ static bool is_needed(struct raft *raft, const struct raft_message *message)
 {
     if (message->log_index <= raft->log.base_index)
         return false;
-    if (!meets(raft, message->log_index, message->log_term))
+    if (!log_meets_snapshot(raft, message->log_index, message->log_term))
         return true;
     if (message->log_index > raft->commit_index) /* what a snapshot covers is committed */
         raft->commit_index = message->log_index;
@@ -130,19 +130,19 @@ static bool is_needed(struct raft *raft, const struct raft_message *message)
 }
 
 /* All bytes are there; it takes them. false: nothing that can be used. */
-static bool install(struct raft *raft, struct raft_snapshot snapshot)
+static bool install_snapshot(struct raft *raft, struct raft_snapshot snapshot)
 {
     struct raft_membership membership;
     if (!raft->config.decode_snapshot(snapshot.data, snapshot.size, &membership) ||
         !raft_membership_valid(&membership)) {
-        release(&snapshot);
+        release_snapshot(&snapshot);
         return false;
     }
-    if (meets(raft, snapshot.index, snapshot.term))
+    if (log_meets_snapshot(raft, snapshot.index, snapshot.term))
         raft_log_compact(&raft->log, snapshot.index);
     else
         raft_log_reset(&raft->log, snapshot.index, snapshot.term);
-    own(raft, &snapshot, snapshot.data);
+    adopt_snapshot(raft, &snapshot, snapshot.data);
     raft->snapshot_pending = true;
     if (snapshot.index > raft->commit_index)
         raft->commit_index = snapshot.index;
@@ -151,7 +151,7 @@ static bool install(struct raft *raft, struct raft_snapshot snapshot)
     return true;
 }
 
-static bool begin(struct raft *raft, const struct raft_message *message)
+static bool begin_incoming(struct raft *raft, const struct raft_message *message)
 {
     raft_snapshot_forget_incoming(raft);
     unsigned char *data = NULL;
@@ -176,7 +176,7 @@ static bool take_chunk(struct raft *raft, const struct raft_message *message, st
     if (!under_way || in->index < message->log_index) {
         if (message->offset != 0)
             return true; /* of one that is not known here: from the start, please */
-        if (!begin(raft, message))
+        if (!begin_incoming(raft, message))
             return false;
     } else if (in->index > message->log_index) {
         return true; /* overtaken by a newer one */
@@ -196,7 +196,7 @@ static bool take_chunk(struct raft *raft, const struct raft_message *message, st
     if (in->received < in->total)
         return true;
     in->data = NULL;
-    reply->granted = install(raft, whole);
+    reply->granted = install_snapshot(raft, whole);
     raft_snapshot_forget_incoming(raft);
     return reply->granted;
 }

@@ -7,7 +7,7 @@
 
 /* ---- lines ---- */
 
-static bool begin(struct raft_tracer *tracer, const char *what)
+static bool begin_line(struct raft_tracer *tracer, const char *what)
 {
     if (tracer->line == NULL)
         return false;
@@ -20,10 +20,10 @@ static bool begin_input(struct raft_tracer *tracer, uint64_t now_us, const char 
 {
     tracer->input_us = now_us;
     tracer->inputs++;
-    return begin(tracer, what);
+    return begin_line(tracer, what);
 }
 
-static void end(struct raft_tracer *tracer)
+static void end_line(struct raft_tracer *tracer)
 {
     if (!tracer->text.failed)
         tracer->line(tracer->context, tracer->input_us, tracer->text.data);
@@ -73,15 +73,15 @@ static void add_snapshot(struct text *text, const struct raft_snapshot *snapshot
     add_data(text, snapshot->data, snapshot->size, whole);
 }
 
-static enum raft_code answer(struct raft_tracer *tracer, enum raft_code code, const char *name,
-                             uint64_t number)
+static enum raft_code trace_answer(struct raft_tracer *tracer, enum raft_code code, const char *name,
+                                   uint64_t number)
 {
-    if (!begin(tracer, "-> answer"))
+    if (!begin_line(tracer, "-> answer"))
         return code;
     text_add(&tracer->text, " %s", raft_trace_codes[code]);
     if (code == RAFT_OK && name != NULL)
         text_add(&tracer->text, " %s=%" PRIu64, name, number);
-    end(tracer);
+    end_line(tracer);
     return code;
 }
 
@@ -108,17 +108,17 @@ enum raft_code raft_trace_new(struct raft_tracer *tracer, const struct raft_conf
         if (restored->snapshot.index > 0)
             add_snapshot(text, &restored->snapshot, true);
         add_entries(text, restored->entries, restored->entry_count, true);
-        end(tracer);
+        end_line(tracer);
     }
     tracer->inputs = 0;
     enum raft_code code = raft_new(config, restored, now_us, out);
-    return code == RAFT_OK ? code : answer(tracer, code, NULL, 0);
+    return code == RAFT_OK ? code : trace_answer(tracer, code, NULL, 0);
 }
 
 void raft_trace_tick(struct raft_tracer *tracer, struct raft *raft, uint64_t now_us)
 {
     if (begin_input(tracer, now_us, "tick"))
-        end(tracer);
+        end_line(tracer);
     raft_tick(raft, now_us);
 }
 
@@ -127,7 +127,7 @@ void raft_trace_receive(struct raft_tracer *tracer, struct raft *raft, uint64_t 
 {
     if (begin_input(tracer, now_us, "receive")) {
         add_message(&tracer->text, message, true);
-        end(tracer);
+        end_line(tracer);
     }
     raft_receive(raft, now_us, message);
 }
@@ -138,10 +138,10 @@ enum raft_code raft_trace_propose(struct raft_tracer *tracer, struct raft *raft,
     if (begin_input(tracer, now_us, "propose")) {
         text_add(&tracer->text, " kind=%s data=", raft_trace_entry_kinds[kind]);
         add_data(&tracer->text, data, size, true);
-        end(tracer);
+        end_line(tracer);
     }
     enum raft_code code = raft_propose(raft, now_us, kind, data, size, index);
-    return answer(tracer, code, "index", code == RAFT_OK ? *index : 0);
+    return trace_answer(tracer, code, "index", code == RAFT_OK ? *index : 0);
 }
 
 void raft_trace_persisted(struct raft_tracer *tracer, struct raft *raft, uint64_t now_us, uint64_t write,
@@ -149,7 +149,7 @@ void raft_trace_persisted(struct raft_tracer *tracer, struct raft *raft, uint64_
 {
     if (begin_input(tracer, now_us, "persisted")) {
         text_add(&tracer->text, " write=%" PRIu64 " index=%" PRIu64 " term=%" PRIu64, write, index, term);
-        end(tracer);
+        end_line(tracer);
     }
     raft_persisted(raft, now_us, write, index, term);
 }
@@ -157,14 +157,14 @@ void raft_trace_persisted(struct raft_tracer *tracer, struct raft *raft, uint64_
 void raft_trace_end_lease(struct raft_tracer *tracer, struct raft *raft, uint64_t now_us)
 {
     if (begin_input(tracer, now_us, "end-lease"))
-        end(tracer);
+        end_line(tracer);
     raft_end_lease(raft, now_us);
 }
 
 void raft_trace_released(struct raft_tracer *tracer, struct raft *raft, uint64_t now_us)
 {
     if (begin_input(tracer, now_us, "released"))
-        end(tracer);
+        end_line(tracer);
     raft_released(raft, now_us);
 }
 
@@ -173,16 +173,16 @@ enum raft_code raft_trace_transfer(struct raft_tracer *tracer, struct raft *raft
 {
     if (begin_input(tracer, now_us, "transfer")) {
         text_add(&tracer->text, " to=%" PRIu64, to);
-        end(tracer);
+        end_line(tracer);
     }
-    return answer(tracer, raft_transfer(raft, now_us, to), NULL, 0);
+    return trace_answer(tracer, raft_transfer(raft, now_us, to), NULL, 0);
 }
 
 enum raft_code raft_trace_renew_term(struct raft_tracer *tracer, struct raft *raft, uint64_t now_us)
 {
     if (begin_input(tracer, now_us, "renew-term"))
-        end(tracer);
-    return answer(tracer, raft_renew_term(raft, now_us), NULL, 0);
+        end_line(tracer);
+    return trace_answer(tracer, raft_renew_term(raft, now_us), NULL, 0);
 }
 
 void raft_trace_set_campaign_delay(struct raft_tracer *tracer, struct raft *raft, uint64_t now_us,
@@ -190,7 +190,7 @@ void raft_trace_set_campaign_delay(struct raft_tracer *tracer, struct raft *raft
 {
     if (begin_input(tracer, now_us, "campaign-delay")) {
         text_add(&tracer->text, " us=%" PRIu64, delay_us);
-        end(tracer);
+        end_line(tracer);
     }
     raft_set_campaign_delay(raft, now_us, delay_us);
 }
@@ -200,17 +200,17 @@ enum raft_code raft_trace_compact(struct raft_tracer *tracer, struct raft *raft,
 {
     if (begin_input(tracer, now_us, "compact")) {
         add_snapshot(&tracer->text, snapshot, true);
-        end(tracer);
+        end_line(tracer);
     }
-    return answer(tracer, raft_compact(raft, now_us, snapshot), NULL, 0);
+    return trace_answer(tracer, raft_compact(raft, now_us, snapshot), NULL, 0);
 }
 
 enum raft_code raft_trace_read(struct raft_tracer *tracer, struct raft *raft, uint64_t now_us, uint64_t *read)
 {
     if (begin_input(tracer, now_us, "read"))
-        end(tracer);
+        end_line(tracer);
     enum raft_code code = raft_read(raft, now_us, read);
-    return answer(tracer, code, "read", code == RAFT_OK ? *read : 0);
+    return trace_answer(tracer, code, "read", code == RAFT_OK ? *read : 0);
 }
 
 /* Only what is given out changes raft, and only if it is more than before; but for raft's time, which the
@@ -224,9 +224,9 @@ void raft_trace_status(struct raft_tracer *tracer, struct raft *raft, uint64_t n
     if (out->lease_until_us == 0 || out->lease_until_us == tracer->told_lease_us)
         return;
     tracer->told_lease_us = out->lease_until_us;
-    if (begin(tracer, "status")) {
+    if (begin_line(tracer, "status")) {
         text_add(&tracer->text, " lease_until_us=%" PRIu64 " term=%" PRIu64, out->lease_until_us, out->term);
-        end(tracer);
+        end_line(tracer);
     }
 }
 
@@ -236,23 +236,23 @@ static void write_send(struct raft_tracer *tracer, const struct raft_send *send)
 {
     struct raft_message message = send->message;
     message.from = 0; /* itself */
-    begin(tracer, "-> send");
+    begin_line(tracer, "-> send");
     add_message(&tracer->text, &message, false);
     if (send->after_write > 0)
         text_add(&tracer->text, " after_write=%" PRIu64, send->after_write);
-    end(tracer);
+    end_line(tracer);
 }
 
 static void write_store(struct raft_tracer *tracer, const struct raft_output *output)
 {
-    begin(tracer, "-> write");
+    begin_line(tracer, "-> write");
     text_add(&tracer->text, " %" PRIu64, output->write);
     if (output->has_snapshot)
         add_snapshot(&tracer->text, &output->snapshot, false);
     if (output->has_hard_state)
         fields_write(&tracer->text, "", raft_trace_hard_state_fields, &output->hard_state);
     add_entries(&tracer->text, output->entries, output->entry_count, false);
-    end(tracer);
+    end_line(tracer);
 }
 
 const struct raft_output *raft_trace_take(struct raft_tracer *tracer, struct raft *raft)
@@ -266,22 +266,22 @@ const struct raft_output *raft_trace_take(struct raft_tracer *tracer, struct raf
         write_store(tracer, output);
     if (output->commit_index != tracer->told_commit) {
         tracer->told_commit = output->commit_index;
-        begin(tracer, "-> commit");
+        begin_line(tracer, "-> commit");
         text_add(&tracer->text, " %" PRIu64, output->commit_index);
-        end(tracer);
+        end_line(tracer);
     }
     for (unsigned i = 0; i < output->read_count; i++) {
-        begin(tracer, "-> read");
+        begin_line(tracer, "-> read");
         text_add(&tracer->text, " %" PRIu64 " index=%" PRIu64 "%s", output->reads[i].read,
                  output->reads[i].index, output->reads[i].done ? " done" : " lost");
-        end(tracer);
+        end_line(tracer);
     }
     uint64_t next_us = raft_deadline_us(raft);
-    begin(tracer, "-> next");
+    begin_line(tracer, "-> next");
     text_add(&tracer->text, " %" PRIu64 ".%06" PRIu64, next_us / 1000000, next_us % 1000000);
     if (tracer->inputs > 1)
         text_add(&tracer->text, " inputs=%u", tracer->inputs);
     tracer->inputs = 0;
-    end(tracer);
+    end_line(tracer);
     return output;
 }

@@ -30,7 +30,7 @@ static const char *obstacle_on(const Mha__NodeStatus *node, const struct status_
     return address->reader && node->reader_obstacle[0] ? node->reader_obstacle : state->trouble;
 }
 
-static void blame(struct status_address *address, const Mha__NodeStatus *node)
+static void blame_node(struct status_address *address, const Mha__NodeStatus *node)
 {
     if (obstacle_on(node, address)[0])
         text_append(address->why, sizeof address->why, "%s%s: %s", address->why[0] ? "; " : "", node->name,
@@ -47,10 +47,10 @@ static void explain_reader(const Mha__StatusReply *status, struct status_address
     }
     for (size_t i = 0; i < status->n_nodes; i++)
         if (status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER && status->nodes[i] != address->holder)
-            blame(address, status->nodes[i]);
+            blame_node(address, status->nodes[i]);
 }
 
-static void locate(const Mha__StatusReply *status, struct status_address *address)
+static void locate_holder(const Mha__StatusReply *status, struct status_address *address)
 {
     const Mha__NodeStatus *primary = status_primary(status);
 
@@ -68,7 +68,7 @@ static void locate(const Mha__StatusReply *status, struct status_address *addres
     if (address->reader && (address->fallen_back || !address->holder))
         explain_reader(status, address);
     else if (!address->in_service && (address->reader || primary))
-        blame(address, address->reader ? address->holder : primary);
+        blame_node(address, address->reader ? address->holder : primary);
 }
 
 unsigned status_addresses(const Mha__StatusReply *status, struct status_address out[STATUS_ADDRESSES_MAX])
@@ -83,7 +83,7 @@ unsigned status_addresses(const Mha__StatusReply *status, struct status_address 
             reader ? vip->readers[count - vip->n_additional] : vip->additional[count];
 
         out[count] = (struct status_address){.address = state->address, .reader = reader};
-        locate(status, &out[count]);
+        locate_holder(status, &out[count]);
     }
     return count;
 }

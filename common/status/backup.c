@@ -39,7 +39,7 @@ static bool same_place(const char *one, const char *other)
 
 /* ---- the summary ---- */
 
-static unsigned authority(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+static unsigned report_authority(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     if (!node || !node->backup)
         return 0;
@@ -73,7 +73,7 @@ bool backup_summarise(const Mha__StatusReply *status, struct backup_summary *out
 {
     *out = (struct backup_summary){.position = ""};
     for (size_t i = 0; i < status->n_nodes; i++)
-        if (authority(status, status->nodes[i]) > authority(status, out->reference))
+        if (report_authority(status, status->nodes[i]) > report_authority(status, out->reference))
             out->reference = status->nodes[i];
     if (!out->reference)
         return false;

@@ -7,7 +7,7 @@
 #define REPLY_BYTES_MAX (1024 * 1024)
 
 /* No answer takes the place of an old one: what was found a while ago is no news of today. */
-static void end(struct status_findings *findings, Mha__ControlReply *reply)
+static void end_request(struct status_findings *findings, Mha__ControlReply *reply)
 {
     bufferevent_free(findings->bev);
     findings->bev = NULL;
@@ -26,12 +26,12 @@ static void on_readable(struct bufferevent *bev, void *context)
     case FRAMES_NONE:
         return;
     case FRAMES_BAD:
-        end(findings, NULL);
+        end_request(findings, NULL);
         return;
     case FRAMES_ONE:
         break;
     }
-    end(findings, mha__control_reply__unpack(NULL, size, data));
+    end_request(findings, mha__control_reply__unpack(NULL, size, data));
 }
 
 /* Its end, or FINDINGS_WAIT_MS without a word. */
@@ -39,7 +39,7 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 {
     (void)bev;
     (void)what;
-    end(context, NULL);
+    end_request(context, NULL);
 }
 
 void status_findings_want(struct status_findings *findings)
@@ -63,7 +63,7 @@ void status_findings_want(struct status_findings *findings)
     bufferevent_set_timeouts(findings->bev, &timeout, NULL);
     bufferevent_enable(findings->bev, EV_READ | EV_WRITE);
     if (!frames_send(findings->bev, bytes, mha__control_request__pack(&request, bytes), sizeof bytes * 4))
-        end(findings, NULL);
+        end_request(findings, NULL);
 }
 
 void status_findings_view(const struct status_findings *findings, struct status_view *out)

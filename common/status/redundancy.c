@@ -27,7 +27,7 @@ static bool has_spare_vote(const Mha__StatusReply *status, char *why, size_t siz
 }
 
 /* What keeps that node from taking over now; "": nothing. */
-static const char *obstacle(const Mha__StatusReply *status, const Mha__NodeStatus *node)
+static const char *why_no_takeover(const Mha__StatusReply *status, const Mha__NodeStatus *node)
 {
     if (!node->self && !node->reachable)
         return node->health[0] ? node->health : "unreachable";
@@ -52,7 +52,7 @@ unsigned status_count_successors(const Mha__StatusReply *status)
     if (status->verdict)
         return status->verdict->successors;
     for (size_t i = 0; i < status->n_nodes; i++)
-        count += may_succeed(status, status->nodes[i]) && !obstacle(status, status->nodes[i])[0];
+        count += may_succeed(status, status->nodes[i]) && !why_no_takeover(status, status->nodes[i])[0];
     return count;
 }
 
@@ -67,7 +67,7 @@ static bool has_successor(const Mha__StatusReply *status, char *why, size_t size
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
         if (may_succeed(status, node))
-            text_append(why, size, "; %s: %s", node->name, obstacle(status, node));
+            text_append(why, size, "; %s: %s", node->name, why_no_takeover(status, node));
     }
     return false;
 }

@@ -3,7 +3,7 @@
 #include "common/base/digest.h"
 #include "common/status/status.h"
 
-static void note(struct since_item *item, uint64_t what, uint64_t now_us)
+static void note_value(struct since_item *item, uint64_t what, uint64_t now_us)
 {
     if (item->from_us && item->what == what)
         return;
@@ -12,7 +12,7 @@ static void note(struct since_item *item, uint64_t what, uint64_t now_us)
     item->what = what;
 }
 
-static unsigned find(const struct since *since, uint64_t id)
+static unsigned index_of_member(const struct since *since, uint64_t id)
 {
     unsigned i = 0;
 
@@ -22,7 +22,7 @@ static unsigned find(const struct since *since, uint64_t id)
 }
 
 /* Those who left the cluster make room. */
-static void forget(struct since *since, const Mha__StatusReply *status)
+static void forget_departed(struct since *since, const Mha__StatusReply *status)
 {
     unsigned kept = 0;
 
@@ -37,24 +37,25 @@ static void forget(struct since *since, const Mha__StatusReply *status)
 
 void since_note(struct since *since, const Mha__StatusReply *status, uint64_t now_us)
 {
-    note(&since->service, status_is_serving(status), now_us);
-    forget(since, status);
+    note_value(&since->service, status_is_serving(status), now_us);
+    forget_departed(since, status);
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
-        unsigned at = find(since, node->id);
+        unsigned at = index_of_member(since, node->id);
         if (at == SINCE_MEMBERS_MAX || node->id == 0)
             continue;
         if (at == since->count) {
             since->ids[since->count++] = node->id;
             since->members[at] = (struct since_item){0};
         }
-        note(&since->members[at], digest_text(digest_text(DIGEST_BEGIN, node->role), node->health), now_us);
+        note_value(&since->members[at], digest_text(digest_text(DIGEST_BEGIN, node->role), node->health),
+                   now_us);
     }
 }
 
 const struct since_item *since_member(const struct since *since, uint64_t id)
 {
-    unsigned at = find(since, id);
+    unsigned at = index_of_member(since, id);
 
     return at < since->count ? &since->members[at] : NULL;
 }

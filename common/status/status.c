@@ -204,7 +204,7 @@ static void describe_bytes(uint64_t bytes, char *text, size_t size)
 }
 
 /* The total is an estimate: a copy may come to more. */
-static unsigned percent(uint64_t done, uint64_t total)
+static unsigned percent_done(uint64_t done, uint64_t total)
 {
     return done >= total ? 100 : (unsigned)((double)done * 100 / (double)total);
 }
@@ -216,7 +216,7 @@ void status_append_progress(uint64_t done_bytes, uint64_t total_bytes, char *tex
     describe_bytes(done_bytes, done, sizeof done);
     describe_bytes(total_bytes, total, sizeof total);
     if (total_bytes)
-        text_append(text, size, ": %s of %s (%u %%)", done, total, percent(done_bytes, total_bytes));
+        text_append(text, size, ": %s of %s (%u %%)", done, total, percent_done(done_bytes, total_bytes));
     else if (done_bytes)
         text_append(text, size, ": %s", done);
 }

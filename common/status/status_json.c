@@ -13,7 +13,7 @@
  * A value that is not known or does not apply is null. Identities are 64 bits wide, more than many readers of
  * JSON keep in a number: they are text. */
 
-static json_t *identity(uint64_t id)
+static json_t *identity_json(uint64_t id)
 {
     char hex[17];
 
@@ -23,12 +23,12 @@ static json_t *identity(uint64_t id)
     return json_string(hex);
 }
 
-static json_t *number(uint64_t value)
+static json_t *number_json(uint64_t value)
 {
     return json_integer((json_int_t)value);
 }
 
-static json_t *lines(const char *value)
+static json_t *lines_json(const char *value)
 {
     json_t *array = json_array();
 
@@ -70,21 +70,21 @@ static json_t *database_to_json(const Mha__DbObservation *database)
         "s:o s:o s:o}",
         "state", status_database_name(database->state), "trouble", text_or_null(database->trouble),
         "trouble_kind", text_or_null(status_trouble_name(database->trouble_kind)), "version",
-        text_or_null(database->version), "incarnation", identity(database->incarnation), "read_only",
+        text_or_null(database->version), "incarnation", identity_json(database->incarnation), "read_only",
         database->read_only, "fenced", database->fenced, "empty", database->empty, "foreign",
         database->foreign, "started_to_follow", database->started_to_follow, "open", database->open,
-        "written_epoch", number(database->written_epoch), "written_epoch_position",
+        "written_epoch", number_json(database->written_epoch), "written_epoch_position",
         text_or_null(database->written_epoch_position), "acks", (int)database->acks, "acks_enforced",
         database->acks_enforced, "acknowledgers", acknowledgers_to_json(database), "acknowledging_clients",
         (int)database->acknowledging_clients, "waiting_commits", (int)database->waiting_commits,
-        "acknowledgement_wait_ms", number(database->acknowledgement_wait_ms), "commit_us",
-        number(database->commit_us), "receiving", database->receiving, "receiver_stopped",
+        "acknowledgement_wait_ms", number_json(database->acknowledgement_wait_ms), "commit_us",
+        number_json(database->commit_us), "receiving", database->receiving, "receiver_stopped",
         database->receiver_stopped, "applying", database->applying, "source", text_or_null(database->source),
-        "source_epoch", number(database->source_epoch), "drained", database->drained, "lag_ms",
-        number(database->lag_ms), "acknowledging", database->acknowledging, "standing_by",
+        "source_epoch", number_json(database->source_epoch), "drained", database->drained, "lag_ms",
+        number_json(database->lag_ms), "acknowledging", database->acknowledging, "standing_by",
         database->standing_by, "received_is_durable", database->received_is_durable, "executed",
         text_or_null(database->executed), "received", text_or_null(database->received), "fence_cost_us",
-        number(database->fence_cost_us));
+        number_json(database->fence_cost_us));
 }
 
 static json_t *vip_to_json(const Mha__VipState *vip)
@@ -93,8 +93,9 @@ static json_t *vip_to_json(const Mha__VipState *vip)
         return json_null();
     return json_pack("{s:o s:o s:o s:b s:o s:b s:b s:o}", "address", text_or_null(vip->address),
                      "prefix_length", number_or_null(vip->prefix_length), "interface",
-                     text_or_null(vip->interface), "held", vip->held, "epoch", number(vip->epoch), "link_up",
-                     vip->link_up, "conflict", vip->conflict, "trouble", text_or_null(vip->trouble));
+                     text_or_null(vip->interface), "held", vip->held, "epoch", number_json(vip->epoch),
+                     "link_up", vip->link_up, "conflict", vip->conflict, "trouble",
+                     text_or_null(vip->trouble));
 }
 
 static json_t *vips_to_json(Mha__VipState *const *states, size_t count)
@@ -124,15 +125,16 @@ static json_t *rebuild_to_json(const Mha__RebuildState *rebuild)
     if (!rebuild || (rebuild->phase[0] == '\0' && rebuild->failed[0] == '\0'))
         return json_null();
     return json_pack("{s:o s:o s:o s:o s:o}", "phase", text_or_null(rebuild->phase), "donor",
-                     text_or_null(rebuild->donor), "done_bytes", number(rebuild->done_bytes), "total_bytes",
-                     number_or_null(rebuild->total_bytes), "failed", text_or_null(rebuild->failed));
+                     text_or_null(rebuild->donor), "done_bytes", number_json(rebuild->done_bytes),
+                     "total_bytes", number_or_null(rebuild->total_bytes), "failed",
+                     text_or_null(rebuild->failed));
 }
 
 static json_t *last_rebuild_to_json(const Mha__RebuildState *rebuild)
 {
     if (!rebuild || rebuild->done_ms_ago == 0)
         return json_null();
-    return json_pack("{s:o s:o}", "done_ms_ago", number(rebuild->done_ms_ago), "reason",
+    return json_pack("{s:o s:o}", "done_ms_ago", number_json(rebuild->done_ms_ago), "reason",
                      text_or_null(rebuild->reason));
 }
 
@@ -152,10 +154,11 @@ static json_t *kept_to_json(const Mha__NodeStatus *node)
 
     for (size_t i = 0; i < node->n_kept; i++) {
         const Mha__KeptData *kept = node->kept[i];
-        json_array_append_new(array, json_pack("{s:o s:o s:o s:s s:b s:b}", "number", number(kept->number),
-                                               "path", text_to_json(kept->path), "bytes", number(kept->bytes),
-                                               "at", moment_format(kept->time_us).text, "usable",
-                                               kept->usable, "in_place", kept->in_place));
+        json_array_append_new(array,
+                              json_pack("{s:o s:o s:o s:s s:b s:b}", "number", number_json(kept->number),
+                                        "path", text_to_json(kept->path), "bytes", number_json(kept->bytes),
+                                        "at", moment_format(kept->time_us).text, "usable", kept->usable,
+                                        "in_place", kept->in_place));
     }
     return array;
 }
@@ -164,9 +167,9 @@ static json_t *node_to_json(const Mha__NodeStatus *node)
 {
     return json_pack(
         "{s:o s:o s:s s:o s:b s:b s:b s:o s:o s:b s:b s:o s:o s:o s:b s:o s:o s:o s:o s:o s:o s:o s:o*}",
-        "name", text_to_json(node->name), "id", identity(node->id), "kind", status_kind_name(node->kind),
+        "name", text_to_json(node->name), "id", identity_json(node->id), "kind", status_kind_name(node->kind),
         "address", text_or_null(node->address), "voter", node->voter, "self", node->self, "reachable",
-        node->self || node->reachable, "heard_ms_ago", number(node->heard_ms_ago), "role",
+        node->self || node->reachable, "heard_ms_ago", number_json(node->heard_ms_ago), "role",
         text_or_null(node->role), "leader", node->leader, "in_sync", node->in_sync, "health",
         text_or_null(node->health), "findings", findings_to_json(node), "failing",
         text_or_null(node->failing), "promotable", node->promotable, "waiting_for",
@@ -178,13 +181,13 @@ static json_t *node_to_json(const Mha__NodeStatus *node)
 
 static json_t *galera_to_json(const Mha__GaleraState *state)
 {
-    return json_pack("{s:s s:o s:o s:o s:o s:o s:o s:o s:o}", "state", galera_state_name(state), "uuid",
-                     text_or_null(state->uuid), "seqno", state->uuid[0] ? number(state->seqno) : json_null(),
-                     "cluster_size", number(state->cluster_size), "receive_queue",
-                     number(state->receive_queue), "transfer_bytes",
-                     state->full_transfer ? number(state->transfer_bytes) : json_null(), "failed_starts",
-                     number(state->failed_starts), "error", text_or_null(state->error), "donor_error",
-                     text_or_null(state->donor_error));
+    return json_pack(
+        "{s:s s:o s:o s:o s:o s:o s:o s:o s:o}", "state", galera_state_name(state), "uuid",
+        text_or_null(state->uuid), "seqno", state->uuid[0] ? number_json(state->seqno) : json_null(),
+        "cluster_size", number_json(state->cluster_size), "receive_queue", number_json(state->receive_queue),
+        "transfer_bytes", state->full_transfer ? number_json(state->transfer_bytes) : json_null(),
+        "failed_starts", number_json(state->failed_starts), "error", text_or_null(state->error),
+        "donor_error", text_or_null(state->donor_error));
 }
 
 static json_t *galera_record_to_json(const Mha__StatusReply *status)
@@ -195,8 +198,8 @@ static json_t *galera_record_to_json(const Mha__StatusReply *status)
     for (size_t i = 0; i < record->n_members; i++)
         json_array_append_new(members, text_to_json(status_node_name(status, record->members[i])));
     return json_pack("{s:o s:o s:o s:o s:o s:o s:b}", "uuid", text_or_null(record->uuid), "conf_id",
-                     number(record->conf_id), "seqno", number(record->seqno), "members", members, "unmanaged",
-                     number(record->unmanaged), "keeper",
+                     number_json(record->conf_id), "seqno", number_json(record->seqno), "members", members,
+                     "unmanaged", number_json(record->unmanaged), "keeper",
                      text_or_null(status_node_name(status, record->keeper)), "bootstrapping",
                      record->bootstrap_term != 0);
 }
@@ -210,7 +213,7 @@ static json_t *nodes_to_json(const Mha__StatusReply *status)
         json_t *json = node_to_json(node);
         bool known = node->kind == MHA__MEMBER_KIND__MEMBER_DATA && !status_is_arbiters(status);
 
-        json_object_set_new(json, "priority", known ? number(node_priority(status, node)) : json_null());
+        json_object_set_new(json, "priority", known ? number_json(node_priority(status, node)) : json_null());
         if (node_galera(node))
             json_object_set_new(json, "galera", galera_to_json(node_galera(node)));
         json_array_append_new(array, json);
@@ -224,12 +227,12 @@ static json_t *non_members_to_json(const Mha__StatusReply *status)
 
     for (size_t i = 0; i < status->n_strangers; i++) {
         const Mha__Stranger *non_member = status->strangers[i];
-        json_array_append_new(array, json_pack("{s:o s:o s:s s:o s:o s:s}", "name",
-                                               text_to_json(non_member->name), "id", identity(non_member->id),
-                                               "kind", status_kind_name(non_member->kind), "address",
-                                               text_or_null(non_member->address), "seen_ms_ago",
-                                               number(non_member->seen_ms_ago), "let_in_by",
-                                               non_member->replaces ? "replace" : "add"));
+        json_array_append_new(
+            array,
+            json_pack("{s:o s:o s:s s:o s:o s:s}", "name", text_to_json(non_member->name), "id",
+                      identity_json(non_member->id), "kind", status_kind_name(non_member->kind), "address",
+                      text_or_null(non_member->address), "seen_ms_ago", number_json(non_member->seen_ms_ago),
+                      "let_in_by", non_member->replaces ? "replace" : "add"));
     }
     return array;
 }
@@ -242,7 +245,7 @@ json_t *members_to_json(const Mha__StatusReply *status)
         const Mha__NodeStatus *node = status->nodes[i];
         json_array_append_new(array,
                               json_pack("{s:o s:o s:s s:b s:o s:b s:b}", "name", text_to_json(node->name),
-                                        "id", identity(node->id), "kind", status_kind_name(node->kind),
+                                        "id", identity_json(node->id), "kind", status_kind_name(node->kind),
                                         "voter", node->voter, "address", text_or_null(node->address), "self",
                                         node->self, "reachable", node->self || node->reachable));
     }
@@ -257,8 +260,9 @@ static json_t *primary_to_json(const Mha__StatusReply *status)
     if (!primary || primary->node == 0)
         return json_null();
     return json_pack("{s:o s:o s:b s:o s:o}", "node", text_to_json(status_node_name(status, primary->node)),
-                     "epoch", number(primary->epoch), "open", primary->opened, "epoch_position",
-                     text_or_null(primary->epoch_position), "incarnation", identity(primary->incarnation));
+                     "epoch", number_json(primary->epoch), "open", primary->opened, "epoch_position",
+                     text_or_null(primary->epoch_position), "incarnation",
+                     identity_json(primary->incarnation));
 }
 
 static json_t *sync_to_json(const Mha__StatusReply *status)
@@ -271,7 +275,7 @@ static json_t *sync_to_json(const Mha__StatusReply *status)
     members = json_array();
     for (size_t i = 0; i < sync->n_members; i++)
         json_array_append_new(members, text_to_json(status_node_name(status, sync->members[i]->node)));
-    return json_pack("{s:o s:o s:i}", "version", number(sync->version), "members", members, "acks",
+    return json_pack("{s:o s:o s:i}", "version", number_json(sync->version), "members", members, "acks",
                      (int)sync->acks);
 }
 
@@ -281,10 +285,11 @@ static json_t *switchover_to_json(const Mha__StatusReply *status)
 
     if (!switchover)
         return json_null();
-    return json_pack("{s:o s:o s:o s:o s:o}", "id", number(switchover->id), "from",
+    return json_pack("{s:o s:o s:o s:o s:o}", "id", number_json(switchover->id), "from",
                      text_or_null(status_node_name(status, switchover->from)), "to",
                      text_or_null(status_node_name(status, switchover->to)), "epoch",
-                     number(switchover->epoch), "timeout_ms", number(switchover->timeout_us / 1000));
+                     number_json(switchover->epoch), "timeout_ms",
+                     number_json(switchover->timeout_us / 1000));
 }
 
 static json_t *pause_to_json(const Mha__StatusReply *status)
@@ -293,9 +298,9 @@ static json_t *pause_to_json(const Mha__StatusReply *status)
 
     if (!pause)
         return json_null();
-    return json_pack("{s:o s:o s:o s:o}", "id", number(pause->id), "holder",
-                     text_or_null(status_node_name(status, pause->holder)), "epoch", number(pause->epoch),
-                     "length_ms", number(pause->length_us / 1000));
+    return json_pack("{s:o s:o s:o s:o}", "id", number_json(pause->id), "holder",
+                     text_or_null(status_node_name(status, pause->holder)), "epoch",
+                     number_json(pause->epoch), "length_ms", number_json(pause->length_us / 1000));
 }
 
 static json_t *force_to_json(const Mha__StatusReply *status)
@@ -304,7 +309,7 @@ static json_t *force_to_json(const Mha__StatusReply *status)
 
     if (!force)
         return json_null();
-    return json_pack("{s:o s:o s:b}", "id", number(force->id), "node",
+    return json_pack("{s:o s:o s:b}", "id", number_json(force->id), "node",
                      text_or_null(status_node_name(status, force->node)), "old_primary_is_off",
                      force->old_primary_is_off);
 }
@@ -316,8 +321,8 @@ static json_t *exclusions_to_json(const Mha__StatusReply *status)
     for (size_t i = 0; status->state && i < status->state->n_asides; i++) {
         const Mha__Aside *exclusion = status->state->asides[i];
         json_array_append_new(
-            array, json_pack("{s:o s:o s:s s:o s:b s:b s:i s:o s:o}", "id", number(exclusion->id), "node",
-                             text_or_null(status_node_name(status, exclusion->node)), "kind",
+            array, json_pack("{s:o s:o s:s s:o s:b s:b s:i s:o s:o}", "id", number_json(exclusion->id),
+                             "node", text_or_null(status_node_name(status, exclusion->node)), "kind",
                              exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "drain" : "rebuild", "donor",
                              text_or_null(status_node_name(status, exclusion->donor)), "by_operator",
                              exclusion->by_operator, "cancelled", exclusion->cancelled, "rate_mb",
@@ -333,7 +338,7 @@ static json_t *init_to_json(const Mha__StatusReply *status)
 
     if (!init || !init->id)
         return json_null();
-    return json_pack("{s:o s:o s:b}", "id", number(init->id), "node",
+    return json_pack("{s:o s:o s:b}", "id", number_json(init->id), "node",
                      text_or_null(status_node_name(status, init->node)), "discard_others",
                      init->discard_others);
 }
@@ -341,14 +346,15 @@ static json_t *init_to_json(const Mha__StatusReply *status)
 static json_t *durability_to_json(const Mha__StatusReply *status)
 {
     return json_pack("{s:s s:o}", "mode", status->durability_available ? "available" : "quorum",
-                     "lag_most_ms", status->durability_available ? number(status->lag_most_ms) : json_null());
+                     "lag_most_ms",
+                     status->durability_available ? number_json(status->lag_most_ms) : json_null());
 }
 
 static json_t *last_request_to_json(const Mha__StatusReply *status)
 {
     if (!status->state || status->state->last_request_id == 0)
         return json_null();
-    return json_pack("{s:o s:o}", "id", number(status->state->last_request_id), "outcome",
+    return json_pack("{s:o s:o}", "id", number_json(status->state->last_request_id), "outcome",
                      text_or_null(status->state->last_request_outcome));
 }
 
@@ -356,10 +362,11 @@ static json_t *phases_to_json(const Mha__Phases *phases)
 {
     if (!phases)
         return json_null();
-    return json_pack("{s:o s:o s:o s:o s:o s:o s:o}", "detected", number(phases->detected_us), "elected",
-                     number(phases->elected_us), "frozen", number(phases->frozen_us), "drained",
-                     number(phases->drained_us), "promoted", number(phases->promoted_us), "announced",
-                     number(phases->announced_us), "total", number(status_phases_total_us(phases)));
+    return json_pack("{s:o s:o s:o s:o s:o s:o s:o}", "detected", number_json(phases->detected_us), "elected",
+                     number_json(phases->elected_us), "frozen", number_json(phases->frozen_us), "drained",
+                     number_json(phases->drained_us), "promoted", number_json(phases->promoted_us),
+                     "announced", number_json(phases->announced_us), "total",
+                     number_json(status_phases_total_us(phases)));
 }
 
 json_t *history_to_json(const Mha__StatusReply *status)
@@ -372,11 +379,11 @@ json_t *history_to_json(const Mha__StatusReply *status)
         status_wall_time(change->at_us, at);
         json_array_append_new(
             array,
-            json_pack("{s:o s:o s:o s:o s:s s:o s:o s:o s:o s:b s:o s:o}", "id", number(change->id), "at",
-                      text_or_null(at), "by", text_or_null(change->by), "outage_us",
+            json_pack("{s:o s:o s:o s:o s:s s:o s:o s:o s:o s:b s:o s:o}", "id", number_json(change->id),
+                      "at", text_or_null(at), "by", text_or_null(change->by), "outage_us",
                       number_or_null(change->outage_us), "kind", status_change_name(change->kind), "from",
                       text_or_null(status_node_name(status, change->from)), "to",
-                      text_or_null(status_node_name(status, change->to)), "epoch", number(change->epoch),
+                      text_or_null(status_node_name(status, change->to)), "epoch", number_json(change->epoch),
                       "reason", text_or_null(change->reason), "complete", change->complete, "phases_us",
                       phases_to_json(change->phases), "may_have_lost", text_or_null(change->may_have_lost)));
     }
@@ -428,9 +435,9 @@ json_t *status_to_json(const Mha__StatusReply *status)
         status_is_arbiters(status) ? json_null() : json_boolean(status_is_serving(status)), "writes_hang",
         status_is_arbiters(status) ? json_null() : json_boolean(status_writes_hang(status)), "formed",
         status->formed, "quorum", status->has_quorum, "confirmed", status->confirmed, "term",
-        number(status->term), "leader", text_or_null(status->leader), "lease_ms", number(status->lease_ms),
-        "applied_index", number(status->applied_index), "summary", text_or_null(status->summary),
-        "if_one_fails", lines(status->if_one_fails), "redundant",
+        number_json(status->term), "leader", text_or_null(status->leader), "lease_ms",
+        number_json(status->lease_ms), "applied_index", number_json(status->applied_index), "summary",
+        text_or_null(status->summary), "if_one_fails", lines_json(status->if_one_fails), "redundant",
         status_is_arbiters(status) ? json_null() : json_boolean(redundant), "redundancy_lost",
         status_is_arbiters(status) ? json_null() : text_or_null(lost), "primary", primary_to_json(status),
         "vip", vip, "sync", sync_to_json(status), "switchover", switchover_to_json(status), "pause",

@@ -41,7 +41,7 @@ struct status_watch {
     } lags[LAG_SPANS];
 };
 
-static void come_again(struct status_watch *watch, const char *why)
+static void redial_later(struct status_watch *watch, const char *why)
 {
     if (watch->bev)
         bufferevent_free(watch->bev);
@@ -52,7 +52,7 @@ static void come_again(struct status_watch *watch, const char *why)
     loop_add_after(watch->again, MS_TO_US(AGAIN_MS));
 }
 
-static void ask(struct status_watch *watch)
+static void send_watch_request(struct status_watch *watch)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__WatchRequest body = MHA__WATCH_REQUEST__INIT;
@@ -62,7 +62,7 @@ static void ask(struct status_watch *watch)
     request.body_case = MHA__CONTROL_REQUEST__BODY_WATCH;
     request.watch = &body;
     if (!frames_send(watch->bev, bytes, mha__control_request__pack(&request, bytes), sizeof bytes * 4))
-        come_again(watch, "no memory for a request");
+        redial_later(watch, "no memory for a request");
 }
 
 static void note_lag(struct status_watch *watch, const Mha__StatusReply *status)
@@ -91,10 +91,10 @@ static void note_hooks(struct status_watch *watch)
     watch->hooks_known = hook_state_read(watch->hooks_path, &watch->hooks);
 }
 
-static void take(struct status_watch *watch, Mha__ControlReply *reply)
+static void take_reply(struct status_watch *watch, Mha__ControlReply *reply)
 {
     if (!reply || !reply->status) {
-        come_again(watch, reply && reply->error[0] ? reply->error : "its response cannot be read");
+        redial_later(watch, reply && reply->error[0] ? reply->error : "its response cannot be read");
         mha__control_reply__free_unpacked(reply, NULL);
         return;
     }
@@ -107,7 +107,7 @@ static void take(struct status_watch *watch, Mha__ControlReply *reply)
     note_lag(watch, reply->status);
     since_note(&watch->since, reply->status, watch->heard_us);
     note_hooks(watch);
-    ask(watch);
+    send_watch_request(watch);
     if (watch->news)
         watch->news(watch->news_context);
 }
@@ -123,24 +123,24 @@ static void on_readable(struct bufferevent *bev, void *context)
     case FRAMES_NONE:
         return;
     case FRAMES_BAD:
-        come_again(watch, "its response has an invalid length");
+        redial_later(watch, "its response has an invalid length");
         return;
     case FRAMES_ONE:
         break;
     }
     reply = mha__control_reply__unpack(NULL, size, data);
     frames_drain(bev, size);
-    take(watch, reply);
+    take_reply(watch, reply);
 }
 
 static void on_event(struct bufferevent *bev, short what, void *context)
 {
     (void)bev;
     (void)what;
-    come_again(context, "it closed the connection");
+    redial_later(context, "it closed the connection");
 }
 
-static void dial(evutil_socket_t unused, short what, void *context)
+static void dial_agent(evutil_socket_t unused, short what, void *context)
 {
     struct status_watch *watch = context;
     const char *why;
@@ -149,12 +149,12 @@ static void dial(evutil_socket_t unused, short what, void *context)
     (void)what;
     watch->bev = status_dial(watch->base, watch->path, &why);
     if (!watch->bev) {
-        come_again(watch, why);
+        redial_later(watch, why);
         return;
     }
     bufferevent_setcb(watch->bev, on_readable, NULL, on_event, watch);
     bufferevent_enable(watch->bev, EV_READ | EV_WRITE);
-    ask(watch);
+    send_watch_request(watch);
 }
 
 struct status_watch *status_watch_new(struct event_base *base, const char *socket_path)
@@ -165,7 +165,7 @@ struct status_watch *status_watch_new(struct event_base *base, const char *socke
         return NULL;
     watch->base = base;
     watch->path = socket_path;
-    watch->again = evtimer_new(base, dial, watch);
+    watch->again = evtimer_new(base, dial_agent, watch);
     watch->findings = (struct status_findings){.base = base, .path = socket_path};
     if (!watch->again) {
         status_watch_free(watch);

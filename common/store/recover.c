@@ -116,8 +116,8 @@ static enum error_code replay_entries(const Mha__WalRecord *message, const struc
     return ERR_OK;
 }
 
-static enum error_code replay(const struct record *record, const struct recover_snapshot *snapshot,
-                              struct recovered_log *log, struct error *err)
+static enum error_code replay_record(const struct record *record, const struct recover_snapshot *snapshot,
+                                     struct recovered_log *log, struct error *err)
 {
     struct codec_allocator allocator;
     Mha__WalRecord *message;
@@ -170,8 +170,8 @@ struct scan {
     bool started;     /* the starting segment has been read */
 };
 
-static enum error_code damaged(struct error *err, const struct folder *folder, const char *name,
-                               const char *what)
+static enum error_code damage_error(struct error *err, const struct folder *folder, const char *name,
+                                    const char *what)
 {
     return error_set(err, ERR_CORRUPT,
                      "%s/%s: %s; this member's log is damaged, and it must not vote: " STORE_AS_NEW_MEMBER,
@@ -184,13 +184,13 @@ static enum error_code check_header(const struct scan *scan, const struct segmen
     uint64_t have = scan->snapshot->exists ? scan->snapshot->last_index + 1 : 0;
 
     if (header->number != number)
-        return damaged(err, scan->folder, name, "byte 8: it is another segment under this name");
+        return damage_error(err, scan->folder, name, "byte 8: it is another segment under this name");
     if (scan->id != 0 && header->id != scan->id)
-        return damaged(err, scan->folder, name, "byte 16: it is another member's");
+        return damage_error(err, scan->folder, name, "byte 16: it is another member's");
     if (header->snapshot_next > have)
-        return damaged(err, scan->folder, name, "byte 40: the snapshot that it builds on is missing");
+        return damage_error(err, scan->folder, name, "byte 40: the snapshot that it builds on is missing");
     if (scan->started && header->first_sequence != scan->log->last_sequence + 1)
-        return damaged(err, scan->folder, name, "byte 24: the segment before it is incomplete");
+        return damage_error(err, scan->folder, name, "byte 24: the segment before it is incomplete");
     return ERR_OK;
 }
 
@@ -219,11 +219,11 @@ static enum error_code scan_segment(struct scan *scan, uint64_t number, const ch
     enum error_code code;
 
     if (size < SEGMENT_HEADER_BYTES || !segment_header_decode(bytes, &header))
-        return damaged(err, scan->folder, name, "byte 0: incomplete header");
+        return damage_error(err, scan->folder, name, "byte 0: incomplete header");
     if (size < header.size) {
         char what[96];
         snprintf(what, sizeof what, "ends at byte %zu, and had %" PRIu64, size, header.size);
-        return damaged(err, scan->folder, name, what);
+        return damage_error(err, scan->folder, name, what);
     }
     TRY(check_header(scan, &header, number, name, err));
     if (!scan->started)
@@ -235,12 +235,12 @@ static enum error_code scan_segment(struct scan *scan, uint64_t number, const ch
         scan->durable = header.copied;
     while (record_decode(bytes + offset, size - offset, header.salt, &record) &&
            record.sequence == scan->log->last_sequence + 1) {
-        code = replay(&record, scan->snapshot, scan->log, &problem);
+        code = replay_record(&record, scan->snapshot, scan->log, &problem);
         if (code == ERR_INVALID) {
             char what[ERROR_TEXT_BYTES];
             snprintf(what, sizeof what, "byte %zu, record %" PRIu64 ": %.280s", offset, record.sequence,
                      problem.text);
-            return damaged(err, scan->folder, name, what);
+            return damage_error(err, scan->folder, name, what);
         }
         if (code != ERR_OK)
             return error_set(err, code, "%s", problem.text);
@@ -257,7 +257,7 @@ static enum error_code scan_segment(struct scan *scan, uint64_t number, const ch
         char what[128];
         snprintf(what, sizeof what, "byte %zu: record %" PRIu64 " is damaged, though it was durable once",
                  offset, scan->log->last_sequence + 1);
-        return damaged(err, scan->folder, name, what);
+        return damage_error(err, scan->folder, name, what);
     }
     return ERR_OK;
 }
@@ -280,7 +280,7 @@ static enum error_code read_header(const struct folder *folder, const char *name
     if (count < 0)
         return fileio_error(err, "cannot be read", path, (int)count);
     if (count != sizeof bytes || !segment_header_decode(bytes, out))
-        return damaged(err, folder, name, "byte 0: incomplete header");
+        return damage_error(err, folder, name, "byte 0: incomplete header");
     return ERR_OK;
 }
 
@@ -301,7 +301,7 @@ static enum error_code find_start(const struct folder *folder, const struct name
         if (i == 0 || names->numbers[i - 1] != names->numbers[i] - 1)
             break;
     }
-    return damaged(err, folder, name, "the segment before it is missing");
+    return damage_error(err, folder, name, "the segment before it is missing");
 }
 
 enum error_code recover_log(const struct folder *folder, uint64_t id, const struct recover_snapshot *snapshot,
@@ -325,7 +325,7 @@ enum error_code recover_log(const struct folder *folder, uint64_t id, const stru
         wal_segment_name(names.numbers[i], name);
         code = fileio_read_whole(folder, name, SEGMENT_BYTES_MAX, &bytes, &size, err);
         if (!code && !bytes)
-            code = damaged(err, folder, name, "has vanished");
+            code = damage_error(err, folder, name, "has vanished");
         if (!code)
             code = scan_segment(&scan, names.numbers[i], name, bytes, size, err);
         free(bytes);

@@ -24,7 +24,7 @@ int reserve_open(const struct folder *folder)
     return open_file(folder, RESERVE_FILE, path);
 }
 
-static uint64_t held(const struct files *files, int handle)
+static uint64_t bytes_held(const struct files *files, int handle)
 {
     int64_t bytes = files->held(files->context, handle);
 
@@ -32,10 +32,10 @@ static uint64_t held(const struct files *files, int handle)
 }
 
 /* Asks first, since an allocation that fails has taken all that was free. */
-static int hold(const struct folder *folder, int handle, uint64_t size)
+static int hold_room(const struct folder *folder, int handle, uint64_t size)
 {
     const struct files *files = folder->files;
-    uint64_t has = held(files, handle);
+    uint64_t has = bytes_held(files, handle);
 
     if (has >= size)
         return 0;
@@ -46,7 +46,7 @@ enum error_code reserve_hold(const struct folder *folder, const char *name, uint
 {
     char path[FILEIO_PATH_BYTES];
     int handle = open_file(folder, name, path);
-    int result = handle < 0 ? handle : hold(folder, handle, SEALED_HEADER_BYTES + bytes);
+    int result = handle < 0 ? handle : hold_room(folder, handle, SEALED_HEADER_BYTES + bytes);
 
     if (handle >= 0)
         folder->files->close(folder->files->context, handle);
@@ -61,16 +61,16 @@ uint64_t reserve_held(const struct folder *folder, const char *name)
 
     if (handle < 0)
         return 0;
-    bytes = held(folder->files, handle);
+    bytes = bytes_held(folder->files, handle);
     folder->files->close(folder->files->context, handle);
     return bytes;
 }
 
 /* Room behind a file's end is only freed when the file gets shorter, and then all of it. So the file first grows
  * over that room. */
-static int cut(const struct files *files, int handle, uint64_t size)
+static int cut_file(const struct files *files, int handle, uint64_t size)
 {
-    uint64_t has = held(files, handle);
+    uint64_t has = bytes_held(files, handle);
 
     return files->resize(files->context, handle, MAX(has, size))
                ?: files->resize(files->context, handle, size);
@@ -82,8 +82,8 @@ void reserve_cut(const struct folder *folder, uint64_t bytes)
 
     if (handle < 0)
         return;
-    if (held(folder->files, handle) > SEALED_HEADER_BYTES + bytes)
-        cut(folder->files, handle, SEALED_HEADER_BYTES + bytes);
+    if (bytes_held(folder->files, handle) > SEALED_HEADER_BYTES + bytes)
+        cut_file(folder->files, handle, SEALED_HEADER_BYTES + bytes);
     folder->files->close(folder->files->context, handle);
 }
 
@@ -95,15 +95,15 @@ static int begin_filling(const struct folder *folder, int handle, struct store_f
     struct fileio_space space = fileio_space(folder);
     uint64_t size = SEALED_HEADER_BYTES + filling->size, room = size + STORE_SLACK_BYTES;
     uint8_t header[SEALED_HEADER_BYTES];
-    int result = hold(folder, handle, size);
+    int result = hold_room(folder, handle, size);
 
     filling->padded = space.free_bytes < space.floor_bytes;
     filling->crc = sealed_begin(header, snapshot_magic(filling->padded), filling->size);
-    room = filling->padded ? held(files, handle) : MIN(room, held(files, handle));
+    room = filling->padded ? bytes_held(files, handle) : MIN(room, bytes_held(files, handle));
     if (result == 0)
-        result = cut(files, handle, filling->padded ? MAX(room, size) : size);
+        result = cut_file(files, handle, filling->padded ? MAX(room, size) : size);
     if (result == 0)
-        hold(folder, handle, room);
+        hold_room(folder, handle, room);
     return result;
 }
 
@@ -153,7 +153,7 @@ enum error_code reserve_exchange(const struct folder *folder, struct error *err)
     return fileio_sync_dir(folder, err);
 }
 
-static void unmap(const void *data, size_t size)
+static void unmap_snapshot(const void *data, size_t size)
 {
     munmap((char *)data - SEALED_HEADER_BYTES, SEALED_HEADER_BYTES + size);
 }
@@ -177,6 +177,6 @@ enum error_code reserve_map(const struct folder *folder, const char *name, struc
     if (file == MAP_FAILED)
         return error_set(err, ERR_NO_MEMORY, "%s: cannot be mapped: %s", path, strerror(cause));
     out->data = file + SEALED_HEADER_BYTES;
-    out->release = unmap;
+    out->release = unmap_snapshot;
     return ERR_OK;
 }

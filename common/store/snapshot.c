@@ -48,7 +48,7 @@ enum error_code snapshot_read(const struct folder *folder, struct store_snapshot
     return ERR_OK;
 }
 
-static enum error_code check(const struct store_snapshot *snapshot, struct error *err)
+static enum error_code check_snapshot(const struct store_snapshot *snapshot, struct error *err)
 {
     uint64_t last_index, last_term;
 
@@ -65,7 +65,7 @@ static enum error_code check(const struct store_snapshot *snapshot, struct error
 enum error_code snapshot_write(const struct folder *folder, const struct store_snapshot *snapshot,
                                struct error *err)
 {
-    TRY(check(snapshot, err));
+    TRY(check_snapshot(snapshot, err));
     return sealed_write(folder, SNAPSHOT_FILE, snapshot_magic(false), snapshot->data, snapshot->size, err);
 }
 

@@ -52,7 +52,7 @@ static void name_of(unsigned i, char name[NAME_BYTES])
     snprintf(name, NAME_BYTES, i ? SPARE_FILE "-%u" : SPARE_FILE, i);
 }
 
-static void make(const struct folder *folder, const char *name, const char *path, uint64_t size)
+static void make_spare(const struct folder *folder, const char *name, const char *path, uint64_t size)
 {
     const struct files *files = folder->files;
     int handle, result;
@@ -82,7 +82,7 @@ void spare_provide(const struct folder *folder, uint64_t number, uint64_t size)
             continue;
         folder_join(folder, name, path);
         if (files->list(files->context, folder->path, find_leftover, &search) <= 0)
-            make(folder, name, path, size);
+            make_spare(folder, name, path, size);
         else if (fileio_sync_dir(folder, NULL) == ERR_OK) /* the log that took its place keeps its name */
             files->rename(files->context, search.path, path);
     }

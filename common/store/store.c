@@ -270,7 +270,7 @@ static enum error_code check_alive(const struct store *store, struct error *err)
                          : ERR_OK;
 }
 
-static enum error_code final(struct store *store, enum error_code code)
+static enum error_code note_if_fatal(struct store *store, enum error_code code)
 {
     if (code == ERR_IO || code == ERR_CORRUPT)
         store->failed = true;
@@ -278,8 +278,8 @@ static enum error_code final(struct store *store, enum error_code code)
 }
 
 /* Continues in a new segment that begins with `log`, and removes the older ones. */
-static enum error_code restart_with(struct store *store, const struct recovered_log *log, struct restart why,
-                                    struct error *err)
+static enum error_code restart_with_log(struct store *store, const struct recovered_log *log,
+                                        struct restart why, struct error *err)
 {
     uint64_t old_bytes = store->wal.segment_bytes;
     enum error_code code = fit_segment(store, log, why, err);
@@ -299,32 +299,33 @@ static enum error_code restart_with(struct store *store, const struct recovered_
 
 /* Reads the log back, which is sound as long as no write has failed, and restarts it with what the
  * snapshot leaves. */
-static enum error_code compact(struct store *store, struct restart why, struct error *err)
+static enum error_code compact_log(struct store *store, struct restart why, struct error *err)
 {
     struct recovered_log log;
     enum error_code code = recover_log(&store->folder, store->wal.id, &store->snapshot, &log, err);
 
     if (!code)
-        code = restart_with(store, &log, why, err);
+        code = restart_with_log(store, &log, why, err);
     recover_free(&log);
-    return final(store, code);
+    return note_if_fatal(store, code);
 }
 
 /* Entries behind a snapshot that replaced another history must never meet that history's entries in the log:
  * the log restarts before the first of them. */
 static enum error_code before_entries(struct store *store, struct error *err)
 {
-    return store->must_compact ? compact(store, (struct restart){0}, err) : ERR_OK;
+    return store->must_compact ? compact_log(store, (struct restart){0}, err) : ERR_OK;
 }
 
 static enum error_code sync_and_compact(struct store *store, struct restart why, struct error *err)
 {
     TRY(store_sync(store, err));
-    return compact(store, why, err);
+    return compact_log(store, why, err);
 }
 
 /* A small store grows before it must, so that a full disk finds room in it. */
-static enum error_code grow(struct store *store, unsigned entry_count, size_t bytes, struct error *err)
+static enum error_code grow_if_tight(struct store *store, unsigned entry_count, size_t bytes,
+                                     struct error *err)
 {
     enum error_code code = ERR_OK;
 
@@ -333,10 +334,11 @@ static enum error_code grow(struct store *store, unsigned entry_count, size_t by
     return code == ERR_BUSY ? ERR_OK : code;
 }
 
-static enum error_code append(struct store *store, const struct raft_hard_state *hard_state,
-                              const struct raft_entry *entries, unsigned entry_count, struct error *err)
+static enum error_code append_entries(struct store *store, const struct raft_hard_state *hard_state,
+                                      const struct raft_entry *entries, unsigned entry_count,
+                                      struct error *err)
 {
-    enum error_code code = grow(store, entry_count, data_bytes(entries, entry_count), err);
+    enum error_code code = grow_if_tight(store, entry_count, data_bytes(entries, entry_count), err);
 
     if (code == ERR_OK)
         code = wal_append(&store->wal, hard_state, entries, entry_count, err);
@@ -353,7 +355,7 @@ enum error_code store_append(struct store *store, const struct raft_hard_state *
     check_batch(store, hard_state, entries, entry_count);
     if (entry_count > 0)
         TRY(before_entries(store, err));
-    TRY(final(store, append(store, hard_state, entries, entry_count, err)));
+    TRY(note_if_fatal(store, append_entries(store, hard_state, entries, entry_count, err)));
     if (hard_state)
         store->hard_state = *hard_state;
     if (entry_count > 0) {
@@ -367,14 +369,14 @@ enum error_code store_reserve(struct store *store, unsigned entry_count, size_t 
 {
     TRY(check_alive(store, err));
     TRY(before_entries(store, err));
-    TRY(grow(store, entry_count, bytes, err));
-    return final(store, wal_reserve(&store->wal, entry_count, bytes, err));
+    TRY(grow_if_tight(store, entry_count, bytes, err));
+    return note_if_fatal(store, wal_reserve(&store->wal, entry_count, bytes, err));
 }
 
 enum error_code store_sync(struct store *store, struct error *err)
 {
     TRY(check_alive(store, err));
-    return final(store, wal_sync(&store->wal, err));
+    return note_if_fatal(store, wal_sync(&store->wal, err));
 }
 
 static void note_snapshot(struct store *store, uint64_t last_index, uint64_t last_term)
@@ -407,7 +409,7 @@ enum error_code store_save_snapshot(struct store *store, const struct store_snap
     if (code == ERR_OK)
         code = snapshot_write(&store->folder, snapshot, err);
     if (code != ERR_OK)
-        return final(store, code);
+        return note_if_fatal(store, code);
     note_snapshot(store, snapshot->last_index, snapshot->last_term);
     return after_snapshot(before_entries(store, err));
 }
@@ -418,7 +420,7 @@ static enum error_code name_draft(struct store *store, uint64_t last_index, uint
     assert(store->draft >= 0 && last_index > store->snapshot.last_index);
     store_draft_discard(store);
     TRY(store_sync(store, err));
-    TRY(final(store, reserve_exchange(&store->folder, err)));
+    TRY(note_if_fatal(store, reserve_exchange(&store->folder, err)));
     note_snapshot(store, last_index, last_term);
     return ERR_OK;
 }
@@ -441,7 +443,7 @@ enum error_code store_draft_commit(struct store *store, uint64_t last_index, uin
     store->must_compact = false;
     log.last_number = store->wal.number;
     log.last_sequence = store->wal.sequence;
-    return after_snapshot(final(store, restart_with(store, &log, (struct restart){0}, err)));
+    return after_snapshot(note_if_fatal(store, restart_with_log(store, &log, (struct restart){0}, err)));
 }
 
 void store_draft_discard(struct store *store)
@@ -456,7 +458,7 @@ void store_draft_discard(struct store *store)
 enum error_code store_reserve_snapshot(struct store *store, size_t bytes, struct error *err)
 {
     TRY(check_alive(store, err));
-    return final(store, snapshot_reserve(&store->folder, bytes + store->wal.segment_bytes, err));
+    return note_if_fatal(store, snapshot_reserve(&store->folder, bytes + store->wal.segment_bytes, err));
 }
 
 uint64_t store_log_bytes(const struct store *store)

@@ -24,7 +24,7 @@ static enum error_code take_lock(const struct folder *folder, int *lock, struct 
     return result == 0 ? ERR_OK : error_set(err, ERR_IO, "%s: cannot be locked: %s", path, strerror(-result));
 }
 
-static int ignore(void *context, const char *name)
+static int ignore_name(void *context, const char *name)
 {
     (void)context;
     (void)name;
@@ -42,7 +42,7 @@ enum error_code store_verify(const struct files *files, const char *dir, struct 
     if (strlen(dir) >= sizeof folder.path)
         return error_set(err, ERR_INVALID, "%s: the path is too long", dir);
     strcpy(folder.path, dir);
-    result = files->list(files->context, dir, ignore, NULL);
+    result = files->list(files->context, dir, ignore_name, NULL);
     if (result != 0)
         return error_set(err, ERR_INVALID, "%s: %s; name the directory of one member", dir,
                          strerror(-result));

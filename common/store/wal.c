@@ -73,14 +73,14 @@ void wal_close(struct wal *wal)
     wal->batch = NULL;
 }
 
-static enum error_code final(struct wal *wal, enum error_code code)
+static enum error_code note_if_fatal(struct wal *wal, enum error_code code)
 {
     if (code && code != ERR_BUSY && code != ERR_NO_MEMORY)
         wal->failed = true;
     return code;
 }
 
-static enum error_code check(const struct wal *wal, struct error *err)
+static enum error_code check_not_failed(const struct wal *wal, struct error *err)
 {
     return wal->failed ? error_set(err, ERR_IO, "%s: the log failed earlier; the process must be restarted",
                                    wal->folder->path)
@@ -201,7 +201,7 @@ static uint64_t batch_seal(struct wal *wal, uint64_t last_sequence, uint64_t syn
 /* ---- segments ---- */
 
 /* A file of `size` zeros: a handle, or -errno. */
-static int allocate(const struct files *files, const char *path, uint64_t size)
+static int allocate_file(const struct files *files, const char *path, uint64_t size)
 {
     int handle = files->open(files->context, path, O_RDWR | O_CREAT | O_TRUNC, 0600);
     int result = handle < 0 ? handle : files->allocate(files->context, handle, size);
@@ -218,12 +218,12 @@ static int segment_make(const struct wal *wal, const char *path, uint64_t size, 
 {
     const struct files *files = wal->folder->files;
     bool starts = wal->handle < 0;
-    int handle = fileio_may_take(wal->folder, size) ? allocate(files, path, size) : -ENOSPC;
+    int handle = fileio_may_take(wal->folder, size) ? allocate_file(files, path, size) : -ENOSPC;
 
     if ((starts || wal_is_single(wal) || wal->folder->large) && fileio_is_full(handle))
         handle = spare_take(wal->folder, path, size, rolls ? wal->spares_kept : 0);
     if (starts && fileio_is_full(handle) && fileio_remove(wal->folder, SPARE_FILE, NULL) == ERR_OK)
-        handle = allocate(files, path, size);
+        handle = allocate_file(files, path, size);
     return handle;
 }
 
@@ -312,7 +312,7 @@ enum error_code wal_start(struct wal *wal, uint64_t number, uint64_t first_seque
 
     TRY(batch_make(wal, hard_state, entries, entry_count, err));
     size = segment_size_for(wal, wal->batch_bytes);
-    TRY(final(wal, segment_write(wal, &header, size, wal->batch_bytes, &handle, err)));
+    TRY(note_if_fatal(wal, segment_write(wal, &header, size, wal->batch_bytes, &handle, err)));
     code = segment_enter(wal, &header, handle, size, SEGMENT_HEADER_BYTES + wal->batch_bytes, err);
     wal->sequence = wal->synced = header.copied;
     wal->unsynced = false;
@@ -359,7 +359,7 @@ enum error_code wal_resume(struct wal *wal, uint64_t number, uint64_t last_seque
 
 /* The segment that was written until now is synced before the next one gets its name, which claims just that.
  */
-static enum error_code roll(struct wal *wal, size_t bytes, struct error *err)
+static enum error_code roll_segment(struct wal *wal, size_t bytes, struct error *err)
 {
     const struct files *files = wal->folder->files;
     struct segment_header header = {.number = wal->number + 1,
@@ -369,7 +369,7 @@ static enum error_code roll(struct wal *wal, size_t bytes, struct error *err)
     uint64_t size = segment_size_for(wal, bytes);
     int handle, result;
 
-    TRY(final(wal, segment_write(wal, &header, size, 0, &handle, err)));
+    TRY(note_if_fatal(wal, segment_write(wal, &header, size, 0, &handle, err)));
     result = files->sync_data(files->context, wal->handle);
     if (result != 0) {
         files->close(files->context, handle);
@@ -392,7 +392,7 @@ static enum error_code make_room(struct wal *wal, size_t bytes, bool may_use_res
     if (end <= wal->size - RESERVE_OF(wal->segment_bytes))
         return ERR_OK;
     code = wal_is_single(wal) ? fileio_error(err, "the log cannot grow", wal->folder->path, -ENOSPC)
-                              : roll(wal, bytes, err);
+                              : roll_segment(wal, bytes, err);
     return code == ERR_BUSY && may_use_reserve && end <= wal->size ? ERR_OK : code;
 }
 
@@ -414,7 +414,7 @@ static enum error_code write_batch(struct wal *wal, struct error *err)
 enum error_code wal_append(struct wal *wal, const struct raft_hard_state *hard_state,
                            const struct raft_entry *entries, unsigned entry_count, struct error *err)
 {
-    TRY(check(wal, err));
+    TRY(check_not_failed(wal, err));
     TRY(batch_make(wal, hard_state, entries, entry_count, err));
     if (wal->batch_bytes == 0)
         return ERR_OK;
@@ -426,7 +426,7 @@ enum error_code wal_append(struct wal *wal, const struct raft_hard_state *hard_s
 
 enum error_code wal_reserve(struct wal *wal, unsigned entry_count, size_t bytes, struct error *err)
 {
-    TRY(check(wal, err));
+    TRY(check_not_failed(wal, err));
     return make_room(wal, batch_bytes_max(entry_count, bytes), false, err);
 }
 
@@ -445,7 +445,7 @@ enum error_code wal_sync(struct wal *wal, struct error *err)
     const struct files *files = wal->folder->files;
     int result;
 
-    TRY(check(wal, err));
+    TRY(check_not_failed(wal, err));
     if (!wal->unsynced)
         return ERR_OK;
     result = files->sync_data(files->context, wal->handle);

@@ -32,7 +32,8 @@ static enum error_code seed_probe(struct session *session, struct error *err)
     return !rows ? session_run(session, STATEMENT_GALERA_PROBE_SEED, NO_ARGUMENTS, err) : ERR_OK;
 }
 
-static enum error_code written(struct session *session, char *out, size_t size, struct error *err)
+static enum error_code ask_written_position(struct session *session, char *out, size_t size,
+                                            struct error *err)
 {
     TRY(ask_position(session, STATEMENT_LAST_GTID, out, size, err));
     return seed_probe(session, err);
@@ -57,7 +58,7 @@ static enum error_code restore_record(struct adapter *adapter, uint64_t epoch, c
     return code;
 }
 
-static enum error_code rule(struct session *session, unsigned acks, struct error *err)
+static enum error_code set_commit_rule(struct session *session, unsigned acks, struct error *err)
 {
     (void)session;
     return acks ? error_set(err, ERR_INVALID, "Galera has no commit rule") : ERR_OK;
@@ -74,9 +75,9 @@ static const struct sql_kind kind = {
     .status = &mariadb_status_names,
     .words = &mariadb_words,
     .check = &galera_preflight,
-    .written = written,
+    .written = ask_written_position,
     .log_end = log_end,
-    .rule = rule,
+    .rule = set_commit_rule,
     .read_only = galera_read_only,
     .writable = mariadb_writable,
     .try_locks = mariadb_try_locks,
@@ -84,7 +85,7 @@ static const struct sql_kind kind = {
     .spared = galera_spared,
 };
 
-static struct adapter *create(const struct db_settings *settings)
+static struct adapter *create_adapter(const struct db_settings *settings)
 {
     struct adapter *adapter = sql_create(&kind, settings);
 
@@ -101,7 +102,7 @@ static struct adapter *create(const struct db_settings *settings)
 const struct adapter_kind adapter_galera = {
     .name = "galera",
     .open_library = session_open_library,
-    .create = create,
+    .create = create_adapter,
     .interrupt = sql_interrupt,
     .refuse = sql_refuse,
     .probe = galera_run_probe,

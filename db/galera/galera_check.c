@@ -105,9 +105,9 @@ static enum error_code check_node(struct adapter *adapter, struct session *sessi
     return sql_if_allowed(adapter, session, sql_check_expiry(adapter, session, out, err), out);
 }
 
-static enum error_code run(struct adapter *adapter, struct session *session,
-                           const struct check_request *request, bool *is_source, struct findings *out,
-                           struct error *err)
+static enum error_code run_checks(struct adapter *adapter, struct session *session,
+                                  const struct check_request *request, bool *is_source, struct findings *out,
+                                  struct error *err)
 {
     bool writer;
 
@@ -125,7 +125,7 @@ static enum error_code run(struct adapter *adapter, struct session *session,
 }
 
 const struct sql_check galera_preflight = {
-    .run = run,
+    .run = run_checks,
     .wanted = galera_wanted,
     .log_expiry_remedy = "SET GLOBAL binlog_expire_logs_seconds = 864000;   and in my.cnf: "
                          "binlog_expire_logs_seconds = 864000",

@@ -137,8 +137,8 @@ static void await_disk(struct adapter *adapter)
         sql_pause_longer(&pause_us);
 }
 
-static enum error_code probe(struct adapter *adapter, struct session *session, bool write,
-                             struct probe_result *probed, struct error *err)
+static enum error_code probe_server(struct adapter *adapter, struct session *session, bool write,
+                                    struct probe_result *probed, struct error *err)
 {
     struct variables variables = {0};
     uint64_t began_us = clock_now_us();
@@ -168,7 +168,7 @@ enum error_code galera_run_probe(struct adapter *adapter, bool write, struct pro
     await_disk(adapter);
     TRY(sql_connect_probe(adapter, err));
     for (int tries = 1;; tries++) {
-        code = probe(adapter, &adapter->sessions[CONN_PROBE], write, probed, err);
+        code = probe_server(adapter, &adapter->sessions[CONN_PROBE], write, probed, err);
         if (code != ERR_REFUSED || tries == PROBE_TRIES)
             return code;
         log_debug("probing again: %s", err->text);

@@ -72,7 +72,7 @@ static bool may_stay_in_replication(enum adapter_connection conn)
     return conn == CONN_FENCE || conn == CONN_RESERVE || conn == CONN_CHECK || conn == CONN_LOGIN;
 }
 
-static enum error_code setup(struct session *session, struct error *err)
+static enum error_code set_up_session(struct session *session, struct error *err)
 {
     enum error_code code = session_run(session, STATEMENT_GALERA_SETUP, NO_ARGUMENTS, err);
 
@@ -82,7 +82,7 @@ static enum error_code setup(struct session *session, struct error *err)
     return session_lacks_privilege(session) && may_stay_in_replication(session->conn) ? ERR_OK : code;
 }
 
-const struct session_variant galera_sessions = {.text = text_of, .setup = setup};
+const struct session_variant galera_sessions = {.text = text_of, .setup = set_up_session};
 
 enum error_code galera_replicate(struct adapter *adapter, struct session *session, bool replicates,
                                  struct error *err)

@@ -106,8 +106,8 @@ static void demand_tls(MYSQL *mysql, bool demanded)
 }
 #endif
 
-static bool dial(MYSQL *mysql, const struct db_settings *settings, const char *host, unsigned port,
-                 const char *user, bool tls)
+static bool dial_server(MYSQL *mysql, const struct db_settings *settings, const char *host, unsigned port,
+                        const char *user, bool tls)
 {
     char password[DB_TEXT_BYTES];
 
@@ -137,7 +137,7 @@ bool connection_needs_tls(const struct db_settings *settings, const char *host, 
 {
     MYSQL *mysql = settings->replication_tls ? NULL : connection_new(timeout_s, timeout_s);
     /* an account that is locked has got further than without TLS */
-    bool taken = mysql && (dial(mysql, settings, host, port, user, true)
+    bool taken = mysql && (dial_server(mysql, settings, host, port, user, true)
                                ? mysql_get_ssl_cipher(mysql) != NULL
                                : connection_is_locked_out(mysql_errno(mysql)));
 
@@ -149,7 +149,7 @@ bool connection_needs_tls(const struct db_settings *settings, const char *host, 
 enum error_code connection_as_replica(MYSQL *mysql, const struct db_settings *settings, const char *host,
                                       unsigned port, const char *user, struct error *err)
 {
-    bool connected = dial(mysql, settings, host, port, user, settings->replication_tls);
+    bool connected = dial_server(mysql, settings, host, port, user, settings->replication_tls);
     bool without_tls = connected ? !mysql_get_ssl_cipher(mysql)
                                  : mysql_errno(mysql) == CR_SSL_CONNECTION_ERROR &&
                                        !(mysql->server_capabilities & CLIENT_SSL);

@@ -265,7 +265,8 @@ static enum error_code ask_canonical(struct session *session, enum statement sta
     return ERR_OK;
 }
 
-static enum error_code written(struct session *session, char *out, size_t size, struct error *err)
+static enum error_code ask_written_position(struct session *session, char *out, size_t size,
+                                            struct error *err)
 {
     return ask_canonical(session, STATEMENT_LAST_GTID, out, size, err);
 }
@@ -281,7 +282,7 @@ static const struct sql_kind kind = {
     .words = &mariadb_words,
     .check = &mariadb_check,
     .executed = mariadb_executed,
-    .written = written,
+    .written = ask_written_position,
     .log_end = log_end,
     .rule = mariadb_rule,
     .read_only = mariadb_read_only,
@@ -290,7 +291,7 @@ static const struct sql_kind kind = {
     .try_locks = mariadb_try_locks,
 };
 
-static struct adapter *create(const struct db_settings *settings)
+static struct adapter *create_adapter(const struct db_settings *settings)
 {
     return sql_create(&kind, settings);
 }
@@ -298,7 +299,7 @@ static struct adapter *create(const struct db_settings *settings)
 const struct adapter_kind adapter_mariadb = {
     .name = "mariadb",
     SQL_ADAPTER_MEMBERS,
-    .create = create,
+    .create = create_adapter,
     .probe = run_probe,
     .prepare_fence = sql_prepare_fence,
     .ask_log = mariadb_ask_log,

@@ -63,7 +63,7 @@ static enum error_code read_table(struct session *session, bool known, struct ma
     return code == ERR_REFUSED && sql_table_missing(session) ? ERR_OK : code;
 }
 
-static struct mariadb_own *own_of(const struct session *session)
+static struct mariadb_own *own_state_of(const struct session *session)
 {
     return &((struct adapter *)(void *)((char *)session->list - offsetof(struct adapter, list)))->own;
 }
@@ -71,7 +71,7 @@ static struct mariadb_own *own_of(const struct session *session)
 enum error_code mariadb_ask_unchanged(struct session *session, struct mariadb_unchanged *out,
                                       struct error *err)
 {
-    const struct mariadb_own *own = own_of(session);
+    const struct mariadb_own *own = own_state_of(session);
     bool asked;
 
     pthread_mutex_lock(&session->list->lock);
@@ -88,7 +88,8 @@ void mariadb_forget_unchanged(struct adapter *adapter)
     pthread_mutex_unlock(&adapter->list.lock);
 }
 
-static struct mariadb_unchanged_row *find(struct mariadb_unchanged *list, const struct position_item *item)
+static struct mariadb_unchanged_row *find_unchanged_row(struct mariadb_unchanged *list,
+                                                        const struct position_item *item)
 {
     for (unsigned i = 0; i < list->count; i++)
         if (list->rows[i].domain == item->domain && list->rows[i].server == item->server)
@@ -102,7 +103,7 @@ void mariadb_leave_out(const struct mariadb_unchanged *list, struct position *po
 
     for (unsigned i = 0; i < position->count; i++) {
         struct position_item item = position->items[i];
-        const struct mariadb_unchanged_row *row = find((struct mariadb_unchanged *)list, &item);
+        const struct mariadb_unchanged_row *row = find_unchanged_row((struct mariadb_unchanged *)list, &item);
         if (row && row->last == item.sequence)
             item.sequence = row->kept;
         if (item.sequence)
@@ -126,10 +127,10 @@ static enum error_code write_row(struct session *session, enum statement stateme
                           : code;
 }
 
-static enum error_code note(struct session *session, struct mariadb_unchanged *list,
-                            const struct position_item *item, uint64_t before, struct error *err)
+static enum error_code note_unchanged(struct session *session, struct mariadb_unchanged *list,
+                                      const struct position_item *item, uint64_t before, struct error *err)
 {
-    struct mariadb_unchanged_row *row = find(list, item);
+    struct mariadb_unchanged_row *row = find_unchanged_row(list, item);
     const struct mariadb_unchanged_row noted = {item->domain, item->server, item->sequence,
                                                 row && row->last == before ? row->kept : before};
 
@@ -214,7 +215,8 @@ static enum error_code load_table(struct session *session, struct mariadb_own *o
 }
 
 /* The highest number in the item's domain; with `foreign`, only of other servers than the item's. */
-static uint64_t highest(const struct position *position, const struct position_item *item, bool foreign)
+static uint64_t highest_sequence(const struct position *position, const struct position_item *item,
+                                 bool foreign)
 {
     uint64_t found = 0;
 
@@ -227,11 +229,11 @@ static uint64_t highest(const struct position *position, const struct position_i
 
 bool mariadb_has_number(const struct position *position, const struct position_item *item)
 {
-    return highest(position, item, false) >= item->sequence;
+    return highest_sequence(position, item, false) >= item->sequence;
 }
 
 /* Keeps the newest of each domain. A number beyond the item's is the next probe's to find. */
-static void suspect(struct mariadb_own *own, const struct position_item *item, uint64_t sequence)
+static void note_suspect(struct mariadb_own *own, const struct position_item *item, uint64_t sequence)
 {
     struct position one = {.count = 1, .items = {*item}};
 
@@ -242,13 +244,13 @@ static void suspect(struct mariadb_own *own, const struct position_item *item, u
 
 /* `passed`: the applier has gone beyond its number. What cannot be read counts as data for good, and so does
  * what was once suspected: a note would erase the suspicion. */
-static enum error_code sort(struct session *session, struct mariadb_own *own, const struct position *executed,
-                            const struct position_item *item, const struct mariadb_log_place *now,
-                            bool passed, struct error *err)
+static enum error_code classify_own_gtid(struct session *session, struct mariadb_own *own,
+                                         const struct position *executed, const struct position_item *item,
+                                         const struct mariadb_log_place *now, bool passed, struct error *err)
 {
     struct mariadb_scan scan = {.last = *item, .before = sequence_of(&own->seen, item)};
     enum error_code code = mariadb_scan_log(session, &own->place, now, &scan, err);
-    uint64_t first = scan.taken ? scan.taken : highest(&own->seen, item, false) + 1;
+    uint64_t first = scan.taken ? scan.taken : highest_sequence(&own->seen, item, false) + 1;
 
     if (code == ERR_IO)
         return code;
@@ -258,12 +260,12 @@ static enum error_code sort(struct session *session, struct mariadb_own *own, co
             "log: %s",
             item->domain, item->server, (unsigned long long)item->sequence, err->text);
     if (passed && (code != ERR_OK || scan.gap || scan.changes || scan.taken))
-        suspect(own, item, item->sequence);
-    else if (scan.gap || (code != ERR_OK && highest(executed, item, true) > first))
-        suspect(own, item, scan.gap ? scan.gap : first);
+        note_suspect(own, item, item->sequence);
+    else if (scan.gap || (code != ERR_OK && highest_sequence(executed, item, true) > first))
+        note_suspect(own, item, scan.gap ? scan.gap : first);
     if (code != ERR_OK || scan.changes || sequence_of(&own->passed, item) > scan.before)
         return ERR_OK;
-    TRY(note(session, &own->unchanged, item, scan.before, err));
+    TRY(note_unchanged(session, &own->unchanged, item, scan.before, err));
     log_notice("FLUSH or ANALYZE was run without LOCAL: %u-%u-%llu is only in this server's binary log, "
                "and is ignored",
                item->domain, item->server, (unsigned long long)item->sequence);
@@ -300,7 +302,7 @@ bool mariadb_may_pass(const struct replica_status *status, const struct mariadb_
 
 enum origin { WRITTEN_HERE, PASSED, NOT_KNOWN_YET };
 
-static bool is_own(const struct mariadb_own_probe *probe, const struct position_item *item)
+static bool is_own_gtid(const struct mariadb_own_probe *probe, const struct position_item *item)
 {
     return mariadb_own_number(item->server) == mariadb_own_number(probe->server_id);
 }
@@ -313,7 +315,7 @@ static enum origin origin_of(const struct mariadb_own_probe *probe, const struct
     struct position received;
 
     /* A transaction is in the log, and counts as held, a moment before gtid_slave_pos names it. */
-    if (mariadb_has_number(probe->applied, item) || highest(executed, item, true) > item->sequence)
+    if (mariadb_has_number(probe->applied, item) || highest_sequence(executed, item, true) > item->sequence)
         return PASSED;
     if (!position_parse(probe->replica->received, &received) || !mariadb_has_number(&received, item))
         return WRITTEN_HERE;
@@ -341,13 +343,13 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
     for (unsigned i = 0; i < executed->count && code == ERR_OK && probe->closed && watched; i++) {
         const struct position_item *item = &executed->items[i];
         enum origin origin;
-        if (!is_own(probe, item) || item->sequence <= sequence_of(&own->seen, item))
+        if (!is_own_gtid(probe, item) || item->sequence <= sequence_of(&own->seen, item))
             continue;
         origin = origin_of(probe, executed, item);
         all = all && origin != NOT_KNOWN_YET;
         /* what cannot be noted now counts as data until the next probe */
         if (origin != NOT_KNOWN_YET &&
-            sort(session, own, executed, item, &probe->place, origin == PASSED, err) != ERR_OK) {
+            classify_own_gtid(session, own, executed, item, &probe->place, origin == PASSED, err) != ERR_OK) {
             code = err->code == ERR_IO ? ERR_IO : ERR_OK;
             all = false;
         }
@@ -361,8 +363,8 @@ enum error_code mariadb_sort_own(struct session *session, struct mariadb_own *ow
     mariadb_leave_out(&own->unchanged, executed);
     /* Nobody has watched this replica's log until now: any transaction of its own may have taken a number. */
     for (unsigned i = 0; i < executed->count && !watched && probe->closed && probe->replica->configured; i++)
-        if (is_own(probe, &executed->items[i]))
-            suspect(own, &executed->items[i], executed->items[i].sequence);
+        if (is_own_gtid(probe, &executed->items[i]))
+            note_suspect(own, &executed->items[i], executed->items[i].sequence);
     keep_suspects(&own->passed, executed);
     return ERR_OK;
 }

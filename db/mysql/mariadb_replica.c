@@ -251,7 +251,7 @@ static enum error_code change_source(struct adapter *adapter, struct session *se
 
 /* A replica never waits for acknowledgements of what it applies: its applier would hang without a replica of
  * its own. */
-static enum error_code set_up(struct session *session, struct error *err)
+static enum error_code set_up_replica(struct session *session, struct error *err)
 {
     TRY(mariadb_rule(session, 0, err));
     TRY(session_run(session, STATEMENT_STRICT_ON, NO_ARGUMENTS, err));
@@ -329,7 +329,7 @@ enum error_code mariadb_follow(struct adapter *adapter, struct adapter_call *cal
         return sql_refuse_other(&status, &mariadb_words, err);
     if (well)
         return start_applier(adapter, session, &status, err);
-    TRY(set_up(session, err));
+    TRY(set_up_replica(session, err));
     /* With both threads stopped there is nothing left to save, unless this node is counted on for it: what
      * was not applied comes again from the new source. */
     if (status.configured && (status.receiver_runs || status.applying || counted_on)) {

@@ -74,7 +74,7 @@ bool mariadb_commits_wait(struct session *session)
 }
 
 /* Off, and nobody waits any more. */
-static enum error_code release_all(struct session *session, struct error *err)
+static enum error_code release_waiting_commits(struct session *session, struct error *err)
 {
     uint64_t until_us = clock_now_us() + RELEASE_US;
     struct semi_sync_status status;
@@ -94,7 +94,7 @@ static enum error_code release_all(struct session *session, struct error *err)
 
 /* Commits wait, but a manual setting exempts them without replicas, shows them early, or times out. Releases
  * none. */
-static enum error_code repair(struct session *session, struct rule *rule, struct error *err)
+static enum error_code repair_rule(struct session *session, struct rule *rule, struct error *err)
 {
     if (!rule->after_sync)
         TRY(session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err));
@@ -126,10 +126,10 @@ enum error_code mariadb_rule(struct session *session, unsigned acks, struct erro
     if (acks == 0)
         TRY(mariadb_senders_stuck(session, &stuck, err));
     if (acks == 1 && commits_wait(&rule) && !in_force(&rule, acks))
-        TRY(repair(session, &rule, err));
+        TRY(repair_rule(session, &rule, err));
     if (in_force(&rule, acks) && !stuck)
         return ERR_OK;
-    TRY(release_all(session, err));
+    TRY(release_waiting_commits(session, err));
     if (!rule.after_sync)
         TRY(session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err));
     TRY(session_run(session, STATEMENT_RULE_TIMEOUT, ARGUMENTS(acks ? RULE_TIMEOUT_MS : RULE_NO_TIMEOUT_MS),

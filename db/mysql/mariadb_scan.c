@@ -19,7 +19,7 @@ static const char *after_word(const char *text, const char *word)
 }
 
 /* Blanks and comments; not those that a server executes. */
-static const char *skip(const char *text)
+static const char *skip_blanks_and_comments(const char *text)
 {
     for (;;) {
         const char *end = NULL;
@@ -49,13 +49,14 @@ bool mariadb_changes_no_data(const char *statement)
             return false;
         statement += 3;
     }
-    statement = skip(statement);
+    statement = skip_blanks_and_comments(statement);
     if (after_word(statement, "FLUSH"))
         return true;
     for (size_t i = 0; i < sizeof on_tables / sizeof on_tables[0]; i++) {
         rest = after_word(statement, on_tables[i]);
         if (rest) /* ANALYZE UPDATE ... updates */
-            return after_word(skip(rest), "TABLE") || after_word(skip(rest), "TABLES");
+            return after_word(skip_blanks_and_comments(rest), "TABLE") ||
+                   after_word(skip_blanks_and_comments(rest), "TABLES");
     }
     return false;
 }

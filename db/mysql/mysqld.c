@@ -306,7 +306,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     return sql_probe_open_rows(adapter, probed, err);
 }
 
-static enum error_code unlogged(struct session *session, bool off, struct error *err)
+static enum error_code set_unlogged(struct session *session, bool off, struct error *err)
 {
     return session_run(session, off ? STATEMENT_LOG_OFF : STATEMENT_LOG_ON, NO_ARGUMENTS, err);
 }
@@ -323,12 +323,12 @@ static const struct sql_kind kind = {
     .suspend_rule = mysqld_suspend_rule,
     .read_only = mysqld_read_only,
     .writable = mysqld_writable,
-    .unlogged = unlogged,
+    .unlogged = set_unlogged,
     .try_locks = mysqld_try_locks,
     .admit = mysqld_admit,
 };
 
-static struct adapter *create(const struct db_settings *settings)
+static struct adapter *create_adapter(const struct db_settings *settings)
 {
     return sql_create(&kind, settings);
 }
@@ -336,7 +336,7 @@ static struct adapter *create(const struct db_settings *settings)
 const struct adapter_kind adapter_mysql = {
     .name = "mysql",
     SQL_ADAPTER_MEMBERS,
-    .create = create,
+    .create = create_adapter,
     .probe = run_probe,
     .ask_log = mysqld_ask_log,
     .write_closed = mysqld_write_closed,

@@ -32,7 +32,7 @@ static enum error_code send_read_only(struct session *session, uint64_t deadline
     return session_send(session, STATEMENT_READ_ONLY_ON, ARGUMENTS(limit), err);
 }
 
-static enum error_code confirm(struct session *session, struct error *err)
+static enum error_code confirm_read_only(struct session *session, struct error *err)
 {
     bool read_only;
 
@@ -53,7 +53,7 @@ enum error_code mysqld_read_only(struct adapter *adapter, struct session *sessio
     TRY(send_read_only(session, deadline_us, err));
     if (session_answered(session, deadline_us)) {
         TRY(session_finish(session, STATEMENT_READ_ONLY_ON, err));
-        return confirm(session, err);
+        return confirm_read_only(session, err);
     }
     /* Given up: the statement ends with its session, which is seen gone. */
     session_close(session);
@@ -95,7 +95,7 @@ enum error_code mysqld_admit(struct adapter *adapter, struct session *session, b
 
 /* ---- the fence ---- */
 
-static enum error_code connect_both(struct adapter *adapter, struct error *err)
+static enum error_code connect_fence_and_sweep(struct adapter *adapter, struct error *err)
 {
     TRY(session_connect(&adapter->sessions[CONN_FENCE], err));
     return session_connect(&adapter->sessions[CONN_SWEEP], err);
@@ -109,7 +109,7 @@ enum error_code mysqld_prepare_fence(struct adapter *adapter, struct error *err)
     for (size_t i = 0; i < sizeof conns / sizeof conns[0]; i++)
         if (session_is_outdated(&adapter->sessions[conns[i]]))
             session_close(&adapter->sessions[conns[i]]);
-    TRY(connect_both(adapter, err));
+    TRY(connect_fence_and_sweep(adapter, err));
     /* an idle one may have been cut by somebody */
     for (size_t i = 0; i < sizeof conns / sizeof conns[0]; i++) {
         struct session *session = &adapter->sessions[conns[i]];
@@ -139,7 +139,7 @@ static enum error_code close_and_sweep(struct adapter *adapter, uint64_t deadlin
     }
     if (code == ERR_OK)
         code = session_finish(session, STATEMENT_READ_ONLY_ON, err);
-    return code == ERR_OK ? confirm(session, err) : code;
+    return code == ERR_OK ? confirm_read_only(session, err) : code;
 }
 
 enum error_code mysqld_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
@@ -149,7 +149,7 @@ enum error_code mysqld_fence(struct adapter *adapter, uint64_t deadline_us, stru
     enum error_code code;
 
     for (;;) {
-        code = connect_both(adapter, err);
+        code = connect_fence_and_sweep(adapter, err);
         if (code == ERR_OK)
             code = close_and_sweep(adapter, deadline_us, err);
         /* connections that were cut while idle are worth one more try */

@@ -17,7 +17,7 @@
 #define HEARTBEAT_WRITE_AGAIN_US 1000000
 
 /* Closes those that have been answered; a free one, or NULL. */
-static struct session *settle(struct adapter *adapter)
+static struct session *find_free_session(struct adapter *adapter)
 {
     struct session *free_one = NULL;
     struct error ignored;
@@ -38,7 +38,7 @@ void mysqld_heartbeat_write(struct adapter *adapter, const struct probe_result *
                             const struct position *committed)
 {
     struct mysqld_heartbeat_writes *heartbeat_writes = &adapter->heartbeat_writes;
-    struct session *session = settle(adapter);
+    struct session *session = find_free_session(adapter);
     uint64_t now_us = clock_now_us();
     struct error ignored;
     int number;

@@ -37,7 +37,8 @@ static enum error_code try_backup_lock(struct session *session, bool *held, stru
     return code == ERR_IO ? code : ERR_OK;
 }
 
-static enum error_code try_all(struct session *session, bool closed, const char **lock, struct error *err)
+static enum error_code try_each_lock(struct session *session, bool closed, const char **lock,
+                                     struct error *err)
 {
     bool held = true;
     enum error_code code = ERR_OK;
@@ -66,7 +67,7 @@ enum error_code mysqld_try_locks(struct session *session, bool closed, const cha
 
     *lock = NULL;
     if (code == ERR_OK)
-        code = try_all(session, closed, lock, err);
+        code = try_each_lock(session, closed, lock, err);
     return code == ERR_OK ? session_run(session, STATEMENT_LOCK_TIMEOUT, ARGUMENTS(SQL_LOCK_TIMEOUT_S), err)
                           : code;
 }

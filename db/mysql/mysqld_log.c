@@ -56,7 +56,7 @@ static enum error_code ask_files(struct session *session, struct files *files, s
     return session_ask_rows(session, STATEMENT_LOG_FILES, NO_ARGUMENTS, note_file, files, err);
 }
 
-static bool went_back(const struct files *files)
+static bool numbering_went_back(const struct files *files)
 {
     return files->in_use[0] && files->number <= files->highest;
 }
@@ -95,8 +95,8 @@ static enum error_code begin_files(struct session *session, struct files *files,
 }
 
 /* With the rule kept as it is by everybody else. */
-static enum error_code repair(struct adapter *adapter, struct session *session, struct files *files,
-                              struct error *err)
+static enum error_code repair_numbering(struct adapter *adapter, struct session *session, struct files *files,
+                                        struct error *err)
 {
     char before[FILE_BYTES];
     struct error ignored;
@@ -105,7 +105,7 @@ static enum error_code repair(struct adapter *adapter, struct session *session, 
 
     TRY(session_ask_number(session, STATEMENT_RULE_ASK, NO_ARGUMENTS, &enabled, err));
     TRY(session_ask_number(session, STATEMENT_CLOSED_ASK, NO_ARGUMENTS, &closed, err));
-    if (enabled && !closed && !went_back(files))
+    if (enabled && !closed && !numbering_went_back(files))
         return error_set(err, ERR_BUSY,
                          "commits are waiting for a replica, which still receives what is written to %s",
                          files->in_use);
@@ -137,11 +137,11 @@ enum error_code mysqld_housekeeping(struct adapter *adapter, struct error *err)
     if (code == ERR_OK)
         code = ask_files(session, &files, err);
     if (code == ERR_OK)
-        wrong = went_back(&files) || is_gone(adapter->settings, files.in_use);
+        wrong = numbering_went_back(&files) || is_gone(adapter->settings, files.in_use);
     if (wrong && mysqld_keep_rule(true, err) == ERR_OK) {
-        code = repair(adapter, session, &files, err);
+        code = repair_numbering(adapter, session, &files, err);
         mysqld_keep_rule(false, NULL);
-        wrong = code != ERR_OK || went_back(&files);
+        wrong = code != ERR_OK || numbering_went_back(&files);
     }
     atomic_store(&adapter->log_is_gone, wrong);
     session_close(session); /* a slot less that is taken */

@@ -279,8 +279,8 @@ static bool is_to_fetch_again(const struct db_order *order, const struct replica
            (!status->receiver_runs || status->applier_errno == SESSION_ERRNO_RELAY_LOG_UNREADABLE_MYSQL);
 }
 
-static enum error_code fetch_again(struct adapter *adapter, struct session *session,
-                                   const struct target *target, struct error *err)
+static enum error_code refetch_relay_log(struct adapter *adapter, struct session *session,
+                                         const struct target *target, struct error *err)
 {
     enum error_code code = begin_to_follow(adapter, session, target, err);
 
@@ -291,8 +291,9 @@ static enum error_code fetch_again(struct adapter *adapter, struct session *sess
     return code;
 }
 
-static enum error_code point_to(struct adapter *adapter, struct session *session, struct adapter_call *call,
-                                struct replica_status *status, const struct target *target, struct error *err)
+static enum error_code point_to_source(struct adapter *adapter, struct session *session,
+                                       struct adapter_call *call, struct replica_status *status,
+                                       const struct target *target, struct error *err)
 {
     enum error_code code;
 
@@ -362,7 +363,7 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
     }
     if (is_to_fetch_again(order, &status)) {
         log_notice("its relay log was not synced, and nothing in it is needed: fetching it again");
-        return fetch_again(adapter, session, &target, err);
+        return refetch_relay_log(adapter, session, &target, err);
     }
-    return point_to(adapter, session, call, &status, &target, err);
+    return point_to_source(adapter, session, call, &status, &target, err);
 }

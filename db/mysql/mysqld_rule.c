@@ -106,8 +106,8 @@ static bool commits_wait(const struct mysqld_rule *rule)
 
 /* Commits wait, but a manual setting exempts them without replicas, shows them early, times out, or changes
  * the count. Releases none. */
-static enum error_code repair(struct session *session, const struct mysqld_rule *rule, unsigned acks,
-                              const char *count, struct error *err)
+static enum error_code repair_rule(struct session *session, const struct mysqld_rule *rule, unsigned acks,
+                                   const char *count, struct error *err)
 {
     if (!rule->after_sync)
         TRY(session_run(session, STATEMENT_RULE_WAIT_POINT, NO_ARGUMENTS, err));
@@ -149,7 +149,7 @@ static enum error_code set_rule(struct session *session, unsigned acks, struct e
     if (acks == 0)
         return rule.enabled ? session_run(session, STATEMENT_SEMI_SYNC_OFF, NO_ARGUMENTS, err) : ERR_OK;
     if (commits_wait(&rule))
-        TRY(repair(session, &rule, acks, count, err));
+        TRY(repair_rule(session, &rule, acks, count, err));
     else
         TRY(raise_from_none(session, &rule, count, err));
     TRY(ask_rule(session, &rule, err));

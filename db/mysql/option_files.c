@@ -70,7 +70,7 @@ static void read_name(const char *option, char name[NAME_BYTES])
     name[i] = '\0';
 }
 
-static const char *after(const char *text, const char *prefix)
+static const char *without_prefix(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
 }
@@ -86,7 +86,10 @@ static bool has_word(const struct text *words, const char *word, size_t length)
 /* A plugin's options begin with its name; those of MySQL's components have a dot. */
 static bool may_be_a_plugins(const struct trial *trial, const char *name)
 {
-    name = after(after(after(after(after(name, "skip_"), "disable_"), "enable_"), "maximum_"), "plugin_");
+    name = without_prefix(
+        without_prefix(without_prefix(without_prefix(without_prefix(name, "skip_"), "disable_"), "enable_"),
+                       "maximum_"),
+        "plugin_");
     for (size_t i = 1; i <= strlen(name); i++)
         if ((name[i] == '_' || !name[i]) && has_word(&trial->plugins, name, i))
             return true;
@@ -111,7 +114,7 @@ static void note_libraries(struct trial *trial, char *list)
     for (char *rest, *item = strtok_r(list, ";:,", &rest); item; item = strtok_r(NULL, ";:,", &rest)) {
         item = strchr(item, '=') ? strchr(item, '=') + 1 : item;
         trial->loads_more |= !has_word(&trial->libraries, item, strcspn(item, ".")) &&
-                             after(item, "mha4rdb_guard") == item; /* which has no options */
+                             without_prefix(item, "mha4rdb_guard") == item; /* which has no options */
     }
 }
 
@@ -128,7 +131,7 @@ static bool name_files(const struct server_program *program, const char **argv, 
     const char *const *argument = program->arguments;
 
     *argv++ = program->path;
-    for (; *argument && after(*argument, "--defaults-") != *argument; argument++) {
+    for (; *argument && without_prefix(*argument, "--defaults-") != *argument; argument++) {
         const char *file = strstr(*argument, "file=");
         if (file && file[strlen("file=")] != '/') {
             error_set(err, ERR_INVALID, "the server was started with a relative path: %.200s", *argument);
@@ -163,7 +166,7 @@ static void copy_option(struct trial *trial, char *option, struct text *file)
     const char *plain;
 
     read_name(option, name);
-    plain = after(name, "loose_");
+    plain = without_prefix(name, "loose_");
     if (plain != name)
         text_add(&trial->optional, " %s ", plain);
     if (value && strstr(plain, "plugin_load"))
@@ -226,8 +229,8 @@ static void judge_line(const struct trial *trial, const char *line)
     if (unknown) {
         const char *plain;
 
-        read_name(after(strchr(unknown, '\'') + 1, "--"), name);
-        plain = after(name, "loose_");
+        read_name(without_prefix(strchr(unknown, '\'') + 1, "--"), name);
+        plain = without_prefix(name, "loose_");
         if (!has_word(&trial->optional, plain, strlen(plain)) && !may_be_a_plugins(trial, plain)) {
             snprintf(last.name, sizeof last.name, "%s", plain);
             snprintf(last.problem, sizeof last.problem, "unknown option %s", plain);
@@ -258,8 +261,8 @@ static bool judge_options(struct trial *trial, bool mariadb, struct adapter_call
 
 /* ---- all of it ---- */
 
-static enum error_code judge(struct trial *trial, bool parsed, struct session *session,
-                             struct adapter_call *call, struct error *err)
+static enum error_code judge_trial(struct trial *trial, bool parsed, struct session *session,
+                                   struct adapter_call *call, struct error *err)
 {
     uint64_t of = trial->program.changed_s << 32 | crc32c(0, trial->printed.data, trial->printed.size);
     enum error_code code;
@@ -285,7 +288,7 @@ static enum error_code judge(struct trial *trial, bool parsed, struct session *s
     return code;
 }
 
-static void report(bool fatal, struct findings *out)
+static void report_bad_option(bool fatal, struct findings *out)
 {
     char remedy[REMEDY_BYTES] = "correct that option file";
 
@@ -316,9 +319,9 @@ enum error_code option_files_check(struct session *session, struct adapter_call 
     if (ran && parsed && code == ERR_OK && !request->regular)
         code = sql_check_pending(session, trial.printed.data, out, err);
     if (ran && code == ERR_OK)
-        code = judge(&trial, parsed, session, call, err);
+        code = judge_trial(&trial, parsed, session, call, err);
     if (code == ERR_OK && ran && last.problem[0])
-        report(fatal, out);
+        report_bad_option(fatal, out);
     else if (code == ERR_OK && !trial.passed)
         finding_add(out, FOUND(FINDING_OPTION_FILES_NOT_CHECKED),
                     "remove that cause, or check the option files yourself before the server's next restart",

@@ -64,7 +64,7 @@ static enum error_code check_kind(struct query *sql, const struct db_settings *s
 }
 
 /* Whatever the server's settings allow the sessions of its clients: these wait, and read for long. */
-static enum error_code set_up(struct query *sql, struct error *err)
+static enum error_code set_up_session(struct query *sql, struct error *err)
 {
     enum error_code code = query_run(
         sql, err,
@@ -90,7 +90,7 @@ enum error_code query_connect_own(struct query *sql, const struct db_settings *s
         return connect_failed(sql, mysql, settings->user, settings->socket, err);
     sql->mysql = mysql;
     TRY(check_kind(sql, settings, err));
-    return set_up(sql, err);
+    return set_up_session(sql, err);
 }
 
 void query_other_user(const struct db_settings *settings, char *out, size_t size)
@@ -123,7 +123,7 @@ enum error_code query_connect_other(struct query *sql, const struct db_settings 
     }
     sql->mysql = mysql;
     TRY(check_kind(sql, settings, err));
-    return set_up(sql, err);
+    return set_up_session(sql, err);
 }
 
 int query_socket(const struct query *sql)
@@ -155,7 +155,7 @@ bool query_is_connected(const struct query *sql)
     return sql->mysql != NULL;
 }
 
-static enum error_code failed(struct query *sql, struct error *err)
+static enum error_code query_error(struct query *sql, struct error *err)
 {
     unsigned number = mysql_errno(sql->mysql);
     bool lost = number == 0 || (number >= CR_MIN_ERROR && number <= CR_MAX_ERROR) || number >= 5000 ||
@@ -166,8 +166,8 @@ static enum error_code failed(struct query *sql, struct error *err)
                      number);
 }
 
-static enum error_code ask(struct query *sql, bool stream, MYSQL_RES **out, struct error *err,
-                           const char *format, va_list arguments)
+static enum error_code send_query(struct query *sql, bool stream, MYSQL_RES **out, struct error *err,
+                                  const char *format, va_list arguments)
 {
     char text[QUERY_TEXT_BYTES];
     int n = vsnprintf(text, sizeof text, format, arguments);
@@ -177,10 +177,10 @@ static enum error_code ask(struct query *sql, bool stream, MYSQL_RES **out, stru
     if (n < 0 || (size_t)n >= sizeof text)
         return error_set(err, ERR_INVALID, "a statement is too long");
     if (mysql_real_query(sql->mysql, text, (unsigned long)n) != 0)
-        return failed(sql, err);
+        return query_error(sql, err);
     *out = stream ? mysql_use_result(sql->mysql) : mysql_store_result(sql->mysql);
     if (!*out && mysql_field_count(sql->mysql) != 0)
-        return failed(sql, err);
+        return query_error(sql, err);
     return ERR_OK;
 }
 
@@ -191,7 +191,7 @@ enum error_code query_ask(struct query *sql, bool stream, MYSQL_RES **out, struc
     enum error_code code;
 
     va_start(arguments, format);
-    code = ask(sql, stream, out, err, format, arguments);
+    code = send_query(sql, stream, out, err, format, arguments);
     va_end(arguments);
     return code;
 }
@@ -203,7 +203,7 @@ enum error_code query_run(struct query *sql, struct error *err, const char *form
     enum error_code code;
 
     va_start(arguments, format);
-    code = ask(sql, false, &result, err, format, arguments);
+    code = send_query(sql, false, &result, err, format, arguments);
     va_end(arguments);
     mysql_free_result(result);
     return code;
@@ -219,7 +219,7 @@ enum error_code query_text(struct query *sql, char *out, size_t size, struct err
 
     out[0] = '\0';
     va_start(arguments, format);
-    code = ask(sql, false, &result, err, format, arguments);
+    code = send_query(sql, false, &result, err, format, arguments);
     va_end(arguments);
     if (code != ERR_OK || !result)
         return code;

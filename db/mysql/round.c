@@ -16,7 +16,7 @@ void round_note(struct round *round, const char *question)
     questions->text[questions->used] = '\0';
 }
 
-static bool is(const struct round_questions *questions, unsigned i, const char *question)
+static bool question_is(const struct round_questions *questions, unsigned i, const char *question)
 {
     size_t end = i + 1 < questions->count ? questions->begin[i + 1] : questions->used;
     size_t length = end - questions->begin[i] - 1;
@@ -47,7 +47,7 @@ int round_read(struct round *round, MYSQL *mysql)
     return failed;
 }
 
-static void pass_over(struct round *round, MYSQL *mysql)
+static void skip_result(struct round *round, MYSQL *mysql)
 {
     MYSQL_RES *result = round_read(round, mysql) == 0 ? mysql_store_result(mysql) : NULL;
 
@@ -58,19 +58,19 @@ bool round_has(struct round *round, MYSQL *mysql, const char *question)
 {
     unsigned i = round->next;
 
-    while (i < round->sent.count && !is(&round->sent, i, question))
+    while (i < round->sent.count && !question_is(&round->sent, i, question))
         i++;
     if (i == round->sent.count)
         return false;
     while (round->next < i)
-        pass_over(round, mysql);
+        skip_result(round, mysql);
     return round->next == i;
 }
 
 void round_end(struct round *round, MYSQL *mysql)
 {
     while (round->next < round->sent.count)
-        pass_over(round, mysql);
+        skip_result(round, mysql);
 }
 
 void round_forget(struct round *round)

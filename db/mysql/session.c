@@ -240,8 +240,8 @@ enum error_code session_try_connect(struct session *session, struct error *err)
 }
 
 /* Puts the arguments into the statement's text; false: it does not fit. */
-static bool compose(struct session *session, const char *text, const char *const *arguments, char *out,
-                    size_t size)
+static bool fill_in_arguments(struct session *session, const char *text, const char *const *arguments,
+                              char *out, size_t size)
 {
     size_t used = 0, count = 0;
     bool moved = atomic_load(&session->list->processlist_moved);
@@ -304,7 +304,7 @@ bool session_timed_out(const struct session *session)
            number == SESSION_ERRNO_STATEMENT_TIMEOUT_MYSQL || number == SESSION_ERRNO_ACL_LOCK_MYSQL;
 }
 
-static enum error_code failed(struct session *session, enum statement statement, struct error *err)
+static enum error_code statement_error(struct session *session, enum statement statement, struct error *err)
 {
     unsigned number = mysql_errno(session->mysql);
     const char *text = text_of(session, statement); /* without its arguments: one may be a password */
@@ -329,8 +329,8 @@ static enum error_code failed(struct session *session, enum statement statement,
 }
 
 /* `text` has room for STATEMENT_BYTES. */
-static enum error_code put(struct session *session, enum statement statement, const char *const *arguments,
-                           char *text, struct error *err)
+static enum error_code compose_statement(struct session *session, enum statement statement,
+                                         const char *const *arguments, char *text, struct error *err)
 {
     const char *pattern = text_of(session, statement);
 
@@ -339,7 +339,7 @@ static enum error_code put(struct session *session, enum statement statement, co
         return error_set(err, ERR_IO, "not connected to the server");
     if (!pattern)
         return error_set(err, ERR_INVALID, "this kind of server does not support the statement");
-    if (!compose(session, pattern, arguments, text, STATEMENT_BYTES))
+    if (!fill_in_arguments(session, pattern, arguments, text, STATEMENT_BYTES))
         return error_set(err, ERR_INVALID, "a statement is too long");
     return ERR_OK;
 }
@@ -349,8 +349,9 @@ static enum error_code send_text(struct session *session, enum statement stateme
 {
     if (session->round)
         round_end(session->round, session->mysql);
-    return mysql_send_query(session->mysql, text, strlen(text)) == 0 ? ERR_OK
-                                                                     : failed(session, statement, err);
+    return mysql_send_query(session->mysql, text, strlen(text)) == 0
+               ? ERR_OK
+               : statement_error(session, statement, err);
 }
 
 enum error_code session_send(struct session *session, enum statement statement, const char *const *arguments,
@@ -358,7 +359,7 @@ enum error_code session_send(struct session *session, enum statement statement, 
 {
     char text[STATEMENT_BYTES];
 
-    TRY(put(session, statement, arguments, text, err));
+    TRY(compose_statement(session, statement, arguments, text, err));
     return send_text(session, statement, text, err);
 }
 
@@ -385,10 +386,10 @@ static enum error_code take_answer(struct session *session, enum statement state
         return error_set(err, ERR_IO, "not connected to the server");
     if ((of_round ? round_read(session->round, session->mysql) : mysql_read_query_result(session->mysql)) !=
         0)
-        return failed(session, statement, err);
+        return statement_error(session, statement, err);
     *out = mysql_store_result(session->mysql);
     if (!*out && mysql_field_count(session->mysql) != 0)
-        return failed(session, statement, err);
+        return statement_error(session, statement, err);
     return ERR_OK;
 }
 
@@ -428,7 +429,7 @@ enum error_code session_ask(struct session *session, enum statement statement, c
 {
     char text[STATEMENT_BYTES];
     bool moved = atomic_load(&session->list->processlist_moved), of_round = false;
-    enum error_code code = put(session, statement, arguments, text, err);
+    enum error_code code = compose_statement(session, statement, arguments, text, err);
 
     *out = NULL;
     if (code == ERR_OK && session->round)

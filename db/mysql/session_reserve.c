@@ -147,7 +147,7 @@ static void ask_holdup(struct session *helper, const char *id, char *state, size
         state[0] = '\0';
 }
 
-static void cancel(struct sessions *list, const char *id)
+static void cancel_query(struct sessions *list, const char *id)
 {
     struct error ignored;
 
@@ -173,11 +173,11 @@ enum error_code session_run_giving_way(struct session *session, enum statement s
         held = state[0] ? held + 1 : 0;
     }
     if (held == HELD_POLLS)
-        cancel(list, id);
+        cancel_query(list, id);
     code = session_finish(session, statement, err);
     /* Interrupted, it would go on waiting in the server, and a fence's read_only behind it. */
     if (code == ERR_IO)
-        cancel(list, id);
+        cancel_query(list, id);
     return (code == ERR_REFUSED || code == ERR_TIMEOUT) && held == HELD_POLLS
                ? error_set(err, ERR_TIMEOUT, "%s", state)
                : code;

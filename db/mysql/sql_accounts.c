@@ -188,7 +188,7 @@ struct wanted {
     char host[HOST_BYTES]; /* of one of those */
 };
 
-static void compare(void *context, const struct account *account)
+static void compare_account(void *context, const struct account *account)
 {
     struct wanted *wanted = context;
 
@@ -352,7 +352,7 @@ static enum error_code set_locked(struct adapter *adapter, struct session *sessi
 {
     for (unsigned i = 0; i < HOSTS_MAX; i++) {
         struct wanted wanted = {.user = user, .locked = locked};
-        TRY(visit_accounts(adapter, session, compare, &wanted, err));
+        TRY(visit_accounts(adapter, session, compare_account, &wanted, err));
         if ((wanted.seen == 0 || wanted.half_made) && !locked) {
             TRY(make_account(adapter, session, user, err));
             continue;

@@ -44,7 +44,7 @@ static void read_note(struct sql_brake *brake, const char *path)
 }
 
 /* Takes those of the server's values that are not ours for the operator's. true: that is news. */
-static bool learn_own(struct sql_brake *brake, const uint64_t found[BRAKE_VARIABLES])
+static bool learn_own_values(struct sql_brake *brake, const uint64_t found[BRAKE_VARIABLES])
 {
     bool news = !brake->noted;
 
@@ -71,8 +71,8 @@ static enum error_code write_note(struct sql_brake *brake, const char *path, str
 }
 
 /* Unless somebody has changed it since it was found. */
-static enum error_code swap(struct adapter *adapter, int variable, const uint64_t found[BRAKE_VARIABLES],
-                            uint64_t value, struct error *err)
+static enum error_code swap_variable(struct adapter *adapter, int variable,
+                                     const uint64_t found[BRAKE_VARIABLES], uint64_t value, struct error *err)
 {
     char from[NUMBER_BYTES], to[NUMBER_BYTES];
 
@@ -85,25 +85,25 @@ static enum error_code swap(struct adapter *adapter, int variable, const uint64_
 }
 
 /* The count last, and first in a release: with MariaDB's default delay it would hold commits for 100 ms. */
-static enum error_code engage(struct adapter *adapter, const uint64_t found[BRAKE_VARIABLES],
-                              uint64_t delay_us, struct error *err)
+static enum error_code engage_brake(struct adapter *adapter, const uint64_t found[BRAKE_VARIABLES],
+                                    uint64_t delay_us, struct error *err)
 {
     const struct sql_brake *brake = &adapter->brake;
     bool always_waits = !adapter->settings->kind->mariadb && brake->own[BRAKE_COUNT] == 0;
 
     if (always_waits && brake->own[BRAKE_DELAY] > delay_us) /* writers are not to get faster */
         delay_us = brake->own[BRAKE_DELAY];
-    TRY(swap(adapter, BRAKE_DELAY, found, delay_us / 100 * 100 + MARK, err));
-    return swap(adapter, BRAKE_COUNT, found, COUNT_NEVER_REACHED, err);
+    TRY(swap_variable(adapter, BRAKE_DELAY, found, delay_us / 100 * 100 + MARK, err));
+    return swap_variable(adapter, BRAKE_COUNT, found, COUNT_NEVER_REACHED, err);
 }
 
-static enum error_code release(struct adapter *adapter, const uint64_t found[BRAKE_VARIABLES],
-                               const char *path, struct error *err)
+static enum error_code release_brake(struct adapter *adapter, const uint64_t found[BRAKE_VARIABLES],
+                                     const char *path, struct error *err)
 {
     struct sql_brake *brake = &adapter->brake;
 
-    TRY(swap(adapter, BRAKE_COUNT, found, brake->own[BRAKE_COUNT], err));
-    TRY(swap(adapter, BRAKE_DELAY, found, brake->own[BRAKE_DELAY], err));
+    TRY(swap_variable(adapter, BRAKE_COUNT, found, brake->own[BRAKE_COUNT], err));
+    TRY(swap_variable(adapter, BRAKE_DELAY, found, brake->own[BRAKE_DELAY], err));
     unlink(path);
     brake->noted = false;
     session_close(&adapter->sessions[CONN_BRAKE]);
@@ -139,9 +139,9 @@ enum error_code sql_brake(struct adapter *adapter, unsigned delay_us, struct err
     if (!brake->noted && !delay_us)
         return ERR_OK;
     TRY(read_variables(adapter, found, err));
-    if (learn_own(brake, found) && delay_us)
+    if (learn_own_values(brake, found) && delay_us)
         TRY(write_note(brake, path, err));
-    return delay_us ? engage(adapter, found, delay_us, err) : release(adapter, found, path, err);
+    return delay_us ? engage_brake(adapter, found, delay_us, err) : release_brake(adapter, found, path, err);
 }
 
 const char *sql_brake_own_value(struct adapter *adapter, const char *name, const char *value, char *buffer,

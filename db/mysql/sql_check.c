@@ -21,7 +21,7 @@
 
 /* ---- variables ---- */
 
-static bool same(const char *value, const char *wanted)
+static bool values_equal(const char *value, const char *wanted)
 {
     return strcasecmp(value, wanted) == 0 || (strcmp(wanted, "ON") == 0 && strcmp(value, "1") == 0) ||
            (strcmp(wanted, "OFF") == 0 && strcmp(value, "0") == 0);
@@ -46,7 +46,7 @@ static void check_expiry(const char *value, const char *remedy, struct findings 
 void sql_check_wanted(const struct sql_check *kind, const char *name, const char *value, struct findings *out)
 {
     for (const struct sql_wanted *wanted = kind->wanted; wanted->name; wanted++)
-        if (strcasecmp(name, wanted->name) == 0 && !same(value, wanted->value))
+        if (strcasecmp(name, wanted->name) == 0 && !values_equal(value, wanted->value))
             finding_add(out, FOUND(FINDING_SETTING, .subject = wanted->name, .fatal = wanted->fatal),
                         wanted->remedy, "it is %.60s: %s", value, wanted->problem);
     if (strcasecmp(name, "binlog_expire_logs_seconds") == 0)
@@ -376,8 +376,9 @@ static void check_record(const struct sql_check *kind, unsigned long long epoch,
 }
 
 /* The grants first: who lacks one sees less of the rest. */
-static enum error_code check_all(struct adapter *adapter, struct session *session,
-                                 const struct check_request *request, struct findings *out, struct error *err)
+static enum error_code run_all_checks(struct adapter *adapter, struct session *session,
+                                      const struct check_request *request, struct findings *out,
+                                      struct error *err)
 {
     const struct sql_check *kind = adapter->sql->check;
     enum error_code code = sql_check_grants(adapter, session, true, out, err);
@@ -428,7 +429,7 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
             code = adapter->sql->check->run(adapter, session, request, &is_source, out, err);
         else
             code = request->switchover ? check_switchover(adapter, session, &is_source, out, err)
-                                       : check_all(adapter, session, request, out, err);
+                                       : run_all_checks(adapter, session, request, out, err);
         if (code == ERR_OK && !request->regular)
             code = sql_report_settings(session, request->facts, err);
         /* A switchover does not restart its source, and leaving such a server is the safe move. */

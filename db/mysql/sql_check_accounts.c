@@ -11,7 +11,7 @@
 /* ---- the agent's own ---- */
 
 /* `grants` is "GRANT A, B C, D ON *.* TO ..." or "GRANT A,B ON *.* TO ..." */
-static bool granted(const char *grants, const char *name)
+static bool is_granted(const char *grants, const char *name)
 {
     const char *end = strstr(grants, " ON *.*");
     size_t length = strlen(name);
@@ -41,11 +41,11 @@ static void note_grant(void *context, MYSQL_ROW row)
     struct grants *grants = context;
     const char *text = row[0] ? row[0] : "";
 
-    grants->all = grants->all || granted(text, "ALL PRIVILEGES");
+    grants->all = grants->all || is_granted(text, "ALL PRIVILEGES");
     grants->own_schema = grants->own_schema || strstr(text, "GRANT ALL PRIVILEGES ON `mha4rdb`.* ");
     for (unsigned i = 0; i < PRIVILEGES_MAX && grants->rights[i].names[0]; i++)
         for (unsigned j = 0; j < 2 && grants->rights[i].names[j]; j++)
-            grants->held[i] = grants->held[i] || granted(text, grants->rights[i].names[j]);
+            grants->held[i] = grants->held[i] || is_granted(text, grants->rights[i].names[j]);
 }
 
 void sql_check_refused(struct adapter *adapter, const struct session *session, struct findings *out)

@@ -128,7 +128,7 @@ bool sql_option_gives(const char *name, const char *in_file, const char *running
 }
 
 /* What follows `word` in an option's name; NULL: it begins otherwise. */
-static const char *after(const char *option, const char *word)
+static const char *after_prefix(const char *option, const char *word)
 {
     for (; *word; option++, word++)
         if ((*option == '-' ? '_' : tolower((unsigned char)*option)) != *word)
@@ -144,11 +144,11 @@ static bool find_option(const char *printed, const char *name, char value[CATALO
     bool found = false;
 
     for (const char *at = printed; (at = strstr(at, "--")); at += 2) {
-        const char *option = after(at, "__loose_") ? after(at, "__loose_") : at + 2,
+        const char *option = after_prefix(at, "__loose_") ? after_prefix(at, "__loose_") : at + 2,
                    *next = strstr(at, " --");
         for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++) {
-            const char *end = after(option, prefixes[i][0]), *last = next ? next : strrchr(at, ' ');
-            if (!last || !end || !(end = after(end, name)) || (*end != '=' && *end != ' '))
+            const char *end = after_prefix(option, prefixes[i][0]), *last = next ? next : strrchr(at, ' ');
+            if (!last || !end || !(end = after_prefix(end, name)) || (*end != '=' && *end != ' '))
                 continue;
             found = *end == ' ' || i == 0;
             if (*end == '=')
@@ -198,7 +198,7 @@ enum error_code sql_check_pending(struct session *session, const char *printed, 
 
 /* ---- how it will start ---- */
 
-static bool turns_on(const char *options, const char *name)
+static bool turns_option_on(const char *options, const char *name)
 {
     char value[CATALOGUE_VALUE_BYTES];
     double number;
@@ -213,12 +213,13 @@ static bool ends_with_next_start(const Mha__Finding *finding, const char *files,
     char ignored[CATALOGUE_VALUE_BYTES];
 
     if (finding_is(finding->name, FINDING_BOOTS_WRITABLE)) {
-        if (!turns_on(all, "read_only"))
+        if (!turns_option_on(all, "read_only"))
             return false;
     } else if (strcmp(name, "skip_slave_start") != 0 && strcmp(name, "skip_replica_start") != 0) {
         return false;
     }
-    return turns_on(files, name) && turns_on(all, name) && !find_option(all, "init_file", ignored);
+    return turns_option_on(files, name) && turns_option_on(all, name) &&
+           !find_option(all, "init_file", ignored);
 }
 
 /* Only a warning: a file that the agent cannot read may have it. */
@@ -245,7 +246,7 @@ static void check_tls_files(enum catalogue_server server, const char *all, struc
     const bool stops = server == CATALOGUE_MARIADB;
     char path[CATALOGUE_VALUE_BYTES];
 
-    if (find_option(all, "ssl", path) && !turns_on(all, "ssl"))
+    if (find_option(all, "ssl", path) && !turns_option_on(all, "ssl"))
         return;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (find_option(all, names[i], path) && path[0] == '/' && access(path, F_OK) != 0 &&

@@ -109,8 +109,8 @@ static bool does_harm(const struct harm *harm, const char *value)
     return false;
 }
 
-static void report(enum catalogue_server server, const struct harm *harm, const char *value,
-                   struct findings *out)
+static void report_harm(enum catalogue_server server, const struct harm *harm, const char *value,
+                        struct findings *out)
 {
     const char *name = harm->name, *good = harm->good[0] ? harm->good : "''";
     bool statements = harm->test == DIFFERS && !harm->good[0]; /* they may hold a password */
@@ -136,5 +136,5 @@ void sql_check_setting(enum catalogue_server server, const char *name, const cha
     for (size_t i = 0; i < sizeof harms / sizeof harms[0]; i++)
         if ((harms[i].servers & server) && strcasecmp(name, harms[i].name) == 0 &&
             does_harm(&harms[i], value))
-            report(server, &harms[i], value, out);
+            report_harm(server, &harms[i], value, out);
 }

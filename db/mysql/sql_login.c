@@ -47,8 +47,8 @@ enum error_code sql_login(struct adapter *adapter, const char *password, struct 
 
 /* ---- the replicas' ---- */
 
-static enum error_code refuse(const struct adapter *adapter, const char *where, const char *user,
-                              MYSQL *mysql, bool needs_tls, struct error *err)
+static enum error_code explain_refusal(const struct adapter *adapter, const char *where, const char *user,
+                                       MYSQL *mysql, bool needs_tls, struct error *err)
 {
     unsigned number = mysql_errno(mysql);
 
@@ -72,8 +72,8 @@ static enum error_code refuse(const struct adapter *adapter, const char *where, 
 
 /* ERR_REFUSED: that server answers, but not to this account. One that is locked is so on purpose: the
  * acknowledgements of its node do not count there now. */
-static enum error_code try_as(const struct adapter *adapter, const char *host, unsigned port,
-                              const char *user, struct error *err)
+static enum error_code try_account(const struct adapter *adapter, const char *host, unsigned port,
+                                   const char *user, struct error *err)
 {
     MYSQL *mysql = connection_new(DIAL_S, DIAL_S);
     char where[DB_TEXT_BYTES + 16];
@@ -90,8 +90,8 @@ static enum error_code try_as(const struct adapter *adapter, const char *host, u
         (session_answer_to_login(number) != ERR_REFUSED || connection_is_locked_out(number)))
         code = ERR_OK;
     else if (code == ERR_IO)
-        code = refuse(adapter, where, user, mysql,
-                      connection_needs_tls(adapter->settings, host, port, user, DIAL_S), err);
+        code = explain_refusal(adapter, where, user, mysql,
+                               connection_needs_tls(adapter->settings, host, port, user, DIAL_S), err);
     mysql_close(mysql);
     return code;
 }
@@ -105,6 +105,6 @@ enum error_code sql_login_as_replica(struct adapter *adapter, const char *host, 
     db_replication_user(settings, settings->node, own, sizeof own);
     db_replication_user(settings, DB_STANDBY_NAME, standby, sizeof standby);
     if (!standing_by)
-        TRY(try_as(adapter, host, port, own, err));
-    return standing_by || strcmp(own, standby) != 0 ? try_as(adapter, host, port, standby, err) : ERR_OK;
+        TRY(try_account(adapter, host, port, own, err));
+    return standing_by || strcmp(own, standby) != 0 ? try_account(adapter, host, port, standby, err) : ERR_OK;
 }

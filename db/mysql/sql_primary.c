@@ -192,8 +192,8 @@ static enum error_code end_sessions_of_old_server_ids(struct adapter *adapter, s
     return end_clients(adapter, session, clock_now_us() + SWEEP_US, err);
 }
 
-static enum error_code promote(struct adapter *adapter, struct session *session, struct adapter_call *call,
-                               bool read_only, struct error *err)
+static enum error_code promote_server(struct adapter *adapter, struct session *session,
+                                      struct adapter_call *call, bool read_only, struct error *err)
 {
     uint64_t epoch = call->order->epoch;
     unsigned acks = call->order->acks;
@@ -267,13 +267,13 @@ enum error_code sql_promote(struct adapter *adapter, struct adapter_call *call, 
     TRY(sql_is_read_only(session, &read_only, err));
     if (read_only)
         TRY(sql_wait_briefly(session, true, err));
-    code = promote(adapter, session, call, read_only, err);
+    code = promote_server(adapter, session, call, read_only, err);
     if (read_only && clients_hold_it_up(session, code) && sql_stopped(call, &ignored) == ERR_OK) {
         log_warning("killing all client sessions in case one of them is blocking the promotion: %s",
                     err->text);
         code = sql_end_sessions(adapter, session, VICTIMS_CLIENTS, clock_now_us() + SWEEP_US, NULL, err);
         if (code == ERR_OK)
-            code = promote(adapter, session, call, read_only, err);
+            code = promote_server(adapter, session, call, read_only, err);
     }
     if (read_only)
         sql_wait_briefly(session, false, &ignored);

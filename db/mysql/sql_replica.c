@@ -70,7 +70,7 @@ static void note_filter(MYSQL_RES *result, MYSQL_ROW row, struct replica_status 
 }
 
 /* Its name is "" for the one that the agent sets up. */
-static bool is_other(MYSQL_RES *result, MYSQL_ROW row, struct replica_status *out)
+static bool is_other_channel(MYSQL_RES *result, MYSQL_ROW row, struct replica_status *out)
 {
     char name[sizeof out->other], running[32];
 
@@ -133,7 +133,7 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
     if (code != ERR_OK || !result)
         return code;
     while ((row = mysql_fetch_row(result))) {
-        if (is_other(result, row, out))
+        if (is_other_channel(result, row, out))
             continue;
         note_filter(result, row, out);
         out->delay_s = number_column(result, row, "SQL_Delay", NULL);
@@ -203,7 +203,7 @@ enum error_code sql_refuse_other(const struct replica_status *replica, const str
 /* What it stopped over may be over by now: half of an event, of a full disk, that is whole once there is room
  * ("relay log read failure": MariaDB's number, and MySQL's since 8.0); or rows that stayed locked for longer
  * than it tries, by a large transaction that was rolled back. */
-static bool may_go_on(unsigned number)
+static bool is_transient_error(unsigned number)
 {
     return number == 1594 || number == 13121 || number == ER_LOCK_WAIT_TIMEOUT || number == ER_LOCK_DEADLOCK;
 }
@@ -258,7 +258,7 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
     probed->relay_log_applied = replica->relay_log_position;
     probed->applier_delay_s = replica->delay_s;
     probed->applier_failed = !replica->applying && replica->applier_errno;
-    probed->applier_may_go_on = !replica->applying && may_go_on(replica->applier_errno);
+    probed->applier_may_go_on = !replica->applying && is_transient_error(replica->applier_errno);
     if (replica->applier_errno) {
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
         snprintf(probed->trouble, sizeof probed->trouble, "the applier stopped: %s (%u)",

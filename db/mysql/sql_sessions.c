@@ -66,7 +66,7 @@ static bool only_commits(const char *command, const char *state)
 /* Tried on MariaDB 10.11: all sessions in SLEEP wait under one mutex. A KILL that finds it taken by one that
  * is just leaving stands still for 2 s, and so does everybody who connects; KILL USER does so for each of
  * them. */
-static bool sleeps(MYSQL_ROW row)
+static bool is_sleeping(MYSQL_ROW row)
 {
     return row[3] && strcmp(row[3], "User sleep") == 0;
 }
@@ -91,7 +91,7 @@ static bool some_sleep(MYSQL_RES *sessions)
     bool found = false;
 
     while (!found && (row = mysql_fetch_row(sessions)))
-        found = sleeps(row);
+        found = is_sleeping(row);
     mysql_data_seek(sessions, 0);
     return found;
 }
@@ -112,8 +112,8 @@ static bool may_linger(const struct adapter *adapter, MYSQL_ROW row, bool own_ac
            (!own_account || sql_truth(row[4]));
 }
 
-static enum error_code sweep_once(struct adapter *adapter, struct session *session, enum sql_victims victims,
-                                  struct sweep *sweep, struct error *err)
+static enum error_code sweep_sessions(struct adapter *adapter, struct session *session,
+                                      enum sql_victims victims, struct sweep *sweep, struct error *err)
 {
     unsigned long ids[CONN_COUNT], highest = 0;
     bool settled, one_by_one;
@@ -167,7 +167,7 @@ static enum error_code sweep_once(struct adapter *adapter, struct session *sessi
             continue;
         }
         code = kill_session(session, sweep, row[0], user, !own_account && !replication && !one_by_one, err);
-        if (code == ERR_OK && sleeps(row))
+        if (code == ERR_OK && is_sleeping(row))
             code = wait_awake(session, row[0], err);
     }
     mysql_free_result(result);
@@ -183,7 +183,7 @@ enum error_code sql_end_sessions(struct adapter *adapter, struct session *sessio
     uint64_t pause_us = 500;
 
     for (;;) {
-        TRY(sweep_once(adapter, session, victims, &sweep, err));
+        TRY(sweep_sessions(adapter, session, victims, &sweep, err));
         if (sweep.left == 0 && !sweep.unsettled)
             return ERR_OK;
         if (all_dying)

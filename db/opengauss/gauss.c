@@ -20,7 +20,7 @@ static bool open_library(void)
     return PQisthreadsafe();
 }
 
-static struct adapter *create(const struct db_settings *settings)
+static struct adapter *create_adapter(const struct db_settings *settings)
 {
     struct adapter *adapter = calloc(1, sizeof *adapter);
     bool made = true;
@@ -44,17 +44,17 @@ static struct adapter *create(const struct db_settings *settings)
     return adapter;
 }
 
-static void interrupt(struct adapter *adapter, enum adapter_connection conn)
+static void interrupt_connection(struct adapter *adapter, enum adapter_connection conn)
 {
     pg_conns_interrupt(adapter->conns, conn);
 }
 
-static void refuse(struct adapter *adapter, enum adapter_connection conn, bool refused)
+static void refuse_connection(struct adapter *adapter, enum adapter_connection conn, bool refused)
 {
     atomic_store(&adapter->conns[conn].refused, refused);
 }
 
-static void renew(struct adapter *adapter)
+static void renew_connections(struct adapter *adapter)
 {
     pg_conns_renew(adapter->conns);
 }
@@ -162,8 +162,8 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     return ERR_OK;
 }
 
-static enum error_code run_on(struct adapter *adapter, enum adapter_connection conn, const char *statement,
-                              struct error *err)
+static enum error_code run_statement(struct adapter *adapter, enum adapter_connection conn,
+                                     const char *statement, struct error *err)
 {
     struct pg_session *session = &adapter->conns[conn];
 
@@ -179,7 +179,7 @@ static enum error_code write_closed(struct adapter *adapter, struct error *err)
 
 static enum error_code write_logged(struct adapter *adapter, struct error *err)
 {
-    return run_on(adapter, CONN_COMMITS, GAUSS_WAIT "; " GAUSS_WRITE, err);
+    return run_statement(adapter, CONN_COMMITS, GAUSS_WAIT "; " GAUSS_WRITE, err);
 }
 
 static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
@@ -187,13 +187,13 @@ static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
     enum error_code code;
 
     adapter->conns[CONN_FENCE].deadline_us = clock_now_us() + LOGIN_US;
-    code = run_on(adapter, CONN_FENCE, "SELECT 1", err);
-    return code == ERR_IO ? run_on(adapter, CONN_FENCE, "SELECT 1", err) : code;
+    code = run_statement(adapter, CONN_FENCE, "SELECT 1", err);
+    return code == ERR_IO ? run_statement(adapter, CONN_FENCE, "SELECT 1", err) : code;
 }
 
 /* ---- logins ---- */
 
-static enum error_code login(struct adapter *adapter, const char *password, struct error *err)
+static enum error_code try_login(struct adapter *adapter, const char *password, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_LOGIN];
     struct gauss_probe probe;
@@ -224,13 +224,13 @@ static enum error_code set_acknowledging(struct adapter *adapter, struct adapter
 const struct adapter_kind adapter_gauss = {
     .name = "opengauss",
     .open_library = open_library,
-    .create = create,
-    .interrupt = interrupt,
-    .refuse = refuse,
+    .create = create_adapter,
+    .interrupt = interrupt_connection,
+    .refuse = refuse_connection,
     .probe = run_probe,
-    .login = login,
+    .login = try_login,
     .login_as_replica = login_as_replica,
-    .renew = renew,
+    .renew = renew_connections,
     .write_closed = write_closed,
     .write_logged = write_logged,
     .prepare_fence = prepare_fence,

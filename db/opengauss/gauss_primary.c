@@ -167,8 +167,8 @@ enum error_code gauss_open(struct adapter *adapter, struct adapter_call *call, s
 
 /* In a fast shutdown the walsenders end last, once their standbys have flushed everything (walsender.cpp,
  * WalSndLoop). If the target has not, the promotion rule notices. */
-static enum error_code hand_over(struct adapter *adapter, struct adapter_call *call,
-                                 const struct gauss_probe *probe, struct error *err)
+static enum error_code hand_over_to_target(struct adapter *adapter, struct adapter_call *call,
+                                           const struct gauss_probe *probe, struct error *err)
 {
     for (unsigned i = 0; i < probe->sender_count; i++)
         if (probe->senders[i].streams && strcasecmp(probe->senders[i].name, call->order->target) == 0) {
@@ -186,7 +186,7 @@ enum error_code gauss_close(struct adapter *adapter, struct adapter_call *call, 
     if (probe.standby)
         return ERR_OK;
     if (call->order->target[0])
-        return hand_over(adapter, call, &probe, err);
+        return hand_over_to_target(adapter, call, &probe, err);
     if (!gauss_is_closed(&probe)) {
         struct pg_rule rule;
 

@@ -70,12 +70,12 @@ static enum error_code one_row(struct pg_session *session, const char *statement
     return error_set(err, ERR_REFUSED, "unexpected result from the server: %.200s", statement);
 }
 
-static void take(const PGresult *row, int column, char out[GAUSS_WORD_BYTES])
+static void copy_column(const PGresult *row, int column, char out[GAUSS_WORD_BYTES])
 {
     snprintf(out, GAUSS_WORD_BYTES, "%s", PQgetvalue(row, 0, column));
 }
 
-static bool is(const PGresult *row, int column, const char *text)
+static bool column_is(const PGresult *row, int column, const char *text)
 {
     return strcmp(PQgetvalue(row, 0, column), text) == 0;
 }
@@ -86,19 +86,19 @@ static enum error_code probe_server(struct pg_session *session, struct gauss_pro
     PGresult *row;
 
     TRY(one_row(session, SERVER, SERVER_COLUMNS, &row, err));
-    take(row, ROLE, out->role);
-    take(row, STATE, out->state);
-    take(row, DETAIL, out->detail);
-    take(row, STARTED, out->started);
+    copy_column(row, ROLE, out->role);
+    copy_column(row, STATE, out->state);
+    copy_column(row, DETAIL, out->detail);
+    copy_column(row, STARTED, out->started);
     /* "(openGauss 6.0.0 build 1a2b3c4d) compiled at ...", with or without "PostgreSQL 9.2.4" before it */
     version = strstr(PQgetvalue(row, 0, VERSION), product);
     version = version ? version : PQgetvalue(row, 0, VERSION);
     snprintf(out->version, sizeof out->version, "%.*s", (int)strcspn(version, ")"), version);
     snprintf(out->rule, sizeof out->rule, "%s", PQgetvalue(row, 0, RULE));
     out->system_identifier = strtoull(PQgetvalue(row, 0, SYSTEM), NULL, 10);
-    out->standby = is(row, IN_RECOVERY, "t");
-    out->most_available = !is(row, MOST_AVAILABLE, "off");
-    out->syncs = is(row, FSYNC, "on");
+    out->standby = column_is(row, IN_RECOVERY, "t");
+    out->most_available = !column_is(row, MOST_AVAILABLE, "off");
+    out->syncs = column_is(row, FSYNC, "on");
     PQclear(row);
     return ERR_OK;
 }
@@ -131,12 +131,12 @@ static enum error_code probe_receiver(struct pg_session *session, struct gauss_p
     PGresult *row;
 
     TRY(one_row(session, CONNECTS, 4, &row, err));
-    out->connects = is(row, 0, "prohibit_connection")  ? CONNECTS_TO_NONE
-                    : is(row, 0, "specify_connection") ? CONNECTS_TO_ONE
-                                                       : CONNECTS_TO_ANY;
-    take(row, 1, out->host);
+    out->connects = column_is(row, 0, "prohibit_connection")  ? CONNECTS_TO_NONE
+                    : column_is(row, 0, "specify_connection") ? CONNECTS_TO_ONE
+                                                              : CONNECTS_TO_ANY;
+    copy_column(row, 1, out->host);
     out->port = (unsigned)strtoul(PQgetvalue(row, 0, 2), NULL, 10);
-    out->frozen = out->connects == CONNECTS_TO_NONE && is(row, 3, "true");
+    out->frozen = out->connects == CONNECTS_TO_NONE && column_is(row, 3, "true");
     PQclear(row);
     TRY(pg_query(session, RECEIVER, NULL, &row, err));
     if (PQntuples(row) > 0) {

@@ -117,7 +117,7 @@ static enum error_code see_commit_wait(struct adapter *adapter, struct error *er
 }
 
 /* From `text` and back to it, also where the proof fails. */
-static enum error_code prove(struct adapter *adapter, const char *text, struct error *err)
+static enum error_code prove_rule(struct adapter *adapter, const char *text, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     uint64_t deadline_us = session->deadline_us, end_us = clock_now_us() + PROOF_US;
@@ -138,7 +138,7 @@ static enum error_code prove(struct adapter *adapter, const char *text, struct e
 }
 
 /* Before the rule changes. true: it need not. */
-static bool forget(struct adapter *adapter, const struct gauss_probe *probe, const char *text)
+static bool forget_proof(struct adapter *adapter, const struct gauss_probe *probe, const char *text)
 {
     struct gauss_memory *memory = gauss_memory_enter(adapter, probe);
     bool stays = strcmp(text, probe->rule) == 0 && strcmp(text, memory->proven) == 0 && text[0] &&
@@ -166,7 +166,7 @@ enum error_code gauss_enforce(struct adapter *adapter, const struct gauss_probe 
 
     if (wanted)
         pg_rule_format(wanted, text, sizeof text);
-    if (forget(adapter, probe, text))
+    if (forget_proof(adapter, probe, text))
         return ERR_OK;
     if (probe->most_available)
         code = gauss_set(session, "most_available_sync", "off", err);
@@ -176,7 +176,7 @@ enum error_code gauss_enforce(struct adapter *adapter, const struct gauss_probe 
         return code;
     if (code == ERR_OK && !gauss_recall(adapter, probe).commits_wait &&
         (code = outlast_statements(adapter, probe, err)) == ERR_OK)
-        code = prove(adapter, text, err);
+        code = prove_rule(adapter, text, err);
     if (code == ERR_OK && wanted) /* what waits is released by a standby's next reply only */
         code = pg_run(session, GAUSS_WRITE, NULL, err);
     memory = gauss_memory_enter(adapter, probe);

@@ -9,7 +9,7 @@
 /* Only addresses of replconninfo are ever dialled, and none has this port. */
 #define CONNECT_TO_NOWHERE "SELECT disable_conn('specify_connection', '127.0.0.1', 0)"
 
-static enum error_code start_again(struct adapter *adapter, const char *why, struct error *err)
+static enum error_code kill_for_restart(struct adapter *adapter, const char *why, struct error *err)
 {
     TRY(gauss_end_server(adapter, adapter->settings->kill, err));
     return error_set(err, ERR_BUSY, "the server was killed: %s", why);
@@ -21,7 +21,7 @@ static enum error_code rule_out_promotion(struct adapter *adapter, const struct 
 {
     if (!gauss_recall(adapter, probe).promoting && strcmp(probe->state, "Promoting") != 0)
         return ERR_OK;
-    return start_again(adapter, "a promotion may have been pending, and had to be cancelled", err);
+    return kill_for_restart(adapter, "a promotion may have been pending, and had to be cancelled", err);
 }
 
 /* ---- freeze ---- */
@@ -87,7 +87,7 @@ enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call,
     if (!ip_address_parse(host, &(struct ip_address){0}))
         return error_set(err, ERR_INVALID, "%.100s is not an IP address", host);
     if (!probe.standby) /* not by `stop`: its last checkpoint would be WAL that the source lacks */
-        return start_again(adapter, "it can only become a standby through a restart", err);
+        return kill_for_restart(adapter, "it can only become a standby through a restart", err);
     TRY(rule_out_promotion(adapter, &probe, err));
     TRY(gauss_require_settings(adapter, err));
     TRY(gauss_find_channel(session, host, &port, err));

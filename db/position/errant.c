@@ -6,7 +6,7 @@
 
 #include "db/position/kinds.h"
 
-static bool add(struct errant *out, const struct errant_range *range)
+static bool add_range(struct errant *out, const struct errant_range *range)
 {
     if (out->count == ERRANT_RANGES_MAX)
         return false;
@@ -24,7 +24,7 @@ static bool subtract_interval(const struct position_interval *mine, const struct
         struct errant_range range = {.first = rest[i].first, .last = rest[i].last};
         memcpy(range.uuid, rest[i].uuid, sizeof range.uuid);
         memcpy(range.tag, rest[i].tag, sizeof range.tag);
-        if (!add(out, &range))
+        if (!add_range(out, &range))
             return false;
     }
     return true;
@@ -38,7 +38,7 @@ static bool subtract_item(const struct position_item *mine, const struct positio
     for (unsigned i = 0; i < theirs->count; i++)
         if (theirs->items[i].domain == mine->domain && theirs->items[i].server == mine->server)
             rest.first = theirs->items[i].sequence + 1;
-    return rest.first > rest.last || add(out, &rest);
+    return rest.first > rest.last || add_range(out, &rest);
 }
 
 /* Up to where two histories are one; 0: they have no timeline in common. Either may be cut at its beginning.
@@ -69,7 +69,8 @@ static void subtract_history(const struct position *mine, const struct position 
         const struct position_timeline *item = &mine->timelines[i];
         if (item->lsn <= from)
             continue;
-        add(out, &(struct errant_range){.timeline = item->timeline, .first = from, .last = item->lsn - 1});
+        add_range(out,
+                  &(struct errant_range){.timeline = item->timeline, .first = from, .last = item->lsn - 1});
         from = item->lsn;
     }
 }
@@ -157,7 +158,8 @@ bool errant_has_item(const struct errant *errant, uint32_t domain, uint32_t serv
     return false;
 }
 
-static const struct position_item *find(const struct position *in, uint32_t domain, const uint32_t *server)
+static const struct position_item *find_item(const struct position *in, uint32_t domain,
+                                             const uint32_t *server)
 {
     for (unsigned i = 0; i < in->count; i++)
         if (in->items[i].domain == domain && (!server || in->items[i].server == *server))
@@ -193,10 +195,10 @@ bool errant_state_at(const struct position *before, const struct position *after
     for (unsigned i = 0; i < after->count; i++) {
         struct position one = {.kind = POSITION_GTID_LIST, .count = 1};
         const struct position_item *item = &after->items[i];
-        const struct position_item *newest = find(at, item->domain, NULL), *earlier;
+        const struct position_item *newest = find_item(at, item->domain, NULL), *earlier;
         if (!newest || newest->server == item->server)
             continue; /* a domain that came later, or who wrote the newest */
-        earlier = find(before, item->domain, &item->server);
+        earlier = find_item(before, item->domain, &item->server);
         if (item->sequence > newest->sequence && !earlier)
             continue;
         one.items[0] = item->sequence > newest->sequence ? *earlier : *item;

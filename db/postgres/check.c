@@ -290,7 +290,7 @@ static enum error_code check_as_standby(struct pg_check *check)
     return ERR_OK;
 }
 
-static enum error_code check_all(struct pg_check *check)
+static enum error_code run_all_checks(struct pg_check *check)
 {
     TRY(pg_check_settings(check, true));
     TRY(check_start(check));
@@ -313,7 +313,7 @@ static enum error_code check_server(struct pg_check *check)
     TRY(pg_check_host(check));
     if (!check->request->regular)
         TRY(pg_check_alike(check));
-    return check->request->switchover ? check_switchover(check) : check_all(check);
+    return check->request->switchover ? check_switchover(check) : run_all_checks(check);
 }
 
 enum error_code pg_check(struct pg_session *session, const struct check_request *request,

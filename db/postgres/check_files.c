@@ -26,7 +26,7 @@ enum error_code pg_has_function(struct pg_check *check, const char *name, bool *
     return code;
 }
 
-static void report(struct pg_check *check, const PGresult *rows, int row)
+static void report_file_error(struct pg_check *check, const PGresult *rows, int row)
 {
     const char *file = PQgetvalue(rows, row, FILE_NAME), *line = PQgetvalue(rows, row, LINE);
     bool stops_reload = PQgetvalue(rows, row, STOPS_RELOAD)[0] == 't';
@@ -54,7 +54,7 @@ enum error_code pg_check_files(struct pg_check *check)
                  "SELECT file, line, error, stops_reload FROM mha4rdb.file_errors() LIMIT " ERRORS_MAX, NULL,
                  &rows, check->err));
     for (int i = 0; i < PQntuples(rows); i++)
-        report(check, rows, i);
+        report_file_error(check, rows, i);
     PQclear(rows);
     return ERR_OK;
 }

@@ -33,7 +33,7 @@ static bool is_named(const struct findings *findings, const char *name)
     return false;
 }
 
-static void report(struct pg_check *check, const PGresult *rows, int row, bool running)
+static void report_leftover(struct pg_check *check, const PGresult *rows, int row, bool running)
 {
     const char *name = PQgetvalue(rows, row, NAME), *file = PQgetvalue(rows, row, WHERE);
     const char *then = running ? "a restart of the server" : "a reload";
@@ -62,14 +62,14 @@ static void report(struct pg_check *check, const PGresult *rows, int row, bool r
                 "it is %.60s: %s", PQgetvalue(rows, row, VALUE), problem);
 }
 
-static enum error_code report_all(struct pg_check *check, const char *statement,
-                                  const char *const *parameters, bool running)
+static enum error_code report_leftovers(struct pg_check *check, const char *statement,
+                                        const char *const *parameters, bool running)
 {
     PGresult *rows;
 
     TRY(pg_query(check->session, statement, parameters, &rows, check->err));
     for (int i = 0; i < PQntuples(rows); i++)
-        report(check, rows, i, running);
+        report_leftover(check, rows, i, running);
     PQclear(rows);
     return ERR_OK;
 }
@@ -83,9 +83,10 @@ enum error_code pg_check_leftovers(struct pg_check *check, bool all)
         return ERR_OK;
     TRY(pg_number(check->session, "SELECT " PG_MAY_SEE_FILES, NULL, &sees_files, check->err));
     /* The target that a primary was started with is dead: only what its next start reads matters. */
-    TRY(report_all(check, in_force, PG_PARAMETERS(check->standby || !sees_files ? "true" : "false"), true));
+    TRY(report_leftovers(check, in_force, PG_PARAMETERS(check->standby || !sees_files ? "true" : "false"),
+                         true));
     if (!all)
         return ERR_OK;
-    return sees_files ? report_all(check, in_files, NULL, false)
+    return sees_files ? report_leftovers(check, in_files, NULL, false)
                       : pg_find(check, FOUND(FINDING_RIGHT_MISSING), files_hidden, NULL);
 }

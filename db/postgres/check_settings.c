@@ -89,7 +89,7 @@ static int row_of(const PGresult *rows, const char *name)
     return -1;
 }
 
-static bool is(const PGresult *rows, int row, enum column column, const char *text)
+static bool column_is(const PGresult *rows, int row, enum column column, const char *text)
 {
     return row >= 0 && strcmp(PQgetvalue(rows, row, (int)column), text) == 0;
 }
@@ -98,23 +98,25 @@ static void word_remedy(const PGresult *rows, int row, const char *value, char r
 {
     const char *name = PQgetvalue(rows, row, NAME);
 
-    if (is(rows, row, SOURCE, "command line"))
+    if (column_is(rows, row, SOURCE, "command line"))
         snprintf(remedy, REMEDY_BYTES, "take %s out of the server's command line" RESTART, name);
-    else if (is(rows, row_of(rows, "allow_alter_system"), VALUE, "off"))
+    else if (column_is(rows, row_of(rows, "allow_alter_system"), VALUE, "off"))
         snprintf(remedy, REMEDY_BYTES, "in postgresql.conf: %s = '%s'%s", name, value,
-                 is(rows, row, CONTEXT, "postmaster") ? RESTART : "   (and a reload)");
+                 column_is(rows, row, CONTEXT, "postmaster") ? RESTART : "   (and a reload)");
     else
         snprintf(remedy, REMEDY_BYTES, "ALTER SYSTEM SET %s = '%s';%s", name, value,
-                 is(rows, row, CONTEXT, "postmaster") ? RESTART : RELOAD);
+                 column_is(rows, row, CONTEXT, "postmaster") ? RESTART : RELOAD);
 }
 
 static bool is_as_wanted(const PGresult *rows, int row, const struct wanted *want)
 {
     long number = strtol(PQgetvalue(rows, row, VALUE), NULL, 10);
 
-    if (strcmp(want->name, "wal_log_hints") == 0 && is(rows, row_of(rows, "data_checksums"), VALUE, "on"))
+    if (strcmp(want->name, "wal_log_hints") == 0 &&
+        column_is(rows, row_of(rows, "data_checksums"), VALUE, "on"))
         return true;
-    return want->most ? number >= want->least && number <= want->most : is(rows, row, VALUE, want->value);
+    return want->most ? number >= want->least && number <= want->most
+                      : column_is(rows, row, VALUE, want->value);
 }
 
 static void check_wanted(struct pg_check *check, const PGresult *rows, const struct wanted *want)
@@ -126,7 +128,7 @@ static void check_wanted(struct pg_check *check, const PGresult *rows, const str
     if (row < 0 || is_as_wanted(rows, row, want))
         return;
     word_remedy(rows, row, want->value, remedy);
-    fatal = want->weight == UNTIL_NEXT_START ? check->standby || is(rows, row, SOURCE, "command line")
+    fatal = want->weight == UNTIL_NEXT_START ? check->standby || column_is(rows, row, SOURCE, "command line")
                                              : want->weight != WARNS;
     /* A command may hold a password. */
     finding_add(check->out, FOUND(FINDING_SETTING, .subject = want->name, .fatal = fatal), remedy,
@@ -138,7 +140,7 @@ static void check_agents_own(struct pg_check *check, const PGresult *rows, const
     int row = row_of(rows, name);
     char remedy[REMEDY_BYTES];
 
-    if (!is(rows, row, SOURCE, "command line"))
+    if (!column_is(rows, row, SOURCE, "command line"))
         return;
     word_remedy(rows, row, "", remedy);
     finding_add(check->out, FOUND(FINDING_SETTING, .subject = name, .fatal = true), remedy,
@@ -166,7 +168,7 @@ static void check_archive_mode(struct pg_check *check, const PGresult *rows)
     int row = row_of(rows, "archive_mode");
     char remedy[REMEDY_BYTES];
 
-    if (!is(rows, row, VALUE, "on"))
+    if (!column_is(rows, row, VALUE, "on"))
         return;
     word_remedy(rows, row, "always", remedy);
     text_append(
@@ -200,7 +202,7 @@ static void check_guard_role(struct pg_check *check, const PGresult *rows)
     int row = row_of(rows, "mha4rdb_guard.exempt_role");
     char remedy[REMEDY_BYTES];
 
-    if (row < 0 || is(rows, row, VALUE, user))
+    if (row < 0 || column_is(rows, row, VALUE, user))
         return;
     word_remedy(rows, row, user, remedy);
     finding_add(
@@ -256,8 +258,8 @@ enum error_code pg_check_commit_setting(struct pg_check *check)
     TRY(pg_query(check->session, ASK_SETTINGS, NULL, &rows, check->err));
     /* What a role or a database sets has a finding of its own. */
     row = row_of(rows, commit.name);
-    if (!is(rows, row, VALUE, "remote_apply") &&
-        (is(rows, row, SOURCE, "configuration file") || is(rows, row, SOURCE, "command line")))
+    if (!column_is(rows, row, VALUE, "remote_apply") &&
+        (column_is(rows, row, SOURCE, "configuration file") || column_is(rows, row, SOURCE, "command line")))
         check_wanted(check, rows, &commit);
     PQclear(rows);
     return ERR_OK;

@@ -27,7 +27,7 @@ static bool open_library(void)
     return PQisthreadsafe();
 }
 
-static struct adapter *create(const struct db_settings *settings)
+static struct adapter *create_adapter(const struct db_settings *settings)
 {
     struct adapter *adapter = calloc(1, sizeof *adapter);
     bool made;
@@ -55,17 +55,17 @@ static struct adapter *create(const struct db_settings *settings)
     return adapter;
 }
 
-static void interrupt(struct adapter *adapter, enum adapter_connection conn)
+static void interrupt_connection(struct adapter *adapter, enum adapter_connection conn)
 {
     pg_conns_interrupt(adapter->conns, conn);
 }
 
-static void refuse(struct adapter *adapter, enum adapter_connection conn, bool refused)
+static void refuse_connection(struct adapter *adapter, enum adapter_connection conn, bool refused)
 {
     atomic_store(&adapter->conns[conn].refused, refused);
 }
 
-static void renew(struct adapter *adapter)
+static void renew_connections(struct adapter *adapter)
 {
     pg_conns_renew(adapter->conns);
 }
@@ -214,8 +214,8 @@ static enum error_code stop_paused(struct adapter *adapter, struct error *err)
     return ERR_TIMEOUT;
 }
 
-static enum error_code observe(struct adapter *adapter, bool write, struct probe_result *probed,
-                               struct error *err)
+static enum error_code observe_server(struct adapter *adapter, bool write, struct probe_result *probed,
+                                      struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_PROBE];
     enum error_code code = ERR_OK;
@@ -248,7 +248,7 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
                                  struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_PROBE];
-    enum error_code code = observe(adapter, write, probed, err);
+    enum error_code code = observe_server(adapter, write, probed, err);
 
     if (code == ERR_OK)
         pg_report_lock(adapter, probed);
@@ -262,8 +262,8 @@ static enum error_code run_probe(struct adapter *adapter, bool write, struct pro
     return code;
 }
 
-static enum error_code run_on(struct adapter *adapter, enum adapter_connection conn, const char *statement,
-                              struct error *err)
+static enum error_code run_statement(struct adapter *adapter, enum adapter_connection conn,
+                                     const char *statement, struct error *err)
 {
     struct pg_session *session = &adapter->conns[conn];
 
@@ -273,15 +273,15 @@ static enum error_code run_on(struct adapter *adapter, enum adapter_connection c
 
 static enum error_code write_closed(struct adapter *adapter, struct error *err)
 {
-    return run_on(adapter, CONN_DISK, "SELECT mha4rdb.write_file()", err);
+    return run_statement(adapter, CONN_DISK, "SELECT mha4rdb.write_file()", err);
 }
 
 static enum error_code write_logged(struct adapter *adapter, struct error *err)
 {
-    return run_on(adapter, CONN_COMMITS, PG_WAITING_WRITE, err);
+    return run_statement(adapter, CONN_COMMITS, PG_WAITING_WRITE, err);
 }
 
-static enum error_code housekeeping(struct adapter *adapter, struct error *err)
+static enum error_code do_housekeeping(struct adapter *adapter, struct error *err)
 {
     struct pg_probe probe;
     enum error_code code =
@@ -301,13 +301,13 @@ static enum error_code prepare_fence(struct adapter *adapter, struct error *err)
     enum error_code code;
 
     adapter->conns[CONN_FENCE].deadline_us = clock_now_us() + LOGIN_US;
-    code = run_on(adapter, CONN_FENCE, "SELECT", err);
-    return code == ERR_IO ? run_on(adapter, CONN_FENCE, "SELECT", err) : code;
+    code = run_statement(adapter, CONN_FENCE, "SELECT", err);
+    return code == ERR_IO ? run_statement(adapter, CONN_FENCE, "SELECT", err) : code;
 }
 
 /* ---- logins ---- */
 
-static enum error_code login(struct adapter *adapter, const char *password, struct error *err)
+static enum error_code try_login(struct adapter *adapter, const char *password, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_LOGIN];
     enum error_code code;
@@ -343,8 +343,9 @@ static enum error_code login_as_replica(struct adapter *adapter, const char *hos
                                : code;
 }
 
-static enum error_code check(struct adapter *adapter, struct adapter_call *call,
-                             const struct check_request *request, struct findings *out, struct error *err)
+static enum error_code run_checks(struct adapter *adapter, struct adapter_call *call,
+                                  const struct check_request *request, struct findings *out,
+                                  struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_CHECK];
 
@@ -360,7 +361,7 @@ static enum error_code set_acknowledging(struct adapter *adapter, struct adapter
     return error_set(err, ERR_INVALID, "the standbys that may acknowledge are set by the commit rule");
 }
 
-static enum error_code operate(struct adapter *adapter, struct adapter_call *call, struct error *err)
+static enum error_code run_operation(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     static adapter_operation *const operations[DB_OPS] = {[DB_OP_CLOSE] = pg_close,
                                                           [DB_OP_FREEZE] = pg_freeze,
@@ -381,15 +382,15 @@ static enum error_code operate(struct adapter *adapter, struct adapter_call *cal
 const struct adapter_kind adapter_postgresql = {
     .name = "postgresql",
     .open_library = open_library,
-    .create = create,
-    .interrupt = interrupt,
-    .refuse = refuse,
+    .create = create_adapter,
+    .interrupt = interrupt_connection,
+    .refuse = refuse_connection,
     .probe = run_probe,
-    .login = login,
+    .login = try_login,
     .login_as_replica = login_as_replica,
-    .renew = renew,
+    .renew = renew_connections,
     .write_closed = write_closed,
-    .housekeeping = housekeeping,
+    .housekeeping = do_housekeeping,
     .housekeeping_learns_disks = true,
     .write_logged = write_logged,
     .disown_records = "SELECT pg_promote(); ALTER SYSTEM RESET synchronous_standby_names; "
@@ -398,14 +399,14 @@ const struct adapter_kind adapter_postgresql = {
     .prepare_fence = prepare_fence,
     .fence = pg_fence,
     .intruder = "",
-    .operations = {[DB_OP_CLOSE] = operate,
-                   [DB_OP_FREEZE] = operate,
-                   [DB_OP_DRAIN] = operate,
-                   [DB_OP_FOLLOW] = operate,
-                   [DB_OP_PROMOTE] = operate,
-                   [DB_OP_OPEN] = operate,
-                   [DB_OP_SET_COMMIT_RULE] = operate,
+    .operations = {[DB_OP_CLOSE] = run_operation,
+                   [DB_OP_FREEZE] = run_operation,
+                   [DB_OP_DRAIN] = run_operation,
+                   [DB_OP_FOLLOW] = run_operation,
+                   [DB_OP_PROMOTE] = run_operation,
+                   [DB_OP_OPEN] = run_operation,
+                   [DB_OP_SET_COMMIT_RULE] = run_operation,
                    [DB_OP_SET_ACKNOWLEDGING] = set_acknowledging},
     .forget_node = pg_drop_slot_of,
-    .check = check,
+    .check = run_checks,
 };

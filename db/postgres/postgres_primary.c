@@ -182,7 +182,8 @@ static enum error_code end_workers(struct pg_session *session, struct error *err
 /* A smart shutdown lets no client in any more, but keeps us and the walsenders. A fast one would make clients
  * wait for a checkpoint, and for every standby that stands still: it is used only where a worker is left that
  * may write WAL, which the target would lack after an immediate one. */
-static enum error_code hand_over(struct pg_session *session, struct adapter_call *call, struct error *err)
+static enum error_code hand_over_to_target(struct pg_session *session, struct adapter_call *call,
+                                           struct error *err)
 {
     const char *target = call->order->target;
     int64_t count;
@@ -230,7 +231,7 @@ enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, str
     if (probe.standby)
         return ERR_OK;
     if (call->order->target[0])
-        return hand_over(&adapter->conns[CONN_OPS], call, err);
+        return hand_over_to_target(&adapter->conns[CONN_OPS], call, err);
     if (!pg_is_closed(&probe)) {
         struct pg_rule rule;
         pg_rule_parse(probe.standby_names, &rule);

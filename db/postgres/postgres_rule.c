@@ -85,7 +85,7 @@ static enum error_code see_commit_pass(struct adapter *adapter, struct error *er
     return pg_receive(heartbeat_write, NULL, err);
 }
 
-static void remember(struct adapter *adapter, bool backends_wait, const char *proven)
+static void remember_proof(struct adapter *adapter, bool backends_wait, const char *proven)
 {
     struct pg_memory *memory = pg_memory_enter(adapter, CONN_OPS);
 
@@ -110,8 +110,8 @@ static enum error_code hold_commits(struct adapter *adapter, const struct pg_pro
 }
 
 /* Within PROOF_US, or the rule is put back. */
-static enum error_code prove(struct adapter *adapter, const struct pg_probe *probe, const char *text,
-                             bool backends_wait, struct error *err)
+static enum error_code prove_rule(struct adapter *adapter, const struct pg_probe *probe, const char *text,
+                                  bool backends_wait, struct error *err)
 {
     struct pg_session *session = &adapter->conns[CONN_OPS];
     uint64_t deadline_us = session->deadline_us, end_us = clock_now_us() + PROOF_US;
@@ -147,16 +147,16 @@ enum error_code pg_enforce(struct adapter *adapter, const struct pg_probe *probe
         pg_rule_format(wanted, text, sizeof text);
     if (strcmp(text, probe->standby_names) == 0 && (proven || !text[0]))
         return ERR_OK;
-    remember(adapter, backends_wait && text[0], "");
+    remember_proof(adapter, backends_wait && text[0], "");
     if (!wanted || (closed && !proven && wanted->acks > 0)) {
-        code = prove(adapter, probe, RULE_CLOSED, backends_wait, err);
+        code = prove_rule(adapter, probe, RULE_CLOSED, backends_wait, err);
     } else if (!closed && pg_rule_needs_proof(&present, proven, wanted)) {
         char unanswerable[PG_SETTING_BYTES];
         pg_rule_format(&(struct pg_rule){.acks = wanted->acks}, unanswerable, sizeof unanswerable);
-        code = prove(adapter, probe, unanswerable, backends_wait, err);
+        code = prove_rule(adapter, probe, unanswerable, backends_wait, err);
     }
     if (code != ERR_OK && proven) /* whichever of the two rules a walsender has, it is no weaker */
-        remember(adapter, true, probe->standby_names);
+        remember_proof(adapter, true, probe->standby_names);
     if (code == ERR_OK && wanted)
         code = pg_set(session, NAMES, text, err);
     if (code != ERR_OK || !text[0])
@@ -166,6 +166,6 @@ enum error_code pg_enforce(struct adapter *adapter, const struct pg_probe *probe
         code = pg_run(session, PG_EMPTY_WRITE, NULL,
                       err); /* what waits is released by a standby's next reply only */
     if (code == ERR_OK)
-        remember(adapter, true, text);
+        remember_proof(adapter, true, text);
     return code;
 }

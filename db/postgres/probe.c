@@ -142,7 +142,7 @@ static enum error_code do_without_schema(struct pg_session *session, struct pg_k
     return pg_run(session, PROBE_WITHOUT_SCHEMA, NULL, err);
 }
 
-static enum error_code learn(struct pg_session *session, struct pg_known *known, struct error *err)
+static enum error_code learn_constants(struct pg_session *session, struct pg_known *known, struct error *err)
 {
     PGresult *result;
     enum error_code code = ERR_OK;
@@ -289,8 +289,8 @@ static void take_row(const PGresult *row, struct pg_known *known, struct pg_prob
     out->starting = !known->caught_up;
 }
 
-static enum error_code probe_once(struct pg_session *session, struct pg_known *known, struct pg_probe *out,
-                                  struct error *err)
+static enum error_code read_probe_row(struct pg_session *session, struct pg_known *known,
+                                      struct pg_probe *out, struct error *err)
 {
     char statement[64];
     PGresult *row;
@@ -312,19 +312,19 @@ static enum error_code probe_once(struct pg_session *session, struct pg_known *k
     return new_history ? learn_timelines(session, known, err) : ERR_OK;
 }
 
-static enum error_code probe(struct pg_session *session, struct pg_known *known, struct pg_probe *out,
-                             struct error *err)
+static enum error_code probe_server(struct pg_session *session, struct pg_known *known, struct pg_probe *out,
+                                    struct error *err)
 {
     bool learnt = known->connection == session->connections &&
                   (!known->schema_retry_us || clock_now_us() < known->schema_retry_us);
-    enum error_code code = learnt ? ERR_OK : learn(session, known, err);
+    enum error_code code = learnt ? ERR_OK : learn_constants(session, known, err);
     struct pg_record_state before =
         known->records ? pg_records_get(known->records) : (struct pg_record_state){0};
     bool unread;
     int64_t empty = 0;
 
     for (unsigned i = 0; code == ERR_OK && i < STARTING_PROBES; i++) {
-        code = probe_once(session, known, out, err);
+        code = read_probe_row(session, known, out, err);
         if (code != ERR_OK || !out->starting)
             break;
         code = pg_pause(session, STARTING_PAUSE_US, err);
@@ -345,7 +345,8 @@ enum error_code pg_probe(struct pg_session *session, struct pg_known *known, str
 {
     enum error_code code = pg_connect(session, NULL, err);
 
-    if (code == ERR_OK && (code = probe(session, known, out, err)) == ERR_REFUSED && lacks_schema(session))
+    if (code == ERR_OK && (code = probe_server(session, known, out, err)) == ERR_REFUSED &&
+        lacks_schema(session))
         text_append(err->text, sizeof err->text,
                     "; run accounts-postgresql.sql in the database " PG_DATABASE
                     " of the primary, as a superuser");

@@ -98,7 +98,7 @@ static bool still_holds(const struct pg_record_state *state, const struct pg_kno
            !(record->unconfirmed && state->ordered);
 }
 
-static int64_t smaller(int64_t one, int64_t other)
+static int64_t min_int64(int64_t one, int64_t other)
 {
     return one < other ? one : other;
 }
@@ -131,7 +131,7 @@ static enum error_code read_later(struct pg_session *session, const struct pg_kn
         const char *author = any ? PQgetvalue(row, 0, 3) : "";
 
         epoch = strtoll(PQgetvalue(row, 0, 0), NULL, 10);
-        base = smaller(strtoll(PQgetvalue(row, 0, 1), NULL, 10), newest - (record->epoch ? epoch : 1));
+        base = min_int64(strtoll(PQgetvalue(row, 0, 1), NULL, 10), newest - (record->epoch ? epoch : 1));
         *record = (struct pg_record){.epoch = (uint64_t)epoch,
                                      .base = record->epoch && record->base > base ? record->base : base,
                                      .unconfirmed = any && (PQgetvalue(row, 0, 2)[0] != 't' ||

@@ -88,8 +88,8 @@ void pg_session_resume(struct pg_session *session)
 /* ---- waiting ---- */
 
 /* Until `fd` is ready, or, with fd -1, until `until_us`. */
-static enum error_code wait_for(struct pg_session *session, int fd, short events, uint64_t until_us,
-                                struct error *err)
+static enum error_code wait_for_socket(struct pg_session *session, int fd, short events, uint64_t until_us,
+                                       struct error *err)
 {
     struct pollfd fds[] = {{.fd = session->wake_fd, .events = POLLIN}, {.fd = fd, .events = events}};
 
@@ -117,21 +117,21 @@ static enum error_code wait_for(struct pg_session *session, int fd, short events
 
 enum error_code pg_pause(struct pg_session *session, uint64_t us, struct error *err)
 {
-    return wait_for(session, -1, 0, clock_now_us() + us, err);
+    return wait_for_socket(session, -1, 0, clock_now_us() + us, err);
 }
 
 static enum error_code wait_for_server(struct pg_session *session, short events, struct error *err)
 {
     int fd = PQsocket(session->connection);
     enum error_code code = session->wait ? session->wait(fd, events, session->deadline_us, err)
-                                         : wait_for(session, fd, events, 0, err);
+                                         : wait_for_socket(session, fd, events, 0, err);
 
     if (code != ERR_OK)
         pg_session_close(session);
     return code;
 }
 
-static enum error_code lose(struct pg_session *session, struct error *err)
+static enum error_code lose_connection(struct pg_session *session, struct error *err)
 {
     const char *text = PQerrorMessage(session->connection);
 
@@ -199,7 +199,7 @@ static enum error_code open_connection(struct pg_session *session, const char *c
     }
     PQsetErrorVerbosity(session->connection, PQERRORS_TERSE);
     session->connections++;
-    return PQsetnonblocking(session->connection, 1) == 0 ? ERR_OK : lose(session, err);
+    return PQsetnonblocking(session->connection, 1) == 0 ? ERR_OK : lose_connection(session, err);
 }
 
 /* No option, since an older server refuses a login that names it. */
@@ -281,7 +281,7 @@ enum error_code pg_ping(struct pg_session *session, struct error *err)
 
     if (fd < 0 || send(fd, request, sizeof request, MSG_NOSIGNAL) != (ssize_t)sizeof request)
         code = error_set(err, ERR_IO, "%s: %s", session->settings->socket, strerror(errno));
-    else if ((code = wait_for(session, fd, POLLIN, 0, err)) == ERR_OK && recv(fd, &answer, 1, 0) != 1)
+    else if ((code = wait_for_socket(session, fd, POLLIN, 0, err)) == ERR_OK && recv(fd, &answer, 1, 0) != 1)
         code = error_set(err, ERR_IO, "the server has closed a new connection");
     io_close(&fd);
     return code;
@@ -301,10 +301,10 @@ enum error_code pg_send(struct pg_session *session, const char *statement, const
         count++;
     if (!(count ? PQsendQueryParams(session->connection, statement, count, NULL, parameters, NULL, NULL, 0)
                 : PQsendQuery(session->connection, statement)))
-        return lose(session, err);
+        return lose_connection(session, err);
     while ((flushed = PQflush(session->connection)) == 1)
         TRY(wait_for_server(session, POLLOUT, err));
-    return flushed == 0 ? ERR_OK : lose(session, err);
+    return flushed == 0 ? ERR_OK : lose_connection(session, err);
 }
 
 bool pg_has_answered(struct pg_session *session)
@@ -318,7 +318,7 @@ static enum error_code next_result(struct pg_session *session, PGresult **result
     while (PQisBusy(session->connection)) {
         TRY(wait_for_server(session, POLLIN, err));
         if (!PQconsumeInput(session->connection))
-            return lose(session, err);
+            return lose_connection(session, err);
     }
     *result = PQgetResult(session->connection);
     return ERR_OK;
@@ -332,7 +332,7 @@ static enum error_code explain_result(struct pg_session *session, const PGresult
     const char *message = PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY);
 
     if (!state || !message)
-        return lose(session, err);
+        return lose_connection(session, err);
     snprintf(session->state, sizeof session->state, "%s", state);
     if (strncmp(state, "57", 2) != 0 && strncmp(state, "40", 2) != 0)
         return error_set(err, ERR_REFUSED, "%s", message);
@@ -406,7 +406,7 @@ enum error_code pg_receive_data(struct pg_session *session, char **data, size_t 
     while (code == ERR_OK && (got = PQgetCopyData(session->connection, data, 1)) == 0) {
         code = wait_for_server(session, POLLIN, err);
         if (code == ERR_OK && !PQconsumeInput(session->connection))
-            code = lose(session, err);
+            code = lose_connection(session, err);
     }
     *size = got > 0 ? (size_t)got : 0;
     return code;

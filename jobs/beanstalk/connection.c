@@ -166,7 +166,7 @@ static bool has_prompt_short_reply(Mha__JobVerb verb)
     }
 }
 
-static void submit(struct connection *connection, Mha__JobCommand *command)
+static void submit_command(struct connection *connection, Mha__JobCommand *command)
 {
     command->client = connection->number;
     member_submit(connection->port->member, command);
@@ -213,7 +213,7 @@ static bool take_request(struct connection *connection)
     if (request.kind == BEANSTALK_REFUSED && connection->open) /* replies keep their order */
         return false;
     if (request.kind == BEANSTALK_COMMAND) {
-        submit(connection, &request.command);
+        submit_command(connection, &request.command);
     } else if (request.kind == BEANSTALK_REFUSED) {
         text_add(&connection->replies, "%s", request.refusal);
     } else if (request.kind == BEANSTALK_QUIT) {

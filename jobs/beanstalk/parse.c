@@ -76,7 +76,7 @@ static bool read_argument(char kind, char *word, Mha__JobCommand *command)
     return true;
 }
 
-static void refuse(struct beanstalk_request *out, const char *refusal)
+static void refuse_request(struct beanstalk_request *out, const char *refusal)
 {
     out->kind = BEANSTALK_REFUSED;
     out->refusal = refusal;
@@ -94,7 +94,7 @@ static void parse_line(struct beanstalk_request *out)
     while (verb < QUEUE_VERBS && !(word && verbs[verb].name && strcmp(word, verbs[verb].name) == 0))
         verb++;
     if (verb == QUEUE_VERBS) {
-        refuse(out, "UNKNOWN_COMMAND\r\n");
+        refuse_request(out, "UNKNOWN_COMMAND\r\n");
         return;
     }
     mha__job_command__init(&out->command);
@@ -102,9 +102,9 @@ static void parse_line(struct beanstalk_request *out)
     out->kind = BEANSTALK_COMMAND;
     for (const char *kind = verbs[verb].arguments; *kind && out->kind == BEANSTALK_COMMAND; kind++)
         if (!(word = strtok_r(NULL, " ", &rest)) || !read_argument(*kind, word, &out->command))
-            refuse(out, BAD_FORMAT);
+            refuse_request(out, BAD_FORMAT);
     if (strtok_r(NULL, " ", &rest))
-        refuse(out, BAD_FORMAT);
+        refuse_request(out, BAD_FORMAT);
 }
 
 static size_t skip_body(struct beanstalk_parser *parser, size_t size, struct beanstalk_request *out)
@@ -113,7 +113,7 @@ static size_t skip_body(struct beanstalk_parser *parser, size_t size, struct bea
 
     parser->body_left -= used;
     if (!parser->body_left)
-        refuse(out, "JOB_TOO_BIG\r\n");
+        refuse_request(out, "JOB_TOO_BIG\r\n");
     return used;
 }
 
@@ -133,7 +133,7 @@ static size_t take_body(struct beanstalk_parser *parser, const uint8_t *data, si
     body->data = (uint8_t *)data + line_size;
     out->kind = BEANSTALK_COMMAND;
     if (memcmp(body->data + body->len, end, strlen(end)) != 0)
-        refuse(out, "EXPECTED_CRLF\r\n");
+        refuse_request(out, "EXPECTED_CRLF\r\n");
     return line_size + body->len + strlen(end);
 }
 
@@ -157,7 +157,7 @@ size_t beanstalk_parse(struct beanstalk_parser *parser, const uint8_t *data, siz
     line_size = (size_t)(newline - data) + 1;
     if (parser->in_long_line || line_size > BEANSTALK_LINE_BYTES_MAX || memchr(data, '\0', line_size)) {
         parser->in_long_line = false;
-        refuse(out, BAD_FORMAT);
+        refuse_request(out, BAD_FORMAT);
         return line_size;
     }
     end = line_size > 1 && newline[-1] == '\r' ? "\r\n" : "\n";

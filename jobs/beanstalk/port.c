@@ -86,7 +86,7 @@ static enum error_code make_room_for_descriptors(unsigned connections, struct er
     return ERR_OK;
 }
 
-static enum error_code start(struct port *port, struct event_base *base, struct error *err)
+static enum error_code start_listening(struct port *port, struct event_base *base, struct error *err)
 {
     const struct port_settings *settings = port->settings;
     int fd, problem;
@@ -120,7 +120,7 @@ enum error_code port_open(struct event_base *base, const struct port_settings *s
     port->free_numbers = memory_or_exit(calloc(settings->connections_max, sizeof *port->free_numbers));
     for (uint32_t number = settings->connections_max; number-- > 0;) /* the lowest is used first */
         port->free_numbers[port->free_count++] = number;
-    code = start(port, base, err);
+    code = start_listening(port, base, err);
     if (code != ERR_OK) {
         port_close(port);
         return code;

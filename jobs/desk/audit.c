@@ -92,7 +92,7 @@ static json_t *to_json(const Mha__JobInfo *result)
 }
 
 /* Opened for each line, so that it can be moved away at any time. Returns an errno. */
-static int append(const struct audit_file *file, const char *line, size_t size, uint64_t bytes_max)
+static int append_line(const struct audit_file *file, const char *line, size_t size, uint64_t bytes_max)
 {
     int fd = open(file->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0640), cause = errno;
     off_t end = lseek(fd, 0, SEEK_END);
@@ -125,7 +125,7 @@ void audit_file_add(struct audit_file *file, const Mha__JobInfo *result, struct 
     line[size] = '\n';
     cause = room.free_bytes < room.least_bytes
                 ? ENOSPC
-                : append(file, line, size + 1, MIN(AUDIT_BYTES_MAX, room.disk_bytes / 40));
+                : append_line(file, line, size + 1, MIN(AUDIT_BYTES_MAX, room.disk_bytes / 40));
     free(line);
     if (!cause) {
         file->trouble[0] = '\0';

@@ -27,7 +27,7 @@ struct desk {
 };
 
 /* By the queue's clock, or by this host's while that is not known. */
-static struct member_time now(const struct desk *desk)
+static struct member_time current_time(const struct desk *desk)
 {
     return (struct member_time){clock_now_us(),
                                 member_agreement(desk->member)->at.wall_us ?: clock_wall_us()};
@@ -38,7 +38,7 @@ static void read_state(struct desk *desk, const struct runner_facts *facts, cons
 {
     const struct queue *queue = member_queue(desk->member);
     const struct summary_input input = {queue,         desk->member,        desk->cluster,
-                                        &desk->search, desk->audit.trouble, now(desk)};
+                                        &desk->search, desk->audit.trouble, current_time(desk)};
     const struct health *health = &desk->cluster->health;
     const char *stopped = health_why_stopped(health);
 
@@ -74,7 +74,8 @@ static enum error_code find_next_instant(const struct desk *desk, Mha__JobsReque
         return error_set(err, ERR_BUSY,
                          "nothing was changed, as this host has not yet compared its clock with another "
                          "member's; try again");
-    return calendar_next(schedule->cron, schedule->zone, now(desk).wall_us / 1000, &request->next_ms, err);
+    return calendar_next(schedule->cron, schedule->zone, current_time(desk).wall_us / 1000, &request->next_ms,
+                         err);
 }
 
 static enum error_code check_room(const struct desk *desk, const Mha__JobsRequest *request, struct error *err)
@@ -95,8 +96,9 @@ static enum error_code check_room(const struct desk *desk, const Mha__JobsReques
                      room.problem, room.remedy);
 }
 
-static enum error_code submit(struct desk *desk, const struct runner_facts *facts, Mha__JobsRequest request,
-                              struct control_request *asker, struct error *err)
+static enum error_code submit_request(struct desk *desk, const struct runner_facts *facts,
+                                      Mha__JobsRequest request, struct control_request *asker,
+                                      struct error *err)
 {
     Mha__JobCommand command = MHA__JOB_COMMAND__INIT;
     size_t place = 0;
@@ -127,7 +129,7 @@ static enum error_code submit(struct desk *desk, const struct runner_facts *fact
 }
 
 /* Takes `request`; NULL: it cannot be read. */
-static void serve(struct desk *desk, struct control_request *asker, Mha__JobsRequest *request)
+static void serve_request(struct desk *desk, struct control_request *asker, Mha__JobsRequest *request)
 {
     Mha__JobsReply *answer = owned_new(&mha__jobs_reply__descriptor);
     struct error err = {.text = "the request cannot be read; is the agent the same version?"};
@@ -136,7 +138,7 @@ static void serve(struct desk *desk, struct control_request *asker, Mha__JobsReq
     jobs_cluster_facts(desk->cluster, &facts);
     if (request && jobs_request_only_reads(request))
         read_state(desk, &facts, request, answer);
-    else if (!request || submit(desk, &facts, *request, asker, &err) != ERR_OK)
+    else if (!request || submit_request(desk, &facts, *request, asker, &err) != ERR_OK)
         owned_set(&answer->error, err.text);
     else
         asker = NULL;
@@ -150,7 +152,7 @@ static void serve(struct desk *desk, struct control_request *asker, Mha__JobsReq
 static void serve_parked(struct desk *desk)
 {
     for (unsigned i = 0; i < desk->parked_count; i++)
-        serve(desk, desk->parked[i].asker, desk->parked[i].request);
+        serve_request(desk, desk->parked[i].asker, desk->parked[i].request);
     desk->parked_count = 0;
 }
 
@@ -171,7 +173,7 @@ static void on_request(void *context, struct control_request *asker, const uint8
     event_active(desk->work, EV_TIMEOUT, 0);
 }
 
-static void finish(struct desk *desk, size_t place, Mha__JobsReply answer)
+static void finish_request(struct desk *desk, size_t place, Mha__JobsReply answer)
 {
     struct control_request *asker = desk->waiting[place];
 
@@ -186,7 +188,7 @@ void desk_replied(struct desk *desk, const struct reply *reply)
     if (reply->kind == REPLY_RESULT)
         audit_file_add(&desk->audit, reply->result, group_room(desk->cluster->group));
     else
-        finish(desk, reply->ticket - DESK_FIRST_TICKET, *reply->answer);
+        finish_request(desk, reply->ticket - DESK_FIRST_TICKET, *reply->answer);
 }
 
 void desk_session_lost(struct desk *desk, const char *why)
@@ -198,7 +200,7 @@ void desk_session_lost(struct desk *desk, const char *why)
              why);
     answer.error = text;
     for (size_t place = 0; place < CONTROL_SHARED_CLIENTS_MAX; place++)
-        finish(desk, place, answer);
+        finish_request(desk, place, answer);
 }
 
 enum error_code desk_open(struct event_base *base, struct jobs_cluster *cluster, struct member *member,

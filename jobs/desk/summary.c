@@ -181,7 +181,7 @@ static void search_oldest(const struct queue *queue, struct summary_search *sear
         *search = (struct summary_search){.found_ms = search->so_far_ms};
 }
 
-static uint64_t count(const struct queue *queue, enum job_state state)
+static uint64_t count_jobs(const struct queue *queue, enum job_state state)
 {
     return queue->counts.by_state[state] + queue->tasks->counts.by_state[state];
 }
@@ -191,10 +191,10 @@ static void add_figures(Mha__JobsSummary *summary, const struct summary_input *i
     const struct jobs_settings *settings = input->cluster->settings;
     const struct queue *queue = input->queue;
 
-    summary->waiting = count(queue, JOB_DELAYED);
-    summary->ready = count(queue, JOB_READY);
-    summary->running = count(queue, JOB_RESERVED);
-    summary->dead_letters = count(queue, JOB_BURIED);
+    summary->waiting = count_jobs(queue, JOB_DELAYED);
+    summary->ready = count_jobs(queue, JOB_READY);
+    summary->running = count_jobs(queue, JOB_RESERVED);
+    summary->dead_letters = count_jobs(queue, JOB_BURIED);
     summary->bytes = queue->body_bytes;
     summary->jobs_max = queue->jobs_max ?: settings->jobs_max;
     summary->bytes_max = queue->bytes_max ?: settings->bytes_max;

@@ -11,8 +11,8 @@ static void drop_payload(Mha__JobOrder *order)
     order->payload = (ProtobufCBinaryData){0};
 }
 
-static Mha__JobInfo *describe(const struct queue *queue, const struct runner_facts *facts,
-                              const struct job *job)
+static Mha__JobInfo *describe_job(const struct queue *queue, const struct runner_facts *facts,
+                                  const struct job *job)
 {
     Mha__JobInfo *info = queue_describe(queue, job);
     char text[128];
@@ -69,20 +69,20 @@ static int by_id(const void *a, const void *b)
     return (*(const uint64_t *)a > *(const uint64_t *)b) - (*(const uint64_t *)a < *(const uint64_t *)b);
 }
 
-static void trim(struct page *page)
+static void trim_page(struct page *page)
 {
     qsort(page->ids, page->count, sizeof *page->ids, by_id);
     if (page->count >= page->wanted)
         page->highest = page->ids[(page->count = page->wanted) - 1];
 }
 
-static void offer(struct page *page, const Mha__JobsRequest *request, uint64_t id, const char *tube)
+static void offer_to_page(struct page *page, const Mha__JobsRequest *request, uint64_t id, const char *tube)
 {
     if (id <= request->id || id > page->highest || (request->tube[0] && strcmp(request->tube, tube) != 0))
         return;
     page->ids[page->count++] = id;
     if (page->count == sizeof page->ids / sizeof *page->ids)
-        trim(page);
+        trim_page(page);
 }
 
 static void find_open(const struct queue *queue, const Mha__JobsRequest *request, struct page *page)
@@ -90,7 +90,7 @@ static void find_open(const struct queue *queue, const Mha__JobsRequest *request
     for (uint64_t i = 0; i < queue->bucket_count; i++)
         for (const struct job *job = queue->buckets[i]; job; job = job->next)
             if (!request->state[0] || strcmp(request->state, queue_state_name(job)) == 0)
-                offer(page, request, job->id, job->tube->name);
+                offer_to_page(page, request, job->id, job->tube->name);
 }
 
 static void find_closed(const struct queue *queue, const Mha__JobsRequest *request, struct page *page)
@@ -102,8 +102,8 @@ static void find_closed(const struct queue *queue, const Mha__JobsRequest *reque
         for (size_t i = 0; i < count; i++)
             if (!queue_job(queue, results[i]->id) && last_result(queue, results[i]->id) == results[i] &&
                 (strcmp(request->state, "closed") == 0 || strcmp(request->state, results[i]->state) == 0))
-                offer(page, request, results[i]->id,
-                      results[i]->order->verb[0] ? "-" : results[i]->order->tube);
+                offer_to_page(page, request, results[i]->id,
+                              results[i]->order->verb[0] ? "-" : results[i]->order->tube);
 }
 
 static void list_jobs(const struct queue *queue, const struct runner_facts *facts,
@@ -124,11 +124,12 @@ static void list_jobs(const struct queue *queue, const struct runner_facts *fact
         return;
     }
     (state < closed_count ? find_closed : find_open)(queue, request, &page);
-    trim(&page);
+    trim_page(&page);
     answer->more = page.count == page.wanted;
     for (size_t i = 0; i < page.count - answer->more; i++) {
         const struct job *job = queue_job(queue, page.ids[i]);
-        Mha__JobInfo *info = job ? describe(queue, facts, job) : owned_copy(last_result(queue, page.ids[i]));
+        Mha__JobInfo *info =
+            job ? describe_job(queue, facts, job) : owned_copy(last_result(queue, page.ids[i]));
 
         owned_set(&info->output, "");
         OWNED_ADD(answer, jobs, info);
@@ -144,7 +145,7 @@ void view_jobs(const struct queue *queue, const struct runner_facts *facts, cons
     if (request->action == MHA__JOBS_ACTION__JOBS_LIST) {
         list_jobs(queue, facts, request, answer);
     } else if (job) {
-        OWNED_ADD(answer, jobs, describe(queue, facts, job));
+        OWNED_ADD(answer, jobs, describe_job(queue, facts, job));
         answer->jobs[0]->order->payload =
             (ProtobufCBinaryData){job->size, memcpy(owned_array(job->size, 1), job->body, job->size)};
     } else if (result) {

@@ -10,14 +10,14 @@ struct call {
     struct job *job; /* the one that the command names, for a verb that has a job */
 };
 
-static void answer(const struct call *call, enum reply_kind kind)
+static void answer_call(const struct call *call, enum reply_kind kind)
 {
     client_reply(call->queue, call->client, (struct reply){kind, .job = call->job});
 }
 
 /* ---- producers ---- */
 
-static void put(struct call *call)
+static void put_job(struct call *call)
 {
     const Mha__JobCommand *command = call->command;
     struct queue *queue = call->queue;
@@ -25,11 +25,11 @@ static void put(struct call *call)
 
     call->client->producer = true;
     if (command->body.len > QUEUE_BODY_BYTES_MAX) {
-        answer(call, REPLY_BAD_FORMAT);
+        answer_call(call, REPLY_BAD_FORMAT);
         return;
     }
     if (queue->job_count >= queue->jobs_max || queue->body_bytes + command->body.len > queue->bytes_max) {
-        answer(call, queue->job_count >= queue->jobs_max ? REPLY_TOO_MANY_JOBS : REPLY_TOO_MANY_BYTES);
+        answer_call(call, queue->job_count >= queue->jobs_max ? REPLY_TOO_MANY_JOBS : REPLY_TOO_MANY_BYTES);
         return;
     }
     job = call->job = job_new(queue, ++queue->last_job, call->client->used, command->body.data,
@@ -40,7 +40,7 @@ static void put(struct call *call)
     job->ttr_s = MAX(command->ttr_s, 1);
     job->tube->total_jobs++;
     job_enqueue(queue, job);
-    answer(call, REPLY_INSERTED);
+    answer_call(call, REPLY_INSERTED);
 }
 
 /* NULL: refused, and answered. */
@@ -52,27 +52,27 @@ static struct tube *find_or_make_tube(const struct call *call)
     if (tube)
         return tube;
     if (!queue_name_is_valid(call->command->tube))
-        answer(call, REPLY_BAD_FORMAT);
+        answer_call(call, REPLY_BAD_FORMAT);
     else if (queue->tube_count >= QUEUE_TUBES_MAX)
-        answer(call, REPLY_TOO_MANY_TUBES);
+        answer_call(call, REPLY_TOO_MANY_TUBES);
     else
         tube_touch(queue, tube = tube_new(queue, call->command->tube, ++queue->last_number));
     return tube;
 }
 
-static void use(struct call *call)
+static void use_tube(struct call *call)
 {
     struct tube *tube = find_or_make_tube(call);
 
     if (!tube)
         return;
     client_use(call->queue, call->client, tube);
-    answer(call, REPLY_USING);
+    answer_call(call, REPLY_USING);
 }
 
 /* ---- workers ---- */
 
-static void reserve(struct call *call)
+static void reserve_next_job(struct call *call)
 {
     struct queue *queue = call->queue;
     struct job *job = client_next_job(call->client);
@@ -84,9 +84,9 @@ static void reserve(struct call *call)
     if (job)
         job_reserve(queue, job, call->client);
     else if (client_deadline_is_soon(queue, call->client))
-        answer(call, REPLY_DEADLINE_SOON);
+        answer_call(call, REPLY_DEADLINE_SOON);
     else if (until_ms == queue->steady_ms)
-        answer(call, REPLY_TIMED_OUT);
+        answer_call(call, REPLY_TIMED_OUT);
     else
         client_wait(queue, call->client, ++queue->last_number, until_ms);
 }
@@ -100,14 +100,14 @@ static void reserve_job(struct call *call)
 static void delete_job(struct call *call)
 {
     call->job->tube->deletes++;
-    answer(call, REPLY_DELETED);
+    answer_call(call, REPLY_DELETED);
     if (call->job->holder)
         job_complete(call->queue, call->job);
     else
         job_cancel(call->queue, call->job, "an application has deleted it");
 }
 
-static void release(struct call *call)
+static void release_job(struct call *call)
 {
     call->job->priority = call->command->priority;
     call->job->delay_s = call->command->seconds;
@@ -116,24 +116,24 @@ static void release(struct call *call)
         job_fail(call->queue, call->job, "its worker has released it", call->job->delay_s, "failed");
     else
         job_enqueue(call->queue, call->job);
-    answer(call, call->job->state == JOB_BURIED ? REPLY_BURIED : REPLY_RELEASED);
+    answer_call(call, call->job->state == JOB_BURIED ? REPLY_BURIED : REPLY_RELEASED);
 }
 
-static void bury(struct call *call)
+static void bury_job(struct call *call)
 {
     call->job->priority = call->command->priority;
     call->queue->board->counters->failed++;
     job_bury(call->queue, call->job, "its worker has buried it", "failed");
-    answer(call, REPLY_BURIED);
+    answer_call(call, REPLY_BURIED);
 }
 
-static void touch(struct call *call)
+static void touch_job(struct call *call)
 {
     job_hold(call->queue, call->job, call->client);
-    answer(call, REPLY_TOUCHED);
+    answer_call(call, REPLY_TOUCHED);
 }
 
-static void watch(struct call *call)
+static void watch_tube(struct call *call)
 {
     struct tube *tube = find_or_make_tube(call);
 
@@ -141,25 +141,25 @@ static void watch(struct call *call)
         return;
     if (!client_find_watch(call->client, tube)) {
         if (call->client->watch_count >= QUEUE_WATCHED_MAX) {
-            answer(call, REPLY_TOO_MANY_WATCHED);
+            answer_call(call, REPLY_TOO_MANY_WATCHED);
             return;
         }
         client_watch(call->client, tube);
     }
-    answer(call, REPLY_WATCHING);
+    answer_call(call, REPLY_WATCHING);
 }
 
-static void ignore(struct call *call)
+static void ignore_tube(struct call *call)
 {
     struct watch *found = client_find_watch(call->client, tube_find(call->queue, call->command->tube));
 
     if (found && call->client->watch_count == 1) {
-        answer(call, REPLY_NOT_IGNORED);
+        answer_call(call, REPLY_NOT_IGNORED);
         return;
     }
     if (found)
         client_ignore(call->queue, found);
-    answer(call, REPLY_WATCHING);
+    answer_call(call, REPLY_WATCHING);
 }
 
 /* ---- the others ---- */
@@ -172,10 +172,10 @@ static void peek_first(struct call *call)
                                                                      : JOB_BURIED;
 
     call->job = heap_first(&call->client->used->jobs[state]);
-    answer(call, call->job ? REPLY_FOUND : REPLY_NOT_FOUND);
+    answer_call(call, call->job ? REPLY_FOUND : REPLY_NOT_FOUND);
 }
 
-static void kick(struct call *call)
+static void kick_jobs(struct call *call)
 {
     const struct tube *tube = call->client->used;
     const struct heap *jobs = &tube->jobs[tube->jobs[JOB_BURIED].count ? JOB_BURIED : JOB_DELAYED];
@@ -189,7 +189,7 @@ static void kick(struct call *call)
 static void kick_job(struct call *call)
 {
     job_revive(call->queue, call->job);
-    answer(call, REPLY_KICKED_JOB);
+    answer_call(call, REPLY_KICKED_JOB);
 }
 
 static void stats_tube(struct call *call)
@@ -210,12 +210,12 @@ static void pause_tube(struct call *call)
         tube->pauses++;
         tube_touch(call->queue, tube);
     }
-    answer(call, tube ? REPLY_PAUSED : REPLY_NOT_FOUND);
+    answer_call(call, tube ? REPLY_PAUSED : REPLY_NOT_FOUND);
 }
 
 static void close_client(struct call *call)
 {
-    answer(call, REPLY_CLOSED);
+    answer_call(call, REPLY_CLOSED);
     client_free(call->queue, call->client);
 }
 
@@ -235,22 +235,22 @@ static const struct {
     enum reply_kind reply; /* of a verb that only reads, and has no `run` */
 } verbs[QUEUE_VERBS] = {
     [MHA__JOB_VERB__JOB_CLOSE] = {.run = close_client},
-    [MHA__JOB_VERB__JOB_PUT] = {.run = put},
-    [MHA__JOB_VERB__JOB_USE] = {.run = use},
-    [MHA__JOB_VERB__JOB_RESERVE] = {.run = reserve},
-    [MHA__JOB_VERB__JOB_RESERVE_WITH_TIMEOUT] = {.run = reserve},
+    [MHA__JOB_VERB__JOB_PUT] = {.run = put_job},
+    [MHA__JOB_VERB__JOB_USE] = {.run = use_tube},
+    [MHA__JOB_VERB__JOB_RESERVE] = {.run = reserve_next_job},
+    [MHA__JOB_VERB__JOB_RESERVE_WITH_TIMEOUT] = {.run = reserve_next_job},
     [MHA__JOB_VERB__JOB_RESERVE_JOB] = {.run = reserve_job, .jobs = READY | DELAYED | BURIED},
     [MHA__JOB_VERB__JOB_DELETE] = {.run = delete_job, .jobs = READY | DELAYED | BURIED | OWN},
-    [MHA__JOB_VERB__JOB_RELEASE] = {.run = release, .jobs = OWN},
-    [MHA__JOB_VERB__JOB_BURY] = {.run = bury, .jobs = OWN},
-    [MHA__JOB_VERB__JOB_TOUCH] = {.run = touch, .jobs = OWN},
-    [MHA__JOB_VERB__JOB_WATCH] = {.run = watch},
-    [MHA__JOB_VERB__JOB_IGNORE] = {.run = ignore},
+    [MHA__JOB_VERB__JOB_RELEASE] = {.run = release_job, .jobs = OWN},
+    [MHA__JOB_VERB__JOB_BURY] = {.run = bury_job, .jobs = OWN},
+    [MHA__JOB_VERB__JOB_TOUCH] = {.run = touch_job, .jobs = OWN},
+    [MHA__JOB_VERB__JOB_WATCH] = {.run = watch_tube},
+    [MHA__JOB_VERB__JOB_IGNORE] = {.run = ignore_tube},
     [MHA__JOB_VERB__JOB_PEEK] = {.reply = REPLY_FOUND, .jobs = ANY},
     [MHA__JOB_VERB__JOB_PEEK_READY] = {.run = peek_first},
     [MHA__JOB_VERB__JOB_PEEK_DELAYED] = {.run = peek_first},
     [MHA__JOB_VERB__JOB_PEEK_BURIED] = {.run = peek_first},
-    [MHA__JOB_VERB__JOB_KICK] = {.run = kick},
+    [MHA__JOB_VERB__JOB_KICK] = {.run = kick_jobs},
     [MHA__JOB_VERB__JOB_KICK_JOB] = {.run = kick_job, .jobs = DELAYED | BURIED},
     [MHA__JOB_VERB__JOB_STATS] = {.reply = REPLY_STATS},
     [MHA__JOB_VERB__JOB_STATS_JOB] = {.reply = REPLY_STATS_JOB, .jobs = ANY},
@@ -279,14 +279,14 @@ void client_run_command(struct queue *queue, struct client *client, const Mha__J
     queue->commands[verb]++;
     if (client->wait_order) { /* whatever follows a reserve ends it, so replies keep their order */
         client_stop_waiting(queue, client);
-        answer(&call, REPLY_TIMED_OUT);
+        answer_call(&call, REPLY_TIMED_OUT);
     }
     if (verb == MHA__JOB_VERB__JOB_STOP_WAITING)
         return;
     if (verbs[verb].jobs && !find_job(&call, verbs[verb].jobs))
-        answer(&call, REPLY_NOT_FOUND);
+        answer_call(&call, REPLY_NOT_FOUND);
     else if (verbs[verb].run)
         verbs[verb].run(&call);
     else
-        answer(&call, verbs[verb].reply);
+        answer_call(&call, verbs[verb].reply);
 }

@@ -11,27 +11,27 @@ static bool is_before(const struct heap_item *a, const struct heap_item *b)
     return a->key != b->key ? a->key < b->key : a->tie < b->tie;
 }
 
-static void put(struct heap *heap, uint32_t at, struct heap_item item)
+static void put_item(struct heap *heap, uint32_t at, struct heap_item item)
 {
     heap->items[at] = item;
     item.node->place = at + 1;
 }
 
 /* Moves the gap at `at` to where `item` belongs, and fills it. */
-static void settle(struct heap *heap, uint32_t at, struct heap_item item)
+static void sift_item(struct heap *heap, uint32_t at, struct heap_item item)
 {
     for (; at > 0 && is_before(&item, &heap->items[(at - 1) / 2]); at = (at - 1) / 2)
-        put(heap, at, heap->items[(at - 1) / 2]);
+        put_item(heap, at, heap->items[(at - 1) / 2]);
     for (uint32_t child; (child = 2 * at + 1) < heap->count; at = child) {
         child += child + 1 < heap->count && is_before(&heap->items[child + 1], &heap->items[child]);
         if (!is_before(&heap->items[child], &item))
             break;
-        put(heap, at, heap->items[child]);
+        put_item(heap, at, heap->items[child]);
     }
-    put(heap, at, item);
+    put_item(heap, at, item);
 }
 
-static void resize(struct heap *heap, uint32_t room)
+static void resize_heap(struct heap *heap, uint32_t room)
 {
     heap->items = memory_or_exit(reallocarray(heap->items, room, sizeof *heap->items));
     heap->room = room;
@@ -44,8 +44,8 @@ void heap_set(struct heap *heap, struct heap_node *node, uint64_t key, uint64_t 
         return;
     }
     if (!node->place && heap->count == heap->room)
-        resize(heap, heap->room ? 2 * heap->room : ROOM_MIN);
-    settle(heap, node->place ? node->place - 1 : heap->count++, (struct heap_item){key, tie, node});
+        resize_heap(heap, heap->room ? 2 * heap->room : ROOM_MIN);
+    sift_item(heap, node->place ? node->place - 1 : heap->count++, (struct heap_item){key, tie, node});
 }
 
 void heap_remove(struct heap *heap, struct heap_node *node)
@@ -56,9 +56,9 @@ void heap_remove(struct heap *heap, struct heap_node *node)
         return;
     node->place = 0;
     if (place <= --heap->count)
-        settle(heap, place - 1, heap->items[heap->count]);
+        sift_item(heap, place - 1, heap->items[heap->count]);
     if (heap->room > ROOM_MIN && heap->count < heap->room / 4)
-        resize(heap, heap->room / 2);
+        resize_heap(heap, heap->room / 2);
 }
 
 void heap_free(struct heap *heap)

@@ -111,7 +111,7 @@ static struct heap *heap_of(const struct job *job)
     return job->holder ? &job->holder->reserved : &job->tube->jobs[job->state];
 }
 
-static void count(struct job_counts *counts, const struct job *job, int change)
+static void count_job(struct job_counts *counts, const struct job *job, int change)
 {
     counts->by_state[job->state] += change;
     if (job->state == JOB_READY && job->key < URGENT_BELOW)
@@ -119,39 +119,39 @@ static void count(struct job_counts *counts, const struct job *job, int change)
 }
 
 /* After it has entered (1) or left (-1) its heap. */
-static void account(struct queue *queue, const struct job *job, int change)
+static void account_for_job(struct queue *queue, const struct job *job, int change)
 {
     if (job->tube != queue->tasks)
-        count(&queue->counts, job, change);
-    count(&job->tube->counts, job, change);
+        count_job(&queue->counts, job, change);
+    count_job(&job->tube->counts, job, change);
     tube_touch(queue, job->tube);
     if (job->holder)
         client_set_timer(queue, job->holder);
 }
 
-static void leave(struct queue *queue, struct job *job)
+static void leave_heap(struct queue *queue, struct job *job)
 {
     if (!job->node.place)
         return;
     heap_remove(heap_of(job), &job->node);
-    account(queue, job, -1);
+    account_for_job(queue, job, -1);
 }
 
 void job_move(struct queue *queue, struct job *job, enum job_state state, uint64_t key, struct client *holder)
 {
-    leave(queue, job);
+    leave_heap(queue, job);
     job->state = state;
     job->key = key;
     job->holder = holder;
     heap_set(heap_of(job), &job->node, key, job->id);
-    account(queue, job, 1);
+    account_for_job(queue, job, 1);
 }
 
 void job_free(struct queue *queue, struct job *job)
 {
     struct job **link = bucket_of(queue, job->id);
 
-    leave(queue, job);
+    leave_heap(queue, job);
     while (*link != job)
         link = &(*link)->next;
     *link = job->next;

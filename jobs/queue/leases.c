@@ -35,14 +35,14 @@ bool queue_task_is_late(const struct job *task, uint64_t wall_ms)
     return jobs_verbs[queue_verb_of(task)].disruptive && wall_ms > task->info->due_ms + QUEUE_LATE_MS;
 }
 
-static void hold(struct queue *queue, struct job *task, const Mha__JobStep *step)
+static void hold_task(struct queue *queue, struct job *task, const Mha__JobStep *step)
 {
     task->info->asked_us = step->asked_us;
     job_move(queue, task, JOB_RESERVED,
              queue->steady_ms + step->lease_ms + queue_lease_margin_ms(step->lease_ms), NULL);
 }
 
-static void claim(struct queue *queue, struct job *task, const Mha__JobStep *step)
+static void claim_task(struct queue *queue, struct job *task, const Mha__JobStep *step)
 {
     if (queue_task_is_late(task, queue->wall_ms) || queue_task_in_the_way(queue, task))
         return;
@@ -56,26 +56,27 @@ static void claim(struct queue *queue, struct job *task, const Mha__JobStep *ste
     task->info->token = ++queue->last_number;
     task->info->runner = step->runner;
     owned_set(&task->info->host, step->host);
-    hold(queue, task, step);
+    hold_task(queue, task, step);
 }
 
-static void go_on(struct queue *queue, struct job *task)
+static void requeue_task(struct queue *queue, struct job *task)
 {
     task->info->due_ms = queue->wall_ms;
     job_make_ready(queue, task);
 }
 
-static void lose(struct queue *queue, struct job *task, const char *outcome)
+static void lose_task(struct queue *queue, struct job *task, const char *outcome)
 {
     if (task->info->cancelling)
         job_cancel(queue, task, outcome);
     else if (queue_verb_of(task) == JOBS_RESTART && ++task->info->losses < RESTART_LOSSES_MAX)
-        go_on(queue, task); /* its step takes up where it was, and ends the maintenance that it began */
+        requeue_task(queue,
+                     task); /* its step takes up where it was, and ends the maintenance that it began */
     else
         job_fail(queue, task, outcome, 0, "unclear");
 }
 
-static void succeed(struct queue *queue, struct job *task)
+static void note_success(struct queue *queue, struct job *task)
 {
     Mha__JobInfo *info = task->info;
     size_t i = owned_find_text(info->hosts_left, info->n_hosts_left, info->host);
@@ -88,23 +89,23 @@ static void succeed(struct queue *queue, struct job *task)
     else if (info->cancelling)
         job_cancel(queue, task, "it was cancelled");
     else
-        go_on(queue, task);
+        requeue_task(queue, task);
 }
 
-static void report(struct queue *queue, struct job *task, const Mha__JobEnding *ending)
+static void take_ending(struct queue *queue, struct job *task, const Mha__JobEnding *ending)
 {
     task->info->exit_status = ending->exit_status;
     owned_print(&task->info->output, "%.*s", JOBS_OUTPUT_BYTES, ending->output);
     owned_set(&task->info->outcome, ending->outcome);
     if (ending->done)
-        succeed(queue, task);
+        note_success(queue, task);
     else if (ending->lost || task->info->cancelling)
-        lose(queue, task, ending->outcome);
+        lose_task(queue, task, ending->outcome);
     else
         job_fail(queue, task, ending->outcome, 0, "failed");
 }
 
-static void give_up(struct queue *queue, struct job *task)
+static void give_up_task(struct queue *queue, struct job *task)
 {
     const Mha__JobInfo *info = task->info;
     char outcome[512] = "no host has started it within ten minutes of when it was due";
@@ -127,14 +128,14 @@ void lease_step(struct queue *queue, const Mha__JobStep *step)
     if (!task || task->tube != queue->tasks || task->info->token != step->token)
         return;
     if (task->state == JOB_READY && step->kind == MHA__JOB_STEP_KIND__STEP_CLAIM)
-        claim(queue, task, step);
+        claim_task(queue, task, step);
     else if (task->state == JOB_READY && step->kind == MHA__JOB_STEP_KIND__STEP_GIVE_UP &&
              queue_task_is_late(task, queue->wall_ms))
-        give_up(queue, task);
+        give_up_task(queue, task);
     else if (task->state == JOB_RESERVED && step->kind == MHA__JOB_STEP_KIND__STEP_RENEW)
-        hold(queue, task, step);
+        hold_task(queue, task, step);
     else if (task->state == JOB_RESERVED && step->kind == MHA__JOB_STEP_KIND__STEP_REPORT && step->ending)
-        report(queue, task, step->ending);
+        take_ending(queue, task, step->ending);
 }
 
 void leases_expire(struct queue *queue)
@@ -142,6 +143,6 @@ void leases_expire(struct queue *queue)
     const struct heap *running = &queue->tasks->jobs[JOB_RESERVED];
 
     while (heap_first_key(running) <= queue->steady_ms)
-        lose(queue, heap_first(running),
-             "its lease ran out before its host reported a result, so it may or may not have finished");
+        lose_task(queue, heap_first(running),
+                  "its lease ran out before its host reported a result, so it may or may not have finished");
 }

@@ -197,8 +197,8 @@ static bool make_room(struct queue *queue, Mha__JobOrder **orders, size_t count,
     return true;
 }
 
-static void add_one(struct queue *queue, const Mha__JobOrder *order, const char *place,
-                    const struct origin *origin, Mha__JobsReply *answer)
+static void add_order(struct queue *queue, const Mha__JobOrder *order, const char *place,
+                      const struct origin *origin, Mha__JobsReply *answer)
 {
     Mha__JobInfo *info = order_make_info(order, place, origin);
     const struct job *job = job_find_key(queue, info->order->key);
@@ -221,9 +221,9 @@ void orders_add(struct queue *queue, Mha__JobOrder **orders, size_t count, const
         return;
     for (size_t i = 0; i < count; i++) {
         if (!order_is_for_each_host(orders[i]))
-            add_one(queue, orders[i], order_place(orders[i], origin), origin, answer);
+            add_order(queue, orders[i], order_place(orders[i], origin), origin, answer);
         else
             for (size_t host = 0; host < origin->host_count; host++)
-                add_one(queue, orders[i], origin->hosts[host], origin, answer);
+                add_order(queue, orders[i], origin->hosts[host], origin, answer);
     }
 }

@@ -27,7 +27,7 @@ void *owned_array(size_t count, size_t size)
     return memory_or_exit(calloc(count + 1, size));
 }
 
-static void replace(char **field, char *text)
+static void replace_text(char **field, char *text)
 {
     if (*field != protobuf_c_empty_string)
         free(*field);
@@ -36,14 +36,14 @@ static void replace(char **field, char *text)
 
 void owned_set(char **field, const char *text)
 {
-    replace(field, text[0] ? owned_text(text) : (char *)protobuf_c_empty_string);
+    replace_text(field, text[0] ? owned_text(text) : (char *)protobuf_c_empty_string);
 }
 
 void owned_vprint(char **field, const char *format, va_list args)
 {
     char *text;
 
-    replace(field, memory_or_exit(vasprintf(&text, format, args) < 0 ? NULL : text));
+    replace_text(field, memory_or_exit(vasprintf(&text, format, args) < 0 ? NULL : text));
 }
 
 void owned_print(char **field, const char *format, ...)

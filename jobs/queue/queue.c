@@ -153,7 +153,7 @@ static void run_commands(struct queue *queue, const Mha__JobEntry *entry)
     }
 }
 
-static void apply(struct queue *queue, const Mha__JobEntry *entry)
+static void apply_entry(struct queue *queue, const Mha__JobEntry *entry)
 {
     queue->steady_ms = MAX(queue->steady_ms, entry->steady_ms);
     queue->wall_ms = entry->wall_ms;
@@ -204,13 +204,13 @@ static bool is_newer(const Mha__JobEntry *entry)
 }
 
 /* With it, a failure to unpack always means bad bytes, which every member sees alike. */
-static void *allocate(void *context, size_t size)
+static void *allocate_or_exit(void *context, size_t size)
 {
     (void)context;
     return memory_or_exit(malloc(size ?: 1));
 }
 
-static void deallocate(void *context, void *memory)
+static void free_memory(void *context, void *memory)
 {
     (void)context;
     free(memory);
@@ -218,7 +218,7 @@ static void deallocate(void *context, void *memory)
 
 enum error_code queue_apply(struct queue *queue, const void *data, size_t size, struct error *err)
 {
-    ProtobufCAllocator allocator = {allocate, deallocate, NULL};
+    ProtobufCAllocator allocator = {allocate_or_exit, free_memory, NULL};
     Mha__JobEntry *entry = mha__job_entry__unpack(&allocator, size, data);
     enum error_code code = ERR_OK;
 
@@ -228,7 +228,7 @@ enum error_code queue_apply(struct queue *queue, const void *data, size_t size, 
         code =
             error_set(err, ERR_NEWER, "the queue's log has a command of a newer version; upgrade this host");
     else if (entry->steady_ms <= TIME_MAX_MS && entry->wall_ms <= TIME_MAX_MS)
-        apply(queue, entry);
+        apply_entry(queue, entry);
     mha__job_entry__free_unpacked(entry, NULL);
     return code;
 }

@@ -52,7 +52,7 @@ static bool check_orders(const Mha__JobsRequest *request, Mha__JobsReply *answer
     return true;
 }
 
-static bool extend(Mha__JobUpload *upload, const Mha__JobsRequest *request, Mha__JobsReply *answer)
+static bool extend_upload(Mha__JobUpload *upload, const Mha__JobsRequest *request, Mha__JobsReply *answer)
 {
     size_t count = upload->n_orders + request->n_orders;
 
@@ -69,12 +69,12 @@ static bool extend(Mha__JobUpload *upload, const Mha__JobsRequest *request, Mha_
                          JOBS_UPLOAD_ORDERS_MAX, JOBS_UPLOAD_BYTES_MAX >> 20);
 }
 
-static void add(struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer)
+static void add_jobs(struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer)
 {
     const struct origin origin = {request->by, "", 0, request->hosts, request->n_hosts};
     Mha__JobUpload *upload = take_upload(queue, request->upload) ?: owned_new(&mha__job_upload__descriptor);
 
-    if (!check_orders(request, answer) || !extend(upload, request, answer)) {
+    if (!check_orders(request, answer) || !extend_upload(upload, request, answer)) {
         /* and the earlier parts go too */
     } else if (request->last || !request->upload) {
         orders_add(queue, upload->orders, upload->n_orders, &origin, answer);
@@ -92,7 +92,7 @@ static void add(struct queue *queue, const Mha__JobsRequest *request, Mha__JobsR
 
 /* ---- open jobs ---- */
 
-static void cancel(struct queue *queue, struct job *job, const char *by, Mha__JobsReply *answer)
+static void cancel_job(struct queue *queue, struct job *job, const char *by, Mha__JobsReply *answer)
 {
     char outcome[256];
 
@@ -112,8 +112,8 @@ static void cancel(struct queue *queue, struct job *job, const char *by, Mha__Jo
     job_cancel(queue, job, outcome);
 }
 
-static void retry(struct queue *queue, struct job *job, const Mha__JobsRequest *request,
-                  Mha__JobsReply *answer)
+static void retry_job(struct queue *queue, struct job *job, const Mha__JobsRequest *request,
+                      Mha__JobsReply *answer)
 {
     Mha__JobInfo *info = job->info;
 
@@ -142,9 +142,9 @@ static void change_job(struct queue *queue, const Mha__JobsRequest *request, Mha
     else if (job->info && !role_may(request, job->info->order, answer))
         return;
     else if (request->action == MHA__JOBS_ACTION__JOBS_CANCEL)
-        cancel(queue, job, request->by, answer);
+        cancel_job(queue, job, request->by, answer);
     else
-        retry(queue, job, request, answer);
+        retry_job(queue, job, request, answer);
 }
 
 void request_run(struct queue *queue, const struct session *session, const Mha__JobCommand *command)
@@ -157,7 +157,7 @@ void request_run(struct queue *queue, const struct session *session, const Mha__
     else if (command->step)
         lease_step(queue, command->step);
     else if (request->action == MHA__JOBS_ACTION__JOBS_ADD)
-        add(queue, request, answer);
+        add_jobs(queue, request, answer);
     else if (request->action == MHA__JOBS_ACTION__JOBS_CANCEL ||
              request->action == MHA__JOBS_ACTION__JOBS_RETRY)
         change_job(queue, request, answer);

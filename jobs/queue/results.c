@@ -36,14 +36,14 @@ Mha__JobInfo *queue_describe(const struct queue *queue, const struct job *job)
     return info;
 }
 
-static void audit(struct queue *queue, Mha__JobInfo *result)
+static void audit_result(struct queue *queue, Mha__JobInfo *result)
 {
     result->number = ++queue->board->last_result;
     result->ended_ms = queue->wall_ms;
     queue->replied(queue->context, &(struct reply){REPLY_RESULT, .result = result});
 }
 
-static void keep_in(Mha__JobInfo ***list, size_t *count, size_t most, Mha__JobInfo *result)
+static void keep_in_list(Mha__JobInfo ***list, size_t *count, size_t most, Mha__JobInfo *result)
 {
     if (*count >= most)
         owned_free(owned_remove(*list, count, 0));
@@ -57,15 +57,15 @@ void result_keep(struct queue *queue, Mha__JobInfo *result, const char *state)
 
     owned_set(&result->state, state);
     result->open = false;
-    audit(queue, result);
+    audit_result(queue, result);
     if (schedule && strcmp(state, "done") == 0)
         schedule->last_success_ms = queue->wall_ms;
     if (schedule)
-        keep_in(&schedule->results, &schedule->n_results, SCHEDULE_RESULTS, result);
+        keep_in_list(&schedule->results, &schedule->n_results, SCHEDULE_RESULTS, result);
     else if (result->order->verb[0])
-        keep_in(&board->results, &board->n_results, OTHER_RESULTS, result);
+        keep_in_list(&board->results, &board->n_results, OTHER_RESULTS, result);
     else
-        keep_in(&board->worker_results, &board->n_worker_results, OTHER_RESULTS, result);
+        keep_in_list(&board->worker_results, &board->n_worker_results, OTHER_RESULTS, result);
 }
 
 void job_begin_try(struct queue *queue, struct job *job)
@@ -144,7 +144,7 @@ void job_fail(struct queue *queue, struct job *job, const char *outcome, uint32_
         info->ended_ms = queue->wall_ms;
         info->due_ms = queue->wall_ms + (delay_s ? SECONDS_TO_MS(delay_s) : backoff_ms(job));
         job_move(queue, job, JOB_DELAYED, info->due_ms, NULL);
-        audit(queue, result = queue_describe(queue, job));
+        audit_result(queue, result = queue_describe(queue, job));
         owned_free(result);
     }
 }

@@ -38,7 +38,7 @@ static bool is_one_of(const char *text, const char *a, const char *b)
     return !text[0] || strcmp(text, a) == 0 || strcmp(text, b) == 0;
 }
 
-static bool check(const struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer)
+static bool check_schedule(const struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer)
 {
     const Mha__Schedule *given = request->schedule, *old;
 
@@ -64,7 +64,7 @@ static bool check(const struct queue *queue, const Mha__JobsRequest *request, Mh
     return order_check(given->order, request, answer) && (!old || role_may(request, old->order, answer));
 }
 
-static void echo(const Mha__Schedule *schedule, const char *what, Mha__JobsReply *answer)
+static void echo_schedule(const Mha__Schedule *schedule, const char *what, Mha__JobsReply *answer)
 {
     Mha__Schedule bare = *schedule;
 
@@ -79,7 +79,7 @@ void schedule_set(struct queue *queue, const Mha__JobsRequest *request, Mha__Job
     Mha__Schedule *schedule;
     bool disruptive;
 
-    if (!check(queue, request, answer))
+    if (!check_schedule(queue, request, answer))
         return;
     disruptive = jobs_verbs[jobs_verb_of(given->order->verb)].disruptive;
     if (!(schedule = schedule_find(queue, given->name))) {
@@ -98,7 +98,7 @@ void schedule_set(struct queue *queue, const Mha__JobsRequest *request, Mha__Job
     owned_set(&schedule->by, request->by);
     owned_free(schedule->order);
     schedule->order = owned_copy(given->order);
-    echo(schedule, schedule->paused ? "set, and still paused" : "set", answer);
+    echo_schedule(schedule, schedule->paused ? "set, and still paused" : "set", answer);
 }
 
 void schedule_change(struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer)
@@ -121,7 +121,7 @@ void schedule_change(struct queue *queue, const Mha__JobsRequest *request, Mha__
         schedule->next_ms = schedule->paused ? request->next_ms : MIN(schedule->next_ms, request->next_ms);
         schedule->paused = false;
         schedule->resumed_after = queue->board->last_result;
-        echo(schedule, "resumed", answer);
+        echo_schedule(schedule, "resumed", answer);
     }
 }
 
@@ -146,7 +146,7 @@ static void drop_dead_letters(struct queue *queue, const Mha__JobInfo *info)
 }
 
 /* NULL: it may become a job. Otherwise the state of its result. */
-static const char *judge(const struct queue *queue, const Mha__Schedule *schedule, Mha__JobInfo *info)
+static const char *judge_firing(const struct queue *queue, const Mha__Schedule *schedule, Mha__JobInfo *info)
 {
     const struct job *task, *oldest = NULL;
     bool running = false;
@@ -176,11 +176,11 @@ static const char *judge(const struct queue *queue, const Mha__Schedule *schedul
     return "missed";
 }
 
-static void fire_on(struct queue *queue, const Mha__Schedule *schedule, const char *place,
-                    const struct origin *origin)
+static void fire_on_host(struct queue *queue, const Mha__Schedule *schedule, const char *place,
+                         const struct origin *origin)
 {
     Mha__JobInfo *info = order_make_info(schedule->order, place, origin);
-    const char *state = judge(queue, schedule, info);
+    const char *state = judge_firing(queue, schedule, info);
 
     if (state) {
         result_keep(queue, info, state);
@@ -204,8 +204,8 @@ void schedule_fire(struct queue *queue, const Mha__JobStep *step)
     schedule->fired_ms = step->instant_ms;
     origin.by = schedule->by;
     if (!order_is_for_each_host(schedule->order))
-        fire_on(queue, schedule, order_place(schedule->order, &origin), &origin);
+        fire_on_host(queue, schedule, order_place(schedule->order, &origin), &origin);
     else
         for (size_t i = 0; i < step->n_hosts; i++)
-            fire_on(queue, schedule, step->hosts[i], &origin);
+            fire_on_host(queue, schedule, step->hosts[i], &origin);
 }

@@ -87,7 +87,7 @@ static Mha__JobSessionState *describe_session(const struct session *session)
     return out;
 }
 
-static Mha__JobQueueState *describe(const struct queue *queue)
+static Mha__JobQueueState *describe_queue(const struct queue *queue)
 {
     Mha__JobQueueState *out = owned_new(&mha__job_queue_state__descriptor);
     const struct session *session;
@@ -150,7 +150,7 @@ static void write_job(ProtobufCBuffer *out, const struct job *job)
 
 void queue_write(const struct queue *queue, ProtobufCBuffer *out)
 {
-    Mha__JobQueueState *head = describe(queue);
+    Mha__JobQueueState *head = describe_queue(queue);
     uint32_t length = htole32((uint32_t)mha__job_queue_state__get_packed_size(head));
 
     out->append(out, sizeof length, (const uint8_t *)&length);
@@ -355,7 +355,7 @@ static bool load_job(struct loader *loader)
     return true;
 }
 
-static bool load(struct loader *loader, const Mha__JobQueueState *head)
+static bool load_queue(struct loader *loader, const Mha__JobQueueState *head)
 {
     struct queue *queue = loader->queue;
     bool sound = head->n_tubes > 0 && head->n_commands == QUEUE_VERBS && board_is_sound(head->board) &&
@@ -410,7 +410,7 @@ enum error_code queue_unpack(const void *state, size_t size, queue_replied repli
     loader.tubes = owned_array(head->n_tubes, sizeof *loader.tubes);
     if (head->format > FORMAT)
         code = error_set(err, ERR_NEWER, "the queue's snapshot is of a newer version; upgrade this host");
-    else if (!load(&loader, head))
+    else if (!load_queue(&loader, head))
         code = error_set(err, ERR_CORRUPT, "the queue's snapshot contradicts itself");
     free(loader.tubes);
     mha__job_queue_state__free_unpacked(head, NULL);

@@ -85,8 +85,8 @@ static void add_command(Mha__JobLaunch *launch, const struct jobs_settings *sett
     }
 }
 
-static Mha__JobLaunch *describe(const struct jobs_settings *settings, const struct job *task,
-                                uint64_t until_us)
+static Mha__JobLaunch *describe_launch(const struct jobs_settings *settings, const struct job *task,
+                                       uint64_t until_us)
 {
     Mha__JobLaunch *launch = owned_new(&mha__job_launch__descriptor);
     char instant[STATUS_TIME_BYTES];
@@ -119,7 +119,7 @@ static void send_launch(const struct launch *slot, const Mha__JobLaunch *launch)
     free(bytes);
 }
 
-static void finish(struct launch *slot, const Mha__JobEnding *ending)
+static void finish_launch(struct launch *slot, const Mha__JobEnding *ending)
 {
     if (!ending)
         log_warning("job %" PRIu64
@@ -149,7 +149,7 @@ static void on_readable(struct bufferevent *socket, void *context)
         known.base.n_unknown_fields = 0;
     }
     if (result != FRAMES_NONE)
-        finish(context, ending ? &known : NULL);
+        finish_launch(context, ending ? &known : NULL);
     owned_free(ending);
 }
 
@@ -157,7 +157,7 @@ static void on_event(struct bufferevent *socket, short what, void *context)
 {
     (void)socket;
     if (what & BEV_EVENT_READING) /* after a failed write, its answer may still be there */
-        finish(context, NULL);
+        finish_launch(context, NULL);
 }
 
 static enum error_code start_supervisor(struct launch *slot, struct error *err)
@@ -207,7 +207,7 @@ enum error_code launches_start(struct launches *launches, unsigned number, const
                order->n_args ? order->args[0] : "");
     bufferevent_setcb(slot->socket, on_readable, NULL, on_event, slot);
     bufferevent_enable(slot->socket, EV_READ | EV_WRITE);
-    send_launch(slot, launch = describe(launches->settings, task, until_us));
+    send_launch(slot, launch = describe_launch(launches->settings, task, until_us));
     owned_free(launch);
     return ERR_OK;
 }

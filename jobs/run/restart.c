@@ -48,7 +48,7 @@ static void on_signal(int number)
 }
 
 /* Returns false, for a failure. */
-__attribute__((format(printf, 2, 3))) static bool say(struct restart *restart, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static bool print_line(struct restart *restart, const char *format, ...)
 {
     char line[WHY_BYTES];
     va_list args;
@@ -62,8 +62,8 @@ __attribute__((format(printf, 2, 3))) static bool say(struct restart *restart, c
 }
 
 /* NULL: `why` has the reason. */
-static Mha__ControlReply *ask(const struct restart *restart, const ProtobufCMessage *body,
-                              uint32_t timeout_ms, char why[WHY_BYTES])
+static Mha__ControlReply *ask_agent(const struct restart *restart, const ProtobufCMessage *body,
+                                    uint32_t timeout_ms, char why[WHY_BYTES])
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__ControlReply *reply;
@@ -86,22 +86,22 @@ static Mha__ControlReply *ask(const struct restart *restart, const ProtobufCMess
     return NULL;
 }
 
-static bool command(const struct restart *restart, const ProtobufCMessage *body, char why[WHY_BYTES])
+static bool command_agent(const struct restart *restart, const ProtobufCMessage *body, char why[WHY_BYTES])
 {
-    Mha__ControlReply *reply = ask(restart, body, COMMAND_MS, why);
+    Mha__ControlReply *reply = ask_agent(restart, body, COMMAND_MS, why);
 
     control_client_reply_free(reply);
     return reply != NULL;
 }
 
 /* Waits for the agent's next status. */
-static bool look(struct restart *restart, char why[WHY_BYTES])
+static bool await_status(struct restart *restart, char why[WHY_BYTES])
 {
     Mha__WatchRequest watch = MHA__WATCH_REQUEST__INIT;
 
     watch.after = restart->reply ? restart->reply->status->snapshot : 0;
     control_client_reply_free(restart->reply);
-    restart->reply = ask(restart, &watch.base, WATCH_MS, why);
+    restart->reply = ask_agent(restart, &watch.base, WATCH_MS, why);
     if (restart->reply && restart->reply->status &&
         (restart->self = status_find_name(restart->reply->status, restart->settings->group.node)))
         return true;
@@ -119,13 +119,13 @@ static bool wait_until(struct restart *restart, const char *what, uint64_t limit
 
     while (!stopped) {
         char why[WHY_BYTES] = "the agent has no status";
-        enum verdict verdict = look(restart, why) ? judge(restart, why) : WAIT;
+        enum verdict verdict = await_status(restart, why) ? judge(restart, why) : WAIT;
 
         if (verdict == READY)
             return true;
         if (verdict == FAILED || clock_now_us() >= until_us)
-            return say(restart, "gave up waiting for %s: %s", what, why);
-        say(restart, "waiting for %s: %s", what, why);
+            return print_line(restart, "gave up waiting for %s: %s", what, why);
+        print_line(restart, "waiting for %s: %s", what, why);
     }
     return false;
 }
@@ -159,7 +159,7 @@ static bool is_in_own_maintenance(const struct restart *restart)
 }
 
 /* A PostgreSQL standby must have replayed the primary's last start before it can take lower limits. */
-static bool follows(const Mha__StatusReply *status, const Mha__DbObservation *database)
+static bool follows_primary(const Mha__StatusReply *status, const Mha__DbObservation *database)
 {
     return database && database->state == MHA__DB_STATE__DB_UP && database->receiving && database->applying &&
            (database->written_epoch >= status_epoch(status) || database->applier_delay_s);
@@ -179,7 +179,7 @@ static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
                  : node_health_cause(node) == HEALTH_OK ? "it is catching up"
                                                         : node->health);
         if ((!node->self && !node->reachable) ||
-            (replicates && (node_is_drained(status, node) || !follows(status, node->database) ||
+            (replicates && (node_is_drained(status, node) || !follows_primary(status, node->database) ||
                             galera_not_ready(status, node, false))))
             return WAIT;
     }
@@ -246,7 +246,7 @@ static enum verdict move_primary(struct restart *restart, char why[WHY_BYTES])
         return READY;
     /* Only the check is repeated, since a switchover that fails may stop writes. */
     switchover.check = true;
-    if (!(checked = ask(restart, &switchover.base, COMMAND_MS, why)))
+    if (!(checked = ask_agent(restart, &switchover.base, COMMAND_MS, why)))
         return WAIT;
     for (size_t i = 0; clear && i < checked->n_findings; i++) {
         clear = !checked->findings[i]->fatal;
@@ -254,7 +254,7 @@ static enum verdict move_primary(struct restart *restart, char why[WHY_BYTES])
     }
     control_client_reply_free(checked);
     switchover.check = false;
-    return !clear ? WAIT : command(restart, &switchover.base, why) ? READY : FAILED;
+    return !clear ? WAIT : command_agent(restart, &switchover.base, why) ? READY : FAILED;
 }
 
 static bool set_maintenance(const struct restart *restart, bool on, char why[WHY_BYTES])
@@ -263,7 +263,7 @@ static bool set_maintenance(const struct restart *restart, bool on, char why[WHY
 
     maintenance.node = (char *)restart->settings->group.node;
     maintenance.over = !on;
-    return command(restart, &maintenance.base, why);
+    return command_agent(restart, &maintenance.base, why);
 }
 
 static enum verdict begin_maintenance(struct restart *restart, char why[WHY_BYTES])
@@ -285,13 +285,13 @@ static bool servers_would_start(struct restart *restart)
 {
     Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
     char why[WHY_BYTES];
-    Mha__ControlReply *reply = ask(restart, &check.base, COMMAND_MS, why);
-    bool would = reply || say(restart, "the servers' settings cannot be checked: %s", why);
+    Mha__ControlReply *reply = ask_agent(restart, &check.base, COMMAND_MS, why);
+    bool would = reply || print_line(restart, "the servers' settings cannot be checked: %s", why);
 
     for (size_t i = 0; would && i < reply->n_findings; i++)
         if (reply->findings[i]->fatal && finding_is(reply->findings[i]->name, FINDING_CONFIGURATION_ERROR))
-            would = say(restart, "this host was not restarted. %s: %s; see mhactl check",
-                        reply->findings[i]->node, reply->findings[i]->problem);
+            would = print_line(restart, "this host was not restarted. %s: %s; see mhactl check",
+                               reply->findings[i]->node, reply->findings[i]->problem);
     control_client_reply_free(reply);
     return would;
 }
@@ -306,13 +306,14 @@ static bool stop_server(struct restart *restart)
     struct error err;
 
     restart->incarnation = restart->self->database ? restart->self->database->incarnation : 0;
-    say(restart, "stopping the server");
+    print_line(restart, "stopping the server");
     if (run_start(&run, &order, &err) != ERR_OK)
-        return say(restart, "%s", err.text);
+        return print_line(restart, "%s", err.text);
     run_poll(&run, -1); /* until its end, or SIGTERM */
     run_stop(&run);
-    return run.result.status == 0 || say(restart, "the server cannot be stopped: database.stop %s%s%.255s",
-                                         run.result.how, run.result.cause[0] ? ": " : "", run.result.cause);
+    return run.result.status == 0 ||
+           print_line(restart, "the server cannot be stopped: database.stop %s%s%.255s", run.result.how,
+                      run.result.cause[0] ? ": " : "", run.result.cause);
 }
 
 /* ---- the two ways ---- */
@@ -325,12 +326,12 @@ static bool restart_under_pause(struct restart *restart)
     char why[WHY_BYTES];
 
     pause.length_ms = NO_START_US / 1000;
-    if (pauses && !command(restart, &pause.base, why))
-        return say(restart, "failover cannot be paused: %s", why);
+    if (pauses && !command_agent(restart, &pause.base, why))
+        return print_line(restart, "failover cannot be paused: %s", why);
     back = stop_server(restart) && wait_until(restart, "the server to start", NO_START_US, server_is_back) &&
            wait_until(restart, "the server to be the primary again", NO_START_US, is_open_here);
     if (pauses)
-        command(restart, &resume.base, why); /* otherwise the pause ends by itself */
+        command_agent(restart, &resume.base, why); /* otherwise the pause ends by itself */
     return back;
 }
 
@@ -346,12 +347,12 @@ static bool restart_under_maintenance(struct restart *restart)
     down =
         wait_until(restart, "the maintenance to begin", BEFORE_US, begin_maintenance) && stop_server(restart);
     strcpy(failure, restart->said);
-    if (stopped && look(restart, why))
+    if (stopped && await_status(restart, why))
         end_maintenance(restart, why); /* one try, as time is short */
     if (!wait_until(restart, "the maintenance to end", BEFORE_US, end_maintenance))
         return false;
     return down ? wait_until(restart, "the server to start", NO_START_US, server_is_back)
-                : say(restart, "%s", failure);
+                : print_line(restart, "%s", failure);
 }
 
 int restart_server(const struct jobs_settings *settings, bool in_place)
@@ -368,7 +369,7 @@ int restart_server(const struct jobs_settings *settings, bool in_place)
     if (done) /* or the switchover would be refused. Some replicas always lag, so this is no failure. */
         wait_until(&restart, "the server to catch up", CATCH_UP_US, has_caught_up);
     if (done)
-        say(&restart, "the server on %s has been restarted", settings->group.node);
+        print_line(&restart, "the server on %s has been restarted", settings->group.node);
     control_client_reply_free(restart.reply);
     return !done;
 }

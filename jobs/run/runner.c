@@ -29,7 +29,8 @@ struct runner {
     struct slot slots[RUNNER_SLOTS];
 };
 
-static void submit(struct runner *runner, Mha__JobStep *step, Mha__JobStepKind kind, const struct job *task)
+static void submit_step(struct runner *runner, Mha__JobStep *step, Mha__JobStepKind kind,
+                        const struct job *task)
 {
     if (!runner->may_submit)
         return;
@@ -106,10 +107,10 @@ static void renew_if_due(struct runner *runner, const struct job *task, uint64_t
     step.asked_us = now_us;
     step.lease_ms = runner->lease_ms;
     if (now_us >= task->info->asked_us + MS_TO_US(runner->lease_ms) / RENEWALS_PER_LEASE)
-        submit(runner, &step, MHA__JOB_STEP_KIND__STEP_RENEW, task);
+        submit_step(runner, &step, MHA__JOB_STEP_KIND__STEP_RENEW, task);
 }
 
-static void look_after(struct runner *runner, unsigned number, const struct queue *queue, uint64_t now_us)
+static void tend_slot(struct runner *runner, unsigned number, const struct queue *queue, uint64_t now_us)
 {
     struct slot *slot = &runner->slots[number];
     const struct job *task = queue_job(queue, slot->job);
@@ -125,7 +126,7 @@ static void look_after(struct runner *runner, unsigned number, const struct queu
         *slot = (struct slot){0};
     } else if (slot->state == SLOT_ENDED) {
         if ((step.ending = slot->ending))
-            submit(runner, &step, MHA__JOB_STEP_KIND__STEP_REPORT, task);
+            submit_step(runner, &step, MHA__JOB_STEP_KIND__STEP_REPORT, task);
     } else if (held) {
         if (lease_end_us(runner, task) > slot->until_us)
             runner->callbacks.extend(runner->context, number, slot->until_us = lease_end_us(runner, task));
@@ -143,7 +144,7 @@ static unsigned slot_with(const struct runner *runner, uint64_t token)
     return number;
 }
 
-static void launch(struct runner *runner, const struct job *task, uint64_t now_us)
+static void launch_task(struct runner *runner, const struct job *task, uint64_t now_us)
 {
     unsigned number = slot_with(runner, 0);
     uint64_t until_us = lease_end_us(runner, task);
@@ -162,8 +163,8 @@ static void launch(struct runner *runner, const struct job *task, uint64_t now_u
         runner_ended(runner, number, &ending);
 }
 
-static void claim_next(struct runner *runner, const struct queue *queue, const struct runner_facts *facts,
-                       uint64_t now_us)
+static void claim_next_task(struct runner *runner, const struct queue *queue,
+                            const struct runner_facts *facts, uint64_t now_us)
 {
     Mha__JobStep step = MHA__JOB_STEP__INIT;
     const struct job *task, *best = NULL;
@@ -181,13 +182,13 @@ static void claim_next(struct runner *runner, const struct queue *queue, const s
     step.asked_us = now_us;
     step.lease_ms = runner->lease_ms;
     if (best)
-        submit(runner, &step, MHA__JOB_STEP_KIND__STEP_CLAIM, best);
+        submit_step(runner, &step, MHA__JOB_STEP_KIND__STEP_CLAIM, best);
 }
 
 /* ---- as the leader ---- */
 
-static void lead(struct runner *runner, const struct queue *queue, const struct runner_facts *facts,
-                 uint64_t wall_ms)
+static void act_as_leader(struct runner *runner, const struct queue *queue, const struct runner_facts *facts,
+                          uint64_t wall_ms)
 {
     const struct job *task;
 
@@ -207,11 +208,11 @@ static void lead(struct runner *runner, const struct queue *queue, const struct 
                                                           ? MAX(step.instant_ms, wall_ms - QUEUE_MISSED_MS)
                                                           : wall_ms);
         if (step.next_ms)
-            submit(runner, &step, MHA__JOB_STEP_KIND__STEP_FIRE, NULL);
+            submit_step(runner, &step, MHA__JOB_STEP_KIND__STEP_FIRE, NULL);
     }
     for (uint32_t i = 0; (task = queue_task_at(queue, JOB_READY, i)); i++)
         if (queue_task_is_late(task, wall_ms))
-            submit(runner, &(Mha__JobStep)MHA__JOB_STEP__INIT, MHA__JOB_STEP_KIND__STEP_GIVE_UP, task);
+            submit_step(runner, &(Mha__JobStep)MHA__JOB_STEP__INIT, MHA__JOB_STEP_KIND__STEP_GIVE_UP, task);
 }
 
 /* ---- inputs ---- */
@@ -224,16 +225,16 @@ void runner_step(struct runner *runner, const struct queue *queue, const struct 
     runner->may_submit = runner->unanswered == 0;
     for (uint32_t i = 0; (task = queue_task_at(queue, JOB_RESERVED, i)); i++)
         if (is_ours(runner, task) && slot_with(runner, task->info->token) == RUNNER_SLOTS)
-            launch(runner, task, time.now_us);
+            launch_task(runner, task, time.now_us);
     for (unsigned number = 0; number < RUNNER_SLOTS; number++)
         if (runner->slots[number].state != SLOT_FREE)
-            look_after(runner, number, queue, time.now_us);
+            tend_slot(runner, number, queue, time.now_us);
     if (!runner->may_submit || runner->winds_down)
         return;
     if (leads)
-        lead(runner, queue, facts, time.wall_us / 1000);
+        act_as_leader(runner, queue, facts, time.wall_us / 1000);
     if (slot_with(runner, 0) < RUNNER_SLOTS)
-        claim_next(runner, queue, facts, time.now_us);
+        claim_next_task(runner, queue, facts, time.now_us);
 }
 
 void runner_answered(struct runner *runner)

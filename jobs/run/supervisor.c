@@ -110,7 +110,7 @@ static void kill_descendants(void)
     } while (wait(NULL) > 0 || errno == EINTR);
 }
 
-static void answer(struct supervisor *supervisor, Mha__JobEnding *ending)
+static void send_ending(struct supervisor *supervisor, Mha__JobEnding *ending)
 {
     struct evbuffer *output = bufferevent_get_output(supervisor->socket);
     size_t size;
@@ -154,10 +154,10 @@ static void on_gone(evutil_socket_t fd, short what, void *context)
                  words[0] ? "; its last line: " : "", words);
     else
         snprintf(outcome, sizeof outcome, "%s%s", words[0] ? "" : "it ", words[0] ? words : how);
-    answer(supervisor, &ending);
+    send_ending(supervisor, &ending);
 }
 
-static void terminate(struct supervisor *supervisor, bool lost, const char *why)
+static void terminate_task(struct supervisor *supervisor, bool lost, const char *why)
 {
     if (supervisor->kill_us)
         return;
@@ -175,9 +175,9 @@ static void check_time(void *context)
 
     snprintf(why, sizeof why, "it was stopped at its time limit of %u s", supervisor->timeout_s);
     if (now_us >= supervisor->limit_us)
-        terminate(supervisor, false, why);
+        terminate_task(supervisor, false, why);
     else if (now_us >= warn_us)
-        terminate(supervisor, true, "it was stopped because its host could not renew its lease");
+        terminate_task(supervisor, true, "it was stopped because its host could not renew its lease");
     at_us = supervisor->kill_us ? MIN(supervisor->kill_us, supervisor->until_us)
                                 : MIN(supervisor->limit_us, warn_us);
     if (now_us >= at_us)
@@ -188,7 +188,7 @@ static void check_time(void *context)
 
 /* The kernel's timer also ends a supervisor that has been stopped. The task's first process dies with it, and
  * systemd kills what is left of a script. */
-static void extend(struct supervisor *supervisor, uint64_t until_us)
+static void extend_lease(struct supervisor *supervisor, uint64_t until_us)
 {
     uint64_t at_us = until_us + MS_TO_US(SELF_KILL_MS);
     struct itimerspec when = {.it_value = {(time_t)(at_us / 1000000), (long)(at_us % 1000000 * 1000)}};
@@ -197,13 +197,13 @@ static void extend(struct supervisor *supervisor, uint64_t until_us)
     timer_settime(supervisor->self_kill, TIMER_ABSTIME, &when, NULL);
 }
 
-static void stop(struct supervisor *supervisor, const char *why)
+static void stop_task(struct supervisor *supervisor, const char *why)
 {
     if (!supervisor->child.pid) {
         event_base_loopbreak(supervisor->base);
         return;
     }
-    terminate(supervisor, true, why);
+    terminate_task(supervisor, true, why);
     check_time(supervisor);
 }
 
@@ -223,8 +223,8 @@ static enum error_code find_script(const char *scripts, const char *name, char p
     return trust_program(path, &for_all, err);
 }
 
-static enum error_code spawn(struct supervisor *supervisor, const Mha__JobLaunch *launch, const char *path,
-                             struct error *err)
+static enum error_code spawn_process(struct supervisor *supervisor, const Mha__JobLaunch *launch,
+                                     const char *path, struct error *err)
 {
     const char **argv =
         memcpy(owned_array(launch->n_args, sizeof *argv), launch->args, launch->n_args * sizeof *argv);
@@ -254,7 +254,8 @@ static enum error_code spawn(struct supervisor *supervisor, const Mha__JobLaunch
     return code;
 }
 
-static enum error_code start(struct supervisor *supervisor, const Mha__JobLaunch *launch, struct error *err)
+static enum error_code start_task(struct supervisor *supervisor, const Mha__JobLaunch *launch,
+                                  struct error *err)
 {
     struct sigevent by_signal = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
     char script[PATH_MAX];
@@ -266,8 +267,8 @@ static enum error_code start(struct supervisor *supervisor, const Mha__JobLaunch
     if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 ||
         timer_create(CLOCK_BOOTTIME, &by_signal, &supervisor->self_kill) != 0)
         return error_set(err, ERR_IO, "it cannot be supervised: %s", strerror(errno));
-    extend(supervisor, launch->until_us);
-    TRY(spawn(supervisor, launch, supervisor->scripts ? script : launch->args[0], err));
+    extend_lease(supervisor, launch->until_us);
+    TRY(spawn_process(supervisor, launch, supervisor->scripts ? script : launch->args[0], err));
     supervisor->timeout_s = launch->timeout_s;
     supervisor->limit_us = clock_now_us() + MS_TO_US(launch->timeout_s) * 1000;
     supervisor->readable = memory_or_exit(
@@ -279,23 +280,23 @@ static enum error_code start(struct supervisor *supervisor, const Mha__JobLaunch
     return ERR_OK;
 }
 
-static void take(struct supervisor *supervisor, const Mha__JobLaunch *launch)
+static void take_launch(struct supervisor *supervisor, const Mha__JobLaunch *launch)
 {
     Mha__JobEnding ending = MHA__JOB_ENDING__INIT;
     struct error err;
 
     if (!launch || launch->stop) {
-        stop(supervisor, "it was stopped before it had finished");
+        stop_task(supervisor, "it was stopped before it had finished");
         return;
     }
     if (supervisor->child.pid) {
         if (!supervisor->kill_us ||
             clock_now_us() < supervisor->kill_us) /* else it cannot be killed from here */
-            extend(supervisor, launch->until_us);
-    } else if (start(supervisor, launch, &err) != ERR_OK) {
+            extend_lease(supervisor, launch->until_us);
+    } else if (start_task(supervisor, launch, &err) != ERR_OK) {
         ending.exit_status = -1;
         ending.outcome = err.text;
-        answer(supervisor, &ending);
+        send_ending(supervisor, &ending);
         return;
     }
     check_time(supervisor);
@@ -312,7 +313,7 @@ static void on_readable(struct bufferevent *socket, void *context)
         Mha__JobLaunch *launch = mha__job_launch__unpack(NULL, size, data);
 
         frames_drain(socket, size);
-        take(supervisor, launch);
+        take_launch(supervisor, launch);
         owned_free(launch);
     }
 }
@@ -321,14 +322,14 @@ static void on_closed(struct bufferevent *socket, short what, void *context)
 {
     (void)socket;
     (void)what;
-    stop(context, "mha4rdb-jobs has gone");
+    stop_task(context, "mha4rdb-jobs has gone");
 }
 
 static void on_signal(evutil_socket_t number, short what, void *context)
 {
     (void)number;
     (void)what;
-    stop(context, "its supervisor was told to stop");
+    stop_task(context, "its supervisor was told to stop");
 }
 
 void supervisor_run(const char *scripts)

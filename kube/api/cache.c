@@ -12,7 +12,7 @@
 #define WATCH_S 300
 #define RETRY_MS 1000
 
-static json_t *trim(const struct cache_kind *kind, const json_t *object)
+static json_t *trim_object(const struct cache_kind *kind, const json_t *object)
 {
     json_t *kept = object_pick(object, kind->fields), *annotations = json_object(), *value;
     const char *key;
@@ -26,7 +26,7 @@ static json_t *trim(const struct cache_kind *kind, const json_t *object)
     return kept;
 }
 
-static void store(struct cache_kind *kind, json_t *groups, const json_t *object, bool deleted)
+static void store_object(struct cache_kind *kind, json_t *groups, const json_t *object, bool deleted)
 {
     char key[2 * KUBE_NAME_BYTES];
     json_t *group;
@@ -38,7 +38,7 @@ static void store(struct cache_kind *kind, json_t *groups, const json_t *object,
     if (deleted)
         json_object_del(group, object_name(object));
     else
-        json_object_set_new(group, object_name(object), trim(kind, object));
+        json_object_set_new(group, object_name(object), trim_object(kind, object));
     if (json_object_size(group) == 0)
         json_object_del(groups, key);
     json_object_set_new(kind->cache->changed, key, json_true());
@@ -49,7 +49,7 @@ static void remember_version(struct cache_kind *kind, const json_t *object)
     snprintf(kind->version, sizeof kind->version, "%s", object_text(object, "metadata.resourceVersion"));
 }
 
-static enum error_code list(struct cache_kind *kind, struct error *err)
+static enum error_code list_objects(struct cache_kind *kind, struct error *err)
 {
     json_auto_t *groups = json_object();
     json_auto_t *page = NULL;
@@ -65,7 +65,7 @@ static enum error_code list(struct cache_kind *kind, struct error *err)
         json_decref(page);
         TRY(api_call(kind->cache->client, API_GET, path, NULL, &page, err));
         json_array_foreach (object_at(page, "items"), i, object)
-            store(kind, groups, object, false);
+            store_object(kind, groups, object, false);
     } while (object_text(page, "metadata.continue")[0]);
     remember_version(kind, page);
     json_object_update(kind->cache->changed, kind->groups); /* some may be gone */
@@ -84,7 +84,7 @@ static bool take_event(struct cache_kind *kind)
     if (!object || object_is(event, "type", "ERROR"))
         return false;
     if (!object_is(event, "type", "BOOKMARK"))
-        store(kind, kind->groups, object, object_is(event, "type", "DELETED"));
+        store_object(kind, kind->groups, object, object_is(event, "type", "DELETED"));
     remember_version(kind, object);
     return true;
 }
@@ -125,7 +125,7 @@ static enum error_code begin_watch(struct cache_kind *kind, struct error *err)
 
     kind->retry_us = clock_now_us() + MS_TO_US(RETRY_MS);
     if (!kind->version[0])
-        TRY(list(kind, err));
+        TRY(list_objects(kind, err));
     api_path(kind->kind, kind->cache->namespace, "", path);
     text_append(path, sizeof path, "?watch=1&allowWatchBookmarks=1&timeoutSeconds=%d&resourceVersion=%s&%s",
                 WATCH_S, kind->version, kind->selector);

@@ -95,7 +95,7 @@ enum error_code api_prepare(CURL *curl, const char *path, struct error *err)
     return ERR_OK;
 }
 
-static size_t collect(const char *bytes, size_t size, size_t count, void *context)
+static size_t collect_body(const char *bytes, size_t size, size_t count, void *context)
 {
     struct text *text = context;
 
@@ -103,7 +103,8 @@ static size_t collect(const char *bytes, size_t size, size_t count, void *contex
     return text->failed ? 0 : size * count;
 }
 
-static CURLcode perform(struct api_client *client, enum api_verb verb, const json_t *body, json_t **answer)
+static CURLcode perform_request(struct api_client *client, enum api_verb verb, const json_t *body,
+                                json_t **answer)
 {
     struct curl_slist header = {(char *)verbs[verb].header, NULL};
     json_auto_t *sent = object_dump(body);
@@ -113,7 +114,7 @@ static CURLcode perform(struct api_client *client, enum api_verb verb, const jso
     curl_easy_setopt(client->curl, CURLOPT_TIMEOUT_MS, client->timeout_ms);
     curl_easy_setopt(client->curl, CURLOPT_CUSTOMREQUEST, verbs[verb].method);
     curl_easy_setopt(client->curl, CURLOPT_HTTPHEADER, &header);
-    curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, collect);
+    curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, collect_body);
     curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &text);
     if (body)
         curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, json_string_value(sent));
@@ -137,7 +138,7 @@ enum error_code api_call(struct api_client *client, enum api_verb verb, const ch
     if (!client->curl)
         client->curl = curl_easy_init();
     TRY(api_prepare(client->curl, SPRINTF("%s%s", path, verbs[verb].query), err));
-    if ((code = perform(client, verb, body, &received)) != CURLE_OK)
+    if ((code = perform_request(client, verb, body, &received)) != CURLE_OK)
         return error_set(err, ERR_IO, "no answer from the API server: %s", curl_easy_strerror(code));
     if (!received)
         return error_set(err, ERR_REFUSED, "the API server answered with HTTP status %ld", client->status);

@@ -27,7 +27,7 @@ struct backup {
     char authority[4096];
 };
 
-static enum error_code configure(struct backup *backup, const char *identity, struct error *err)
+static enum error_code configure_runner(struct backup *backup, const char *identity, struct error *err)
 {
     struct text more = {0};
     enum error_code code;
@@ -62,7 +62,7 @@ static enum error_code ask_agent(struct backup *backup, struct error *err)
 }
 
 /* The status comes first, so that a pod that uses the repository in it has created that before we look. */
-static enum error_code gather(struct backup *backup, struct error *err)
+static enum error_code gather_facts(struct backup *backup, struct error *err)
 {
     TRY(ask_agent(backup, err));
     TRY(runner_run(&backup->runner, (const char *[]){"for-owner", NULL}, RUNNER_QUIET, err));
@@ -72,7 +72,7 @@ static enum error_code gather(struct backup *backup, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code claim(struct backup *backup, struct identity identity, struct error *err)
+static enum error_code claim_repository(struct backup *backup, struct identity identity, struct error *err)
 {
     backup->facts.owner = identity;
     return runner_run(&backup->runner, (const char *[]){"for-claim", identity.text, NULL}, RUNNER_QUIET, err);
@@ -84,7 +84,7 @@ static enum error_code settle_owner(struct backup *backup, struct error *err)
     case OWNER_USE:
         break;
     case OWNER_CLAIM:
-        return claim(backup, owner_identity(&backup->facts), err);
+        return claim_repository(backup, owner_identity(&backup->facts), err);
     case OWNER_WAIT:
         return error_set(err, ERR_NOT_LEADER, "the primary has not set up the repository");
     case OWNER_UNSHARED:
@@ -103,15 +103,15 @@ static enum error_code settle_owner(struct backup *backup, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code serve(struct backup *backup, struct error *err)
+static enum error_code serve_backups(struct backup *backup, struct error *err)
 {
     const struct owner_facts *facts = &backup->facts;
 
-    TRY(configure(backup, NULL, err));
-    TRY(gather(backup, err));
+    TRY(configure_runner(backup, NULL, err));
+    TRY(gather_facts(backup, err));
     TRY(settle_owner(backup, err));
     TRY(runner_write_record(&(struct owner_record){facts->owner, status_view_self(&facts->view)->id}, err));
-    TRY(configure(backup, facts->owner.text, err));
+    TRY(configure_runner(backup, facts->owner.text, err));
     kube_note_write(KUBE_NOTE_BACKUP, backup->warning.text);
     return runner_run(&backup->runner, (const char *[]){NULL}, RUNNER_LOG, err);
 }
@@ -121,7 +121,7 @@ static void keep_serving(struct backup *backup)
     struct error err;
 
     for (unsigned pause_ms = 0; runner_pause(pause_ms);) {
-        enum error_code code = serve(backup, &err);
+        enum error_code code = serve_backups(backup, &err);
 
         /* Waiting for the cluster gets no note, which would hide what the primary has to say. */
         if (code != ERR_OK)
@@ -131,16 +131,16 @@ static void keep_serving(struct backup *backup)
     }
 }
 
-static enum error_code take_over(struct backup *backup, struct error *err)
+static enum error_code take_over_repository(struct backup *backup, struct error *err)
 {
     struct identity ours;
 
-    TRY(gather(backup, err));
+    TRY(gather_facts(backup, err));
     ours = owner_decide(&backup->facts) == OWNER_USE ? backup->facts.owner : owner_identity(&backup->facts);
     /* Volumes from a snapshot are at an earlier epoch, which only a change of owner allows. */
     if (strcmp(ours.text, backup->facts.owner.text) == 0)
-        TRY(claim(backup, (struct identity){"nobody"}, err));
-    TRY(claim(backup, ours, err));
+        TRY(claim_repository(backup, (struct identity){"nobody"}, err));
+    TRY(claim_repository(backup, ours, err));
     puts("The repository now belongs to this cluster. Its backups begin a new line.");
     return ERR_OK;
 }
@@ -171,7 +171,7 @@ int kube_backup_main(int argc, char **argv)
                                             .authority = backup.authority,
                                             .repository = runner->repository};
         if (argc == 2)
-            code = take_over(&backup, &err);
+            code = take_over_repository(&backup, &err);
         else
             keep_serving(&backup);
     }

@@ -11,7 +11,7 @@
 
 #define KEY_FILE KUBE_RESTORE_INPUT "/backup.key"
 
-static enum error_code restore(const struct kube_pod *pod, const char *directory, struct error *err)
+static enum error_code restore_data(const struct kube_pod *pod, const char *directory, struct error *err)
 {
     const json_t *section = object_at(pod->spec, "restore");
     /* In a folder without agent.conf, mha4rdb-backup works as on a host outside the cluster. */
@@ -48,7 +48,7 @@ static enum error_code restore(const struct kube_pod *pod, const char *directory
 }
 
 /* In the resource's terms, since the user typed no command. */
-static void explain(const struct error *err)
+static void explain_failure(const struct error *err)
 {
     static const char *const terms[][2] = {{"--to ", "spec.restore.to: "},
                                            {"--line ", "with spec.restore.line: "},
@@ -77,8 +77,8 @@ int kube_restore_main(int argc, char **argv)
               "this.\n",
               stderr);
         status = PROGRAM_EXIT_USAGE;
-    } else if (restore(&pod, argv[1], &err) != ERR_OK) {
-        explain(&err);
+    } else if (restore_data(&pod, argv[1], &err) != ERR_OK) {
+        explain_failure(&err);
         status = PROGRAM_EXIT_FATAL;
     }
     kube_pod_free(&pod);

@@ -15,7 +15,7 @@ json_t *changes_event(bool warning, const char *reason, const char *message)
 }
 
 /* Takes `body`, and returns the change. */
-static json_t *add(json_t *changes, enum api_verb verb, const json_t *object, json_t *body)
+static json_t *add_change(json_t *changes, enum api_verb verb, const json_t *object, json_t *body)
 {
     json_t *change = json_pack("{s:i s:s s:s s:o}", "verb", (int)verb, "kind", object_text(object, "kind"),
                                "name", object_name(object), "body", body);
@@ -29,7 +29,7 @@ static json_t *add_patch(json_t *changes, const json_t *object, const char *path
     json_t *patch = object_pick(object, "metadata.resourceVersion");
 
     object_put(patch, path, value);
-    return add(changes, API_MERGE, object, patch);
+    return add_change(changes, API_MERGE, object, patch);
 }
 
 static json_t *delete_options(const json_t *object, const char *propagation)
@@ -114,7 +114,7 @@ static json_t *find_existing(const struct cluster *cluster, const json_t *object
 }
 
 /* Defaults and webhooks change what is stored, so an edit shows only as a generation that is not ours. */
-static bool differs(const struct cluster *cluster, const json_t *existing, const json_t *wanted)
+static bool object_differs(const struct cluster *cluster, const json_t *existing, const json_t *wanted)
 {
     if (object_is(wanted, "kind", "StatefulSet") &&
         object_number(existing, "metadata.generation") !=
@@ -133,9 +133,9 @@ static void write_objects(const struct cluster *cluster, const json_t *wanted, j
         const json_t *existing = find_existing(cluster, object);
         json_t *change;
 
-        if (object_is_terminating(existing) || (!refresh && !differs(cluster, existing, object)))
+        if (object_is_terminating(existing) || (!refresh && !object_differs(cluster, existing, object)))
             continue;
-        change = add(changes, API_APPLY, object, json_incref(object));
+        change = add_change(changes, API_APPLY, object, json_incref(object));
         if (object_at(object, "data.plan") || object_is(object, "kind", "StatefulSet"))
             object_put(object, "metadata.resourceVersion",
                        json_incref(object_at(existing, "metadata.resourceVersion")));
@@ -161,7 +161,7 @@ static void delete_objects(const struct cluster *cluster, const json_t *wanted, 
         json_object_foreach (objects, name, object)
             if (cluster_owns(cluster, object) && object_annotation(object, KUBE_DIGEST)[0] &&
                 !object_is_terminating(object) && !is_wanted(cluster, wanted, object))
-                add(changes, API_DELETE, object, delete_options(object, "Background"));
+                add_change(changes, API_DELETE, object, delete_options(object, "Background"));
 }
 
 static bool is_settled(const json_t *set)
@@ -172,7 +172,7 @@ static bool is_settled(const json_t *set)
 
 /* An eviction respects the disruption budget, so it never coincides with a drain. The budget would keep
  * several broken pods forever, so one that it already counts as missing is deleted, if it is still as we saw it. */
-static void restart(const struct cluster *cluster, const struct next *next, json_t *changes)
+static void restart_pod(const struct cluster *cluster, const struct next *next, json_t *changes)
 {
     const struct seat *seat = next->seat;
     json_t *change;
@@ -180,13 +180,13 @@ static void restart(const struct cluster *cluster, const struct next *next, json
     if (!is_settled(cluster_object(cluster, "StatefulSet", seat->arbiter ? "-arbiter" : "")))
         return;
     if (seat_is_ready(seat)) {
-        change =
-            add(changes, API_CREATE, seat->pod,
-                json_pack("{s:s s:s s:{s:s} s:o}", "apiVersion", "policy/v1", "kind", "Eviction", "metadata",
-                          "name", seat->name, "deleteOptions", delete_options(seat->pod, "Background")));
+        change = add_change(changes, API_CREATE, seat->pod,
+                            json_pack("{s:s s:s s:{s:s} s:o}", "apiVersion", "policy/v1", "kind", "Eviction",
+                                      "metadata", "name", seat->name, "deleteOptions",
+                                      delete_options(seat->pod, "Background")));
         object_put(change, "name", json_sprintf("%s/eviction", seat->name));
     } else {
-        change = add(changes, API_DELETE, seat->pod, delete_options(seat->pod, "Background"));
+        change = add_change(changes, API_DELETE, seat->pod, delete_options(seat->pod, "Background"));
         object_put(change, "body.preconditions.resourceVersion",
                    json_incref(object_at(seat->pod, "metadata.resourceVersion")));
     }
@@ -201,7 +201,7 @@ static void grow_volumes(const struct cluster *cluster, json_t *changes)
 
     /* Its template for claims cannot be changed, so it is made again around its running pods. */
     if (json_array_size(changes) == 0 && is_settled(set) && object_quantity(set, SET_VOLUME_SIZE) < size)
-        object_put(add(changes, API_DELETE, set, delete_options(set, "Orphan")), "event",
+        object_put(add_change(changes, API_DELETE, set, delete_options(set, "Orphan")), "event",
                    changes_event(false, "GrowingVolumes", "asking for larger volumes"));
     FOR_SEATS (seat, cluster)
         if (!seat->arbiter && seat_is_wanted(seat, cluster) &&
@@ -232,7 +232,7 @@ json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct n
     }
     /* Only once all that the new pod needs is in place. */
     if (next->verb == NEXT_RESTART && json_array_size(changes) == 0)
-        restart(cluster, next, changes);
+        restart_pod(cluster, next, changes);
     grow_volumes(cluster, changes);
     FOR_SEATS (seat, cluster)
         label_claim(cluster, seat, changes);

@@ -69,7 +69,7 @@ static bool is_fresh(const struct cluster *cluster, const struct seat *seat)
     return is_before(cluster, seen, "until");
 }
 
-static long long rank(const json_t *report)
+static long long report_rank(const json_t *report)
 {
     if (!object_at(report, "summary"))
         return -1;
@@ -90,7 +90,7 @@ static void read_seat(struct cluster *cluster, struct seat *seat)
     seat->report = read_document(cluster, "-reports", seat->name);
     if (!seat->pod || !object_is(seat->report, "uid", object_text(seat->pod, "metadata.uid")))
         json_decrefp(&seat->report);
-    if (is_fresh(cluster, seat) && rank(seat->report) > rank(cluster->report) &&
+    if (is_fresh(cluster, seat) && report_rank(seat->report) > report_rank(cluster->report) &&
         object_number(seat->report, "formation") == object_number(cluster->plan, "formation"))
         cluster->report = seat->report;
 }

@@ -30,7 +30,7 @@ static struct verdict with_troubles(const struct cluster *cluster, struct verdic
     return verdict;
 }
 
-static struct verdict unknown(void)
+static struct verdict unknown_verdict(void)
 {
     return verdict_of("Unknown", "NoReport", "there is no current report from a leader");
 }
@@ -76,8 +76,9 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
     if (!report && !any_database_runs(cluster))
         return with_troubles(cluster, verdict_of("False", "NoPrimary", "no database container is running"));
     if (!primary)
-        return with_troubles(
-            cluster, report ? verdict_of("False", "NoPrimary", object_text(report, "summary")) : unknown());
+        return with_troubles(cluster, report
+                                          ? verdict_of("False", "NoPrimary", object_text(report, "summary"))
+                                          : unknown_verdict());
     if (mistakes_in_service(cluster, true, verdict.message))
         return verdict_of("False", "ServiceBroken", verdict.message);
     if (!service_leads_to(cluster, primary)) {
@@ -99,7 +100,7 @@ static struct verdict judge_redundant(const struct cluster *cluster)
     int spare = -1;
 
     if (!cluster->report)
-        return unknown();
+        return unknown_verdict();
     /* Kubernetes may know of a loss before the leader has reported it. */
     FOR_SEATS (seat, cluster)
         if (seat->member)
@@ -160,7 +161,7 @@ static struct verdict judge_backups(const struct cluster *cluster)
         if (object_at(seat->report, "notes.backup"))
             return verdict_of("False", "NotRunning", object_text(seat->report, "notes.backup"));
     if (!cluster->report)
-        return unknown();
+        return unknown_verdict();
     if (!backup)
         return with_troubles(cluster, verdict_of("False", "NotRunning", "no pod makes backups yet"));
     if (object_flag(backup, "ok") && !cluster_primary(cluster))

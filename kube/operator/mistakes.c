@@ -57,7 +57,7 @@ bool mistakes_in_service(const struct cluster *cluster, bool writers, char text[
 }
 
 /* From base64, as far as it fits. Returns the length. */
-static size_t decode(const json_t *secret, const char *key, char out[SENTENCE_BYTES])
+static size_t decode_secret(const json_t *secret, const char *key, char out[SENTENCE_BYTES])
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     const char *text = json_string_value(json_object_get(object_at(secret, "data"), key)) ?: "";
@@ -78,7 +78,7 @@ static bool key_differs(const struct cluster *cluster, const json_t *secret, con
 {
     char value[SENTENCE_BYTES];
 
-    decode(secret, key, value);
+    decode_secret(secret, key, value);
     if (object_is(cluster->spec, field, value))
         return false;
     sentence_append(text, "the");
@@ -96,7 +96,7 @@ static bool password_is_pending(const struct cluster *cluster, const char *passw
     char key[SENTENCE_BYTES], proof[KUBE_PROOF_BYTES];
 
     if (!object_at(cluster->report, "passwordProof") ||
-        !decode(cluster_object(cluster, "Secret", "-mha4rdb"), "cluster.key", key))
+        !decode_secret(cluster_object(cluster, "Secret", "-mha4rdb"), "cluster.key", key))
         return false;
     kube_password_proof(key, password, proof);
     if (object_is(cluster->report, "passwordProof", proof))
@@ -110,7 +110,7 @@ bool mistakes_in_credentials(const struct cluster *cluster, char text[SENTENCE_B
 {
     const json_t *secret = cluster_object(cluster, "Secret", "-app");
     char password[SENTENCE_BYTES];
-    size_t length = decode(secret, "password", password);
+    size_t length = decode_secret(secret, "password", password);
 
     if (!secret) {
         sentence_append(text, "the application's Secret is missing");

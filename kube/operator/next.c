@@ -5,9 +5,9 @@
 #include "common/status/node_health.h"
 #include "kube/operator/render.h"
 
-__attribute__((format(printf, 5, 6))) static bool choose(struct next *out, enum next_verb verb,
-                                                         const struct seat *seat, const char *reason,
-                                                         const char *format, ...)
+__attribute__((format(printf, 5, 6))) static bool choose_step(struct next *out, enum next_verb verb,
+                                                              const struct seat *seat, const char *reason,
+                                                              const char *format, ...)
 {
     va_list arguments;
 
@@ -57,33 +57,33 @@ static bool restart_idle(const struct cluster *cluster, const json_t *plan, stru
 
     FOR_SEATS (seat, cluster)
         if (is_to_restart(cluster, plan, seat) && (alone || is_idle(cluster, plan, seat)))
-            return choose(out, NEXT_RESTART, seat, "Updating", "restarting %s", seat->name);
+            return choose_step(out, NEXT_RESTART, seat, "Updating", "restarting %s", seat->name);
     return false;
 }
 
 /* A new group does not bootstrap an old Galera history by itself, because other servers may have more of it. By
  * having the group formed again, the user has said that those are gone. */
-static bool initialise(const struct cluster *cluster, const json_t *plan, struct next *out)
+static bool initialise_galera(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
     FOR_SEATS (seat, cluster)
         if (object_number(plan, "formation") > 1 && object_is(cluster->report, "mostAdvanced", seat->name))
-            return choose(out, NEXT_INIT, seat, "Reforming", "bootstrapping Galera from %s", seat->name);
+            return choose_step(out, NEXT_INIT, seat, "Reforming", "bootstrapping Galera from %s", seat->name);
     return false;
 }
 
-static bool admit(const struct cluster *cluster, struct next *out)
+static bool admit_member(const struct cluster *cluster, struct next *out)
 {
     /* An old claim that shows up empty may be a disk that failed to mount: that is for the user to judge. */
     FOR_SEATS (seat, cluster)
         if (seat_is_wanted(seat, cluster) && seat->joiner && seat->member && !seat_has_joined(seat))
-            return choose(out, NEXT_REPLACE, seat, "Replacing", "admitting %s with its new volume",
-                          seat->name);
+            return choose_step(out, NEXT_REPLACE, seat, "Replacing", "admitting %s with its new volume",
+                               seat->name);
     FOR_SEATS (seat, cluster)
         if (seat_is_wanted(seat, cluster) && seat->joiner && !seat->member)
-            return choose(out, NEXT_ADD, seat, "Scaling", "adding %s", seat->name);
+            return choose_step(out, NEXT_ADD, seat, "Scaling", "adding %s", seat->name);
     FOR_SEATS (seat, cluster)
         if (seat_is_wanted(seat, cluster) && !seat->member)
-            return choose(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to join", seat->name);
+            return choose_step(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to join", seat->name);
     return false;
 }
 
@@ -100,10 +100,10 @@ static bool wait_for_others(const struct cluster *cluster, const char *reason, s
     const struct seat *unwell = find_unwell(cluster, NULL);
 
     if (!cluster_primary(cluster))
-        return choose(out, NEXT_WAIT, NULL, reason, "waiting for a primary");
+        return choose_step(out, NEXT_WAIT, NULL, reason, "waiting for a primary");
     if (unwell)
-        return choose(out, NEXT_WAIT, NULL, reason, "waiting for %s to be ready", unwell->name);
-    return choose(out, NEXT_WAIT, NULL, reason, "waiting for the cluster to be redundant and settled");
+        return choose_step(out, NEXT_WAIT, NULL, reason, "waiting for %s to be ready", unwell->name);
+    return choose_step(out, NEXT_WAIT, NULL, reason, "waiting for the cluster to be redundant and settled");
 }
 
 static bool may_act(const struct cluster *cluster, const struct seat *on)
@@ -118,11 +118,11 @@ static bool wait_for_removed(const struct cluster *cluster, const json_t *plan, 
         if (seat->pod && !seat->member &&
             (!seat_is_planned(seat, plan) || object_text(cluster->report, "changing")[0]) &&
             object_flag(cluster->report, "outsiders"))
-            return choose(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", seat->name);
+            return choose_step(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", seat->name);
     return false;
 }
 
-static bool shrink(const struct cluster *cluster, struct next *out)
+static bool shrink_cluster(const struct cluster *cluster, struct next *out)
 {
     const struct seat *primary = cluster_primary(cluster), *leaving = NULL;
 
@@ -135,9 +135,9 @@ static bool shrink(const struct cluster *cluster, struct next *out)
     if (!may_act(cluster, NULL))
         return wait_for_others(cluster, "Scaling", out);
     if (!seat_is_wanted(primary, cluster))
-        return choose(out, NEXT_SWITCHOVER, cluster->seats, "Scaling", "moving the primary from %s to %s",
-                      primary->name, cluster->seats[0].name);
-    return choose(out, NEXT_REMOVE, leaving, "Scaling", "removing %s", leaving->name);
+        return choose_step(out, NEXT_SWITCHOVER, cluster->seats, "Scaling",
+                           "moving the primary from %s to %s", primary->name, cluster->seats[0].name);
+    return choose_step(out, NEXT_REMOVE, leaving, "Scaling", "removing %s", leaving->name);
 }
 
 /* Every pod must say so, because the leader's report may be older than the last restart. */
@@ -181,7 +181,7 @@ static bool may_update(const struct cluster *cluster, const json_t *plan, const 
            (is_redundant(cluster) || health_cause_of_text(object_text(seat->member, "health")) != HEALTH_OK);
 }
 
-static bool update(const struct cluster *cluster, const json_t *plan, struct next *out)
+static bool update_pods(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
     const struct seat *primary = cluster_primary(cluster);
     unsigned outdated = 0;
@@ -189,12 +189,12 @@ static bool update(const struct cluster *cluster, const json_t *plan, struct nex
     FOR_SEATS (seat, cluster) {
         outdated += render_is_outdated(cluster, plan, seat);
         if (seat != primary && is_to_restart(cluster, plan, seat) && may_update(cluster, plan, seat))
-            return choose(out, NEXT_RESTART, seat, "Updating", "restarting %s", seat->name);
+            return choose_step(out, NEXT_RESTART, seat, "Updating", "restarting %s", seat->name);
     }
     if (outdated == 1 && primary && is_to_restart(cluster, plan, primary) &&
         may_update(cluster, plan, primary))
-        return choose(out, NEXT_SWITCHOVER, NULL, "Updating", "moving the primary away from %s",
-                      primary->name);
+        return choose_step(out, NEXT_SWITCHOVER, NULL, "Updating", "moving the primary away from %s",
+                           primary->name);
     return outdated && wait_for_others(cluster, "Updating", out);
 }
 
@@ -205,13 +205,13 @@ static bool wait_for_rest(const struct cluster *cluster, struct next *out)
     FOR_SEATS (seat, cluster) {
         if (!seat_is_wanted(seat, cluster)) {
             if (seat->pod)
-                return choose(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", seat->name);
+                return choose_step(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", seat->name);
         } else if (!seat_is_well(seat) || object_is_terminating(seat->claim)) {
             return wait_for_others(cluster, "PodNotReady", out);
         } else if (!seat->arbiter && object_quantity(seat->claim, "status.capacity.storage") < size) {
-            return choose(out, NEXT_WAIT, NULL, "GrowingVolumes",
-                          "the volume of %s has not grown yet; see kubectl describe pvc data-%s", seat->name,
-                          seat->name);
+            return choose_step(out, NEXT_WAIT, NULL, "GrowingVolumes",
+                               "the volume of %s has not grown yet; see kubectl describe pvc data-%s",
+                               seat->name, seat->name);
         }
     }
     return false;
@@ -223,11 +223,12 @@ void next_choose(const struct cluster *cluster, const json_t *plan, struct next 
     if (restart_idle(cluster, plan, out))
         return;
     if (!object_flag(plan, "formed"))
-        choose(out, NEXT_WAIT, NULL, "Starting", "waiting for all pods, to form the cluster");
+        choose_step(out, NEXT_WAIT, NULL, "Starting", "waiting for all pods, to form the cluster");
     else if (!cluster->led)
-        choose(out, NEXT_WAIT, NULL, "NoLeader", "waiting for a leader's report");
-    else if (!initialise(cluster, plan, out) && !admit(cluster, out) &&
-             !wait_for_removed(cluster, plan, out) && !shrink(cluster, out) && !update(cluster, plan, out))
+        choose_step(out, NEXT_WAIT, NULL, "NoLeader", "waiting for a leader's report");
+    else if (!initialise_galera(cluster, plan, out) && !admit_member(cluster, out) &&
+             !wait_for_removed(cluster, plan, out) && !shrink_cluster(cluster, out) &&
+             !update_pods(cluster, plan, out))
         wait_for_rest(cluster, out);
 }
 

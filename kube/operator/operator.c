@@ -45,7 +45,7 @@ static json_t *in_ms(unsigned ms)
     return json_integer((json_int_t)(clock_now_us() + MS_TO_US(ms)));
 }
 
-static bool has_come(const json_t *state, const char *moment)
+static bool moment_has_come(const json_t *state, const char *moment)
 {
     return (long long)clock_now_us() >= object_number(state, moment);
 }
@@ -54,7 +54,7 @@ static bool has_come(const json_t *state, const char *moment)
 static void take_turn(const struct cache *cache, const char *group, struct cluster cluster, json_t *state)
 {
     json_auto_t *objects = cache_group(cache, group);
-    bool refresh = has_come(state, "refresh");
+    bool refresh = moment_has_come(state, "refresh");
     time_t now = time(NULL);
     char wall_time[32];
     struct tm parts;
@@ -74,7 +74,7 @@ static void take_turn(const struct cache *cache, const char *group, struct clust
 
 /* Only the cluster that has waited longest gets a turn, so that each sees the latest news. `states` has an entry
  * for each resource's UID. false: none was due. */
-static bool serve_one(struct cache *cache, struct cluster cluster, json_t **states)
+static bool serve_next_cluster(struct cache *cache, struct cluster cluster, json_t **states)
 {
     json_t *living = json_object(), *chosen = NULL, *named;
     const char *group, *chosen_group = NULL;
@@ -91,7 +91,8 @@ static bool serve_one(struct cache *cache, struct cluster cluster, json_t **stat
             json_object_set_new(living, uid, state);
             if (json_object_get(cache->changed, group))
                 json_object_del(state, "due");
-            if (object_is_terminating(resource) || !has_come(state, "due") || !has_come(state, "earliest") ||
+            if (object_is_terminating(resource) || !moment_has_come(state, "due") ||
+                !moment_has_come(state, "earliest") ||
                 (chosen && object_number(chosen, "earliest") <= object_number(state, "earliest")))
                 continue;
             chosen = state;
@@ -107,7 +108,7 @@ static bool serve_one(struct cache *cache, struct cluster cluster, json_t **stat
 }
 
 /* Process 1 ignores a signal that has no handler. */
-static void end(int number)
+static void exit_on_signal(int number)
 {
     (void)number;
     _Exit(0);
@@ -130,9 +131,9 @@ int operator_main(int argc, char **argv)
         return PROGRAM_EXIT_USAGE;
     }
     common.family = kube_family_of(server)[0] ? kube_family_of(server) : "IPv4";
-    signal(SIGTERM, end);
-    signal(SIGINT, end);
+    signal(SIGTERM, exit_on_signal);
+    signal(SIGINT, exit_on_signal);
     log_info("version " MHA_VERSION ", watching %s", cache.namespace[0] ? cache.namespace : "all namespaces");
     for (bool busy = false;;)
-        busy = cache_wait(&cache, busy ? 0 : 200) && serve_one(&cache, common, &states);
+        busy = cache_wait(&cache, busy ? 0 : 200) && serve_next_cluster(&cache, common, &states);
 }

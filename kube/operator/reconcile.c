@@ -62,8 +62,8 @@ static enum error_code write_set(struct api_client *api, const struct cluster *c
 }
 
 /* Looks first, because the cache has only objects with our label. */
-static enum error_code apply(struct api_client *api, const struct cluster *cluster, const char *path,
-                             json_t *object, struct error *err)
+static enum error_code apply_object(struct api_client *api, const struct cluster *cluster, const char *path,
+                                    json_t *object, struct error *err)
 {
     json_auto_t *existing = NULL;
     const json_t *owner;
@@ -99,7 +99,7 @@ static enum error_code send_changes(struct api_client *api, const struct cluster
         char path[API_PATH_BYTES];
 
         api_path(kind, cluster->namespace, name, path);
-        if ((verb == API_APPLY ? apply(api, cluster, path, body, err)
+        if ((verb == API_APPLY ? apply_object(api, cluster, path, body, err)
                                : api_call(api, verb, path, body, NULL, err)) != ERR_OK) {
             if (verb != API_APPLY && api->status == 404) /* the cache lags */
                 err->code = ERR_BUSY;

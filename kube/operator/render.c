@@ -18,7 +18,7 @@
     "affinity antiAffinity priorityClassName podLabels podAnnotations podSecurityContext"
 #define RESTART_DATABASES RESTART_ALL " image resources settings backup"
 
-static json_t *fill(const char *name, const json_t *values)
+static json_t *fill_template(const char *name, const json_t *values)
 {
     static json_t *templates;
 
@@ -108,7 +108,7 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
     object_put(values, "planText", object_dump(plan));
     object_put(values, "founding", make_founding(cluster, plan));
     object_put(values, "figures", json_incref(object_at(cluster->memory, "figures")));
-    object_put(values, "restricted", fill("restricted", values));
+    object_put(values, "restricted", fill_template("restricted", values));
     object_put(values, "timing", object_pick(object_at(spec, "raftConfig"), TIMING));
     object_put(values, "apart", json_boolean(object_is(spec, "antiAffinity", "required")));
     object_put(values, "several", json_boolean(object_number(plan, "size") > 1));
@@ -120,14 +120,14 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
     add_families(values, cluster);
     if (object_flag(plan, "restore"))
         add_restore(values, spec);
-    json_object_update_missing_new(spec, fill("defaults", values));
+    json_object_update_missing_new(spec, fill_template("defaults", values));
     return values;
 }
 
 static json_t *render_set(const struct cluster *cluster, json_t *values, bool arbiter)
 {
     const json_t *existing = cluster_object(cluster, "StatefulSet", arbiter ? "-arbiter" : "");
-    json_t *set = fill(arbiter ? "arbiter" : "database", values), *annotations;
+    json_t *set = fill_template(arbiter ? "arbiter" : "database", values), *annotations;
 
     if (!set)
         return NULL;
@@ -149,7 +149,7 @@ static json_t *render_set(const struct cluster *cluster, json_t *values, bool ar
     if (!arbiter && object_is(cluster->resource, "kind", "MysqlCluster"))
         object_put(set, "app", json_string("mysql-cluster"));
     object_put(values, "set", set);
-    return fill("set", values);
+    return fill_template("set", values);
 }
 
 static void add_metadata(const struct cluster *cluster, json_t *object)
@@ -180,7 +180,7 @@ enum error_code render_check(const struct cluster *cluster, struct error *err)
 json_t *render_objects(const struct cluster *cluster, json_t *plan)
 {
     json_auto_t *values = make_values(cluster, plan);
-    json_t *objects = fill("objects", values), *object;
+    json_t *objects = fill_template("objects", values), *object;
     size_t i;
 
     json_array_append_new(objects, render_set(cluster, values, false));

@@ -31,7 +31,7 @@ static json_t *make_age_identity(void)
     return json_sprintf("%s\n", job.output.last);
 }
 
-static json_t *generate(const char *key)
+static json_t *generate_value(const char *key)
 {
     if (strcmp(key, "backup.key") == 0)
         return make_age_identity();
@@ -65,7 +65,7 @@ enum error_code secrets_complete(json_t *secret, const json_t *existing, bool in
                              "%s is missing, and the volumes need the old one; restore the Secret, or copy "
                              "its files from " KUBE_SECRETS " in a running pod",
                              key);
-        else if (json_object_set_new(data, key, generate(key)) != 0)
+        else if (json_object_set_new(data, key, generate_value(key)) != 0)
             return error_set(err, ERR_IO, "cannot generate %s", key);
     }
     return ERR_OK;

@@ -107,8 +107,8 @@ static enum error_code build_postgresql(const char *accounts, bool restored, str
                        err);
 }
 
-static enum error_code build(const struct kube_pod *pod, const struct pod_server *server, bool restored,
-                             struct error *err)
+static enum error_code initialise_database(const struct kube_pod *pod, const struct pod_server *server,
+                                           bool restored, struct error *err)
 {
     enum catalogue_server id = server->engine->catalogue;
     struct text accounts = {0};
@@ -131,7 +131,7 @@ static enum error_code build(const struct kube_pod *pod, const struct pod_server
     return code == ERR_OK ? code : error_prefix(err, "cannot initialise the database");
 }
 
-static enum error_code restore(struct error *err)
+static enum error_code restore_database(struct error *err)
 {
     struct pod_job job = {0};
     struct stat reported;
@@ -159,7 +159,8 @@ static json_t *wanted_origin(const struct kube_pod *pod)
     return section && object_flag(pod->plan, "restore") && pod->ordinal == 0 ? object_digest(section) : NULL;
 }
 
-static enum error_code create(const struct kube_pod *pod, const struct pod_server *server, struct error *err)
+static enum error_code create_database(const struct kube_pod *pod, const struct pod_server *server,
+                                       struct error *err)
 {
     json_auto_t *origin = wanted_origin(pod);
     bool restores = origin != NULL;
@@ -174,8 +175,8 @@ static enum error_code create(const struct kube_pod *pod, const struct pod_serve
         TRY(volume_write(GALERA_FILE, "", err));
     TRY(volume_write(ORIGIN_FILE, object_text(origin, ""), err));
     if (restores)
-        TRY(restore(err));
-    TRY(build(pod, server, restores, err));
+        TRY(restore_database(err));
+    TRY(initialise_database(pod, server, restores, err));
     TRY(note_series(server, err));
     TRY(volume_write(POD_APPLICATION_PENDING, "", err));
     fd = open(NEW_DATA, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -267,7 +268,7 @@ enum error_code volume_prepare_database(const struct kube_pod *pod, const struct
     unlink(socket_lock);
     unsetenv("MYSQL_HOME");
     if (access(POD_SERVER_DATA, F_OK) != 0 && errno == ENOENT)
-        return create(pod, server, err);
+        return create_database(pod, server, err);
     TRY(check_data(server, err));
     TRY(check_origin(pod, err));
     if (server->engine == &db_postgresql) {

@@ -18,7 +18,7 @@
 #define OUT_OF_MEMORY " after the pod ran out of memory (raise spec.resources.limits.memory)"
 
 /* The text after the first of `marks` that the line has. */
-static const char *after(const char *line, const char *const *marks)
+static const char *after_mark(const char *line, const char *const *marks)
 {
     for (; *marks; marks++)
         if (strstr(line, *marks))
@@ -28,14 +28,15 @@ static const char *after(const char *line, const char *const *marks)
 
 void output_note_line(struct output *output, const char *line, uint64_t now_us)
 {
-    const char *error = after(line, ARGV("[ERROR] ", "FATAL:  ", "PANIC:  ", "ERROR:  ", " error: "));
+    const char *error = after_mark(line, ARGV("[ERROR] ", "FATAL:  ", "PANIC:  ", "ERROR:  ", " error: "));
 
     if (!line[strspn(line, " \t\r")] || strstr(line, "HINT:  "))
         return;
     /* PostgreSQL has logged which errors its file contains just before. */
     if (error && strstr(error, "contains errors") && strstr(output->last, "LOG:  "))
-        error = after(output->last, ARGV("LOG:  "));
-    if (error && !after(error, ARGV("the database system is", "terminating ", "Aborting", "is unusable"))) {
+        error = after_mark(output->last, ARGV("LOG:  "));
+    if (error &&
+        !after_mark(error, ARGV("the database system is", "terminating ", "Aborting", "is unusable"))) {
         if (now_us > output->error_us + RECENT_US)
             output->errors[0] = '\0';
         output->error_us = now_us;
@@ -70,7 +71,7 @@ void output_read(struct output *output, int fd)
 
 unsigned long output_oom_kills(const char *events)
 {
-    return strtoul(after(events, ARGV("\noom_kill ")) ?: "0", NULL, 10);
+    return strtoul(after_mark(events, ARGV("\noom_kill ")) ?: "0", NULL, 10);
 }
 
 /* A container sees its own cgroup as the root. */

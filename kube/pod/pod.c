@@ -56,32 +56,32 @@ struct pod {
 
 /* ---- processes ---- */
 
-static bool runs(const struct pod *pod, unsigned which)
+static bool is_running(const struct pod *pod, unsigned which)
 {
     return pod->processes[which].job.run.child.pid != 0;
 }
 
-static void terminate(const struct pod *pod, unsigned which)
+static void terminate_process(const struct pod *pod, unsigned which)
 {
-    if (runs(pod, which)) /* not its group: the agent's dbworker has to outlive it */
+    if (is_running(pod, which)) /* not its group: the agent's dbworker has to outlive it */
         kill(pod->processes[which].job.run.child.pid, SIGTERM);
 }
 
-static void stop(struct pod *pod)
+static void stop_pod(struct pod *pod)
 {
     if (pod->stage >= ARCHIVING)
         return;
     pod->stage = ARCHIVING;
     pod->leave_us = pod->now_us + ARCHIVING_US;
-    terminate(pod, PREPARE);
-    terminate(pod, APPLICATION);
-    terminate(pod, BACKUP);
+    terminate_process(pod, PREPARE);
+    terminate_process(pod, APPLICATION);
+    terminate_process(pod, BACKUP);
 }
 
-static void fail(struct pod *pod, const char *why)
+static void fail_pod(struct pod *pod, const char *why)
 {
     pod->exit_status = volume_report_fatal(why);
-    stop(pod);
+    stop_pod(pod);
 }
 
 static void on_printed(evutil_socket_t fd, short what, void *context)
@@ -107,12 +107,12 @@ static bool open_pipes(struct pod *pod)
 }
 
 /* Unless it runs, or has to wait after a failure. */
-static void start(struct pod *pod, unsigned which, const char *const *argv)
+static void start_process(struct pod *pod, unsigned which, const char *const *argv)
 {
     struct process *process = &pod->processes[which];
     struct pod_job *job = &process->job;
 
-    if (runs(pod, which) || pod->now_us < process->again_us)
+    if (is_running(pod, which) || pod->now_us < process->again_us)
         return;
     job->output = (struct output){.quiet = which == APPLICATION};
     process->started_us = pod->now_us;
@@ -124,20 +124,20 @@ static void start(struct pod *pod, unsigned which, const char *const *argv)
     job->name = argv[1] ?: argv[0];
 }
 
-static void prepared(struct pod *pod, const struct process *process)
+static void finish_preparation(struct pod *pod, const struct process *process)
 {
     if (process->job.run.result.status == 0) {
         pod->application.pending = access(POD_APPLICATION_PENDING, F_OK) == 0;
         pod->stage = RUNNING;
     } else if (process->job.run.result.status == PROGRAM_EXIT_FATAL) { /* it has said why */
         pod->exit_status = PROGRAM_EXIT_FATAL;
-        stop(pod);
+        stop_pod(pod);
     } else {
-        fail(pod, process->end.text);
+        fail_pod(pod, process->end.text);
     }
 }
 
-static void ended(struct pod *pod, unsigned which)
+static void note_process_ended(struct pod *pod, unsigned which)
 {
     struct process *process = &pod->processes[which];
     const struct pod_job *job = &process->job;
@@ -147,7 +147,7 @@ static void ended(struct pod *pod, unsigned which)
     if (pod->stage >= ARCHIVING && which != REPORTER)
         return;
     if (which == PREPARE) {
-        prepared(pod, process);
+        finish_preparation(pod, process);
     } else if (which == APPLICATION) {
         const char *why = job->run.result.status > 0 ? job->output.last
                                                      : "setting up the application's account did not finish";
@@ -156,7 +156,7 @@ static void ended(struct pod *pod, unsigned which)
         if (job->run.result.status == 0)
             unlink(POD_APPLICATION_PENDING);
     } else if (which == MEMBER && job->run.result.status == PROGRAM_EXIT_USAGE) {
-        fail(pod, process->end.text);
+        fail_pod(pod, process->end.text);
     } else if (pod->stage != LEAVING) {
         process->failures = pod->now_us < process->started_us + STEADY_US ? process->failures + 1 : 0;
         process->again_us =
@@ -165,7 +165,7 @@ static void ended(struct pod *pod, unsigned which)
     }
 }
 
-static void reap(struct pod *pod)
+static void reap_children(struct pod *pod)
 {
     siginfo_t info = {0};
 
@@ -175,7 +175,7 @@ static void reap(struct pod *pod)
         while (which < PROCESSES && pod->processes[which].job.run.child.pid != info.si_pid)
             which++;
         if (which < PROCESSES)
-            ended(pod, which);
+            note_process_ended(pod, which);
         else
             waitpid(info.si_pid, NULL, 0);
     }
@@ -194,13 +194,13 @@ static void lock_volume(struct pod *pod)
         kube_note_write(KUBE_NOTE_START, "");
         pod->stage = PREPARING;
         if (volume_follow_formation(&pod->self, &err) != ERR_OK)
-            fail(pod, err.text);
+            fail_pod(pod, err.text);
     } else if (errno == EWOULDBLOCK) {
         kube_note_write(KUBE_NOTE_START, "waiting for the previous pod to release the volume");
     } else {
         error_set(&err, ERR_IO, "user %u cannot lock the volume: %s%s", geteuid(), strerror(errno),
                   errno == EACCES ? "; check its owner and spec.podSecurityContext" : "");
-        fail(pod, err.text);
+        fail_pod(pod, err.text);
     }
 }
 
@@ -218,13 +218,13 @@ static void read_input(struct pod *pod)
         return;
     if (object_number(plan, "formation") > object_number(pod->self.plan, "formation")) {
         log_notice("the group is being formed again; restarting");
-        stop(pod);
+        stop_pod(pod);
     }
     json_decref(pod->self.plan);
     pod->self.plan = plan;
     if (pod->stage == RUNNING && !volume_is_member(&pod->self) &&
         volume_configure_member(&pod->self, &changed, NULL) == ERR_OK && changed)
-        terminate(pod, MEMBER);
+        terminate_process(pod, MEMBER);
 }
 
 static void write_start_note(const struct pod *pod, const struct status_view *view)
@@ -244,7 +244,7 @@ static void write_start_note(const struct pod *pod, const struct status_view *vi
         const struct process *process = &pod->processes[which];
 
         if (process->failures && process->end.code &&
-            (!runs(pod, which) || pod->now_us < process->started_us + STEADY_US))
+            (!is_running(pod, which) || pod->now_us < process->started_us + STEADY_US))
             memcpy(text, process->end.text, sizeof text);
     }
     kube_note_write(KUBE_NOTE_START, text);
@@ -266,11 +266,12 @@ static void tend_application(struct pod *pod, const struct status_view *view)
     enum application_role role = !status_view_not_primary(view)   ? APPLICATION_PRIMARY
                                  : !status_view_not_replica(view) ? APPLICATION_REPLICA
                                                                   : APPLICATION_NONE;
-    const char *verb =
-        runs(pod, APPLICATION) ? NULL : application_next(&pod->application, role, pod->password, pod->now_us);
+    const char *verb = is_running(pod, APPLICATION)
+                           ? NULL
+                           : application_next(&pod->application, role, pod->password, pod->now_us);
 
     if (verb)
-        start(pod, APPLICATION, ARGV(POD_SELF, "application", verb));
+        start_process(pod, APPLICATION, ARGV(POD_SELF, "application", verb));
     if (role == APPLICATION_REPLICA) /* the password can change without this pod now */
         unlink(KUBE_PROOF_FILE);
     kube_note_write(KUBE_NOTE_APPLICATION, application_note(&pod->application));
@@ -286,62 +287,62 @@ static void keep_running(struct pod *pod)
     if (object_is(pod->self.spec, "engine", "postgresql"))
         write_settings_note(pod, !status_view_not_primary(&view));
     tend_application(pod, &view);
-    start(pod, MEMBER, ARGV(pod->self.arbiter ? "mha4rdb-arbiter" : "mha4rdb-agent"));
+    start_process(pod, MEMBER, ARGV(pod->self.arbiter ? "mha4rdb-arbiter" : "mha4rdb-agent"));
     if (pod->self.arbiter || (!pod->watch && access(KUBE_OBSERVE_SOCKET, F_OK) != 0))
         return;
     if (!pod->watch)
         pod->watch = status_watch_new(pod->base, KUBE_OBSERVE_SOCKET);
-    start(pod, GATE, ARGV("mha4rdb-gate"));
+    start_process(pod, GATE, ARGV("mha4rdb-gate"));
     if (object_at(pod->self.spec, "backup"))
-        start(pod, BACKUP, ARGV(POD_SELF, "backup"));
+        start_process(pod, BACKUP, ARGV(POD_SELF, "backup"));
 }
 
 /* The pod's grace period is the only limit: a large server needs time for a clean shutdown. Whatever still runs
  * at the end dies with this process. */
-static void wind_down(struct pod *pod)
+static void wind_down_pod(struct pod *pod)
 {
     if (pod->stage == ARCHIVING &&
-        (!runs(pod, BACKUP) || !runs(pod, MEMBER) || pod->now_us >= pod->leave_us)) {
+        (!is_running(pod, BACKUP) || !is_running(pod, MEMBER) || pod->now_us >= pod->leave_us)) {
         pod->stage = HANDING_OVER;
-        terminate(pod, MEMBER);
+        terminate_process(pod, MEMBER);
     }
-    if (pod->stage == HANDING_OVER && !runs(pod, MEMBER)) {
+    if (pod->stage == HANDING_OVER && !is_running(pod, MEMBER)) {
         pod->stage = STOPPING_SERVER;
         status_watch_free(pod->watch);
         pod->watch = NULL;
-        terminate(pod, GATE);
+        terminate_process(pod, GATE);
         if (!pod->self.arbiter)
-            start(pod, SERVER_STOP, ARGV(POD_SELF, "server", "stop"));
+            start_process(pod, SERVER_STOP, ARGV(POD_SELF, "server", "stop"));
     }
-    if (pod->stage == STOPPING_SERVER && !runs(pod, SERVER_STOP)) {
+    if (pod->stage == STOPPING_SERVER && !is_running(pod, SERVER_STOP)) {
         pod->stage = LEAVING;
         pod->leave_us = pod->now_us + FAREWELL_US;
-        terminate(pod, REPORTER);
+        terminate_process(pod, REPORTER);
     }
     if (pod->stage == LEAVING &&
-        (pod->now_us >= pod->leave_us || (!runs(pod, REPORTER) && !runs(pod, BACKUP))))
+        (pod->now_us >= pod->leave_us || (!is_running(pod, REPORTER) && !is_running(pod, BACKUP))))
         event_base_loopbreak(pod->base);
 }
 
-static void turn(evutil_socket_t number, short what, void *context)
+static void run_turn(evutil_socket_t number, short what, void *context)
 {
     struct pod *pod = context;
 
     pod->now_us = clock_now_us();
     if ((what & EV_SIGNAL) && number != SIGCHLD)
-        stop(pod);
-    reap(pod);
+        stop_pod(pod);
+    reap_children(pod);
     if (pod->stage != LEAVING)
-        start(pod, REPORTER, ARGV(POD_SELF, "reporter"));
+        start_process(pod, REPORTER, ARGV(POD_SELF, "reporter"));
     if (pod->stage == LOCKING)
         lock_volume(pod);
     if (pod->stage == PREPARING)
-        start(pod, PREPARE, ARGV(POD_SELF, "prepare", "--volume-locked"));
-    if (pod->stage == RUNNING && (pod->now_us >= pod->input_us || !runs(pod, MEMBER)))
+        start_process(pod, PREPARE, ARGV(POD_SELF, "prepare", "--volume-locked"));
+    if (pod->stage == RUNNING && (pod->now_us >= pod->input_us || !is_running(pod, MEMBER)))
         read_input(pod);
     if (pod->stage == RUNNING)
         keep_running(pod);
-    wind_down(pod);
+    wind_down_pod(pod);
 }
 
 int pod_main(void)
@@ -363,9 +364,9 @@ int pod_main(void)
     engine_set_environment(engine_of(pod.self.spec));
     unlink(POD_SERVER_FAILURE);
     if (!(pod.base = event_base_new()) || !open_pipes(&pod) ||
-        !program_watch_signals(&signals, pod.base, turn, &pod) ||
-        !(child = evsignal_new(pod.base, SIGCHLD, turn, &pod)) || event_add(child, NULL) != 0 ||
-        !(timer = event_new(pod.base, -1, EV_PERSIST, turn, &pod)) || loop_add_after(timer, TURN_US) != 0)
+        !program_watch_signals(&signals, pod.base, run_turn, &pod) ||
+        !(child = evsignal_new(pod.base, SIGCHLD, run_turn, &pod)) || event_add(child, NULL) != 0 ||
+        !(timer = event_new(pod.base, -1, EV_PERSIST, run_turn, &pod)) || loop_add_after(timer, TURN_US) != 0)
         return volume_report_fatal("cannot create the event loop");
     event_active(child, EV_SIGNAL, 1);
     event_base_dispatch(pod.base);

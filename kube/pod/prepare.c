@@ -15,7 +15,7 @@
 
 #define GALERA_LIBRARY "libgalera_smm.so"
 
-static bool has_any(const char *choices)
+static bool has_any_program(const char *choices)
 {
     char names[64], *rest = names;
 
@@ -45,7 +45,7 @@ static enum error_code check_image(const json_t *spec, struct pod_server *server
         strcpy(missing, "/usr/lib/galera/" GALERA_LIBRARY);
     engine_list_tools(spec, names, sizeof names);
     for (const char *name; (name = strsep(&rest, " "));)
-        if (!has_any(name))
+        if (!has_any_program(name))
             text_append(missing, sizeof missing, "%s%s", missing[0] ? ", " : "", name);
     if (missing[0])
         return error_set(err, ERR_REFUSED,

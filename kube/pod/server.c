@@ -105,7 +105,7 @@ static enum error_code run_server(const struct db_profile *engine, bool follow, 
     return pod_job_finish(&job, err);
 }
 
-static int keep(const struct db_profile *engine, bool follow, int lock)
+static int run_keeper(const struct db_profile *engine, bool follow, int lock)
 {
     /* The caller's own output ends with the command, which may be a `kubectl exec`. */
     int log = open("/proc/1/fd/2", O_WRONLY | O_APPEND | O_CLOEXEC);
@@ -141,7 +141,7 @@ static bool has_started(const struct db_profile *engine)
     return fd >= 0 && close(fd) == 0;
 }
 
-static enum error_code start(const struct db_profile *engine, bool follow, int lock, struct error *err)
+static enum error_code start_server(const struct db_profile *engine, bool follow, int lock, struct error *err)
 {
     char why[ERROR_TEXT_BYTES];
     pid_t own = 0;
@@ -149,7 +149,7 @@ static enum error_code start(const struct db_profile *engine, bool follow, int l
 
     for (;; usleep(START_POLL_US)) {
         if (!own && !find_keeper(lock) && (own = fork()) == 0)
-            _exit(keep(engine, follow, lock));
+            _exit(run_keeper(engine, follow, lock));
         if (own < 0)
             return error_set(err, ERR_IO, "cannot start a process: %s", strerror(errno));
         if (has_started(engine))
@@ -177,7 +177,7 @@ static bool close_mysql(pid_t keeper)
     return server && pod_job_run(&(struct pod_job){0}, ARGV("mysqld-stop"), NULL) == ERR_OK;
 }
 
-static void end(const struct db_profile *engine, int number, int lock)
+static void end_server(const struct db_profile *engine, int number, int lock)
 {
     struct server_process keeper;
 
@@ -207,11 +207,12 @@ int server_main(int argc, char **argv)
     if ((lock = open(KEEPER_LOCK, O_RDWR | O_CREAT | O_CLOEXEC, 0600)) < 0)
         error_set(&err, ERR_IO, "cannot open " KEEPER_LOCK ": %s", strerror(errno));
     else if (strcmp(verb, "start") == 0 || strcmp(verb, "follow") == 0)
-        start(engine, strcmp(verb, "follow") == 0 && engine->catalogue == CATALOGUE_MARIADB, lock, &err);
+        start_server(engine, strcmp(verb, "follow") == 0 && engine->catalogue == CATALOGUE_MARIADB, lock,
+                     &err);
     else if (strcmp(verb, "stop") == 0)
-        end(engine, engine->stop_signal, lock);
+        end_server(engine, engine->stop_signal, lock);
     else if (strcmp(verb, "kill") == 0)
-        end(engine, SIGKILL, lock);
+        end_server(engine, SIGKILL, lock);
     else
         error_set(&err, ERR_INVALID, "usage: mha4rdb-kube server start|follow|stop|kill");
     io_close(&lock);

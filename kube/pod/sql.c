@@ -154,7 +154,7 @@ static enum error_code run_step(const json_t *spec, enum configure_step step, co
 
 /* `err` says why the login failed. A lock, a revoked privilege or a dropped database is somebody's decision, so
  * it is only reported. */
-static enum error_code repair(const json_t *spec, const char *password, struct error *err)
+static enum error_code repair_login(const json_t *spec, const char *password, struct error *err)
 {
     bool missing;
 
@@ -200,7 +200,7 @@ int application_main(int argc, char **argv)
     make_proof(proof); /* first: it must never be of a newer password than the one that is tried */
     if (password_read(KUBE_APPLICATION_PASSWORD, password, sizeof password, &err) == ERR_OK &&
         (try_login(pod.spec, password, &err) == ERR_OK ||
-         (may_write && repair(pod.spec, password, &err) == ERR_OK))) {
+         (may_write && repair_login(pod.spec, password, &err) == ERR_OK))) {
         if (may_write)
             note_write(KUBE_PROOF_FILE, proof);
         return 0;

@@ -67,7 +67,7 @@ static bool is_due(struct published *published, const json_t *value, unsigned de
     return now_us >= published->differs_us + MS_TO_US(delay_ms);
 }
 
-static void remember(struct published *published, json_t *value, uint64_t epoch)
+static void remember_published(struct published *published, json_t *value, uint64_t epoch)
 {
     json_decref(published->value);
     *published = (struct published){json_incref(value), epoch, clock_now_us(), 0};
@@ -90,7 +90,7 @@ static enum error_code write_slice(struct publisher *publisher, const char *suff
     char path[API_PATH_BYTES];
 
     if (published->epoch != epoch)
-        remember(published, NULL, epoch);
+        remember_published(published, NULL, epoch);
     if (!is_due(published, endpoints, delay_ms, SLICE_CHECK_MS))
         return ERR_OK;
     path_of(publisher->pod, "EndpointSlice", suffix, path);
@@ -107,7 +107,7 @@ static enum error_code write_slice(struct publisher *publisher, const char *suff
         }
         log_info("updated the EndpointSlice %s", object_name(slice));
     }
-    remember(published, endpoints, epoch);
+    remember_published(published, endpoints, epoch);
     return ERR_OK;
 }
 
@@ -174,7 +174,7 @@ static void write_report(struct publisher *publisher, const struct status_view *
     if (failed && !publisher->failing)
         log_warning("cannot report to the operator: %s", err.text);
     publisher->failing = failed;
-    remember(&publisher->report, failed ? NULL : report, 0);
+    remember_published(&publisher->report, failed ? NULL : report, 0);
 }
 
 /* Returns with the agent's next status, or without one. */

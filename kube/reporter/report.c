@@ -23,7 +23,7 @@ bool report_is_reader(const Mha__StatusReply *status, const Mha__NodeStatus *nod
            !node_is_drained(status, node);
 }
 
-static bool leads(const Mha__StatusReply *status)
+static bool is_leader(const Mha__StatusReply *status)
 {
     return status->has_quorum && strcmp(status->leader, status->self) == 0;
 }
@@ -124,11 +124,11 @@ json_t *report_make(const struct status_view *view)
         return report;
     object_put(report, "member", json_boolean(status->formed));
     object_put(report, "redundant", json_boolean(status_is_redundant(status, lost, sizeof lost)));
-    if (status->has_quorum && status->leader[0] && !leads(status) && status_view_not_primary(view))
+    if (status->has_quorum && status->leader[0] && !is_leader(status) && status_view_not_primary(view))
         return report;
     object_put(report, "term", json_integer((json_int_t)status->term));
     object_put(report, "leader", text_to_json(status->leader));
-    object_put(report, "leads", json_boolean(leads(status)));
+    object_put(report, "leads", json_boolean(is_leader(status)));
     object_put(report, "epoch", json_integer((json_int_t)status_epoch(status)));
     object_put(report, "primary", text_to_json(status_primary(status) ? status_primary(status)->name : ""));
     object_put(report, "serving", json_boolean(!status_view_not_primary(view) && status_is_serving(status)));
@@ -161,7 +161,7 @@ json_t *report_figures(const Mha__StatusReply *status)
         lag_ms = MAX(lag_ms, node->database->lag_ms);
     }
     object_put(figures, "current_term", json_sprintf("%" PRIu64, status->term));
-    object_put(figures, "current_state", json_string(leads(status) ? "Leader" : "Follower"));
+    object_put(figures, "current_state", json_string(is_leader(status) ? "Leader" : "Follower"));
     object_put(figures, "leader_node_id", text_to_json(status->leader));
     object_put(figures, "election_count", json_sprintf("%" PRIu64, status->term)); /* each begins a term */
     object_put(figures, "log_index", json_sprintf("%" PRIu64, status->applied_index));
@@ -180,7 +180,7 @@ bool report_order_is_due(const Mha__StatusReply *status, const json_t *order)
     json_auto_t *joiners = list_joiners(status);
     const char *node = object_text(order, "node");
 
-    if (!leads(status) || (uint64_t)object_number(order, "term") != status->term)
+    if (!is_leader(status) || (uint64_t)object_number(order, "term") != status->term)
         return false;
     if (object_is(order, "verb", "add") || object_is(order, "verb", "replace"))
         return node[0] && object_is(object_find(joiners, "id", object_text(order, "id")), "name", node);

@@ -49,7 +49,7 @@ static int make_options(const struct rebuild_run *run, bool mariadb)
 }
 
 /* The event that ends there is in the file, behind `from`, and the file ends with a whole statement. */
-static bool read_up_to(const struct save_place *place, off_t from, uint64_t end)
+static bool was_read_to_end(const struct save_place *place, off_t from, uint64_t end)
 {
     static const char delimiter[] = "/*!*/;\n";
     FILE *file = fopen(place->events, "re");
@@ -101,7 +101,7 @@ static enum error_code run_binlog(struct rebuild_run *run, struct save_place *pl
     if (code != ERR_OK || result->status == 0)
         return code;
     /* it stops at the first event behind `end`, and there is none */
-    if (part->torn && result->status == 1 && read_up_to(place, from, part->end))
+    if (part->torn && result->status == 1 && was_read_to_end(place, from, part->end))
         return ERR_OK;
     if (result->status == 127) /* as in a shell: it could not be executed */
         return error_set(err, ERR_IO,

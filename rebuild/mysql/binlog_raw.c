@@ -67,7 +67,7 @@ static bool is_errant(const struct errant *errant, const uint8_t *event)
     return false;
 }
 
-static void judge(struct extract *extract, uint8_t *event, size_t size)
+static void judge_event(struct extract *extract, uint8_t *event, size_t size)
 {
     uint8_t type = event[AT_TYPE];
 
@@ -96,7 +96,7 @@ static bool copy_event(struct extract *extract, FILE *from)
         if (fread(bytes + known, 1, size - known, from) != size - known)
             return false;
         if (known)
-            judge(extract, bytes, size);
+            judge_event(extract, bytes, size);
         if (extract->wanted)
             fwrite(bytes, 1, size, extract->to);
         left -= size;

@@ -146,7 +146,7 @@ enum error_code compare_foreign(struct receive *receive, struct error *err)
                          : "");
 }
 
-static bool lists(MYSQL_RES *names, const char *name)
+static bool includes_name(MYSQL_RES *names, const char *name)
 {
     MYSQL_ROW row;
 
@@ -184,7 +184,7 @@ enum error_code compare_databases(struct receive *receive, struct error *err)
 
     if (code == ERR_OK)
         code = query_ask(receive->donor, false, &theirs, err, question);
-    if (code == ERR_OK && !lists(theirs, "mysql")) {
+    if (code == ERR_OK && !includes_name(theirs, "mysql")) {
         query_other_user(&receive->run->settings->database, user, sizeof user);
         log_warning(
             "%s cannot see the donor's databases, so one that only this node has would be lost; run on "
@@ -192,7 +192,7 @@ enum error_code compare_databases(struct receive *receive, struct error *err)
             user, user);
     } else {
         while (code == ERR_OK && (row = mysql_fetch_row(mine)))
-            if (row[0] && !lists(theirs, row[0]) && strncmp(row[0], "#mysql50#.", 10) != 0)
+            if (row[0] && !includes_name(theirs, row[0]) && strncmp(row[0], "#mysql50#.", 10) != 0)
                 code = add_if_used(receive->own, row[0], only_here, sizeof only_here, err);
     }
     mysql_free_result(mine);

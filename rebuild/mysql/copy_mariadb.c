@@ -145,7 +145,8 @@ static enum error_code set_position(struct receive *receive, const struct stream
     return query_run(own, err, "SET GLOBAL gtid_slave_pos = '%s'", text);
 }
 
-static enum error_code settle(struct receive *receive, const struct stream_taker *taker, struct error *err)
+static enum error_code settle_server(struct receive *receive, const struct stream_taker *taker,
+                                     struct error *err)
 {
     TRY(query_run(receive->own, err, "SET GLOBAL read_only = 1"));
     TRY(replica_forget_source(receive->own, err));
@@ -154,7 +155,7 @@ static enum error_code settle(struct receive *receive, const struct stream_taker
 
 enum error_code copy_mariadb(struct receive *receive, struct error *err)
 {
-    static const struct stream_copy_kind kind = {.data_folder = data_folder, .settle = settle};
+    static const struct stream_copy_kind kind = {.data_folder = data_folder, .settle = settle_server};
 
     if (!receive->run->settings->rebuild.receive[0])
         return error_set(err, ERR_INVALID,

@@ -62,7 +62,7 @@ struct clone {
 };
 
 /* All that would make CLONE fail, or lose rows, is asked before anything is given up. */
-static enum error_code check(struct receive *receive, struct error *err)
+static enum error_code check_clone(struct receive *receive, struct error *err)
 {
     const struct db_settings *settings = &receive->run->settings->database;
     char user[DB_TEXT_BYTES];
@@ -97,7 +97,7 @@ static enum error_code choose_way(struct receive *receive, struct clone *clone, 
     return ERR_OK;
 }
 
-static enum error_code prepare(struct receive *receive, const struct clone *clone, struct error *err)
+static enum error_code prepare_clone(struct receive *receive, const struct clone *clone, struct error *err)
 {
     struct query *own = receive->own;
     char donors[DB_TEXT_BYTES + 16], quoted[2 * sizeof donors + 3];
@@ -267,7 +267,7 @@ static enum error_code make_statement(struct receive *receive, struct clone *clo
     return ERR_OK;
 }
 
-static enum error_code copy(struct receive *receive, struct clone *clone, struct error *err)
+static enum error_code clone_donor(struct receive *receive, struct clone *clone, struct error *err)
 {
     pthread_t thread;
     enum error_code code;
@@ -299,7 +299,7 @@ static enum error_code copy(struct receive *receive, struct clone *clone, struct
 }
 
 /* Nobody can use it as it is now, and it says that it holds nothing. */
-static void leave(struct receive *receive)
+static void leave_read_only(struct receive *receive)
 {
     struct error ignored;
 
@@ -309,7 +309,7 @@ static void leave(struct receive *receive)
         log_warning("%s", ignored.text);
 }
 
-static enum error_code finish(struct receive *receive, struct error *err)
+static enum error_code finish_clone(struct receive *receive, struct error *err)
 {
     struct position now;
     enum error_code code = server_start(receive->run, receive->own, err);
@@ -335,22 +335,22 @@ enum error_code copy_mysql(struct receive *receive, struct error *err)
     struct clone clone = {.phase = "copying"};
     enum error_code code;
 
-    TRY(check(receive, err));
+    TRY(check_clone(receive, err));
     TRY(choose_way(receive, &clone, err));
     run_phase(receive->run, clone.phase);
     code = server_watch(receive->run, &process, err);
     if (code == ERR_OK)
-        code = prepare(receive, &clone, err);
+        code = prepare_clone(receive, &clone, err);
     if (code == ERR_OK)
-        code = copy(receive, &clone, err);
+        code = clone_donor(receive, &clone, err);
     relay_stop(clone.relay);
     if (code != ERR_OK) {
-        leave(receive);
+        leave_read_only(receive);
         server_process_detach(&process);
         return code;
     }
     run_phase(receive->run, "starting");
     query_close(receive->own);
     TRY(server_wait_end(receive->run, &process, err));
-    return finish(receive, err);
+    return finish_clone(receive, err);
 }

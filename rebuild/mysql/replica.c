@@ -56,7 +56,7 @@ const char *replica_reset_text(const struct query *sql)
     return sql->mariadb || sql->version < 80200 ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS";
 }
 
-static const char *words(const struct query *sql, const char *mariadb, const char *mysql)
+static const char *by_dialect(const struct query *sql, const char *mariadb, const char *mysql)
 {
     return sql->mariadb ? mariadb : mysql;
 }
@@ -67,8 +67,8 @@ static enum error_code replica_column(struct query *own, const char *name, char 
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code =
-        query_ask(own, false, &result, err, "%s", words(own, "SHOW SLAVE STATUS", "SHOW REPLICA STATUS"));
+    enum error_code code = query_ask(own, false, &result, err, "%s",
+                                     by_dialect(own, "SHOW SLAVE STATUS", "SHOW REPLICA STATUS"));
 
     out[0] = '\0';
     if (code != ERR_OK || !result)
@@ -85,7 +85,7 @@ enum error_code replica_received(struct query *own, struct position *out, struct
 {
     char text[QUERY_TEXT_BYTES / 4];
 
-    TRY(replica_column(own, words(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), text, sizeof text, err));
+    TRY(replica_column(own, by_dialect(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), text, sizeof text, err));
     if (!position_parse(text, out))
         return error_set(err, ERR_INVALID, "this server: what it has received cannot be read: %.200s", text);
     return ERR_OK;
@@ -114,12 +114,13 @@ enum error_code replica_branched(struct query *own, struct position *out, struct
 }
 
 /* What was received and not applied lies in no binary log, from which alone it could be saved. */
-static enum error_code drain(struct query *own, struct error *err)
+static enum error_code drain_relay_log(struct query *own, struct error *err)
 {
     char received[QUERY_TEXT_BYTES / 4], quoted[QUERY_TEXT_BYTES / 2], receiver[32] = "";
     struct error ignored;
 
-    TRY(replica_column(own, words(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), received, sizeof received, err));
+    TRY(replica_column(own, by_dialect(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), received, sizeof received,
+                       err));
     if (!received[0] || !query_quote(own, received, quoted, sizeof quoted))
         return ERR_OK;
     /* MariaDB: the receiver's events stay only while one of the two runs. With both stopped a START throws
@@ -127,9 +128,10 @@ static enum error_code drain(struct query *own, struct error *err)
     if (own->mariadb)
         TRY(replica_column(own, "Slave_IO_Running", receiver, sizeof receiver, err));
     if (strcmp(receiver, "No") != 0)
-        query_run(own, &ignored, "%s", words(own, "START SLAVE SQL_THREAD", "START REPLICA SQL_THREAD"));
-    query_run(own, &ignored, "%s", words(own, "STOP SLAVE IO_THREAD", "STOP REPLICA IO_THREAD"));
-    replica_column(own, words(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), received, sizeof received, &ignored);
+        query_run(own, &ignored, "%s", by_dialect(own, "START SLAVE SQL_THREAD", "START REPLICA SQL_THREAD"));
+    query_run(own, &ignored, "%s", by_dialect(own, "STOP SLAVE IO_THREAD", "STOP REPLICA IO_THREAD"));
+    replica_column(own, by_dialect(own, "Gtid_IO_Pos", "Retrieved_Gtid_Set"), received, sizeof received,
+                   &ignored);
     if (query_quote(own, received, quoted, sizeof quoted))
         query_run(own, &ignored,
                   own->mariadb ? "SELECT MASTER_GTID_WAIT(%s, %u)"
@@ -144,16 +146,16 @@ enum error_code replica_quiet(struct rebuild_run *run, struct query *own, struct
 
     if (code == ERR_OK)
         code = query_run(own, err, "%s",
-                         words(own, "SET STATEMENT max_statement_time = 10 FOR SET GLOBAL read_only = 1",
-                               "SET GLOBAL super_read_only = 1"));
+                         by_dialect(own, "SET STATEMENT max_statement_time = 10 FOR SET GLOBAL read_only = 1",
+                                    "SET GLOBAL super_read_only = 1"));
     if (code != ERR_OK)
         return error_prefix(err, "this server cannot be made read-only");
-    TRY(drain(own, err));
-    return query_run(own, err, "%s", words(own, "STOP SLAVE", "STOP REPLICA"));
+    TRY(drain_relay_log(own, err));
+    return query_run(own, err, "%s", by_dialect(own, "STOP SLAVE", "STOP REPLICA"));
 }
 
 enum error_code replica_forget_source(struct query *own, struct error *err)
 {
-    TRY(query_run(own, err, "%s", words(own, "STOP SLAVE", "STOP REPLICA")));
-    return query_run(own, err, "%s", words(own, "RESET SLAVE ALL", "RESET REPLICA ALL"));
+    TRY(query_run(own, err, "%s", by_dialect(own, "STOP SLAVE", "STOP REPLICA")));
+    return query_run(own, err, "%s", by_dialect(own, "RESET SLAVE ALL", "RESET REPLICA ALL"));
 }

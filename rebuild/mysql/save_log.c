@@ -11,7 +11,7 @@
 #define PARTS_MAX 4096
 
 /* Nothing of what is wanted lies before that. */
-static bool begins_before(const struct errant *errant, const struct position *before)
+static bool begins_before_errant(const struct errant *errant, const struct position *before)
 {
     for (unsigned i = 0; i < before->count; i++)
         for (unsigned k = 0; k < errant->count; k++)
@@ -22,7 +22,7 @@ static bool begins_before(const struct errant *errant, const struct position *be
     return true;
 }
 
-static enum error_code purged(struct error *err)
+static enum error_code purged_error(struct error *err)
 {
     return error_set(err, ERR_REFUSED,
                      "some of them are no longer in the binary logs; dump what you need, and if the rest may "
@@ -46,7 +46,7 @@ static enum error_code find_mysql(struct query *own, struct query *log, const st
                       "SELECT GTID_SUBSET('%s', GTID_SUBTRACT(@@global.gtid_executed, @@global.gtid_purged))",
                       wanted);
     if (code == ERR_OK && strcmp(answer, "1") != 0)
-        code = purged(err);
+        code = purged_error(err);
     for (unsigned i = 0; i < errant->count; i++)
         out->transactions += errant->ranges[i].last - errant->ranges[i].first + 1;
     /* from the newest file that begins before all of it */
@@ -67,7 +67,7 @@ static enum error_code find_mysql(struct query *own, struct query *log, const st
         snprintf(out->list[0].file, sizeof out->list[0].file, "%s", files[i]);
         return ERR_OK;
     }
-    return code == ERR_OK ? purged(err) : code;
+    return code == ERR_OK ? purged_error(err) : code;
 }
 
 /* ---- MariaDB ---- */
@@ -201,14 +201,14 @@ static enum error_code check_seen(const struct scan *scan, const struct position
 
     if (errant_has_item(scan->errant, item->domain, item->server, item->sequence) &&
         !position_contains(&scan->seen, &one))
-        return purged(err);
+        return purged_error(err);
     return ERR_OK;
 }
 
 /* A file whose end cannot be read, for another reason than a crash, is found out by the next one's history.
  */
-static enum error_code check_next(struct query *own, const struct scan *scan, const char *next,
-                                  struct error *err)
+static enum error_code check_next_file(struct query *own, const struct scan *scan, const char *next,
+                                       struct error *err)
 {
     char history[QUERY_TEXT_BYTES / 2];
     struct position logged;
@@ -237,14 +237,14 @@ static enum error_code find_mariadb(struct rebuild_run *run, struct query *own, 
         return error_set(err, ERR_NO_MEMORY, "no memory");
     do {
         if (from-- == 0)
-            return purged(err);
+            return purged_error(err);
         TRY(log_files_read_history(own, files[from], history, sizeof history, &told, err));
-    } while (!told || !log_files_parse_history(history, &logged) || !begins_before(errant, &logged));
+    } while (!told || !log_files_parse_history(history, &logged) || !begins_before_errant(errant, &logged));
     for (unsigned i = from; i < count; i++) {
         scan.file = files[i];
         TRY(scan_file(run, own, &scan, err));
         if (i + 1 < count)
-            TRY(check_next(own, &scan, files[i + 1], err));
+            TRY(check_next_file(own, &scan, files[i + 1], err));
     }
     for (unsigned k = 0; k < errant->count; k++) {
         const struct errant_range *range = &errant->ranges[k];

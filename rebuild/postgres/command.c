@@ -53,7 +53,7 @@ static void hear_line(void *context, const char *line)
         command->code = command->listener->hear(command->listener->context, line, command->err);
 }
 
-static enum error_code hear_all(struct command *command, struct error *err)
+static enum error_code read_to_end(struct command *command, struct error *err)
 {
     const struct command_listener *listener = command->listener;
 
@@ -74,13 +74,13 @@ static enum error_code hear_all(struct command *command, struct error *err)
     return command->code;
 }
 
-static void cancel(struct command *command)
+static void cancel_command(struct command *command)
 {
     struct error ignored;
 
     io_close(&command->process.in);
     run_clean_up(command->run);
-    hear_all(command, &ignored);
+    read_to_end(command, &ignored);
 }
 
 static enum error_code await_end(struct command *command, struct error *err)
@@ -112,11 +112,11 @@ enum error_code pg_command_run(struct rebuild_run *run, struct text *request, co
     run_lives(run);
     code = send_request(&command, request, err);
     if (code == ERR_OK)
-        code = hear_all(&command, err);
+        code = read_to_end(&command, err);
     if (code == ERR_OK)
         code = await_end(&command, err);
     else if (strcmp(verb, "copy") == 0) /* the others change nothing */
-        cancel(&command);
+        cancel_command(&command);
     run_stop(&command.process);
     return code;
 }

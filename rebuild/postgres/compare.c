@@ -12,7 +12,7 @@
 #define POLL_US 20000u
 #define SAMPLE_BYTES 256
 
-static enum error_code restart(struct rebuild_run *run, struct query *own, struct error *err)
+static enum error_code restart_own_server(struct rebuild_run *run, struct query *own, struct error *err)
 {
     TRY(server_stop(run, own, err));
     return server_start(run, own, err);
@@ -22,7 +22,7 @@ static enum error_code restart(struct rebuild_run *run, struct query *own, struc
 static enum error_code make_standby(struct rebuild_run *run, struct query *own, struct error *err)
 {
     log_notice("the server is not a standby; restarting it as one");
-    TRY(restart(run, own, err));
+    TRY(restart_own_server(run, own, err));
     if (!own->probe.standby)
         return error_set(err, ERR_REFUSED,
                          "the server does not start as a standby; database.start must run "
@@ -53,7 +53,7 @@ static enum error_code clear_obstacle(struct rebuild_run *run, struct query *own
     if (!obstacle[0])
         return ERR_OK;
     log_notice("the server %s; restarting it", obstacle);
-    if ((code = restart(run, own, err)) == ERR_OK)
+    if ((code = restart_own_server(run, own, err)) == ERR_OK)
         code = find_obstacle(own, obstacle, sizeof obstacle, err);
     if (code == ERR_OK && obstacle[0])
         return error_set(err, ERR_REFUSED,

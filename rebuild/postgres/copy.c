@@ -192,7 +192,7 @@ static enum error_code limit_rate(struct copy *copy, struct error *err)
 
 /* ---- the command ---- */
 
-static enum error_code hear(void *context, const char *line, struct error *err)
+static enum error_code hear_line(void *context, const char *line, struct error *err)
 {
     struct copy *copy = context;
     struct rebuild_run *run = copy->receive->run;
@@ -224,7 +224,7 @@ static void watch_relay(void *context)
     }
 }
 
-static enum error_code check(const struct copy *copy, struct error *err)
+static enum error_code check_copy(const struct copy *copy, struct error *err)
 {
     struct text request = {0};
     enum error_code code;
@@ -248,10 +248,10 @@ static void name_donor(const struct rebuild_run *run, struct text *request)
              settings->replication_tls ? "require" : "prefer");
 }
 
-static enum error_code replace(struct copy *copy, struct error *err)
+static enum error_code replace_data(struct copy *copy, struct error *err)
 {
     struct rebuild_run *run = copy->receive->run;
-    const struct command_listener listener = {.context = copy, .hear = hear, .tick = watch_relay};
+    const struct command_listener listener = {.context = copy, .hear = hear_line, .tick = watch_relay};
     enum error_code code;
 
     name_donor(run, &copy->request);
@@ -329,7 +329,7 @@ enum error_code pg_start_copy(struct receive *receive, struct error *err)
 
 /* What was there is there again, unless the command has got too far. What an earlier rebuild has left is no
  * database yet. */
-static void restore(const struct copy *copy)
+static void restore_old_server(const struct copy *copy)
 {
     struct receive *receive = copy->receive;
     struct error err;
@@ -342,7 +342,7 @@ static void restore(const struct copy *copy)
         log_error("%s", err.text);
 }
 
-static enum error_code prepare(struct copy *copy, struct error *err)
+static enum error_code prepare_copy(struct copy *copy, struct error *err)
 {
     struct receive *receive = copy->receive;
     enum error_code code = checkpoint_donor(receive, err);
@@ -354,7 +354,7 @@ static enum error_code prepare(struct copy *copy, struct error *err)
     if (code == ERR_OK)
         code = consider_rewind(copy, err);
     if (code == ERR_OK)
-        code = check(copy, err);
+        code = check_copy(copy, err);
     if (code == ERR_OK)
         code = limit_rate(copy, err);
     return code == ERR_OK && !receive->unfinished ? receive_recheck(receive, err) : code;
@@ -363,18 +363,18 @@ static enum error_code prepare(struct copy *copy, struct error *err)
 enum error_code copy_postgresql(struct receive *receive, struct error *err)
 {
     struct copy copy = {.receive = receive, .old = OLD_UNTOUCHED};
-    enum error_code code = prepare(&copy, err);
+    enum error_code code = prepare_copy(&copy, err);
 
     if (code == ERR_OK) {
         code = server_stop(receive->run, receive->own, err);
         if (code == ERR_OK)
             code = receive_mark(receive, err);
         if (code == ERR_OK)
-            code = replace(&copy, err);
+            code = replace_data(&copy, err);
         if (code == ERR_OK)
             code = pg_start_copy(receive, err);
         else
-            restore(&copy);
+            restore_old_server(&copy);
     }
     relay_stop(copy.relay);
     text_free(&copy.request);

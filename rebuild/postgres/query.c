@@ -40,7 +40,8 @@ struct pg_session *pg_query_session(struct query *query)
     return &query->session;
 }
 
-static enum error_code prepare(struct query *query, const struct db_settings *settings, struct error *err)
+static enum error_code prepare_session(struct query *query, const struct db_settings *settings,
+                                       struct error *err)
 {
     if (!query->made && !pg_session_init(&query->session, settings, "mha4rdb-rebuild"))
         return error_set(err, ERR_IO, "no descriptor for a session with the database");
@@ -51,7 +52,7 @@ static enum error_code prepare(struct query *query, const struct db_settings *se
 enum error_code pg_query_connect_own(struct query *own, const struct db_settings *settings, unsigned read_s,
                                      struct error *err)
 {
-    enum error_code code = prepare(own, settings, err);
+    enum error_code code = prepare_session(own, settings, err);
 
     (void)read_s;
     own->own = true;
@@ -71,7 +72,7 @@ enum error_code pg_query_connect_own(struct query *own, const struct db_settings
 enum error_code pg_query_connect_other(struct query *other, const struct db_settings *settings,
                                        const char *host, unsigned port, const char *who, struct error *err)
 {
-    if (prepare(other, settings, err) != ERR_OK ||
+    if (prepare_session(other, settings, err) != ERR_OK ||
         pg_connect_other(pg_query_session(other), host, port, false, err) != ERR_OK)
         return error_prefix(err, "%s at %s", who, IP_HOST_PORT(host, port));
     return ERR_OK;
@@ -92,7 +93,7 @@ enum error_code pg_query_with_timeout(struct rebuild_run *run, struct query *que
 }
 
 /* A history file is there before the first record of its timeline, so it is read after the position. */
-static enum error_code probe_other(struct query *other, struct error *err)
+static enum error_code probe_other_server(struct query *other, struct error *err)
 {
     static const char question[] =
         "WITH place AS MATERIALIZED (SELECT pg_is_in_recovery() AS standby, CASE WHEN pg_is_in_recovery() "
@@ -124,7 +125,7 @@ static enum error_code probe_other(struct query *other, struct error *err)
 enum error_code pg_query_probe(struct query *query, struct error *err)
 {
     return query->own ? pg_probe(pg_query_session(query), &query->known, &query->probe, err)
-                      : probe_other(query, err);
+                      : probe_other_server(query, err);
 }
 
 enum error_code pg_query_position(struct query *query, struct position *out, struct error *err)

@@ -21,7 +21,7 @@
 /* ---- finding ---- */
 
 /* No query shows what has not been replayed. Readers can hold replay up. */
-static enum error_code replay_all(struct rebuild_run *run, struct query *own, struct error *err)
+static enum error_code replay_received_wal(struct rebuild_run *run, struct query *own, struct error *err)
 {
     enum error_code code = ERR_OK;
 
@@ -90,8 +90,9 @@ static enum error_code hear_reading(void *context, const char *line, struct erro
 }
 
 /* Frees `request`. */
-static enum error_code ask(struct rebuild_run *run, const struct query *own, struct text *request,
-                           const char *verb, const struct command_listener *listener, struct error *err)
+static enum error_code run_command(struct rebuild_run *run, const struct query *own, struct text *request,
+                                   const char *verb, const struct command_listener *listener,
+                                   struct error *err)
 {
     enum error_code code;
 
@@ -117,7 +118,8 @@ static enum error_code read_records(struct rebuild_run *run, struct query *own, 
     lsn_format(from, first, sizeof first);
     lsn_format(own->probe.replayed, last, sizeof last);
     text_add(&request, "from %s\nto %s\n", first, last);
-    return ask(run, own, &request, "records", &(struct command_listener){&reading, hear_reading, NULL}, err);
+    return run_command(run, own, &request, "records",
+                       &(struct command_listener){&reading, hear_reading, NULL}, err);
 }
 
 /* From further and further back, until no transaction of the tail can have begun earlier. */
@@ -151,7 +153,8 @@ static enum error_code read_names(struct rebuild_run *run, struct query *own, st
 
     for (size_t i = 0; i < own->tail.relation_count; i++)
         add_relation(&request, &own->tail.relations[i]);
-    return ask(run, own, &request, "names", &(struct command_listener){&reading, hear_reading, NULL}, err);
+    return run_command(run, own, &request, "names", &(struct command_listener){&reading, hear_reading, NULL},
+                       err);
 }
 
 static enum error_code cannot_save(const struct rebuild_run *run, const char *why, struct error *err)
@@ -176,7 +179,7 @@ enum error_code save_rows_find(struct rebuild_run *run, struct query *own, const
     *parts = (struct save_parts){.own = own, .nothing = true};
     if (fork == 0) /* foreign data, which the operator has given up */
         return ERR_OK;
-    TRY(replay_all(run, own, err));
+    TRY(replay_received_wal(run, own, err));
     if (own->probe.replayed <= fork)
         return ERR_OK;
     code = find_oldest(own, &oldest, err);
@@ -341,7 +344,8 @@ static enum error_code write_rows(struct rebuild_run *run, struct query *own, co
             text_add(&request, "database %" PRIu32 " %d\n", relation->database,
                      has_lost_file(tail, relation->database));
     }
-    code = ask(run, own, &request, "rows", &(struct command_listener){&writing, hear_rows, NULL}, err);
+    code =
+        run_command(run, own, &request, "rows", &(struct command_listener){&writing, hear_rows, NULL}, err);
     if (code == ERR_OK)
         code = flush_rows(&writing, err);
     text_free(&writing.rows);

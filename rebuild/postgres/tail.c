@@ -31,7 +31,7 @@ static bool read_record(const char *line, struct record *out)
     return lsn_parse(lsn, &out->lsn);
 }
 
-static bool is(const struct record *record, const char *manager, const char *what)
+static bool record_is(const struct record *record, const char *manager, const char *what)
 {
     return strcmp(record->manager, manager) == 0 && strcmp(record->what, what) == 0;
 }
@@ -42,13 +42,13 @@ static bool is_probe(const struct record *record)
 }
 
 /* Transaction ids wrap around. */
-static bool precedes(uint32_t a, uint32_t b)
+static bool xid_precedes(uint32_t a, uint32_t b)
 {
     return a - b > INT32_MAX;
 }
 
 /* Room for one more; NULL: no memory. */
-static void *grow(struct tail *tail, void *list, size_t count, size_t *room, size_t size)
+static void *grow_list(struct tail *tail, void *list, size_t count, size_t *room, size_t size)
 {
     void *larger = count < *room ? list : reallocarray(list, 2 * count + 4, size);
 
@@ -68,7 +68,7 @@ static int compare_runs(const void *a, const void *b)
     return (one->first > other->first) - (one->first < other->first);
 }
 
-static bool extend(struct tail_run *run, struct tail_run next)
+static bool extend_run(struct tail_run *run, struct tail_run next)
 {
     if (next.first < run->first || next.first > (uint64_t)run->last + 1)
         return false;
@@ -84,7 +84,7 @@ static void set_sort(struct tail_set *set)
     if (set->count > 0)
         qsort(set->runs, set->count, sizeof set->runs[0], compare_runs);
     for (size_t i = 0; i < set->count; i++)
-        if (kept == 0 || !extend(&set->runs[kept - 1], set->runs[i]))
+        if (kept == 0 || !extend_run(&set->runs[kept - 1], set->runs[i]))
             set->runs[kept++] = set->runs[i];
     set->count = kept;
 }
@@ -93,9 +93,9 @@ static void set_add_run(struct tail *tail, struct tail_set *set, struct tail_run
 {
     struct tail_run *runs;
 
-    if (set->count > 0 && extend(&set->runs[set->count - 1], run))
+    if (set->count > 0 && extend_run(&set->runs[set->count - 1], run))
         return;
-    runs = grow(tail, set->runs, set->count, &set->room, sizeof *runs);
+    runs = grow_list(tail, set->runs, set->count, &set->room, sizeof *runs);
     if (!runs)
         return;
     set->runs = runs;
@@ -142,7 +142,7 @@ void tail_write_set(struct tail_set *set, struct text *out)
 
 static void add_xid(struct tail *tail, uint32_t xid, uint32_t top)
 {
-    struct tail_xid *xids = grow(tail, tail->xids, tail->xid_count, &tail->xid_room, sizeof *xids);
+    struct tail_xid *xids = grow_list(tail, tail->xids, tail->xid_count, &tail->xid_room, sizeof *xids);
 
     if (!xids)
         return;
@@ -169,16 +169,16 @@ void tail_see_end(struct tail *tail, const char *line)
 
     if (!read_record(line, &record))
         return;
-    if (is(&record, "Transaction", "COMMIT")) {
+    if (record_is(&record, "Transaction", "COMMIT")) {
         add_transaction(tail, record.xid, record.rest);
-    } else if (is(&record, "Transaction", "COMMIT_PREPARED")) {
+    } else if (record_is(&record, "Transaction", "COMMIT_PREPARED")) {
         add_transaction(tail, (uint32_t)strtoul(record.rest, NULL, 10), record.rest);
-    } else if (is(&record, "Transaction", "PREPARE")) {
+    } else if (record_is(&record, "Transaction", "PREPARE")) {
         add_transaction(tail, record.xid, record.rest);
         set_add(tail, &tail->prepared, record.xid);
-    } else if (is(&record, "Transaction", "ABORT_PREPARED")) {
+    } else if (record_is(&record, "Transaction", "ABORT_PREPARED")) {
         set_add(tail, &tail->prepared, (uint32_t)strtoul(record.rest, NULL, 10));
-    } else if (is(&record, "LogicalMessage", "MESSAGE")) {
+    } else if (record_is(&record, "LogicalMessage", "MESSAGE")) {
         if (is_probe(&record))
             set_add(tail, &tail->probes, record.xid);
         else if (strncmp(record.rest, " non-transactional", 18) == 0)
@@ -208,7 +208,7 @@ void tail_ends_seen(struct tail *tail)
             run++;
         if (run < probes->count && probes->runs[run].first <= xid)
             continue;
-        if (!tail->has_oldest || precedes(xid, tail->oldest))
+        if (!tail->has_oldest || xid_precedes(xid, tail->oldest))
             tail->oldest = xid;
         tail->has_oldest = true;
     }
@@ -265,7 +265,7 @@ static struct tail_relation *relation_of(struct tail *tail, const struct record 
     relation = find_relation(tail, named.database, named.tablespace, named.file);
     if (relation)
         return relation;
-    relation = grow(tail, tail->relations, tail->relation_count, &tail->relation_room, sizeof named);
+    relation = grow_list(tail, tail->relations, tail->relation_count, &tail->relation_room, sizeof named);
     if (!relation)
         return NULL;
     tail->relations = relation;
@@ -279,9 +279,11 @@ static void see_next_xid(struct tail *tail, const struct record *record)
     const char *at = strstr(record->rest, "; xid ");
     uint32_t next;
 
-    if ((is(record, "Standby", "RUNNING_XACTS") && sscanf(record->rest, " nextXid %" SCNu32, &next) == 1) ||
-        (is(record, "XLOG", "CHECKPOINT_SHUTDOWN") && at && sscanf(at, "; xid %*u:%" SCNu32, &next) == 1))
-        tail->far_enough |= !precedes(tail->oldest, next);
+    if ((record_is(record, "Standby", "RUNNING_XACTS") &&
+         sscanf(record->rest, " nextXid %" SCNu32, &next) == 1) ||
+        (record_is(record, "XLOG", "CHECKPOINT_SHUTDOWN") && at &&
+         sscanf(at, "; xid %*u:%" SCNu32, &next) == 1))
+        tail->far_enough |= !xid_precedes(tail->oldest, next);
 }
 
 void tail_see_change(struct tail *tail, const char *line)
@@ -301,13 +303,13 @@ void tail_see_change(struct tail *tail, const char *line)
         return;
     if (!tail->first_lsn)
         tail->first_lsn = record.lsn;
-    if (is(&record, "LogicalMessage", "MESSAGE") && !is_probe(&record))
+    if (record_is(&record, "LogicalMessage", "MESSAGE") && !is_probe(&record))
         set_add(tail, &tail->messengers, xid->top);
-    inserted = is(&record, "Heap", "INSERT");
-    updated =
-        is(&record, "Heap", "UPDATE") || is(&record, "Heap", "HOT_UPDATE") || is(&record, "Sequence", "LOG");
-    deleted = is(&record, "Heap", "DELETE");
-    if (is(&record, "Heap2", "MULTI_INSERT")) /* "61 tuples", from 16 on "ntuples: 61" */
+    inserted = record_is(&record, "Heap", "INSERT");
+    updated = record_is(&record, "Heap", "UPDATE") || record_is(&record, "Heap", "HOT_UPDATE") ||
+              record_is(&record, "Sequence", "LOG");
+    deleted = record_is(&record, "Heap", "DELETE");
+    if (record_is(&record, "Heap2", "MULTI_INSERT")) /* "61 tuples", from 16 on "ntuples: 61" */
         inserted = (uint32_t)strtoul(record.rest + strcspn(record.rest, "0123456789"), NULL, 10);
     if (!(inserted || updated || deleted) || !(relation = relation_of(tail, &record, &block)))
         return;

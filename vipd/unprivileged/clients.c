@@ -26,7 +26,7 @@ static void stop_hearing(const struct hearings *hearings, unsigned address)
 }
 
 /* Back to where it came from, which may be a router. */
-static void refuse_one(const struct hearings *hearings, unsigned address)
+static void refuse_client(const struct hearings *hearings, unsigned address)
 {
     int listener = hearings->listeners[address].socket;
     uint8_t packet[HEARING_BYTES], answer[SEGMENT_BYTES];
@@ -42,7 +42,7 @@ static void refuse_one(const struct hearings *hearings, unsigned address)
         sendto(listener, answer, answer_size, MSG_DONTWAIT, (const struct sockaddr *)&client, sizeof client);
 }
 
-static void tickle(const struct hearings *hearings, const struct segment_ends *ends)
+static void tickle_client(const struct hearings *hearings, const struct segment_ends *ends)
 {
     struct sockaddr_storage to;
     socklen_t to_size = ip_address_to_socket(&ends->to, 0, &to);
@@ -59,7 +59,7 @@ static int tickle_found(void *context, unsigned address, const struct inet_diag_
     const struct segment_ends ends = lister_ends(found);
 
     (void)address;
-    tickle(helper->hearings, &ends);
+    tickle_client(helper->hearings, &ends);
     return 0;
 }
 
@@ -75,7 +75,8 @@ static bool notify_left(struct helper *helper, int keeper)
     return true;
 }
 
-static void notify(const struct hearings *hearings, unsigned address, const uint8_t *clients, size_t size)
+static void notify_clients(const struct hearings *hearings, unsigned address, const uint8_t *clients,
+                           size_t size)
 {
     const struct ip_address *from = &hearings->settings->addresses[address].address;
     const size_t one = listing_client_bytes(from->family);
@@ -83,12 +84,12 @@ static void notify(const struct hearings *hearings, unsigned address, const uint
     for (size_t at = 0; at + one <= size; at += one) {
         const struct segment_ends ends = listing_read_client(from, clients + at);
 
-        tickle(hearings, &ends);
+        tickle_client(hearings, &ends);
     }
 }
 
 /* false: that process has ended. */
-static bool obey(struct helper *helper)
+static bool obey_order(struct helper *helper)
 {
     static struct clients_order order;
     const struct hearings *hearings = helper->hearings;
@@ -98,8 +99,8 @@ static bool obey(struct helper *helper)
         order.address >= hearings->settings->address_count)
         return false;
     if (order.kind == CLIENTS_NOTIFY) {
-        notify(hearings, order.address, order.clients,
-               (size_t)size - offsetof(struct clients_order, clients));
+        notify_clients(hearings, order.address, order.clients,
+                       (size_t)size - offsetof(struct clients_order, clients));
         return true;
     }
     lister_list(&helper->lister, order.address, order.kind == CLIENTS_LIST);
@@ -152,11 +153,11 @@ void clients_run(int keeper, void *context)
             continue;
         for (unsigned i = 0; i < count; i++) {
             if (polls[2 + 2 * i].revents)
-                refuse_one(hearings, i);
+                refuse_client(hearings, i);
             if (polls[3 + 2 * i].revents)
                 hear_arrivals(&helper, i);
         }
-        if ((polls[0].revents && !notify_left(&helper, keeper)) || (polls[1].revents && !obey(&helper)))
+        if ((polls[0].revents && !notify_left(&helper, keeper)) || (polls[1].revents && !obey_order(&helper)))
             return;
     }
 }

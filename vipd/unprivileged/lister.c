@@ -83,7 +83,7 @@ static int add_found(void *context, unsigned address, const struct inet_diag_msg
     return 0;
 }
 
-static void list_all(struct lister *lister)
+static void list_connections(struct lister *lister)
 {
     uint64_t began_us = clock_now_us(), took_us;
 
@@ -132,7 +132,7 @@ int lister_run(struct lister *lister)
     uint64_t now_us = clock_now_us(), next_us;
 
     if (now_us >= lister->list_us)
-        list_all(lister);
+        list_connections(lister);
     if (now_us >= lister->pass_us)
         pass_some(lister, now_us);
     next_us = lister->list_us < lister->pass_us ? lister->list_us : lister->pass_us;

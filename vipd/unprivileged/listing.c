@@ -5,7 +5,7 @@
 #include "vipd.pb-c.h"
 
 /* splitmix64's last step: each bit of the result depends on all of the client's. */
-static uint64_t mix(uint64_t client)
+static uint64_t mix_bits(uint64_t client)
 {
     client = (client ^ client >> 30) * 0xbf58476d1ce4e5b9u;
     client = (client ^ client >> 27) * 0x94d049bb133111ebu;
@@ -50,13 +50,13 @@ static unsigned parts_of(const struct listing *listing)
 }
 
 /* Of client number `i` of `clients`. */
-static uint64_t hash(const struct listing *listing, const void *clients, size_t i)
+static uint64_t hash_client(const struct listing *listing, const void *clients, size_t i)
 {
     const size_t size = listing_client_bytes(listing->family);
     uint64_t words[3] = {0};
 
     memcpy(words, (const uint8_t *)clients + i * size, size);
-    return mix(words[0] ^ mix(words[1] ^ mix(words[2]))); /* mix(0) is 0 */
+    return mix_bits(words[0] ^ mix_bits(words[1] ^ mix_bits(words[2]))); /* mix(0) is 0 */
 }
 
 void listing_forget(struct listing *listing)
@@ -83,24 +83,24 @@ void listing_end(struct listing *listing)
     uint32_t next[2 * LISTING_PARTS] = {0};
 
     for (unsigned i = 0; i < listing->count; i++)
-        next[hash(listing, listing->clients, i) % parts]++;
+        next[hash_client(listing, listing->clients, i) % parts]++;
     listing->first[0] = 0;
     for (unsigned i = 0; i < parts; i++) {
         listing->first[i + 1] = listing->first[i] + next[i];
         next[i] = listing->first[i];
     }
     for (unsigned i = 0; i < listing->count; i++)
-        memcpy((uint8_t *)listing->sorted + size * next[hash(listing, listing->clients, i) % parts]++,
+        memcpy((uint8_t *)listing->sorted + size * next[hash_client(listing, listing->clients, i) % parts]++,
                listing->clients + size * i, size);
 }
 
 /* Whatever their order; never 0. */
-static uint64_t digest(const struct listing *listing, unsigned part)
+static uint64_t digest_part(const struct listing *listing, unsigned part)
 {
     uint64_t sum = 1;
 
     for (uint32_t i = listing->first[part]; i < listing->first[part + 1]; i++)
-        sum += mix(hash(listing, listing->sorted, i) + 1);
+        sum += mix_bits(hash_client(listing, listing->sorted, i) + 1);
     return sum ? sum : 1;
 }
 
@@ -118,7 +118,7 @@ struct message {
 };
 
 /* false: there is no room for it. */
-static bool take(struct listing *listing, unsigned part, struct message *message, size_t room)
+static bool take_part(struct listing *listing, unsigned part, struct message *message, size_t room)
 {
     Mha__VipClients *clients = &message->clients;
     Mha__VipClientsPart *next = &message->parts[clients->n_parts];
@@ -134,7 +134,7 @@ static bool take(struct listing *listing, unsigned part, struct message *message
     }
     message->pointers[clients->n_parts++] = next;
     if (mha__vip_clients__get_packed_size(clients) <= room) {
-        listing->sent[part] = digest(listing, part);
+        listing->sent[part] = digest_part(listing, part);
         return true;
     }
     clients->n_parts--;
@@ -150,10 +150,10 @@ size_t listing_next(struct listing *listing, bool refresh, uint8_t *out, size_t 
     mha__vip_clients__init(&message.clients);
     message.clients.parts = message.pointers;
     for (unsigned i = 0; i < parts && fits; i++)
-        if (listing->sent[i] != digest(listing, i))
-            fits = take(listing, i, &message, room);
+        if (listing->sent[i] != digest_part(listing, i))
+            fits = take_part(listing, i, &message, room);
     for (unsigned i = 0; i < parts && fits && refresh && message.clients.n_parts < parts; i++) {
-        fits = take(listing, listing->turn, &message, room);
+        fits = take_part(listing, listing->turn, &message, room);
         if (fits)
             listing->turn = (listing->turn + 1) % parts;
     }

@@ -23,7 +23,8 @@ static const char usage[] =
 
 /* ERR_INVALID: one of the virtual IPs is the host's own. A kernel that does not answer says nothing against
  * them. */
-static enum error_code check_own(const struct vipd_settings *settings, const char *config, struct error *err)
+static enum error_code check_own_addresses(const struct vipd_settings *settings, const char *config,
+                                           struct error *err)
 {
     const struct vipd_address_settings *address = NULL;
     const struct netlink_ip *own = NULL;
@@ -87,7 +88,7 @@ int vipd_settings_deliver(int argc, char **argv, int keeper)
     if (!program_read_options(&program, argc, argv, &status))
         return status;
     if (vipd_settings_read(program.config_path, &settings, &err) != ERR_OK ||
-        check_own(&settings, program.config_path, &err) != ERR_OK) {
+        check_own_addresses(&settings, program.config_path, &err) != ERR_OK) {
         log_error("%s", err.text);
         return PROGRAM_EXIT_USAGE;
     }

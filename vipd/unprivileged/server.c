@@ -57,7 +57,7 @@ static void close_connection(struct connection *connection)
 }
 
 /* At most one line a minute, whoever knocks. */
-static void complain(struct server *server, const char *what, long who)
+static void log_complaint(struct server *server, const char *what, long who)
 {
     uint64_t now_us = clock_now_us();
 
@@ -71,7 +71,7 @@ static void complain(struct server *server, const char *what, long who)
     server->complaints = 0;
 }
 
-static void accept_one(struct server *server)
+static void accept_connection(struct server *server)
 {
     int fd = accept4(server->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     struct connection *oldest = server->connections; /* a free one is older than all */
@@ -81,7 +81,7 @@ static void accept_one(struct server *server)
     if (fd < 0)
         return; /* gone again */
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) < 0 || peer.uid != server->settings->peer_uid) {
-        complain(server, "an unauthorised connection was refused", (long)peer.uid);
+        log_complaint(server, "an unauthorised connection was refused", (long)peer.uid);
         close(fd);
         return;
     }
@@ -210,8 +210,8 @@ static bool take_request(struct server *server, struct connection *connection, s
         if (batch->count > 0 && asked[-1].connection == connection)
             return false; /* what it asked before is answered first */
         if (size > 0)
-            complain(server, "a packet was not a valid request; its connection was closed",
-                     (long)server->settings->peer_uid);
+            log_complaint(server, "a packet was not a valid request; its connection was closed",
+                          (long)server->settings->peer_uid);
         else
             log_debug("%s: a connection was closed", server->settings->socket);
         close_connection(connection);
@@ -233,7 +233,7 @@ static bool take_request(struct server *server, struct connection *connection, s
     return true;
 }
 
-static void answer(struct server *server, const struct batch *batch, const struct asked *asked)
+static void answer_request(struct server *server, const struct batch *batch, const struct asked *asked)
 {
     const struct packet_request *request = &asked->request;
     struct address_state state = {.trouble =
@@ -282,7 +282,7 @@ static bool serve_requests(struct server *server, const struct pollfd polls[CONN
             return false;
     } while (!server->report.answer);
     for (unsigned i = 0; i < batch.count; i++)
-        answer(server, &batch, &batch.asked[i]);
+        answer_request(server, &batch, &batch.asked[i]);
     return true;
 }
 
@@ -341,6 +341,6 @@ void server_run(int keeper, void *context)
         if (polls[POLL_CLIENTS].revents)
             pass_clients(&server);
         if (polls[POLL_LISTENER].revents) /* last: it may take over a connection that `polls` speaks of */
-            accept_one(&server);
+            accept_connection(&server);
     }
 }

@@ -14,7 +14,8 @@ static const char *const actions[] = {
     [LEASE_WAIT] = "left alone on",   [LEASE_PROBE] = "probed on",     [LEASE_ADD] = "added to",
     [LEASE_REFRESH] = "refreshed on", [LEASE_REMOVE] = "removed from", [LEASE_ANNOUNCE] = "announced on"};
 
-static const char *explain(const struct vipd_address_settings *address, const struct keeper_facts *facts)
+static const char *explain_failure(const struct vipd_address_settings *address,
+                                   const struct keeper_facts *facts)
 {
     int problem = facts->failed_errno;
 
@@ -58,7 +59,7 @@ void state_describe(const struct vipd_address_settings *address, const struct ke
                  MAC_VALUES(facts->other_mac), interface);
     else if (facts->failed_errno && (facts->link_up || is_about_kernel(facts->failed_action)))
         snprintf(out->trouble, sizeof out->trouble, "the VIP cannot be %s %s: %s",
-                 actions[facts->failed_action], interface, explain(address, facts));
+                 actions[facts->failed_action], interface, explain_failure(address, facts));
     else if (!facts->there)
         snprintf(out->trouble, sizeof out->trouble, "there is no interface %s", interface);
     else if (!facts->link_up)
@@ -99,5 +100,5 @@ void state_log_changes(const struct vipd_address_settings *address, const struct
     if (now->failed_errno &&
         (now->failed_errno != before->failed_errno || now->failed_action != before->failed_action))
         log_error("%s cannot be %s %s: %s", address->text, actions[now->failed_action], address->interface,
-                  explain(address, now));
+                  explain_failure(address, now));
 }

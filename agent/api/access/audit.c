@@ -49,7 +49,7 @@ static void find_user(long uid, char name[AUDIT_NAME_BYTES])
         fclose(users);
 }
 
-static bool set_by(Mha__ControlRequest *asked, const char *by)
+static bool set_author(Mha__ControlRequest *asked, const char *by)
 {
     char *copy = strdup(by);
 
@@ -93,5 +93,5 @@ bool audit_sign(const struct agent *agent, struct control_request *request, enum
         if (!control_request_set_note(request, note))
             return false;
     }
-    return set_by(asked, by);
+    return set_author(asked, by);
 }

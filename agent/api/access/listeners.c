@@ -48,7 +48,8 @@ static bool note_refusal(struct listener *listener)
 }
 
 /* What a listener believes of whom it lets in: false: `why` says what is wrong. */
-static bool meet(const struct listener *listener, Mha__ControlRequest *asked, enum role *role, char *why)
+static bool determine_role(const struct listener *listener, Mha__ControlRequest *asked, enum role *role,
+                           char *why)
 {
     *role = listener->role;
     if (!listener->remote) {
@@ -72,8 +73,8 @@ static bool meet(const struct listener *listener, Mha__ControlRequest *asked, en
     return true;
 }
 
-static void explain(const struct listener *listener, const Mha__ControlRequest *asked, enum role role,
-                    char *why)
+static void explain_refusal(const struct listener *listener, const Mha__ControlRequest *asked, enum role role,
+                            char *why)
 {
     const char *report_refusal = request_kind_of(asked)->report_refusal;
     enum role own;
@@ -88,8 +89,8 @@ static void explain(const struct listener *listener, const Mha__ControlRequest *
         role_explain(asked, role, listener->remote, why, WHY_BYTES);
 }
 
-static void refuse(const struct listeners *listeners, const struct requester *requester, char *why,
-                   bool denied)
+static void refuse_request(const struct listeners *listeners, const struct requester *requester, char *why,
+                           bool denied)
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
 
@@ -123,18 +124,18 @@ static void on_request(void *context, struct control_request *request, const uin
                              "the request cannot be read; is the client the same version?", "");
         return;
     }
-    met = meet(listener, asked, &requester.role, why);
+    met = determine_role(listener, asked, &requester.role, why);
     is_report = request_kind_of(asked)->report_refusal != NULL;
     allowed = met && requester.role >= role_needed(asked) && !(is_report && listener->remote);
     if (met && !allowed)
-        explain(listener, asked, requester.role, why);
+        explain_refusal(listener, asked, requester.role, why);
     if (role_needed(asked) > ROLE_OBSERVER && !(allowed && is_report) &&
         !audit_request(listener, &requester, allowed, asked))
         requester_reply_text(listeners->agent, &requester, "the agent is out of memory", "");
     else if (allowed)
         listeners->handler(listeners->context, &requester, asked);
     else
-        refuse(listeners, &requester, why, !met);
+        refuse_request(listeners, &requester, why, !met);
     mha__control_request__free_unpacked(asked, NULL);
 }
 

@@ -131,8 +131,8 @@ static void ask_self(struct gathering *gathering, struct part *part, bool switch
     snprintf(part->trouble, sizeof part->trouble, "the agent is out of memory");
 }
 
-static void ask_other(struct gathering *gathering, struct part *part, const struct group_member *member,
-                      bool switchover)
+static void ask_other_node(struct gathering *gathering, struct part *part, const struct group_member *member,
+                           bool switchover)
 {
     struct agent *agent = gathering->checks->agent;
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
@@ -191,7 +191,7 @@ static bool has_two_keys(const struct agent *agent, const char *name)
     return group_member_keys(agent->group, name, fingerprints, &count) && count > 1;
 }
 
-static void compare(const struct gathering *gathering, struct findings *out)
+static void compare_gathered_facts(const struct gathering *gathering, struct findings *out)
 {
     struct agent *agent = gathering->checks->agent;
     const struct agent_settings *settings = agent->settings;
@@ -301,14 +301,14 @@ static void keep_for_observers(struct checks *checks, Mha__ControlReply *reply)
     checks->told_us = clock_now_us();
 }
 
-static void finish_all(struct gathering *gathering)
+static void finish_full_check(struct gathering *gathering)
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     struct findings findings = {0};
 
     warn_in_an_outage(gathering->checks->agent, &findings);
     take_findings(gathering, &findings);
-    compare(gathering, &findings);
+    compare_gathered_facts(gathering, &findings);
     regular_take(&gathering->checks->regular, &findings, true);
     check_backups(gathering->checks->agent, &findings);
     reply.n_findings = findings.count;
@@ -328,7 +328,7 @@ static void finish_round(struct gathering *gathering)
     struct findings findings = {0};
 
     take_findings(gathering, &findings);
-    compare(gathering, &findings);
+    compare_gathered_facts(gathering, &findings);
     regular_take(&gathering->checks->regular, &findings, false);
     findings_free(&findings);
 }
@@ -339,7 +339,7 @@ static void finish_switchover(struct gathering *gathering)
     char error[TROUBLE_BYTES + GROUP_NAME_BYTES] = "";
 
     take_findings(gathering, &findings);
-    compare(gathering, &findings);
+    compare_gathered_facts(gathering, &findings);
     for (unsigned i = 0; i < gathering->count; i++) {
         const struct part *part = &gathering->parts[i];
         if (!part->reply)
@@ -356,12 +356,12 @@ static void finish_switchover(struct gathering *gathering)
     findings_free(&findings);
 }
 
-static void finish(struct gathering *gathering)
+static void finish_gathering(struct gathering *gathering)
 {
     struct agent *agent = gathering->checks->agent;
 
     if (gathering->purpose == PURPOSE_ALL || gathering->purpose == PURPOSE_OBSERVE)
-        finish_all(gathering);
+        finish_full_check(gathering);
     else if (gathering->purpose == PURPOSE_SWITCHOVER)
         finish_switchover(gathering);
     else if (gathering->purpose == PURPOSE_REGULAR)
@@ -375,7 +375,8 @@ static void finish(struct gathering *gathering)
 
 /* ---- questions ---- */
 
-static struct gathering *begin(struct checks *checks, const struct requester *requester, enum purpose purpose)
+static struct gathering *begin_gathering(struct checks *checks, const struct requester *requester,
+                                         enum purpose purpose)
 {
     for (unsigned i = 0; i < CHECKS_MAX; i++) {
         struct gathering *gathering = &checks->list[i];
@@ -389,8 +390,8 @@ static struct gathering *begin(struct checks *checks, const struct requester *re
     return NULL;
 }
 
-static void ask(struct gathering *gathering, const struct group_member *member, bool switchover,
-                uint64_t target)
+static void ask_member(struct gathering *gathering, const struct group_member *member, bool switchover,
+                       uint64_t target)
 {
     struct part *part = add_part(gathering, member);
 
@@ -399,7 +400,7 @@ static void ask(struct gathering *gathering, const struct group_member *member, 
     else if (member->self)
         ask_self(gathering, part, switchover, target);
     else
-        ask_other(gathering, part, member, switchover);
+        ask_other_node(gathering, part, member, switchover);
 }
 
 static int by_name(const void *a, const void *b)
@@ -424,13 +425,13 @@ static void ask_members(struct gathering *gathering, bool all, uint64_t other, b
     }
     qsort(members, count, sizeof members[0], by_name);
     for (unsigned i = 0; i < count; i++)
-        ask(gathering, &members[i], switchover, switchover ? other : 0);
+        ask_member(gathering, &members[i], switchover, switchover ? other : 0);
     agent_wake(gathering->checks->agent);
 }
 
 void checks_local(struct checks *checks, const struct requester *requester, bool switchover)
 {
-    struct gathering *gathering = begin(checks, requester, PURPOSE_LOCAL);
+    struct gathering *gathering = begin_gathering(checks, requester, PURPOSE_LOCAL);
 
     if (gathering)
         ask_members(gathering, false, 0, switchover);
@@ -468,7 +469,7 @@ void checks_give_configuration(struct checks *checks, const struct requester *re
 
 void checks_all(struct checks *checks, const struct requester *requester)
 {
-    struct gathering *gathering = begin(checks, requester, PURPOSE_ALL);
+    struct gathering *gathering = begin_gathering(checks, requester, PURPOSE_ALL);
 
     if (gathering)
         ask_members(gathering, true, 0, false);
@@ -484,7 +485,7 @@ void checks_observe(struct checks *checks, const struct requester *requester)
         return;
     }
     if (!checks->observed) {
-        gathering = begin(checks, requester, PURPOSE_OBSERVE);
+        gathering = begin_gathering(checks, requester, PURPOSE_OBSERVE);
         checks->observed = gathering != NULL;
         if (gathering)
             ask_members(gathering, true, 0, false);
@@ -502,7 +503,7 @@ void checks_observe(struct checks *checks, const struct requester *requester)
 void checks_switchover(struct checks *checks, const struct requester *requester,
                        const Mha__ControlRequest *asked, uint64_t target)
 {
-    struct gathering *gathering = begin(checks, requester, PURPOSE_SWITCHOVER);
+    struct gathering *gathering = begin_gathering(checks, requester, PURPOSE_SWITCHOVER);
 
     if (!gathering)
         return;
@@ -526,7 +527,7 @@ static void step_gathering(struct gathering *gathering)
     for (unsigned i = 0; i < gathering->count; i++)
         if (!gathering->parts[i].over)
             return;
-    finish(gathering);
+    finish_gathering(gathering);
 }
 
 void checks_step(struct checks *checks)

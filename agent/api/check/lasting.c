@@ -5,7 +5,7 @@
 #include "agent/cluster/verdict.h"
 
 /* list->count: it is not there. */
-static size_t find(const struct findings *list, const Mha__Finding *wanted)
+static size_t index_of_finding(const struct findings *list, const Mha__Finding *wanted)
 {
     for (size_t i = 0; i < list->count; i++) {
         const Mha__Finding *finding = list->items[i];
@@ -16,15 +16,16 @@ static size_t find(const struct findings *list, const Mha__Finding *wanted)
     return list->count;
 }
 
-static void update(struct lasting *lasting, const struct findings *found, bool begins, uint64_t now_us)
+static void update_findings(struct lasting *lasting, const struct findings *found, bool begins,
+                            uint64_t now_us)
 {
     struct lasting next = {0};
 
     for (size_t i = 0; i < found->count && next.seen.count < LASTING_MAX; i++) {
         const Mha__Finding *finding = found->items[i];
-        size_t before = find(&lasting->seen, finding), at = next.seen.count;
+        size_t before = index_of_finding(&lasting->seen, finding), at = next.seen.count;
         bool known = before < lasting->seen.count;
-        if (!verdict_is_fault(finding) || !(known || begins) || find(&next.seen, finding) < at)
+        if (!verdict_is_fault(finding) || !(known || begins) || index_of_finding(&next.seen, finding) < at)
             continue;
         findings_take(&next.seen, "", finding);
         if (next.seen.count == at)
@@ -43,12 +44,12 @@ static void update(struct lasting *lasting, const struct findings *found, bool b
 
 void lasting_take(struct lasting *lasting, const struct findings *round, uint64_t now_us)
 {
-    update(lasting, round, true, now_us);
+    update_findings(lasting, round, true, now_us);
 }
 
 void lasting_drop_others(struct lasting *lasting, const struct findings *found, uint64_t now_us)
 {
-    update(lasting, found, false, now_us);
+    update_findings(lasting, found, false, now_us);
 }
 
 void lasting_free(struct lasting *lasting)

@@ -383,7 +383,7 @@ static void report_services(struct text *out)
     }
 }
 
-static void answer(struct local_check *check)
+static void answer_check(struct local_check *check)
 {
     struct agent *agent = check->agent;
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
@@ -434,7 +434,7 @@ void local_check_kept(struct server_check *kept, local_check_done done, void *co
     judge_gtid_reset(&check);
     judge_rebuild(&check);
     address_check_bgp(check.agent, &check.findings);
-    answer(&check);
+    answer_check(&check);
     findings_free(&check.findings);
 }
 
@@ -490,7 +490,7 @@ bool local_check_step(struct local_check *check)
         jobs_check(jobs_link_summary(agent->jobs), &check->findings);
     if (check->switchover && check->target)
         server_places_check(agent, check->target, &check->findings);
-    answer(check);
+    answer_check(check);
     return true;
 }
 

@@ -90,7 +90,7 @@ static const Mha__NodeReport *source_of(const struct agent *agent)
     return NULL;
 }
 
-static void ask(struct server_check *check, uint64_t now_us)
+static void ask_worker(struct server_check *check, uint64_t now_us)
 {
     struct agent *agent = check->agent;
     const Mha__NodeReport *source = source_of(agent);
@@ -209,5 +209,5 @@ void server_check_step(struct server_check *check)
     if (dbworker_busy(agent->worker) &&
         (agent->step.running_op == DB_OP_NONE || now_us < check->due_us + OVERDUE_US))
         return;
-    ask(check, now_us);
+    ask_worker(check, now_us);
 }

@@ -17,7 +17,7 @@ static const Mha__NodeReport *report_of(const struct agent *agent, uint64_t id)
 }
 
 /* By an address of this host that no file need name. */
-static bool leads_here(const struct agent *agent, const struct server_place *place)
+static bool leads_to_own_server(const struct agent *agent, const struct server_place *place)
 {
     return place->host[0] && place->port == agent->settings->database.port &&
            strcmp(place->node, agent->settings->group.node) != 0 && own_address(place->host);
@@ -49,7 +49,7 @@ void server_places_check(const struct agent *agent, uint64_t only, struct findin
         vip = vip_settings_key_of(&agent->settings->vips, places[i].host) ? places[i].host
                                                                           : agent->settings->vip_address;
         if (!server_place_is_wrong(places, count, i, vip, &mistake)) {
-            if (!leads_here(agent, &places[i]))
+            if (!leads_to_own_server(agent, &places[i]))
                 continue;
             server_place_explain(&places[i], agent->settings->group.node, &mistake);
         }

@@ -86,7 +86,7 @@ static void compare_with_primary(const struct compare_node *node, const Mha__Che
 
 static void compare_servers(const struct compare_input *input, struct findings *out)
 {
-    const struct compare_node *primary = find(input, input->primary);
+    const struct compare_node *primary = node_named(input, input->primary);
     const Mha__CheckFacts *theirs = primary ? facts_of(primary) : NULL;
 
     for (unsigned i = 0; theirs && i < input->count; i++) {
@@ -169,8 +169,8 @@ static void compare_programs(const struct compare_input *input, struct findings 
 
 /* Breaks a tie between two values: the one that promises more; else what the
  * primary has, for clients and replicas use that now. */
-static bool goes_before(const struct compare_input *input, const struct setting *row,
-                        const struct compare_node *node, const char *value)
+static bool wins_tie(const struct compare_input *input, const struct setting *row,
+                     const struct compare_node *node, const char *value)
 {
     struct text fallback = {0};
     bool is_default;
@@ -184,8 +184,8 @@ static bool goes_before(const struct compare_input *input, const struct setting 
 }
 
 /* The value that most nodes have. */
-static const struct compare_node *usual(const struct compare_input *input, const struct setting *row,
-                                        char value[VALUE_BYTES])
+static const struct compare_node *find_usual_value(const struct compare_input *input,
+                                                   const struct setting *row, char value[VALUE_BYTES])
 {
     const struct compare_node *best = NULL;
     unsigned most = 0;
@@ -201,7 +201,7 @@ static const struct compare_node *usual(const struct compare_input *input, const
             same += theirs && text_find_value(theirs->settings, row->key, '=', other, VALUE_BYTES) &&
                     strcmp(mine, other) == 0;
         }
-        if (same > most || (same == most && goes_before(input, row, &input->nodes[i], mine))) {
+        if (same > most || (same == most && wins_tie(input, row, &input->nodes[i], mine))) {
             most = same;
             best = &input->nodes[i];
             memcpy(value, mine, VALUE_BYTES);
@@ -215,7 +215,7 @@ static void compare_setting(const struct compare_input *input, const struct sett
 {
     const struct setting *row = entry->row;
     char expected[VALUE_BYTES] = "", value[VALUE_BYTES], remedy[REMEDY_BYTES * 2];
-    const struct compare_node *right = usual(input, row, expected);
+    const struct compare_node *right = find_usual_value(input, row, expected);
 
     for (unsigned i = 0; right && i < input->count; i++) {
         const struct compare_node *node = &input->nodes[i];
@@ -271,7 +271,7 @@ static long limit_of(const struct compare_node *node, const char *name)
 static void compare_limit(const struct compare_input *input, const struct compare_node *node,
                           const char *name, struct findings *out)
 {
-    const struct compare_node *primary = find(input, input->primary), *largest = node;
+    const struct compare_node *primary = node_named(input, input->primary), *largest = node;
     long mine = limit_of(node, name);
     bool stops = mine < limit_of(primary, name);
     char remedy[REMEDY_BYTES];

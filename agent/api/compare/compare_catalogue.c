@@ -69,7 +69,7 @@ static void word_remedy(enum catalogue_server server, const struct server_settin
                  server == CATALOGUE_MYSQL ? "; a value from SET PERSIST needs RESET PERSIST first" : "");
 }
 
-static const char *shown(const char *value)
+static const char *value_or_empty(const char *value)
 {
     return value[0] ? value : "empty";
 }
@@ -87,13 +87,13 @@ static void compare_equal(const struct compare_node *node, const struct compare_
         return;
     word_remedy(db_profile_find(facts->server_kind)->catalogue, &wanted, remedy);
     finding_add(out, FOUND(FINDING_SETTINGS_DIFFER, .node = node->name, .subject = mine->name),
-                group->remedy ? group->remedy : remedy, "it is %s, and %s on %s: %s", shown(mine->value),
-                shown(wanted.value), reference->name, group->why);
+                group->remedy ? group->remedy : remedy, "it is %s, and %s on %s: %s",
+                value_or_empty(mine->value), value_or_empty(wanted.value), reference->name, group->why);
 }
 
 /* Whether a list of addresses may include a virtual IP. A host's name is not looked up, so it may. Only MySQL
  * takes "::" for both families. */
-static bool may_listen_at(const char *addresses, enum catalogue_server server, const char *vip)
+static bool may_include_vip(const char *addresses, enum catalogue_server server, const char *vip)
 {
     char list[CATALOGUE_VALUE_BYTES], *rest;
     struct ip_address wanted, given;
@@ -119,7 +119,7 @@ static const char *first_unheard(const char *addresses, enum catalogue_server se
                                  const struct vip_list *vips)
 {
     for (unsigned i = 0; i < vips->count; i++)
-        if (!may_listen_at(addresses, server, vips->addresses[i]))
+        if (!may_include_vip(addresses, server, vips->addresses[i]))
             return vips->addresses[i];
     return NULL;
 }
@@ -129,7 +129,7 @@ static void check_listens(const struct compare_node *node, enum catalogue_server
                           struct findings *out)
 {
     bool postgresql = server == CATALOGUE_POSTGRESQL;
-    const char *vip = may_listen_at(mine->value, server, input->vip) ? NULL : input->vip;
+    const char *vip = may_include_vip(mine->value, server, input->vip) ? NULL : input->vip;
     const char *role = "is the primary";
 
     if (!vip && input->vips)
@@ -142,8 +142,8 @@ static void check_listens(const struct compare_node *node, enum catalogue_server
     finding_add(out, FOUND(FINDING_SETTING, .node = node->name, .subject = mine->name),
                 postgresql ? "ALTER SYSTEM SET listen_addresses = '*';   (and a restart)"
                            : "[mysqld] bind_address = *   (and a restart)",
-                "it is %s: while this node %s, its server does not listen at %s", shown(mine->value), role,
-                vip);
+                "it is %s: while this node %s, its server does not listen at %s", value_or_empty(mine->value),
+                role, vip);
 }
 
 static enum catalogue_server server_of(const Mha__CheckFacts *facts)

@@ -57,7 +57,7 @@ static const struct service {
      "mhactl and applications on other machines cannot ask this host"},
 };
 
-static bool reports(const struct compare_node *node, const char *unit, const char *state)
+static bool reports_unit_state(const struct compare_node *node, const char *unit, const char *state)
 {
     return facts_of(node) && strstr(facts_of(node)->services, SPRINTF("%s=%s\n", unit, state));
 }
@@ -69,7 +69,7 @@ static void compare_service(const struct compare_input *input, const struct serv
     char remedy[REMEDY_BYTES];
 
     for (unsigned i = 0; i < input->count && !other; i++)
-        if (reports(&input->nodes[i], service->unit, "enabled"))
+        if (reports_unit_state(&input->nodes[i], service->unit, "enabled"))
             other = input->nodes[i].name;
     if (!other)
         return;
@@ -78,7 +78,7 @@ static void compare_service(const struct compare_input *input, const struct serv
         text_append(remedy, sizeof remedy, "   (first copy %s from %s, with the same owners and modes)",
                     service->files, other);
     for (unsigned i = 0; i < input->count; i++)
-        if (reports(&input->nodes[i], service->unit, "disabled"))
+        if (reports_unit_state(&input->nodes[i], service->unit, "disabled"))
             finding_add(
                 out, FOUND(FINDING_SERVICE_MISSING, .node = input->nodes[i].name, .subject = service->unit),
                 remedy, "it is enabled on %s, but not here: %s", other, service->why);
@@ -86,7 +86,7 @@ static void compare_service(const struct compare_input *input, const struct serv
 
 void compare_hosts(const struct compare_input *input, struct findings *out)
 {
-    const struct compare_node *primary = find(input, input->primary);
+    const struct compare_node *primary = node_named(input, input->primary);
 
     for (unsigned i = 0; primary && facts_of(primary) && i < input->count; i++)
         if (facts_of(&input->nodes[i]) && &input->nodes[i] != primary)

@@ -133,7 +133,7 @@ static void compare_connections(const struct compare_input *input, struct findin
     for (unsigned i = 0; i < input->count; i++) {
         const Mha__CheckFacts *facts = facts_of(&input->nodes[i]);
         for (size_t k = 0; facts && k < facts->n_peers; k++) {
-            const struct compare_node *other = find(input, facts->peers[k]->name);
+            const struct compare_node *other = node_named(input, facts->peers[k]->name);
             if (other && other->reply) /* who answers nobody was named already */
                 finding_add(out, FOUND(FINDING_MEMBERS_APART, .node = input->nodes[i].name),
                             "check the firewalls and routes between the two hosts",

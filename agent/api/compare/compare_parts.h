@@ -16,7 +16,7 @@ static inline bool is_postgresql(const Mha__CheckFacts *facts)
     return strcmp(facts->server_kind, "postgresql") == 0;
 }
 
-static inline const struct compare_node *find(const struct compare_input *input, const char *name)
+static inline const struct compare_node *node_named(const struct compare_input *input, const char *name)
 {
     for (unsigned i = 0; i < input->count; i++)
         if (strcmp(input->nodes[i].name, name) == 0)

@@ -65,7 +65,7 @@ static void check_vipd(const struct compare_input *input, const struct compare_n
 /* Against the primary's, whose vipd had better not be restarted. */
 static void compare_prefixes(const struct compare_input *input, struct findings *out)
 {
-    const struct compare_node *first = find(input, input->primary);
+    const struct compare_node *first = node_named(input, input->primary);
     uint32_t prefix = 0;
     char remedy[REMEDY_BYTES];
 
@@ -115,7 +115,7 @@ static void report_wrong_holder(const struct compare_input *input, const struct 
 
 static void compare_holders(const struct compare_input *input, struct findings *out)
 {
-    const struct compare_node *primary = find(input, input->primary);
+    const struct compare_node *primary = node_named(input, input->primary);
     const struct compare_node *holder = has_vip(primary) ? primary : NULL;
     bool astray = input->primary_open && !holder, all_known = true, reached = false;
     char remedy[REMEDY_BYTES];

@@ -29,7 +29,7 @@ struct backups {
     char archived[VERIFY_POSITION_BYTES];
 };
 
-static void keep(struct kept *kept, const Mha__BackupState *given)
+static void keep_state(struct kept *kept, const Mha__BackupState *given)
 {
     Mha__BackupState *state = &kept->state;
     char **texts[TEXTS] = {&state->repository,    &state->identity,   &state->position,
@@ -48,7 +48,7 @@ static void keep(struct kept *kept, const Mha__BackupState *given)
     kept->taken_us = clock_now_us();
 }
 
-static void track(uint64_t *since_us, bool is_so)
+static void track_condition(uint64_t *since_us, bool is_so)
 {
     if (!is_so)
         *since_us = 0;
@@ -72,7 +72,7 @@ static void own_state(const struct backups *backups, Mha__BackupState *out)
     out->unsettled = backups->primary_since_us && backups->agent->settled.position.count == 0;
 }
 
-static void forget_own(struct backups *backups)
+static void forget_own_state(struct backups *backups)
 {
     mha__backup_state__init(&backups->own.state);
     backups->own.taken_us = backups->failing_since_us = backups->unverified_since_us = 0;
@@ -86,10 +86,10 @@ static void look_for_file(struct backups *backups)
 
     agent->makes_backups = reports || access(backups->path, F_OK) == 0;
     if (!agent->makes_backups)
-        forget_own(backups);
+        forget_own_state(backups);
     agent->archived = agent->makes_backups ? backups->archived : NULL;
     agent->archive_error = agent->makes_backups ? backups->own.state.archive_error : NULL;
-    track(&backups->on_since_us, agent->makes_backups);
+    track_condition(&backups->on_since_us, agent->makes_backups);
 }
 
 static void tell_members(const struct backups *backups)
@@ -113,8 +113,8 @@ void backups_step(struct backups *backups)
     const struct agent *agent = backups->agent;
     const struct policy_input *input = &agent->step.input;
 
-    track(&backups->primary_since_us,
-          agent->makes_backups && strcmp(policy_node_role(input, input->self), "primary") == 0);
+    track_condition(&backups->primary_since_us,
+                    agent->makes_backups && strcmp(policy_node_role(input, input->self), "primary") == 0);
     if (input->now_us < backups->looked_us + SECOND_US)
         return;
     backups->looked_us = input->now_us;
@@ -132,14 +132,14 @@ void backups_take_own(struct backups *backups, const Mha__BackupState *state)
         own->copied_us != state->copied_us || strcmp(own->phase, state->phase) != 0)
         backups->looked_us = 0; /* other hosts wait for these */
     if (state->repository[0] || state->archive_error[0]) {
-        keep(&backups->own, state);
+        keep_state(&backups->own, state);
         snprintf(backups->archived, sizeof backups->archived, "%s", state->position);
         if (!own->archived_us)
             own->archived_us = archived_us; /* a program that has just restarted does not know yet */
-        track(&backups->failing_since_us, own->archive_error[0]);
-        track(&backups->unverified_since_us, own->copied_us && !own->verified_us);
+        track_condition(&backups->failing_since_us, own->archive_error[0]);
+        track_condition(&backups->unverified_since_us, own->copied_us && !own->verified_us);
     } else if (backups->own.taken_us) {
-        forget_own(backups);
+        forget_own_state(backups);
         backups->on_since_us = 0;
     }
     look_for_file(backups);
@@ -154,7 +154,7 @@ void backups_take_member(struct backups *backups, uint64_t from, const Mha__Back
         if (backups->members[i].node == from || backups->members[i].taken_us < kept->taken_us)
             kept = &backups->members[i];
     kept->node = from;
-    keep(kept, state);
+    keep_state(kept, state);
 }
 
 bool backups_state(const struct backups *backups, const struct policy_node *node, Mha__BackupState *out)
@@ -184,7 +184,7 @@ struct backups *backups_new(struct agent *agent)
     backups->agent = agent;
     snprintf(backups->path, sizeof backups->path, "%.*sbackup.conf",
              slash ? (int)(slash - agent->config_path) + 1 : 0, agent->config_path);
-    forget_own(backups);
+    forget_own_state(backups);
     look_for_file(backups);
     return backups;
 }

@@ -41,14 +41,14 @@ struct jobs_link {
     struct call calls[CALLS_MAX];
 };
 
-static void keep(struct jobs_link *link, Mha__JobsReply *reply)
+static void keep_reply(struct jobs_link *link, Mha__JobsReply *reply)
 {
     mha__jobs_reply__free_unpacked(link->last, NULL);
     link->last = reply;
     link->heard_us = clock_now_us();
 }
 
-static void hang_up(struct call *call)
+static void close_call(struct call *call)
 {
     if (call->socket)
         bufferevent_free(call->socket);
@@ -56,14 +56,14 @@ static void hang_up(struct call *call)
 }
 
 /* `what` follows the program's name. */
-static void fail(struct call *call, const char *what)
+static void fail_call(struct call *call, const char *what)
 {
     char text[512];
 
     snprintf(text, sizeof text, "mha4rdb-jobs %s; %s", what,
              call->socket && call->changes ? "the command may have been carried out: see mhactl job list"
                                            : "see systemctl status mha4rdb-jobs");
-    hang_up(call);
+    close_call(call);
     if (call->request)
         requester_reply_text(call->link->agent, &(struct requester){.request = call->request}, text, "");
     else
@@ -82,15 +82,15 @@ static void on_readable(struct bufferevent *socket, void *context)
         return;
     reply.jobs = result == FRAMES_ONE ? mha__jobs_reply__unpack(NULL, size, data) : NULL;
     if (!reply.jobs || (!call->request && !reply.jobs->summary)) {
-        fail(call, "gives an answer that this agent cannot read");
+        fail_call(call, "gives an answer that this agent cannot read");
     } else if (call->request) {
-        hang_up(call);
+        close_call(call);
         reply.error = reply.jobs->error;
         reply.message = reply.jobs->message;
         requester_reply(call->link->agent, &(struct requester){.request = call->request}, &reply);
     } else {
-        hang_up(call);
-        keep(call->link, reply.jobs);
+        close_call(call);
+        keep_reply(call->link, reply.jobs);
         return;
     }
     mha__jobs_reply__free_unpacked(reply.jobs, NULL);
@@ -99,11 +99,11 @@ static void on_readable(struct bufferevent *socket, void *context)
 static void on_event(struct bufferevent *socket, short what, void *context)
 {
     (void)socket;
-    fail(context, what & BEV_EVENT_TIMEOUT ? "does not respond" : "has closed the connection");
+    fail_call(context, what & BEV_EVENT_TIMEOUT ? "does not respond" : "has closed the connection");
 }
 
-static void begin(struct jobs_link *link, struct call *call, struct control_request *request,
-                  const Mha__JobsRequest *asked)
+static void begin_call(struct jobs_link *link, struct call *call, struct control_request *request,
+                       const Mha__JobsRequest *asked)
 {
     uint64_t timeout_us = READ_TIMEOUT_US;
     const char *why;
@@ -117,9 +117,9 @@ static void begin(struct jobs_link *link, struct call *call, struct control_requ
         timeout_us += CHANGE_ELECTIONS * link->agent->settings->group.election_us;
     if (!call->socket) {
         snprintf(what, sizeof what, "cannot be reached (%s)", why);
-        fail(call, what);
+        fail_call(call, what);
     } else if (!bytes || !frames_send(call->socket, bytes, size, 2 * CONTROL_REQUEST_BYTES_MAX)) {
-        fail(call, "cannot be asked: the agent is out of memory");
+        fail_call(call, "cannot be asked: the agent is out of memory");
     } else {
         struct timeval timeout = {(time_t)(timeout_us / 1000000), (suseconds_t)(timeout_us % 1000000)};
 
@@ -130,13 +130,13 @@ static void begin(struct jobs_link *link, struct call *call, struct control_requ
     free(bytes);
 }
 
-static bool is_on(struct jobs_link *link)
+static bool jobs_are_enabled(struct jobs_link *link)
 {
     bool was_on = link->on;
 
     link->on = access(link->file, F_OK) == 0;
     if (!link->on || !was_on) {
-        keep(link, NULL);
+        keep_reply(link, NULL);
         link->silent[0] = '\0';
     }
     return link->on;
@@ -150,8 +150,8 @@ static void on_poll(evutil_socket_t fd, short what, void *context)
     (void)fd;
     (void)what;
     asked.role = (char *)role_name(ROLE_OBSERVER);
-    if (is_on(link) && !link->calls[0].socket)
-        begin(link, &link->calls[0], NULL, &asked);
+    if (jobs_are_enabled(link) && !link->calls[0].socket)
+        begin_call(link, &link->calls[0], NULL, &asked);
 }
 
 void jobs_link_ask(struct jobs_link *link, struct control_request *request, enum role role,
@@ -165,14 +165,14 @@ void jobs_link_ask(struct jobs_link *link, struct control_request *request, enum
     passed.role = (char *)role_name(role);
     while (call > link->calls && call->socket)
         call--;
-    if (!is_on(link))
+    if (!jobs_are_enabled(link))
         requester_reply_text(link->agent, &requester,
                              "jobs are off on this host; to switch them on, run on every host: mhactl job on",
                              "");
     else if (call == link->calls)
         requester_reply_text(link->agent, &requester, "too many requests are under way; try again", "");
     else
-        begin(link, call, request, &passed);
+        begin_call(link, call, request, &passed);
 }
 
 Mha__JobsSummary *jobs_link_summary(struct jobs_link *link)
@@ -220,8 +220,8 @@ void jobs_link_free(struct jobs_link *link)
         return;
     for (unsigned i = 0; i < CALLS_MAX; i++)
         if (link->calls[i].socket)
-            fail(&link->calls[i], "has not answered before the agent was stopped");
+            fail_call(&link->calls[i], "has not answered before the agent was stopped");
     loop_free_event(&link->poll);
-    keep(link, NULL);
+    keep_reply(link, NULL);
     free(link);
 }

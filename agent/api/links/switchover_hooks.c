@@ -32,7 +32,7 @@ struct switchover_hooks {
     char to[GROUP_NAME_BYTES];
 };
 
-static void finish(struct switchover_hooks *hooks, const char *refusal)
+static void finish_hooks(struct switchover_hooks *hooks, const char *refusal)
 {
     Mha__ControlRequest *asked = hooks->asked;
     struct requester requester = hooks->requester;
@@ -55,13 +55,13 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
 
     (void)fd;
     (void)what;
-    finish(hooks,
-           hooks->running
-               ? "the hooks timed out; see journalctl -u mha4rdb-hooks"
-               : "mha4rdb-hooks does not respond; run: systemctl restart mha4rdb-hooks, then try again");
+    finish_hooks(
+        hooks, hooks->running
+                   ? "the hooks timed out; see journalctl -u mha4rdb-hooks"
+                   : "mha4rdb-hooks does not respond; run: systemctl restart mha4rdb-hooks, then try again");
 }
 
-static void ask(struct switchover_hooks *hooks, bool run)
+static void ask_hooks(struct switchover_hooks *hooks, bool run)
 {
     Mha__BeforeSwitchoverRequest request = MHA__BEFORE_SWITCHOVER_REQUEST__INIT;
     uint8_t bytes[GROUP_NAME_BYTES + CLUSTER_BY_BYTES + 64];
@@ -74,7 +74,7 @@ static void ask(struct switchover_hooks *hooks, bool run)
     hooks->running = run;
     if (!frames_send(hooks->bev, bytes, mha__before_switchover_request__pack(&request, bytes),
                      2 * sizeof bytes))
-        finish(hooks, "the agent is out of memory");
+        finish_hooks(hooks, "the agent is out of memory");
 }
 
 static void on_readable(struct bufferevent *bev, void *context)
@@ -92,15 +92,16 @@ static void on_readable(struct bufferevent *bev, void *context)
     if (result == FRAMES_ONE)
         frames_drain(bev, size);
     if (!reply) {
-        finish(hooks, "the response of mha4rdb-hooks cannot be read; is it the same version as the agent?");
+        finish_hooks(hooks,
+                     "the response of mha4rdb-hooks cannot be read; is it the same version as the agent?");
     } else if (hooks->running || reply->refusal[0]) {
-        finish(hooks, reply->refusal);
+        finish_hooks(hooks, reply->refusal);
     } else {
         uint64_t ms =
             reply->timeout_ms < SWITCHOVER_HOOKS_US / 1000 ? reply->timeout_ms : SWITCHOVER_HOOKS_US / 1000;
         log_info("the hooks before a switchover to %s may take %llu ms", hooks->to, (unsigned long long)ms);
         loop_add_after(hooks->deadline, MS_TO_US(ms + ARRIVAL_MS));
-        ask(hooks, true);
+        ask_hooks(hooks, true);
     }
     mha__before_switchover_reply__free_unpacked(reply, NULL);
 }
@@ -110,11 +111,11 @@ static void on_event(struct bufferevent *bev, short what, void *context)
 {
     (void)bev;
     (void)what;
-    finish(context, "mha4rdb-hooks has exited; try again");
+    finish_hooks(context, "mha4rdb-hooks has exited; try again");
 }
 
 /* NULL: nobody listens. `why` "": as it should be where there is no such hook. */
-static struct bufferevent *dial(const struct switchover_hooks *hooks, const char **why)
+static struct bufferevent *dial_hooks(const struct switchover_hooks *hooks, const char **why)
 {
     const char *path = hooks->agent->settings->hooks_socket;
     struct bufferevent *bev;
@@ -138,7 +139,7 @@ static struct bufferevent *dial(const struct switchover_hooks *hooks, const char
 }
 
 /* With the target by name: it is the one that the hooks hear of. */
-static Mha__ControlRequest *copy(const Mha__ControlRequest *asked, const char *to)
+static Mha__ControlRequest *copy_with_target(const Mha__ControlRequest *asked, const char *to)
 {
     Mha__ControlRequest *result = message_copy(&asked->base);
 
@@ -163,7 +164,7 @@ void switchover_hooks_ask(struct switchover_hooks *hooks, const struct requester
                     "another switchover is being prepared: its hooks are still running; see mhactl status");
         return;
     }
-    hooks->bev = dial(hooks, &why);
+    hooks->bev = dial_hooks(hooks, &why);
     if (!hooks->bev) {
         if (why[0])
             snprintf(text, sizeof text, "nothing was changed: the hooks cannot be run: %s: %s",
@@ -171,7 +172,7 @@ void switchover_hooks_ask(struct switchover_hooks *hooks, const struct requester
         hooks->done(hooks->context, asked_by, asked, text);
         return;
     }
-    hooks->asked = copy(asked, to);
+    hooks->asked = copy_with_target(asked, to);
     if (!hooks->asked) {
         bufferevent_free(hooks->bev);
         hooks->bev = NULL;
@@ -184,7 +185,7 @@ void switchover_hooks_ask(struct switchover_hooks *hooks, const struct requester
     bufferevent_setcb(hooks->bev, on_readable, NULL, on_event, hooks);
     bufferevent_enable(hooks->bev, EV_READ | EV_WRITE);
     loop_add_after(hooks->deadline, SWITCHOVER_HOOKS_BEGIN_US);
-    ask(hooks, false);
+    ask_hooks(hooks, false);
 }
 
 struct switchover_hooks *switchover_hooks_new(struct agent *agent, switchover_hooks_done done, void *context)

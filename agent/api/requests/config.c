@@ -8,7 +8,8 @@
 /* For so many election times a replica may take to join the sync set before the answer does without it. */
 #define JOIN_ELECTIONS 5
 
-static bool parse(const Mha__ConfigRequest *asked, struct dynamic_change *out, char *error, size_t size)
+static bool parse_changes(const Mha__ConfigRequest *asked, struct dynamic_change *out, char *error,
+                          size_t size)
 {
     *out = (struct dynamic_change){0};
     for (size_t i = 0; i < asked->n_changes; i++) {
@@ -52,7 +53,7 @@ static bool judge_change(const struct agent *agent, const Mha__ConfigRequest *as
     const struct agent_settings *file = agent->settings;
     struct dynamic_change change;
 
-    if (!parse(asked, &change, error, size) || !timeouts_fit(agent, &change, error, size))
+    if (!parse_changes(asked, &change, error, size) || !timeouts_fit(agent, &change, error, size))
         return false;
     if (change.to.values[DYNAMIC_DURABILITY] && file->database.kind->galera)
         return text_refuse(
@@ -95,8 +96,8 @@ static bool config_seen(const struct agent *agent, struct outcome *outcome)
     const char *rule = "";
     char what[2 * CLUSTER_TEXT_BYTES];
 
-    parse(outcome->asked->config, &change, what,
-          sizeof what); /* the leader has found nothing wrong with it */
+    parse_changes(outcome->asked->config, &change, what,
+                  sizeof what); /* the leader has found nothing wrong with it */
     if (!outcome->since_us && !dynamic_is_applied(&agent->state.settings, &change))
         return false;
     if (!outcome->since_us)

@@ -12,7 +12,7 @@
 
 #define ANSWER_US (VIP_CHANGE_EDITOR_US + 2000000u)
 
-static void cast(struct vip_vote *vote, const char *refusal)
+static void cast_vote(struct vip_vote *vote, const char *refusal)
 {
     vote->over = true;
     snprintf(vote->refusal, sizeof vote->refusal, "%s", refusal);
@@ -20,7 +20,7 @@ static void cast(struct vip_vote *vote, const char *refusal)
 
 static void on_answered(void *context, const Mha__ControlReply *reply)
 {
-    cast(context, reply ? reply->error : "its agent did not respond; try again");
+    cast_vote(context, reply ? reply->error : "its agent did not respond; try again");
 }
 
 static struct vip_vote *add_vote(struct vip_set *set, const char *node)
@@ -40,14 +40,14 @@ static void ask_self(struct vip_set *set, const Mha__VipSetRequest *question)
 
     set->until_us = clock_now_us() + VIP_CHANGE_EDITOR_US;
     if (!vipd)
-        cast(vote, "its agent.conf has no `vip`");
+        cast_vote(vote, "its agent.conf has no `vip`");
     else if (!vipd->connected)
-        cast(vote, vipd->reason);
+        cast_vote(vote, vipd->reason);
     else
         agent_check_vip(agent, &set->editor, question->address, question->in_service);
 }
 
-static void ask_all(struct vip_set *set)
+static void ask_all_nodes(struct vip_set *set)
 {
     const struct policy_input *input = &set->agent->step.input;
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
@@ -66,7 +66,7 @@ static void ask_all(struct vip_set *set)
             continue;
         vote = add_vote(set, node->name);
         if (!forward_send(set->forwards, node->id, &request, ANSWER_US, on_answered, vote))
-            cast(vote, "too many requests are under way; try again");
+            cast_vote(vote, "too many requests are under way; try again");
     }
 }
 
@@ -115,11 +115,11 @@ static void check_address(struct api_parts *parts, const struct requester *reque
     if (asked->vip->local)
         ask_self(set, asked->vip);
     else
-        ask_all(set);
+        ask_all_nodes(set);
     agent_wake(agent);
 }
 
-static void finish(struct vip_set *set, const char *refusal)
+static void finish_vip_check(struct vip_set *set, const char *refusal)
 {
     vip_editor_close(&set->editor);
     while (set->count > 0)
@@ -139,7 +139,7 @@ void vip_set_step(struct vip_set *set)
     if (!set->asked)
         return;
     if (!own->over && (set->editor.answer || clock_now_us() > set->until_us))
-        cast(own, set->editor.answer ? set->editor.answer : "mha4rdb-vip@.service does not respond");
+        cast_vote(own, set->editor.answer ? set->editor.answer : "mha4rdb-vip@.service does not respond");
 
     char refusal[4 * ERROR_TEXT_BYTES] = "";
     for (unsigned i = 0; i < set->count; i++) {
@@ -150,13 +150,13 @@ void vip_set_step(struct vip_set *set)
             text_append(refusal, sizeof refusal, "%s\n  %s: %s",
                         refusal[0] ? "" : "nothing was changed:", vote->node, vote->refusal);
     }
-    finish(set, set->asked->vip->local ? own->refusal : refusal);
+    finish_vip_check(set, set->asked->vip->local ? own->refusal : refusal);
 }
 
 void vip_set_stop(struct vip_set *set)
 {
     if (set->asked)
-        finish(set, "the agent is being stopped");
+        finish_vip_check(set, "the agent is being stopped");
 }
 
 static void describe_vip(const Mha__ControlRequest *asked, char *text, size_t size)

@@ -40,7 +40,7 @@ static uint64_t waits_until_us(const struct policy_input *input, const struct wa
     return until_us;
 }
 
-static void answer(struct fresh_status *fresh, unsigned index)
+static void answer_waiting_request(struct fresh_status *fresh, unsigned index)
 {
     struct waiting one = fresh->waiting[index];
 
@@ -58,7 +58,7 @@ void fresh_status_step(struct fresh_status *fresh)
         if (clock_now_us() < until_us)
             next_us = MIN(next_us, until_us);
         else
-            answer(fresh, i);
+            answer_waiting_request(fresh, i);
     }
     if (fresh->count)
         timer_set(fresh->timer, next_us);
@@ -120,7 +120,7 @@ void fresh_status_free(struct fresh_status *fresh)
     if (!fresh)
         return;
     while (fresh->count)
-        answer(fresh, 0);
+        answer_waiting_request(fresh, 0);
     timer_free(fresh->timer);
     free(fresh);
 }

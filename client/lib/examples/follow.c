@@ -19,7 +19,7 @@
 
 static const char *login;
 
-static MYSQL *dial(const struct mha4rdb_node *node)
+static MYSQL *connect_to_node(const struct mha4rdb_node *node)
 {
     unsigned connect_s = 2, answer_s = 5;
     MYSQL *db = mysql_init(NULL);
@@ -52,7 +52,7 @@ static MYSQL *dial_primary(struct mha4rdb *cluster)
         mha4rdb_view_free(view);
         view = mha4rdb_now(cluster);
         if (view && view->primary)
-            db = dial(view->primary);
+            db = connect_to_node(view->primary);
     }
     mha4rdb_view_free(view);
     return db;

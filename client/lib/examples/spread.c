@@ -26,7 +26,7 @@ static struct server {
     MYSQL *db;      /* NULL: not connected */
 } servers[SERVERS_MAX];
 
-static void hang_up(struct server *server)
+static void close_connection(struct server *server)
 {
     if (server->db)
         mysql_close(server->db);
@@ -46,7 +46,7 @@ static void on_change(struct mha4rdb *cluster, const struct mha4rdb_view *before
     }
 }
 
-static void dial(struct server *server, const struct mha4rdb_node *node)
+static void connect_to_node(struct server *server, const struct mha4rdb_node *node)
 {
     unsigned timeout_s = 2;
 
@@ -59,7 +59,7 @@ static void dial(struct server *server, const struct mha4rdb_node *node)
     if (mysql_real_connect(server->db, node->host, NULL, NULL, NULL, node->port, NULL, 0))
         return;
     printf("%s: %s\n", node->name, mysql_error(server->db));
-    hang_up(server);
+    close_connection(server);
 }
 
 /* Its place, with a connection if one can be had. */
@@ -72,13 +72,13 @@ static struct server *find_server(const struct mha4rdb_node *node)
         if (strcmp(server->name, node->name) != 0)
             continue;
         if (!server->db)
-            dial(server, node);
+            connect_to_node(server, node);
         return server;
     }
     return NULL;
 }
 
-static void read_once(struct mha4rdb *cluster)
+static void run_query(struct mha4rdb *cluster)
 {
     const struct mha4rdb_view *view = mha4rdb_now(cluster);
     const struct mha4rdb_node *node = view ? mha4rdb_pick(view, "prefer-standby", LAG_MAX_MS) : NULL;
@@ -94,7 +94,7 @@ static void read_once(struct mha4rdb *cluster)
         mysql_free_result(result);
     } else {
         printf("%s: %s\n", server->name, mysql_error(server->db));
-        hang_up(server);
+        close_connection(server);
     }
 }
 
@@ -121,10 +121,10 @@ int main(int argc, char **argv)
         if (poll(&ready, 1, READ_EVERY_MS) > 0)
             mha4rdb_dispatch(cluster);
         else
-            read_once(cluster);
+            run_query(cluster);
     }
     for (int i = 0; i < SERVERS_MAX; i++)
-        hang_up(&servers[i]);
+        close_connection(&servers[i]);
     mha4rdb_close(cluster);
     return 0;
 }

@@ -40,8 +40,8 @@ static const char *const questions[] = {
         "  AND (lower(f.setting) <> lower(s.setting) OR source = 'client'));\n",
 };
 
-static enum error_code ask_own(const struct setup_host *host, const struct server_facts *facts,
-                               struct server_facts *own, struct error *err)
+static enum error_code ask_own_server(const struct setup_host *host, const struct server_facts *facts,
+                                      struct server_facts *own, struct error *err)
 {
     if (facts->asked)
         TRY(server_ask(host, questions[host->server->catalogue], &own->variables, err));
@@ -52,7 +52,7 @@ static enum error_code ask_own(const struct setup_host *host, const struct serve
 
 /* ---- what it needs ---- */
 
-static bool is_in(const char *folder, const char *library, const char *libdir)
+static bool is_library_in(const char *folder, const char *library, const char *libdir)
 {
     char path[4 * SETUP_PATH_BYTES] = "", full[6 * SETUP_PATH_BYTES];
     bool in_libdir;
@@ -76,7 +76,7 @@ static bool has_library(const struct server_facts *own, const char *library)
     server_variable(own, "dynamic_library_path", folders, sizeof folders);
     text_append(folders, sizeof folders, ":$libdir:$libdir/plugins");
     for (char *folder = strtok_r(folders, ":", &rest); folder; folder = strtok_r(NULL, ":", &rest))
-        if (is_in(folder, library, libdir))
+        if (is_library_in(folder, library, libdir))
             return true;
     return !libdir[0];
 }
@@ -255,7 +255,8 @@ static void plan_rules(struct setup_plan *plan, const char *theirs, const char *
 /* ---- all of it ---- */
 
 /* The lists can be longer than plan_notice takes. */
-static void announce(struct setup_plan *plan, const struct carry *carry, uint64_t own_mb, uint64_t primary_mb)
+static void announce_settings(struct setup_plan *plan, const struct carry *carry, uint64_t own_mb,
+                              uint64_t primary_mb)
 {
     if (carry->carried.size)
         text_add(&plan->notices, "Carried from the primary: %s.\n", carry->carried.data);
@@ -269,13 +270,13 @@ static void announce(struct setup_plan *plan, const struct carry *carry, uint64_
                  carry->left.data);
 }
 
-static enum error_code decide(struct setup_plan *plan, const struct words *primary,
-                              const struct server_facts *facts, const char *path, struct carry *carry,
-                              struct error *err)
+static enum error_code decide_settings(struct setup_plan *plan, const struct words *primary,
+                                       const struct server_facts *facts, const char *path,
+                                       struct carry *carry, struct error *err)
 {
     struct server_facts own = {0};
     struct text earlier = {0}, ours = {0};
-    enum error_code code = ask_own(&plan->host, facts, &own, err);
+    enum error_code code = ask_own_server(&plan->host, facts, &own, err);
     char hidden[SETUP_PATH_BYTES];
 
     name_file(&plan->host, PRIVATE, hidden);
@@ -293,21 +294,21 @@ static enum error_code decide(struct setup_plan *plan, const struct words *prima
         code = carry_decide(primary, &host, carry, err);
     if (code == ERR_OK)
         code = check_needs(carry, &own, err);
-    announce(plan, carry, host.memory_mb, words_number(primary, CONFIGURATION_MEMORY));
+    announce_settings(plan, carry, host.memory_mb, words_number(primary, CONFIGURATION_MEMORY));
     server_facts_free(&own);
     text_free(&earlier);
     text_free(&ours);
     return code;
 }
 
-static enum error_code plan_all(struct setup_plan *plan, const struct words *primary,
-                                const struct server_facts *facts, struct carry *carry, struct error *err)
+static enum error_code plan_files(struct setup_plan *plan, const struct words *primary,
+                                  const struct server_facts *facts, struct carry *carry, struct error *err)
 {
     const struct setup_host *host = &plan->host;
     char path[SETUP_PATH_BYTES];
 
     name_file(host, "", path);
-    TRY(decide(plan, primary, facts, path, carry, err));
+    TRY(decide_settings(plan, primary, facts, path, carry, err));
     if (!facts->replicates && words_find(primary, "archive_mode")) {
         text_add(&carry->file, NO_ARCHIVING);
         carry->secret = true; /* archive_command */
@@ -340,7 +341,7 @@ enum error_code carry_plan(struct setup_plan *plan, const struct setup_spec *spe
         code = error_set(err, ERR_REFUSED,
                          "the primary's settings cannot be read; install the same version on both hosts");
     else if (spec->configuration)
-        code = plan_all(plan, &primary, facts, &carry, err);
+        code = plan_files(plan, &primary, facts, &carry, err);
     if (after) {
         *after = (struct server_facts){.asked = facts->asked,
                                        .databases = facts->databases,

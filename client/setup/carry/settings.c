@@ -26,8 +26,8 @@ static const char *name_of(const struct word *word)
     return word->key + (strncmp(word->key, CONFIGURATION_DEFAULT, length) == 0 ? length : 0);
 }
 
-static bool find_own(const struct carry_host *host, const char *prefix, const char *name, char *value,
-                     size_t size)
+static bool find_own_value(const struct carry_host *host, const char *prefix, const char *name, char *value,
+                           size_t size)
 {
     char key[160];
     size_t length = (size_t)snprintf(key, sizeof key, "%s%.140s\t", prefix, name);
@@ -58,7 +58,8 @@ static bool is_short_and_plain(const char *value)
     return !value[length] && length <= SHOWN_MAX;
 }
 
-static void announce(const struct carry_host *host, const char *name, const char *value, struct carry *out)
+static void announce_setting(const struct carry_host *host, const char *name, const char *value,
+                             struct carry *out)
 {
     add_item(&out->carried, name);
     if (!catalogue_may_be_secret(host->server, name, value) && is_short_and_plain(value))
@@ -83,16 +84,16 @@ static void write_setting(const struct carry_host *host, const struct setting *s
             text_add(file, "%s%c", *at == quote || *at == '\\' ? "\\" : "", *at);
     text_add(file, "%c\n", quote);
     text_add(&out->variables, "%s\t%.*s\n", name, (int)strcspn(value, "\n"), value);
-    if (find_own(host, "auto ", name, ignored, sizeof ignored))
+    if (find_own_value(host, "auto ", name, ignored, sizeof ignored))
         text_add(&out->resets,
                  postgresql ? "ALTER SYSTEM RESET \"%s\";\n" : "RESET PERSIST IF EXISTS `%s`;\n", name);
     out->secret |= secret && postgresql;
-    announce(host, name, value, out);
+    announce_setting(host, name, value, out);
 }
 
 /* ---- each kind of setting ---- */
 
-static bool differs(const struct setting *setting, const char *value)
+static bool differs_from_own(const struct setting *setting, const char *value)
 {
     return !setting->known || strcmp(setting->own, value) != 0;
 }
@@ -103,14 +104,14 @@ static void carry_value(const struct carry_host *host, const struct setting *set
     char ignored[1];
     /* Even an equal value must move into the file, where carry_plan turns archiving off for a while. */
     bool in_the_way = strcmp(setting->name, "archive_mode") == 0 &&
-                      find_own(host, "auto ", setting->name, ignored, sizeof ignored);
+                      find_own_value(host, "auto ", setting->name, ignored, sizeof ignored);
 
-    if (setting->earlier || in_the_way || differs(setting, value))
+    if (setting->earlier || in_the_way || differs_from_own(setting, value))
         write_setting(host, setting, value, out);
 }
 
 /* PostgreSQL's "128MB", or MySQL's bytes; 0: neither. */
-static uint64_t megabytes(const char *value)
+static uint64_t parse_megabytes(const char *value)
 {
     static const char units[] = "kMGT";
     char *end;
@@ -124,14 +125,14 @@ static uint64_t megabytes(const char *value)
 static void carry_memory(const struct carry_host *host, const struct setting *setting, uint64_t primary_mb,
                          struct carry *out)
 {
-    uint64_t wanted_mb = megabytes(setting->value);
+    uint64_t wanted_mb = parse_megabytes(setting->value);
     bool smaller = wanted_mb && host->memory_mb && host->memory_mb < primary_mb / 10 * 9;
     char value[32];
 
     if (smaller)
         wanted_mb = (wanted_mb * host->memory_mb + primary_mb - 1) / primary_mb;
-    if (setting->known && !setting->earlier && megabytes(setting->own) >= wanted_mb) {
-        if (differs(setting, setting->value))
+    if (setting->known && !setting->earlier && parse_megabytes(setting->own) >= wanted_mb) {
+        if (differs_from_own(setting, setting->value))
             add_item(&out->left, setting->name);
         return;
     }
@@ -167,8 +168,8 @@ static bool is_below_two_segments(const struct carry_host *host, const struct se
     char segment[32];
 
     return (strcmp(setting->name, "min_wal_size") == 0 || strcmp(setting->name, "max_wal_size") == 0) &&
-           find_own(host, "", "wal_segment_size", segment, sizeof segment) &&
-           megabytes(setting->value) < 2 * megabytes(segment);
+           find_own_value(host, "", "wal_segment_size", segment, sizeof segment) &&
+           parse_megabytes(setting->value) < 2 * parse_megabytes(segment);
 }
 
 static enum error_code carry_setting(const struct carry_host *host, const struct setting *setting,
@@ -181,7 +182,7 @@ static enum error_code carry_setting(const struct carry_host *host, const struct
     case CARRY_NEVER:
         break;
     case CARRY_HOST:
-        if (differs(setting, value) && (setting->known || setting->chosen) &&
+        if (differs_from_own(setting, value) && (setting->known || setting->chosen) &&
             !strstr(value, FILES_CONFIGURATION))
             add_item(&out->left, name);
         break;
@@ -196,7 +197,7 @@ static enum error_code carry_setting(const struct carry_host *host, const struct
         carry_value(host, setting, value, out);
         break;
     case CARRY_FIXED:
-        if (setting->known && differs(setting, value))
+        if (setting->known && differs_from_own(setting, value))
             return error_set(
                 err, ERR_REFUSED,
                 "%s is %lu on the primary and %.20s here, and is fixed when a data directory is "
@@ -209,8 +210,9 @@ static enum error_code carry_setting(const struct carry_host *host, const struct
             add_item(&out->left, name);
         else if (!option_get(host->ours, name, ignored, sizeof ignored))
             carry_value(host, setting, value, out);
-        else if (differs(setting, value) && (catalogue_classes(host->server, name) & CATALOGUE_EQUAL))
-            announce(host, name, value, out);
+        else if (differs_from_own(setting, value) &&
+                 (catalogue_classes(host->server, name) & CATALOGUE_EQUAL))
+            announce_setting(host, name, value, out);
         break;
     }
     return ERR_OK;
@@ -230,7 +232,7 @@ enum error_code carry_decide(const struct words *primary, const struct carry_hos
         char earlier[VALUE_BYTES];
 
         setting.chosen = setting.name == word->key;
-        setting.known = find_own(host, "", setting.name, setting.own, sizeof setting.own);
+        setting.known = find_own_value(host, "", setting.name, setting.own, sizeof setting.own);
         setting.earlier =
             option_get(host->earlier, catalogue_option(host->server, setting.name), earlier, sizeof earlier);
         if (!setting.known && !setting.chosen && host->variables[0]) /* this version lacks it */

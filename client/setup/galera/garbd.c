@@ -98,7 +98,7 @@ static unsigned choose_port(void)
 }
 
 /* Returns whether to carry it out. */
-static bool announce(bool dry_run, FILE *out, const char *subject, const char *what)
+static bool announce_step(bool dry_run, FILE *out, const char *subject, const char *what)
 {
     fprintf(out, "%s%s: %s\n", dry_run ? "# " : "", subject, what);
     fflush(out);
@@ -119,9 +119,10 @@ static enum error_code write_files(const struct setup_spec *spec, bool dry_run, 
     snprintf(what, sizeof what, "garbd listens on port %u; it receives every write, and stores none", port);
     if (text.failed)
         code = error_set(err, ERR_NO_MEMORY, "out of memory for %s", names.file);
-    if (code == ERR_OK && spec->galera.encrypted && announce(dry_run, out, names.key, "write Galera's key"))
+    if (code == ERR_OK && spec->galera.encrypted &&
+        announce_step(dry_run, out, names.key, "write Galera's key"))
         code = file_write(names.key, spec->galera.certificate, FILE_SECRET, err);
-    if (code == ERR_OK && announce(dry_run, out, names.file, what))
+    if (code == ERR_OK && announce_step(dry_run, out, names.file, what))
         code = file_write(names.file, text.data, FILE_PUBLIC, err);
     text_free(&text);
     return code;
@@ -133,7 +134,7 @@ enum error_code garbd_add(const struct setup_spec *spec, bool dry_run, FILE *out
 
     if (access(names.file, F_OK) != 0)
         TRY(write_files(spec, dry_run, out, err));
-    if (!announce(dry_run, out, names.unit, "start, now and at each boot"))
+    if (!announce_step(dry_run, out, names.unit, "start, now and at each boot"))
         return ERR_OK;
     return run_capture(ARGV("systemctl", "enable", "--now", names.unit), NULL, UNIT_MS, NULL, err);
 }
@@ -143,10 +144,10 @@ enum error_code garbd_remove(const char *cluster, bool dry_run, FILE *out, struc
     const struct names names = names_of(cluster);
     const char *const files[] = {names.key, names.file};
 
-    if (access(names.file, F_OK) == 0 && announce(dry_run, out, names.unit, "stop and disable"))
+    if (access(names.file, F_OK) == 0 && announce_step(dry_run, out, names.unit, "stop and disable"))
         TRY(run_capture(ARGV("systemctl", "disable", "--now", names.unit), NULL, UNIT_MS, NULL, err));
     for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++)
-        if (access(files[i], F_OK) == 0 && announce(dry_run, out, files[i], "delete") &&
+        if (access(files[i], F_OK) == 0 && announce_step(dry_run, out, files[i], "delete") &&
             unlink(files[i]) != 0)
             return error_set(err, ERR_IO, "%s cannot be removed: %s", files[i], strerror(errno));
     return ERR_OK;

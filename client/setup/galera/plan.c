@@ -267,7 +267,7 @@ static void announce_creation(struct setup_plan *plan, const struct setup_spec *
     plan_notice(plan, "The hosts must reach each other on the TCP ports 4444, 4567 and 4568 too.");
 }
 
-static void announce(struct setup_plan *plan, const struct rendering *rendering)
+static void add_notices(struct setup_plan *plan, const struct rendering *rendering)
 {
     const struct setup_spec *spec = rendering->spec;
 
@@ -287,7 +287,7 @@ void galera_plan_server(struct setup_plan *plan, const struct rendering *renderi
 {
     const struct setup_host *host = rendering->host;
 
-    announce(plan, rendering);
+    add_notices(plan, rendering);
     plan_handover(plan, rendering);
     if (rendering->spec->role == SETUP_FIRST && host->runs)
         plan_accounts(plan, rendering, samples->accounts);

@@ -5,7 +5,7 @@
 #include "common/base/edit.h"
 
 /* Crash recovery needs the binary log, which our options name. */
-static void recover(struct setup_plan *plan)
+static void plan_recovery(struct setup_plan *plan)
 {
     struct text options = {0};
 
@@ -33,7 +33,7 @@ enum error_code galera_plan_release(struct setup_plan *plan, const char *agent_c
     plan_add_command(plan, STEP_COMMAND, "give the server's unit its own start command again",
                      "systemctl stop mha4rdb-member.service");
     if (host->galera.options == GALERA_OPTIONS_OURS && !host->runs)
-        recover(plan);
+        plan_recovery(plan);
     return ERR_OK;
 }
 

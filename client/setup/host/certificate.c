@@ -37,7 +37,7 @@ enum error_code plan_certificate(struct setup_plan *plan, const char *path, cons
     return ERR_OK;
 }
 
-static bool sign(X509 *certificate, EVP_PKEY *key, const char *name)
+static bool sign_certificate(X509 *certificate, EVP_PKEY *key, const char *name)
 {
     X509_NAME *subject = X509_get_subject_name(certificate);
     uint64_t serial = 0;
@@ -83,7 +83,7 @@ enum error_code certificate_create(const char *path, const char *user, const cha
         return ERR_REFUSED;
     key = EVP_RSA_gen(KEY_BITS);
     certificate = X509_new();
-    if (key && certificate && sign(certificate, key, name[0] ? name : "mha4rdb"))
+    if (key && certificate && sign_certificate(certificate, key, name[0] ? name : "mha4rdb"))
         code = save_pem(path, owner, certificate, key, err);
     else
         code = error_set(err, ERR_IO, "%s: OpenSSL cannot generate a key and a certificate", path);

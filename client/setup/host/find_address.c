@@ -51,7 +51,7 @@ static enum error_code choose_named(const struct network *network, const char *o
 }
 
 /* A member keeps its address: the virtual IP may be of the other family, or on its loopback by now. */
-static const struct own_address *choose_as_before(const struct network *network)
+static const struct own_address *choose_previous_address(const struct network *network)
 {
     char value[SETUP_ADDRESS_BYTES] = "";
     const struct own_address *chosen;
@@ -72,7 +72,7 @@ enum error_code find_address(enum setup_role role, const char *toward, const cha
 
     if (code == ERR_OK && own[0])
         code = choose_named(&network, own, &chosen, err);
-    else if (code == ERR_OK && !(role == SETUP_FIRST && (chosen = choose_as_before(&network))))
+    else if (code == ERR_OK && !(role == SETUP_FIRST && (chosen = choose_previous_address(&network))))
         code = choose_toward(&network, toward, &chosen, err);
     if (code == ERR_OK) {
         ip_address_print(&chosen->address, host->address);

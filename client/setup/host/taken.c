@@ -13,7 +13,7 @@
 #define ANSWER_MS 100
 
 /* false: there is no such interface, or it speaks no ARP. */
-static bool bind_to(struct announce *announce, const char *name)
+static bool bind_to_interface(struct announce *announce, const char *name)
 {
     struct ifaddrs *all;
     bool bound = false;
@@ -50,7 +50,7 @@ bool taken_by(const char *interface, const struct ip_address *address, uint8_t m
 
     if (announce_open(&announce, *address, NULL) != ERR_OK)
         return false;
-    taken = bind_to(&announce, interface) && is_answered(&announce, mac);
+    taken = bind_to_interface(&announce, interface) && is_answered(&announce, mac);
     announce_close(&announce);
     return taken;
 }

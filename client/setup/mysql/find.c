@@ -13,7 +13,7 @@
 /* ---- its unit ---- */
 
 /* "Name=value" of one unit's properties. */
-static void property(const char *block, const char *name, char *value, size_t size)
+static void get_property(const char *block, const char *name, char *value, size_t size)
 {
     size_t length = strlen(name);
 
@@ -48,7 +48,7 @@ static bool program_in_command(const char *root, const char *unit, char *program
     static const char between_words[] = " \t\"'`;&|()=";
     char command[4096];
 
-    property(unit, "ExecStart", command, sizeof command);
+    get_property(unit, "ExecStart", command, sizeof command);
     for (const char *word = command; *word; word += strspn(word, between_words)) {
         size_t length = strcspn(word, between_words);
         snprintf(program, size, "%.*s", (int)length, word);
@@ -64,7 +64,7 @@ static bool program_of_process(const char *root, const char *unit, char *program
     char pid[16], link[2 * SETUP_PATH_BYTES];
     ssize_t length;
 
-    property(unit, "MainPID", pid, sizeof pid);
+    get_property(unit, "MainPID", pid, sizeof pid);
     snprintf(link, sizeof link, "%s/proc/%s/exe", root, pid);
     length = readlink(link, program, size - 1);
     if (length < 0)
@@ -80,7 +80,7 @@ static bool program_in_usual_place(const char *root, const char *unit, char *pro
                                           "/usr/local/mysql/bin"};
     char id[SETUP_NAME_BYTES];
 
-    property(unit, "Id", id, sizeof id);
+    get_property(unit, "Id", id, sizeof id);
     for (unsigned i = 0; i < sizeof folders / sizeof folders[0]; i++) {
         snprintf(program, size, "%s/%s", folders[i],
                  strcmp(id, "mariadb.service") == 0 ? "mariadbd" : "mysqld");
@@ -104,8 +104,8 @@ static enum error_code read_unit(const char *block, struct setup_host *host, cha
     char state[32];
     enum error_code code;
 
-    property(block, "Id", host->unit, sizeof host->unit);
-    property(block, "ActiveState", state, sizeof state);
+    get_property(block, "Id", host->unit, sizeof host->unit);
+    get_property(block, "ActiveState", state, sizeof state);
     host->runs = strcmp(state, "active") == 0;
     if (!find_program("", block, program, size))
         return error_set(
@@ -141,7 +141,7 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
     for (const char *block = units.data; code != ERR_OK && block;) {
         const char *next = strstr(block, "\n\n");
         char state[32];
-        property(block, "LoadState", state, sizeof state);
+        get_property(block, "LoadState", state, sizeof state);
         if (strcmp(state, "loaded") == 0)
             code = read_unit(block, host, program, size, err);
         block = next ? next + 2 : NULL;
@@ -164,7 +164,7 @@ static const struct place {
 };
 
 /* MySQL's own RPM has /etc/my.cnf, which includes nothing, and no folder. */
-static bool is_there(const char *root, const struct place *place)
+static bool place_exists(const char *root, const struct place *place)
 {
     char path[2 * SETUP_PATH_BYTES];
     struct stat facts;
@@ -176,7 +176,7 @@ static bool is_there(const char *root, const struct place *place)
     return folder || (strcmp(place->includer, "/etc/my.cnf") == 0 && stat(path, &facts) == 0);
 }
 
-static bool includes(const char *root, const char *file, const char *folder)
+static bool includes_folder(const char *root, const char *file, const char *folder)
 {
     char path[2 * SETUP_PATH_BYTES];
     struct text text = {0};
@@ -200,11 +200,11 @@ enum error_code find_options_folder(const char *root, struct setup_host *host, s
 {
     for (unsigned i = 0; i < sizeof places / sizeof places[0]; i++) {
         const struct place *place = &places[i];
-        if (place->server != host->server || !is_there(root, place))
+        if (place->server != host->server || !place_exists(root, place))
             continue;
         snprintf(host->options_file, sizeof host->options_file, "%s/zz-mha4rdb.cnf", place->folder);
-        if (!includes(root, "/etc/my.cnf", place->folder) &&
-            !includes(root, "/etc/mysql/my.cnf", place->folder))
+        if (!includes_folder(root, "/etc/my.cnf", place->folder) &&
+            !includes_folder(root, "/etc/mysql/my.cnf", place->folder))
             snprintf(host->options_includer, sizeof host->options_includer, "%s", place->includer);
         return ERR_OK;
     }
@@ -217,7 +217,7 @@ enum error_code find_check_includer(const char *root, const struct setup_host *h
 {
     const char *file = host->options_includer, *ours = host->options_file;
 
-    if (strcmp(file, "/etc/mysql/my.cnf") != 0 || includes(root, file, "/etc/mysql/mariadb.conf.d"))
+    if (strcmp(file, "/etc/mysql/my.cnf") != 0 || includes_folder(root, file, "/etc/mysql/mariadb.conf.d"))
         return ERR_OK;
     return error_set(
         err, ERR_REFUSED,

@@ -28,7 +28,7 @@ static const struct known {
 };
 
 /* 128M is 134217728, 1 is ON. */
-static unsigned long long number(const char *value, bool *is_number)
+static unsigned long long parse_number(const char *value, bool *is_number)
 {
     char *end;
     unsigned long long result = strtoull(value, &end, 10);
@@ -44,15 +44,16 @@ static unsigned long long number(const char *value, bool *is_number)
     return result;
 }
 
-static const char *switched(const char *value)
+static const char *switch_as_number(const char *value)
 {
     return strcasecmp(value, "ON") == 0 ? "1" : strcasecmp(value, "OFF") == 0 ? "0" : value;
 }
 
-static bool same(const char *a, const char *b)
+static bool values_equal(const char *a, const char *b)
 {
     bool numbers[2];
-    unsigned long long x = number(switched(a), &numbers[0]), y = number(switched(b), &numbers[1]);
+    unsigned long long x = parse_number(switch_as_number(a), &numbers[0]),
+                       y = parse_number(switch_as_number(b), &numbers[1]);
 
     return numbers[0] && numbers[1] ? x == y : strcasecmp(a, b) == 0;
 }
@@ -192,15 +193,16 @@ void settings_compare(const char *options, const struct db_profile *server, cons
         if (strcmp(setting->name, "log_bin") == 0)
             snprintf(wanted, sizeof wanted, "ON");
         server_variable(facts, setting->name, value, sizeof value);
-        if (!value[0] || same(value, wanted))
+        if (!value[0] || values_equal(value, wanted))
             continue;
         if (reason) {
             need_restart(restart, reason);
             continue;
         }
-        number(switched(wanted), &is_number);
+        parse_number(switch_as_number(wanted), &is_number);
         if (is_number)
-            text_add(now, "SET GLOBAL %s = %llu;\n", setting->name, number(switched(wanted), &is_number));
+            text_add(now, "SET GLOBAL %s = %llu;\n", setting->name,
+                     parse_number(switch_as_number(wanted), &is_number));
         else
             text_add(now, "SET GLOBAL %s = '%s';\n", setting->name, wanted);
     }

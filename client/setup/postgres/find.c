@@ -43,7 +43,7 @@ static bool has_file(const char *folder, const char *name)
 
 /* Sets `folder`, which holds postgresql.conf, and the programs and start_file of `server`. false: `unit` is
  * not a server's. */
-static bool locate(const char *unit, char folder[SETUP_PATH_BYTES], struct setup_postgresql *server)
+static bool locate_server(const char *unit, char folder[SETUP_PATH_BYTES], struct setup_postgresql *server)
 {
     char name[SETUP_NAME_BYTES], command[4096], *end;
     unsigned major;
@@ -72,7 +72,8 @@ static void list_unit(const char *unit, struct text *units)
 {
     char folder[SETUP_PATH_BYTES];
 
-    if (!(units->data && strstr(units->data, unit)) && locate(unit, folder, &(struct setup_postgresql){0}))
+    if (!(units->data && strstr(units->data, unit)) &&
+        locate_server(unit, folder, &(struct setup_postgresql){0}))
         text_add(units, "%s\n", unit);
 }
 
@@ -182,7 +183,7 @@ enum error_code postgresql_find(const char *unit, struct setup_host *host, struc
     host->server = &db_postgresql;
     snprintf(host->unit, sizeof host->unit, "%s", unit);
     host->runs = unit_is(unit, "ActiveState", "active");
-    if (!locate(unit, folder, server))
+    if (!locate_server(unit, folder, server))
         return error_set(err, ERR_REFUSED, "%s is not the unit of a PostgreSQL server on this host", unit);
     if (!has_file(folder, "postgresql.conf"))
         return error_set(

@@ -385,7 +385,7 @@ static void plan_boot(struct setup_plan *plan)
         plan_add_command(plan, STEP_COMMAND, why, "systemctl disable %s", plan->host.unit);
 }
 
-static void announce(struct setup_plan *plan, const struct rendering *rendering)
+static void add_notices(struct setup_plan *plan, const struct rendering *rendering)
 {
     const struct server_facts *facts = rendering->facts;
     char value[SETUP_PATH_BYTES];
@@ -435,7 +435,7 @@ static enum error_code plan_server(struct setup_plan *plan, const struct renderi
         plan_restart(plan, rendering, settings.data);
         carry_plan_archiving(plan);
         plan_boot(plan);
-        announce(plan, rendering);
+        add_notices(plan, rendering);
     }
     server_facts_free(&facts);
     text_free(&folders);

@@ -60,7 +60,7 @@ static void add_setting(struct text *text, const char *name, const char *value)
     text_add(text, "\n");
 }
 
-static double megabytes(const char *value)
+static double parse_megabytes(const char *value)
 {
     char *unit;
     double number = strtod(value, &unit);
@@ -78,7 +78,7 @@ static double megabytes(const char *value)
 static bool may_stay(const char *name, const char *own, const char *sample)
 {
     if (strcmp(name, "wal_keep_size") == 0 || strcmp(name, "max_slot_wal_keep_size") == 0)
-        return megabytes(own) > megabytes(sample);
+        return parse_megabytes(own) > parse_megabytes(sample);
     return strcmp(name, "synchronous_commit") == 0 && strcasecmp(own, "remote_apply") == 0;
 }
 
@@ -139,7 +139,8 @@ void postgresql_render_settings(const struct rendering *rendering, const char *c
     replace_text(text, &out);
 }
 
-static bool differs(const struct server_facts *facts, const char *kind, const char *name, const char *wanted)
+static bool variable_differs(const struct server_facts *facts, const char *kind, const char *name,
+                             const char *wanted)
 {
     char key[2 * SETUP_NAME_BYTES], value[VALUE_BYTES];
 
@@ -167,9 +168,9 @@ void postgresql_compare(const char *settings, const struct server_facts *facts, 
     for (const char *line = settings; line && *line; line = next_line(line)) {
         if (!read_setting(line, name, value))
             continue;
-        if (differs(facts, "fixed", name, value))
+        if (variable_differs(facts, "fixed", name, value))
             text_add(restart, "%s%s", restart->size ? ", " : "", name);
-        if (!differs(facts, "auto", name, value))
+        if (!variable_differs(facts, "auto", name, value))
             continue;
         text_add(statements, "ALTER SYSTEM SET %s = ", name);
         if (strcmp(name, LIBRARIES) == 0)

@@ -67,7 +67,7 @@ static enum error_code find_entry(struct draft *draft, unsigned *index, struct e
     return ERR_OK;
 }
 
-static enum error_code load(struct file *file, const char *folder, const char *name, struct error *err)
+static enum error_code load_file(struct file *file, const char *folder, const char *name, struct error *err)
 {
     snprintf(file->path, sizeof file->path, "%s/%s", folder, name);
     return file_read(file->path, &file->text, err);
@@ -80,7 +80,7 @@ static bool has_value(const struct file *file, const char *key, const char *valu
     return !file->text.failed && conf_get(file->text.data, key, now, sizeof now) && strcmp(now, value) == 0;
 }
 
-static enum error_code set(struct file *file, const char *key, const char *value, struct error *err)
+static enum error_code set_key(struct file *file, const char *key, const char *value, struct error *err)
 {
     file->changed = !has_value(file, key, value);
     conf_set_string(&file->text, key, value);
@@ -98,13 +98,13 @@ static enum error_code make_draft(struct draft *draft, const char *folder, const
     if (!ip_address_parse(asked, &draft->wanted))
         return error_set(err, ERR_REFUSED, "that is not an IP address");
     ip_address_print(&draft->wanted, address);
-    TRY(load(&draft->agent, folder, "agent.conf", err));
-    TRY(load(&draft->vipd, folder, "vipd.conf", err));
+    TRY(load_file(&draft->agent, folder, "agent.conf", err));
+    TRY(load_file(&draft->vipd, folder, "vipd.conf", err));
     TRY(find_entry(draft, &index, err));
-    TRY(set(&draft->agent, "vip.address", address, err));
+    TRY(set_key(&draft->agent, "vip.address", address, err));
     snprintf(key, sizeof key, "addresses.%u.address", index);
     snprintf(value, sizeof value, "%s/%u", address, draft->entry.prefix_length);
-    return set(&draft->vipd, key, value, err);
+    return set_key(&draft->vipd, key, value, err);
 }
 
 static void free_draft(struct draft *draft)
@@ -173,9 +173,9 @@ static enum error_code try_writing(const struct file *file, struct error *err)
     return code;
 }
 
-static enum error_code write_both(const struct draft *draft,
-                                  enum error_code (*writer)(const struct file *, struct error *),
-                                  struct error *err)
+static enum error_code write_both_files(const struct draft *draft,
+                                        enum error_code (*writer)(const struct file *, struct error *),
+                                        struct error *err)
 {
     TRY(writer(&draft->vipd, err));
     return writer(&draft->agent, err);
@@ -204,7 +204,7 @@ enum error_code vip_edit_check(const char *folder, const Mha__VipEdit *edit, str
     if (code == ERR_OK)
         code = make_draft(&draft, folder, edit->address, err);
     if (code == ERR_OK)
-        code = write_both(&draft, try_writing, err);
+        code = write_both_files(&draft, try_writing, err);
     io_close(&lock);
     /* vipd must come back from its restart. */
     if (code == ERR_OK)
@@ -219,7 +219,7 @@ enum error_code vip_edit_check(const char *folder, const Mha__VipEdit *edit, str
     return code;
 }
 
-static enum error_code store(const struct file *file, struct error *err)
+static enum error_code store_file(const struct file *file, struct error *err)
 {
     return file->changed ? file_write(file->path, file->text.data, FILE_PUBLIC, err) : ERR_OK;
 }
@@ -231,7 +231,7 @@ enum error_code vip_edit_save(const char *folder, const char *address, struct er
     enum error_code code = make_draft(&draft, folder, address, err);
 
     if (code == ERR_OK)
-        code = write_both(&draft, store, err);
+        code = write_both_files(&draft, store_file, err);
     io_close(&lock);
     free_draft(&draft);
     return code;

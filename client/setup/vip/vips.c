@@ -206,8 +206,9 @@ static enum error_code drop_prefix(struct setup_vip *vip, const char *own, unsig
     return ERR_OK;
 }
 
-static enum error_code place(struct setup_spec *spec, struct setup_vip *vip, const struct setup_host *host,
-                             const struct network *network, struct error *err)
+static enum error_code choose_interface(struct setup_spec *spec, struct setup_vip *vip,
+                                        const struct setup_host *host, const struct network *network,
+                                        struct error *err)
 {
     struct ip_address address = address_of(vip->address), hosts = address_of(host->address);
     const struct own_address *subnet = network_subnet_of(network, &address);
@@ -243,6 +244,6 @@ enum error_code vips_place(struct setup_spec *spec, const struct setup_host *hos
                            const struct network *network, struct error *err)
 {
     for (unsigned i = 0; i < spec->vip_count; i++)
-        TRY(place(spec, &spec->vips[i], host, network, err));
+        TRY(choose_interface(spec, &spec->vips[i], host, network, err));
     return ERR_OK;
 }

@@ -176,7 +176,7 @@ static struct server_mutex trial_mutex = {PTHREAD_MUTEX_INITIALIZER, blank_instr
 static instrument_function *table[TABLE_ROOM], **servers_table;
 static atomic_int lock_place;
 
-static void *call_at(int place, void *a, void *instrument, void *c, void *d, void *e, void *f)
+static void *call_table_entry(int place, void *a, void *instrument, void *c, void *d, void *e, void *f)
 {
     if (!lock_place && instrument == trial_mutex.instrument)
         lock_place = place;
@@ -191,7 +191,7 @@ static void *call_at(int place, void *a, void *instrument, void *c, void *d, voi
 #define STAND_IN(n)                                                                 \
     static void *stand_in_##n(void *a, void *b, void *c, void *d, void *e, void *f) \
     {                                                                               \
-        return call_at(FIRST_PLACE + n, a, b, c, d, e, f);                          \
+        return call_table_entry(FIRST_PLACE + n, a, b, c, d, e, f);                 \
     }
 /* clang-format off */
 STAND_IN(0) STAND_IN(1) STAND_IN(2) STAND_IN(3) STAND_IN(4) STAND_IN(5) STAND_IN(6) STAND_IN(7)
@@ -228,7 +228,7 @@ static bool start_watching(void)
     return started;
 }
 
-static int load(void *plugin)
+static int load_plugin(void *plugin)
 {
     static bool watching;
 
@@ -258,7 +258,7 @@ static int load(void *plugin)
 }
 
 /* The performance schema must not be asked to destroy what it has not made. */
-static int unload(void *plugin)
+static int unload_plugin(void *plugin)
 {
     (void)plugin;
     loaded = false;
@@ -284,8 +284,8 @@ struct plugin _maria_plugin_declarations_[] = {
      .author = "mha4rdb",
      .description = "A killed commit keeps waiting for its acknowledgement",
      .licence = PLUGIN_LICENCE_BSD,
-     .load = load,
-     .unload = unload,
+     .load = load_plugin,
+     .unload = unload_plugin,
      .version = 0x0100,
      .status = status,
      .version_text = "1.0",

@@ -64,7 +64,7 @@ struct event {
     size_t known;         /* how many */
 };
 
-static uint32_t number(const uint8_t *bytes)
+static uint32_t read_le32(const uint8_t *bytes)
 {
     uint32_t value;
 
@@ -73,8 +73,8 @@ static uint32_t number(const uint8_t *bytes)
 }
 
 /* At least `size` bytes at `at`, which the file has. */
-static enum error_code read_at(struct log *log, uint64_t at, size_t size, const uint8_t **out,
-                               struct error *err)
+static enum error_code read_at_offset(struct log *log, uint64_t at, size_t size, const uint8_t **out,
+                                      struct error *err)
 {
     if (at < log->at || at + size > log->at + log->have) {
         log->at = at;
@@ -108,7 +108,7 @@ static bool is_blank(struct log *log, uint64_t at)
         size_t part = left < READ_MAX ? (size_t)left : READ_MAX;
         const uint8_t *bytes;
 
-        if (read_at(log, at, part, &bytes, NULL) != ERR_OK || bytes[0] ||
+        if (read_at_offset(log, at, part, &bytes, NULL) != ERR_OK || bytes[0] ||
             memcmp(bytes, bytes + 1, part - 1) != 0)
             return false;
         at += part;
@@ -123,7 +123,7 @@ static enum error_code read_event(struct log *log, uint64_t at, struct event *ev
     uint64_t left = log->size - at;
     size_t known = left < HEADER_BYTES ? (size_t)left : HEADER_BYTES;
     const uint8_t *bytes;
-    enum error_code code = read_at(log, at, known, &bytes, err);
+    enum error_code code = read_at_offset(log, at, known, &bytes, err);
     uint32_t next; /* where it says that it ends, the lower 32 bits; since 11.8 0 within a transaction */
 
     *event = (struct event){0};
@@ -133,25 +133,25 @@ static enum error_code read_event(struct log *log, uint64_t at, struct event *ev
     event->type = known > 4 ? bytes[4] : 0;
     if (known < HEADER_BYTES)
         return ERR_OK;
-    event->size = number(bytes + 9);
-    next = number(bytes + 13);
+    event->size = read_le32(bytes + 9);
+    next = read_le32(bytes + 13);
     if (event->size < HEADER_BYTES)
         return is_blank(log, at) ? ERR_OK : no_event(at, err);
     *whole = event->size <= left;
     if (!*whole)
         return log->encrypted || !next || next == (uint32_t)(at + event->size) ? ERR_OK : no_event(at, err);
     event->known = event->size < READ_MAX ? event->size : READ_MAX;
-    return read_at(log, at, event->known, &event->bytes, err);
+    return read_at_offset(log, at, event->known, &event->bytes, err);
 }
 
 /* Whether the bytes, `size` of them, begin with an event that begins a transaction. */
 static bool is_gtid(const struct log *log, const uint8_t *bytes, size_t size)
 {
-    uint32_t length = size >= HEADER_BYTES ? number(bytes + 9) : 0;
+    uint32_t length = size >= HEADER_BYTES ? read_le32(bytes + 9) : 0;
     uint32_t checked = length - CHECKSUM_BYTES;
 
     return length >= GTID_BYTES_MIN && length <= GTID_BYTES_MAX && length <= size && bytes[4] == EVENT_GTID &&
-           (!log->checksums || crc32(0, bytes, checked) == number(bytes + checked));
+           (!log->checksums || crc32(0, bytes, checked) == read_le32(bytes + checked));
 }
 
 /* Whether a transaction begins anywhere from `at` on. */
@@ -163,7 +163,7 @@ static enum error_code find_gtid(struct log *log, uint64_t at, bool *found, stru
         size_t part = left < READ_MAX ? (size_t)left : READ_MAX;
         const uint8_t *bytes, *type;
 
-        TRY(read_at(log, at, part, &bytes, err));
+        TRY(read_at_offset(log, at, part, &bytes, err));
         type = memchr(bytes + 4, EVENT_GTID, part - 4);
         if (!type) {
             at += part - 4;
@@ -185,7 +185,7 @@ static bool is_outside(uint8_t type)
            type == EVENT_STOP || type == EVENT_INCIDENT;
 }
 
-static bool says(const struct event *event, size_t text, const char *word)
+static bool statement_is(const struct event *event, size_t text, const char *word)
 {
     size_t length = strlen(word);
 
@@ -203,7 +203,7 @@ static bool is_commit(const struct event *event)
     if (event->known < HEADER_BYTES + 13)
         return false;
     text = HEADER_BYTES + 13 + (size_t)(fixed[11] | fixed[12] << 8) + fixed[8] + 1;
-    return says(event, text, "COMMIT") || says(event, text, "ROLLBACK");
+    return statement_is(event, text, "COMMIT") || statement_is(event, text, "ROLLBACK");
 }
 
 /* Whether more must follow it within its transaction, which began with `gtid_flags`. */
@@ -240,7 +240,7 @@ static enum error_code read_head(struct log *log, bool *in_use, struct error *er
     *in_use = false;
     if (log->size < MAGIC_BYTES + HEADER_BYTES)
         return ERR_OK; /* killed while it made it */
-    TRY(read_at(log, 0, MAGIC_BYTES, &magic, err));
+    TRY(read_at_offset(log, 0, MAGIC_BYTES, &magic, err));
     if (memcmp(magic, MAGIC, MAGIC_BYTES) != 0)
         return ERR_OK;
     TRY(read_event(log, MAGIC_BYTES, &event, &whole, err));
@@ -252,7 +252,7 @@ static enum error_code read_head(struct log *log, bool *in_use, struct error *er
 }
 
 /* `last`: where the last transaction begins that was found. */
-static enum error_code walk(struct log *log, uint64_t *end, uint64_t *last, struct error *err)
+static enum error_code walk_events(struct log *log, uint64_t *end, uint64_t *last, struct error *err)
 {
     uint64_t at = MAGIC_BYTES;
     bool open = false; /* more must follow of the last one */
@@ -294,7 +294,7 @@ static enum error_code find_end(struct log *log, uint64_t *end, struct error *er
     TRY(read_head(log, &in_use, err));
     if (!in_use)
         return ERR_OK;
-    TRY(walk(log, end, &last, err));
+    TRY(walk_events(log, end, &last, err));
     if (*end == log->size)
         return ERR_OK;
     /* A session that is killed while it waits for room leaves its part, and the server goes on behind it. */

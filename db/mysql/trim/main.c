@@ -38,7 +38,7 @@ static enum error_code read_last_name(const char *index, char *path, size_t size
     return ERR_OK;
 }
 
-static enum error_code trim(int fd, const char *path, struct error *err)
+static enum error_code trim_binlog(int fd, const char *path, struct error *err)
 {
     uint64_t end;
     off_t size = lseek(fd, 0, SEEK_END);
@@ -74,7 +74,7 @@ int main(int argc, char **argv)
     if (code == ERR_OK && path[0]) {
         fd = open(path, O_RDWR | O_CLOEXEC);
         code = fd < 0 ? error_set(&err, ERR_IO, "it cannot be opened: %s", strerror(errno))
-                      : trim(fd, path, &err);
+                      : trim_binlog(fd, path, &err);
         if (code != ERR_OK)
             error_prefix(&err, "%s is left unchanged", path);
         if (fd >= 0)
