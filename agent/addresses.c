@@ -142,13 +142,13 @@ void agent_lease_reader(struct agent *agent, const struct step_action *action)
 
 void agent_log_readers(struct agent *agent)
 {
-    const char *obstacle = agent->step.readers.fitness.obstacle;
+    const char *why_not = agent->step.readers.fitness.why_not;
 
-    if (!obstacle || (agent->reader_obstacle && strcmp(obstacle, agent->reader_obstacle) == 0))
+    if (!why_not || (agent->why_no_reader && strcmp(why_not, agent->why_no_reader) == 0))
         return;
-    agent->reader_obstacle = obstacle;
-    if (obstacle[0])
-        log_info("this node takes no reader address: %s", obstacle);
+    agent->why_no_reader = why_not;
+    if (why_not[0])
+        log_info("this node takes no reader address: %s", why_not);
     else
         log_info("this node can take reader addresses");
 }

@@ -16,7 +16,7 @@
 #include <event2/event.h>
 
 #include "agent/cluster/brake.h"
-#include "agent/cluster/failing.h"
+#include "agent/cluster/failures.h"
 #include "agent/cluster/former.h"
 #include "agent/cluster/settled.h"
 #include "agent/cluster/step.h"
@@ -100,11 +100,11 @@ struct agent {
     struct run_watch server_command;
     struct repeat start_said, start_failed; /* of a database that does not come up */
     char last_waiting_for[POLICY_WHY_BYTES];
-    const char *reader_obstacle; /* as last logged */
+    const char *why_no_reader; /* as last logged */
 
     /* only for the status */
     struct former_names former;
-    struct failing failing_ops[DB_OPS], failing_start;
+    struct failures op_failures[DB_OPS], start_failures;
     uint64_t checks_made;             /* of the own server (api/check/server_check.h) */
     struct verdict_findings findings; /* of all members (api/check/regular.h) */
     struct settled settled;

@@ -51,7 +51,7 @@ static void note_outcome(struct agent *agent, enum db_op op, const char *error)
     char what[64];
 
     snprintf(what, sizeof what, "the operation \"%s\"", op_names[op]);
-    failing_note(&agent->failing_ops[op], clock_now_us(), what, error);
+    failures_note(&agent->op_failures[op], clock_now_us(), what, error);
 }
 
 static void on_op_done(void *context, enum error_code code, const char *why, const Mha__DbReply *reply)
@@ -146,7 +146,7 @@ static void on_server_command(void *context)
     pass_errors_on(command->kept, how, sizeof how);
     run_watch_stop(&agent->server_command);
     step_server_command_ended(&agent->step, clock_now_us());
-    failing_note(&agent->failing_start, clock_now_us(), START_COMMAND, error);
+    failures_note(&agent->start_failures, clock_now_us(), START_COMMAND, error);
     if (error && repeat_is_due(&agent->start_failed, clock_now_us(), error))
         log_error(START_COMMAND " %s%s", error, agent->start_failed.count > 1 ? ", as before" : "");
     agent_wake(agent);
@@ -182,7 +182,7 @@ static bool start_server(struct agent *agent)
         return true;
     error_prefix(&err, "cannot run \"%s\"", line);
     log_error("%s", err.text);
-    failing_note(&agent->failing_start, now_us, START_COMMAND, err.text);
+    failures_note(&agent->start_failures, now_us, START_COMMAND, err.text);
     return false;
 }
 
@@ -396,10 +396,10 @@ void agent_carry_out(struct agent *agent)
     if (step->input.db && step->input.db->state == MHA__DB_STATE__DB_UP) {
         repeat_forget(&agent->start_said);
         repeat_forget(&agent->start_failed);
-        agent->failing_start = (struct failing){0};
+        agent->start_failures = (struct failures){0};
     }
     if (step->input.db && step->input.db->state == MHA__DB_STATE__DB_DOWN) /* that explains them */
-        memset(agent->failing_ops, 0, sizeof agent->failing_ops);
+        memset(agent->op_failures, 0, sizeof agent->op_failures);
     see_recipient(agent);
     for (unsigned i = 0; i < step->actions.count; i++) {
         const struct step_action *action = &step->actions.list[i];

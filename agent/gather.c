@@ -112,11 +112,11 @@ static void gather_members(struct agent *agent)
 static const char *failing_operation(struct agent *agent)
 {
     const struct step *step = &agent->step;
-    const char *text = failing_text(&agent->failing_start, step->facts.now_us, step->facts.server_command);
+    const char *text = failures_text(&agent->start_failures, step->facts.now_us, step->facts.server_command);
 
     for (enum db_op op = DB_OP_NONE; op < DB_OPS; op++) {
         bool running = op == DB_OP_FENCE ? step->facts.fencing : op == step->running_op;
-        const char *failing = failing_text(&agent->failing_ops[op], step->facts.now_us, running);
+        const char *failing = failures_text(&agent->op_failures[op], step->facts.now_us, running);
         if (!text)
             text = failing;
     }

@@ -150,10 +150,10 @@ int main(int argc, char **argv)
         return PROGRAM_EXIT_USAGE;
     }
     /* a member that has run with it goes on: its server is wanted where it is */
-    if (settings.mistake[0])
-        log_error("%s", settings.mistake);
+    if (settings.trouble[0])
+        log_error("%s", settings.trouble);
     if (program.check_only)
-        return fits && !settings.mistake[0] ? 0 : PROGRAM_EXIT_USAGE;
+        return fits && !settings.trouble[0] ? 0 : PROGRAM_EXIT_USAGE;
     log_set_level(settings.log_level);
     log_never_wait();
     signal(SIGPIPE, SIG_IGN);

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/cluster/brake.h"
-#include "agent/settings_doubts.h"
+#include "agent/settings_warnings.h"
 #include "db/server_place.h"
 
 #define GALERA_NODE_NAME_MAX 31
@@ -141,7 +141,7 @@ static void check_server_place(struct config_file *file, const config_setting_t 
                                struct agent_settings *out)
 {
     struct server_place places[GROUP_NODES_MAX];
-    struct server_mistake mistake;
+    struct server_place_trouble trouble;
     struct error *first = file->err, found = {.text = ""};
     unsigned self = 0;
 
@@ -155,14 +155,14 @@ static void check_server_place(struct config_file *file, const config_setting_t 
             self = i;
     }
     if (file->failed ||
-        !server_place_is_wrong(places, out->group.node_count, self, out->vip_address, &mistake))
+        !server_place_is_wrong(places, out->group.node_count, self, out->vip_address, &trouble))
         return;
     file->err = &found;
-    config_fail(file, database_member(root, "host"), "%s; write host = \"%s\"", mistake.problem,
-                mistake.host[0] ? mistake.host : "the address of this host");
+    config_fail(file, database_member(root, "host"), "%s; write host = \"%s\"", trouble.problem,
+                trouble.host[0] ? trouble.host : "the address of this host");
     file->err = first;
     file->failed = false;
-    snprintf(out->mistake, sizeof out->mistake, "%s", found.text);
+    snprintf(out->trouble, sizeof out->trouble, "%s", found.text);
 }
 
 /* The address would be taken away from its host. */
@@ -226,7 +226,7 @@ static void check_across_keys(const struct setting_reading *at)
     check_rebuild(at->file, at->group, out);
     check_vip(at->file, at->group, out);
     check_server_place(at->file, at->group, out);
-    agent_settings_doubt(at->file, out);
+    agent_settings_warn(at->file, out);
 }
 
 /* Before "listen" is read, as its default, and afterwards, for a file that has "". */

@@ -37,7 +37,7 @@ struct agent_settings {
     unsigned pause_length_ms;
     unsigned takeover_most_ms; /* cluster/brake.h; 0: no bound */
     /* What is no reason not to start, "file:line: problem; remedy"; "": nothing */
-    char mistake[ERROR_TEXT_BYTES];
+    char trouble[ERROR_TEXT_BYTES];
 };
 
 /* Reading, -T, `mhactl check`, `join` and `mhactl config` all go by this table. The limits of a

@@ -34,7 +34,7 @@ struct arbiter {
     struct event_base *base;
     /* The last sound reading of the file. Its clusters may be ahead of those that run. */
     struct arbiter_settings *settings;
-    struct error mistake;            /* why the latest reading was refused; ERR_OK: it was not */
+    struct error trouble;            /* why the latest reading was refused; ERR_OK: it was not */
     char outdated[GROUP_NAME_BYTES]; /* a cluster that the latest reading would add or restart; "": none */
     struct reload *reload;
     struct net *net;

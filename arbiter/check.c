@@ -29,10 +29,10 @@ static void check_process(const struct arbiter *arbiter, struct findings *out)
 {
     unsigned needed = DESCRIPTORS_OF_PROCESS + DESCRIPTORS_OF_CLUSTER * arbiter->cluster_count;
 
-    if (arbiter->mistake.code)
+    if (arbiter->trouble.code)
         finding_add(out, FOUND(FINDING_ARBITER_FILE), RELOAD("once that is corrected"),
                     "the arbiter runs with its earlier settings, and cannot reload: %s",
-                    arbiter->mistake.text);
+                    arbiter->trouble.text);
     if (needed > arbiter_descriptors_max())
         finding_add(
             out, FOUND(FINDING_ARBITER_LIMIT),
@@ -67,7 +67,7 @@ static unsigned check_clusters(const struct arbiter *arbiter, struct findings *o
 void arbiter_answer_request(struct arbiter *arbiter, const struct arbiter_question *question)
 {
     const char *outdated =
-        arbiter->mistake.code || question->reloads ? NULL : clusters_find_outdated(arbiter);
+        arbiter->trouble.code || question->reloads ? NULL : clusters_find_outdated(arbiter);
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     struct findings found = {0};
     unsigned connected = check_clusters(arbiter, &found);

@@ -143,7 +143,7 @@ static void take_reading(struct arbiter *arbiter)
     struct arbiter_settings old = *arbiter->settings;
 
     reload->seen = reload->found;
-    arbiter->mistake = reload->err;
+    arbiter->trouble = reload->err;
     if (!reload->err.code) {
         *arbiter->settings = reload->settings;
         reload->settings = old;

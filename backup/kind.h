@@ -12,7 +12,7 @@ struct log_entry {
     const struct position *before, *after;
     uint64_t time_us;
     uint64_t bytes;
-    const char *obstacle; /* what keeps it from being replayed, as a literal; NULL: nothing */
+    const char *why_no_replay; /* what keeps it from being replayed, as a literal; NULL: nothing */
     /* Only from a scan that describes. */
     bool destroys;       /* a DROP, a TRUNCATE, removed files */
     const char *summary; /* for people */
@@ -55,7 +55,7 @@ struct log_kind {
     enum error_code (*holds)(const struct position *position, const char *id, bool *held, struct error *err);
     /* Only where a stamp is not the time of the commit (base/sightings.h): a number that grows along the log. */
     uint64_t (*rank)(const struct position *position);
-    /* It records statements and rows, not pages. So it can have obstacles, and a replay can skip a transaction. */
+    /* It records statements and rows, not pages. So a replay can fail at a transaction, or skip one. */
     bool logical;
 };
 

@@ -15,7 +15,8 @@ static void host_of(const struct server_place *place, char host[HOST_BYTES])
         host[0] = '\0';
 }
 
-void server_place_explain(const struct server_place *place, const char *whose, struct server_mistake *out)
+void server_place_explain(const struct server_place *place, const char *whose,
+                          struct server_place_trouble *out)
 {
     snprintf(out->problem, sizeof out->problem,
              "%s gives %s as the address of its own server, and that is %s's: after a switchover %s would "
@@ -24,7 +25,7 @@ void server_place_explain(const struct server_place *place, const char *whose, s
 }
 
 bool server_place_is_wrong(const struct server_place *places, unsigned count, unsigned which, const char *vip,
-                           struct server_mistake *out)
+                           struct server_place_trouble *out)
 {
     const struct server_place *place = &places[which];
     char own[HOST_BYTES], other[HOST_BYTES];

@@ -16,16 +16,17 @@ struct server_place {
     unsigned port;
 };
 
-struct server_mistake {
+struct server_place_trouble {
     char problem[384];
     char host[64]; /* what belongs there, as far as that is known; "" */
 };
 
 /* false: nothing is known against what places[which] says. `vip`: "" or NULL: none. */
 bool server_place_is_wrong(const struct server_place *places, unsigned count, unsigned which, const char *vip,
-                           struct server_mistake *out);
+                           struct server_place_trouble *out);
 
 /* The text for a `place` that is known to lead to the server of `whose`. */
-void server_place_explain(const struct server_place *place, const char *whose, struct server_mistake *out);
+void server_place_explain(const struct server_place *place, const char *whose,
+                          struct server_place_trouble *out);
 
 #endif

@@ -200,7 +200,7 @@ bool server_process_is_dead(const struct server_process *process)
     return file_read_small(path, status, sizeof status) && shows_a_dead_process(status);
 }
 
-char server_process_state(pid_t pid, const char *thread, uint64_t *faults)
+char server_process_state(pid_t pid, const char *thread, uint64_t *page_faults)
 {
     char path[64], stat[1024], state = '\0';
     const char *end;
@@ -209,9 +209,9 @@ char server_process_state(pid_t pid, const char *thread, uint64_t *faults)
              thread ? thread : "");
     /* the command before it may hold anything */
     end = file_read_small(path, stat, sizeof stat) ? strrchr(stat, ')') : NULL;
-    *faults = 0;
+    *page_faults = 0;
     if (end)
-        sscanf(end, ") %c %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu64, &state, faults);
+        sscanf(end, ") %c %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu64, &state, page_faults);
     return state;
 }
 
@@ -287,8 +287,8 @@ void server_process_command(pid_t pid, char *out, size_t size)
 
 bool server_process_is_stopped(pid_t pid)
 {
-    uint64_t faults;
-    char state = server_process_state(pid, NULL, &faults);
+    uint64_t page_faults;
+    char state = server_process_state(pid, NULL, &page_faults);
 
     return state == 'T' || state == 't';
 }

@@ -46,8 +46,8 @@ void server_process_leave(struct server_process *process, struct server_process 
 /* It is there, if only in part: see below. */
 bool server_process_lives(const struct server_process *process);
 /* proc_pid_stat(5): R, S, D, T, ...; 0: not to be had. `thread`: a name in /proc/PID/task, or NULL for the
- * process. `faults`: pages that had to be read from a disk or a swap device. */
-char server_process_state(pid_t pid, const char *thread, uint64_t *faults);
+ * process. `page_faults`: pages that had to be read from a disk or a swap device. */
+char server_process_state(pid_t pid, const char *thread, uint64_t *page_faults);
 /* 0: the process is gone. */
 pid_t server_process_parent(pid_t pid);
 /* Among the first thousand processes of its owner. PostgreSQL works in its first process's children. */

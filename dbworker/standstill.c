@@ -33,12 +33,12 @@ bool standstill_waits_for_disk(pid_t pid)
 
     folder = opendir(SPRINTF("/proc/%d/task", (int)pid));
     while (folder && count < THREADS_MAX && (entry = readdir(folder))) {
-        uint64_t faults;
+        uint64_t page_faults;
         char state;
         if (entry->d_name[0] == '.')
             continue;
         count++;
-        state = server_process_state(pid, entry->d_name, &faults);
+        state = server_process_state(pid, entry->d_name, &page_faults);
         waits = waits || state == 'D';
         if (state == 't') {
             waits = false;
@@ -62,10 +62,10 @@ uint64_t standstill_cpu_us(pid_t pid)
 
 static bool is_in_disk_wait(pid_t pid, const void *unused)
 {
-    uint64_t faults;
+    uint64_t page_faults;
 
     (void)unused;
-    return server_process_state(pid, NULL, &faults) == 'D';
+    return server_process_state(pid, NULL, &page_faults) == 'D';
 }
 
 /* Requests of all kinds (kernel: Documentation/block/stat.rst; flushes since 5.5). false: a file system
@@ -92,7 +92,7 @@ static bool disks_completed(const dev_t disks[DB_DISKS_MAX], uint64_t *sum)
     return disks[0] != 0;
 }
 
-/* By anybody: of a server's children the faults are not counted. proc_vmstat(5) */
+/* By anybody: of a server's children the page faults are not counted. proc_vmstat(5) */
 static uint64_t pages_swapped_in(void)
 {
     FILE *file = fopen("/proc/vmstat", "re");
@@ -109,12 +109,12 @@ static uint64_t pages_swapped_in(void)
 enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, bool has_children,
                                         const dev_t disks[DB_DISKS_MAX], uint64_t now_us, uint64_t enough_us)
 {
-    uint64_t faults, completed;
-    bool stopped = server_process_state(pid, NULL, &faults) == 'T', first = still->sampled_us == 0;
+    uint64_t page_faults, completed;
+    bool stopped = server_process_state(pid, NULL, &page_faults) == 'T', first = still->sampled_us == 0;
     uint64_t passed_us = first ? 0 : now_us - still->sampled_us;
     bool known = disks_completed(disks, &completed), moved;
 
-    completed += faults + (has_children ? pages_swapped_in() : 0);
+    completed += page_faults + (has_children ? pages_swapped_in() : 0);
     moved = !first && known && completed >= still->completed + MOVES_MIN;
     still->sampled_us = now_us;
     if (first || (!stopped && (!known || moved)))

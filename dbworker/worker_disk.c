@@ -32,9 +32,9 @@ static uint64_t disk_stall_us(const struct worker *worker)
 
 static uint64_t disk_interval_us(const struct worker *worker)
 {
-    uint64_t most_us = MS_TO_US(worker->settings.probe_timeout_ms) / PROBES_PER_TIMEOUT;
+    uint64_t max_us = MS_TO_US(worker->settings.probe_timeout_ms) / PROBES_PER_TIMEOUT;
 
-    return disk_stall_us(worker) < most_us ? disk_stall_us(worker) : most_us;
+    return disk_stall_us(worker) < max_us ? disk_stall_us(worker) : max_us;
 }
 
 static void disk_job(void *context)

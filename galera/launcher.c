@@ -64,7 +64,7 @@ static enum error_code check_order(struct launcher *launcher, const Mha__Launche
                          "the order is for position %s:%" PRIu64 ", but the data are at %s:%" PRIu64,
                          order->uuid, order->seqno, launcher->position.uuid, reported_seqno(launcher));
     if (launcher->unreadable && (order->action == MHA__GALERA_ACTION__GALERA_BOOTSTRAP || !order->afresh))
-        return error_set(err, ERR_REFUSED, "%s", launcher->obstacle);
+        return error_set(err, ERR_REFUSED, "%s", launcher->trouble);
     return ERR_OK;
 }
 
@@ -171,7 +171,7 @@ enum error_code launcher_order(struct launcher *launcher, const Mha__LauncherReq
         return code;
     }
     launcher->phase = MHA__GALERA_PHASE__GALERA_STARTING;
-    launcher->obstacle[0] = '\0';
+    launcher->trouble[0] = '\0';
     launcher->unreadable = false;
     launcher->failed_recoveries = 0;
     return ERR_OK;
@@ -399,6 +399,6 @@ void launcher_state(struct launcher *launcher, Mha__GaleraState *out)
     out->donor = launcher->donor;
     out->data_bytes = launcher->data_bytes;
     out->failed_starts = launcher->failed_starts;
-    out->error = launcher->obstacle[0] ? launcher->obstacle : launcher->start_error;
+    out->error = launcher->trouble[0] ? launcher->trouble : launcher->start_error;
     out->donor_error = launcher->run.log.donor_error;
 }

@@ -10,7 +10,7 @@
 
 #include <time.h>
 
-#include "galera/run.h"
+#include "galera/server_run.h"
 #include "launcher.pb-c.h"
 
 struct launcher {
@@ -32,7 +32,7 @@ struct launcher {
     bool unreadable;
     unsigned failed_recoveries;
     uint64_t retry_us;
-    char obstacle[ERROR_TEXT_BYTES]; /* why there is no position */
+    char trouble[ERROR_TEXT_BYTES]; /* why there is no position */
 
     /* the last start */
     time_t started;

@@ -37,11 +37,11 @@ enum error_code launcher_renew_options(struct launcher *launcher, struct error *
     return ERR_OK;
 }
 
-static void set_obstacle(struct launcher *launcher, const char *text)
+static void set_trouble(struct launcher *launcher, const char *text)
 {
-    if (text[0] && strcmp(launcher->obstacle, text) != 0)
+    if (text[0] && strcmp(launcher->trouble, text) != 0)
         log_warning("%s", text);
-    snprintf(launcher->obstacle, sizeof launcher->obstacle, "%s", text);
+    snprintf(launcher->trouble, sizeof launcher->trouble, "%s", text);
 }
 
 static void begin_waiting(struct launcher *launcher)
@@ -60,7 +60,7 @@ static void take_position(struct launcher *launcher, struct wsrep_position posit
     launcher->position = position;
     launcher->standing = position.uuid[0] ? datadir_standing(&launcher->facts, &position) : STANDING_SOUND;
     launcher->failed_recoveries = 0;
-    set_obstacle(launcher, "");
+    set_trouble(launcher, "");
     begin_waiting(launcher);
     if (position.uuid[0])
         log_notice("at %s:%" PRId64 "; waiting for mha4rdb-agent to order the start", position.uuid,
@@ -73,7 +73,7 @@ static void take_position(struct launcher *launcher, struct wsrep_position posit
 
 static void note_failed_recovery(struct launcher *launcher, const struct error *err)
 {
-    set_obstacle(launcher, err->text);
+    set_trouble(launcher, err->text);
     launcher->unreadable = ++launcher->failed_recoveries >= RECOVERY_TRIES;
     launcher->retry_us = clock_now_us() + (launcher->unreadable ? UNREADABLE_RETRY_US : RETRY_US);
     if (launcher->unreadable)
@@ -144,7 +144,7 @@ void launcher_find_position(struct launcher *launcher)
     if (datadir_lock(&launcher->options, &launcher->datadir_fd, &err) != ERR_OK ||
         datadir_check_unused(&launcher->options, &err) != ERR_OK) {
         launcher_recover(launcher);
-        set_obstacle(launcher, err.text);
+        set_trouble(launcher, err.text);
     } else if (launcher->phase == MHA__GALERA_PHASE__GALERA_WAITING) {
         if ((launcher->unreadable && due) || launcher->fingerprint != datadir_fingerprint(&launcher->options))
             launcher_recover(launcher);

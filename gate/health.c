@@ -118,7 +118,7 @@ static const char *not_wanted(const struct status_view *view, unsigned asks, con
         return status_view_self(view)->in_sync ? "in the sync set" : "not in the sync set";
     if (wanted->tags_differ)
         return "other tags";
-    return view->lag_most_ms > wanted->lag_ms || status_view_self(view)->database->lag_ms > wanted->lag_ms
+    return view->lag_peak_ms > wanted->lag_ms || status_view_self(view)->database->lag_ms > wanted->lag_ms
                ? "lags"
                : NULL;
 }

@@ -383,7 +383,7 @@ static void write_node(struct writer *writer, const struct status_view *view, co
         begin_gauge(
             writer, "replication_lag_seconds",
             "Maximum lag behind the primary in the last 5 seconds; 0 on the primary, absent if unknown.");
-        sample_us(writer, NULL, NULL, primary ? 0 : view->lag_most_ms * 1000);
+        sample_us(writer, NULL, NULL, primary ? 0 : view->lag_peak_ms * 1000);
     }
     put_gauge(writer, "waiting_commits", database->waiting_commits,
               "Commits waiting for an acknowledgement.");

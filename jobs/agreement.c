@@ -10,8 +10,8 @@ struct span {
 struct readings {
     unsigned count;
     struct span clocks[RAFT_MEMBERS_MAX + 1]; /* this host's first */
-    struct span most;   /* most clocks are not before its beginning, and most are not after its end */
-    uint64_t agreed_us; /* by another member; 0: none has the time */
+    struct span majority; /* most clocks are not before its beginning, and most are not after its end */
+    uint64_t agreed_us;   /* by another member; 0: none has the time */
 };
 
 static uint64_t clamp_to_span(uint64_t us, struct span span)
@@ -24,10 +24,10 @@ static uint64_t distance_us(uint64_t a_us, uint64_t b_us)
     return MAX(a_us, b_us) - MIN(a_us, b_us);
 }
 
-static struct span span_of_most(const struct readings *readings)
+static struct span span_of_majority(const struct readings *readings)
 {
     const struct span *end = readings->clocks + readings->count;
-    struct span most = {0, UINT64_MAX};
+    struct span majority = {0, UINT64_MAX};
 
     for (const struct span *clock = readings->clocks; clock < end; clock++) {
         unsigned later = 0, earlier = 0;
@@ -37,11 +37,11 @@ static struct span span_of_most(const struct readings *readings)
             earlier += other->high_us <= clock->high_us;
         }
         if (later > readings->count / 2)
-            most.low_us = MAX(most.low_us, clock->low_us);
+            majority.low_us = MAX(majority.low_us, clock->low_us);
         if (earlier > readings->count / 2)
-            most.high_us = MIN(most.high_us, clock->high_us);
+            majority.high_us = MIN(majority.high_us, clock->high_us);
     }
-    return most;
+    return majority;
 }
 
 static void gather_readings(const struct gauges *gauges, struct member_time time, struct readings *out)
@@ -55,7 +55,7 @@ static void gather_readings(const struct gauges *gauges, struct member_time time
         if (gauge->agreed_us)
             out->agreed_us = gauge->agreed_us + (time.now_us - gauge->read_us);
     }
-    out->most = span_of_most(out);
+    out->majority = span_of_majority(out);
 }
 
 /* So that the time does not drift while only one clock is right. */
@@ -76,7 +76,7 @@ static uint64_t follow_nearest(const struct readings *readings, uint64_t us, uin
 
 static uint64_t guess_time_us(const struct readings *readings, uint64_t not_before_us)
 {
-    uint64_t best_us = readings->most.high_us;
+    uint64_t best_us = readings->majority.high_us;
 
     for (unsigned i = 0; i < readings->count; i++)
         if (readings->clocks[i].high_us >= not_before_us)
@@ -90,9 +90,9 @@ static bool await_readings(const struct agreement *agreement, struct gauges *gau
 {
     for (struct gauge *gauge = gauges->others; gauge < gauges->others + gauges->count; gauge++) {
         if (!gauges_are_valid(gauges, gauge->read_us, input.time.now_us) ||
-            gauge->asked_us >= agreement->doubt_us)
+            gauge->asked_us >= agreement->jumped_us)
             continue;
-        if (input.time.now_us < agreement->doubt_us + input.wait_us)
+        if (input.time.now_us < agreement->jumped_us + input.wait_us)
             return false;
         gauge->read_us = 0;
     }
@@ -103,7 +103,7 @@ void agreement_follow(struct agreement *agreement, struct gauges *gauges, struct
 {
     const struct member_time time = input.time;
     const uint64_t within_us = gauges->prompt_us, passed_us = time.now_us - agreement->at.now_us;
-    bool confirmed = agreement->doubt_us && await_readings(agreement, gauges, input);
+    bool confirmed = agreement->jumped_us && await_readings(agreement, gauges, input);
     bool jumped = agreement->own_us && distance_us(agreement->own_us + passed_us, time.wall_us) > within_us;
     uint64_t us = agreement->at.wall_us ? agreement->at.wall_us + passed_us : 0, target_us;
     struct readings readings;
@@ -111,30 +111,30 @@ void agreement_follow(struct agreement *agreement, struct gauges *gauges, struct
 
     gather_readings(gauges, time, &readings);
     agree = gauges->count == 0 ||
-            (readings.count > 1 && readings.most.high_us <= readings.most.low_us + within_us);
+            (readings.count > 1 && readings.majority.high_us <= readings.majority.low_us + within_us);
     if (!agreement->anchored && (agree || readings.agreed_us)) {
         agreement->anchored = true;
-        us = readings.agreed_us ?: clamp_to_span(time.wall_us, readings.most);
+        us = readings.agreed_us ?: clamp_to_span(time.wall_us, readings.majority);
     }
     if (!agreement->anchored)
         target_us = readings.count > 1 || input.alone
                         ? guess_time_us(&readings, input.logged_us - MIN(input.logged_us, within_us))
                         : 0;
-    else if (agree && clamp_to_span(time.wall_us, readings.most) == time.wall_us)
+    else if (agree && clamp_to_span(time.wall_us, readings.majority) == time.wall_us)
         target_us = time.wall_us;
     else if (readings.count > 1)
-        target_us = clamp_to_span(follow_nearest(&readings, us, within_us), readings.most);
+        target_us = clamp_to_span(follow_nearest(&readings, us, within_us), readings.majority);
     else
         target_us = follow_nearest(&readings, us, within_us);
     if (confirmed)
-        agreement->doubt_us = 0;
+        agreement->jumped_us = 0;
     if (gauges->count == 0 || !agreement->anchored || (confirmed && !jumped) ||
         distance_us(target_us, us) <= within_us)
         us = target_us;
     else
         jumped = true;
-    if (jumped && !agreement->doubt_us && readings.count > 1)
-        agreement->doubt_us = time.now_us;
+    if (jumped && !agreement->jumped_us && readings.count > 1)
+        agreement->jumped_us = time.now_us;
     agreement->disputed = us && !agree && (readings.count > 1 || distance_us(us, time.wall_us) > within_us);
     agreement->at = (struct member_time){time.now_us, us};
     agreement->own_us = time.wall_us;

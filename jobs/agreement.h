@@ -18,7 +18,7 @@ struct agreement {
     bool disputed;         /* no two clocks vouch for it now */
     struct member_time at; /* the queue's time, as of the last call; wall_us 0: not known */
     uint64_t own_us;       /* this host's clock then */
-    uint64_t doubt_us; /* since when it waits for new readings, as some clock has jumped; 0: it does not */
+    uint64_t jumped_us; /* since when it waits for new readings, as some clock has jumped; 0: it does not */
 };
 
 struct agreement_input {

@@ -28,7 +28,7 @@ struct member {
     struct gauge own;
     struct agreement agreement;
     uint64_t gauge_us, gauge_leader; /* when the next gauges are due; the leader when the last ones left */
-    uint64_t asked_doubt_us;         /* the doubt for which new readings were asked */
+    uint64_t asked_jump_us;          /* the jump for which new readings were asked */
     uint64_t older_us;               /* when a member last said that it sends no gauges */
     bool knows_members, leads_alone;
 
@@ -78,13 +78,13 @@ struct member_time member_read_clock(struct member *member, struct member_time t
 
     if (member->knows_members)
         agreement_follow(&member->agreement, &member->gauges, input);
-    return (struct member_time){time.now_us, member->agreement.doubt_us ? 0 : member->agreement.at.wall_us};
+    return (struct member_time){time.now_us, member->agreement.jumped_us ? 0 : member->agreement.at.wall_us};
 }
 
 static void send_gauges(struct member *member, const struct raft_status *raft, struct member_time time)
 {
     const struct agreement *agreement = &member->agreement;
-    bool urgent = agreement->doubt_us && agreement->doubt_us != member->asked_doubt_us;
+    bool urgent = agreement->jumped_us && agreement->jumped_us != member->asked_jump_us;
     bool to_all = urgent || time.now_us >= member->gauge_us || raft->leader != member->gauge_leader;
     uint8_t bytes[GAUGE_BYTES_MAX];
 
@@ -99,7 +99,7 @@ static void send_gauges(struct member *member, const struct raft_status *raft, s
     }
     if (!to_all)
         return;
-    member->asked_doubt_us = agreement->doubt_us;
+    member->asked_jump_us = agreement->jumped_us;
     member->gauge_leader = raft->leader;
     member->gauge_us = time.now_us + member->config.election_us / STEPS_PER_ELECTION;
 }

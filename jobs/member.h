@@ -56,7 +56,7 @@ void member_set_room(struct member *member, struct gauge_room room);
 void member_note_older(struct member *member, uint64_t now_us);
 /* Valid until the next input. */
 struct budget member_budget(const struct member *member, uint64_t now_us);
-/* `time`, with the queue's wall clock in place of the host's. That is 0 while it is not known, or in doubt;
+/* `time`, with the queue's wall clock in place of the host's. That is 0 while it is not known, or uncertain;
  * member_step must follow then. */
 struct member_time member_read_clock(struct member *member, struct member_time time);
 const struct agreement *member_agreement(const struct member *member);

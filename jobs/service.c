@@ -42,7 +42,7 @@ struct service {
     struct program_signals signals;
     uint64_t stop_by_us; /* 0: it is not stopping */
     uint64_t logged_leader;
-    uint64_t snapshot_index, most_bytes; /* the queue's largest size since memory was last given back */
+    uint64_t snapshot_index, peak_bytes; /* the queue's largest size since memory was last given back */
     struct repeat trouble;
     int exit_status;
 };
@@ -269,12 +269,12 @@ static void follow_room(struct service *service, const struct raft_status *raft)
     member_set_room(service->member,
                     (struct gauge_room){room.state_bytes_max, room.reserved_bytes, room.free_bytes,
                                         room.floor_bytes, room.crowded, room.stuck});
-    service->most_bytes = MAX(service->most_bytes, bytes);
+    service->peak_bytes = MAX(service->peak_bytes, bytes);
     /* Freed jobs and entries lie between others, so malloc would keep their pages. */
     if (raft->snapshot_index != service->snapshot_index &&
-        bytes < service->most_bytes - service->most_bytes / 8) {
+        bytes < service->peak_bytes - service->peak_bytes / 8) {
         malloc_trim(0);
-        service->most_bytes = bytes;
+        service->peak_bytes = bytes;
     }
     service->snapshot_index = raft->snapshot_index;
 }

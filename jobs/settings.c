@@ -11,8 +11,8 @@
 #define MB (1024 * 1024)
 #define ARBITER_FILE_MB_MAX 64
 /* With these, and 88 bytes for each job's record, a snapshot stays below GROUP_LARGE_STATE_BYTES_MAX. */
-#define JOBS_MOST 3000000
-#define MB_MOST 512
+#define JOBS_MAX 3000000
+#define MB_MAX 512
 
 static void take_port_address(const struct setting_reading *at)
 {
@@ -85,8 +85,8 @@ static const struct setting rows[] = {
     {"listen", SETTING_TEXT, AT(listen)},
     {"data_dir", SETTING_TEXT, AT(data_dir), .text = DATA_DIR},
     SETTING_LOG_LEVEL(struct jobs_settings),
-    {"max_jobs", SETTING_NUMBER, AT(jobs_max), .fallback = 1000000, .min = 1, .max = JOBS_MOST},
-    {"max_mb", SETTING_NUMBER, AT(bytes_max), .unit = MB, .fallback = 256, .min = 1, .max = MB_MOST},
+    {"max_jobs", SETTING_NUMBER, AT(jobs_max), .fallback = 1000000, .min = 1, .max = JOBS_MAX},
+    {"max_mb", SETTING_NUMBER, AT(bytes_max), .unit = MB, .fallback = 256, .min = 1, .max = MB_MAX},
     {"min_free_mb", SETTING_NUMBER, AT(floor_bytes), .unit = MB, .max = 10000000},
     {"script_socket", SETTING_TEXT, AT(script_socket), .text = "/run/mha4rdb-script.sock"},
     {"beanstalk", SETTING_GROUP, AT(beanstalk), .rows = port_rows},

@@ -31,7 +31,7 @@ static enum error_code wait_with_timeout(void *context, int fd, short events, st
     const struct timeout *timeout = context;
     bool ready;
 
-    TRY(run_wait_until(timeout->run, fd, events, timeout->until_us, &ready, err));
+    TRY(rebuild_run_wait_until(timeout->run, fd, events, timeout->until_us, &ready, err));
     if (!ready)
         return error_set(err, ERR_TIMEOUT, "timed out waiting for data");
     return ERR_OK;
@@ -76,7 +76,7 @@ static enum error_code accept_recipient(struct rebuild_run *run, int listener, c
         bool ready;
         enum error_code code;
 
-        TRY(run_wait_until(run, listener, POLLIN, end_us, &ready, err));
+        TRY(rebuild_run_wait_until(run, listener, POLLIN, end_us, &ready, err));
         if (!ready)
             return error_set(err, ERR_TIMEOUT, "%s did not connect for its copy in time", run->order.donor);
         timeout->until_us = clock_now_us() + UNAUTHENTICATED_US;
@@ -101,9 +101,9 @@ static enum error_code keep_rate(struct rebuild_run *run, uint64_t began_us, uin
     uint64_t due_us, now_us = clock_now_us();
 
     if (run->rate_mb == 0)
-        return run_check(run, err);
+        return rebuild_run_check(run, err);
     due_us = began_us + sent / run->rate_mb; /* a megabyte is a million, a second too */
-    return due_us > now_us ? run_pause(run, due_us - now_us, err) : ERR_OK;
+    return due_us > now_us ? rebuild_run_pause(run, due_us - now_us, err) : ERR_OK;
 }
 
 static enum error_code pump_copy(struct rebuild_run *run, const struct run *command,
@@ -119,7 +119,7 @@ static enum error_code pump_copy(struct rebuild_run *run, const struct run *comm
         if (got == 0)
             break;
         if (got < 0) {
-            code = errno == EAGAIN  ? run_wait(run, command->out, POLLIN, err)
+            code = errno == EAGAIN  ? rebuild_run_wait(run, command->out, POLLIN, err)
                    : errno == EINTR ? ERR_OK
                                     : error_set(err, ERR_IO, "rebuild.donate: %s", strerror(errno));
             continue;
@@ -128,7 +128,7 @@ static enum error_code pump_copy(struct rebuild_run *run, const struct run *comm
             run->kind->stream_see(census, bytes, (size_t)got);
         code = chunks_write(stream, bytes, (size_t)got, err);
         sent += (uint64_t)got;
-        run_progress(run, sent, total_bytes);
+        rebuild_run_progress(run, sent, total_bytes);
         if (code == ERR_OK)
             code = keep_rate(run, began_us, sent, err);
     }
@@ -146,18 +146,18 @@ static enum error_code serve_copy(struct rebuild_run *run, struct net_stream *st
                               .in = RUN_NULL,
                               .out = RUN_PIPE,
                               .err = RUN_KEPT,
-                              .kept_file = run_open_log(run, DONATE_LOG_FILE, NULL)};
+                              .kept_file = rebuild_run_open_log(run, DONATE_LOG_FILE, NULL)};
     enum error_code code = chunks_begin(stream, total_bytes, err);
 
     if (code == ERR_OK) {
-        run_phase(run, "copying");
+        rebuild_run_phase(run, "copying");
         code = run_start(&command, &order, err);
     }
     io_close(&order.kept_file);
     if (code == ERR_OK)
         code = pump_copy(run, &command, stream, census, total_bytes, err);
     if (code == ERR_OK)
-        code = run_wait_for_child(run, &command, UINT64_MAX, err);
+        code = rebuild_run_wait_for_child(run, &command, UINT64_MAX, err);
     run_stop(&command);
     if (code == ERR_OK && command.result.status != 0)
         code = error_set(err, ERR_IO, "rebuild.donate %s: %s", command.result.how, command.result.cause);
@@ -165,7 +165,7 @@ static enum error_code serve_copy(struct rebuild_run *run, struct net_stream *st
         code = run->kind->stream_check(census, database, err);
     if (census)
         run->kind->stream_free(census);
-    run_lives(run);
+    rebuild_run_lives(run);
     if (code == ERR_OK)
         return chunks_end(stream, NULL, err);
     if (!run->cancelled) { /* it says why to the recipient, as far as that still listens */
@@ -193,7 +193,7 @@ enum error_code donate_run(struct rebuild_run *run, struct error *err)
     TRY(make_token(token, err));
     TRY(own_place(run, address, sizeof address, err));
     TRY(net_stream_listen(address, &listener, &port, err));
-    run_report(&offer);
+    rebuild_run_report(&offer);
     code = accept_recipient(run, listener, token, &timeout, &waiter, &stream, err);
     close(listener);
     if (code == ERR_OK)

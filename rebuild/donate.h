@@ -3,7 +3,7 @@
 #ifndef MHA_REBUILD_DONATE_H
 #define MHA_REBUILD_DONATE_H
 
-#include "rebuild/run.h"
+#include "rebuild/rebuild_run.h"
 
 /* Listens on rebuild.port of this node's own address, sends the offer, and serves the peer that knows the
  * token; others are refused, and it keeps waiting. ERR_TIMEOUT: nobody came. */

@@ -7,8 +7,8 @@
 
 #include "rebuild/connect.h"
 #include "rebuild/donate.h"
+#include "rebuild/rebuild_run.h"
 #include "rebuild/receive.h"
-#include "rebuild/run.h"
 
 #define PROGRAM "mha4rdb-rebuild"
 
@@ -34,7 +34,7 @@ static int report_outcome(const struct rebuild_run *run, enum error_code code, c
             last.why = text = "cancelled";
         log_error("%s", text);
     }
-    run_report(&last);
+    rebuild_run_report(&last);
     return code == ERR_OK ? 0 : 1;
 }
 
@@ -42,10 +42,10 @@ static int run_program(char **argv, const char *config_path, const char *lock_pa
                        const struct rebuild_kind *const *kinds)
 {
     const char *verb = argv[1];
-    static struct run_settings settings;
+    static struct rebuild_run_settings settings;
     struct rebuild_run run = {.settings = &settings};
     struct error err = {0};
-    enum error_code code = run_settings_read(config_path, &settings, &err);
+    enum error_code code = rebuild_run_settings_read(config_path, &settings, &err);
     int status;
 
     if (code != ERR_OK)
@@ -56,7 +56,7 @@ static int run_program(char **argv, const char *config_path, const char *lock_pa
     run.kind = *kinds;
     if (!run.kind)
         return report_outcome(&run, db_kind_exec(settings.database.kind, argv, &err), &err);
-    code = run_begin(&run, &settings, &err);
+    code = rebuild_run_begin(&run, &settings, &err);
     if (code == ERR_OK && strcmp(verb, "donate") == 0)
         code = run.order.verb == REBUILD_DONATE
                    ? donate_run(&run, &err)
@@ -67,7 +67,7 @@ static int run_program(char **argv, const char *config_path, const char *lock_pa
                    : error_set(&err, ERR_INVALID,
                                "the request is not a receive request, or no lock file is named");
     status = report_outcome(&run, code, &err);
-    run_end(&run);
+    rebuild_run_end(&run);
     return status;
 }
 

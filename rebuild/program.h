@@ -1,4 +1,4 @@
-/* program.h - the main of mha4rdb-rebuild, which the agent starts; see run.h and mha4rdb-rebuild(8).
+/* program.h - the main of mha4rdb-rebuild, which the agent starts; see rebuild_run.h and mha4rdb-rebuild(8).
  *
  * There is one program for each client library, so that no host needs both: mysql/ and postgres/. */
 #ifndef MHA_REBUILD_PROGRAM_H

@@ -24,7 +24,7 @@ static enum error_code take_lock(struct rebuild_run *run, const char *path, stru
     while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK && errno != EINTR)
             return error_set(err, ERR_IO, "%s cannot be locked: %s", path, strerror(errno));
-        if (run_pause(run, LOCK_POLL_US, err) != ERR_OK)
+        if (rebuild_run_pause(run, LOCK_POLL_US, err) != ERR_OK)
             return err->code == ERR_TIMEOUT
                        ? error_set(err, ERR_TIMEOUT, "the database worker does not exit (%s)", path)
                        : err->code;
@@ -87,7 +87,7 @@ static enum error_code wait_for_donor(struct receive *receive, const struct posi
             log_notice(
                 "waiting for the donor: it lacks some of the cluster's transactions that this server has");
         told = true;
-        code = run_pause(receive->run, DONOR_POLL_US, err);
+        code = rebuild_run_pause(receive->run, DONOR_POLL_US, err);
         if (code == ERR_OK)
             code = receive->kind->position(receive->donor, &receive->theirs, err);
     }
@@ -131,7 +131,7 @@ static enum error_code find_and_save_errant(struct receive *receive, struct erro
     if (errant.count > 0)
         TRY(save_errant(run, receive->own, &errant, text, receive->saved, err));
     if (!receive->saved[0])
-        run_report(&(struct rebuild_line){.verb = REBUILD_SAVED});
+        rebuild_run_report(&(struct rebuild_line){.verb = REBUILD_SAVED});
     return ERR_OK;
 }
 
@@ -229,7 +229,7 @@ static enum error_code receive_copy(struct receive *receive, const char *lock_pa
             err, ERR_REFUSED,
             "this node's data is in doubt, and a backup may lack the same rows; rebuild it without "
             "--from-backup");
-    run_phase(run, "saving");
+    rebuild_run_phase(run, "saving");
     TRY(receive->kind->connect_other(receive->donor, settings, run->order.host, run->order.port, "the donor",
                                      err));
     if (run->order.abandoned && !receive_is_marked(receive))

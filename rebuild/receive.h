@@ -4,7 +4,7 @@
 #define MHA_REBUILD_RECEIVE_H
 
 #include "rebuild/kind.h"
-#include "rebuild/run.h"
+#include "rebuild/rebuild_run.h"
 #include "rebuild/save.h"
 
 /* restored.h */

@@ -20,8 +20,8 @@ static enum error_code await_verb(struct receive *receive, enum rebuild_verb ver
     enum error_code code;
 
     do {
-        code = run_wait(receive->run, restored->fd, POLLIN, err);
-        run_lives(receive->run);
+        code = rebuild_run_wait(receive->run, restored->fd, POLLIN, err);
+        rebuild_run_lives(receive->run);
     } while (code == ERR_TIMEOUT);
     if (code != ERR_OK)
         return code;
@@ -49,7 +49,7 @@ enum error_code restored_find(struct receive *receive, struct error *err)
                    ? ERR_OK
                    : error_set(err, ERR_IO, "the restore behind %s cannot be reached: %s", path,
                                strerror(errno));
-    run_phase(receive->run, RESTORE_PHASE);
+    rebuild_run_phase(receive->run, RESTORE_PHASE);
     return await_verb(receive, REBUILD_OFFER, err);
 }
 
@@ -93,7 +93,7 @@ static enum error_code stop_and_mark(struct receive *receive, struct error *err)
         code = error_set(err, ERR_IO, "the restore from the backup was interrupted");
     if (code == ERR_OK)
         return receive_mark(receive, err);
-    run_clean_up(receive->run);
+    rebuild_run_clean_up(receive->run);
     if (!receive->unfinished && server_start(receive->run, receive->own, &later) != ERR_OK)
         log_error("%s", later.text);
     return code;
@@ -106,7 +106,7 @@ enum error_code restored_copy(struct receive *receive, struct error *err)
     TRY(check_against_primary(receive, err));
     if (!receive->unfinished)
         TRY(receive_recheck(receive, err));
-    run_phase(receive->run, "preparing");
+    rebuild_run_phase(receive->run, "preparing");
     TRY(stop_and_mark(receive, err));
     restore_socket_send(receive->restored.fd, &(struct rebuild_line){.verb = REBUILD_WANT});
     TRY(await_verb(receive, REBUILD_DONE, err));

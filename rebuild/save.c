@@ -153,7 +153,7 @@ enum error_code save_errant(struct rebuild_run *run, struct query *own, const st
         file_sync_folder_of(place.top);
         snprintf(folder, SAVE_PATH_BYTES, "%s", place.shown);
         saved.transactions = parts.transactions;
-        run_report(&saved);
+        rebuild_run_report(&saved);
     } else if (made) {
         file_remove_tree(place.dir);
     }

@@ -12,7 +12,7 @@
 
 #include "db/position/errant.h"
 #include "rebuild/kind.h"
-#include "rebuild/run.h"
+#include "rebuild/rebuild_run.h"
 
 #define SAVE_PATH_BYTES 1024
 

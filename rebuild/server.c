@@ -16,8 +16,8 @@ static enum error_code wait_in_run(void *run, int fd, uint64_t until_us, struct 
 {
     bool ready;
 
-    run_lives(run);
-    TRY(run_wait_until(run, fd, POLLIN, until_us, &ready, err));
+    rebuild_run_lives(run);
+    TRY(rebuild_run_wait_until(run, fd, POLLIN, until_us, &ready, err));
     return ready ? ERR_OK : error_set(err, ERR_TIMEOUT, "timed out");
 }
 
@@ -35,7 +35,7 @@ enum error_code server_start(struct rebuild_run *run, struct query *own, struct 
     pid_t pid;
 
     for (;;) {
-        run_lives(run);
+        rebuild_run_lives(run);
         if (!started_us && server_process_locate(settings->socket, &pid) == SERVER_SILENT) {
             started_us = clock_now_us();
             code = server_commands_run(&commands, settings->start, err);
@@ -57,7 +57,7 @@ enum error_code server_start(struct rebuild_run *run, struct query *own, struct 
                 return error_prefix(err, "the server does not start");
             ask_us = clock_now_us() + FAILURE_US;
         }
-        TRY(run_pause(run, POLL_US, err));
+        TRY(rebuild_run_pause(run, POLL_US, err));
     }
     if (code == ERR_IO && text[0])
         return error_set(err, ERR_IO, "the server does not come up: its start command %s", text);
@@ -109,8 +109,8 @@ enum error_code server_wait_end(struct rebuild_run *run, struct server_process *
 {
     enum error_code code;
 
-    run_lives(run);
-    code = run_wait(run, process->pidfd, POLLIN, err);
+    rebuild_run_lives(run);
+    code = rebuild_run_wait(run, process->pidfd, POLLIN, err);
     server_process_detach(process);
     return code == ERR_TIMEOUT ? error_prefix(err, "the server does not exit") : code;
 }
@@ -123,13 +123,13 @@ enum error_code server_stop(struct rebuild_run *run, struct query *own, struct e
     pid_t pid;
 
     run->kind->close(own);
-    run_lives(run);
+    rebuild_run_lives(run);
     if (server_process_locate(commands.settings->socket, &pid) == SERVER_SILENT)
         return ERR_OK;
     TRY(server_watch(run, &process, err));
     code = server_commands_stop(&commands, &process, SERVER_END_US, err);
     if (code == ERR_BUSY) { /* it is started again soon, which some commands do only for one that is gone */
-        run_clean_up(run);
+        rebuild_run_clean_up(run);
         wait_in_run(run, process.pidfd, clock_now_us() + SERVER_END_US, &(struct error){0});
     }
     server_process_detach(&process);

@@ -4,7 +4,7 @@
 
 #include "db/server_process.h"
 #include "rebuild/kind.h"
-#include "rebuild/run.h"
+#include "rebuild/rebuild_run.h"
 
 /* Connected, if it listens; else ERR_IO. */
 enum error_code server_probe(struct rebuild_run *run, struct query *own, struct error *err);

@@ -6,7 +6,7 @@
 #include "common/group/settings.h"
 #include "db/rebuild_settings.h"
 
-struct run_settings {
+struct rebuild_run_settings {
     struct group_settings group;
     char data_dir[GROUP_PATH_BYTES];
     enum log_level log_level;
@@ -15,6 +15,7 @@ struct run_settings {
 };
 
 /* ERR_INVALID or ERR_IO with "file:line: problem; remedy". */
-enum error_code run_settings_read(const char *path, struct run_settings *out, struct error *err);
+enum error_code rebuild_run_settings_read(const char *path, struct rebuild_run_settings *out,
+                                          struct error *err);
 
 #endif

@@ -18,7 +18,7 @@
 
 static enum error_code wait_for_stream(void *context, int fd, short events, struct error *err)
 {
-    return run_wait(context, fd, events, err);
+    return rebuild_run_wait(context, fd, events, err);
 }
 
 /* While the cluster's key is being replaced, the donor may have dropped the old one already. */
@@ -41,8 +41,8 @@ static enum error_code dial_donor(struct receive *receive, const struct net_stre
     struct words words = {0};
     enum error_code code;
 
-    run_report(&want);
-    code = run_ask(receive->run, &offer, &words, err);
+    rebuild_run_report(&want);
+    code = rebuild_run_ask(receive->run, &offer, &words, err);
     if (code == ERR_OK && (offer.verb != REBUILD_OFFER || !offer.address[0]))
         code = error_set(err, ERR_REFUSED, "the donor's agent: %s",
                          offer.why && offer.why[0] ? offer.why : "no offer");
@@ -85,7 +85,7 @@ static void hear_line(void *context, const char *line)
 {
     struct stream_taker *taker = context;
 
-    run_lives(taker->run);
+    rebuild_run_lives(taker->run);
     if (strcmp(line, "swapping") == 0)
         taker->swapping = true;
     else if (strncmp(line, "log ", 4) == 0)
@@ -105,7 +105,7 @@ static enum error_code feed_command(struct rebuild_run *run, struct stream_taker
             data += n;
             size -= (size_t)n;
         } else if (errno == EAGAIN) {
-            TRY(run_wait(run, taker->command.in, POLLOUT, err));
+            TRY(rebuild_run_wait(run, taker->command.in, POLLOUT, err));
         } else if (errno != EINTR) {
             taker->stopped_reading = true;
             return error_set(err, ERR_IO, "rebuild.receive stopped reading the copy: %s", strerror(errno));
@@ -128,7 +128,7 @@ static enum error_code pump_copy(struct rebuild_run *run, struct net_stream *str
             break;
         code = feed_command(run, taker, chunk, got, err);
         done += got;
-        run_progress(run, done, total_bytes > done ? total_bytes : done);
+        rebuild_run_progress(run, done, total_bytes > done ? total_bytes : done);
         while (run_read(&taker->command))
             continue;
     }
@@ -140,10 +140,10 @@ static enum error_code pump_copy(struct rebuild_run *run, struct net_stream *str
 static enum error_code await_command(struct rebuild_run *run, struct run *command, struct error *err)
 {
     while (!command->out_ended) {
-        TRY(run_wait(run, command->out, POLLIN, err));
+        TRY(rebuild_run_wait(run, command->out, POLLIN, err));
         run_read(command);
     }
-    return run_wait_for_child(run, command, UINT64_MAX, err);
+    return rebuild_run_wait_for_child(run, command, UINT64_MAX, err);
 }
 
 static enum error_code explain_failure(const struct stream_taker *taker, struct error *err)
@@ -160,7 +160,7 @@ static enum error_code take_copy(struct receive *receive, struct net_stream *str
                                  struct stream_taker *taker, struct error *err)
 {
     struct rebuild_run *run = receive->run;
-    enum error_code sent, code = run_start_receive(run, &taker->command, hear_line, taker, err);
+    enum error_code sent, code = rebuild_run_start_receive(run, &taker->command, hear_line, taker, err);
 
     if (code != ERR_OK)
         return code;
@@ -170,7 +170,7 @@ static enum error_code take_copy(struct receive *receive, struct net_stream *str
     sent = code;
     if (sent == ERR_OK) {
         io_close(&taker->command.in);
-        run_phase(run, "preparing");
+        rebuild_run_phase(run, "preparing");
     }
     /* the command's own explanation of why it stopped reading takes precedence */
     if (sent == ERR_OK || taker->stopped_reading) {
@@ -190,7 +190,7 @@ static enum error_code finish_copy(struct receive *receive, const struct stream_
 {
     enum error_code code;
 
-    run_phase(receive->run, "starting");
+    rebuild_run_phase(receive->run, "starting");
     code = server_start(receive->run, receive->own, err);
     if (code == ERR_REFUSED)
         return error_prefix(err, "after the copy, the donor's accounts apply here too: give the agent's "
@@ -204,7 +204,7 @@ static void restore_old_server(struct receive *receive, const struct stream_take
 {
     struct error err;
 
-    run_clean_up(receive->run);
+    rebuild_run_clean_up(receive->run);
     if (taker->swapping || taker->unsettled || receive->unfinished) {
         log_error("the copy %s being put in place when that failed; this node has no database until it is "
                   "rebuilt",
@@ -231,7 +231,7 @@ enum error_code stream_copy(struct receive *receive, const struct stream_copy_ki
     if (code == ERR_OK)
         code = receive_recheck(receive, err);
     if (code == ERR_OK) {
-        run_phase(run, "copying");
+        rebuild_run_phase(run, "copying");
         stopped = true;
         code = server_stop(run, receive->own, err);
     }

@@ -132,6 +132,26 @@ def one_word_functions() -> list[str]:
             for path in sources("*.[ch]") for name in sorted(set(static.findall(path.read_text())) - ONE_WORD_NAMES)]
 
 
+# Words that identifiers no longer have, and what to write instead.
+RETIRED = {
+    r"obstacles?|mistakes?|suspicions?": "trouble or why_not",
+    r"seats?": "instance or member",
+    r"(?<=_)(?<!at_)most$|most_(?:us|ms|s|bytes)": "max",
+}
+# As they are spelt in a message, a configuration key, a trace or the library's header.
+RELEASED = re.compile(r"(?:report|readers)->obstacle|(?:\w+->)?(?:reader_obstacle|(?:takeover|lag|reader_lag)_most_[mu]s)")
+
+
+def retired_words() -> list[str]:
+    prose = re.compile(r"""/\*.*?\*/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])'""", re.S)
+    found = []
+    for path in sources("*.[ch]"):
+        names = set(re.findall(r"\w+", RELEASED.sub(" ", prose.sub(" ", path.read_text()))))
+        found += [f"{path} has {name}; write {instead}" for words, instead in RETIRED.items()
+                  for name in sorted(filter(re.compile(rf"(?<![a-z])(?:{words})(?![a-z])", re.I).search, names))]
+    return found
+
+
 def unknown_folders() -> list[str]:
     folders = {path.parts[0] for pattern in ("*/*.c", "*/*/*.c") for path in pathlib.Path().glob(pattern)}
     return [f"{folder}/ is not in USES of tests/layout.py" for folder in sorted(folders - {*USES, "tests", "build"})]
@@ -148,6 +168,7 @@ def main(build: str) -> int:
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
     problems += private_renames() + health_comparisons() + risen_counts() + one_word_functions()
     problems += retired_error_forms()
+    problems += retired_words()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 

@@ -213,10 +213,11 @@ static void remove_stray(struct address *address)
  * the kernel tells it again with each renewal by DHCP, and by then there may be another one beside it. */
 static void check_ownership(struct address *address)
 {
-    bool doubtful = address->by_hand && (!address->lease.deadline_us || address->stray_index);
+    bool may_be_own = address->by_hand && (!address->lease.deadline_us || address->stray_index);
 
     address->by_hand = false;
-    if (!doubtful || (!address->facts.own && !own_find(address->netlink, &address->settings->address, false)))
+    if (!may_be_own ||
+        (!address->facts.own && !own_find(address->netlink, &address->settings->address, false)))
         return;
     address->facts.own = true;
     address->stray_index = 0;

@@ -39,27 +39,27 @@ static const struct policy_node *slowest_successor(const struct policy_input *in
     return slowest;
 }
 
-static unsigned needed_us(const struct policy_input *input, unsigned most_ms)
+static unsigned needed_us(const struct policy_input *input, unsigned bound_ms)
 {
-    uint64_t drain_ms, half_ms = most_ms / 2;
+    uint64_t drain_ms, half_ms = bound_ms / 2;
 
     slowest_successor(input, &drain_ms);
     if (drain_ms <= half_ms)
         return 0;
-    if (drain_ms >= most_ms)
+    if (drain_ms >= bound_ms)
         return longest_us(input);
-    return (unsigned)((drain_ms - half_ms) * STEPS / (most_ms - half_ms)) * longest_us(input) / STEPS;
+    return (unsigned)((drain_ms - half_ms) * STEPS / (bound_ms - half_ms)) * longest_us(input) / STEPS;
 }
 
-unsigned brake_update(struct brake *brake, const struct policy_input *input, unsigned most_ms)
+unsigned brake_update(struct brake *brake, const struct policy_input *input, unsigned bound_ms)
 {
     unsigned needed, fallen;
 
-    if (most_ms == 0 || !policy_serving_here(input)) {
+    if (bound_ms == 0 || !policy_serving_here(input)) {
         *brake = (struct brake){0};
         return 0;
     }
-    needed = needed_us(input, most_ms);
+    needed = needed_us(input, bound_ms);
     if (needed >= brake->delay_us) {
         *brake = (struct brake){needed, input->now_us};
     } else if (input->now_us >= brake->changed_us + FALL_EVERY_US) {
@@ -75,19 +75,19 @@ void brake_describe(const struct policy_input *input, char *text, size_t size)
 {
     const struct policy_node *primary = policy_find_node(input, input->state->primary.node), *slowest;
     const Mha__DbObservation *db = primary ? policy_fresh_db(input, primary) : NULL;
-    unsigned most_ms = db && primary->report ? primary->report->takeover_most_ms : 0;
+    unsigned bound_ms = db && primary->report ? primary->report->takeover_most_ms : 0;
     uint64_t drain_ms;
     bool exceeded;
 
     if (!db || !db->open)
         return;
     slowest = slowest_successor(input, &drain_ms);
-    exceeded = most_ms && drain_ms > most_ms;
+    exceeded = bound_ms && drain_ms > bound_ms;
     if (db->brake_us)
         text_append(text, size, " Writers are slowed by %u.%u ms a commit to keep takeover_most_ms = %u",
-                    db->brake_us / 1000, db->brake_us % 1000 / 100, most_ms);
+                    db->brake_us / 1000, db->brake_us % 1000 / 100, bound_ms);
     else if (exceeded)
-        text_append(text, size, " Writers are not slowed for takeover_most_ms = %u", most_ms);
+        text_append(text, size, " Writers are not slowed for takeover_most_ms = %u", bound_ms);
     if (slowest && (db->brake_us || exceeded))
         text_append(text, size, "%s %s needs %llu ms to apply its backlog.",
                     !exceeded      ? ":"

@@ -19,8 +19,8 @@ struct brake {
     uint64_t changed_us;
 };
 
-/* The delay from now on; 0 on any node but the serving primary, and if `most_ms` is 0. */
-unsigned brake_update(struct brake *brake, const struct policy_input *input, unsigned most_ms);
+/* The delay from now on; 0 on any node but the serving primary, and if `bound_ms` is 0. */
+unsigned brake_update(struct brake *brake, const struct policy_input *input, unsigned bound_ms);
 /* Appends a sentence while writers are slowed, or the bound is exceeded. Any node may be asked. */
 void brake_describe(const struct policy_input *input, char *text, size_t size);
 

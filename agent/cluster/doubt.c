@@ -24,7 +24,7 @@ bool policy_doubts_allow_rebuild(const struct policy_input *input, const struct 
     const Mha__DbObservation *db = policy_fresh_db(input, node);
 
     if ((db && db->state == MHA__DB_STATE__DB_UP && db->empty) ||
-        (node->report && node->report->rebuild_unfinished) || policy_restore_obstacle(input, node))
+        (node->report && node->report->rebuild_unfinished) || policy_restore_trouble(input, node))
         return true; /* there is nothing to lose, or an operator has given it up */
     return !policy_may_hold_only_copy(input, node) && !(primary && policy_doubt(input, primary));
 }

@@ -417,9 +417,9 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
                           policy_node_name(input, input->state->primary.node));
         return;
     }
-    if (policy_restore_obstacle(input, input->self) && !policy_is_being_restored(input, input->self)) {
+    if (policy_restore_trouble(input, input->self) && !policy_is_being_restored(input, input->self)) {
         if (policy_freeze(input, output))
-            policy_set_reason(output, "%s%s", policy_restore_obstacle(input, input->self),
+            policy_set_reason(output, "%s%s", policy_restore_trouble(input, input->self),
                               policy_kept_in_place(input->self) ? ""
                                                                 : ", and will be replaced automatically");
         return;

@@ -47,7 +47,7 @@
 #include "db/position/position.h"
 
 #define POLICY_NODES_MAX RAFT_MEMBERS_MAX
-#define POLICY_WHY_BYTES 512 /* an obstacle and its remedy, with two positions and two of the longest names */
+#define POLICY_WHY_BYTES 512 /* a reason and its remedy, with two positions and two of the longest names */
 
 /* What is known of one member, this node included. */
 struct policy_node {

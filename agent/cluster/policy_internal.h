@@ -146,7 +146,7 @@ bool policy_is_being_restored(const struct policy_input *input, const struct pol
 uint64_t policy_kept_in_place(const struct policy_node *node);
 /* Why a restore, past or present, keeps it from following and from being counted: static text; NULL: none does.
  */
-const char *policy_restore_obstacle(const struct policy_input *input, const struct policy_node *node);
+const char *policy_restore_trouble(const struct policy_input *input, const struct policy_node *node);
 
 /* ---- promotion.c ---- */
 
@@ -184,7 +184,7 @@ void policy_sync_after_promotion(const struct policy_input *input, struct sync_s
 /* The position that its promotion counted on, if its server has not applied all of that; NULL: no such thing.
  */
 const char *policy_shortfall(const struct policy_node *node);
-/* Its server has a shortfall, may have skipped a transaction, has a policy_restore_obstacle, or is on a
+/* Its server has a shortfall, may have skipped a transaction, has a policy_restore_trouble, or is on a
  * timeline that no agent began: it may lack acknowledged writes, and its position stands for nobody. If so,
  * `why` gets what was seen. */
 bool policy_is_suspect(const struct policy_input *input, const struct policy_node *node, char *why,

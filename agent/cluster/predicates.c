@@ -200,7 +200,7 @@ const Mha__DbObservation *policy_eligible_replica(const struct policy_input *inp
         !db->applying || db->filtered || policy_disk_trouble(db) || !(db->acknowledging || db->standing_by) ||
         db->source_epoch != input->state->primary.epoch || db->incarnation == 0 ||
         policy_gtid_resets_differ(input, db) || policy_has_skipped(input, db) ||
-        policy_restore_obstacle(input, node) || policy_doubt(input, node))
+        policy_restore_trouble(input, node) || policy_doubt(input, node))
         return NULL;
     return db;
 }
@@ -449,7 +449,7 @@ uint64_t policy_kept_in_place(const struct policy_node *node)
 
 /* Every node of the new history began as a copy of its open primary, and so has at least that epoch's record.
  * Positions cannot tell: the new history may reuse the numbers of the old one. */
-const char *policy_restore_obstacle(const struct policy_input *input, const struct policy_node *node)
+const char *policy_restore_trouble(const struct policy_input *input, const struct policy_node *node)
 {
     const struct cluster_state *state = input->state;
     const Mha__DbObservation *db = policy_fresh_db(input, node);

@@ -16,7 +16,7 @@ static bool is_primary(const struct policy_input *input)
 }
 
 /* What needs no measuring. Static text; NULL: nothing. */
-static const char *obstacle_of(const struct policy_input *input)
+static const char *why_unfit(const struct policy_input *input)
 {
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, input->self->id);
     const Mha__DbObservation *db = input->db;
@@ -32,8 +32,8 @@ static const char *obstacle_of(const struct policy_input *input)
         return cluster_exclusion_maintained(exclusion) ? "it is in maintenance" : "it is drained";
     if (exclusion || input->rebuilding || input->rebuild_unfinished)
         return "it is being rebuilt";
-    if (policy_restore_obstacle(input, input->self))
-        return policy_restore_obstacle(input, input->self);
+    if (policy_restore_trouble(input, input->self))
+        return policy_restore_trouble(input, input->self);
     if (!is_primary(input) && policy_doubt(input, input->self))
         return DOUBT_HEALTH;
     if (!db || db->state == MHA__DB_STATE__DB_UNKNOWN)
@@ -88,11 +88,11 @@ static void drop_oldest_mark(struct reader_fitness *fitness)
     memmove(&fitness->marks[0], &fitness->marks[1], fitness->mark_count * sizeof fitness->marks[0]);
 }
 
-static void take_mark(struct reader_fitness *fitness, const Mha__DbObservation *primary, uint64_t most_us,
+static void take_mark(struct reader_fitness *fitness, const Mha__DbObservation *primary, uint64_t max_us,
                       uint64_t now_us)
 {
     if (fitness->mark_count &&
-        now_us < fitness->marks[fitness->mark_count - 1].at_us + most_us / (READERS_MARKS - 1))
+        now_us < fitness->marks[fitness->mark_count - 1].at_us + max_us / (READERS_MARKS - 1))
         return;
     if (fitness->mark_count == READERS_MARKS) /* the next is older than the bound, too */
         drop_oldest_mark(fitness);
@@ -100,7 +100,7 @@ static void take_mark(struct reader_fitness *fitness, const Mha__DbObservation *
     fitness->mark_count += position_parse(primary->executed, &fitness->marks[fitness->mark_count].end);
 }
 
-static void compare_marks(struct reader_fitness *fitness, const struct policy_input *input, uint64_t most_us)
+static void compare_marks(struct reader_fitness *fitness, const struct policy_input *input, uint64_t max_us)
 {
     const Mha__DbObservation *db = own_server(input);
     struct position applied;
@@ -109,15 +109,15 @@ static void compare_marks(struct reader_fitness *fitness, const struct policy_in
         return;
     fitness->compared_us = db->observed_us;
     while (fitness->mark_count && position_contains(&applied, &fitness->marks[0].end)) {
-        if (is_replicating(input) && db->observed_us < fitness->marks[0].at_us + most_us / 2)
+        if (is_replicating(input) && db->observed_us < fitness->marks[0].at_us + max_us / 2)
             fitness->current = true;
         drop_oldest_mark(fitness);
     }
-    if (fitness->mark_count && db->observed_us > fitness->marks[0].at_us + most_us)
+    if (fitness->mark_count && db->observed_us > fitness->marks[0].at_us + max_us)
         fitness->current = false;
 }
 
-static void measure_lag(struct reader_fitness *fitness, const struct policy_input *input, uint64_t most_us)
+static void measure_lag(struct reader_fitness *fitness, const struct policy_input *input, uint64_t max_us)
 {
     const Mha__DbObservation *primary = serving_primary(input), *db = own_server(input);
 
@@ -130,21 +130,21 @@ static void measure_lag(struct reader_fitness *fitness, const struct policy_inpu
         fitness->current |= primary != NULL;
     } else if (input->settings.kind->galera) { /* GTIDs differ between its nodes */
         if (db)
-            fitness->current = db->lag_ms * 1000 <= (fitness->current ? most_us : most_us / 2);
+            fitness->current = db->lag_ms * 1000 <= (fitness->current ? max_us : max_us / 2);
     } else if (primary) {
-        take_mark(fitness, primary, most_us, input->now_us);
-        compare_marks(fitness, input, most_us);
+        take_mark(fitness, primary, max_us, input->now_us);
+        compare_marks(fitness, input, max_us);
     }
     if (!primary || is_primary(input) || is_replicating(input))
         fitness->astray_us = 0;
     else if (!fitness->astray_us)
         fitness->astray_us = input->now_us;
-    else if (input->now_us > fitness->astray_us + most_us)
+    else if (input->now_us > fitness->astray_us + max_us)
         fitness->current = false;
 }
 
 static const char *why_not_current(const struct reader_fitness *fitness, const struct policy_input *input,
-                                   uint64_t most_us)
+                                   uint64_t max_us)
 {
     if (!own_server(input))
         return "its server cannot be observed";
@@ -153,7 +153,7 @@ static const char *why_not_current(const struct reader_fitness *fitness, const s
     if (!is_replicating(input))
         return "it does not replicate from the primary";
     if (input->settings.kind->galera ||
-        (fitness->mark_count && fitness->compared_us > fitness->marks[0].at_us + most_us / 2))
+        (fitness->mark_count && fitness->compared_us > fitness->marks[0].at_us + max_us / 2))
         return "it lags too far for reader_lag_most_ms";
     return "it has not been seen to catch up yet";
 }
@@ -162,25 +162,25 @@ void readers_judge(struct reader_fitness *fitness, const struct reader_facts *fa
                    const struct policy_input *input, bool leased)
 {
     const struct policy_node *leader = policy_find_node(input, input->raft->leader);
-    const char *obstacle = obstacle_of(input);
+    const char *why_not = why_unfit(input);
 
     /* One that was cut off cannot know what it has missed. A live lease says that it was not for long. */
     if (!leased && input->now_us > fitness->in_touch_us + facts->lag_most_us)
         fitness->current = false;
     if (leader && policy_node_reachable(input, leader))
         fitness->in_touch_us = input->now_us;
-    if (obstacle) {
+    if (why_not) {
         fitness->current = false;
         fitness->mark_count = 0;
     } else {
         measure_lag(fitness, input, facts->lag_most_us);
         if (is_primary(input) && !facts->fall_back)
-            obstacle = "it is the primary, and readers_fall_back is off";
+            why_not = "it is the primary, and readers_fall_back is off";
         else if (!fitness->current)
-            obstacle = why_not_current(fitness, input, facts->lag_most_us);
+            why_not = why_not_current(fitness, input, facts->lag_most_us);
     }
-    fitness->obstacle = obstacle ? obstacle : "";
-    if (obstacle || is_primary(input) || !is_replicating(input))
+    fitness->why_not = why_not ? why_not : "";
+    if (why_not || is_primary(input) || !is_replicating(input))
         fitness->steady_us = 0;
     else if (!fitness->steady_us)
         fitness->steady_us = input->now_us;

@@ -6,7 +6,7 @@
 /* After an address could not be taken, others get their turn for so many E. If one of them holds it, it is taken
  * from there for another try only after the second time, which doubles with each failure. */
 #define TRY_AGAIN_ELECTIONS 2
-#define DOUBT_ELECTIONS 20
+#define TAKE_BACK_ELECTIONS 20
 #define DOUBLINGS_MAX 7
 
 static bool failed_within(const struct reader_lease *lease, uint64_t now_us, uint64_t length_us)
@@ -46,7 +46,7 @@ static void report_claim(struct readers *readers, const struct reader_fact *fact
     mha__reader_claim__init(claim);
     claim->address = fact->vip->address;
     claim->able = is_able(lease, fact, now_us, election_us);
-    claim->failed = failed_within(lease, now_us, (DOUBT_ELECTIONS * election_us << lease->failures) / 2);
+    claim->failed = failed_within(lease, now_us, (TAKE_BACK_ELECTIONS * election_us << lease->failures) / 2);
     claim->leased = lease->until_us > now_us;
     /* vipd may yet read a lease from the socket of an earlier agent, whatever it has confirmed to this one. */
     if (readers->inherited_us && now_us >= readers->inherited_us && is_gone(lease, fact, now_us))
@@ -81,7 +81,7 @@ Mha__ReaderReport *readers_report(struct readers *readers, const struct reader_f
     report->stamp_us = now_us;
     report->leader = raft->leader;
     report->election_us = election_us;
-    report->obstacle = (char *)(fitness->obstacle ? fitness->obstacle : "its agent has just started");
+    report->obstacle = (char *)(fitness->why_not ? fitness->why_not : "its agent has just started");
     report->steady =
         fitness->steady_us && now_us >= fitness->steady_us + READERS_STEADY_ELECTIONS * election_us;
     report->claims = readers->claim_pointers;
@@ -175,7 +175,7 @@ static void follow_grant(struct readers *readers, const struct reader_facts *fac
         lease->failed_us = now_us;
         lease->failures += lease->failures <= DOUBLINGS_MAX;
         give_up_lease(lease, now_us);
-    } else if (readers->fitness.obstacle[0] || (grant && !grant->length_us) ||
+    } else if (readers->fitness.why_not[0] || (grant && !grant->length_us) ||
                (!lease->until_us && !is_able(lease, fact, now_us, input->settings.election_us))) {
         give_up_lease(lease, now_us);
     } else if (grant) {
@@ -190,7 +190,7 @@ void readers_decide(struct readers *readers, const struct reader_facts *facts,
                     const struct policy_input *input)
 {
     uint64_t election_us = input->settings.election_us, now_us = input->now_us;
-    bool was_fit = readers->fitness.obstacle && !readers->fitness.obstacle[0], leased = false;
+    bool was_fit = readers->fitness.why_not && !readers->fitness.why_not[0], leased = false;
 
     readers->news = false;
     if (!facts->count)
@@ -205,7 +205,7 @@ void readers_decide(struct readers *readers, const struct reader_facts *facts,
         leased = leased || readers->leases[i].until_us > now_us;
     }
     readers_judge(&readers->fitness, facts, input, leased);
-    readers->news = was_fit != !readers->fitness.obstacle[0];
+    readers->news = was_fit != !readers->fitness.why_not[0];
     /* A leader hears its own report like any other, and then its own grants. */
     readers_report(readers, facts, input->raft, election_us, now_us);
     readers_grant(readers, facts, input);

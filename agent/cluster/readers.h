@@ -53,7 +53,7 @@ struct reader_fitness {
         uint64_t at_us;
         struct position end;
     } marks[READERS_MARKS]; /* the oldest first */
-    const char *obstacle;   /* static text; "": it is fit; NULL: not judged yet */
+    const char *why_not;    /* static text; "": it is fit; NULL: not judged yet */
 };
 
 struct reader_lease {

@@ -81,7 +81,7 @@ enum policy_need policy_needs_rebuild(const struct policy_input *input, const st
         cluster_sync_find(&input->state->sync, node->id) || policy_is_being_restored(input, node) ||
         policy_kept_in_place(node))
         return NEED_NONE;
-    if (policy_restore_obstacle(input, node) && !(db && db->open))
+    if (policy_restore_trouble(input, node) && !(db && db->open))
         return NEED_ABANDONED;
     if (node->report->rebuild_unfinished)
         return NEED_UNFINISHED;
@@ -118,7 +118,7 @@ static bool follows_primary(const struct policy_input *input, const struct polic
            db->receiving && db->applying && db->source_epoch == input->state->primary.epoch &&
            !policy_has_trouble(db) && db->lag_ms <= DONOR_LAG_MS && !policy_other_history(input, db) &&
            !policy_gtid_resets_differ(input, db) && !policy_has_skipped(input, db) &&
-           !cluster_exclusion_find(input->state, node->id) && !policy_restore_obstacle(input, node) &&
+           !cluster_exclusion_find(input->state, node->id) && !policy_restore_trouble(input, node) &&
            !policy_doubt(input, node);
 }
 
@@ -239,7 +239,7 @@ void policy_rebuild_reason(const struct policy_input *input, char *text, size_t 
         reason = "an operator asked for it";
     else if (input->rebuild_unfinished)
         reason = reason_of(NEED_UNFINISHED, db);
-    else if (db && db->trouble[0] && !is_empty(db) && !policy_restore_obstacle(input, input->self))
+    else if (db && db->trouble[0] && !is_empty(db) && !policy_restore_trouble(input, input->self))
         reason = db->trouble;
     snprintf(text, size, "%s", reason);
 }

@@ -180,7 +180,7 @@ bool policy_keep_restored(const struct policy_input *input, struct policy_output
         policy_shut(input, output, "it is being restored");
     else if (db && db->source[0])
         policy_freeze(input, output);
-    policy_set_reason(output, "%s", policy_restore_obstacle(input, input->self));
+    policy_set_reason(output, "%s", policy_restore_trouble(input, input->self));
     return true;
 }
 

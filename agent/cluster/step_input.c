@@ -14,9 +14,9 @@ static const Mha__DbObservation *own_observation(const struct step_facts *facts,
                                                  const struct policy_settings *settings)
 {
     const Mha__DbObservation *db = facts->has_worker ? facts->db : NULL;
-    uint64_t most_us = settings->probe_timeout_us * 2;
+    uint64_t max_us = settings->probe_timeout_us * 2;
 
-    if (!db || (facts->now_us > db->observed_us && facts->now_us - db->observed_us > most_us))
+    if (!db || (facts->now_us > db->observed_us && facts->now_us - db->observed_us > max_us))
         return NULL;
     return db;
 }

@@ -33,8 +33,8 @@ struct node_health policy_node_health(const struct policy_input *input, const st
         return health_of(HEALTH_NO_REPORT);
     if (node->report && node->report->durability_available != input->settings.durability_available)
         return health_of(HEALTH_DURABILITY_DIFFERS);
-    if (policy_restore_obstacle(input, node))
-        return health_with_text(HEALTH_RESTORE, policy_restore_obstacle(input, node));
+    if (policy_restore_trouble(input, node))
+        return health_with_text(HEALTH_RESTORE, policy_restore_trouble(input, node));
     switch (db->state) {
     case MHA__DB_STATE__DB_DOWN:
         return health_of(policy_maintenance(input->state, node->id) ? HEALTH_MAINTENANCE

@@ -303,7 +303,7 @@ static bool is_lost(const struct policy_input *input, const struct policy_node *
     const Mha__DbObservation *db = node ? policy_fresh_db(input, node) : NULL;
 
     return !db || db->state != MHA__DB_STATE__DB_UP || cluster_exclusion_find(input->state, node->id) ||
-           policy_restore_obstacle(input, node) || policy_doubt(input, node);
+           policy_restore_trouble(input, node) || policy_doubt(input, node);
 }
 
 static bool lags_behind(const struct policy_tracker *tracker, const struct policy_input *input,

@@ -50,8 +50,8 @@ bool takeover_time_is_being_measured(const struct policy_input *input, const str
 }
 
 /* Of one successor. The primary's troubles come first, because they can cause an overrun. */
-static void describe_doubt(const struct policy_input *input, const struct policy_node *node,
-                           const Mha__DbObservation *db, uint64_t asked_us, char *text, size_t size)
+static void describe_uncertainty(const struct policy_input *input, const struct policy_node *node,
+                                 const Mha__DbObservation *db, uint64_t asked_us, char *text, size_t size)
 {
     const Mha__DbObservation *source = open_source(input);
 
@@ -86,13 +86,14 @@ void takeover_time_predict(const struct policy_input *input, const bool *success
         if (!successor[i])
             continue;
         if (!db || (!db->drained && !db->drain_ms)) { /* an older agent, or a server that does not tell */
-            out->doubt[0] = '\0';
+            out->why_uncertain[0] = '\0';
             return;
         }
         if (db->drain_ms > longest_ms)
             longest_ms = db->drain_ms;
-        if (!out->doubt[0])
-            describe_doubt(input, &input->nodes[i], db, asked_us, out->doubt, sizeof out->doubt);
+        if (!out->why_uncertain[0])
+            describe_uncertainty(input, &input->nodes[i], db, asked_us, out->why_uncertain,
+                                 sizeof out->why_uncertain);
     }
     out->ms = longest_ms + PROMOTION_MS;
 }

@@ -6,8 +6,8 @@
 #include "agent/cluster/policy.h"
 
 struct takeover_time {
-    uint64_t ms;     /* 0: not known */
-    char doubt[512]; /* why it may be far off; "": no reason was seen */
+    uint64_t ms;             /* 0: not known */
+    char why_uncertain[512]; /* why it may be far off; "": no reason was seen */
 };
 
 /* `successor` is as the input's nodes, and true for at least one. `asked_us`: the replicas were asked for a new

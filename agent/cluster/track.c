@@ -28,8 +28,8 @@ static const char *member_trouble(const struct policy_input *input, const struct
     if (exclusion)
         return exclusion->kind == MHA__ASIDE_KIND__ASIDE_DRAIN ? "an operator drains it"
                                                                : "its database is to be rebuilt";
-    if (policy_restore_obstacle(input, node))
-        return policy_restore_obstacle(input, node);
+    if (policy_restore_trouble(input, node))
+        return policy_restore_trouble(input, node);
     if (!policy_node_reachable(input, node) || (!db && node->reported_us))
         return "its agent is unreachable";
     if (policy_is_leaving(node) && input->db &&

@@ -18,8 +18,8 @@ struct assessment {
     unsigned voters, heard, successors;
     bool successor[POLICY_NODES_MAX];
     char fault[POLICY_NODES_MAX][HEALTH_TEXT_BYTES / 2]; /* "": none that counts */
-    bool endangers[POLICY_NODES_MAX];       /* the fault may cost a takeover, and not only a rebuild */
-    const char *obstacle[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
+    bool endangers[POLICY_NODES_MAX];      /* the fault may cost a takeover, and not only a rebuild */
+    const char *why_not[POLICY_NODES_MAX]; /* why it could not take over; NULL: it could, or need not */
 };
 
 __attribute__((format(printf, 3, 4))) static void append_on_one_line(char *text, size_t size,
@@ -43,7 +43,7 @@ bool verdict_takes_part(const struct policy_input *input, const struct policy_no
     const Mha__DbObservation *db = policy_fresh_db(input, node);
 
     if (!policy_node_reachable(input, node) || node->learner ||
-        cluster_exclusion_find(input->state, node->id) || policy_restore_obstacle(input, node))
+        cluster_exclusion_find(input->state, node->id) || policy_restore_trouble(input, node))
         return false;
     return node->arbiter || (db && db->state != MHA__DB_STATE__DB_UNKNOWN && !policy_dead(db));
 }
@@ -61,7 +61,7 @@ bool verdict_counts(const struct policy_input *input, const struct policy_node *
            verdict_takes_part(input, node);
 }
 
-static const char *failing_of(const struct policy_input *input, const struct policy_node *node)
+static const char *failing_operation_of(const struct policy_input *input, const struct policy_node *node)
 {
     return node->report && policy_node_reachable(input, node) ? node->report->failing : "";
 }
@@ -70,7 +70,7 @@ static const char *failing_of(const struct policy_input *input, const struct pol
 static bool describe_fault(const struct policy_input *input, const struct verdict_findings *findings,
                            const struct policy_node *node, char *text, size_t size)
 {
-    bool failing = failing_of(input, node)[0] && verdict_takes_part(input, node);
+    bool failing = failing_operation_of(input, node)[0] && verdict_takes_part(input, node);
     const Mha__Finding *first = NULL;
     unsigned count = failing;
 
@@ -83,7 +83,7 @@ static bool describe_fault(const struct policy_input *input, const struct verdic
             first = finding;
     }
     if (failing)
-        append_on_one_line(text, size, "%.400s", failing_of(input, node));
+        append_on_one_line(text, size, "%.400s", failing_operation_of(input, node));
     else if (first)
         append_on_one_line(text, size, "%.64s: %.400s", first->subject, first->problem);
     if (count > 1)
@@ -140,14 +140,14 @@ static struct node_health judge_health(const struct policy_input *input, const s
                                        const char *fault, bool endangers)
 {
     struct node_health seen = policy_mode(input)->node_health(input, node), all = {.cause = HEALTH_OK};
-    const char *failing = failing_of(input, node);
-    char suspicion[POLICY_WHY_BYTES], vip[HEALTH_TEXT_BYTES] = "";
+    const char *failing = failing_operation_of(input, node);
+    char why_suspect[POLICY_WHY_BYTES], vip[HEALTH_TEXT_BYTES] = "";
 
     seen.text[500] = '\0'; /* to leave room for a fault */
     if (health_level_of(seen.cause) > HEALTH_LEVEL_NOTE)
         add_cause(&all, seen.cause, seen.text);
-    else if (policy_is_suspect(input, node, suspicion, sizeof suspicion))
-        add_cause(&all, HEALTH_DATA_SUSPECT, suspicion);
+    else if (policy_is_suspect(input, node, why_suspect, sizeof why_suspect))
+        add_cause(&all, HEALTH_DATA_SUSPECT, why_suspect);
     else if (policy_doubt(input, node))
         add_cause(&all, HEALTH_DATA_IN_DOUBT, DOUBT_HEALTH);
     add_cause(&all, failing[0] ? HEALTH_FAILING : HEALTH_FATAL_FINDING, endangers ? fault : failing);
@@ -175,8 +175,8 @@ static bool is_unsound(const Mha__DbObservation *db)
             db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_ACCOUNT_REFUSED);
 }
 
-static const char *obstacle_of(const struct policy_input *input, const struct policy_node *node,
-                               const struct node_health *health)
+static const char *why_no_successor(const struct policy_input *input, const struct policy_node *node,
+                                    const struct node_health *health)
 {
     if (health_level_of(health->cause) > HEALTH_LEVEL_NOTE)
         return health->text;
@@ -306,7 +306,7 @@ static struct outcome outcome_without(const struct assessment *all, const struct
 static void append_causes(const struct assessment *all, char *text, size_t size)
 {
     for (unsigned i = 0; i < all->input->node_count; i++) {
-        const char *cause = all->fault[i][0] ? all->fault[i] : all->successors ? NULL : all->obstacle[i];
+        const char *cause = all->fault[i][0] ? all->fault[i] : all->successors ? NULL : all->why_not[i];
         if (cause)
             append_on_one_line(text, size, "; %s: %s", all->input->nodes[i].name, cause);
     }
@@ -316,8 +316,8 @@ static void describe_outage(const struct takeover_time *takeover, char *text, si
 {
     append_on_one_line(text, size, "; writes stop for about %.*f s", takeover->ms < 9950,
                        (double)takeover->ms / 1000);
-    if (takeover->doubt[0])
-        append_on_one_line(text, size, " (uncertain: %s)", takeover->doubt);
+    if (takeover->why_uncertain[0])
+        append_on_one_line(text, size, " (uncertain: %s)", takeover->why_uncertain);
 }
 
 /* The causes are given once: in the line of the primary, or of this node while the primary is not heard. */
@@ -397,8 +397,8 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
         }
         if (node == all.primary || node->arbiter)
             continue;
-        all.obstacle[i] = obstacle_of(input, node, &out->health[i]);
-        all.successor[i] = !all.obstacle[i];
+        all.why_not[i] = why_no_successor(input, node, &out->health[i]);
+        all.successor[i] = !all.why_not[i];
         all.successors += all.successor[i];
     }
     if (input->cannot_apply) {

@@ -156,8 +156,8 @@ bool policy_is_suspect(const struct policy_input *input, const struct policy_nod
 
     if (!db || db->state != MHA__DB_STATE__DB_UP)
         return false;
-    if (policy_restore_obstacle(input, node)) {
-        snprintf(why, why_size, "%s", policy_restore_obstacle(input, node));
+    if (policy_restore_trouble(input, node)) {
+        snprintf(why, why_size, "%s", policy_restore_trouble(input, node));
         return true;
     }
     if (policy_shortfall(node)) {

@@ -87,7 +87,7 @@ enum galera_data galera_data_of(const struct policy_input *input, const struct p
     const struct galera_fork *fork = galera_fork_of(input, node);
     bool begins_history = !record->uuid[0] && node->id == record->keeper;
 
-    if (!begins_history && (policy_restore_obstacle(input, node) ||
+    if (!begins_history && (policy_restore_trouble(input, node) ||
                             (state->uuid[0] && strcmp(state->uuid, record->abandoned_uuid) == 0)))
         return GALERA_DATA_ABANDONED;
     if (state->unreadable)

@@ -393,7 +393,7 @@ static const char *reason_to_stop(const struct policy_galera *since, const struc
      * before it was recorded, has no epoch record. */
     if (input->state->restored_epoch && own->primary && own->uuid[0] && record->uuid[0] &&
         strcmp(own->uuid, record->uuid) != 0 &&
-        (input->db->written_epoch ? policy_restore_obstacle(input, input->self) != NULL
+        (input->db->written_epoch ? policy_restore_trouble(input, input->self) != NULL
                                   : own->cluster_size == 1))
         return "it is in a history that a restore has ended";
     return NULL;

@@ -6,16 +6,17 @@
 #include "backup/repository/gaps.h"
 #include "common/base/log.h"
 
-static bool look_for_obstacle(void *context, const struct log_entry *entry)
+static bool look_for_gap(void *context, const struct log_entry *entry)
 {
     struct gap *gap = context;
 
-    if (!entry->obstacle)
+    if (!entry->why_no_replay)
         return true;
     if (!gap->cause[0]) {
         gap->before = *entry->before;
         gap->time_us = entry->time_us;
-        snprintf(gap->cause, sizeof gap->cause, "%s cannot be replayed, as %s", entry->id, entry->obstacle);
+        snprintf(gap->cause, sizeof gap->cause, "%s cannot be replayed, as %s", entry->id,
+                 entry->why_no_replay);
     }
     if (!gap->first[0])
         snprintf(gap->first, sizeof gap->first, "%s", entry->id);
@@ -73,7 +74,7 @@ enum error_code annotate(struct annotator *annotator, struct repository *reposit
         return ERR_OK;
     if (!annotator->knows_series && piece->number > 1)
         TRY(look_for_upgrade(repository, piece, &gap, err));
-    TRY(log->scan(head, piece->plain, false, look_for_obstacle, &gap, err));
+    TRY(log->scan(head, piece->plain, false, look_for_gap, &gap, err));
     if (gap.version[0] || (gap.last[0] && strcmp(gap.last, annotator->last) != 0)) {
         TRY(gaps_put(repository, piece->line, piece->number, &gap, err));
         log_warning("line %u has a gap until the next copy: %s", piece->line.number, gap.cause);

@@ -225,7 +225,7 @@ enum error_code copier_run(struct command *command, struct error *err)
     return code;
 }
 
-void copier_supervise(struct worker *worker, const struct status_view *view, uint64_t epoch)
+void copier_supervise(struct backup_worker *worker, const struct status_view *view, uint64_t epoch)
 {
     const char *why = next_why_give_way(view, epoch);
 

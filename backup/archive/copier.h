@@ -14,6 +14,6 @@
 command_run copier_run;
 /* In the parent, at each status: cancels a copy that is in the cluster's way. `epoch`: next_own_epoch when it
  * began. */
-void copier_supervise(struct worker *worker, const struct status_view *view, uint64_t epoch);
+void copier_supervise(struct backup_worker *worker, const struct status_view *view, uint64_t epoch);
 
 #endif

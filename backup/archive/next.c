@@ -301,19 +301,19 @@ static bool can_work(const struct next *next, const Mha__StatusReply *status, co
            strcmp(node->backup->identity, next->settings->identity) == 0;
 }
 
-static bool has_failed(const struct next *next, const Mha__BackupState *backup, enum job job)
+static bool has_failed(const struct next *next, const Mha__BackupState *backup, enum duty duty)
 {
-    if (job == JOB_COPY)
+    if (duty == DUTY_COPY)
         return backup->copy_error[0];
     /* Every host repeats the repository's verdict. */
     return backup->verify_error[0] && strcmp(backup->verify_error, next->survey.failure) != 0;
 }
 
 /* The first replica by name that has not failed at it; without one, those that have, and the primary. */
-static bool has_turn(const struct next *next, const struct status_view *view, enum job job)
+static bool has_turn(const struct next *next, const struct status_view *view, enum duty duty)
 {
     const Mha__NodeStatus *self = status_view_self(view);
-    const struct job_state *state = &next->jobs[job];
+    const struct duty_state *state = &next->duties[duty];
     uint64_t waited_us = view->now_us - state->wanted_us;
 
     for (size_t i = 0; i < view->status->n_nodes; i++) {
@@ -324,7 +324,7 @@ static bool has_turn(const struct next *next, const struct status_view *view, en
         if (node->backup->phase[0])
             return false;
         if (waited_us < STAND_IN_US && can_work(next, view->status, node) &&
-            !has_failed(next, node->backup, job) &&
+            !has_failed(next, node->backup, duty) &&
             (next->epoch || state->failures || strcmp(node->name, self->name) < 0))
             return false;
     }
@@ -333,19 +333,19 @@ static bool has_turn(const struct next *next, const struct status_view *view, en
     /* A copy can hold up commits, so replicas get time to return after a failover, or to be set up. */
     return waited_us >= (any_follows(view->status) ? SECONDS(MIN(60, 10 * next->settings->interval_s))
                                                    : REATTACH_US) &&
-           (job != JOB_COPY || lacks_copy(&next->survey) || next->survey.copied_us < next->overdue_us ||
+           (duty != DUTY_COPY || lacks_copy(&next->survey) || next->survey.copied_us < next->overdue_us ||
             is_only_database(view->status));
 }
 
 /* ---- the jobs ---- */
 
-static void forget_failures(struct job_state *state)
+static void forget_failures(struct duty_state *state)
 {
     state->failures = 0;
     state->error[0] = '\0';
 }
 
-static void set_wanted(struct job_state *state, bool wanted, uint64_t now_us)
+static void set_wanted(struct duty_state *state, bool wanted, uint64_t now_us)
 {
     if (!wanted)
         state->wanted_us = 0;
@@ -373,24 +373,24 @@ static uint64_t digest_reports(const Mha__StatusReply *status)
 
 void next_observe(struct next *next, const struct status_view *view)
 {
-    struct job_state *jobs = next->jobs;
+    struct duty_state *duties = next->duties;
     uint64_t epoch = next_own_epoch(view), reports = digest_reports(view->status);
 
     if (epoch != next->epoch) {
         next->epoch = epoch;
         next->epoch_us = view->now_us;
-        forget_failures(&jobs[JOB_ARCHIVE]);
-        forget_failures(&jobs[JOB_PRUNE]);
-        jobs[JOB_ARCHIVE].prompted = jobs[JOB_PRUNE].prompted = true;
-        jobs[JOB_COPY].wanted_us = jobs[JOB_VERIFY].wanted_us = 0;
+        forget_failures(&duties[DUTY_ARCHIVE]);
+        forget_failures(&duties[DUTY_PRUNE]);
+        duties[DUTY_ARCHIVE].prompted = duties[DUTY_PRUNE].prompted = true;
+        duties[DUTY_COPY].wanted_us = duties[DUTY_VERIFY].wanted_us = 0;
     }
     if (reports != next->reports) {
         next->reports = reports;
-        jobs[JOB_SURVEY].prompted = true;
-        jobs[JOB_COPY].wanted_us = jobs[JOB_VERIFY].wanted_us = 0;
+        duties[DUTY_SURVEY].prompted = true;
+        duties[DUTY_COPY].wanted_us = duties[DUTY_VERIFY].wanted_us = 0;
     }
-    set_wanted(&jobs[JOB_COPY], wants_copy(next, view), view->now_us);
-    set_wanted(&jobs[JOB_VERIFY], wants_verification(next, view->wall_us), view->now_us);
+    set_wanted(&duties[DUTY_COPY], wants_copy(next, view), view->now_us);
+    set_wanted(&duties[DUTY_VERIFY], wants_verification(next, view->wall_us), view->now_us);
 }
 
 void next_surveyed(struct next *next, const struct survey *survey)
@@ -399,23 +399,23 @@ void next_surveyed(struct next *next, const struct survey *survey)
 
     /* Another host's success ends our failure too, and a recorded verdict replaces it. */
     if (new_line || survey->copied_us > next->survey.copied_us) {
-        forget_failures(&next->jobs[JOB_COPY]);
-        next->jobs[JOB_COPY].wanted_us = 0;
-        next->jobs[JOB_PRUNE].prompted = true;
+        forget_failures(&next->duties[DUTY_COPY]);
+        next->duties[DUTY_COPY].wanted_us = 0;
+        next->duties[DUTY_PRUNE].prompted = true;
     }
     if (new_line || survey->verified_us > next->survey.verified_us ||
         survey->damaged_us > next->survey.damaged_us)
-        forget_failures(&next->jobs[JOB_VERIFY]);
+        forget_failures(&next->duties[DUTY_VERIFY]);
     next->survey = *survey;
 }
 
-static bool may_retry(const struct job_state *state, uint64_t now_us, uint64_t first_us, uint64_t most_us)
+static bool may_retry(const struct duty_state *state, uint64_t now_us, uint64_t first_us, uint64_t max_us)
 {
     return !state->failures ||
-           now_us >= state->ended_us + MIN(first_us << MIN(state->failures - 1, 16), most_us);
+           now_us >= state->ended_us + MIN(first_us << MIN(state->failures - 1, 16), max_us);
 }
 
-static bool is_time(const struct job_state *state, uint64_t now_us, uint64_t period_us)
+static bool is_time(const struct duty_state *state, uint64_t now_us, uint64_t period_us)
 {
     return state->prompted || state->failures || now_us >= state->began_us + period_us;
 }
@@ -428,55 +428,56 @@ static uint64_t archive_period_us(const Mha__StatusReply *status, uint64_t inter
     return holds_only_copy(status) ? SECONDS(1) : interval_us;
 }
 
-bool next_is_due(const struct next *next, const struct status_view *view, enum job job)
+bool next_is_due(const struct next *next, const struct status_view *view, enum duty duty)
 {
-    const struct job_state *state = &next->jobs[job], *survey = &next->jobs[JOB_SURVEY];
+    const struct duty_state *state = &next->duties[duty], *survey = &next->duties[DUTY_SURVEY];
     uint64_t now_us = view->now_us, interval_us = SECONDS(next->settings->interval_s);
 
     if (state->running)
         return false;
     if (next->stop_us)
-        return job == JOB_ARCHIVE && next->epoch && (state->prompted || now_us >= next->stop_us + SETTLE_US);
-    if (job == JOB_SURVEY)
+        return duty == DUTY_ARCHIVE && next->epoch &&
+               (state->prompted || now_us >= next->stop_us + SETTLE_US);
+    if (duty == DUTY_SURVEY)
         return state->prompted || (is_time(state, now_us, next_survey_period_us(next->settings)) &&
                                    may_retry(state, now_us, SECONDS(1), MIN(3 * interval_us, SECONDS(30))));
-    if (job == JOB_ARCHIVE && next->epoch && is_closing(view))
+    if (duty == DUTY_ARCHIVE && next->epoch && is_closing(view))
         return state->prompted || now_us >= state->began_us + HURRY_US;
-    if (job == JOB_ARCHIVE)
+    if (duty == DUTY_ARCHIVE)
         return next->epoch && may_retry(state, now_us, SECONDS(1) / 2, MIN(interval_us, SECONDS(10))) &&
                is_time(state, now_us, archive_period_us(view->status, interval_us));
 
     if (survey->running || survey->prompted || survey->failures || !status_view_is_fresh(view) ||
         !status_view_self(view) || !may_retry(state, now_us, MIN(2 * interval_us, SECONDS(20)), HOURS(1)))
         return false;
-    if (job == JOB_PRUNE) /* if this is a clone, the original gets time to object */
+    if (duty == DUTY_PRUNE) /* if this is a clone, the original gets time to object */
         return next->epoch && next->survey.line && !next->survey.contested &&
                now_us >= next->epoch_us + 3 * next_survey_period_us(next->settings) &&
                is_time(state, now_us, HOURS(24));
-    if (!state->wanted_us || next->jobs[JOB_COPY].running || next->jobs[JOB_VERIFY].running ||
+    if (!state->wanted_us || next->duties[DUTY_COPY].running || next->duties[DUTY_VERIFY].running ||
         next->copying_by_hand)
         return false;
-    if (job == JOB_COPY &&
+    if (duty == DUTY_COPY &&
         (next_why_no_copy(view) || status_primary(view->status)->backup->line != next->survey.line))
         return false;
-    return has_turn(next, view, job);
+    return has_turn(next, view, duty);
 }
 
-void next_began(struct next *next, enum job job, uint64_t now_us)
+void next_began(struct next *next, enum duty duty, uint64_t now_us)
 {
-    next->jobs[job].running = true;
-    next->jobs[job].prompted = false;
-    next->jobs[job].began_us = now_us;
+    next->duties[duty].running = true;
+    next->duties[duty].prompted = false;
+    next->duties[duty].began_us = now_us;
 }
 
-void next_ended(struct next *next, enum job job, const char *error, uint64_t now_us)
+void next_ended(struct next *next, enum duty duty, const char *error, uint64_t now_us)
 {
-    struct job_state *state = &next->jobs[job];
+    struct duty_state *state = &next->duties[duty];
 
     state->running = false;
     state->ended_us = now_us;
-    if (job == JOB_COPY || job == JOB_VERIFY)
-        next->jobs[JOB_SURVEY].prompted = true;
+    if (duty == DUTY_COPY || duty == DUTY_VERIFY)
+        next->duties[DUTY_SURVEY].prompted = true;
     if (!error)
         return;
     state->failures = error[0] ? state->failures + 1 : 0;
@@ -490,7 +491,7 @@ bool next_covers_stop(const struct next *next, const struct status_view *view, u
 
 bool next_delays_stop(const struct next *next, const struct status_view *view, uint64_t archived_us)
 {
-    const struct job_state *state = &next->jobs[JOB_ARCHIVE];
+    const struct duty_state *state = &next->duties[DUTY_ARCHIVE];
     const Mha__NodeStatus *primary;
 
     if (view->now_us >= next->stop_us + STOP_US || !status_view_self(view) || !status_view_is_fresh(view))
@@ -506,9 +507,9 @@ bool next_delays_stop(const struct next *next, const struct status_view *view, u
 
 const char *next_archive_error(const struct next *next)
 {
-    const struct job_state *state = &next->jobs[JOB_ARCHIVE];
+    const struct duty_state *state = &next->duties[DUTY_ARCHIVE];
 
-    return state->failures ? state->error : next->jobs[JOB_SURVEY].error;
+    return state->failures ? state->error : next->duties[DUTY_SURVEY].error;
 }
 
 /* ---- times ---- */

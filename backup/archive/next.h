@@ -12,7 +12,7 @@
 #define SECONDS(count) ((uint64_t)(count)*SECOND_US)
 #define HOURS(count) (SECONDS(count) * 3600)
 
-enum job { JOB_ARCHIVE, JOB_SURVEY, JOB_COPY, JOB_VERIFY, JOB_PRUNE, JOB_COUNT };
+enum duty { DUTY_ARCHIVE, DUTY_SURVEY, DUTY_COPY, DUTY_VERIFY, DUTY_PRUNE, DUTY_COUNT };
 
 /* The last phase of a copy. The primary hurries while a host reports it. */
 extern const char next_awaiting_log[];
@@ -40,7 +40,7 @@ struct survey {
     char failure[ERROR_TEXT_BYTES]; /* why the last verification failed; "": it did not */
 };
 
-struct job_state {
+struct duty_state {
     bool running;
     bool prompted; /* something has changed since it last began */
     uint64_t began_us, ended_us;
@@ -52,7 +52,7 @@ struct job_state {
 /* Zeroed at first, except for the settings. */
 struct next {
     const struct backup_settings *settings;
-    struct job_state jobs[JOB_COUNT];
+    struct duty_state duties[DUTY_COUNT];
     struct survey survey;
     uint64_t epoch;       /* in which this host archives; 0: it does not */
     uint64_t epoch_us;    /* since when */
@@ -65,10 +65,10 @@ struct next {
 
 /* Call before next_is_due. */
 void next_observe(struct next *next, const struct status_view *view);
-bool next_is_due(const struct next *next, const struct status_view *view, enum job job);
-void next_began(struct next *next, enum job job, uint64_t now_us);
-/* `error` is "" after success, and NULL if the job was cancelled. */
-void next_ended(struct next *next, enum job job, const char *error, uint64_t now_us);
+bool next_is_due(const struct next *next, const struct status_view *view, enum duty duty);
+void next_began(struct next *next, enum duty duty, uint64_t now_us);
+/* `error` is "" after success, and NULL if the duty was cancelled. */
+void next_ended(struct next *next, enum duty duty, const char *error, uint64_t now_us);
 void next_surveyed(struct next *next, const struct survey *survey);
 /* After stop_us: whether a round that reports `archived_us` has all that was acknowledged before the stop. */
 bool next_covers_stop(const struct next *next, const struct status_view *view, uint64_t archived_us);

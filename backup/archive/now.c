@@ -16,7 +16,7 @@
 struct now {
     struct command *command;
     struct status_watch *watch;
-    struct worker worker;
+    struct backup_worker worker;
     uint64_t epoch;
     struct error *err;
 };
@@ -52,7 +52,7 @@ static enum error_code run_copier(void *context, struct error *err)
     return copier_run(((struct now *)context)->command, err);
 }
 
-static void on_done(struct worker *worker, const struct error *err)
+static void on_done(struct backup_worker *worker, const struct error *err)
 {
     struct now *now = worker->context;
 
@@ -89,12 +89,13 @@ enum error_code backup_now(struct command *command, struct error *err)
     error_set(err, ERR_NO_MEMORY, "out of memory");
     if (!(base = event_base_new()))
         return err->code;
-    now.worker = (struct worker){.base = base,
-                                 .context = &now,
-                                 .work = run_copier,
-                                 .done = on_done,
-                                 .show = task_print_progress,
-                                 .timeout_us = COPIER_TIMEOUT_FACTOR * SECONDS(command->settings.timeout_s)};
+    now.worker =
+        (struct backup_worker){.base = base,
+                               .context = &now,
+                               .work = run_copier,
+                               .done = on_done,
+                               .show = task_print_progress,
+                               .timeout_us = COPIER_TIMEOUT_FACTOR * SECONDS(command->settings.timeout_s)};
     now.watch = status_watch_new(base, command->settings.observe_socket);
     if (now.watch && program_watch_signals(&signals, base, on_signal, &now.worker)) {
         status_watch_on_news(now.watch, on_status, &now);

@@ -31,10 +31,10 @@ struct service {
     struct status_watch *watch;
     struct report report;
     struct next next;
-    struct worker workers[JOB_COUNT];
-    struct repeat complaints[JOB_COUNT];
-    unsigned timeouts[JOB_COUNT];
-    uint64_t epochs[JOB_COUNT]; /* next.epoch when each began */
+    struct backup_worker workers[DUTY_COUNT];
+    struct repeat complaints[DUTY_COUNT];
+    unsigned timeouts[DUTY_COUNT];
+    uint64_t epochs[DUTY_COUNT]; /* next.epoch when each began */
     struct archived archived;
     struct survey surveyed;
     struct sightings *sightings; /* shared with the archiver */
@@ -100,12 +100,12 @@ static const struct {
     const char *name;
     enum error_code (*work)(void *context, struct error *err);
     unsigned timeout_factor; /* times timeout_s */
-} jobs[JOB_COUNT] = {
-    [JOB_ARCHIVE] = {"archiving", run_archive_job, 1},
-    [JOB_SURVEY] = {"checking the repository", run_survey_job, 1},
-    [JOB_COPY] = {"copying", run_copy_job, COPIER_TIMEOUT_FACTOR},
-    [JOB_VERIFY] = {"verifying", run_verify_job, COPIER_TIMEOUT_FACTOR},
-    [JOB_PRUNE] = {"pruning", run_prune_job, COPIER_TIMEOUT_FACTOR},
+} duties[DUTY_COUNT] = {
+    [DUTY_ARCHIVE] = {"archiving", run_archive_job, 1},
+    [DUTY_SURVEY] = {"checking the repository", run_survey_job, 1},
+    [DUTY_COPY] = {"copying", run_copy_job, COPIER_TIMEOUT_FACTOR},
+    [DUTY_VERIFY] = {"verifying", run_verify_job, COPIER_TIMEOUT_FACTOR},
+    [DUTY_PRUNE] = {"pruning", run_prune_job, COPIER_TIMEOUT_FACTOR},
 };
 
 /* ---- the loop ---- */
@@ -115,56 +115,57 @@ static void wake_service(void *context)
     event_active(((struct service *)context)->tick, EV_TIMEOUT, 0);
 }
 
-static void on_done(struct worker *worker, const struct error *err)
+static void on_done(struct backup_worker *worker, const struct error *err)
 {
     struct service *service = worker->context;
-    enum job job = (enum job)(worker - service->workers);
+    enum duty duty = (enum duty)(worker - service->workers);
     struct next *next = &service->next;
     uint64_t now_us = clock_now_us();
 
     if (worker->cancelled) {
         if (err->code != ERR_OK)
-            log_info("stopped %s: %s", jobs[job].name, worker->cancelled);
+            log_info("stopped %s: %s", duties[duty].name, worker->cancelled);
     } else if (err->code != ERR_OK) {
-        service->timeouts[job] += err->code == ERR_TIMEOUT;
-        if (repeat_is_due(&service->complaints[job], now_us, err->text))
-            log_warning("%s failed: %s", jobs[job].name, err->text);
+        service->timeouts[duty] += err->code == ERR_TIMEOUT;
+        if (repeat_is_due(&service->complaints[duty], now_us, err->text))
+            log_warning("%s failed: %s", duties[duty].name, err->text);
     } else {
-        if (next->jobs[job].failures)
-            log_notice("%s works again", jobs[job].name);
-        repeat_forget(&service->complaints[job]);
-        service->timeouts[job] = 0;
-        if (job == JOB_SURVEY)
+        if (next->duties[duty].failures)
+            log_notice("%s works again", duties[duty].name);
+        repeat_forget(&service->complaints[duty]);
+        service->timeouts[duty] = 0;
+        if (duty == DUTY_SURVEY)
             next_surveyed(next, &service->surveyed);
-        if (job == JOB_ARCHIVE) {
-            next->jobs[JOB_ARCHIVE].prompted |= service->archived.behind;
-            next->jobs[JOB_SURVEY].prompted |=
+        if (duty == DUTY_ARCHIVE) {
+            next->duties[DUTY_ARCHIVE].prompted |= service->archived.behind;
+            next->duties[DUTY_SURVEY].prompted |=
                 service->archived.line != next->survey.line || service->archived.gaps != service->gaps;
             service->gaps = service->archived.gaps;
         }
     }
-    next_ended(next, job, worker->cancelled ? NULL : err->text, now_us);
+    next_ended(next, duty, worker->cancelled ? NULL : err->text, now_us);
     wake_service(service);
 }
 
-static void start_job(struct service *service, enum job job, uint64_t now_us)
+static void start_job(struct service *service, enum duty duty, uint64_t now_us)
 {
-    struct worker *worker = &service->workers[job];
+    struct backup_worker *worker = &service->workers[duty];
 
-    if (job == JOB_ARCHIVE && service->epochs[job] != service->next.epoch) {
+    if (duty == DUTY_ARCHIVE && service->epochs[duty] != service->next.epoch) {
         log_notice("archiving as the primary of epoch %llu", (unsigned long long)service->next.epoch);
         service->archived = (struct archived){0};
         service->gaps = 0;
     }
-    if (job == JOB_SURVEY && service->recount) {
+    if (duty == DUTY_SURVEY && service->recount) {
         service->surveyed.counted_us = 0;
         service->recount = false;
     }
-    service->epochs[job] = service->next.epoch;
+    service->epochs[duty] = service->next.epoch;
     /* Work that is slow, and not hung, gets through in the end. */
-    worker->timeout_us = MARGIN_US + (SECONDS(service->command->settings.timeout_s) * jobs[job].timeout_factor
-                                      << MIN(service->timeouts[job], 3));
-    next_began(&service->next, job, now_us);
+    worker->timeout_us =
+        MARGIN_US + (SECONDS(service->command->settings.timeout_s) * duties[duty].timeout_factor
+                     << MIN(service->timeouts[duty], 3));
+    next_began(&service->next, duty, now_us);
     worker_launch(worker);
 }
 
@@ -173,13 +174,13 @@ static void describe_progress(const struct service *service, Mha__BackupState *s
     if (service->next.copying_by_hand)
         state->phase =
             (char *)(state_dir_holder(&service->command->settings, LOCK_OF_WAIT) ? next_awaiting_log
-                                                                                 : jobs[JOB_COPY].name);
-    for (enum job job = JOB_COPY; job <= JOB_VERIFY; job++) {
-        const struct progress *progress = &service->workers[job].progress;
+                                                                                 : duties[DUTY_COPY].name);
+    for (enum duty duty = DUTY_COPY; duty <= DUTY_VERIFY; duty++) {
+        const struct progress *progress = &service->workers[duty].progress;
 
-        if (!service->workers[job].running)
+        if (!service->workers[duty].running)
             continue;
-        state->phase = (char *)(progress->phase ? progress->phase : jobs[job].name);
+        state->phase = (char *)(progress->phase ? progress->phase : duties[duty].name);
         state->done_bytes = progress->done_bytes;
         state->total_bytes = progress->total_bytes;
         state->left_s = progress->left_s;
@@ -200,8 +201,8 @@ static void tell_agent(struct service *service, uint64_t now_us)
     state.keep_monthly = settings->keep_monthly;
     state.archiving = next->epoch != 0;
     state.line = next->survey.line;
-    if (next->epoch && next->epoch == service->epochs[JOB_ARCHIVE] && service->archived.line &&
-        next->jobs[JOB_SURVEY].ended_us) {
+    if (next->epoch && next->epoch == service->epochs[DUTY_ARCHIVE] && service->archived.line &&
+        next->duties[DUTY_SURVEY].ended_us) {
         state.line = service->archived.line;
         state.archived_us = service->archived.archived_us;
         state.position = service->archived.position;
@@ -215,10 +216,10 @@ static void tell_agent(struct service *service, uint64_t now_us)
         state.incomplete = next->survey.newest.incomplete;
     }
     state.archive_error = (char *)next_archive_error(next);
-    state.copy_error = next->jobs[JOB_COPY].error;
-    state.verify_error = next->jobs[JOB_VERIFY].error;
+    state.copy_error = next->duties[DUTY_COPY].error;
+    state.verify_error = next->duties[DUTY_VERIFY].error;
     state.prune_error =
-        next->epoch && next->survey.contested ? (char *)rival_warning : next->jobs[JOB_PRUNE].error;
+        next->epoch && next->survey.contested ? (char *)rival_warning : next->duties[DUTY_PRUNE].error;
     if (!state.verify_error[0])
         state.verify_error = next->survey.failure;
     describe_progress(service, &state);
@@ -231,7 +232,7 @@ static void look_at_host(struct service *service, const struct status_view *view
     pid_t holder = state_dir_holder(settings, LOCK_OF_COPY);
 
     service->looked_us = view->now_us;
-    service->next.copying_by_hand = holder && holder != service->workers[JOB_COPY].child.pid;
+    service->next.copying_by_hand = holder && holder != service->workers[DUTY_COPY].child.pid;
     service->next.copy_at_us = next_last_scheduled_us(&settings->copy_at, view->wall_us);
     service->next.overdue_us =
         next_last_scheduled_us(&settings->copy_at, MAX(service->next.copy_at_us, 1) - 1);
@@ -265,10 +266,10 @@ static void wind_up_service(struct service *service, const struct status_view *v
         if (service->owes_round && !next_covers_stop(next, view, archived_us))
             log_warning("stopping, although the last writes may not be archived");
     }
-    for (enum job job = 0; job < JOB_COUNT; job++) {
-        if (job != JOB_ARCHIVE || service->leaving)
-            worker_cancel(&service->workers[job], "the service is stopping");
-        running |= service->workers[job].running;
+    for (enum duty duty = 0; duty < DUTY_COUNT; duty++) {
+        if (duty != DUTY_ARCHIVE || service->leaving)
+            worker_cancel(&service->workers[duty], "the service is stopping");
+        running |= service->workers[duty].running;
     }
     if (service->leaving && !running)
         event_base_loopbreak(service->base);
@@ -293,14 +294,14 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
         return;
     if (service->broken_line != next_broken_line(&service->next, &view)) {
         service->broken_line = next_broken_line(&service->next, &view);
-        worker_cancel(&service->workers[JOB_ARCHIVE], "the line is changing");
+        worker_cancel(&service->workers[DUTY_ARCHIVE], "the line is changing");
     }
-    copier_supervise(&service->workers[JOB_COPY], &view, service->epochs[JOB_COPY]);
-    for (enum job job = 0; job < JOB_COUNT; job++) {
-        if ((job == JOB_ARCHIVE || job == JOB_PRUNE) && service->epochs[job] != service->next.epoch)
-            worker_cancel(&service->workers[job], "this node is no longer the primary");
-        if (worker_is_ready(&service->workers[job]) && next_is_due(&service->next, &view, job))
-            start_job(service, job, view.now_us);
+    copier_supervise(&service->workers[DUTY_COPY], &view, service->epochs[DUTY_COPY]);
+    for (enum duty duty = 0; duty < DUTY_COUNT; duty++) {
+        if ((duty == DUTY_ARCHIVE || duty == DUTY_PRUNE) && service->epochs[duty] != service->next.epoch)
+            worker_cancel(&service->workers[duty], "this node is no longer the primary");
+        if (worker_is_ready(&service->workers[duty]) && next_is_due(&service->next, &view, duty))
+            start_job(service, duty, view.now_us);
     }
     tell_agent(service, view.now_us);
 }
@@ -311,7 +312,7 @@ static void on_signal(evutil_socket_t number, short what, void *context)
 
     (void)what;
     if (number == SIGHUP) {
-        service->next.jobs[JOB_SURVEY].prompted = service->recount = true;
+        service->next.duties[DUTY_SURVEY].prompted = service->recount = true;
     } else if (!service->next.stop_us) {
         notify_manager("STOPPING=1");
         service->next.stop_us = clock_now_us();
@@ -323,16 +324,16 @@ static void on_signal(evutil_socket_t number, short what, void *context)
 static void run_service(struct service *service)
 {
     const struct backup_settings *settings = &service->command->settings;
-    struct worker *workers = service->workers;
+    struct backup_worker *workers = service->workers;
 
-    for (enum job job = 0; job < JOB_COUNT; job++)
-        workers[job] = (struct worker){
-            .base = service->base, .context = service, .work = jobs[job].work, .done = on_done};
-    workers[JOB_ARCHIVE].stays = true;
-    workers[JOB_ARCHIVE].result = &service->archived;
-    workers[JOB_ARCHIVE].result_size = sizeof service->archived;
-    workers[JOB_SURVEY].result = &service->surveyed;
-    workers[JOB_SURVEY].result_size = sizeof service->surveyed;
+    for (enum duty duty = 0; duty < DUTY_COUNT; duty++)
+        workers[duty] = (struct backup_worker){
+            .base = service->base, .context = service, .work = duties[duty].work, .done = on_done};
+    workers[DUTY_ARCHIVE].stays = true;
+    workers[DUTY_ARCHIVE].result = &service->archived;
+    workers[DUTY_ARCHIVE].result_size = sizeof service->archived;
+    workers[DUTY_SURVEY].result = &service->surveyed;
+    workers[DUTY_SURVEY].result_size = sizeof service->surveyed;
     service->report = (struct report){.base = service->base, .socket_path = settings->control_socket};
     status_watch_on_news(service->watch, wake_service, service);
     log_notice("version %s, repository %s", MHA_VERSION, settings->repository);
@@ -340,8 +341,8 @@ static void run_service(struct service *service)
     memory_release_startup();
     wake_service(service);
     event_base_dispatch(service->base);
-    for (enum job job = 0; job < JOB_COUNT; job++)
-        worker_close(&workers[job]);
+    for (enum duty duty = 0; duty < DUTY_COUNT; duty++)
+        worker_close(&workers[duty]);
     report_close(&service->report);
 }
 

@@ -31,7 +31,7 @@ static void send_progress(const struct progress *progress)
     send(to_parent, &news, sizeof news, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-static bool work_and_report(const struct worker *worker)
+static bool work_and_report(const struct backup_worker *worker)
 {
     struct news news = {.ended = true};
     struct iovec parts[] = {{&news, sizeof news}, {worker->result, worker->result_size}};
@@ -44,7 +44,7 @@ static bool work_and_report(const struct worker *worker)
 }
 
 struct launch {
-    const struct worker *worker;
+    const struct backup_worker *worker;
     int ends[2];
     sigset_t mask;
 };
@@ -52,7 +52,7 @@ struct launch {
 static bool be_worker(void *context)
 {
     const struct launch *launch = context;
-    const struct worker *worker = launch->worker;
+    const struct backup_worker *worker = launch->worker;
     struct error err;
     char order;
 
@@ -73,7 +73,7 @@ static bool be_worker(void *context)
 
 /* ---- in the parent ---- */
 
-static void finish_work(struct worker *worker, const struct error *err)
+static void finish_work(struct backup_worker *worker, const struct error *err)
 {
     if (!worker->running)
         return;
@@ -81,14 +81,14 @@ static void finish_work(struct worker *worker, const struct error *err)
     worker->done(worker, err);
 }
 
-static void await_end(struct worker *worker)
+static void await_end(struct backup_worker *worker)
 {
     worker->leaving = true;
     loop_add_after(worker->deadline, GRACE_US);
 }
 
 /* false: there was none. */
-static bool take_news(struct worker *worker)
+static bool take_news(struct backup_worker *worker)
 {
     struct news news;
     struct iovec parts[] = {{&news, sizeof news}, {worker->result, worker->result_size}};
@@ -120,7 +120,7 @@ static void on_news(evutil_socket_t fd, short what, void *context)
     take_news(context);
 }
 
-static void release_worker(struct worker *worker)
+static void release_worker(struct backup_worker *worker)
 {
     loop_free_event(&worker->news);
     loop_free_event(&worker->end);
@@ -132,7 +132,7 @@ static void release_worker(struct worker *worker)
 
 static void on_end(evutil_socket_t fd, short what, void *context)
 {
-    struct worker *worker = context;
+    struct backup_worker *worker = context;
     struct error err;
     char how[64];
 
@@ -150,7 +150,7 @@ static void on_end(evutil_socket_t fd, short what, void *context)
 
 static void on_deadline(evutil_socket_t fd, short what, void *context)
 {
-    struct worker *worker = context;
+    struct backup_worker *worker = context;
     struct error err;
 
     (void)fd;
@@ -166,7 +166,7 @@ static void on_deadline(evutil_socket_t fd, short what, void *context)
     finish_work(worker, &err);
 }
 
-static enum error_code start_worker(struct worker *worker, struct error *err)
+static enum error_code start_worker(struct backup_worker *worker, struct error *err)
 {
     struct launch launch = {.worker = worker};
     enum error_code code;
@@ -196,12 +196,12 @@ static enum error_code start_worker(struct worker *worker, struct error *err)
     return code;
 }
 
-bool worker_is_ready(const struct worker *worker)
+bool worker_is_ready(const struct backup_worker *worker)
 {
     return !worker->running && !worker->leaving;
 }
 
-void worker_launch(struct worker *worker)
+void worker_launch(struct backup_worker *worker)
 {
     struct error err;
 
@@ -217,7 +217,7 @@ void worker_launch(struct worker *worker)
     loop_add_after(worker->deadline, worker->timeout_us);
 }
 
-void worker_cancel(struct worker *worker, const char *why)
+void worker_cancel(struct backup_worker *worker, const char *why)
 {
     if (!worker->child.pid || worker->leaving)
         return;
@@ -226,7 +226,7 @@ void worker_cancel(struct worker *worker, const char *why)
     await_end(worker);
 }
 
-void worker_close(struct worker *worker)
+void worker_close(struct backup_worker *worker)
 {
     if (!worker->child.pid)
         return;

@@ -113,7 +113,7 @@ struct fetch {
     struct sieve sieve;
 };
 
-/* What precedes a fault is kept; the next round meets the fault again. */
+/* What precedes an error is kept; the next round meets the error again. */
 static enum error_code read_from_cursor(struct fetch *fetch, const struct sieve_cursor *cursor,
                                         struct error *err)
 {

@@ -126,14 +126,14 @@ bool describe_is_maintenance(const struct event *event)
     return statement_read(read_statement(event, &database, room), NULL, NULL) == EFFECT_MAINTAINS;
 }
 
-const char *describe_obstacle(const struct event *event)
+const char *describe_why_no_replay(const struct event *event)
 {
     uint8_t room[STATEMENT_BYTES];
     struct span database;
 
     if (event->type != EVENT_QUERY && event->type != EVENT_COMPRESSED_QUERY)
         return NULL;
-    return statement_obstacle(read_statement(event, &database, room));
+    return statement_why_no_replay(read_statement(event, &database, room));
 }
 
 static void note_map(struct description *description, struct span body)

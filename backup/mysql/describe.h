@@ -17,7 +17,7 @@ void describe_finish(struct description *description, struct log_entry *entry);
 
 /* It is a statement that changes no data. */
 bool describe_is_maintenance(const struct event *event);
-/* As log_entry's `obstacle`. */
-const char *describe_obstacle(const struct event *event);
+/* As log_entry's `why_no_replay`. */
+const char *describe_why_no_replay(const struct event *event);
 
 #endif

@@ -181,7 +181,7 @@ static enum error_code read_from_place(struct fetch *fetch, struct error *err)
         place->file[0] = '\0';
         fetch->gather.done = false;
     }
-    /* What precedes a fault is kept, and a fault counts only if seeking afresh does not avoid it. */
+    /* What precedes an error is kept, and an error counts only if seeking afresh does not avoid it. */
     if ((code == ERR_REFUSED || code == ERR_CORRUPT) && (fetch->head->transactions || !seeks))
         return ERR_OK;
     return code == ERR_REFUSED ? classify_damage(fetch, err) : code;

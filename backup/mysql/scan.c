@@ -21,7 +21,7 @@ struct walk {
     uint64_t format_end;
     struct event_parser parser;
     struct position before, after;
-    const char *obstacle;
+    const char *why_no_replay;
     struct description *description; /* may be NULL */
     uint64_t window_at, window_end;
     uint8_t window[4 * EVENT_KNOWN_BYTES];
@@ -81,7 +81,7 @@ static enum error_code walk_event(struct walk *walk, enum event_role role, struc
     found = event_parse(&walk->parser, bytes.data, bytes.size, &event);
     if ((found == ROLE_ENDS ? ROLE_INSIDE : found) != role || event.size > walk->size - walk->at)
         return damage_error(walk, err);
-    walk->obstacle = role == ROLE_INSIDE ? walk->obstacle ?: describe_obstacle(&event) : NULL;
+    walk->why_no_replay = role == ROLE_INSIDE ? walk->why_no_replay ?: describe_why_no_replay(&event) : NULL;
     if (walk->description)
         code = describe_next_event(walk, &event, err);
     walk->at += event.size;
@@ -128,7 +128,7 @@ static bool visit_last(struct walk *walk, log_visit *visit, void *context)
                               .after = &walk->after,
                               .time_us = walk->parser.time_us,
                               .bytes = walk->parser.bytes,
-                              .obstacle = walk->obstacle};
+                              .why_no_replay = walk->why_no_replay};
 
     if (walk->description)
         describe_finish(walk->description, &entry);

@@ -200,7 +200,7 @@ static bool take_option(struct reader *reader, const char *name)
     return reader->quoted;
 }
 
-const char *statement_obstacle(struct span text)
+const char *statement_why_no_replay(struct span text)
 {
     struct reader reader = {.rest = text};
 

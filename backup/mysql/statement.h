@@ -18,7 +18,7 @@ typedef void statement_table(void *context, const char *database, const char *ta
 
 /* Calls `found`, which may be NULL, for the tables that it rewrites or destroys. */
 enum statement_effect statement_read(struct span text, statement_table *found, void *context);
-/* As log_entry's `obstacle`. */
-const char *statement_obstacle(struct span text);
+/* As log_entry's `why_no_replay`. */
+const char *statement_why_no_replay(struct span text);
 
 #endif

@@ -18,7 +18,7 @@ struct gaps {
 enum error_code gaps_put(struct repository *repository, struct line_name line, uint64_t piece,
                          const struct gap *gap, struct error *err);
 /* Those in the pieces with the numbers `first` to `last`; if both are GAPS_LAST, the line's last. A damaged record is
- * left out, and the replay then finds the obstacle. Free out->list in every case. */
+ * left out, and the replay then fails at that gap. Free out->list in every case. */
 enum error_code gaps_read(struct repository *repository, struct line_name line, uint64_t first, uint64_t last,
                           struct gaps *out, struct error *err);
 /* Removes the records of the pieces that `picks` chooses by their numbers. */

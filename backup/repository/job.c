@@ -15,7 +15,7 @@
 #define LOOK_MS 500
 
 struct job_shared {
-    struct job_order order;
+    struct storage_job_order order;
     _Atomic uint64_t steps, bytes;
     char subject[ERROR_TEXT_BYTES];
     struct error error;
@@ -43,27 +43,27 @@ static bool be_job(void *shared)
     return true;
 }
 
-enum error_code job_start(struct job *job, const struct job_order *order, struct error *err)
+enum error_code job_start(struct storage_job *job, const struct storage_job_order *order, struct error *err)
 {
     struct job_shared *shared =
         mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     struct child child;
     enum error_code code;
 
-    *job = (struct job){0};
+    *job = (struct storage_job){0};
     if (shared == MAP_FAILED)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     shared->order = *order;
     snprintf(shared->subject, sizeof shared->subject, "%s", order->subject);
     code = child_fork(&child, order->subject, MAX(order->file, 0), be_job, shared, err);
     if (code == ERR_OK)
-        *job = (struct job){child, shared, order->timeout_s};
+        *job = (struct storage_job){child, shared, order->timeout_s};
     else
         munmap(shared, sizeof *shared);
     return code;
 }
 
-enum error_code job_wait(struct job *job, int fd, short events, struct error *err)
+enum error_code job_wait(struct storage_job *job, int fd, short events, struct error *err)
 {
     /* Looks are counted, so that a suspended host is not taken for a hung storage. */
     for (unsigned idle_ms = 0; idle_ms / 1000 < job->timeout_s;) {
@@ -79,14 +79,14 @@ enum error_code job_wait(struct job *job, int fd, short events, struct error *er
     return error_set(err, ERR_TIMEOUT, "%s: no progress for %u s", job->shared->subject, job->timeout_s);
 }
 
-static void forget_job(struct job *job)
+static void forget_job(struct storage_job *job)
 {
     child_leave(&job->child);
     munmap(job->shared, sizeof *job->shared);
-    *job = (struct job){0};
+    *job = (struct storage_job){0};
 }
 
-enum error_code job_finish(struct job *job, uint64_t *bytes, struct error *err)
+enum error_code job_finish(struct storage_job *job, uint64_t *bytes, struct error *err)
 {
     const struct job_shared *shared = job->shared;
     enum error_code code = job_wait(job, job->child.pidfd, POLLIN, err);
@@ -108,7 +108,7 @@ enum error_code job_finish(struct job *job, uint64_t *bytes, struct error *err)
     return code;
 }
 
-void job_stop(struct job *job)
+void job_stop(struct storage_job *job)
 {
     if (!job->shared)
         return;

@@ -14,7 +14,7 @@
 /* Sees a copy of its parent's memory, and no descriptor but `file`. */
 typedef enum error_code job_work(const void *context, int file, struct error *err);
 
-struct job_order {
+struct storage_job_order {
     job_work *work;
     const void *context;
     int file; /* or a pipe; stays the caller's; 0: none */
@@ -23,19 +23,19 @@ struct job_order {
 };
 
 /* Zeroed: none. */
-struct job {
+struct storage_job {
     struct child child;
     struct job_shared *shared;
     unsigned timeout_s;
 };
 
-enum error_code job_start(struct job *job, const struct job_order *order, struct error *err);
+enum error_code job_start(struct storage_job *job, const struct storage_job_order *order, struct error *err);
 /* Waits for a descriptor that depends on the job. ERR_TIMEOUT: it made no progress meanwhile. */
-enum error_code job_wait(struct job *job, int fd, short events, struct error *err);
+enum error_code job_wait(struct storage_job *job, int fd, short events, struct error *err);
 /* Returns its result; it is gone afterwards in every case. `bytes` (may be NULL) is the sum of its progress. */
-enum error_code job_finish(struct job *job, uint64_t *bytes, struct error *err);
+enum error_code job_finish(struct storage_job *job, uint64_t *bytes, struct error *err);
 /* Allowed for one that is gone. */
-void job_stop(struct job *job);
+void job_stop(struct storage_job *job);
 
 /* ---- inside a job ---- */
 

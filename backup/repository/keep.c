@@ -57,7 +57,7 @@ static void keep_recent(struct retention *retention, uint64_t now_us)
 {
     const struct inventory *inventory = retention->inventory;
     const struct line *covered = NULL; /* it has a copy from before the horizon */
-    bool superseded = false, verified = false, doubted = false;
+    bool superseded = false, verified = false, later_failed = false;
 
     for (size_t i = inventory->copy_count; i-- > 0;) {
         const struct listed_copy *copy = &inventory->copies[i];
@@ -73,13 +73,13 @@ static void keep_recent(struct retention *retention, uint64_t now_us)
             if (!verified && copy->entry->verified_us) {
                 verified = true;
                 retention->copies[i] = KEEP_ALONE;
-                stays |= doubted ||
+                stays |= later_failed ||
                          copy->line !=
                              &inventory->lines[inventory->line_count -
                                                1]; /* no later copy is known to restore what its log holds */
             }
         }
-        doubted |= copy->entry->failed_us != 0;
+        later_failed |= copy->entry->failed_us != 0;
         if (stays)
             retention->copies[i] = KEEP_WITH_LOG;
     }

@@ -181,9 +181,9 @@ enum error_code unpacking_start(struct unpacking *unpacking, const struct reposi
     code = head_only ? ERR_OK : pack_scratch_file(source->settings, &unpacking->plain, err);
     if (code == ERR_OK)
         code = storage_start(&repository->storage, path,
-                             (struct job_order){.work = unpack_piece,
-                                                .context = &order,
-                                                .file = head_only ? 0 : unpacking->plain},
+                             (struct storage_job_order){.work = unpack_piece,
+                                                        .context = &order,
+                                                        .file = head_only ? 0 : unpacking->plain},
                              &unpacking->job, err);
     if (code != ERR_OK)
         unpacking_stop(unpacking);

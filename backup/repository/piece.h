@@ -6,7 +6,7 @@
 
 /* Zeroed: none. */
 struct unpacking {
-    struct job job;
+    struct storage_job job;
     struct piece_head *head; /* shared with the job */
     int plain;
 };

@@ -34,7 +34,7 @@ struct piece_reader {
 
     struct storage cache;
     int cache_lock; /* -1: there is no cache */
-    struct job batch;
+    struct storage_job batch;
 };
 
 /* Those of readers that were killed. A new one may not be locked yet. */
@@ -98,7 +98,8 @@ static enum error_code request_batch(struct piece_reader *reader, struct error *
         bytes += reader->line->pieces[reader->requested++].stored_bytes;
     TRY(room_check(reader->cache.settings, reader->cache.root.text, bytes, err));
     return storage_start(&reader->repository->storage, path_in_line(reader->line->name, "log").text,
-                         (struct job_order){.work = fetch_batch, .context = reader}, &reader->batch, err);
+                         (struct storage_job_order){.work = fetch_batch, .context = reader}, &reader->batch,
+                         err);
 }
 
 static enum error_code await_batch(struct piece_reader *reader, struct error *err)

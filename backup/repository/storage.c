@@ -27,8 +27,8 @@ struct storage storage_of(const struct backup_settings *settings, const char *cl
                             path_join(settings->repository, cluster), strlen(settings->repository)};
 }
 
-enum error_code storage_start(const struct storage *storage, const char *path, struct job_order order,
-                              struct job *job, struct error *err)
+enum error_code storage_start(const struct storage *storage, const char *path, struct storage_job_order order,
+                              struct storage_job *job, struct error *err)
 {
     struct path subject = path_join(storage->root.text, path);
 
@@ -37,10 +37,10 @@ enum error_code storage_start(const struct storage *storage, const char *path, s
     return job_start(job, &order, err);
 }
 
-enum error_code storage_run(const struct storage *storage, const char *path, struct job_order order,
+enum error_code storage_run(const struct storage *storage, const char *path, struct storage_job_order order,
                             struct error *err)
 {
-    struct job job;
+    struct storage_job job;
 
     TRY(storage_start(storage, path, order, &job, err));
     return job_finish(&job, NULL, err);
@@ -51,7 +51,7 @@ static enum error_code run_request(job_work *work, struct request request, int f
     if (file < 0)
         return error_set(err, ERR_IO, "cannot create a file in memory: %s", strerror(errno));
     return storage_run(request.storage, request.path,
-                       (struct job_order){.work = work, .context = &request, .file = file}, err);
+                       (struct storage_job_order){.work = work, .context = &request, .file = file}, err);
 }
 
 static enum error_code prepare_root(const void *context, int file, struct error *err)

@@ -43,9 +43,9 @@ struct storage {
 /* With an empty `cluster` its root is the folder of all clusters. */
 struct storage storage_of(const struct backup_settings *settings, const char *cluster);
 /* Starts a job whose subject is `path`. */
-enum error_code storage_start(const struct storage *storage, const char *path, struct job_order order,
-                              struct job *job, struct error *err);
-enum error_code storage_run(const struct storage *storage, const char *path, struct job_order order,
+enum error_code storage_start(const struct storage *storage, const char *path, struct storage_job_order order,
+                              struct storage_job *job, struct error *err);
+enum error_code storage_run(const struct storage *storage, const char *path, struct storage_job_order order,
                             struct error *err);
 enum error_code storage_prepare(const struct storage *storage, bool create, struct error *err);
 

@@ -18,7 +18,7 @@ struct pipeline {
     struct copy_stream stream;
     int plain; /* our end, which does not block */
     struct run zstd, age;
-    struct job job;
+    struct storage_job job;
 };
 
 struct stream_writer {
@@ -67,7 +67,7 @@ static enum error_code start_pipeline(struct pipeline *pipeline, bool writes, st
 {
     const struct pack_key *key = &pipeline->repository->key;
     int plain[2] = {-1, -1}, between[2] = {-1, -1}, packed[2] = {-1, -1};
-    struct job_order order = {.work = writes ? put_parts : get_parts, .context = pipeline};
+    struct storage_job_order order = {.work = writes ? put_parts : get_parts, .context = pipeline};
     enum error_code code = tool_pipe(plain, err);
 
     if (code == ERR_OK)

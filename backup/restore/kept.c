@@ -33,7 +33,7 @@ static const struct field fields[] = {FIELD(struct kept, number, U64),
                                       FIELD_END};
 
 /* For a child of the server's user. The shelf is in shared memory. */
-struct job {
+struct kept_job {
     struct shelf *shelf;
     struct kept *kept;
     const struct position *ends;
@@ -84,7 +84,7 @@ struct tree {
     struct links_order order;
 };
 
-static const struct links_order *tree_of(const struct job *job, struct tree *tree)
+static const struct links_order *tree_of(const struct kept_job *job, struct tree *tree)
 {
     const struct local_kind *kind = kind_of(job->shelf);
 
@@ -96,7 +96,7 @@ static const struct links_order *tree_of(const struct job *job, struct tree *tre
 
 static enum error_code write_record(void *context, struct error *err)
 {
-    const struct job *job = context;
+    const struct kept_job *job = context;
     struct kept_path path = file_of(job->shelf, job->kept->number, RECORD),
                      key = file_of(job->shelf, job->kept->number, KEY);
     struct text text = {0};
@@ -121,7 +121,7 @@ static enum error_code remove_tree(void *context, struct error *err)
 
 static enum error_code remove_kept_data(void *context, struct error *err)
 {
-    struct job *job = context;
+    struct kept_job *job = context;
     struct kept_path record = file_of(job->shelf, job->kept->number, RECORD);
 
     if (job->kept->stage != KEPT_VOID) {
@@ -136,7 +136,7 @@ static enum error_code remove_kept_data(void *context, struct error *err)
     return ERR_OK;
 }
 
-static enum error_code tidy_kept_data(struct job *job, struct error *err)
+static enum error_code tidy_kept_data(struct kept_job *job, struct error *err)
 {
     struct kept *kept = job->kept;
     bool committed = access(file_of(job->shelf, kept->number, KEY).text, F_OK) == 0;
@@ -187,13 +187,13 @@ static void remove_inside_if_empty(const struct shelf *shelf)
 static enum error_code remove_empty(void *context, struct error *err)
 {
     (void)err;
-    remove_inside_if_empty(((const struct job *)context)->shelf);
+    remove_inside_if_empty(((const struct kept_job *)context)->shelf);
     return ERR_OK;
 }
 
 static enum error_code read_shelf(void *context, struct error *err)
 {
-    struct job *job = context;
+    struct kept_job *job = context;
     struct shelf *shelf = job->shelf;
     struct kept_path inside = in_datadir(shelf, "/", kind_of(shelf)->shelf);
     enum error_code code = ERR_OK;
@@ -215,7 +215,7 @@ static enum error_code read_shelf(void *context, struct error *err)
 
 static enum error_code try_link(void *context, struct error *err)
 {
-    const struct shelf *shelf = ((const struct job *)context)->shelf;
+    const struct shelf *shelf = ((const struct kept_job *)context)->shelf;
     struct kept_path key = in_datadir(shelf, "/", kind_of(shelf)->key), trial = file_of(shelf, 0, KEY);
 
     unlink(trial.text);
@@ -226,7 +226,7 @@ static enum error_code try_link(void *context, struct error *err)
 
 static enum error_code link_tree(void *context, struct error *err)
 {
-    struct job *job = context;
+    struct kept_job *job = context;
     struct tree tree;
 
     TRY(write_record(job, err));
@@ -234,7 +234,7 @@ static enum error_code link_tree(void *context, struct error *err)
     return links_keep(tree_of(job, &tree), &job->kept->bytes, err);
 }
 
-static enum error_code run_server(const struct job *job, bool revives, struct error *err)
+static enum error_code run_server(const struct kept_job *job, bool revives, struct error *err)
 {
     static struct manifest manifest;
     const struct local_kind *kind = kind_of(job->shelf);
@@ -268,7 +268,7 @@ static enum error_code prove_kept_data(void *context, struct error *err)
 
 static enum error_code commit_kept_data(void *context, struct error *err)
 {
-    struct job *job = context;
+    struct kept_job *job = context;
     struct kept_path key = in_datadir(job->shelf, "/", kind_of(job->shelf)->key),
                      taken = file_of(job->shelf, job->kept->number, KEY);
 
@@ -283,7 +283,7 @@ static enum error_code commit_kept_data(void *context, struct error *err)
 
 static enum error_code stage_kept_data(void *context, struct error *err)
 {
-    struct job *job = context;
+    struct kept_job *job = context;
     struct tree tree;
 
     TRY(run_server(job, true, err));
@@ -293,7 +293,7 @@ static enum error_code stage_kept_data(void *context, struct error *err)
 
 static enum error_code disown_kept_data(void *context, struct error *err)
 {
-    struct job *job = context;
+    struct kept_job *job = context;
     struct kept_path key = in_datadir(job->shelf, "/", kind_of(job->shelf)->key);
 
     if (!file_remove(key.text))
@@ -328,7 +328,8 @@ static enum error_code tell_agent(const struct shelf *shelf, struct error *err)
 static enum error_code run_as_server(struct shelf *shelf, struct kept *kept, command_work *work,
                                      struct error *err)
 {
-    return restore_as_server(shelf->swap->command, work, &(struct job){.shelf = shelf, .kept = kept}, err);
+    return restore_as_server(shelf->swap->command, work, &(struct kept_job){.shelf = shelf, .kept = kept},
+                             err);
 }
 
 /* Updates the agent's note even after an error, since the change may have been made by then. */
@@ -493,7 +494,7 @@ enum error_code kept_stage(struct shelf *shelf, struct kept *kept, const struct 
 {
     task_phase("preparing the kept data", 0);
     return restore_as_server(shelf->swap->command, stage_kept_data,
-                             &(struct job){shelf, kept, ends, end_count}, err);
+                             &(struct kept_job){shelf, kept, ends, end_count}, err);
 }
 
 enum error_code kept_lend(struct shelf *shelf, struct kept *kept, struct error *err)

@@ -76,19 +76,19 @@ bool job_order_make(struct ctl *ctl, const struct command_line *line, int first,
     int count = line->word_count - first;
     enum jobs_verb verb = count > 0 ? jobs_verb_of(words[0]) : JOBS_FOR_WORKER;
     Mha__JobOrder *order = &out->order;
-    const char *mistake;
+    const char *trouble;
 
     mha__job_order__init(order);
     if (verb == JOBS_FOR_WORKER)
-        mistake = "say what to run: script NAME, switchover, restart, backup, verify or prune";
+        trouble = "say what to run: script NAME, switchover, restart, backup, verify or prune";
     else if (to && verb != JOBS_SWITCHOVER)
-        mistake = "--to is for a switchover; --on chooses where a job runs";
+        trouble = "--to is for a switchover; --on chooses where a job runs";
     else if (primary_first && verb != JOBS_RESTART)
-        mistake = "--primary-first is for a restart";
+        trouble = "--primary-first is for a restart";
     else
-        mistake = read_numbers(line, out);
-    if (mistake) {
-        fprintf(ctl->err, "mhactl %s: %s\n", command, mistake);
+        trouble = read_numbers(line, out);
+    if (trouble) {
+        fprintf(ctl->err, "mhactl %s: %s\n", command, trouble);
         return false;
     }
     order->verb = words[0];

@@ -113,16 +113,16 @@ static const char *read_members(const Mha__StatusReply *status, struct setup_nod
 /* spec->node_count 0: there is nothing to write, and the reason has been printed. */
 static enum ctl_exit ask_members(struct ctl *ctl, const char *cluster, struct setup_spec *spec)
 {
-    const char *obstacle;
+    const char *why_not;
     Mha__ControlReply *reply;
     enum ctl_exit result = ctl_ask_status(ctl, cluster, STATUS_AS_KNOWN, &reply);
 
     spec->node_count = 0;
     if (result != CTL_OK)
         return result;
-    if ((obstacle = read_members(reply->status, spec->nodes)))
+    if ((why_not = read_members(reply->status, spec->nodes)))
         fprintf(ctl->err, "mhactl member save: nothing was written for \"%s\": %s\n", reply->status->cluster,
-                obstacle); /* no failure: it is usual while hosts join */
+                why_not); /* no failure: it is usual while hosts join */
     else
         spec->node_count = (unsigned)reply->status->n_nodes;
     control_client_reply_free(reply);

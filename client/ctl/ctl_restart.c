@@ -12,7 +12,7 @@ static bool is_restart(const Mha__JobInfo *job)
 }
 
 /* false: nothing. The job would wait for these things; somebody who is watching wants to know now. */
-static bool find_obstacle(const Mha__StatusReply *status, char why[STATUS_WHY_BYTES])
+static bool must_wait(const Mha__StatusReply *status, char why[STATUS_WHY_BYTES])
 {
     char reason[STATUS_WHY_BYTES];
     unsigned hosts = 0;
@@ -68,13 +68,13 @@ static enum ctl_exit check_cluster(struct ctl *ctl)
     Mha__ControlReply *reply;
     enum ctl_exit result = ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &reply);
     char why[STATUS_WHY_BYTES];
-    bool obstacle, under_way = false;
+    bool waits, under_way = false;
 
     if (result != CTL_OK)
         return result;
-    obstacle = find_obstacle(reply->status, why);
+    waits = must_wait(reply->status, why);
     control_client_reply_free(reply);
-    if (!obstacle)
+    if (!waits)
         return CTL_OK;
     result = find_under_way(ctl, &under_way);
     if (under_way)

@@ -111,10 +111,10 @@ static int receive_rest(struct link *link, bool *whole, struct why *why)
 static void compare_clocks(struct link *link, uint64_t sent_us)
 {
     uint64_t now_us = clock_now_us();
-    int64_t least_us = (int64_t)(link->asked_us - sent_us), most_us = (int64_t)(now_us - sent_us);
+    int64_t min_us = (int64_t)(link->asked_us - sent_us), max_us = (int64_t)(now_us - sent_us);
     int64_t kept_us = (int64_t)((uint64_t)link->ahead_us - (now_us - link->compared_us) / DRIFT);
 
-    link->ahead_us = link->compared_us && kept_us > least_us && kept_us <= most_us ? kept_us : least_us;
+    link->ahead_us = link->compared_us && kept_us > min_us && kept_us <= max_us ? kept_us : min_us;
     link->compared_us = now_us;
 }
 

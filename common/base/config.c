@@ -78,19 +78,19 @@ static enum error_code refuse_file(struct config_file *file, int line, const cha
 
 static enum error_code parse_file(struct config_file *file, const char *text)
 {
-    struct config_mistake mistake;
-    char why[sizeof mistake.text + 64];
+    struct config_trouble trouble;
+    char why[sizeof trouble.text + 64];
     int line = include_line(text);
 
     if (line)
         return refuse_file(file, line, "@include is not supported; put all settings into this file");
     if (config_read_string(&file->config, text))
         return ERR_OK;
-    if (strstr(config_error_text(&file->config), "duplicate") && config_text_find_duplicate(text, &mistake))
-        return refuse_file(file, mistake.line, mistake.text);
-    if (config_text_explain(text, &mistake)) {
-        snprintf(why, sizeof why, "syntax error: %s", mistake.text);
-        return refuse_file(file, mistake.line, why);
+    if (strstr(config_error_text(&file->config), "duplicate") && config_text_find_duplicate(text, &trouble))
+        return refuse_file(file, trouble.line, trouble.text);
+    if (config_text_explain(text, &trouble)) {
+        snprintf(why, sizeof why, "syntax error: %s", trouble.text);
+        return refuse_file(file, trouble.line, why);
     }
     snprintf(why, sizeof why, "%s; see mha4rdb.conf(5) for the syntax", config_error_text(&file->config));
     return refuse_file(file, config_error_line(&file->config), why);
@@ -104,7 +104,7 @@ enum error_code config_file_open(struct config_file *file, const char *path, str
 enum error_code config_file_open_large(struct config_file *file, const char *path, unsigned mb_max,
                                        struct error *err)
 {
-    struct config_mistake mistake;
+    struct config_trouble trouble;
     enum error_code code;
     size_t size;
     char *text, *normalised;
@@ -127,8 +127,8 @@ enum error_code config_file_open_large(struct config_file *file, const char *pat
             "name another file with -c",
             path, strerror(errno));
     }
-    if (config_text_check_encoding(text, size, &mistake)) {
-        code = refuse_file(file, mistake.line, mistake.text);
+    if (config_text_check_encoding(text, size, &trouble)) {
+        code = refuse_file(file, trouble.line, trouble.text);
     } else {
         normalised = config_text_normalise(text);
         code = normalised ? parse_file(file, normalised)
@@ -190,7 +190,7 @@ static bool print_setting(const config_setting_t *setting, FILE *out)
            fprintf(out, "%lld\n", config_setting_get_int64(setting)) > 0;
 }
 
-static bool print_despite_mistakes(const char *path, const char *key, FILE *out)
+static bool print_despite_troubles(const char *path, const char *key, FILE *out)
 {
     const char *dot = strchr(key, '.'), *value;
     struct text alone = {0};
@@ -221,7 +221,7 @@ bool config_print_value(const char *path, const char *key, FILE *out, struct err
     if (config_file_open(&file, path, err) == ERR_OK)
         printed = print_setting(config_lookup(&file.config, key), out);
     else
-        printed = print_despite_mistakes(path, key, out);
+        printed = print_despite_troubles(path, key, out);
     config_file_close(&file);
     return printed;
 }

@@ -12,7 +12,7 @@
 #define DEPTH_MAX 16
 #define SHOWN_MAX 60 /* of what stands in the file */
 
-__attribute__((format(printf, 3, 4))) static void set_mistake(struct config_mistake *out, int line,
+__attribute__((format(printf, 3, 4))) static void set_trouble(struct config_trouble *out, int line,
                                                               const char *format, ...)
 {
     va_list args;
@@ -25,13 +25,13 @@ __attribute__((format(printf, 3, 4))) static void set_mistake(struct config_mist
 
 /* ---- the encoding ---- */
 
-bool config_text_check_encoding(const char *text, size_t size, struct config_mistake *out)
+bool config_text_check_encoding(const char *text, size_t size, struct config_trouble *out)
 {
     const char *zero = memchr(text, '\0', size);
     int line = 1;
 
     if (size >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0)) {
-        set_mistake(
+        set_trouble(
             out, 0,
             "is in UTF-16, as Notepad and PowerShell save files; save it as UTF-8, or convert it: iconv "
             "-f UTF-16 -t UTF-8");
@@ -40,11 +40,11 @@ bool config_text_check_encoding(const char *text, size_t size, struct config_mis
     if (zero) {
         for (const char *at = text; at < zero; at++)
             line += *at == '\n';
-        set_mistake(out, line, "it contains a zero byte; restore a good copy of the file");
+        set_trouble(out, line, "it contains a zero byte; restore a good copy of the file");
         return true;
     }
     if (strchr(text, '\r') && !strchr(text, '\n')) {
-        set_mistake(out, 0, "its lines end in CR alone; save it with Unix or Windows line endings");
+        set_trouble(out, 0, "its lines end in CR alone; save it with Unix or Windows line endings");
         return true;
     }
     return false;
@@ -149,7 +149,7 @@ const char *config_text_find_string(const char *text, const char *group, const c
 
 /* ---- what is wrong ---- */
 
-bool config_text_find_duplicate(const char *text, struct config_mistake *out)
+bool config_text_find_duplicate(const char *text, struct config_trouble *out)
 {
     struct token open[256], before = {0}, token; /* each open brace, followed by the names in it */
     struct token_scan scan = {text, 1};
@@ -165,7 +165,7 @@ bool config_text_find_duplicate(const char *text, struct config_mistake *out)
             continue;
         for (unsigned i = count; i-- > 0 && open[i].kind == TOKEN_WORD;)
             if (open[i].length == before.length && memcmp(open[i].start, before.start, before.length) == 0) {
-                set_mistake(out, before.line, "duplicate setting \"%.*s\": line %d sets it too; remove one",
+                set_trouble(out, before.line, "duplicate setting \"%.*s\": line %d sets it too; remove one",
                             (int)before.length, before.start, open[i].line);
                 return true;
             }
@@ -184,7 +184,7 @@ bool config_text_is_padded(const char *value)
 /* Where the reading stands: within brackets, and what belongs there next. */
 struct reading {
     struct token_scan scan;
-    struct config_mistake *out;
+    struct config_trouble *out;
     struct {
         char bracket;
         int line;
@@ -222,7 +222,7 @@ static bool explain_odd(struct reading *reading, const struct token *token)
     size_t quote = token_other_quote(token->start);
 
     if (token->kind == TOKEN_INVISIBLE) {
-        set_mistake(reading->out, token->line,
+        set_trouble(reading->out, token->line,
                     "there is an invisible character here, as in text copied from a web page; remove it, or "
                     "type a space%s%.*s%s",
                     reading->name.length ? " (at \"" : "", shown_length(&reading->name), reading->name.start,
@@ -234,7 +234,7 @@ static bool explain_odd(struct reading *reading, const struct token *token)
                 inner = i - quote;
                 break;
             }
-        set_mistake(reading->out, token->line,
+        set_trouble(reading->out, token->line,
                     "%.*s is in the wrong kind of quotes; use plain double quotes: \"%.*s\"",
                     shown_length(token), token->start, inner > SHOWN_MAX ? SHOWN_MAX : (int)inner,
                     token->start + quote);
@@ -256,7 +256,7 @@ static void explain_word(struct reading *reading, const struct token *word)
     for (unsigned i = 0; i < sizeof switches / sizeof switches[0]; i++)
         if (strlen(switches[i][0]) == word->length &&
             strncasecmp(word->start, switches[i][0], word->length) == 0) {
-            set_mistake(reading->out, word->line, "\"%.*s\" is %.*s; write true or false: %.*s = %s;",
+            set_trouble(reading->out, word->line, "\"%.*s\" is %.*s; write true or false: %.*s = %s;",
                         shown_length(name), name->start, shown_length(word), word->start, shown_length(name),
                         name->start, switches[i][1]);
             return;
@@ -264,11 +264,11 @@ static void explain_word(struct reading *reading, const struct token *word)
     if (digits && digits < word->length &&
         strspn(word->start + digits, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLM"
                                      "NOPQRSTUVWXYZ%") == word->length - digits)
-        set_mistake(reading->out, word->line,
+        set_trouble(reading->out, word->line,
                     "\"%.*s\" is %.*s; write a number without a unit: the setting's name gives the unit",
                     shown_length(name), name->start, shown_length(word), word->start);
     else
-        set_mistake(reading->out, word->line, "%.*s needs double quotes; write \"%.*s\"",
+        set_trouble(reading->out, word->line, "%.*s needs double quotes; write \"%.*s\"",
                     whole > SHOWN_MAX ? SHOWN_MAX : (int)whole, word->start,
                     whole > SHOWN_MAX ? SHOWN_MAX : (int)whole, word->start);
 }
@@ -298,7 +298,7 @@ static bool read_value(struct reading *reading, struct token *token)
         return false;
     if (token->kind == TOKEN_END || token_is_mark(token, ";,})]=:") ||
         (!in_list(reading) && token->kind == TOKEN_WORD && token->line > name->last_line)) {
-        set_mistake(reading->out, name->line, "\"%.*s\" has no value%s; give it one, or remove it",
+        set_trouble(reading->out, name->line, "\"%.*s\" has no value%s; give it one, or remove it",
                     shown_length(name), name->start, token_is_mark(token, "=:") ? " after its first =" : "");
         return false;
     }
@@ -328,12 +328,12 @@ static bool read_close(struct reading *reading, struct token *token)
 
     if (expected != *token->start) {
         if (reading->depth)
-            set_mistake(reading->out, token->line,
+            set_trouble(reading->out, token->line,
                         "found %c, but the %c of line %d is still open; close it with %c first",
                         *token->start, reading->open[reading->depth - 1].bracket,
                         reading->open[reading->depth - 1].line, expected);
         else
-            set_mistake(reading->out, token->line, "%c closes nothing that is open; remove it",
+            set_trouble(reading->out, token->line, "%c closes nothing that is open; remove it",
                         *token->start);
         return false;
     }
@@ -353,12 +353,12 @@ static bool read_name(struct reading *reading, struct token *token)
     if (section)
         word = take_token(reading);
     if (section && word.kind == TOKEN_WORD) {
-        set_mistake(reading->out, token->line, "there are no sections here; write a group: %.*s = { ... };",
+        set_trouble(reading->out, token->line, "there are no sections here; write a group: %.*s = { ... };",
                     shown_length(&word), word.start);
         return false;
     }
     if (token->kind != TOKEN_WORD) {
-        set_mistake(reading->out, token->line,
+        set_trouble(reading->out, token->line,
                     "found %.*s where a setting should begin; write name = value;%s", shown_length(token),
                     token->start, token->kind == TOKEN_STRING ? " without quotes around the name" : "");
         return false;
@@ -370,7 +370,7 @@ static bool read_name(struct reading *reading, struct token *token)
         return true;
     }
     if (!explain_odd(reading, token))
-        set_mistake(reading->out, word.line,
+        set_trouble(reading->out, word.line,
                     "%.*s is not followed by =; write name = value; or make it a comment with #",
                     shown_length(&word), word.start);
     return false;
@@ -399,18 +399,18 @@ static bool read_separator(struct reading *reading, struct token *token)
     }
     if (token_is_mark(token, "})]") || token->kind == TOKEN_END || explain_odd(reading, token))
         return !reading->out->text[0];
-    set_mistake(reading->out, token->line, "a comma belongs between the elements of a list; write one %s",
+    set_trouble(reading->out, token->line, "a comma belongs between the elements of a list; write one %s",
                 token_is_mark(token, ";") ? "instead of the semicolon" : "before this one");
     return false;
 }
 
-bool config_text_explain(const char *text, struct config_mistake *out)
+bool config_text_explain(const char *text, struct config_trouble *out)
 {
     struct reading reading = {.scan = {text, 1}, .out = out, .name = {.start = ""}};
     struct token token = take_token(&reading);
     unsigned depth;
 
-    *out = (struct config_mistake){0};
+    *out = (struct config_trouble){0};
     while (token.kind != TOKEN_END) {
         depth = reading.depth;
         if (!read_next_item(&reading, &token))
@@ -419,10 +419,10 @@ bool config_text_explain(const char *text, struct config_mistake *out)
             break;
     }
     if (reading.long_string)
-        set_mistake(out, reading.long_string,
+        set_trouble(out, reading.long_string,
                     "the string that begins on this line has no closing quote; write one");
     else if (!out->text[0] && token.kind == TOKEN_END && reading.depth)
-        set_mistake(out, reading.open[reading.depth - 1].line,
+        set_trouble(out, reading.open[reading.depth - 1].line,
                     "the %c of this line is never closed; \"%.*s\" ends "
                     "with %c;",
                     reading.open[reading.depth - 1].bracket,

@@ -51,13 +51,13 @@ static void wait_and_dial(struct net_link *link, uint64_t wait_us)
 
 static void back_off(struct net_link *link)
 {
-    uint64_t most_us = MS_TO_US(link->group->silence_ms / 2);
+    uint64_t max_us = MS_TO_US(link->group->silence_ms / 2);
     uint64_t wait_us;
 
     if (link->state == LINK_UP && clock_now_us() - link->up_us >= STEADY_US)
         link->backoff_us = BACKOFF_MIN_US;
     wait_us = add_jitter(link->backoff_us);
-    link->backoff_us = link->backoff_us * 2 < most_us ? link->backoff_us * 2 : most_us;
+    link->backoff_us = link->backoff_us * 2 < max_us ? link->backoff_us * 2 : max_us;
     drop_connection(link);
     wait_and_dial(link, wait_us);
 }

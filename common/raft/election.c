@@ -441,8 +441,8 @@ void raft_election_receive_vote_reply(struct raft *raft, unsigned peer, const st
 void raft_set_campaign_delay(struct raft *raft, uint64_t now_us, uint64_t delay_us)
 {
     raft_input_begin(raft, now_us);
-    uint64_t most_us = 4 * raft->config.election_us;
-    raft->campaign_delay_us = delay_us < most_us ? delay_us : most_us;
+    uint64_t max_us = 4 * raft->config.election_us;
+    raft->campaign_delay_us = delay_us < max_us ? delay_us : max_us;
     raft_input_end(raft);
 }
 

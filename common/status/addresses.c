@@ -19,7 +19,7 @@ static const Mha__VipState *state_on(const Mha__NodeStatus *node, const struct s
 }
 
 /* Why it would not be in service on that node; "": it would. */
-static const char *obstacle_on(const Mha__NodeStatus *node, const struct status_address *address)
+static const char *trouble_on(const Mha__NodeStatus *node, const struct status_address *address)
 {
     const Mha__VipState *state = state_on(node, address);
 
@@ -32,9 +32,9 @@ static const char *obstacle_on(const Mha__NodeStatus *node, const struct status_
 
 static void blame_node(struct status_address *address, const Mha__NodeStatus *node)
 {
-    if (obstacle_on(node, address)[0])
+    if (trouble_on(node, address)[0])
         text_append(address->why, sizeof address->why, "%s%s: %s", address->why[0] ? "; " : "", node->name,
-                    obstacle_on(node, address));
+                    trouble_on(node, address));
 }
 
 static void explain_reader(const Mha__StatusReply *status, struct status_address *address)

@@ -17,7 +17,7 @@ struct status_view {
     const Mha__StatusReply *status;  /* NULL: nothing was heard yet */
     uint64_t now_us, heard_us;       /* CLOCK_BOOTTIME; heard_us: when `status` came */
     uint64_t wall_us;                /* CLOCK_REALTIME at now_us */
-    uint64_t lag_most_ms;            /* the largest of the last 5 s */
+    uint64_t lag_peak_ms;            /* the largest of the last 5 s */
     uint64_t loop_us;                /* when the agent's loop is known to have run last */
     const struct hook_counts *hooks; /* of mha4rdb-hooks; NULL: it has never run here */
     const struct since *since;       /* for how long things have been as they are; NULL: not known */

@@ -37,7 +37,7 @@ struct status_watch {
     void *news_context;
     struct {
         uint64_t span; /* its number, by the clock */
-        uint64_t most_ms;
+        uint64_t peak_ms;
     } lags[LAG_SPANS];
 };
 
@@ -72,13 +72,13 @@ static void note_lag(struct status_watch *watch, const Mha__StatusReply *status)
 
     if (watch->lags[slot].span != span) {
         watch->lags[slot].span = span;
-        watch->lags[slot].most_ms = 0;
+        watch->lags[slot].peak_ms = 0;
     }
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
 
-        if (node->self && node->database && node->database->lag_ms > watch->lags[slot].most_ms)
-            watch->lags[slot].most_ms = node->database->lag_ms;
+        if (node->self && node->database && node->database->lag_ms > watch->lags[slot].peak_ms)
+            watch->lags[slot].peak_ms = node->database->lag_ms;
     }
 }
 
@@ -217,6 +217,6 @@ void status_watch_view(const struct status_watch *watch, struct status_view *out
     status_findings_view(&watch->findings, out);
     span = out->now_us / LAG_SPAN_US;
     for (unsigned i = 0; i < LAG_SPANS; i++)
-        if (watch->lags[i].span + LAG_SPANS > span && watch->lags[i].most_ms > out->lag_most_ms)
-            out->lag_most_ms = watch->lags[i].most_ms;
+        if (watch->lags[i].span + LAG_SPANS > span && watch->lags[i].peak_ms > out->lag_peak_ms)
+            out->lag_peak_ms = watch->lags[i].peak_ms;
 }

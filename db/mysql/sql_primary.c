@@ -304,7 +304,7 @@ enum error_code sql_open(struct adapter *adapter, struct adapter_call *call, str
 
 /* Finds what keeps read_only from being switched on: asked on the session that gave up. Meanwhile writes go on, and
  * commits wait for a moment as they always do: only one that is as old as any statement has held it up. */
-static void describe_obstacle(struct adapter *adapter, struct session *session, struct error *err)
+static void describe_blocker(struct adapter *adapter, struct session *session, struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -386,7 +386,7 @@ enum error_code sql_close(struct adapter *adapter, struct adapter_call *call, st
         TRY(spare_backups(adapter, session, false, call, err));
     code = adapter->sql->read_only(adapter, session, call->deadline_us, err);
     if (code == ERR_TIMEOUT && spare_backups(adapter, session, false, call, err) == ERR_OK)
-        describe_obstacle(adapter, session, err);
+        describe_blocker(adapter, session, err);
     if (code == ERR_OK)
         code = was_read_only ? ERR_OK : spare_backups(adapter, session, true, call, err);
     if (code == ERR_OK)

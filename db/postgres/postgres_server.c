@@ -89,9 +89,9 @@ enum error_code pg_alter(struct pg_session *session, const char *name, const cha
 /* A postmaster passes a signal on in one loop that never waits: once it waits again, it is done. */
 static bool is_waiting(pid_t postmaster)
 {
-    uint64_t faults;
+    uint64_t page_faults;
 
-    return server_process_state(postmaster, NULL, &faults) == 'S';
+    return server_process_state(postmaster, NULL, &page_faults) == 'S';
 }
 
 /* The postmaster has signalled this session; the others may be next, the probe's among them. A ping costs the

@@ -4,8 +4,8 @@
 #include <string.h>
 
 /* Outside these, the burst is another transaction, or its bytes matter more than its rows. */
-#define ROW_BYTES_LEAST 0.5
-#define ROW_BYTES_MOST 4000.0
+#define ROW_BYTES_MIN 0.5
+#define ROW_BYTES_MAX 4000.0
 #define NEAR_BYTES 1000000  /* a burst may begin with small transactions, and MySQL's place is late */
 #define REPORTED_US 2000000 /* by then the source has reported that a transaction has ended */
 #define SOURCE_SLOWEST 5    /* times slower than assumed */
@@ -32,7 +32,7 @@ static bool rows_fit_bytes(const struct large_transaction *one)
 {
     double bytes = (double)(one->end - one->begin), rows = (double)one->size.rows;
 
-    return rows && bytes >= rows * ROW_BYTES_LEAST && bytes <= rows * ROW_BYTES_MOST;
+    return rows && bytes >= rows * ROW_BYTES_MIN && bytes <= rows * ROW_BYTES_MAX;
 }
 
 /* Other bursts can arrive while a large transaction is open. Its rows are given to one at a time, the largest, and

@@ -20,7 +20,7 @@ struct desk {
     struct {
         struct control_request *asker;
         Mha__JobsRequest *request;
-    } parked[CONTROL_SHARED_CLIENTS_MAX]; /* while the time is in doubt */
+    } parked[CONTROL_SHARED_CLIENTS_MAX]; /* while the time is uncertain */
     unsigned parked_count;
     struct audit_file audit;
     struct summary_search search;
@@ -158,7 +158,7 @@ static void serve_parked(struct desk *desk)
 
 void desk_step(struct desk *desk)
 {
-    if (!member_agreement(desk->member)->doubt_us || desk->parked_count == CONTROL_SHARED_CLIENTS_MAX)
+    if (!member_agreement(desk->member)->jumped_us || desk->parked_count == CONTROL_SHARED_CLIENTS_MAX)
         serve_parked(desk);
 }
 

@@ -243,7 +243,7 @@ static void add_untaken(Mha__JobsSummary *summary, const struct queue *queue)
     owned_print(&fault->remedy, "mhactl job show %" PRIu64 "   (it says what the job waits for)", task->id);
 }
 
-/* Those of a schedule are its own fault. false: there is none. */
+/* Those of a schedule are reported with it. false: there is none. */
 static bool add_dead_letters(Mha__JobsSummary *summary, const struct queue *queue)
 {
     const struct job *task, *last = NULL;

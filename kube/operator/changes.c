@@ -41,50 +41,51 @@ static json_t *delete_options(const json_t *object, const char *propagation)
 /* It goes before anything is done, and also if it is refused: it must not lie in wait for a later accident. */
 static void consume_reform(const struct cluster *cluster, json_t *changes)
 {
-    const char *obstacle = plan_reform_obstacle(cluster);
+    const char *why_not = plan_why_no_reform(cluster);
     char text[SENTENCE_BYTES];
     json_t *change;
 
     if (!object_annotation(cluster->resource, KUBE_REFORM)[0] || cluster->warming)
         return;
     change = add_patch(changes, cluster->resource, "metadata.annotations", json_pack("{s:n}", KUBE_REFORM));
-    if (!obstacle)
+    if (!why_not)
         return;
-    snprintf(text, sizeof text, "the annotation " KUBE_REFORM " was ignored: %s", obstacle);
+    snprintf(text, sizeof text, "the annotation " KUBE_REFORM " was ignored: %s", why_not);
     object_put(change, "event", changes_event(true, "ReformRefused", text));
 }
 
-static void mark_claim(const struct cluster *cluster, const struct seat *seat, json_t *changes)
+static void mark_claim(const struct cluster *cluster, const struct instance *instance, json_t *changes)
 {
     long long formation = object_number(cluster->plan, "formation");
-    bool marked = seat_has_joined(seat) && atoll(object_annotation(seat->claim, KUBE_FORMATION)) == formation;
-    bool joined = seat->member && !seat->joiner && !object_is_terminating(seat->pod) &&
-                  (seat->arbiter ? seat_is_well(seat) : object_flag(seat->report, "member"));
-    bool left = cluster->led && !seat->member && !object_text(cluster->report, "changing")[0];
+    bool marked = instance_has_joined(instance) &&
+                  atoll(object_annotation(instance->claim, KUBE_FORMATION)) == formation;
+    bool joined = instance->member && !instance->joiner && !object_is_terminating(instance->pod) &&
+                  (instance->arbiter ? instance_is_well(instance) : object_flag(instance->report, "member"));
+    bool left = cluster->led && !instance->member && !object_text(cluster->report, "changing")[0];
 
-    if (seat->claim && !object_is_terminating(seat->claim) &&
-        (joined ? !marked : left && seat_has_joined(seat)))
-        add_patch(changes, seat->claim, "metadata.annotations",
+    if (instance->claim && !object_is_terminating(instance->claim) &&
+        (joined ? !marked : left && instance_has_joined(instance)))
+        add_patch(changes, instance->claim, "metadata.annotations",
                   json_pack("{s:o s:s}", KUBE_FORMATION, json_sprintf("%lld", formation), KUBE_JOINED,
                             joined ? "true" : "false"));
 }
 
 /* One that the user made beforehand lacks the label by which it is watched. */
-static void label_claim(const struct cluster *cluster, const struct seat *seat, json_t *changes)
+static void label_claim(const struct cluster *cluster, const struct instance *instance, json_t *changes)
 {
     json_auto_t *claim = NULL;
 
-    if (seat->claim || !seat->report || object_is_terminating(seat->pod))
+    if (instance->claim || !instance->report || object_is_terminating(instance->pod))
         return;
-    claim =
-        json_pack("{s:s s:{s:s+}}", "kind", "PersistentVolumeClaim", "metadata", "name", "data-", seat->name);
+    claim = json_pack("{s:s s:{s:s+}}", "kind", "PersistentVolumeClaim", "metadata", "name", "data-",
+                      instance->name);
     add_patch(changes, claim, "metadata.labels", json_pack("{s:s}", KUBE_CLUSTER_LABEL, cluster->name));
 }
 
 static bool has_address(const struct cluster *cluster, const char *address)
 {
-    FOR_SEATS (seat, cluster)
-        if (seat_has_address(seat, address))
+    EACH_INSTANCE (instance, cluster)
+        if (instance_has_address(instance, address))
             return true;
     return false;
 }
@@ -97,8 +98,8 @@ static void clear_slice(const struct cluster *cluster, const json_t *slice, json
     json_t *endpoint;
     size_t i;
 
-    FOR_SEATS (seat, cluster)
-        if (!seat->arbiter && seat_is_ready(seat))
+    EACH_INSTANCE (instance, cluster)
+        if (!instance->arbiter && instance_is_ready(instance))
             return;
     json_array_foreach (object_at(slice, "endpoints"), i, endpoint)
         if (has_address(cluster, object_text(endpoint, "addresses.0")))
@@ -174,21 +175,21 @@ static bool is_settled(const json_t *set)
  * several broken pods forever, so one that it already counts as missing is deleted, if it is still as we saw it. */
 static void restart_pod(const struct cluster *cluster, const struct next *next, json_t *changes)
 {
-    const struct seat *seat = next->seat;
+    const struct instance *instance = next->instance;
     json_t *change;
 
-    if (!is_settled(cluster_object(cluster, "StatefulSet", seat->arbiter ? "-arbiter" : "")))
+    if (!is_settled(cluster_object(cluster, "StatefulSet", instance->arbiter ? "-arbiter" : "")))
         return;
-    if (seat_is_ready(seat)) {
-        change = add_change(changes, API_CREATE, seat->pod,
+    if (instance_is_ready(instance)) {
+        change = add_change(changes, API_CREATE, instance->pod,
                             json_pack("{s:s s:s s:{s:s} s:o}", "apiVersion", "policy/v1", "kind", "Eviction",
-                                      "metadata", "name", seat->name, "deleteOptions",
-                                      delete_options(seat->pod, "Background")));
-        object_put(change, "name", json_sprintf("%s/eviction", seat->name));
+                                      "metadata", "name", instance->name, "deleteOptions",
+                                      delete_options(instance->pod, "Background")));
+        object_put(change, "name", json_sprintf("%s/eviction", instance->name));
     } else {
-        change = add_change(changes, API_DELETE, seat->pod, delete_options(seat->pod, "Background"));
+        change = add_change(changes, API_DELETE, instance->pod, delete_options(instance->pod, "Background"));
         object_put(change, "body.preconditions.resourceVersion",
-                   json_incref(object_at(seat->pod, "metadata.resourceVersion")));
+                   json_incref(object_at(instance->pod, "metadata.resourceVersion")));
     }
     object_put(change, "event", changes_event(false, next->reason, next->message));
 }
@@ -203,11 +204,13 @@ static void grow_volumes(const struct cluster *cluster, json_t *changes)
     if (json_array_size(changes) == 0 && is_settled(set) && object_quantity(set, SET_VOLUME_SIZE) < size)
         object_put(add_change(changes, API_DELETE, set, delete_options(set, "Orphan")), "event",
                    changes_event(false, "GrowingVolumes", "asking for larger volumes"));
-    FOR_SEATS (seat, cluster)
-        if (!seat->arbiter && seat_is_wanted(seat, cluster) &&
-            object_is(seat->claim, "status.phase", "Bound") && object_quantity(seat->claim, request) < size &&
-            object_quantity(seat->claim, "status.capacity.storage") < size)
-            add_patch(changes, seat->claim, request, json_incref(object_at(cluster->spec, "storage.size")));
+    EACH_INSTANCE (instance, cluster)
+        if (!instance->arbiter && instance_is_wanted(instance, cluster) &&
+            object_is(instance->claim, "status.phase", "Bound") &&
+            object_quantity(instance->claim, request) < size &&
+            object_quantity(instance->claim, "status.capacity.storage") < size)
+            add_patch(changes, instance->claim, request,
+                      json_incref(object_at(cluster->spec, "storage.size")));
 }
 
 json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct next *next, bool refresh)
@@ -219,11 +222,11 @@ json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct n
 
     if (order && !json_equal(order, object_at(cluster->plan, "order")))
         event = changes_event(false, next->reason, next->message);
-    else if (!plan_reform_obstacle(cluster))
+    else if (!plan_why_no_reform(cluster))
         event = changes_event(true, "Reforming", "forming the cluster again from the volumes that are left");
     consume_reform(cluster, changes);
-    FOR_SEATS (seat, cluster)
-        mark_claim(cluster, seat, changes);
+    EACH_INSTANCE (instance, cluster)
+        mark_claim(cluster, instance, changes);
     write_objects(cluster, wanted, event, refresh, changes);
     delete_objects(cluster, wanted, changes);
     for (unsigned family = 0; family < cluster_family_count(cluster); family++) {
@@ -234,7 +237,7 @@ json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct n
     if (next->verb == NEXT_RESTART && json_array_size(changes) == 0)
         restart_pod(cluster, next, changes);
     grow_volumes(cluster, changes);
-    FOR_SEATS (seat, cluster)
-        label_claim(cluster, seat, changes);
+    EACH_INSTANCE (instance, cluster)
+        label_claim(cluster, instance, changes);
     return changes;
 }

@@ -56,13 +56,13 @@ static json_t *deadline_in(const struct cluster *cluster, unsigned seconds)
 }
 
 /* By when this program saw it change, since the nodes' clocks may differ. */
-static bool is_fresh(const struct cluster *cluster, const struct seat *seat)
+static bool is_fresh(const struct cluster *cluster, const struct instance *instance)
 {
-    json_t *seen = json_object_get(cluster->memory, seat->name);
-    long long sequence = object_number(seat->report, "sequence");
+    json_t *seen = json_object_get(cluster->memory, instance->name);
+    long long sequence = object_number(instance->report, "sequence");
 
     if (!seen)
-        json_object_set_new(cluster->memory, seat->name, seen = json_object());
+        json_object_set_new(cluster->memory, instance->name, seen = json_object());
     else if (object_number(seen, "sequence") != sequence)
         object_put(seen, "until", deadline_in(cluster, REPORT_FRESH_S));
     object_put(seen, "sequence", json_integer(sequence));
@@ -76,23 +76,23 @@ static long long report_rank(const json_t *report)
     return object_number(report, "term") * 4 + object_flag(report, "leads") + object_flag(report, "member");
 }
 
-static void read_seat(struct cluster *cluster, struct seat *seat)
+static void read_instance(struct cluster *cluster, struct instance *instance)
 {
     char claim[2 * KUBE_NAME_BYTES];
 
-    if (seat->arbiter)
-        snprintf(seat->name, sizeof seat->name, "%s" KUBE_ARBITER_SUFFIX, cluster->name);
+    if (instance->arbiter)
+        snprintf(instance->name, sizeof instance->name, "%s" KUBE_ARBITER_SUFFIX, cluster->name);
     else
-        snprintf(seat->name, sizeof seat->name, "%s-%u", cluster->name, seat->ordinal);
-    snprintf(claim, sizeof claim, "data-%s", seat->name);
-    seat->pod = json_object_get(object_at(cluster->objects, "Pod"), seat->name);
-    seat->claim = json_object_get(object_at(cluster->objects, "PersistentVolumeClaim"), claim);
-    seat->report = read_document(cluster, "-reports", seat->name);
-    if (!seat->pod || !object_is(seat->report, "uid", object_text(seat->pod, "metadata.uid")))
-        json_decrefp(&seat->report);
-    if (is_fresh(cluster, seat) && report_rank(seat->report) > report_rank(cluster->report) &&
-        object_number(seat->report, "formation") == object_number(cluster->plan, "formation"))
-        cluster->report = seat->report;
+        snprintf(instance->name, sizeof instance->name, "%s-%u", cluster->name, instance->ordinal);
+    snprintf(claim, sizeof claim, "data-%s", instance->name);
+    instance->pod = json_object_get(object_at(cluster->objects, "Pod"), instance->name);
+    instance->claim = json_object_get(object_at(cluster->objects, "PersistentVolumeClaim"), claim);
+    instance->report = read_document(cluster, "-reports", instance->name);
+    if (!instance->pod || !object_is(instance->report, "uid", object_text(instance->pod, "metadata.uid")))
+        json_decrefp(&instance->report);
+    if (is_fresh(cluster, instance) && report_rank(instance->report) > report_rank(cluster->report) &&
+        object_number(instance->report, "formation") == object_number(cluster->plan, "formation"))
+        cluster->report = instance->report;
 }
 
 void cluster_read(struct cluster *cluster)
@@ -102,18 +102,20 @@ void cluster_read(struct cluster *cluster)
     cluster->spec = object_at(cluster->resource, "spec");
     cluster->plan = read_document(cluster, "-plan", "plan");
     cluster->report = NULL;
-    for (unsigned i = 0; i < SEATS; i++) {
-        cluster->seats[i] = (struct seat){.arbiter = i == KUBE_PODS_MAX, .ordinal = i % KUBE_PODS_MAX};
-        read_seat(cluster, &cluster->seats[i]);
+    for (unsigned i = 0; i < INSTANCES_MAX; i++) {
+        cluster->instances[i] =
+            (struct instance){.arbiter = i == KUBE_PODS_MAX, .ordinal = i % KUBE_PODS_MAX};
+        read_instance(cluster, &cluster->instances[i]);
     }
     cluster->led = object_flag(cluster->report, "leads");
-    for (struct seat *seat = cluster->seats; seat < cluster->seats + SEATS; seat++) {
-        json_t *member = object_find(object_at(cluster->report, "members"), "name", seat->name);
+    for (struct instance *instance = cluster->instances; instance < cluster->instances + INSTANCES_MAX;
+         instance++) {
+        json_t *member = object_find(object_at(cluster->report, "members"), "name", instance->name);
 
-        seat->listed = member != NULL;
+        instance->listed = member != NULL;
         if (cluster->led) {
-            seat->member = member;
-            seat->joiner = object_find(object_at(cluster->report, "joiners"), "name", seat->name);
+            instance->member = member;
+            instance->joiner = object_find(object_at(cluster->report, "joiners"), "name", instance->name);
         }
     }
     if (!object_at(cluster->memory, "warm")) {
@@ -132,61 +134,62 @@ void cluster_read(struct cluster *cluster)
 void cluster_free(struct cluster *cluster)
 {
     json_decrefp(&cluster->plan);
-    for (unsigned i = 0; i < SEATS; i++)
-        json_decrefp(&cluster->seats[i].report);
+    for (unsigned i = 0; i < INSTANCES_MAX; i++)
+        json_decrefp(&cluster->instances[i].report);
 }
 
-const struct seat *cluster_primary(const struct cluster *cluster)
+const struct instance *cluster_primary(const struct cluster *cluster)
 {
-    FOR_SEATS (seat, cluster)
-        if (seat->report == cluster->report && object_flag(seat->report, "serving") && seat_is_running(seat))
-            return seat;
+    EACH_INSTANCE (instance, cluster)
+        if (instance->report == cluster->report && object_flag(instance->report, "serving") &&
+            instance_is_running(instance))
+            return instance;
     return NULL;
 }
 
-bool seat_is_wanted(const struct seat *seat, const struct cluster *cluster)
+bool instance_is_wanted(const struct instance *instance, const struct cluster *cluster)
 {
     long long replicas = object_number(cluster->spec, "replicas");
 
-    return seat->arbiter ? replicas == 2 : seat->ordinal < replicas;
+    return instance->arbiter ? replicas == 2 : instance->ordinal < replicas;
 }
 
-bool seat_is_planned(const struct seat *seat, const json_t *plan)
+bool instance_is_planned(const struct instance *instance, const json_t *plan)
 {
-    return seat->arbiter ? object_flag(plan, "arbiter") : seat->ordinal < object_number(plan, "size");
+    return instance->arbiter ? object_flag(plan, "arbiter") : instance->ordinal < object_number(plan, "size");
 }
 
-bool seat_has_joined(const struct seat *seat)
+bool instance_has_joined(const struct instance *instance)
 {
-    return strcmp(object_annotation(seat->claim, KUBE_JOINED), "true") == 0 &&
-           !object_is_terminating(seat->claim);
+    return strcmp(object_annotation(instance->claim, KUBE_JOINED), "true") == 0 &&
+           !object_is_terminating(instance->claim);
 }
 
-static const json_t *container_of(const struct seat *seat)
+static const json_t *container_of(const struct instance *instance)
 {
-    return object_find(object_at(seat->pod, "status.containerStatuses"), "name", "database");
+    return object_find(object_at(instance->pod, "status.containerStatuses"), "name", "database");
 }
 
-bool seat_has_address(const struct seat *seat, const char *address)
+bool instance_has_address(const struct instance *instance, const char *address)
 {
-    return address[0] && (object_is(seat->pod, "status.podIP", address) ||
-                          object_find(object_at(seat->pod, "status.podIPs"), "ip", address));
+    return address[0] && (object_is(instance->pod, "status.podIP", address) ||
+                          object_find(object_at(instance->pod, "status.podIPs"), "ip", address));
 }
 
-bool seat_is_running(const struct seat *seat)
+bool instance_is_running(const struct instance *instance)
 {
-    return object_at(container_of(seat), "state.running") != NULL;
+    return object_at(container_of(instance), "state.running") != NULL;
 }
 
-bool seat_is_ready(const struct seat *seat)
+bool instance_is_ready(const struct instance *instance)
 {
-    return object_is(object_condition(seat->pod, "Ready"), "status", "True") &&
-           !object_is_terminating(seat->pod);
+    return object_is(object_condition(instance->pod, "Ready"), "status", "True") &&
+           !object_is_terminating(instance->pod);
 }
 
-bool seat_is_well(const struct seat *seat)
+bool instance_is_well(const struct instance *instance)
 {
-    return seat_is_ready(seat) && object_flag(seat->member, "well");
+    return instance_is_ready(instance) && object_flag(instance->member, "well");
 }
 
 static const char *first_text(const json_t *container)
@@ -201,31 +204,31 @@ static const char *first_text(const json_t *container)
     return "the pod is starting; if that lasts, run kubectl describe pod";
 }
 
-static const char *find_trouble(const struct seat *seat)
+static const char *find_trouble(const struct instance *instance)
 {
-    const json_t *scheduled = object_condition(seat->pod, "PodScheduled");
+    const json_t *scheduled = object_condition(instance->pod, "PodScheduled");
     const json_t *init =
-        object_find(object_at(seat->pod, "status.initContainerStatuses"), "name", "programs");
+        object_find(object_at(instance->pod, "status.initContainerStatuses"), "name", "programs");
 
-    if (!seat->pod)
+    if (!instance->pod)
         return "the pod does not exist; if that lasts, run kubectl describe statefulset";
-    if (object_is_terminating(seat->pod))
+    if (object_is_terminating(instance->pod))
         return "the pod is terminating";
     if (object_is(scheduled, "status", "False"))
         return object_text(scheduled, "message");
-    if (!seat_is_running(seat))
-        return first_text(object_flag(init, "ready") ? container_of(seat) : init);
-    if (object_flag(seat->report, "volumeFull"))
+    if (!instance_is_running(instance))
+        return first_text(object_flag(init, "ready") ? container_of(instance) : init);
+    if (object_flag(instance->report, "volumeFull"))
         return "its volume is full; raise spec.storage.size";
-    if (object_at(seat->report, "notes.start"))
-        return object_text(seat->report, "notes.start");
-    if (object_is_terminating(seat->claim))
+    if (object_at(instance->report, "notes.start"))
+        return object_text(instance->report, "notes.start");
+    if (object_is_terminating(instance->claim))
         return "its claim was deleted, so its data is lost when the pod ends";
-    if (seat->member && seat->joiner && seat_has_joined(seat))
+    if (instance->member && instance->joiner && instance_has_joined(instance))
         return "its volume has lost the member's identity; to replace it, delete its claim and its pod";
-    if (object_at(seat->member, "inComponent") &&
-        health_cause_of_text(object_text(seat->member, "health")) != HEALTH_OK)
-        return object_text(seat->member, "health");
+    if (object_at(instance->member, "inComponent") &&
+        health_cause_of_text(object_text(instance->member, "health")) != HEALTH_OK)
+        return object_text(instance->member, "health");
     return "";
 }
 
@@ -239,14 +242,14 @@ void sentence_append(char text[SENTENCE_BYTES], const char *more)
                     more);
 }
 
-void seat_append_trouble(const struct seat *seat, char text[SENTENCE_BYTES])
+void instance_append_trouble(const struct instance *instance, char text[SENTENCE_BYTES])
 {
-    const char *trouble = find_trouble(seat);
+    const char *trouble = find_trouble(instance);
 
     if (strstr(text, trouble))
         return;
-    sentence_append(text, seat->name);
+    sentence_append(text, instance->name);
     text_append(text, SENTENCE_BYTES, ": %s", trouble);
-    if (!seat->arbiter && strcmp(trouble, "OOMKilled") == 0)
+    if (!instance->arbiter && strcmp(trouble, "OOMKilled") == 0)
         text_append(text, SENTENCE_BYTES, " (out of memory; check spec.resources.limits.memory)");
 }

@@ -10,7 +10,7 @@
 
 #define REPORT_FRESH_S 15
 #define FIGURES_PACE_S 10
-#define SEATS (KUBE_PODS_MAX + 1) /* the last is the arbiter's */
+#define INSTANCES_MAX (KUBE_PODS_MAX + 1) /* the last is the arbiter's */
 #define SENTENCE_BYTES 1024
 
 #define KUBE_MANAGER_LABEL "app.kubernetes.io/managed-by"
@@ -25,8 +25,8 @@
 
 #define KUBE_RESTARTED "kubectl.kubernetes.io/restartedAt" /* on a pod template: kubectl rollout restart */
 
-/* A place that a member could have. Any of the objects may be NULL. */
-struct seat {
+/* One member that the cluster has or could have. Any of the objects may be NULL. */
+struct instance {
     char name[KUBE_NAME_BYTES];
     bool arbiter;
     unsigned ordinal;
@@ -54,11 +54,12 @@ struct cluster {
     json_t *report; /* the best-informed fresh one; NULL: none */
     bool led;       /* it is a leader's */
     bool warming;   /* there is none, but the operator has only just begun to look */
-    struct seat seats[SEATS];
+    struct instance instances[INSTANCES_MAX];
 };
 
-#define FOR_SEATS(seat, cluster) \
-    for (const struct seat *seat = (cluster)->seats; seat < (cluster)->seats + SEATS; seat++)
+#define EACH_INSTANCE(instance, cluster)                         \
+    for (const struct instance *instance = (cluster)->instances; \
+         instance < (cluster)->instances + INSTANCES_MAX; instance++)
 
 /* Appends a clause, unless it is empty. */
 void sentence_append(char text[SENTENCE_BYTES], const char *more);
@@ -72,18 +73,18 @@ json_t *cluster_slice(const struct cluster *cluster, bool writers, unsigned fami
 unsigned cluster_family_count(const struct cluster *cluster);
 bool cluster_owns(const struct cluster *cluster, const json_t *object);
 /* The one that clients can write to; NULL: none is known. */
-const struct seat *cluster_primary(const struct cluster *cluster);
+const struct instance *cluster_primary(const struct cluster *cluster);
 
-bool seat_is_wanted(const struct seat *seat, const struct cluster *cluster);
-bool seat_is_planned(const struct seat *seat, const json_t *plan);
+bool instance_is_wanted(const struct instance *instance, const struct cluster *cluster);
+bool instance_is_planned(const struct instance *instance, const json_t *plan);
 /* Its volume has been a member's, and has not been removed from the group or deleted. */
-bool seat_has_joined(const struct seat *seat);
-bool seat_has_address(const struct seat *seat, const char *address);
-bool seat_is_running(const struct seat *seat);
-bool seat_is_ready(const struct seat *seat);
+bool instance_has_joined(const struct instance *instance);
+bool instance_has_address(const struct instance *instance, const char *address);
+bool instance_is_running(const struct instance *instance);
+bool instance_is_ready(const struct instance *instance);
 /* Ready, and in the leader's eyes too. */
-bool seat_is_well(const struct seat *seat);
+bool instance_is_well(const struct instance *instance);
 /* What Kubernetes or the pod itself says is wrong, appended to the sentence. */
-void seat_append_trouble(const struct seat *seat, char text[SENTENCE_BYTES]);
+void instance_append_trouble(const struct instance *instance, char text[SENTENCE_BYTES]);
 
 #endif

@@ -5,8 +5,8 @@
 #include "common/base/text.h"
 #include "common/status/json.h"
 #include "kube/operator/changes.h"
-#include "kube/operator/mistakes.h"
 #include "kube/operator/plan.h"
+#include "kube/operator/troubles.h"
 
 struct verdict {
     const char *status, *reason;
@@ -23,10 +23,10 @@ static struct verdict verdict_of(const char *status, const char *reason, const c
 
 static struct verdict with_troubles(const struct cluster *cluster, struct verdict verdict)
 {
-    FOR_SEATS (seat, cluster)
-        if (seat_is_planned(seat, cluster->plan))
-            seat_append_trouble(seat, verdict.message);
-    mistakes_in_claims(cluster, verdict.message);
+    EACH_INSTANCE (instance, cluster)
+        if (instance_is_planned(instance, cluster->plan))
+            instance_append_trouble(instance, verdict.message);
+    troubles_in_claims(cluster, verdict.message);
     return verdict;
 }
 
@@ -37,24 +37,24 @@ static struct verdict unknown_verdict(void)
 
 static bool any_database_runs(const struct cluster *cluster)
 {
-    FOR_SEATS (seat, cluster)
-        if (!seat->arbiter && seat_is_running(seat))
+    EACH_INSTANCE (instance, cluster)
+        if (!instance->arbiter && instance_is_running(instance))
             return true;
     return false;
 }
 
-static bool service_leads_to(const struct cluster *cluster, const struct seat *primary)
+static bool service_leads_to(const struct cluster *cluster, const struct instance *primary)
 {
     for (unsigned family = 0; family < cluster_family_count(cluster); family++)
-        if (!seat_has_address(primary,
-                              object_text(cluster_slice(cluster, true, family), "endpoints.0.addresses.0")))
+        if (!instance_has_address(
+                primary, object_text(cluster_slice(cluster, true, family), "endpoints.0.addresses.0")))
             return false;
     return true;
 }
 
 static struct verdict judge_ready(const struct cluster *cluster, const json_t *plan, const char *failure)
 {
-    const struct seat *primary = cluster_primary(cluster);
+    const struct instance *primary = cluster_primary(cluster);
     const json_t *report = cluster->report;
     struct verdict verdict = verdict_of("False", "MajorityLost", "");
 
@@ -79,7 +79,7 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
         return with_troubles(cluster, report
                                           ? verdict_of("False", "NoPrimary", object_text(report, "summary"))
                                           : unknown_verdict());
-    if (mistakes_in_service(cluster, true, verdict.message))
+    if (troubles_in_service(cluster, true, verdict.message))
         return verdict_of("False", "ServiceBroken", verdict.message);
     if (!service_leads_to(cluster, primary)) {
         verdict = verdict_of("False", "ServiceBehind", "the Service does not lead to the primary");
@@ -88,7 +88,7 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
     }
     if (object_at(report, "notes.application"))
         return verdict_of("False", "NoApplicationAccount", object_text(report, "notes.application"));
-    if (mistakes_in_credentials(cluster, verdict.message))
+    if (troubles_in_credentials(cluster, verdict.message))
         return verdict_of("False", "WrongCredentials", verdict.message);
     return verdict_of("True", "Serving", object_text(report, "summary"));
 }
@@ -102,19 +102,19 @@ static struct verdict judge_redundant(const struct cluster *cluster)
     if (!cluster->report)
         return unknown_verdict();
     /* Kubernetes may know of a loss before the leader has reported it. */
-    FOR_SEATS (seat, cluster)
-        if (seat->member)
-            spare += seat_is_ready(seat) && !object_is_terminating(seat->claim) ? 1 : -1;
+    EACH_INSTANCE (instance, cluster)
+        if (instance->member)
+            spare += instance_is_ready(instance) && !object_is_terminating(instance->claim) ? 1 : -1;
     if (object_flag(cluster->report, "redundant") && cluster_primary(cluster) && spare >= 2)
         return verdict_of("True", "Redundant", "any one pod can fail");
-    FOR_SEATS (seat, cluster) {
-        const char *health = object_text(seat->member, "health");
+    EACH_INSTANCE (instance, cluster) {
+        const char *health = object_text(instance->member, "health");
 
-        if (!seat->member || seat_is_ready(seat) || strstr(verdict.message, seat->name))
+        if (!instance->member || instance_is_ready(instance) || strstr(verdict.message, instance->name))
             continue;
-        sentence_append(verdict.message, seat->name);
+        sentence_append(verdict.message, instance->name);
         text_append(verdict.message, sizeof verdict.message, ": %s",
-                    object_flag(seat->member, "well") ? "the pod is not ready" : health);
+                    object_flag(instance->member, "well") ? "the pod is not ready" : health);
     }
     sentence_append(verdict.message, verdict.message[0] ? "" : "not all pods are ready");
     return verdict;
@@ -125,9 +125,10 @@ static const char *settings_note(const struct cluster *cluster)
 {
     const char *note = "";
 
-    FOR_SEATS (seat, cluster)
-        if (object_at(seat->report, "notes.settings") && (!note[0] || seat == cluster_primary(cluster)))
-            note = object_text(seat->report, "notes.settings");
+    EACH_INSTANCE (instance, cluster)
+        if (object_at(instance->report, "notes.settings") &&
+            (!note[0] || instance == cluster_primary(cluster)))
+            note = object_text(instance->report, "notes.settings");
     return note;
 }
 
@@ -138,8 +139,8 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
 
     if (failure[0])
         return verdict_of("False", "Refused", failure);
-    if (!next->reason && (mistakes_in_service(cluster, true, verdict.message) ||
-                          mistakes_in_service(cluster, false, verdict.message)))
+    if (!next->reason && (troubles_in_service(cluster, true, verdict.message) ||
+                          troubles_in_service(cluster, false, verdict.message)))
         return verdict_of("False", "ServiceBroken", verdict.message);
     if (!next->reason && object_at(cluster->report, "notes.service"))
         return verdict_of("False", "ServiceBehind", object_text(cluster->report, "notes.service"));
@@ -157,9 +158,9 @@ static struct verdict judge_backups(const struct cluster *cluster)
 
     if (!object_at(cluster->spec, "backup"))
         return verdict_of("False", "NotConfigured", "there are no backups; set spec.backup");
-    FOR_SEATS (seat, cluster)
-        if (object_at(seat->report, "notes.backup"))
-            return verdict_of("False", "NotRunning", object_text(seat->report, "notes.backup"));
+    EACH_INSTANCE (instance, cluster)
+        if (object_at(instance->report, "notes.backup"))
+            return verdict_of("False", "NotRunning", object_text(instance->report, "notes.backup"));
     if (!cluster->report)
         return unknown_verdict();
     if (!backup)
@@ -185,17 +186,17 @@ static json_t *make_condition(const struct cluster *cluster, const char *type, s
 json_t *conditions_status(const struct cluster *cluster, const json_t *plan, const struct next *next,
                           const char *failure)
 {
-    const struct seat *primary = cluster_primary(cluster);
+    const struct instance *primary = cluster_primary(cluster);
     json_t *status = object_pick(plan, "programsImage"), *readers = json_array(), *members = json_array();
     int pods = 0, ready = 0;
 
-    FOR_SEATS (seat, cluster) {
-        pods += cluster->plan && !seat->arbiter && seat->pod;
-        ready += cluster->plan && !seat->arbiter && seat_is_ready(seat);
-        if (seat->listed)
-            json_array_append_new(members, json_string(seat->name));
-        if (object_flag(seat->member, "reader"))
-            json_array_append_new(readers, json_string(seat->name));
+    EACH_INSTANCE (instance, cluster) {
+        pods += cluster->plan && !instance->arbiter && instance->pod;
+        ready += cluster->plan && !instance->arbiter && instance_is_ready(instance);
+        if (instance->listed)
+            json_array_append_new(members, json_string(instance->name));
+        if (object_flag(instance->member, "reader"))
+            json_array_append_new(readers, json_string(instance->name));
     }
     object_put(status, "observedGeneration",
                json_incref(object_at(cluster->resource, "metadata.generation")));

@@ -6,12 +6,12 @@
 #include "kube/operator/render.h"
 
 __attribute__((format(printf, 5, 6))) static bool choose_step(struct next *out, enum next_verb verb,
-                                                              const struct seat *seat, const char *reason,
-                                                              const char *format, ...)
+                                                              const struct instance *instance,
+                                                              const char *reason, const char *format, ...)
 {
     va_list arguments;
 
-    *out = (struct next){.verb = verb, .seat = seat, .reason = reason};
+    *out = (struct next){.verb = verb, .instance = instance, .reason = reason};
     va_start(arguments, format);
     vsnprintf(out->message, sizeof out->message, format, arguments);
     va_end(arguments);
@@ -19,45 +19,45 @@ __attribute__((format(printf, 5, 6))) static bool choose_step(struct next *out, 
 }
 
 /* Without a leader, they can only be ready to. */
-static bool all_others_vote(const struct cluster *cluster, const struct seat *except)
+static bool all_others_vote(const struct cluster *cluster, const struct instance *except)
 {
-    FOR_SEATS (seat, cluster) {
-        bool runs = seat_is_running(seat) && !object_is_terminating(seat->pod) &&
-                    (seat->arbiter || object_flag(seat->report, "member"));
+    EACH_INSTANCE (instance, cluster) {
+        bool runs = instance_is_running(instance) && !object_is_terminating(instance->pod) &&
+                    (instance->arbiter || object_flag(instance->report, "member"));
 
-        if (seat != except && (seat->listed || seat_has_joined(seat)) &&
-            (!runs || (seat->member && !object_flag(seat->member, "votes"))))
+        if (instance != except && (instance->listed || instance_has_joined(instance)) &&
+            (!runs || (instance->member && !object_flag(instance->member, "votes"))))
             return false;
     }
     return true;
 }
 
 /* Whether a restart can harm nobody. Waiting for such a pod's health would keep a wrong spec in force. */
-static bool is_idle(const struct cluster *cluster, const json_t *plan, const struct seat *seat)
+static bool is_idle(const struct cluster *cluster, const json_t *plan, const struct instance *instance)
 {
-    if (!object_flag(plan, "formed") || !seat_is_running(seat))
+    if (!object_flag(plan, "formed") || !instance_is_running(instance))
         return true;
     if (cluster->led && object_number(cluster->report, "epoch") == 0) /* it has never served */
         return true;
-    if (cluster->led && !seat->member)
+    if (cluster->led && !instance->member)
         return !object_text(cluster->report, "changing")[0];
     /* Without a primary, a running server may hold the only copy of acknowledged writes in its relay log. */
-    return !cluster->warming && !cluster_primary(cluster) && !seat_is_ready(seat) &&
-           object_at(seat->report, "notes.start") && all_others_vote(cluster, seat);
+    return !cluster->warming && !cluster_primary(cluster) && !instance_is_ready(instance) &&
+           object_at(instance->report, "notes.start") && all_others_vote(cluster, instance);
 }
 
-static bool is_to_restart(const struct cluster *cluster, const json_t *plan, const struct seat *seat)
+static bool is_to_restart(const struct cluster *cluster, const json_t *plan, const struct instance *instance)
 {
-    return render_is_outdated(cluster, plan, seat) && !object_is_terminating(seat->pod);
+    return render_is_outdated(cluster, plan, instance) && !object_is_terminating(instance->pod);
 }
 
 static bool restart_idle(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
     bool alone = object_number(plan, "size") == 1 && !object_flag(plan, "arbiter");
 
-    FOR_SEATS (seat, cluster)
-        if (is_to_restart(cluster, plan, seat) && (alone || is_idle(cluster, plan, seat)))
-            return choose_step(out, NEXT_RESTART, seat, "Updating", "restarting %s", seat->name);
+    EACH_INSTANCE (instance, cluster)
+        if (is_to_restart(cluster, plan, instance) && (alone || is_idle(cluster, plan, instance)))
+            return choose_step(out, NEXT_RESTART, instance, "Updating", "restarting %s", instance->name);
     return false;
 }
 
@@ -65,39 +65,43 @@ static bool restart_idle(const struct cluster *cluster, const json_t *plan, stru
  * having the group formed again, the user has said that those are gone. */
 static bool initialise_galera(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
-    FOR_SEATS (seat, cluster)
-        if (object_number(plan, "formation") > 1 && object_is(cluster->report, "mostAdvanced", seat->name))
-            return choose_step(out, NEXT_INIT, seat, "Reforming", "bootstrapping Galera from %s", seat->name);
+    EACH_INSTANCE (instance, cluster)
+        if (object_number(plan, "formation") > 1 &&
+            object_is(cluster->report, "mostAdvanced", instance->name))
+            return choose_step(out, NEXT_INIT, instance, "Reforming", "bootstrapping Galera from %s",
+                               instance->name);
     return false;
 }
 
 static bool admit_member(const struct cluster *cluster, struct next *out)
 {
     /* An old claim that shows up empty may be a disk that failed to mount: that is for the user to judge. */
-    FOR_SEATS (seat, cluster)
-        if (seat_is_wanted(seat, cluster) && seat->joiner && seat->member && !seat_has_joined(seat))
-            return choose_step(out, NEXT_REPLACE, seat, "Replacing", "admitting %s with its new volume",
-                               seat->name);
-    FOR_SEATS (seat, cluster)
-        if (seat_is_wanted(seat, cluster) && seat->joiner && !seat->member)
-            return choose_step(out, NEXT_ADD, seat, "Scaling", "adding %s", seat->name);
-    FOR_SEATS (seat, cluster)
-        if (seat_is_wanted(seat, cluster) && !seat->member)
-            return choose_step(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to join", seat->name);
+    EACH_INSTANCE (instance, cluster)
+        if (instance_is_wanted(instance, cluster) && instance->joiner && instance->member &&
+            !instance_has_joined(instance))
+            return choose_step(out, NEXT_REPLACE, instance, "Replacing", "admitting %s with its new volume",
+                               instance->name);
+    EACH_INSTANCE (instance, cluster)
+        if (instance_is_wanted(instance, cluster) && instance->joiner && !instance->member)
+            return choose_step(out, NEXT_ADD, instance, "Scaling", "adding %s", instance->name);
+    EACH_INSTANCE (instance, cluster)
+        if (instance_is_wanted(instance, cluster) && !instance->member)
+            return choose_step(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to join", instance->name);
     return false;
 }
 
-static const struct seat *find_unwell(const struct cluster *cluster, const struct seat *except)
+static const struct instance *find_unwell(const struct cluster *cluster, const struct instance *except)
 {
-    FOR_SEATS (seat, cluster)
-        if (seat_is_wanted(seat, cluster) && !seat_is_well(seat) && (!except || seat != except))
-            return seat;
+    EACH_INSTANCE (instance, cluster)
+        if (instance_is_wanted(instance, cluster) && !instance_is_well(instance) &&
+            (!except || instance != except))
+            return instance;
     return NULL;
 }
 
 static bool wait_for_others(const struct cluster *cluster, const char *reason, struct next *out)
 {
-    const struct seat *unwell = find_unwell(cluster, NULL);
+    const struct instance *unwell = find_unwell(cluster, NULL);
 
     if (!cluster_primary(cluster))
         return choose_step(out, NEXT_WAIT, NULL, reason, "waiting for a primary");
@@ -106,7 +110,7 @@ static bool wait_for_others(const struct cluster *cluster, const char *reason, s
     return choose_step(out, NEXT_WAIT, NULL, reason, "waiting for the cluster to be redundant and settled");
 }
 
-static bool may_act(const struct cluster *cluster, const struct seat *on)
+static bool may_act(const struct cluster *cluster, const struct instance *on)
 {
     return cluster_primary(cluster) && object_flag(cluster->report, "quiet") && !find_unwell(cluster, on);
 }
@@ -114,37 +118,38 @@ static bool may_act(const struct cluster *cluster, const struct seat *on)
 /* A removed member's server counts for Galera's quorum until its pod has ended. */
 static bool wait_for_removed(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
-    FOR_SEATS (seat, cluster)
-        if (seat->pod && !seat->member &&
-            (!seat_is_planned(seat, plan) || object_text(cluster->report, "changing")[0]) &&
+    EACH_INSTANCE (instance, cluster)
+        if (instance->pod && !instance->member &&
+            (!instance_is_planned(instance, plan) || object_text(cluster->report, "changing")[0]) &&
             object_flag(cluster->report, "outsiders"))
-            return choose_step(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", seat->name);
+            return choose_step(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", instance->name);
     return false;
 }
 
 static bool shrink_cluster(const struct cluster *cluster, struct next *out)
 {
-    const struct seat *primary = cluster_primary(cluster), *leaving = NULL;
+    const struct instance *primary = cluster_primary(cluster), *leaving = NULL;
 
     /* One that is down goes first, which keeps the quorum. */
-    FOR_SEATS (seat, cluster)
-        if (seat->member && !seat_is_wanted(seat, cluster) && (!leaving || seat_is_well(leaving)))
-            leaving = seat;
+    EACH_INSTANCE (instance, cluster)
+        if (instance->member && !instance_is_wanted(instance, cluster) &&
+            (!leaving || instance_is_well(leaving)))
+            leaving = instance;
     if (!leaving)
         return false;
     if (!may_act(cluster, NULL))
         return wait_for_others(cluster, "Scaling", out);
-    if (!seat_is_wanted(primary, cluster))
-        return choose_step(out, NEXT_SWITCHOVER, cluster->seats, "Scaling",
-                           "moving the primary from %s to %s", primary->name, cluster->seats[0].name);
+    if (!instance_is_wanted(primary, cluster))
+        return choose_step(out, NEXT_SWITCHOVER, cluster->instances, "Scaling",
+                           "moving the primary from %s to %s", primary->name, cluster->instances[0].name);
     return choose_step(out, NEXT_REMOVE, leaving, "Scaling", "removing %s", leaving->name);
 }
 
 /* Every pod must say so, because the leader's report may be older than the last restart. */
 static bool is_redundant(const struct cluster *cluster)
 {
-    FOR_SEATS (seat, cluster)
-        if (seat->member && !seat->arbiter && !object_flag(seat->report, "redundant"))
+    EACH_INSTANCE (instance, cluster)
+        if (instance->member && !instance->arbiter && !object_flag(instance->report, "redundant"))
             return false;
     return true;
 }
@@ -152,44 +157,47 @@ static bool is_redundant(const struct cluster *cluster)
 /* A pod has the new spec and is not well, so that spec may break the next one too. */
 static bool is_stalled(const struct cluster *cluster, const json_t *plan)
 {
-    FOR_SEATS (seat, cluster)
-        if (seat->member && !seat->arbiter && !render_is_outdated(cluster, plan, seat) && !seat_is_well(seat))
+    EACH_INSTANCE (instance, cluster)
+        if (instance->member && !instance->arbiter && !render_is_outdated(cluster, plan, instance) &&
+            !instance_is_well(instance))
             return true;
     return false;
 }
 
 /* Galera has a quorum of its own, in which a donor or a joiner counts though it is not ready. */
-static bool component_needs(const struct cluster *cluster, const struct seat *leaving)
+static bool component_needs(const struct cluster *cluster, const struct instance *leaving)
 {
     int balance = 0;
 
-    FOR_SEATS (seat, cluster)
-        if (seat->member)
-            balance += seat != leaving && seat_is_well(seat) ? 1 : -1;
+    EACH_INSTANCE (instance, cluster)
+        if (instance->member)
+            balance += instance != leaving && instance_is_well(instance) ? 1 : -1;
     return object_flag(leaving->member, "inComponent") && balance <= 0;
 }
 
 /* The update may be the cure for what keeps the cluster from being redundant. But a replica that only lags still
  * acknowledges. */
-static bool may_update(const struct cluster *cluster, const json_t *plan, const struct seat *seat)
+static bool may_update(const struct cluster *cluster, const json_t *plan, const struct instance *instance)
 {
-    if (component_needs(cluster, seat))
+    if (component_needs(cluster, instance))
         return false;
-    if (!seat_is_ready(seat) && !object_flag(seat->member, "well"))
-        return cluster_primary(cluster) && all_others_vote(cluster, seat) && !is_stalled(cluster, plan);
-    return may_act(cluster, seat) &&
-           (is_redundant(cluster) || health_cause_of_text(object_text(seat->member, "health")) != HEALTH_OK);
+    if (!instance_is_ready(instance) && !object_flag(instance->member, "well"))
+        return cluster_primary(cluster) && all_others_vote(cluster, instance) && !is_stalled(cluster, plan);
+    return may_act(cluster, instance) &&
+           (is_redundant(cluster) ||
+            health_cause_of_text(object_text(instance->member, "health")) != HEALTH_OK);
 }
 
 static bool update_pods(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
-    const struct seat *primary = cluster_primary(cluster);
+    const struct instance *primary = cluster_primary(cluster);
     unsigned outdated = 0;
 
-    FOR_SEATS (seat, cluster) {
-        outdated += render_is_outdated(cluster, plan, seat);
-        if (seat != primary && is_to_restart(cluster, plan, seat) && may_update(cluster, plan, seat))
-            return choose_step(out, NEXT_RESTART, seat, "Updating", "restarting %s", seat->name);
+    EACH_INSTANCE (instance, cluster) {
+        outdated += render_is_outdated(cluster, plan, instance);
+        if (instance != primary && is_to_restart(cluster, plan, instance) &&
+            may_update(cluster, plan, instance))
+            return choose_step(out, NEXT_RESTART, instance, "Updating", "restarting %s", instance->name);
     }
     if (outdated == 1 && primary && is_to_restart(cluster, plan, primary) &&
         may_update(cluster, plan, primary))
@@ -202,16 +210,16 @@ static bool wait_for_rest(const struct cluster *cluster, struct next *out)
 {
     double size = object_quantity(cluster->spec, "storage.size");
 
-    FOR_SEATS (seat, cluster) {
-        if (!seat_is_wanted(seat, cluster)) {
-            if (seat->pod)
-                return choose_step(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", seat->name);
-        } else if (!seat_is_well(seat) || object_is_terminating(seat->claim)) {
+    EACH_INSTANCE (instance, cluster) {
+        if (!instance_is_wanted(instance, cluster)) {
+            if (instance->pod)
+                return choose_step(out, NEXT_WAIT, NULL, "Scaling", "waiting for %s to end", instance->name);
+        } else if (!instance_is_well(instance) || object_is_terminating(instance->claim)) {
             return wait_for_others(cluster, "PodNotReady", out);
-        } else if (!seat->arbiter && object_quantity(seat->claim, "status.capacity.storage") < size) {
+        } else if (!instance->arbiter && object_quantity(instance->claim, "status.capacity.storage") < size) {
             return choose_step(out, NEXT_WAIT, NULL, "GrowingVolumes",
                                "the volume of %s has not grown yet; see kubectl describe pvc data-%s",
-                               seat->name, seat->name);
+                               instance->name, instance->name);
         }
     }
     return false;
@@ -243,7 +251,7 @@ json_t *next_order(const struct cluster *cluster, const struct next *next)
     if (!verbs[next->verb])
         return NULL;
     return json_pack("{s:s s:s s:s s:I}", "verb", verbs[next->verb], "node",
-                     next->seat ? next->seat->name : "", "id",
-                     next->seat ? object_text(next->seat->joiner, "id") : "", "term",
+                     next->instance ? next->instance->name : "", "id",
+                     next->instance ? object_text(next->instance->joiner, "id") : "", "term",
                      object_number(cluster->report, "term"));
 }

@@ -11,8 +11,8 @@ enum next_verb { NEXT_WAIT, NEXT_RESTART, NEXT_ADD, NEXT_REPLACE, NEXT_REMOVE, N
 
 struct next {
     enum next_verb verb;
-    const struct seat *seat; /* of a switchover its target, or NULL for the best one */
-    const char *reason;      /* for the condition UpToDate and the Event; NULL: nothing is left to do */
+    const struct instance *instance; /* of a switchover its target, or NULL for the best one */
+    const char *reason; /* for the condition UpToDate and the Event; NULL: nothing is left to do */
     char message[SENTENCE_BYTES];
 };
 

@@ -9,12 +9,12 @@ bool plan_majority_is_lost(const struct cluster *cluster)
     bool survivor = false;
     int balance = 0;
 
-    FOR_SEATS (seat, cluster) {
-        if (object_flag(seat->report, "member") && !seat_has_joined(seat))
+    EACH_INSTANCE (instance, cluster) {
+        if (object_flag(instance->report, "member") && !instance_has_joined(instance))
             return false; /* the claims' marks are not current */
-        survivor = survivor || (!seat->arbiter && seat_has_joined(seat));
-        if (seat->listed)
-            balance += seat_has_joined(seat) ? 1 : -1;
+        survivor = survivor || (!instance->arbiter && instance_has_joined(instance));
+        if (instance->listed)
+            balance += instance_has_joined(instance) ? 1 : -1;
     }
     if (!object_flag(cluster->plan, "formed") || cluster->led)
         return false;
@@ -22,18 +22,18 @@ bool plan_majority_is_lost(const struct cluster *cluster)
     return !survivor || (object_flag(cluster->report, "member") && balance <= 0);
 }
 
-const char *plan_reform_obstacle(const struct cluster *cluster)
+const char *plan_why_no_reform(const struct cluster *cluster)
 {
     if (strcmp(object_annotation(cluster->resource, KUBE_REFORM), PLAN_REFORM_WORD) != 0)
         return "its value must be " PLAN_REFORM_WORD;
     if (cluster->warming || !plan_majority_is_lost(cluster))
         return "most members still have their volumes; first delete the claims and pods of those that are "
                "lost";
-    FOR_SEATS (seat, cluster) {
-        if (!seat->arbiter && seat_has_joined(seat) && !seat_is_wanted(seat, cluster))
+    EACH_INSTANCE (instance, cluster) {
+        if (!instance->arbiter && instance_has_joined(instance) && !instance_is_wanted(instance, cluster))
             return "a surviving volume would be left out; raise spec.replicas first";
-        if (!seat->arbiter && seat_is_wanted(seat, cluster) &&
-            strcmp(object_annotation(seat->claim, KUBE_JOINED), "false") == 0)
+        if (!instance->arbiter && instance_is_wanted(instance, cluster) &&
+            strcmp(object_annotation(instance->claim, KUBE_JOINED), "false") == 0)
             return "a volume that was scaled away has old data; delete the claims annotated " KUBE_JOINED
                    "=false and their pods first";
     }
@@ -69,39 +69,39 @@ static long long last_formed(const struct cluster *cluster)
     long long formation =
         object_flag(cluster->plan, "formed") ? object_number(cluster->plan, "formation") : 0;
 
-    FOR_SEATS (seat, cluster) {
-        if (!object_is_terminating(seat->claim))
-            formation = MAX(formation, atoll(object_annotation(seat->claim, KUBE_FORMATION)));
-        if (object_flag(seat->report, "member") && !object_is_terminating(seat->pod))
-            formation = MAX(formation, object_number(seat->report, "formation"));
+    EACH_INSTANCE (instance, cluster) {
+        if (!object_is_terminating(instance->claim))
+            formation = MAX(formation, atoll(object_annotation(instance->claim, KUBE_FORMATION)));
+        if (object_flag(instance->report, "member") && !object_is_terminating(instance->pod))
+            formation = MAX(formation, object_number(instance->report, "formation"));
     }
     return formation;
 }
 
 /* A pod goes only after the leader has said that it is no member. */
-static bool needs_pod(const struct cluster *cluster, const struct seat *seat, bool formed)
+static bool needs_pod(const struct cluster *cluster, const struct instance *instance, bool formed)
 {
-    if (seat_is_wanted(seat, cluster) || !formed)
-        return seat_is_wanted(seat, cluster);
+    if (instance_is_wanted(instance, cluster) || !formed)
+        return instance_is_wanted(instance, cluster);
     if (cluster->led && !object_text(cluster->report, "changing")[0])
-        return seat->member != NULL;
-    return seat->listed || seat_is_planned(seat, cluster->plan) || seat_has_joined(seat);
+        return instance->member != NULL;
+    return instance->listed || instance_is_planned(instance, cluster->plan) || instance_has_joined(instance);
 }
 
 json_t *plan_make(const struct cluster *cluster)
 {
     long long succeeded = last_formed(cluster);
     long long formation =
-        MAX(MAX(succeeded, 1), object_number(cluster->plan, "formation")) + !plan_reform_obstacle(cluster);
+        MAX(MAX(succeeded, 1), object_number(cluster->plan, "formation")) + !plan_why_no_reform(cluster);
     bool formed = formation == succeeded, arbiter = false, has_data = formed;
     unsigned size = 0;
 
-    FOR_SEATS (seat, cluster) {
-        has_data = has_data || (!seat->arbiter && seat_has_joined(seat));
-        if (seat->arbiter)
-            arbiter = needs_pod(cluster, seat, formed);
-        else if (needs_pod(cluster, seat, formed))
-            size = seat->ordinal + 1;
+    EACH_INSTANCE (instance, cluster) {
+        has_data = has_data || (!instance->arbiter && instance_has_joined(instance));
+        if (instance->arbiter)
+            arbiter = needs_pod(cluster, instance, formed);
+        else if (needs_pod(cluster, instance, formed))
+            size = instance->ordinal + 1;
     }
     return json_pack("{s:I s:b s:i s:b s:b s:s s:O* s:O*}", "formation", formation, "formed", formed, "size",
                      (int)size, "arbiter", arbiter, "restore",

@@ -14,6 +14,6 @@ json_t *plan_make(const struct cluster *cluster);
 /* The volumes that are left cannot make a quorum. */
 bool plan_majority_is_lost(const struct cluster *cluster);
 /* Why the group is not formed again now; NULL: it is. */
-const char *plan_reform_obstacle(const struct cluster *cluster);
+const char *plan_why_no_reform(const struct cluster *cluster);
 
 #endif

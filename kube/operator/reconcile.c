@@ -36,8 +36,8 @@ static enum error_code write_secret(struct api_client *api, const struct cluster
     char path[API_PATH_BYTES];
     bool in_use = false;
 
-    FOR_SEATS (seat, cluster)
-        in_use = in_use || seat_has_joined(seat) || seat->report;
+    EACH_INSTANCE (instance, cluster)
+        in_use = in_use || instance_has_joined(instance) || instance->report;
     TRY(secrets_complete(secret, existing, in_use, err));
     object_put(secret, "metadata.resourceVersion",
                json_incref(object_at(existing, "metadata.resourceVersion")));

@@ -46,17 +46,17 @@ static json_t *make_founding(const struct cluster *cluster, const json_t *plan)
     return object_flag(plan, "formed") ? NULL : object_digest(choices);
 }
 
-bool render_is_outdated(const struct cluster *cluster, const json_t *plan, const struct seat *seat)
+bool render_is_outdated(const struct cluster *cluster, const json_t *plan, const struct instance *instance)
 {
-    json_auto_t *revision = make_revision(cluster, plan, seat->arbiter);
+    json_auto_t *revision = make_revision(cluster, plan, instance->arbiter);
     json_auto_t *founding = make_founding(cluster, plan);
 
-    if (!seat->pod || !seat_is_planned(seat, plan))
+    if (!instance->pod || !instance_is_planned(instance, plan))
         return false;
-    if (seat->report && object_number(seat->report, "formation") < object_number(plan, "formation"))
+    if (instance->report && object_number(instance->report, "formation") < object_number(plan, "formation"))
         return true;
-    return !object_is(revision, "", object_annotation(seat->pod, KUBE_REVISION)) ||
-           (founding && !object_is(founding, "", object_annotation(seat->pod, KUBE_FOUNDING)));
+    return !object_is(revision, "", object_annotation(instance->pod, KUBE_REVISION)) ||
+           (founding && !object_is(founding, "", object_annotation(instance->pod, KUBE_FOUNDING)));
 }
 
 /* Later pods must start though the source's claim is gone, so only the first ones know of it. */
@@ -169,7 +169,7 @@ static void add_metadata(const struct cluster *cluster, json_t *object)
 
 enum error_code render_check(const struct cluster *cluster, struct error *err)
 {
-    if (snprintf(NULL, 0, KUBE_MEMBER_HOST ":7420", cluster->seats[SEATS - 1].name, cluster->name,
+    if (snprintf(NULL, 0, KUBE_MEMBER_HOST ":7420", cluster->instances[INSTANCES_MAX - 1].name, cluster->name,
                  cluster->namespace) >= GROUP_ADDRESS_BYTES)
         return error_set(
             err, ERR_INVALID,

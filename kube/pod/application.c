@@ -44,7 +44,7 @@ const char *application_note(const struct application *state)
 }
 
 /* psql prints no code for a failed login. */
-enum application_obstacle application_obstacle(const char *message)
+enum application_trouble application_trouble(const char *message)
 {
     static const char *const database[] = {"ERROR 1044", "ERROR 1049", "does not exist",
                                            "permission denied for database", NULL};

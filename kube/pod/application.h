@@ -29,13 +29,13 @@ const char *application_next(struct application *state, enum application_role ro
 void application_ended(struct application *state, const char *failure, uint64_t now_us);
 const char *application_note(const struct application *state);
 
-enum application_obstacle {
+enum application_trouble {
     APPLICATION_PASSWORD, /* or a missing account, or a message that we do not know */
     APPLICATION_DATABASE, /* it is missing, or the account may not use it */
     APPLICATION_BARRED,   /* the account is locked, or no connection is free */
 };
 
 /* From the client's message about a failed login. */
-enum application_obstacle application_obstacle(const char *message);
+enum application_trouble application_trouble(const char *message);
 
 #endif

@@ -158,7 +158,7 @@ static enum error_code repair_login(const json_t *spec, const char *password, st
 {
     bool missing;
 
-    if (application_obstacle(err->text) == APPLICATION_PASSWORD) {
+    if (application_trouble(err->text) == APPLICATION_PASSWORD) {
         TRY(run_step(spec, CONFIGURE_FIND, password, &missing, err));
         if (missing)
             TRY(volume_write(POD_APPLICATION_PENDING, "", err));
@@ -167,7 +167,7 @@ static enum error_code repair_login(const json_t *spec, const char *password, st
             return ERR_OK;
     }
     /* A set-up was interrupted, or a restored account is to have another database. */
-    if (application_obstacle(err->text) != APPLICATION_BARRED && access(POD_APPLICATION_PENDING, F_OK) == 0) {
+    if (application_trouble(err->text) != APPLICATION_BARRED && access(POD_APPLICATION_PENDING, F_OK) == 0) {
         TRY(run_step(spec, CONFIGURE_SET_UP, password, NULL, err));
         return try_login(spec, password, err);
     }

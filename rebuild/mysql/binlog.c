@@ -91,9 +91,10 @@ static enum error_code run_binlog(struct rebuild_run *run, struct save_place *pl
 
     while (code == ERR_OK && !ended) {
         struct stat st;
-        code = run_wait_until(run, program.child.pidfd, POLLIN, clock_now_us() + POLL_US, &ended, err);
+        code =
+            rebuild_run_wait_until(run, program.child.pidfd, POLLIN, clock_now_us() + POLL_US, &ended, err);
         if (fstat(place->events_fd, &st) == 0)
-            run_progress(run, (uint64_t)st.st_size, 0);
+            rebuild_run_progress(run, (uint64_t)st.st_size, 0);
     }
     if (code == ERR_OK)
         run_finish(&program);

@@ -120,8 +120,8 @@ static enum error_code copy_file(struct rebuild_run *run, struct extract *extrac
         if (!copy_event(extract, from)) {
             code = error_set(err, ERR_IO, "%s has an incomplete event", path);
         } else if (events % EVENTS_PER_CHECK == 0) {
-            run_lives(run);
-            code = run_check(run, err);
+            rebuild_run_lives(run);
+            code = rebuild_run_check(run, err);
         }
     }
     if (ferror(from))

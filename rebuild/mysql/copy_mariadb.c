@@ -121,8 +121,8 @@ static enum error_code ask_donor_with_retries(struct receive *receive, const str
         if (!told)
             log_warning("asking the donor again for the copy's position: %s", err->text);
         told = true;
-        run_lives(run);
-        TRY(run_pause(run, ASK_AGAIN_US, err));
+        rebuild_run_lives(run);
+        TRY(rebuild_run_pause(run, ASK_AGAIN_US, err));
     }
 }
 

@@ -116,7 +116,7 @@ static enum error_code prepare_clone(struct receive *receive, const struct clone
     if (code == ERR_OK)
         code = query_run(own, err, "SET GLOBAL super_read_only = 0"); /* read_only stays */
     if (code == ERR_OK) /* after this there is no way back to what it has */
-        code = run_check(receive->run, err);
+        code = rebuild_run_check(receive->run, err);
     if (code == ERR_OK)
         code = receive_mark(receive, err);
     if (code == ERR_OK)
@@ -168,7 +168,7 @@ static const char *phase_of(const char *stage)
 static void report_phase(struct rebuild_run *run, struct clone *clone, const char *phase)
 {
     if (strcmp(phase, clone->phase) != 0)
-        run_phase(run, phase);
+        rebuild_run_phase(run, phase);
     clone->phase = phase;
 }
 
@@ -194,9 +194,9 @@ static void poll_progress(struct receive *receive, struct clone *clone)
         done = relay_bytes(clone->relay);
         total = total && total < done ? done : total; /* they come with some words around them */
     }
-    run_progress(receive->run, done, total);
+    rebuild_run_progress(receive->run, done, total);
     if (!row || strcmp(clone->phase, "copying") != 0)
-        run_lives(receive->run); /* nothing more is to be seen */
+        rebuild_run_lives(receive->run); /* nothing more is to be seen */
     mysql_free_result(result);
 }
 
@@ -230,7 +230,8 @@ static enum error_code watch_clone(struct receive *receive, struct clone *clone,
     enum error_code code = ERR_OK;
 
     while (code == ERR_OK && !ended) {
-        code = run_wait_until(receive->run, clone->ended_fd, POLLIN, clock_now_us() + POLL_US, &ended, err);
+        code = rebuild_run_wait_until(receive->run, clone->ended_fd, POLLIN, clock_now_us() + POLL_US, &ended,
+                                      err);
         if (code != ERR_OK || ended)
             continue;
         poll_progress(receive, clone);
@@ -239,12 +240,12 @@ static enum error_code watch_clone(struct receive *receive, struct clone *clone,
     }
     if (code == ERR_OK)
         return ERR_OK;
-    run_clean_up(receive->run);
+    rebuild_run_clean_up(receive->run);
     for (int i = 0; i < 60 && !ended; i++) {
         if (query_run(receive->own, &ignored, "KILL QUERY %lu", id) == ERR_IO)
             break;
-        if (run_wait_until(receive->run, clone->ended_fd, POLLIN, clock_now_us() + 1000000u, &ended,
-                           &ignored) != ERR_OK)
+        if (rebuild_run_wait_until(receive->run, clone->ended_fd, POLLIN, clock_now_us() + 1000000u, &ended,
+                                   &ignored) != ERR_OK)
             break;
     }
     if (!ended)
@@ -303,7 +304,7 @@ static void leave_read_only(struct receive *receive)
 {
     struct error ignored;
 
-    run_clean_up(receive->run);
+    rebuild_run_clean_up(receive->run);
     if (receive->own->mysql && query_run(receive->own, &ignored,
                                          "SET GLOBAL super_read_only = 1, GLOBAL offline_mode = 0") != ERR_OK)
         log_warning("%s", ignored.text);
@@ -337,7 +338,7 @@ enum error_code copy_mysql(struct receive *receive, struct error *err)
 
     TRY(check_clone(receive, err));
     TRY(choose_way(receive, &clone, err));
-    run_phase(receive->run, clone.phase);
+    rebuild_run_phase(receive->run, clone.phase);
     code = server_watch(receive->run, &process, err);
     if (code == ERR_OK)
         code = prepare_clone(receive, &clone, err);
@@ -349,7 +350,7 @@ enum error_code copy_mysql(struct receive *receive, struct error *err)
         server_process_detach(&process);
         return code;
     }
-    run_phase(receive->run, "starting");
+    rebuild_run_phase(receive->run, "starting");
     query_close(receive->own);
     TRY(server_wait_end(receive->run, &process, err));
     return finish_clone(receive, err);

@@ -52,7 +52,7 @@ enum error_code from_backup_start(struct receive *receive, struct error *err)
     struct position now;
     enum error_code code;
 
-    run_phase(receive->run, "starting");
+    rebuild_run_phase(receive->run, "starting");
     code = server_start(receive->run, own, err);
     if (code == ERR_REFUSED)
         return error_prefix(err,

@@ -47,7 +47,7 @@ static enum error_code end_own_sessions(struct rebuild_run *run, struct query *o
         if (clock_now_us() >= until_us)
             return error_set(err, ERR_TIMEOUT,
                              "%u earlier sessions of the agent's own account have not ended", left);
-        TRY(run_pause(run, POLL_US, err));
+        TRY(rebuild_run_pause(run, POLL_US, err));
     }
 }
 

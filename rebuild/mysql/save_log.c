@@ -177,8 +177,8 @@ static enum error_code scan_file(struct rebuild_run *run, struct query *own, str
     scan->transaction.count = 0;
     while (code == ERR_OK && (row = mysql_fetch_row(result))) {
         if (++rows % ROWS_PER_CHECK == 0) {
-            run_lives(run);
-            code = run_check(run, err);
+            rebuild_run_lives(run);
+            code = rebuild_run_check(run, err);
         }
         if (code == ERR_OK && row[1] && row[2] && row[4] && row[5])
             code = scan_event(scan, row, err);

@@ -12,7 +12,7 @@
 
 #define TICK_US 100000u
 
-struct command {
+struct pg_command {
     struct rebuild_run *run;
     const struct command_listener *listener;
     struct run process;
@@ -22,7 +22,7 @@ struct command {
 };
 
 /* One that takes no more has failed, and says why. */
-static enum error_code send_request(struct command *command, const struct text *request, struct error *err)
+static enum error_code send_request(struct pg_command *command, const struct text *request, struct error *err)
 {
     for (size_t done = 0; done < request->size;) {
         ssize_t n = write(command->process.in, request->data + done, request->size - done);
@@ -32,17 +32,17 @@ static enum error_code send_request(struct command *command, const struct text *
         else if (errno != EAGAIN && errno != EINTR)
             break;
         else
-            TRY(run_wait(command->run, command->process.in, POLLOUT, err));
+            TRY(rebuild_run_wait(command->run, command->process.in, POLLOUT, err));
     }
     return ERR_OK;
 }
 
 static void hear_line(void *context, const char *line)
 {
-    struct command *command = context;
+    struct pg_command *command = context;
 
     if (strncmp(line, "progress ", 9) != 0) /* which is a sign of life only if it differs */
-        run_lives(command->run);
+        rebuild_run_lives(command->run);
     if (command->code != ERR_OK)
         return;
     if (strncmp(line, "failed ", 7) == 0)
@@ -53,7 +53,7 @@ static void hear_line(void *context, const char *line)
         command->code = command->listener->hear(command->listener->context, line, command->err);
 }
 
-static enum error_code read_to_end(struct command *command, struct error *err)
+static enum error_code read_to_end(struct pg_command *command, struct error *err)
 {
     const struct command_listener *listener = command->listener;
 
@@ -62,8 +62,8 @@ static enum error_code read_to_end(struct command *command, struct error *err)
     while (command->code == ERR_OK && !command->process.out_ended) {
         bool ready;
 
-        command->code =
-            run_wait_until(command->run, command->process.out, POLLIN, clock_now_us() + TICK_US, &ready, err);
+        command->code = rebuild_run_wait_until(command->run, command->process.out, POLLIN,
+                                               clock_now_us() + TICK_US, &ready, err);
         if (command->code == ERR_OK && ready)
             run_read(&command->process);
         if (listener && listener->tick)
@@ -74,20 +74,20 @@ static enum error_code read_to_end(struct command *command, struct error *err)
     return command->code;
 }
 
-static void cancel_command(struct command *command)
+static void cancel_command(struct pg_command *command)
 {
     struct error ignored;
 
     io_close(&command->process.in);
-    run_clean_up(command->run);
+    rebuild_run_clean_up(command->run);
     read_to_end(command, &ignored);
 }
 
-static enum error_code await_end(struct command *command, struct error *err)
+static enum error_code await_end(struct pg_command *command, struct error *err)
 {
     const struct run_result *result = &command->process.result;
 
-    TRY(run_wait_for_child(command->run, &command->process, UINT64_MAX, err));
+    TRY(rebuild_run_wait_for_child(command->run, &command->process, UINT64_MAX, err));
     if (result->status == 0 && !command->why[0])
         return ERR_OK;
     if (command->why[0])
@@ -98,7 +98,7 @@ static enum error_code await_end(struct command *command, struct error *err)
 enum error_code pg_command_run(struct rebuild_run *run, struct text *request, const char *verb,
                                const struct command_listener *listener, struct error *err)
 {
-    struct command command = {.run = run, .listener = listener};
+    struct pg_command command = {.run = run, .listener = listener};
     enum error_code code;
 
     if (!run->settings->rebuild.receive[0])
@@ -108,8 +108,8 @@ enum error_code pg_command_run(struct rebuild_run *run, struct text *request, co
     text_add(request, "go %s\n", verb);
     if (request->failed)
         return error_set(err, ERR_NO_MEMORY, "no memory");
-    TRY(run_start_receive(run, &command.process, hear_line, &command, err));
-    run_lives(run);
+    TRY(rebuild_run_start_receive(run, &command.process, hear_line, &command, err));
+    rebuild_run_lives(run);
     code = send_request(&command, request, err);
     if (code == ERR_OK)
         code = read_to_end(&command, err);

@@ -29,7 +29,7 @@
 #ifndef MHA_REBUILD_POSTGRES_COMMAND_H
 #define MHA_REBUILD_POSTGRES_COMMAND_H
 
-#include "rebuild/run.h"
+#include "rebuild/rebuild_run.h"
 
 struct command_listener {
     void *context;

@@ -31,7 +31,7 @@ static enum error_code make_standby(struct rebuild_run *run, struct query *own, 
 }
 
 /* What keeps a standby from replaying all that it has, and is not cured by resuming; "": nothing. */
-static enum error_code find_obstacle(struct query *own, char *out, size_t size, struct error *err)
+static enum error_code find_trouble(struct query *own, char *out, size_t size, struct error *err)
 {
     TRY(pg_value(pg_query_session(own),
                  "SELECT format('has %s = %L (source: %s)', name, setting, source) FROM pg_settings "
@@ -44,21 +44,21 @@ static enum error_code find_obstacle(struct query *own, char *out, size_t size, 
 
 /* Replay that is resumed at a recovery target ends there, short of what is to be saved. A start clears the
  * target, and raises the limits that replay has paused for. */
-static enum error_code clear_obstacle(struct rebuild_run *run, struct query *own, struct error *err)
+static enum error_code clear_trouble(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    char obstacle[160];
+    char trouble[160];
     enum error_code code = ERR_OK;
 
-    TRY(find_obstacle(own, obstacle, sizeof obstacle, err));
-    if (!obstacle[0])
+    TRY(find_trouble(own, trouble, sizeof trouble, err));
+    if (!trouble[0])
         return ERR_OK;
-    log_notice("the server %s; restarting it", obstacle);
+    log_notice("the server %s; restarting it", trouble);
     if ((code = restart_own_server(run, own, err)) == ERR_OK)
-        code = find_obstacle(own, obstacle, sizeof obstacle, err);
-    if (code == ERR_OK && obstacle[0])
+        code = find_trouble(own, trouble, sizeof trouble, err);
+    if (code == ERR_OK && trouble[0])
         return error_set(err, ERR_REFUSED,
                          "the server %s, even after a restart; see its log, correct that and try again",
-                         obstacle);
+                         trouble);
     return code;
 }
 
@@ -72,7 +72,7 @@ static enum error_code next_decide(void *context, struct pg_probe *probe, struct
     const struct quieting *quieting = context;
     struct query *own = quieting->own;
 
-    TRY(run_pause(quieting->run, POLL_US, err));
+    TRY(rebuild_run_pause(quieting->run, POLL_US, err));
     return pg_probe(pg_query_session(own), &own->known, probe, err);
 }
 
@@ -86,7 +86,7 @@ enum error_code pg_compare_quiet(struct rebuild_run *run, struct query *own, str
     if (!own->probe.standby && !own->probe.empty)
         TRY(make_standby(run, own, err));
     if (own->probe.standby)
-        TRY(clear_obstacle(run, own, err));
+        TRY(clear_trouble(run, own, err));
     if (own->probe.has_receiver || own->probe.conninfo[0])
         TRY(pg_end_receiver(pg_query_session(own), &own->probe, next_decide, &(struct quieting){run, own},
                             err));

@@ -81,7 +81,7 @@ static enum error_code checkpoint_donor(struct receive *receive, struct error *e
         if (code == ERR_OK)
             code = has_checkpoint(donor, &has, err);
         if (code == ERR_OK && !has)
-            code = run_pause(receive->run, POLL_US, err);
+            code = rebuild_run_pause(receive->run, POLL_US, err);
     }
     return code == ERR_OK || code == ERR_BUSY ? code : error_prefix(err, "a checkpoint at the donor");
 }
@@ -200,13 +200,13 @@ static enum error_code hear_line(void *context, const char *line, struct error *
 
     (void)err;
     if (sscanf(line, "progress %" SCNu64 " %" SCNu64, &done, &total) == 2)
-        run_progress(run, done, total);
+        rebuild_run_progress(run, done, total);
     else if (strcmp(line, "method rewind") == 0)
-        run_phase(run, "rewinding");
+        rebuild_run_phase(run, "rewinding");
     else if (strcmp(line, "method copy") == 0)
-        run_phase(run, "copying");
+        rebuild_run_phase(run, "copying");
     else if (strncmp(line, "phase ", 6) == 0)
-        run_phase(run, line + 6);
+        rebuild_run_phase(run, line + 6);
     else if (strcmp(line, "old untouched") == 0)
         copy->old = OLD_UNTOUCHED;
     else if (strcmp(line, "old replaced") == 0)
@@ -220,7 +220,7 @@ static void watch_relay(void *context)
 
     if (copy->relay && relay_bytes(copy->relay) != copy->relayed_bytes) {
         copy->relayed_bytes = relay_bytes(copy->relay);
-        run_lives(copy->receive->run);
+        rebuild_run_lives(copy->receive->run);
     }
 }
 
@@ -301,7 +301,7 @@ static enum error_code stream_until_ready(struct receive *receive, struct error 
     text_free(&request);
     while (code == ERR_OK && (code = server_probe(run, receive->own, err)) == ERR_IO &&
            (receive->own->session.not_ready || pg_query_is_connected(receive->own)))
-        code = run_pause(run, POLL_US, err);
+        code = rebuild_run_pause(run, POLL_US, err);
     if (code == ERR_TIMEOUT)
         return error_prefix(err, "the server does not accept connections: it has a lot of WAL to replay, or "
                                  "is waiting for a transaction with many savepoints to end on the primary");
@@ -312,7 +312,7 @@ enum error_code pg_start_copy(struct receive *receive, struct error *err)
 {
     enum error_code code;
 
-    run_phase(receive->run, "starting");
+    rebuild_run_phase(receive->run, "starting");
     receive->own->not_ready_us = 0;
     receive->own->timeout_us = TIMEOUT_US;
     code = server_start(receive->run, receive->own, err);
@@ -334,7 +334,7 @@ static void restore_old_server(const struct copy *copy)
     struct receive *receive = copy->receive;
     struct error err;
 
-    run_clean_up(receive->run);
+    rebuild_run_clean_up(receive->run);
     if (copy->old != OLD_UNTOUCHED || receive->unfinished)
         log_error("this node has no database until it is rebuilt");
     else if (receive_unmark(receive, &err) != ERR_OK ||

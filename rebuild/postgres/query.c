@@ -83,9 +83,9 @@ enum error_code pg_query_with_timeout(struct rebuild_run *run, struct query *que
 {
     enum error_code code = pg_send(pg_query_session(query), statement, NULL, err);
 
-    run_lives(run);
+    rebuild_run_lives(run);
     while (code == ERR_OK && !pg_has_answered(&query->session))
-        code = run_wait(run, PQsocket(query->session.connection), POLLIN, err);
+        code = rebuild_run_wait(run, PQsocket(query->session.connection), POLLIN, err);
     if (code == ERR_OK)
         return pg_receive(pg_query_session(query), result, err);
     pg_query_close(query);

@@ -43,11 +43,11 @@ static enum error_code replay_received_wal(struct rebuild_run *run, struct query
     while (code == ERR_OK && !own->probe.drained) {
         uint64_t replayed = own->probe.replayed;
 
-        code = run_pause(run, POLL_US, err);
+        code = rebuild_run_pause(run, POLL_US, err);
         if (code == ERR_OK)
             code = pg_query_probe(own, err);
         if (own->probe.replayed != replayed)
-            run_lives(run);
+            rebuild_run_lives(run);
     }
     return code == ERR_TIMEOUT ? error_prefix(err, "the server does not replay its errant transactions")
                                : code;
@@ -257,8 +257,8 @@ static enum error_code copy_file(struct rebuild_run *run, struct query *own, con
     }
     for (uint64_t at = 0; code == ERR_OK && at < size && begin + at < own->probe.replayed;
          at += CHUNK_BYTES) {
-        run_lives(run);
-        code = run_check(run, err);
+        rebuild_run_lives(run);
+        code = rebuild_run_check(run, err);
         if (code == ERR_OK)
             code = copy_chunk(own, name, at, file, err);
     }

@@ -18,7 +18,7 @@ from bed.host import wait_for
 
 COMPARED = ("switchover", "database_killed", "host_cut")
 FAMILIES = ("ipv4", "ipv6")
-LONGER_MOST = 0.10
+LONGER_MAX = 0.10
 UNREAD_MS = 300  # while readers come back: reading their notes would be a part of their wait
 # event -> what it is for readers, and the goal for their median wait
 READERS = {"database_killed": ("kill -9 of the replica's server", 300), "host_cut": ("the replica's host is off the network", None)}
@@ -143,8 +143,8 @@ class Bench:
         for (server, name), (four, six) in self.families.items():
             longer = statistics.median(six.waits) / statistics.median(four.waits) - 1 if four.waits and six.waits else float("nan")
             print("| %s | %s | %s | %s | %+.0f %% | %.0f %%: %s |" % (
-                events.EVENTS[name].__doc__, rounds.name_of(server), four.cell(), six.cell(), 100 * longer, 100 * LONGER_MOST,
-                "met" if longer <= LONGER_MOST and not six.hung else "MISSED"))
+                events.EVENTS[name].__doc__, rounds.name_of(server), four.cell(), six.cell(), 100 * longer, 100 * LONGER_MAX,
+                "met" if longer <= LONGER_MAX and not six.hung else "MISSED"))
         if self.readers:
             print("\n| event | server | the address goes to | readers wait | goal |\n" + "| --- " * 5 + "|")
         for (server, name, heir), seen in self.readers.items():

@@ -27,7 +27,7 @@ from bed.cluster import Cluster  # noqa: E402
 from bed.host import BedError  # noqa: E402
 from bed.server import ERRORS  # noqa: E402
 
-FAILURES_MOST = 3  # each keeps gigabytes
+FAILURES_MAX = 3  # each keeps gigabytes
 # A busy machine must not move the primary.
 PATIENT = {"profile": "wan", "database_extra": "    probe_timeout_ms = 30000;\n"}
 
@@ -117,7 +117,7 @@ def main():
     kills = Kills(arguments.parse_args().rounds)
     host.end_on_signals()
     with contextlib.suppress(KeyboardInterrupt):
-        while kills.done < kills.rounds and kills.failures < FAILURES_MOST:
+        while kills.done < kills.rounds and kills.failures < FAILURES_MAX:
             with host.Run("release", "kills") as run:
                 kills.on_one_cluster(run)
     print("kills: rounds=%d truncated=%d rebuilt=%d failures=%d" % (kills.done, kills.truncated, kills.rebuilt, kills.failures))

@@ -97,7 +97,7 @@ static const char *misplaced(const struct cluster *cluster, unsigned primary)
 }
 
 /* The most times in a row that a node has failed to take an address. Each doubles the time until its next try. */
-static unsigned most_failures(const struct cluster *cluster)
+static unsigned failures_max(const struct cluster *cluster)
 {
     unsigned most = 0;
 
@@ -112,7 +112,7 @@ void cluster_check_addresses_settle(struct cluster *cluster)
 {
     struct world *world = cluster->world;
     uint64_t election_us = world->config.election_us, taken = 0;
-    unsigned failures = most_failures(cluster);
+    unsigned failures = failures_max(cluster);
     uint64_t until_us = world->now_us + 60000000 + (failures > 2 ? 10u << failures : 40) * election_us;
     uint64_t calm_us = 0;
 

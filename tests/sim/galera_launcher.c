@@ -6,10 +6,10 @@
 
 #define CONNECT_US (30 * SECOND_US) /* pc.wait_prim_timeout */
 
-static void take_a_while(struct cluster *cluster, unsigned host, uint64_t most_us)
+static void take_a_while(struct cluster *cluster, unsigned host, uint64_t max_us)
 {
     galera_node_of(cluster, host)->due_us =
-        cluster->world->now_us + world_between(cluster->world, most_us / 10, most_us);
+        cluster->world->now_us + world_between(cluster->world, max_us / 10, max_us);
 }
 
 static void enter_phase(struct cluster *cluster, unsigned host, Mha__GaleraPhase phase)

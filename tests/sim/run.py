@@ -34,7 +34,7 @@ PLAIN_SEEDS = FIRST_SEEDS["vips"]  # a range that ends below this gives each pro
 USUAL_SEEDS = 20000  # those below have been run often
 ENOUGH_SEEDS = 1000  # with fewer a kind may be missing by chance
 HANG_S = 600
-SHOWN_MOST = 20
+SHOWN_MAX = 20
 
 COUNT = re.compile(r"^count (\w+) (\d+)$")
 VIOLATION = re.compile(r"^  seed (\d+) \(([^)]*)\): (.*)$")
@@ -104,7 +104,7 @@ def work(options, totals, waiting):
             program, first, seeds = waiting.get_nowait()
         except queue.Empty:
             return
-        if len(totals.problems) < SHOWN_MOST:
+        if len(totals.problems) < SHOWN_MAX:
             take(options, totals, program, first, seeds)
 
 
@@ -203,10 +203,10 @@ def main():
     print_table(totals)
     if seeds >= ENOUGH_SEEDS and not totals.problems:
         totals.problems += missing_kinds(totals)
-    for problem in totals.problems[:SHOWN_MOST]:
+    for problem in totals.problems[:SHOWN_MAX]:
         print(problem)
-    if len(totals.problems) >= SHOWN_MOST:
-        print(f"stopped after {SHOWN_MOST} problems")
+    if len(totals.problems) >= SHOWN_MAX:
+        print(f"stopped after {SHOWN_MAX} problems")
     simulated_h = hours(totals)
     runs = sum(counts.get("seeds", 0) for counts in totals.counts.values())
     print(f"{runs} runs in {took_s:.0f} s; {simulated_h / (cpu_s / 60) if cpu_s else 0:.0f} simulated hours per core and minute")

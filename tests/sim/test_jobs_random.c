@@ -324,12 +324,12 @@ static void on_send(void *context, uint64_t to, const void *data, size_t size)
 
     for (unsigned copies = lost ? 0 : 1 + world_chance(world, config->duplicate_permille); copies > 0;
          copies--) {
-        uint64_t most_us =
+        uint64_t max_us =
             !run.closing_time && world_chance(world, 20) ? 8 * config->election_us : config->net_max_us;
 
         if (receiver->member && receiver->inbox_count < LETTERS_MAX)
             receiver->inbox[receiver->inbox_count++] =
-                copy(data, size, world->now_us + world_between(world, 0, most_us));
+                copy(data, size, world->now_us + world_between(world, 0, max_us));
     }
 }
 

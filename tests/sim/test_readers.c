@@ -242,7 +242,7 @@ static void late_grant(void)
     step->input.stopping = false; /* fit again, and the leader's last report still has the grant */
     step->readers.fitness.current = true;
     readers_decide(&step->readers, &step->facts.readers, &step->input);
-    CU_ASSERT_STRING_EQUAL(step->readers.fitness.obstacle, "");
+    CU_ASSERT_STRING_EQUAL(step->readers.fitness.why_not, "");
     CU_ASSERT_EQUAL(step->readers.leases[0].until_us, 0);
 }
 

@@ -269,13 +269,13 @@ static void wake(struct cluster *cluster, unsigned host, const void *data)
 /* The ends of the clients' connections put off a removal, as far as the deadline leaves time. */
 static uint64_t put_off_us(const struct cluster *cluster, const struct vip_lease *lease, uint64_t now_us)
 {
-    uint64_t most_us = cluster->config.connections_us;
+    uint64_t max_us = cluster->config.connections_us;
 
-    if (most_us == 0 || lease->remove_by_us <= now_us)
+    if (max_us == 0 || lease->remove_by_us <= now_us)
         return 0;
-    if (most_us > lease->remove_by_us - now_us)
-        most_us = lease->remove_by_us - now_us;
-    return world_between(cluster->world, 0, most_us);
+    if (max_us > lease->remove_by_us - now_us)
+        max_us = lease->remove_by_us - now_us;
+    return world_between(cluster->world, 0, max_us);
 }
 
 static void run(struct cluster *cluster, unsigned host, unsigned which)

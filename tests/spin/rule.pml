@@ -57,7 +57,7 @@
 #else
 #define MAY_BE_ELECTED(n) 1
 #endif
-#define MOST_ACKS (N / 2)
+#define ACKS_MAX (N / 2)
 #define BIT(n) (1 << (n))
 #define HAS(set, n) (((set) >> (n)) & 1)
 #define COUNT(set) (((set) & 1) + (((set) >> 1) & 1) + (((set) >> 2) & 1) + (((set) >> 3) & 1))
@@ -578,7 +578,7 @@ proctype node(byte n)
         s = 0
        }
     :: d_step { /* RAISE, 1: tell the database */
-        SERVES(n) && opened && k > 0 && k < MOST_ACKS && MAY_CHANGE && waits[n] == k && allowed[n] == (M & ~BIT(n)) &&
+        SERVES(n) && opened && k > 0 && k < ACKS_MAX && MAY_CHANGE && waits[n] == k && allowed[n] == (M & ~BIT(n)) &&
             COUNT(M) > k + 1 ->
         CHANGED;
         change = RAISE;

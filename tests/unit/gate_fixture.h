@@ -39,7 +39,7 @@ static inline void stand_beside(unsigned on)
                                 .now_us = NOW_US,
                                 .heard_us = NOW_US - 400000,
                                 .wall_us = 1798761600000000,
-                                .lag_most_ms = on == 0 ? 0 : 1500,
+                                .lag_peak_ms = on == 0 ? 0 : 1500,
                                 .loop_us = NOW_US - 400000,
                                 .tags = no_tags};
 }

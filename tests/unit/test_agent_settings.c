@@ -302,9 +302,9 @@ static void test_another_nodes_server(void)
         struct agent_settings settings;
         struct error err = {0};
         CU_ASSERT_EQUAL(read_with(15, rows[i].text, &settings, &err), ERR_OK);
-        CU_ASSERT_PTR_NOT_NULL(strstr(settings.mistake, rows[i].says));
-        CU_ASSERT_EQUAL(settings.mistake[0] == '\0', rows[i].says[0] == '\0');
-        CU_ASSERT_TRUE(!settings.mistake[0] || strstr(settings.mistake, "write host = \"192.0.2.11\""));
+        CU_ASSERT_PTR_NOT_NULL(strstr(settings.trouble, rows[i].says));
+        CU_ASSERT_EQUAL(settings.trouble[0] == '\0', rows[i].says[0] == '\0');
+        CU_ASSERT_TRUE(!settings.trouble[0] || strstr(settings.trouble, "write host = \"192.0.2.11\""));
     }
 }
 

@@ -63,73 +63,73 @@ static void begin(unsigned self)
     survey = (struct survey){.line = 1, .copied_us = NOON - HOURS(9), .verified_us = NOON - HOURS(8)};
 }
 
-static void run(enum job job, const char *error)
+static void run(enum duty duty, const char *error)
 {
-    next_began(&next, job, view.now_us);
-    CU_ASSERT(!next_is_due(&next, &view, job));
-    next_ended(&next, job, error, view.now_us);
+    next_began(&next, duty, view.now_us);
+    CU_ASSERT(!next_is_due(&next, &view, duty));
+    next_ended(&next, duty, error, view.now_us);
 }
 
 /* After a survey, and so many seconds. */
-static bool due(enum job job, double seconds)
+static bool due(enum duty duty, double seconds)
 {
     next_surveyed(&next, &survey);
     next_observe(&next, &view);
-    run(JOB_SURVEY, "");
+    run(DUTY_SURVEY, "");
     view.heard_us = view.now_us += (uint64_t)(seconds * 1e6);
     view.wall_us += (uint64_t)(seconds * 1e6);
     next_observe(&next, &view);
-    return next_is_due(&next, &view, job);
+    return next_is_due(&next, &view, duty);
 }
 
 static void test_the_primary_archives(void)
 {
     begin(DB2);
-    CU_ASSERT(!due(JOB_ARCHIVE, 60) && !due(JOB_PRUNE, 0));
+    CU_ASSERT(!due(DUTY_ARCHIVE, 60) && !due(DUTY_PRUNE, 0));
     begin(DB1);
-    CU_ASSERT(due(JOB_ARCHIVE, 0));
-    run(JOB_ARCHIVE, "");
-    CU_ASSERT(!due(JOB_ARCHIVE, 9) && due(JOB_ARCHIVE, 1));
-    run(JOB_ARCHIVE, "");
+    CU_ASSERT(due(DUTY_ARCHIVE, 0));
+    run(DUTY_ARCHIVE, "");
+    CU_ASSERT(!due(DUTY_ARCHIVE, 9) && due(DUTY_ARCHIVE, 1));
+    run(DUTY_ARCHIVE, "");
     backups[DB2].phase = next_awaiting_log;
-    CU_ASSERT(due(JOB_ARCHIVE, 0.25));
+    CU_ASSERT(due(DUTY_ARCHIVE, 0.25));
     backups[DB2].phase = "";
     sync_set.acks = 0;
-    CU_ASSERT(!due(JOB_ARCHIVE, 1));
+    CU_ASSERT(!due(DUTY_ARCHIVE, 1));
     nodes[DB2].reachable = nodes[DB3].reachable = false;
-    CU_ASSERT(due(JOB_ARCHIVE, 0));
+    CU_ASSERT(due(DUTY_ARCHIVE, 0));
     for (unsigned i = 0; i < 100; i++)
-        run(JOB_ARCHIVE, "full");
-    CU_ASSERT(!due(JOB_ARCHIVE, 9) && due(JOB_ARCHIVE, 1));
+        run(DUTY_ARCHIVE, "full");
+    CU_ASSERT(!due(DUTY_ARCHIVE, 9) && due(DUTY_ARCHIVE, 1));
     CU_ASSERT_STRING_EQUAL(next_archive_error(&next), "full");
 
-    run(JOB_ARCHIVE, "full");
+    run(DUTY_ARCHIVE, "full");
     databases[DB1].open = false;
     status.primary_until_us = 0;
-    CU_ASSERT(due(JOB_ARCHIVE, 0.25));
+    CU_ASSERT(due(DUTY_ARCHIVE, 0.25));
     status.has_quorum = false;
-    CU_ASSERT(!due(JOB_ARCHIVE, 60));
+    CU_ASSERT(!due(DUTY_ARCHIVE, 60));
     CU_ASSERT_STRING_EQUAL(next_archive_error(&next), "");
 }
 
 static void test_a_stop_has_a_last_round(void)
 {
     begin(DB1);
-    CU_ASSERT(due(JOB_ARCHIVE, 0) && due(JOB_PRUNE, 900));
-    run(JOB_ARCHIVE, "full");
+    CU_ASSERT(due(DUTY_ARCHIVE, 0) && due(DUTY_PRUNE, 900));
+    run(DUTY_ARCHIVE, "full");
     next.stop_us = view.now_us;
-    CU_ASSERT(!due(JOB_ARCHIVE, 0.5) && next_delays_stop(&next, &view, view.wall_us));
-    CU_ASSERT(due(JOB_ARCHIVE, 0.5) && !due(JOB_PRUNE, 0));
-    next_began(&next, JOB_ARCHIVE, view.now_us);
+    CU_ASSERT(!due(DUTY_ARCHIVE, 0.5) && next_delays_stop(&next, &view, view.wall_us));
+    CU_ASSERT(due(DUTY_ARCHIVE, 0.5) && !due(DUTY_PRUNE, 0));
+    next_began(&next, DUTY_ARCHIVE, view.now_us);
     CU_ASSERT(next_delays_stop(&next, &view, NOON));
-    next_ended(&next, JOB_ARCHIVE, "full", view.now_us);
+    next_ended(&next, DUTY_ARCHIVE, "full", view.now_us);
     CU_ASSERT(!next_delays_stop(&next, &view, NOON));
-    run(JOB_ARCHIVE, "");
+    run(DUTY_ARCHIVE, "");
     CU_ASSERT(!next_delays_stop(&next, &view, view.wall_us));
 
     /* With a backlog. */
-    CU_ASSERT(due(JOB_ARCHIVE, 2) && next_delays_stop(&next, &view, NOON));
-    CU_ASSERT(due(JOB_ARCHIVE, 1) && !next_delays_stop(&next, &view, NOON));
+    CU_ASSERT(due(DUTY_ARCHIVE, 2) && next_delays_stop(&next, &view, NOON));
+    CU_ASSERT(due(DUTY_ARCHIVE, 1) && !next_delays_stop(&next, &view, NOON));
 }
 
 static void test_a_replica_waits_for_the_last_round(void)
@@ -137,7 +137,7 @@ static void test_a_replica_waits_for_the_last_round(void)
     begin(DB2);
     backups[DB1].archiving = true;
     next.stop_us = view.now_us;
-    CU_ASSERT(!due(JOB_ARCHIVE, 2) && next_delays_stop(&next, &view, 0));
+    CU_ASSERT(!due(DUTY_ARCHIVE, 2) && next_delays_stop(&next, &view, 0));
     backups[DB1].archived_us = NOON + SECONDS(1);
     CU_ASSERT(!next_delays_stop(&next, &view, 0));
     backups[DB1].archived_us = NOON;
@@ -152,21 +152,21 @@ static void test_without_an_agent_only_the_survey_runs(void)
     begin(DB1);
     view.status = NULL;
     survey.copied_us = 0;
-    for (enum job job = 0; job < JOB_COUNT; job++)
-        CU_ASSERT_EQUAL(due(job, 300), job == JOB_SURVEY);
+    for (enum duty duty = 0; duty < DUTY_COUNT; duty++)
+        CU_ASSERT_EQUAL(due(duty, 300), duty == DUTY_SURVEY);
 }
 
 static void test_the_repository_is_read_seldom(void)
 {
     begin(DB3);
-    CU_ASSERT(!due(JOB_SURVEY, 299) && due(JOB_SURVEY, 300));
+    CU_ASSERT(!due(DUTY_SURVEY, 299) && due(DUTY_SURVEY, 300));
     survey.copied_us = 0;
     nodes[DB2].reachable = false;
-    CU_ASSERT(due(JOB_COPY, 0));
+    CU_ASSERT(due(DUTY_COPY, 0));
     backups[DB1].copied_us = NOON;
     next_observe(&next, &view);
-    CU_ASSERT(next_is_due(&next, &view, JOB_SURVEY) && !next_is_due(&next, &view, JOB_COPY));
-    run(JOB_SURVEY, "not mounted");
+    CU_ASSERT(next_is_due(&next, &view, DUTY_SURVEY) && !next_is_due(&next, &view, DUTY_COPY));
+    run(DUTY_SURVEY, "not mounted");
     CU_ASSERT_STRING_EQUAL(next_archive_error(&next), "not mounted");
 }
 
@@ -174,12 +174,12 @@ static void test_the_first_replica_copies(void)
 {
     for (unsigned self = 0; self < NODES; self++) {
         begin(self);
-        CU_ASSERT(!due(JOB_COPY, 100) && !due(JOB_VERIFY, 100));
+        CU_ASSERT(!due(DUTY_COPY, 100) && !due(DUTY_VERIFY, 100));
         survey.copied_us -= HOURS(24);
-        CU_ASSERT_EQUAL(due(JOB_COPY, 100), self == DB2);
-        CU_ASSERT_EQUAL(due(JOB_COPY, 600), self != DB1);
+        CU_ASSERT_EQUAL(due(DUTY_COPY, 100), self == DB2);
+        CU_ASSERT_EQUAL(due(DUTY_COPY, 600), self != DB1);
         backups[(self + 1) % NODES].phase = "copying";
-        CU_ASSERT(!due(JOB_COPY, 6000));
+        CU_ASSERT(!due(DUTY_COPY, 6000));
     }
 }
 
@@ -189,9 +189,9 @@ static void test_a_gap_starts_a_copy(void)
     strcpy(survey.newest.gap, "IMPORT TABLESPACE");
     survey.copied_us = NOON - HOURS(1);
     survey.verified_us = 0;
-    CU_ASSERT(due(JOB_COPY, 0) && !due(JOB_VERIFY, 0));
+    CU_ASSERT(due(DUTY_COPY, 0) && !due(DUTY_VERIFY, 0));
     survey.recent = 6;
-    CU_ASSERT(!due(JOB_COPY, 2 * 3600) && due(JOB_COPY, 3600));
+    CU_ASSERT(!due(DUTY_COPY, 2 * 3600) && due(DUTY_COPY, 3600));
 }
 
 static void test_an_upgrade_starts_a_copy(void)
@@ -200,16 +200,16 @@ static void test_an_upgrade_starts_a_copy(void)
     survey.newest.version = version_number("15.9");
     databases[DB1].version = "PostgreSQL 15.9";
     databases[DB2].version = "PostgreSQL 15.20";
-    CU_ASSERT(!due(JOB_COPY, 0));
+    CU_ASSERT(!due(DUTY_COPY, 0));
     databases[DB1].version = databases[DB2].version;
-    CU_ASSERT(due(JOB_COPY, 0));
+    CU_ASSERT(due(DUTY_COPY, 0));
 
     for (unsigned self = 0; self < NODES; self++) {
         begin(self);
         strcpy(survey.newest.gap, "upgraded");
         databases[DB1].version = "11.8.2-MariaDB";
         databases[DB2].version = databases[DB3].version = "10.11.19-MariaDB-log";
-        CU_ASSERT_EQUAL(due(JOB_COPY, 60), self == DB1);
+        CU_ASSERT_EQUAL(due(DUTY_COPY, 60), self == DB1);
         CU_ASSERT_EQUAL(next_why_no_copy(&view) == NULL, self == DB1);
     }
 }
@@ -227,9 +227,9 @@ static void test_the_next_replica_stands_in(void)
         backups[DB2].identity = fault == 5 ? "them" : "us";
         databases[DB2].applying = fault != 6;
         databases[DB2].applier_delay_s = fault == 7;
-        CU_ASSERT(due(JOB_COPY, 0));
+        CU_ASSERT(due(DUTY_COPY, 0));
         backups[DB1].line = 2;
-        CU_ASSERT(!due(JOB_COPY, 0));
+        CU_ASSERT(!due(DUTY_COPY, 0));
     }
 }
 
@@ -238,14 +238,14 @@ static void test_a_lone_primary_copies_only_if_it_must(void)
     begin(DB1);
     nodes[DB2].reachable = nodes[DB3].reachable = false;
     survey.copied_us = next.overdue_us = NOON - HOURS(34);
-    CU_ASSERT(!due(JOB_COPY, 3000));
+    CU_ASSERT(!due(DUTY_COPY, 3000));
     status.n_nodes = 1;
-    CU_ASSERT(due(JOB_COPY, 3));
+    CU_ASSERT(due(DUTY_COPY, 3));
     status.n_nodes = NODES;
     next.overdue_us += HOURS(24);
-    CU_ASSERT(due(JOB_COPY, 3));
+    CU_ASSERT(due(DUTY_COPY, 3));
     survey = (struct survey){.line = backups[DB1].line = 2};
-    CU_ASSERT(!due(JOB_COPY, 0) && due(JOB_COPY, 3));
+    CU_ASSERT(!due(DUTY_COPY, 0) && due(DUTY_COPY, 3));
 }
 
 static void test_failed_copies_back_off(void)
@@ -253,16 +253,16 @@ static void test_failed_copies_back_off(void)
     begin(DB2);
     status.n_nodes = 2;
     survey.copied_us = 0;
-    CU_ASSERT(due(JOB_COPY, 0));
-    run(JOB_COPY, NULL);
-    CU_ASSERT(due(JOB_COPY, 0));
+    CU_ASSERT(due(DUTY_COPY, 0));
+    run(DUTY_COPY, NULL);
+    CU_ASSERT(due(DUTY_COPY, 0));
     for (unsigned wait_s = 20; wait_s < 20000; wait_s *= 2) {
-        run(JOB_COPY, "no room");
-        CU_ASSERT(!due(JOB_COPY, (wait_s < 3600 ? wait_s : 3600) - 1) && due(JOB_COPY, 1));
+        run(DUTY_COPY, "no room");
+        CU_ASSERT(!due(DUTY_COPY, (wait_s < 3600 ? wait_s : 3600) - 1) && due(DUTY_COPY, 1));
     }
     survey.copied_us = view.wall_us;
-    CU_ASSERT(!due(JOB_COPY, 0));
-    CU_ASSERT_STRING_EQUAL(next.jobs[JOB_COPY].error, "");
+    CU_ASSERT(!due(DUTY_COPY, 0));
+    CU_ASSERT_STRING_EQUAL(next.duties[DUTY_COPY].error, "");
 }
 
 static void test_verifications(void)
@@ -274,25 +274,25 @@ static void test_verifications(void)
 
     begin(DB2);
     CU_ASSERT_PTR_NULL(next_summarise(&line, NOON, &survey));
-    CU_ASSERT(survey.copied_us == NOON - 2 && due(JOB_VERIFY, 0));
+    CU_ASSERT(survey.copied_us == NOON - 2 && due(DUTY_VERIFY, 0));
     copies[0].failed_us = NOON;
     CU_ASSERT_PTR_EQUAL(next_summarise(&line, NOON, &survey), &copies[0]);
-    CU_ASSERT(!due(JOB_COPY, 0) && due(JOB_VERIFY, 0));
+    CU_ASSERT(!due(DUTY_COPY, 0) && due(DUTY_VERIFY, 0));
     copies[0].log_damaged = true;
     CU_ASSERT_PTR_EQUAL(next_summarise(&line, NOON, &survey), &copies[0]);
-    CU_ASSERT(due(JOB_COPY, 0) && !due(JOB_VERIFY, 0));
+    CU_ASSERT(due(DUTY_COPY, 0) && !due(DUTY_VERIFY, 0));
     copies[1].whole = true;
     next_summarise(&line, NOON, &survey);
-    CU_ASSERT(!due(JOB_COPY, 0) && due(JOB_VERIFY, 0));
+    CU_ASSERT(!due(DUTY_COPY, 0) && due(DUTY_VERIFY, 0));
     copies[1].damaged = true;
     next_summarise(&line, NOON, &survey);
-    CU_ASSERT(!due(JOB_COPY, 5 * 3600) && due(JOB_COPY, 3600));
+    CU_ASSERT(!due(DUTY_COPY, 5 * 3600) && due(DUTY_COPY, 3600));
     copies[1].damaged = false;
     copies[1].verified_us = view.wall_us;
     CU_ASSERT_PTR_NULL(next_summarise(&line, NOON, &survey));
-    CU_ASSERT(!due(JOB_VERIFY, 6 * 86400) && due(JOB_VERIFY, 86400));
+    CU_ASSERT(!due(DUTY_VERIFY, 6 * 86400) && due(DUTY_VERIFY, 86400));
     settings.verify_days = 0;
-    CU_ASSERT(!due(JOB_VERIFY, 0));
+    CU_ASSERT(!due(DUTY_VERIFY, 0));
 }
 
 static void test_missing_files(void)
@@ -326,15 +326,15 @@ static void test_missing_files(void)
 static void test_pruning_is_daily_and_follows_a_copy(void)
 {
     begin(DB1);
-    CU_ASSERT(!due(JOB_PRUNE, 899) && due(JOB_PRUNE, 1));
+    CU_ASSERT(!due(DUTY_PRUNE, 899) && due(DUTY_PRUNE, 1));
     survey.contested = true;
-    CU_ASSERT(!due(JOB_PRUNE, 0));
+    CU_ASSERT(!due(DUTY_PRUNE, 0));
     survey.contested = false;
-    run(JOB_PRUNE, "");
-    CU_ASSERT(!due(JOB_PRUNE, 86399) && due(JOB_PRUNE, 1));
-    run(JOB_PRUNE, "");
+    run(DUTY_PRUNE, "");
+    CU_ASSERT(!due(DUTY_PRUNE, 86399) && due(DUTY_PRUNE, 1));
+    run(DUTY_PRUNE, "");
     survey.copied_us = view.wall_us;
-    CU_ASSERT(due(JOB_PRUNE, 0));
+    CU_ASSERT(due(DUTY_PRUNE, 0));
 }
 
 static void test_a_copy_gives_way(void)

@@ -197,7 +197,7 @@ static void test_no_link_is_followed(void)
         FAILS(repository_remove_copy(repository, first, copy, &err), ERR_IO, "symbolic link");
         /* The link may also appear after the listing. */
         FAILS(storage_run(&repository->storage, "",
-                          (struct job_order){.work = remove_unlisted, .context = verdict.text}, &err),
+                          (struct storage_job_order){.work = remove_unlisted, .context = verdict.text}, &err),
               ERR_IO, "symbolic link");
         SHELL("f=$(echo %s) && diff -r before outside && rm -r before $f && mv outside $f", folders[i]);
     }

@@ -5,11 +5,11 @@
 #include "backup/archive/worker.h"
 #include "common/base/clock.h"
 
-static struct worker worker;
+static struct backup_worker worker;
 static struct error outcome;
 static unsigned runs, outcomes;
 
-static void done(struct worker *which, const struct error *err)
+static void done(struct backup_worker *which, const struct error *err)
 {
     CU_ASSERT(!which->running);
     outcome = *err;
@@ -36,13 +36,13 @@ static enum error_code hang(void *context, struct error *err)
 
 static void begin(enum error_code (*work)(void *, struct error *), uint64_t timeout_us)
 {
-    worker = (struct worker){.base = event_base_new(),
-                             .work = work,
-                             .done = done,
-                             .stays = true,
-                             .result = &runs,
-                             .result_size = sizeof runs,
-                             .timeout_us = timeout_us};
+    worker = (struct backup_worker){.base = event_base_new(),
+                                    .work = work,
+                                    .done = done,
+                                    .stays = true,
+                                    .result = &runs,
+                                    .result_size = sizeof runs,
+                                    .timeout_us = timeout_us};
     outcomes = 0;
     worker_launch(&worker);
 }

@@ -241,7 +241,7 @@ static bool does(const char *text, enum statement_effect effect, const char *tab
 
 static bool obstructs(const char *text)
 {
-    return statement_obstacle((struct span){(const uint8_t *)text, strlen(text), false}) != NULL;
+    return statement_why_no_replay((struct span){(const uint8_t *)text, strlen(text), false}) != NULL;
 }
 
 static void test_statements(void)

@@ -2,7 +2,7 @@
 #include "agent/cluster/brake.h"
 #include "tests/unit/policy_fixture.h"
 
-#define MOST_MS 2000
+#define BOUND_MS 2000
 #define REPORT_US 250000
 
 static struct brake brake;
@@ -11,7 +11,7 @@ static unsigned at_once(uint64_t drain_ms)
 {
     brake = (struct brake){0};
     w.db[B].drain_ms = drain_ms;
-    return brake_update(&brake, &w.input, MOST_MS);
+    return brake_update(&brake, &w.input, BOUND_MS);
 }
 
 static void test_the_delay_follows_the_backlog(void)
@@ -34,12 +34,12 @@ static void test_it_falls_slowly_to_nothing(void)
     all_well();
     at_once(2000);
     w.db[B].drain_ms = 0;
-    CU_ASSERT_EQUAL(brake_update(&brake, &w.input, MOST_MS), 50000);
+    CU_ASSERT_EQUAL(brake_update(&brake, &w.input, BOUND_MS), 50000);
     later(REPORT_US);
-    CU_ASSERT_EQUAL(brake_update(&brake, &w.input, MOST_MS), 37500);
+    CU_ASSERT_EQUAL(brake_update(&brake, &w.input, BOUND_MS), 37500);
     for (int i = 0; i < 40; i++) {
         later(REPORT_US);
-        brake_update(&brake, &w.input, MOST_MS);
+        brake_update(&brake, &w.input, BOUND_MS);
     }
     CU_ASSERT_EQUAL(brake.delay_us, 0);
 }
@@ -83,19 +83,19 @@ static void test_only_the_primary_brakes(void)
     all_well();
     CU_ASSERT_EQUAL(at_once(9000), 50000);
     b_leads_the_next_term();
-    CU_ASSERT_EQUAL(brake_update(&brake, &w.input, MOST_MS), 0);
+    CU_ASSERT_EQUAL(brake_update(&brake, &w.input, BOUND_MS), 0);
 }
 
 /* Sessions that commit in 2 ms, a replica that applies 500 a second, and a report that is one interval old. */
 static void test_it_holds_a_load(void)
 {
     for (unsigned sessions = 2; sessions <= 20; sessions++) {
-        double backlog_ms = 0, largest_ms = 0, smallest_ms = MOST_MS;
+        double backlog_ms = 0, largest_ms = 0, smallest_ms = BOUND_MS;
 
         all_well();
         at_once(0);
         for (int i = 0; i < 400; i++) {
-            double per_s = sessions * 1e6 / (2000 + brake_update(&brake, &w.input, MOST_MS));
+            double per_s = sessions * 1e6 / (2000 + brake_update(&brake, &w.input, BOUND_MS));
 
             w.db[B].drain_ms = (uint64_t)backlog_ms;
             backlog_ms += (per_s / 500 - 1) * REPORT_US / 1000;
@@ -106,7 +106,7 @@ static void test_it_holds_a_load(void)
             largest_ms = backlog_ms > largest_ms ? backlog_ms : largest_ms;
             smallest_ms = backlog_ms < smallest_ms ? backlog_ms : smallest_ms;
         }
-        CU_ASSERT(largest_ms <= MOST_MS);
+        CU_ASSERT(largest_ms <= BOUND_MS);
         CU_ASSERT(smallest_ms > 0); /* or writers would be slowed for nothing */
     }
 }
@@ -125,7 +125,7 @@ static void test_the_status(void)
     all_well();
     w.db[B].drain_ms = 9000;
     CU_ASSERT_STRING_EQUAL(described(), "");
-    w.report[A].takeover_most_ms = MOST_MS;
+    w.report[A].takeover_most_ms = BOUND_MS;
     w.db[A].brake_trouble = (char *)"It is refused";
     CU_ASSERT_STRING_EQUAL(described(), " Writers are not slowed for takeover_most_ms = 2000, which is "
                                         "exceeded: b needs 9000 ms to apply its backlog. It is refused.");

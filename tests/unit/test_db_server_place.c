@@ -62,16 +62,16 @@ static void test_places(void)
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct server_place places[] = {rows[i].one, rows[i].two};
-        struct server_mistake mistake;
-        bool wrong = server_place_is_wrong(places, 2, 1, VIP, &mistake);
+        struct server_place_trouble trouble;
+        bool wrong = server_place_is_wrong(places, 2, 1, VIP, &trouble);
 
         if (wrong != (rows[i].problem != NULL))
-            printf("%s: %s\n", rows[i].rule, mistake.problem);
+            printf("%s: %s\n", rows[i].rule, trouble.problem);
         CU_ASSERT_EQUAL_FATAL(wrong, rows[i].problem != NULL);
         if (!wrong)
             continue;
-        CU_ASSERT_PTR_NOT_NULL(strstr(mistake.problem, rows[i].problem));
-        CU_ASSERT_STRING_EQUAL(mistake.host, rows[i].host);
+        CU_ASSERT_PTR_NOT_NULL(strstr(trouble.problem, rows[i].problem));
+        CU_ASSERT_STRING_EQUAL(trouble.host, rows[i].host);
     }
 }
 

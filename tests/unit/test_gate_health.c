@@ -148,7 +148,7 @@ static void test_parameters(void)
     expect_code("/replica?lag=1499ms", 503);
     expect_code("/replica?lag=2s&lag=1s", 503);
     expect_code("/read-only?lag=1s", 503);
-    view.lag_most_ms = 10001;
+    view.lag_peak_ms = 10001;
     expect_code("/readiness", 503);
     expect_code("/readiness?lag=11s", 200);
     expect_code("/replica", 200);

@@ -12,8 +12,8 @@
 #define ARBITER KUBE_PODS_MAX
 #define EXPECT(text) expect(text, __LINE__)
 
-static const char *const names[SEATS] = {"shop-0", "shop-1", "shop-2", "shop-3",
-                                         "shop-4", "shop-5", "shop-6", "shop-arbiter-0"};
+static const char *const names[INSTANCES_MAX] = {"shop-0", "shop-1", "shop-2", "shop-3",
+                                                 "shop-4", "shop-5", "shop-6", "shop-arbiter-0"};
 static struct cluster cluster;
 static json_t *reports, *leader, *plan, *changes; /* `leader`: what the primary adds to its report */
 static int primary;                               /* -1: no pod writes any more */
@@ -128,40 +128,41 @@ static bool says(const char *type, const char *reason, const char *words)
     return object_is(condition, "reason", reason) && strstr(object_text(condition, "message"), words);
 }
 
-static void start_pod(int seat)
+static void start_pod(int instance)
 {
     json_t *pod = json_deep_copy(
-        object_at(stored("StatefulSet", seat == ARBITER ? "shop-arbiter" : "shop"), "spec.template"));
+        object_at(stored("StatefulSet", instance == ARBITER ? "shop-arbiter" : "shop"), "spec.template"));
     char claim[64];
 
     set(pod, "metadata.uid", "'p'");
     set(pod, "status",
         "{'podIP': '10.0.0.1', 'conditions': [{'type': 'Ready', 'status': 'True'}],"
         " 'containerStatuses': [{'name': 'database', 'state': {'running': {}}}]}");
-    store("Pod", names[seat], pod);
-    snprintf(claim, sizeof claim, "data-%s", names[seat]);
+    store("Pod", names[instance], pod);
+    snprintf(claim, sizeof claim, "data-%s", names[instance]);
     if (!stored("PersistentVolumeClaim", claim))
         store("PersistentVolumeClaim", claim,
               parse("{'status': {'phase': 'Bound', 'capacity': {'storage': '1Gi'}}}"));
 }
 
-static void join(int seat)
+static void join(int instance)
 {
-    start_pod(seat);
-    set(reports, names[seat], "{'uid': 'p', 'formation': 1, 'member': true, 'redundant': true}");
-    json_array_append_new(object_at(leader, "members"), json_pack("{s:b s:s s:s s:b}", "votes", true, "name",
-                                                                  names[seat], "health", "ok", "well", true));
+    start_pod(instance);
+    set(reports, names[instance], "{'uid': 'p', 'formation': 1, 'member': true, 'redundant': true}");
+    json_array_append_new(
+        object_at(leader, "members"),
+        json_pack("{s:b s:s s:s s:b}", "votes", true, "name", names[instance], "health", "ok", "well", true));
     set(leader, "joiners", "[]");
 }
 
-static void lose_volume(int seat)
+static void lose_volume(int instance)
 {
     char claim[64];
 
-    snprintf(claim, sizeof claim, "data-%s", names[seat]);
+    snprintf(claim, sizeof claim, "data-%s", names[instance]);
     forget("PersistentVolumeClaim", claim);
-    set(object_at(reports, names[seat]), "member", "false");
-    start_pod(seat);
+    set(object_at(reports, names[instance]), "member", "false");
+    start_pod(instance);
 }
 
 static void end(void)

@@ -393,12 +393,12 @@ static void test_application(void)
 
 static void test_refused_logins(void)
 {
-    CU_ASSERT_EQUAL(application_obstacle("ERROR 1045 (28000): Access denied"), APPLICATION_PASSWORD);
-    CU_ASSERT_EQUAL(application_obstacle("Passwort-Authentifizierung fehlgeschlagen"), APPLICATION_PASSWORD);
-    CU_ASSERT_EQUAL(application_obstacle("ERROR 1049 (42000): Unknown database 'a'"), APPLICATION_DATABASE);
-    CU_ASSERT_EQUAL(application_obstacle("permission denied for database \"a\""), APPLICATION_DATABASE);
-    CU_ASSERT_EQUAL(application_obstacle("ERROR 1040 (HY000): Too many connections"), APPLICATION_BARRED);
-    CU_ASSERT_EQUAL(application_obstacle("role \"a\" is not permitted to log in"), APPLICATION_BARRED);
+    CU_ASSERT_EQUAL(application_trouble("ERROR 1045 (28000): Access denied"), APPLICATION_PASSWORD);
+    CU_ASSERT_EQUAL(application_trouble("Passwort-Authentifizierung fehlgeschlagen"), APPLICATION_PASSWORD);
+    CU_ASSERT_EQUAL(application_trouble("ERROR 1049 (42000): Unknown database 'a'"), APPLICATION_DATABASE);
+    CU_ASSERT_EQUAL(application_trouble("permission denied for database \"a\""), APPLICATION_DATABASE);
+    CU_ASSERT_EQUAL(application_trouble("ERROR 1040 (HY000): Too many connections"), APPLICATION_BARRED);
+    CU_ASSERT_EQUAL(application_trouble("role \"a\" is not permitted to log in"), APPLICATION_BARRED);
 }
 
 static void test_limits_that_were_kept(void)

@@ -8,7 +8,7 @@
 #include "net_fixture.h"
 #include "tests/unit/net_port.h"
 
-#define SEATS 4
+#define HANDSHAKES_MAX 4
 #define GUESTS 104
 
 static struct guest {
@@ -33,7 +33,7 @@ static void evict(void *owner)
 
 static void begin(void)
 {
-    static const struct budget_rules rules = {SEATS * BUDGET_HANDSHAKE_BYTES, 1000, admit, evict};
+    static const struct budget_rules rules = {HANDSHAKES_MAX * BUDGET_HANDSHAKE_BYTES, 1000, admit, evict};
 
     budget = memory_budget_new(base, &rules);
     admitted = evicted = 0;
@@ -51,12 +51,12 @@ static void end(void)
 static void a_burst_is_let_in_by_turns(void)
 {
     begin();
-    for (unsigned i = 0; i < 2 * SEATS; i++)
-        CU_ASSERT_EQUAL(memory_budget_enter(budget, &guests[i].slot), i < SEATS);
-    for (unsigned i = 0; i < SEATS; i++) {
+    for (unsigned i = 0; i < 2 * HANDSHAKES_MAX; i++)
+        CU_ASSERT_EQUAL(memory_budget_enter(budget, &guests[i].slot), i < HANDSHAKES_MAX);
+    for (unsigned i = 0; i < HANDSHAKES_MAX; i++) {
         CU_ASSERT(memory_budget_is_wanted(budget));
         memory_budget_leave(budget, &guests[i].slot);
-        CU_ASSERT(wait_for(&admitted, i + 1, WAIT_MS) && guests[SEATS + i].admitted == i + 1);
+        CU_ASSERT(wait_for(&admitted, i + 1, WAIT_MS) && guests[HANDSHAKES_MAX + i].admitted == i + 1);
     }
     CU_ASSERT(evicted == 0 && !memory_budget_is_wanted(budget));
     end();
@@ -73,8 +73,8 @@ static void a_crowd_that_stalls_keeps_nobody_out(void)
     CU_ASSERT(wait_for(&evicted, 1, WAIT_MS) && guests[1].evicted == 1);
     CU_ASSERT(clock_now_us() >= begun_us + MS_TO_US(BUDGET_TIMEOUT_MS));
     /* With the whole timeout for each, this would take 13 s. */
-    CU_ASSERT(wait_for(&admitted, GUESTS - SEATS, WAIT_MS));
-    CU_ASSERT(!guests[0].evicted && evicted == GUESTS - SEATS);
+    CU_ASSERT(wait_for(&admitted, GUESTS - HANDSHAKES_MAX, WAIT_MS));
+    CU_ASSERT(!guests[0].evicted && evicted == GUESTS - HANDSHAKES_MAX);
     end();
 }
 
@@ -98,7 +98,8 @@ static void a_few_may_rest(void)
     begin();
     for (unsigned i = 0; i <= BUDGET_RESTING_KEPT; i++)
         memory_budget_hold(budget, &guests[i].slot, BUDGET_RESTS, 1);
-    memory_budget_hold(budget, &guests[20].slot, BUDGET_STALLS, (SEATS - 1) * BUDGET_HANDSHAKE_BYTES);
+    memory_budget_hold(budget, &guests[20].slot, BUDGET_STALLS,
+                       (HANDSHAKES_MAX - 1) * BUDGET_HANDSHAKE_BYTES);
     CU_ASSERT_FALSE(memory_budget_enter(budget, &guests[21].slot));
     CU_ASSERT(wait_for(&admitted, 1, WAIT_MS));
     CU_ASSERT(guests[0].evicted == 1 && guests[20].evicted == 2 && evicted == 2);
@@ -109,13 +110,13 @@ static void the_largest_goes_but_not_the_last(void)
 {
     begin();
     memory_budget_hold(budget, &guests[0].slot, BUDGET_STALLS, 1000);
-    memory_budget_hold(budget, &guests[1].slot, BUDGET_STAYS, SEATS * BUDGET_HANDSHAKE_BYTES);
+    memory_budget_hold(budget, &guests[1].slot, BUDGET_STAYS, HANDSHAKES_MAX * BUDGET_HANDSHAKE_BYTES);
     memory_budget_trim(budget);
     CU_ASSERT_EQUAL(evicted, 0);
     memory_budget_hold(budget, &guests[0].slot, BUDGET_STALLS, 1001);
     memory_budget_trim(budget);
     CU_ASSERT(evicted == 1 && guests[1].evicted);
-    memory_budget_hold(budget, &guests[0].slot, BUDGET_STALLS, 2 * SEATS * BUDGET_HANDSHAKE_BYTES);
+    memory_budget_hold(budget, &guests[0].slot, BUDGET_STALLS, 2 * HANDSHAKES_MAX * BUDGET_HANDSHAKE_BYTES);
     memory_budget_trim(budget);
     CU_ASSERT_EQUAL(evicted, 1);
     end();

@@ -393,7 +393,7 @@ static void test_newcomer_does_not_acknowledge_yet(void)
 /* A password that had expired, say, and is right again: nobody but the agent starts the receiver. */
 static void test_receiver_that_gave_up_follows_again(void)
 {
-    uint64_t told_us = 0, least_us = UINT64_MAX, most_us = 0;
+    uint64_t told_us = 0, min_us = UINT64_MAX, max_us = 0;
     unsigned told = 0;
 
     all_well();
@@ -413,15 +413,15 @@ static void test_receiver_that_gave_up_follows_again(void)
         decide();
         if (w.out.order.op != DB_OP_FOLLOW)
             continue;
-        if (told_us && w.input.now_us - told_us < least_us)
-            least_us = w.input.now_us - told_us;
-        if (told_us && w.input.now_us - told_us > most_us)
-            most_us = w.input.now_us - told_us;
+        if (told_us && w.input.now_us - told_us < min_us)
+            min_us = w.input.now_us - told_us;
+        if (told_us && w.input.now_us - told_us > max_us)
+            max_us = w.input.now_us - told_us;
         told_us = w.input.now_us;
         told++;
     }
     CU_ASSERT(told >= 8 && told <= 12);
-    CU_ASSERT(least_us >= 2000000 && most_us <= 17000000);
+    CU_ASSERT(min_us >= 2000000 && max_us <= 17000000);
     w.db[B].applying = false; /* what it has received and not applied might be lost */
     later(30000000);
     decide();

@@ -51,7 +51,7 @@ static bool doubts(uint64_t asked_us, const char *cause)
     verdict_make(&w.input, NULL, asked_us, &verdict);
     snprintf(line, sizeof line, "writes stop for about 1.1 s%s%s%s.", cause[0] ? " (uncertain: " : "", cause,
              cause[0] ? ")" : "");
-    return strcmp(verdict.takeover.doubt, cause) == 0 && strstr(verdict.if_one_fails, line);
+    return strcmp(verdict.takeover.why_uncertain, cause) == 0 && strstr(verdict.if_one_fails, line);
 }
 
 static void test_a_doubtful_prediction_gives_its_cause(void)

@@ -13,7 +13,7 @@
 #include "rebuild/server.h"
 
 static char dir[] = "/tmp/mha4rdb-test-XXXXXX";
-static struct run_settings settings = {.database.command_timeout_ms = 20000, .rebuild.timeout_s = 60};
+static struct rebuild_run_settings settings = {.database.command_timeout_ms = 20000, .rebuild.timeout_s = 60};
 
 /* SIGUSR1 makes it close its socket and stay, as MariaDB does while it flushes. SIGTERM ends it. */
 static void play_server(int ready)

@@ -144,14 +144,14 @@ static void test_a_pause_ends_by_itself(void)
 
 static void test_old_observations(void)
 {
-    uint64_t most_us;
+    uint64_t max_us;
 
     a_serves();
-    most_us = 2 * step.facts.settings.probe_timeout_us;
-    turn_at(NOW_US + most_us);
+    max_us = 2 * step.facts.settings.probe_timeout_us;
+    turn_at(NOW_US + max_us);
     CU_ASSERT_PTR_EQUAL(step.input.db, &w.db[A]);
-    CU_ASSERT_EQUAL(step.report.observed_ms, most_us / 1000);
-    turn_at(NOW_US + most_us + 1);
+    CU_ASSERT_EQUAL(step.report.observed_ms, max_us / 1000);
+    turn_at(NOW_US + max_us + 1);
     CU_ASSERT_PTR_NULL(step.input.db);
     CU_ASSERT_PTR_EQUAL(step.report.database, &step.no_observation);
 }

@@ -1,7 +1,7 @@
 /* Health, the next failure and redundancy agree with each other in every combination of troubles; and what is
  * shown of findings and failures, when. */
 #include "agent/api/check/lasting.h"
-#include "agent/cluster/failing.h"
+#include "agent/cluster/failures.h"
 #include "agent/cluster/verdict.h"
 #include "common/group/group.h"
 #include "tests/unit/policy_fixture.h"
@@ -254,20 +254,20 @@ static void test_findings_must_last(void)
 
 static void test_operations_that_keep_failing(void)
 {
-    struct failing failing = {0};
+    struct failures failures = {0};
     uint64_t now_us = NOW_US;
 
-    failing_note(&failing, now_us, "it", "first");
-    CU_ASSERT_PTR_NULL(failing_text(&failing, now_us += FAILING_US, false));
-    failing_note(&failing, now_us, "it", "second");
-    CU_ASSERT_STRING_EQUAL(failing_text(&failing, now_us, false), "it keeps failing: second");
-    CU_ASSERT_PTR_NOT_NULL(failing_text(&failing, now_us += 2 * FAILING_FORGOTTEN_US, true));
-    CU_ASSERT_PTR_NULL(failing_text(&failing, now_us += FAILING_FORGOTTEN_US + 1, false));
-    failing_note(&failing, now_us, "it", "third");
-    CU_ASSERT_PTR_NULL(failing_text(&failing, now_us, false));
-    failing_note(&failing, now_us += FAILING_US, "it", "fourth");
-    failing_note(&failing, now_us, "it", NULL);
-    CU_ASSERT_PTR_NULL(failing_text(&failing, now_us, false));
+    failures_note(&failures, now_us, "it", "first");
+    CU_ASSERT_PTR_NULL(failures_text(&failures, now_us += FAILURES_LASTING_US, false));
+    failures_note(&failures, now_us, "it", "second");
+    CU_ASSERT_STRING_EQUAL(failures_text(&failures, now_us, false), "it keeps failing: second");
+    CU_ASSERT_PTR_NOT_NULL(failures_text(&failures, now_us += 2 * FAILURES_FORGOTTEN_US, true));
+    CU_ASSERT_PTR_NULL(failures_text(&failures, now_us += FAILURES_FORGOTTEN_US + 1, false));
+    failures_note(&failures, now_us, "it", "third");
+    CU_ASSERT_PTR_NULL(failures_text(&failures, now_us, false));
+    failures_note(&failures, now_us += FAILURES_LASTING_US, "it", "fourth");
+    failures_note(&failures, now_us, "it", NULL);
+    CU_ASSERT_PTR_NULL(failures_text(&failures, now_us, false));
 }
 
 static void test_a_tool_of_a_rebuild_is_missing(void)

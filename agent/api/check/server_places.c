@@ -41,22 +41,22 @@ void server_places_check(const struct agent *agent, uint64_t only, struct findin
                                                 .port = report ? report->database_port : 0};
     }
     for (unsigned i = 0; i < count; i++) {
-        struct server_mistake mistake;
+        struct server_place_trouble trouble;
         const char *vip;
         char remedy[REMEDY_BYTES];
         if (only && ids[i] != only)
             continue;
         vip = vip_settings_key_of(&agent->settings->vips, places[i].host) ? places[i].host
                                                                           : agent->settings->vip_address;
-        if (!server_place_is_wrong(places, count, i, vip, &mistake)) {
+        if (!server_place_is_wrong(places, count, i, vip, &trouble)) {
             if (!leads_to_own_server(agent, &places[i]))
                 continue;
-            server_place_explain(&places[i], agent->settings->group.node, &mistake);
+            server_place_explain(&places[i], agent->settings->group.node, &trouble);
         }
         snprintf(
             remedy, sizeof remedy,
             "in agent.conf, database: host = \"%s\";   (and a restart of mha4rdb-agent, in mhactl pause)",
-            mistake.host[0] ? mistake.host : "the address of its host");
-        finding_add(out, FOUND(FINDING_SERVER_PLACE, .node = places[i].node), remedy, "%s", mistake.problem);
+            trouble.host[0] ? trouble.host : "the address of its host");
+        finding_add(out, FOUND(FINDING_SERVER_PLACE, .node = places[i].node), remedy, "%s", trouble.problem);
     }
 }

@@ -144,15 +144,15 @@ static void compare_server_ids(const struct compare_input *input, struct finding
 static void compare_programs(const struct compare_input *input, struct findings *out)
 {
     const struct compare_node *newest = NULL;
-    unsigned most = 0, most_patch = 0, series, patch;
+    unsigned newest_series = 0, newest_patch = 0, series, patch;
 
     for (unsigned i = 0; i < input->count; i++) {
         const Mha__CheckFacts *facts = facts_of(&input->nodes[i]);
         if (facts && compare_version(facts->program_version, &series, &patch) &&
-            (!newest || series > most || (series == most && patch > most_patch))) {
+            (!newest || series > newest_series || (series == newest_series && patch > newest_patch))) {
             newest = &input->nodes[i];
-            most = series;
-            most_patch = patch;
+            newest_series = series;
+            newest_patch = patch;
         }
     }
     for (unsigned i = 0; newest && i < input->count; i++) {

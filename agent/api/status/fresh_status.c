@@ -81,7 +81,7 @@ static void ask_for_probe(struct agent *agent, const struct policy_node *node)
         forward_message(agent, node->id, &message);
 }
 
-void fresh_status_ask(struct fresh_status *fresh, struct control_request *request, uint64_t most_us)
+void fresh_status_ask(struct fresh_status *fresh, struct control_request *request, uint64_t max_us)
 {
     const struct policy_input *input = &fresh->agent->step.input;
     uint64_t probe_us;
@@ -96,8 +96,8 @@ void fresh_status_ask(struct fresh_status *fresh, struct control_request *reques
             ask_for_probe(fresh->agent, &input->nodes[i]);
     probe_us = takeover_time_source_rows(input) ? FRESH_STATUS_LARGE_WAIT_US : FRESH_STATUS_WAIT_US;
     fresh->waiting[fresh->count++] =
-        (struct waiting){request, input->now_us, input->now_us + MIN(most_us, probe_us),
-                         input->now_us + MIN(most_us, FRESH_STATUS_LARGE_WAIT_US)};
+        (struct waiting){request, input->now_us, input->now_us + MIN(max_us, probe_us),
+                         input->now_us + MIN(max_us, FRESH_STATUS_LARGE_WAIT_US)};
     fresh_status_step(fresh);
 }
 

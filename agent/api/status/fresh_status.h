@@ -23,8 +23,8 @@ struct fresh_status *fresh_status_new(struct agent *agent, fresh_status_ready re
 /* `ready` comes for all that still wait. */
 void fresh_status_free(struct fresh_status *fresh);
 /* `ready` comes once: before this returns if there is nothing to wait for, or too many wait already, and else
- * within `most_us`. */
-void fresh_status_ask(struct fresh_status *fresh, struct control_request *request, uint64_t most_us);
+ * within `max_us`. */
+void fresh_status_ask(struct fresh_status *fresh, struct control_request *request, uint64_t max_us);
 /* After each step of the agent. */
 void fresh_status_step(struct fresh_status *fresh);
 

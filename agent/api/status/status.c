@@ -76,7 +76,7 @@ static void fill_verdict(const struct agent *agent, uint64_t asked_us, struct st
     mha__verdict__init(&storage->verdict_message);
     storage->verdict_message.successors = storage->verdict.successors;
     storage->verdict_message.takeover_ms = storage->verdict.takeover.ms;
-    storage->verdict_message.takeover_doubt = storage->verdict.takeover.doubt;
+    storage->verdict_message.takeover_doubt = storage->verdict.takeover.why_uncertain;
     storage->verdict_message.redundancy_lost = storage->verdict.redundancy_lost;
     storage->reply.verdict = &storage->verdict_message;
     storage->reply.if_one_fails = storage->verdict.if_one_fails;

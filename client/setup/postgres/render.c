@@ -11,7 +11,7 @@
 
 #define VALUE_BYTES 4096
 #define LIBRARIES "shared_preload_libraries"
-#define SENDERS_LEAST 8 /* `mhactl check` warns below this, and likewise for slots */
+#define SENDERS_MIN 8 /* `mhactl check` warns below this, and likewise for slots */
 
 static const struct db_quoting literal = {"'", "'", ""}; /* with standard_conforming_strings on */
 
@@ -98,9 +98,9 @@ static void add_corrections(const struct server_facts *facts, struct text *text)
     if (server_variable_is(facts, "wal_level", "minimal"))
         add_setting(text, "wal_level", "replica");
     /* A standby stops replaying when its primary gets more senders than it has itself. */
-    if (number_of(facts, "max_wal_senders") < SENDERS_LEAST && !facts->replicas && !facts->replicates)
+    if (number_of(facts, "max_wal_senders") < SENDERS_MIN && !facts->replicas && !facts->replicates)
         add_setting(text, "max_wal_senders", "10");
-    if (number_of(facts, "max_replication_slots") < SENDERS_LEAST)
+    if (number_of(facts, "max_replication_slots") < SENDERS_MIN)
         add_setting(text, "max_replication_slots", "10");
     /* From version 16 on. They are taken from the clients, and a small server cannot spare them. */
     if (number_of(facts, "reserved_connections") == 0 && number_of(facts, "max_connections") >= 50)

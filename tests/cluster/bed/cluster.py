@@ -90,7 +90,7 @@ class Cluster:
         self.agent_extra = agent_extra + 'rejoin = "%s";\n' % rejoin
         self.data_names = tuple(data)
         # Where commits wait for nobody, the primary is alone in its sync set.
-        self.sync_size = 1 if "available" in agent_extra else len(data[:EVERY_KIND[kind].MOST_IN_SYNC])
+        self.sync_size = 1 if "available" in agent_extra else len(data[:EVERY_KIND[kind].SYNC_SET_MAX])
         if disk_mb:
             faults.own_mounts()
         self.switch = Switch(run)
@@ -175,7 +175,7 @@ class Cluster:
         node = self.nodes[name] = Node(self, name, 11 + len(self.nodes), False)
         node.lists = lists
         self.data.append(node)
-        self.sync_size = len(self.data[:EVERY_KIND[self.kind].MOST_IN_SYNC])
+        self.sync_size = len(self.data[:EVERY_KIND[self.kind].SYNC_SET_MAX])
         settings.configure(self, node)
         self.watch_up(node)
         return node

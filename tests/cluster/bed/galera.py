@@ -55,7 +55,7 @@ class FreshGalera(MariaDB):
     CONFIGURATION = MariaDB.CONFIGURATION.replace("server-id=", "report-port=")
     CLIENT_ENVIRONMENT = {"BED_SERVER_ID": "@@report_port"}
     MODES = ("",)
-    MOST_IN_SYNC = None
+    SYNC_SET_MAX = None
     PACE_MS = 20
     DISK_MB = 400
     GCACHE = "32M"

@@ -35,7 +35,7 @@ max-connections=400
 """
     DEFAULT_SIZES = "innodb-log-file-size=96M\n"
     FOLLOW_OPTIONS = ["--init-rpl-role=SLAVE", "--rpl-semi-sync-slave-enabled=1"]
-    MOST_IN_SYNC = 2  # it waits for one acknowledgement
+    SYNC_SET_MAX = 2  # it waits for one acknowledgement
     KEEPS_RECEIVED, CUTS_TAIL = False, True
     DISK_MB = 200
     WORDS = ("Master", "Slave")

@@ -66,7 +66,7 @@ class Server:
     CLIENT_ENVIRONMENT = {}  # of programs that use wire.py
     MODES = ("",)  # in which hostd can start it
     PACE_MS = 2  # of the writer
-    MOST_IN_SYNC = None  # members of a sync set; None: all
+    SYNC_SET_MAX = None  # members of a sync set; None: all
     KEEPS_RECEIVED = True  # what a replica has acknowledged and not applied outlives its restart
     CUTS_TAIL = False  # a start cuts off what nobody has acknowledged
     DEFAULT_SIZES = ""  # lines that undo those of its small sizes which would show in a measurement

@@ -1,6 +1,6 @@
-/* run.h - the server's program as a child: its options, its log, and the processes that it leaves behind. */
-#ifndef MHA_GALERA_RUN_H
-#define MHA_GALERA_RUN_H
+/* server_run.h - the server's program as a child: its options, its log, and the processes it leaves behind. */
+#ifndef MHA_GALERA_SERVER_RUN_H
+#define MHA_GALERA_SERVER_RUN_H
 
 #include "common/base/run.h"
 #include "galera/options.h"

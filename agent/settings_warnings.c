@@ -1,4 +1,4 @@
-#include "agent/settings_doubts.h"
+#include "agent/settings_warnings.h"
 
 #include <string.h>
 
@@ -72,7 +72,7 @@ static void check_unit(struct config_file *file, const config_setting_t *databas
         config_warn(file, config_place(database, key), "%s", problem);
 }
 
-void agent_settings_doubt(struct config_file *file, const struct agent_settings *settings)
+void agent_settings_warn(struct config_file *file, const struct agent_settings *settings)
 {
     const config_setting_t *root = config_root_setting(&file->config);
     const config_setting_t *database = config_place(root, "database");

@@ -1,4 +1,4 @@
-#include "galera/run.h"
+#include "galera/server_run.h"
 
 #include <assert.h>
 #include <ctype.h>

@@ -1,4 +1,4 @@
-#include "rebuild/run.h"
+#include "rebuild/rebuild_run.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -31,8 +31,8 @@ static void take_input(struct rebuild_run *run)
         run->cancelled = true;
 }
 
-enum error_code run_wait_until(struct rebuild_run *run, int fd, short events, uint64_t until_us, bool *ready,
-                               struct error *err)
+enum error_code rebuild_run_wait_until(struct rebuild_run *run, int fd, short events, uint64_t until_us,
+                                       bool *ready, struct error *err)
 {
     uint64_t limit_us = (uint64_t)run->settings->rebuild.timeout_s * 1000000u;
 
@@ -64,77 +64,78 @@ enum error_code run_wait_until(struct rebuild_run *run, int fd, short events, ui
     return cancelled_error(err);
 }
 
-enum error_code run_wait(struct rebuild_run *run, int fd, short events, struct error *err)
+enum error_code rebuild_run_wait(struct rebuild_run *run, int fd, short events, struct error *err)
 {
     bool ready;
 
-    return run_wait_until(run, fd, events, UINT64_MAX, &ready, err);
+    return rebuild_run_wait_until(run, fd, events, UINT64_MAX, &ready, err);
 }
 
-enum error_code run_wait_for_child(struct rebuild_run *run, struct run *child, uint64_t until_us,
-                                   struct error *err)
+enum error_code rebuild_run_wait_for_child(struct rebuild_run *run, struct run *child, uint64_t until_us,
+                                           struct error *err)
 {
     bool ready;
 
-    TRY(run_wait_until(run, child->child.pidfd, POLLIN, until_us, &ready, err));
+    TRY(rebuild_run_wait_until(run, child->child.pidfd, POLLIN, until_us, &ready, err));
     return ready && run_poll(child, 0) ? ERR_OK : error_set(err, ERR_TIMEOUT, "timed out");
 }
 
-enum error_code run_pause(struct rebuild_run *run, uint64_t us, struct error *err)
+enum error_code rebuild_run_pause(struct rebuild_run *run, uint64_t us, struct error *err)
 {
     bool ready;
 
-    return run_wait_until(run, -1, 0, clock_now_us() + us, &ready, err);
+    return rebuild_run_wait_until(run, -1, 0, clock_now_us() + us, &ready, err);
 }
 
-enum error_code run_check(struct rebuild_run *run, struct error *err)
+enum error_code rebuild_run_check(struct rebuild_run *run, struct error *err)
 {
-    return run_pause(run, 0, err);
+    return rebuild_run_pause(run, 0, err);
 }
 
-enum error_code run_ask(struct rebuild_run *run, struct rebuild_line *line, struct words *words,
-                        struct error *err)
+enum error_code rebuild_run_ask(struct rebuild_run *run, struct rebuild_line *line, struct words *words,
+                                struct error *err)
 {
     char *end;
 
     while (!(end = run->input.size ? memchr(run->input.data, '\n', run->input.size) : NULL)) {
         bool ready;
 
-        TRY(run_wait_until(run, STDIN_FILENO, POLLIN, UINT64_MAX, &ready, err));
+        TRY(rebuild_run_wait_until(run, STDIN_FILENO, POLLIN, UINT64_MAX, &ready, err));
     }
     *end = '\0';
     rebuild_line_read(line, words, run->input.data);
     run->input.size -= (size_t)(end + 1 - run->input.data);
     memmove(run->input.data, end + 1, run->input.size + 1);
-    run_lives(run);
+    rebuild_run_lives(run);
     return ERR_OK;
 }
 
-enum error_code run_begin(struct rebuild_run *run, const struct run_settings *settings, struct error *err)
+enum error_code rebuild_run_begin(struct rebuild_run *run, const struct rebuild_run_settings *settings,
+                                  struct error *err)
 {
     enum error_code code;
 
     *run = (struct rebuild_run){.settings = settings, .kind = run->kind, .progress_us = clock_now_us()};
-    code = run_ask(run, &run->order, &run->order_words, err);
+    code = rebuild_run_ask(run, &run->order, &run->order_words, err);
     if (code == ERR_BUSY)
         error_set(err, ERR_BUSY, "no request on standard input; this program is started by mha4rdb-agent");
     run->rate_mb = run->order.rate_mb ? run->order.rate_mb : settings->rebuild.rate_mb;
     return code;
 }
 
-void run_end(struct rebuild_run *run)
+void rebuild_run_end(struct rebuild_run *run)
 {
     words_free(&run->order_words);
     text_free(&run->input);
 }
 
-void run_clean_up(struct rebuild_run *run)
+void rebuild_run_clean_up(struct rebuild_run *run)
 {
     run->cleaning = true;
-    run_lives(run);
+    rebuild_run_lives(run);
 }
 
-int run_open_log(const struct rebuild_run *run, const char *name, struct error *err)
+int rebuild_run_open_log(const struct rebuild_run *run, const char *name, struct error *err)
 {
     char path[1024];
     int fd;
@@ -146,15 +147,15 @@ int run_open_log(const struct rebuild_run *run, const char *name, struct error *
     return fd;
 }
 
-enum error_code run_start_receive(const struct rebuild_run *run, struct run *command,
-                                  void (*on_line)(void *context, const char *line), void *context,
-                                  struct error *err)
+enum error_code rebuild_run_start_receive(const struct rebuild_run *run, struct run *command,
+                                          void (*on_line)(void *context, const char *line), void *context,
+                                          struct error *err)
 {
     struct run_order order = {.argv = ARGV_SHELL(run->settings->rebuild.receive),
                               .in = RUN_PIPE,
                               .out = RUN_PIPE,
                               .err = RUN_KEPT,
-                              .kept_file = run_open_log(run, REBUILD_LOG_FILE, err),
+                              .kept_file = rebuild_run_open_log(run, REBUILD_LOG_FILE, err),
                               .on_line = on_line,
                               .context = context};
     enum error_code code = order.kept_file < 0 ? ERR_IO : run_start(command, &order, err);
@@ -163,7 +164,7 @@ enum error_code run_start_receive(const struct rebuild_run *run, struct run *com
     return code;
 }
 
-void run_report(const struct rebuild_line *line)
+void rebuild_run_report(const struct rebuild_line *line)
 {
     struct text text = {0};
     size_t done = 0;
@@ -178,18 +179,18 @@ void run_report(const struct rebuild_line *line)
     text_free(&text);
 }
 
-void run_phase(struct rebuild_run *run, const char *name)
+void rebuild_run_phase(struct rebuild_run *run, const char *name)
 {
     struct rebuild_line line = {.verb = REBUILD_PHASE, .name = name};
 
     log_info("%s", name);
     run->done_bytes = 0;
     run->told_us = 0;
-    run_lives(run);
-    run_report(&line);
+    rebuild_run_lives(run);
+    rebuild_run_report(&line);
 }
 
-void run_progress(struct rebuild_run *run, uint64_t done_bytes, uint64_t total_bytes)
+void rebuild_run_progress(struct rebuild_run *run, uint64_t done_bytes, uint64_t total_bytes)
 {
     struct rebuild_line line = {
         .verb = REBUILD_PROGRESS, .done_bytes = done_bytes, .total_bytes = total_bytes};
@@ -202,10 +203,10 @@ void run_progress(struct rebuild_run *run, uint64_t done_bytes, uint64_t total_b
     if (now_us < run->told_us + REPORT_US)
         return;
     run->told_us = now_us;
-    run_report(&line);
+    rebuild_run_report(&line);
 }
 
-void run_lives(struct rebuild_run *run)
+void rebuild_run_lives(struct rebuild_run *run)
 {
     run->progress_us = clock_now_us();
 }

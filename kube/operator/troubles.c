@@ -1,4 +1,4 @@
-#include "kube/operator/mistakes.h"
+#include "kube/operator/troubles.h"
 
 #include <string.h>
 
@@ -6,7 +6,7 @@
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
 
-static const char *find_service_fault(const struct cluster *cluster, const json_t *service, bool writers)
+static const char *find_service_trouble(const struct cluster *cluster, const json_t *service, bool writers)
 {
     const json_t *ours = cluster_slice(cluster, writers, 0);
     const json_t *port = object_find(object_at(service, "spec.ports"), "name", "sql");
@@ -30,9 +30,9 @@ static const char *find_service_fault(const struct cluster *cluster, const json_
     return NULL;
 }
 
-bool mistakes_in_service(const struct cluster *cluster, bool writers, char text[SENTENCE_BYTES])
+bool troubles_in_service(const struct cluster *cluster, bool writers, char text[SENTENCE_BYTES])
 {
-    const char *suffix = writers ? "-primary" : "-replicas", *fault;
+    const char *suffix = writers ? "-primary" : "-replicas", *trouble;
     const char *chosen = object_text(cluster->spec, writers ? "masterService" : "slaveService");
     const json_t *service;
     bool linked = true;
@@ -47,12 +47,12 @@ bool mistakes_in_service(const struct cluster *cluster, bool writers, char text[
         text_append(text, SENTENCE_BYTES, " %s is missing", name);
         return true;
     }
-    if (!(fault = find_service_fault(cluster, service, writers)))
+    if (!(trouble = find_service_trouble(cluster, service, writers)))
         return false;
     sentence_append(text, "the Service");
     text_append(text, SENTENCE_BYTES,
                 " %s %s. To have it recreated, with a new address, run: kubectl delete -n %s service %s",
-                name, fault, cluster->namespace, name);
+                name, trouble, cluster->namespace, name);
     return true;
 }
 
@@ -106,7 +106,7 @@ static bool password_is_pending(const struct cluster *cluster, const char *passw
     return true;
 }
 
-bool mistakes_in_credentials(const struct cluster *cluster, char text[SENTENCE_BYTES])
+bool troubles_in_credentials(const struct cluster *cluster, char text[SENTENCE_BYTES])
 {
     const json_t *secret = cluster_object(cluster, "Secret", "-app");
     char password[SENTENCE_BYTES];
@@ -132,7 +132,7 @@ bool mistakes_in_credentials(const struct cluster *cluster, char text[SENTENCE_B
     return true;
 }
 
-bool mistakes_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES])
+bool troubles_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES])
 {
     const char *wanted = object_text(cluster->spec, object_at(cluster->spec, "storage.storageClassName")
                                                         ? "storage.storageClassName"
@@ -144,12 +144,12 @@ bool mistakes_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES]
     char names[SENTENCE_BYTES] = "";
 
     /* A claim is also Pending while its pod waits for something else, such as a node with enough memory. */
-    FOR_SEATS (seat, cluster)
-        if (object_is(seat->claim, "status.phase", "Pending") &&
-            strstr(object_text(object_condition(seat->pod, "PodScheduled"), "message"), "unbound") &&
-            (!class || object_is(seat->claim, "spec.storageClassName", class))) {
-            class = object_text(seat->claim, "spec.storageClassName");
-            text_append(names, sizeof names, " %s", object_name(seat->claim));
+    EACH_INSTANCE (instance, cluster)
+        if (object_is(instance->claim, "status.phase", "Pending") &&
+            strstr(object_text(object_condition(instance->pod, "PodScheduled"), "message"), "unbound") &&
+            (!class || object_is(instance->claim, "spec.storageClassName", class))) {
+            class = object_text(instance->claim, "spec.storageClassName");
+            text_append(names, sizeof names, " %s", object_name(instance->claim));
         }
     if (!class)
         return false;
