@@ -379,10 +379,11 @@ version=$(dpkg-deb -f build/deb/mha4rdb_[0-9]*.deb Version)
 for program in "$host"/usr/sbin/mha4rdb-agent "$host"/usr/sbin/mha4rdb-rebuild "$host"/usr/sbin/mha4rdb-vipd "$host"/usr/sbin/mha4rdb-gate "$host"/usr/sbin/mha4rdb-hooks "$host"/usr/sbin/mha4rdb-backup "$arbiter"/usr/sbin/* "$client"/usr/*bin/*; do
 	[ "$("$program" -V)" = "$(basename "$program") $version" ] || fail "$program says \"$("$program" -V)\", its package is $version"
 done
-make -s VERSION=9.8.7 build/release/mhactl >/dev/null
-[ "$(build/release/mhactl -V)" = "mhactl 9.8.7" ] ||
+# In a copy: other tests may be using the build.
+cp -a build/release "$work/release"
+make -s VERSION=9.8.7 BUILD="$work/release" "$work/release/mhactl" >/dev/null
+[ "$("$work/release/mhactl" -V)" = "mhactl 9.8.7" ] ||
 	fail "programs that were built before keep their old version when it is another one"
-make -s build/release/mhactl >/dev/null
 
 # ---- mhactl, and the samples ----
 

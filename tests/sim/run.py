@@ -54,7 +54,7 @@ def run_range(build, program, first, seeds):
     """The output and the exit status (negative: a signal; None: it hung)."""
     environment = {"FIRST": str(first), "SEEDS": str(seeds), "BAD": str(seeds), "COUNTS": "1"}
     process = subprocess.Popen([os.path.join(build, PROGRAMS[program][0])], env={**os.environ, **environment}, stdout=subprocess.PIPE,
-                               stderr=subprocess.STDOUT, text=True, errors="replace", start_new_session=True)
+                               stderr=subprocess.STDOUT, text=True, errors="replace")
     try:
         output, _ = process.communicate(timeout=HANG_S)
         return output, process.returncode
