@@ -16,8 +16,9 @@
 #define FRM_ENGINE_AT 3
 #define FRM_INNODB 12
 /* Those of a running ALTER TABLE are nobody's yet. */
-#define TABLESPACES \
-    "SELECT NAME, SPACE FROM information_schema.INNODB_SYS_TABLESPACES WHERE NAME NOT LIKE '%/#sql%'"
+#define TABLESPACES                                                                                    \
+    "SELECT NAME, SPACE FROM information_schema.INNODB_SYS_TABLESPACES WHERE NAME NOT LIKE '%/#sql%' " \
+    "ORDER BY SPACE"
 
 /* What is known of a tablespace, which is a table's or a partition's. The stream has NAME.ibd as it was at first, and for
  * DDL since then NAME.del, NAME.ren with the new name in it, and NAME.new. */
@@ -26,7 +27,6 @@ enum tablespace_mark {
     REMOVED,
     ADDED,
     NEEDED, /* by its definition, which is that of an InnoDB table without partitions */
-    BEFORE, /* the server had it before the copy; its id is added to this */
 };
 
 /* `path` ends with DATABASE/TABLE, and perhaps a partition and an extension. The server adds "@@@" to a name that
@@ -79,7 +79,7 @@ bool census_has(const struct census *census, const char *table, enum census_mark
     return has_mark(census, table, mark);
 }
 
-/* `question` selects a path, and perhaps a number that is added to `mark`. */
+/* `question` selects a path. */
 static void mark_rows(struct census *census, struct query *own, const char *question, uint64_t mark)
 {
     MYSQL_RES *result;
@@ -89,8 +89,7 @@ static void mark_rows(struct census *census, struct query *own, const char *ques
         query_ask(own, false, &result, &census->error, "%s", question) != ERR_OK)
         return;
     while ((row = mysql_fetch_row(result)))
-        add_mark(census, row[0] ?: "",
-                 mark + (mysql_num_fields(result) > 1 ? strtoull(row[1], NULL, 10) : 0));
+        add_mark(census, row[0] ?: "", mark);
     mysql_free_result(result);
 }
 
@@ -101,7 +100,8 @@ void census_list(struct census *census, struct query *own, const char *question)
 
 void census_begin(struct census *census, struct query *own)
 {
-    mark_rows(census, own, TABLESPACES, BEFORE);
+    if (census->error.code == ERR_OK)
+        query_ask(own, false, &census->before, &census->error, "%s", TABLESPACES);
     /* What is in the system tablespace comes with that. */
     mark_rows(census, own, "SELECT NAME FROM information_schema.INNODB_SYS_TABLES WHERE SPACE = 0", ADDED);
 }
@@ -199,8 +199,8 @@ void census_see(struct census *census, const char *bytes, size_t size)
 }
 
 /* The server has this tablespace after the copy. A definition does not show its partitions, so one of those counts only
- * if it was there before too. */
-static bool is_tablespace_lost(const struct census *census, const char *name, uint64_t id)
+ * if it had this name before. */
+static bool is_tablespace_lost(const struct census *census, const char *name, const char *name_before)
 {
     bool copied = has_mark(census, name, COPIED);
 
@@ -209,23 +209,32 @@ static bool is_tablespace_lost(const struct census *census, const char *name, ui
     if (has_mark(census, name, NEEDED))
         return !copied || has_mark(census, name, REMOVED);
     return !copied && strchr(name, '#') && has_mark(census, name, CENSUS_DEFINITION) &&
-           has_mark(census, name, BEFORE + id);
+           strcmp(name, name_before) == 0;
 }
 
 enum error_code census_finish(struct census *census, struct query *own)
 {
     MYSQL_RES *result;
-    MYSQL_ROW row;
+    MYSQL_ROW row, before;
 
     TRY(census->error.code);
     read_chunks(census, strlen(CHUNK_MAGIC));
     sort_marks(census);
     TRY(query_ask(own, false, &result, &census->error, "%s", TABLESPACES));
-    while ((row = mysql_fetch_row(result)))
-        if (is_tablespace_lost(census, row[0], strtoull(row[1], NULL, 10))) {
-            snprintf(census->lost, sizeof census->lost, "%s", row[0]);
+    before = census->before ? mysql_fetch_row(census->before) : NULL;
+    while ((row = mysql_fetch_row(result))) {
+        const char *name_before, *name;
+
+        while (before && strtoull(before[1], NULL, 10) < strtoull(row[1], NULL, 10))
+            before = mysql_fetch_row(census->before);
+        name_before = before && strcmp(before[1], row[1]) == 0 ? before[0] : "";
+        /* A RENAME that waited for the copy's lock has run by now, so the stream may have the old name. */
+        name = is_tablespace_lost(census, name_before, name_before) ? name_before : row[0];
+        if (is_tablespace_lost(census, name, name_before)) {
+            snprintf(census->lost, sizeof census->lost, "%s", name);
             add_mark(census, row[0], CENSUS_LOST);
         }
+    }
     mysql_free_result(result);
     sort_marks(census);
     if (census->marks.failed || census->unread.failed)
@@ -237,4 +246,6 @@ void census_free(struct census *census)
 {
     text_free(&census->marks);
     text_free(&census->unread);
+    mysql_free_result(census->before);
+    census->before = NULL;
 }

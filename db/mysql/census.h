@@ -24,6 +24,7 @@ struct census {
     struct text marks;  /* an array of digests */
     size_t sorted;      /* so many of them can be searched */
     struct text unread; /* the end of what has come */
+    MYSQL_RES *before;  /* the server's tablespaces at census_begin */
     uint64_t skip_bytes;
     bool begun;
     char lost[256];     /* one such tablespace, as DATABASE/FILE without an extension; "": none */

@@ -92,6 +92,15 @@ def test_an_import_during_the_copy_fails_it(pair, table):
     assert "left out shop/imported.ibd" in job.failed()
 
 
+def test_a_rename_just_after_the_copy_does_not_hide_it(pair):
+    """A RENAME that has waited for the copy's lock runs at that very moment."""
+    primary, replica = pair
+    donate = without_checkpoint(primary)
+    import_orders(primary)
+    job = rebuild_with_pauses(replica, primary, donate, lambda: None, lambda: run(primary, "RENAME TABLE shop.imported TO shop.live"))
+    assert "left out shop/imported.ibd" in job.failed()
+
+
 PARTED = "PARTITION BY RANGE (i) (PARTITION a VALUES LESS THAN (10), PARTITION b VALUES LESS THAN (20))"
 # Each table is created with these options. Then come a statement during the copy, and one just after it; {} is its name.
 CHANGES = {
