@@ -297,7 +297,6 @@ enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err
     task_phase("replacing the server's files", 0);
     if (has_launcher(swap))
         TRY(take_lock(swap->places.datadir, 0, "mha4rdb-galera", &datadir, err));
-    swap->touched = true;
     code = run_script(swap, as_replica ? "replica" : "new", err);
     io_close(&datadir);
     if (code != ERR_OK)

@@ -19,7 +19,6 @@ struct swap {
     char staged[BACKUP_PATH_BYTES + 16]; /* DATADIR/.mha4rdb-new */
     int lock;                            /* no other restore or rebuild works in DATADIR */
     bool was_unfinished;                 /* the marker was there before swap_stop */
-    bool touched;                        /* the old files are no longer whole */
 };
 
 /* Finds the data directory (from the server, --datadir or an earlier attempt), locks it, and checks that its
@@ -36,7 +35,7 @@ enum error_code swap_stop(struct swap *swap, bool cleanly, struct error *err);
 enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err);
 /* Starts the server, which is closed as after any start, and waits until the agent's account gets in. */
 enum error_code swap_start(struct swap *swap, struct error *err);
-/* Removes the marker. After a failure, call it only if neither `touched` nor `was_unfinished`. */
+/* Removes the marker. After a failure, call it only before swap_files, and not if `was_unfinished`. */
 enum error_code swap_release(const struct swap *swap, struct error *err);
 /* Removes whatever is still staged, and unlocks. */
 void swap_close(struct swap *swap);
