@@ -77,7 +77,7 @@ def check_parts(suites, mutants, sources=None):
     pick = "--suites=" + ",".join(["core", *suites])
     lint = "check-lint" + ("" if sources is None else " " + shlex.quote("C_SOURCES=" + " ".join(sources)))
     parts = {  # each with whether it is wanted
-        "build": ("check-build check-build-last-release check-build-seeds", True),
+        "build": ("%s check-build-last-release check-build-seeds" % ("check-build" if suites else "check-build-core"), True),
         "self": ("check-self", True),
         "lint": (lint, True),
         "packages": ("packages-check", "packaging" in suites),

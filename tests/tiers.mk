@@ -10,7 +10,7 @@ PICK =
 TIERS = env PYTHONDONTWRITEBYTECODE=1 $(PYTHON) tests/run_tiers.py
 TIERS_CHOICE = --base='$(BASE)' --suites='$(SUITES)' --turn='$(TURN)'
 
-.PHONY: check-plan check-full check-report check-build check-build-last-release check-build-seeds check-build-releases check-self check-lint
+.PHONY: check-plan check-full check-report check-build check-build-core check-build-last-release check-build-seeds check-build-releases check-self check-lint
 
 # Each part is a make of its own, which reads the Makefile again: what `test-deps` has just installed is found only then.
 check: test-deps servers ## the core tests, and the suites of what has changed (BASE=commit; SUITES=all or their names; TURN=0 or 1)
@@ -28,9 +28,12 @@ check-report: ## the results of all slices, and the table of scenarios
 # -g1 is enough for stack traces, and is a fifth quicker to compile.
 CHECK_MAKE = $(MAKE) --no-print-directory $(PARALLEL) CFLAGS='-g1 $(CFLAGS)'
 
-check-build:
-	@$(CHECK_MAKE) VARIANT=release programs library bed image $(PROMETHEUS) build/tools/bird
-	@$(CHECK_MAKE) VARIANT=san programs bed tests
+check-build: check-build-core
+	@$(CHECK_MAKE) VARIANT=release programs bed image $(PROMETHEUS) build/tools/bird
+
+check-build-core:
+	@$(CHECK_MAKE) VARIANT=release library
+	@$(CHECK_MAKE) VARIANT=san programs bed tests guard
 
 check-build-last-release:
 	@$(MAKE) --no-print-directory $(PARALLEL) last-release
