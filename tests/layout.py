@@ -108,7 +108,7 @@ def risen_counts() -> list[str]:
 
 
 # The ways of passing an error up that TRY has replaced (common/base/error.h).
-RETIRED = {
+RETIRED_FORMS = {
     "return err->code after a call": r"err\)(?: != ERR_OK)?\)+ return err->code;",
     "?: between error codes": r"\b(?:code|err\)+) \?:",
     "a variable that is only passed up": r"[;{}] (?:enum error_code )?code = (?![^;]*\bcode\b)[^;]*; "
@@ -119,7 +119,7 @@ RETIRED = {
 def retired_error_forms() -> list[str]:
     texts = {path: " ".join(re.sub(r"(?s)/\*.*?\*/", "", path.read_text()).split()) for path in sources("*.c")}
     return [f"{path} has {form}; use TRY: {match[0][:80]}"
-            for path, text in texts.items() for form, pattern in RETIRED.items() for match in re.finditer(pattern, text)]
+            for path, text in texts.items() for form, pattern in RETIRED_FORMS.items() for match in re.finditer(pattern, text)]
 
 
 # Terms of the field, and a constructor named after its type.
@@ -133,7 +133,7 @@ def one_word_functions() -> list[str]:
 
 
 # Words that identifiers no longer have, and what to write instead.
-RETIRED = {
+RETIRED_WORDS = {
     r"obstacles?|mistakes?|suspicions?": "trouble or why_not",
     r"seats?": "instance or member",
     r"(?<=_)(?<!at_)most$|most_(?:us|ms|s|bytes)": "max",
@@ -147,7 +147,7 @@ def retired_words() -> list[str]:
     found = []
     for path in sources("*.[ch]"):
         names = set(re.findall(r"\w+", RELEASED.sub(" ", prose.sub(" ", path.read_text()))))
-        found += [f"{path} has {name}; write {instead}" for words, instead in RETIRED.items()
+        found += [f"{path} has {name}; write {instead}" for words, instead in RETIRED_WORDS.items()
                   for name in sorted(filter(re.compile(rf"(?<![a-z])(?:{words})(?![a-z])", re.I).search, names))]
     return found
 
@@ -167,8 +167,7 @@ def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
     problems += private_renames() + health_comparisons() + risen_counts() + one_word_functions()
-    problems += retired_error_forms()
-    problems += retired_words()
+    problems += retired_error_forms() + retired_words()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 
