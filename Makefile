@@ -287,8 +287,9 @@ unit: $(UNIT_TESTS) ## run the unit tests of this VARIANT
 
 # Programs of tests, JOBS at a time; each one's output in one piece.
 side_by_side = $(MAKE) --no-print-directory -j$(JOBS) --output-sync=target $(1:%=%.run)
+RUN_S = 900
 %.run: %
-	@echo "== $<"; timeout 900 $<
+	@echo "== $<"; timeout $(RUN_S) $<
 
 clean: ## remove everything that was built
 	rm -rf build

@@ -28,9 +28,9 @@ ANY_OWNER = {"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "safe.directory", "GIT
 
 BUILD = {"build": "check-build"}
 # These measure no time, and build nothing that a test on hosts runs.
-BACKGROUND = ("self", "lint", "packages", "seeds")
-# These wait for them, since they share files of the release build.
-AFTER_BACKGROUND = ("mutants", "kube", "systemd")
+BACKGROUND = ("self", "lint", "packages", "seeds", "unit-slow")
+# These end before any other begins: the packages' tests keep the kernel and the disk busy, whatever their priority.
+FIRST = ("packages", "unit")
 # The scheduler may share time equally between sessions, whatever the priority of their processes.
 LOWEST_PRIORITY = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 "$@"', "sh"]
 RELEASES = (tiers.ROOT / "tests/cluster/upgrade/RELEASES").read_text().split()
@@ -83,7 +83,7 @@ def check_parts(suites, mutants, sources=None):
         "packages": ("packages-check", "packaging" in suites),
         "seeds": ("soak FIRST=1 SEEDS=%d" % (1500 if "sim" in suites else 300), True),
         "unit": ("VARIANT=san unit-quick", True),
-        "unit-slow": ("VARIANT=san unit-slow", "sim" in suites),
+        "unit-slow": ("VARIANT=san unit-slow RUN_S=2700", "sim" in suites),
         **{part: (arguments, part != "tests/vip-release" or "vipd" in suites)
            for part, arguments in on_hosts(pick, "vip-release", "vip", "db", "rebuild", "cluster").items()},
         "mutants": ("mutants " + shlex.quote("MUTANTS=" + " ".join(mutants)), mutants),
@@ -254,17 +254,17 @@ def run(name, parts, state, results, environment, background=()):
     if "build" in parts and not run_part("build"):
         return results
     left = [part for part in parts if part not in results]
-    beside = Background([part for part in left if part in background], run_part)
-    beside.start()
-    try:
-        for part in left:
-            if part in AFTER_BACKGROUND:
-                beside.join()
-            if part not in background:
-                run_part(part)
-        beside.join()
-    finally:
-        beside.cancel()
+    first = [part for part in left if part in FIRST and background]
+    for stage in (first, [part for part in left if part not in first]):
+        beside = Background([part for part in stage if part in background], run_part)
+        beside.start()
+        try:
+            for part in stage:
+                if part not in background:
+                    run_part(part)
+            beside.join()
+        finally:
+            beside.cancel()
     return results
 
 

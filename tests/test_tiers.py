@@ -284,13 +284,12 @@ def test_the_background_runs_beside_the_others_at_the_lowest_priority(one_slice,
     """Neither of `lint` and `hosts` can end without the other: they meet at a named pipe."""
     write(clone, "Makefile", """compile:\n\tmkfifo build/pipe
 lint:\n\techo >build/pipe; chrt -p $$$$ >build/priority; false
-seeds:\n\ttouch build/seeds
-hosts:\n\ttimeout 30 cat build/pipe
-kube:\n\ttest -e build/seeds
+packages:\n\ttouch build/packages
+hosts:\n\ttimeout 30 cat build/pipe && test -e build/packages
 """)
-    results = run_tiers.run("check", {"build": "compile", **{part: part for part in ("lint", "seeds", "hosts", "kube")}}, "state", {}, {},
+    results = run_tiers.run("check", {"build": "compile", **{part: part for part in ("lint", "packages", "hosts")}}, "state", {}, {},
                             run_tiers.BACKGROUND)
-    assert {part for part, result in results.items() if result["passed"]} == {"build", "seeds", "hosts", "kube"}
+    assert {part for part, result in results.items() if result["passed"]} == {"build", "packages", "hosts"}
     assert results == run_tiers.recorded("check") and "lint" in results
     assert "SCHED_IDLE" in (clone / "build/priority").read_text()
 
