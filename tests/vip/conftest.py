@@ -101,6 +101,14 @@ class Network:
     def ip_right(self, *arguments, check=True):
         return run("ip", "-n", self.right, *arguments, check=check)
 
+    def add_six_right(self, address, interface=LINK):
+        """Returns once the right host answers for it: the kernel joins its solicited-node group in the background."""
+        self.ip_right("address", "add", address, "dev", interface, "nodad")
+        group = ipaddress.ip_address("ff02::1:ff00:0") + int(ipaddress.ip_interface(address).ip) % 2**24
+        deadline = time.monotonic() + 10
+        while str(group) not in self.ip_right("-6", "maddress", "show", "dev", interface).stdout.split():
+            assert time.monotonic() < deadline, f"the right host does not join {group}"
+
     def addresses(self):
         return self.ip("-4", "-d", "address", "show").stdout
 

@@ -196,7 +196,7 @@ def test_it_comes_back_with_its_interface(net6, six, serve):  # noqa: F811
 
 
 def test_a_conflict_is_reported_and_not_fought_over(net6, six):
-    net6.ip_right("address", "add", f"{VIP6}/128", "dev", LINK, "nodad")
+    net6.add_six_right(f"{VIP6}/128")
     agent, watch = six.agent(), AddressWatch(net6, VIP6)
     agent.lease_for(1, 5000, VIP6)
     state = agent.until(lambda state: state.conflict)

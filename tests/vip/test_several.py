@@ -95,7 +95,7 @@ def test_sixteen_go_together_and_all_their_clients_are_told(net, many, serve, ho
 def test_one_that_is_taken_or_released_leaves_the_others_alone(net, many, serve):  # noqa: F811
     serve("::")
     taken, released, *others = reversed(PLACES)
-    net.ip_right("address", "add", f"{taken}/128", "dev", "veth1", "nodad")
+    net.add_six_right(f"{taken}/128", "veth1")
     watch = AddressWatch(net)
     ask_all(many, Agent.LEASE, 1, now_us() + 20000000)
     all_seen(watch, watch.NEW, [released, *others])
