@@ -1,6 +1,6 @@
 # The packages under a real systemd: see tests/machines/machines.py. They fetch a Debian system the first time.
 
-.PHONY: machines machines-ready machines-operations machines-units
+.PHONY: machines machines-ready machines-operations machines-units systemd-quick
 
 MACHINES_PACKAGES = debootstrap systemd-container
 
@@ -18,6 +18,10 @@ else
 machines: machines-ready ## the packages on three machines with a systemd each, set up by hand (FROM=RELEASE: upgraded from it; SETUP=1: by three commands, SETUP=pair: of a pair that replicates, SETUP=host: on one machine, SETUP=readme: through power cuts; DEBIAN=13: on that release); then an operator's day
 	@exec $(machines_python) tests/machines/$(if $(SETUP),$(machines_setup) $(TESTS),machines.py $(FROM) $(filter access,$(TESTS)))
 endif
+
+# For `make check`.
+systemd-quick:
+	@$(MAKE) --no-print-directory machines SETUP=1 TESTS=fresh
 
 machines-units: machines-ready ## what the packages do to the units of a database server, on one such machine (FROM=RELEASE: upgraded from it)
 	@exec $(machines_python) tests/machines/units.py $(FROM)

@@ -76,6 +76,7 @@ def check_parts(suites, mutants, sources=None):
     """sources: the C files for cppcheck; None: all."""
     pick = "--suites=" + ",".join(["core", *suites])
     lint = "check-lint" + ("" if sources is None else " " + shlex.quote("C_SOURCES=" + " ".join(sources)))
+    installed = [name for name in ("kube", "systemd") if name in suites]
     parts = {  # each with whether it is wanted
         "build": ("%s check-build-last-release check-build-seeds" % ("check-build" if suites else "check-build-core"), True),
         "self": ("check-self", True),
@@ -87,8 +88,7 @@ def check_parts(suites, mutants, sources=None):
         **{part: (arguments, part != "tests/vip-release" or "vipd" in suites)
            for part, arguments in on_hosts(pick, "vip-release", "vip", "db", "rebuild", "cluster").items()},
         "mutants": ("mutants " + shlex.quote("MUTANTS=" + " ".join(mutants)), mutants),
-        "kube": ("kube-quick", "kube" in suites),
-        "systemd": ("machines SETUP=1 TESTS=fresh", "systemd" in suites),
+        "+".join(installed): ("check-side-by-side " + shlex.quote("TARGETS=" + " ".join(name + "-quick" for name in installed)), installed),
     }
     return {part: arguments for part, (arguments, wanted) in parts.items() if wanted}
 

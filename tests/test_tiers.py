@@ -197,8 +197,8 @@ def test_cppcheck_reads_what_has_changed(clone):
 
 
 def test_all_suites_try_kubernetes_and_systemd():
-    assert {"kube", "systemd"} <= set(run_tiers.check_parts(run_tiers.choose(ROOT, "", ["all"])[0], []))
-    assert not {"kube", "systemd"} & set(run_tiers.check_parts({}, []))
+    assert "TARGETS=kube-quick systemd-quick" in run_tiers.check_parts(run_tiers.choose(ROOT, "", ["all"])[0], [])["kube+systemd"]
+    assert not [call for call in run_tiers.check_parts({}, []).values() if "side-by-side" in call]
 
 
 def test_the_turns_of_all_suites_run_each_mutant_once():

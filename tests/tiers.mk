@@ -10,7 +10,7 @@ PICK =
 TIERS = env PYTHONDONTWRITEBYTECODE=1 $(PYTHON) tests/run_tiers.py
 TIERS_CHOICE = --base='$(BASE)' --suites='$(SUITES)' --turn='$(TURN)'
 
-.PHONY: check-plan check-full check-report check-build check-build-core check-build-last-release check-build-seeds check-build-releases check-self check-lint
+.PHONY: check-plan check-full check-report check-build check-build-core check-build-last-release check-build-seeds check-build-releases check-self check-lint check-side-by-side
 
 # Each part is a make of its own, which reads the Makefile again: what `test-deps` has just installed is found only then.
 check: test-deps servers ## the core tests, and the suites of what has changed (BASE=commit; SUITES=all or their names; TURN=0 or 1)
@@ -51,6 +51,10 @@ check-self:
 
 check-lint:
 	@$(MAKE) --no-print-directory -k VARIANT=san lint rules circles client-headers
+
+# For TARGETS that spend most of their time fetching and waiting.
+check-side-by-side:
+	@$(MAKE) --no-print-directory -k -j2 --output-sync=recurse $(TARGETS)
 
 # One folder's tests on hosts, of what is built already. PICK: options of pytest.
 on_hosts = @$(AS_ROOT) env MHA_VARIANT=$(1) MHA_BUILD=build/$(1) $(PYTEST) -p tiers -q -n $(JOBS) $(PICK)
