@@ -33,6 +33,7 @@
 #include "common/base/run_watch.h"
 #include "common/base/timer.h"
 #include "common/group/group.h"
+#include "common/status/tries.h"
 
 struct agent_node {
     uint64_t id;
@@ -107,6 +108,8 @@ struct agent {
     struct failures op_failures[DB_OPS], start_failures;
     uint64_t checks_made;             /* of the own server (api/check/server_check.h) */
     struct verdict_findings findings; /* of all members (api/check/regular.h) */
+    struct tries tries;               /* likewise, as they were at tries_us */
+    uint64_t tries_us;
     struct settled settled;
     struct backups *backups; /* api/links/backups.h; the api owns it */
     struct jobs_link *jobs;  /* api/links/jobs.h; likewise */

@@ -11,6 +11,7 @@
 #include "common/status/galera.h"
 #include "common/status/jobs_verdict.h"
 #include "common/status/status.h"
+#include "common/status/tries.h"
 
 struct writer {
     FILE *out;
@@ -181,6 +182,32 @@ static void write_faults(struct writer *writer, const Mha__StatusReply *status)
     }
 }
 
+static void put_try_labels(struct writer *writer, const Mha__TryResult *result)
+{
+    begin_labels(writer);
+    put_label(writer->out, "try", result->name);
+    put_label(writer->out, "member", result->node);
+    put_label(writer->out, "subject", result->subject);
+    put_label(writer->out, "by", result->tried_by);
+    fputs("\"} ", writer->out);
+}
+
+static void write_tries(struct writer *writer, const Mha__StatusReply *status)
+{
+    if (status->n_tries == 0)
+        return;
+    begin_gauge(writer, "try_failed", "Whether the try of a promise keeps failing, or is overdue.");
+    for (size_t i = 0; i < status->n_tries; i++) {
+        put_try_labels(writer, status->tries[i]);
+        fprintf(writer->out, "%d\n", try_is_broken(status->tries[i]));
+    }
+    begin_gauge(writer, "try_unproven_seconds", "Since that try last passed, or since it became due.");
+    for (size_t i = 0; i < status->n_tries; i++) {
+        put_try_labels(writer, status->tries[i]);
+        fprintf(writer->out, "%" PRIu64 "\n", status->tries[i]->unproven_ms / 1000);
+    }
+}
+
 static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
 {
     const Mha__SyncSet *sync = status->state ? status->state->sync : NULL;
@@ -191,6 +218,7 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
     put_gauge(writer, "redundant", status_is_redundant(status, why, sizeof why),
               "Whether clients could still write after the failure of any one member.");
     write_faults(writer, status);
+    write_tries(writer, status);
     put_gauge(writer, "successors", status_count_successors(status),
               "Other members that could take over now, as the configured durability demands.");
     if (status->verdict && status->verdict->takeover_ms) {

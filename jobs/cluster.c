@@ -28,7 +28,7 @@ const Mha__StatusReply *jobs_cluster_status(const struct jobs_cluster *cluster)
 static const char *serving_primary(const struct status_view *view)
 {
     const Mha__NodeStatus *primary =
-        status_view_is_fresh(view) && status_is_serving(view->status) && !status_switchover(view->status)
+        status_view_is_fresh(view) && status_takes_writes(view->status) && !status_switchover(view->status)
             ? status_primary(view->status)
             : NULL;
 

@@ -7,6 +7,7 @@
  *   access/        the sockets, who may ask what on them, and the audit trail
  *   status/        the status, and changes to it
  *   check/         what a node finds about itself, and asking all nodes; compare/ sets them side by side
+ *   tries/         trying the promises, as a user would (common/status/tries.h)
  *   links/         to the other programs of this host, and to a rebuild's donor */
 #ifndef MHA_API_API_H
 #define MHA_API_API_H

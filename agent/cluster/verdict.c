@@ -8,7 +8,7 @@
 #include "agent/cluster/mode.h"
 #include "agent/cluster/policy_internal.h"
 #include "agent/cluster/vip.h"
-#include "common/status/finding.h"
+#include "common/status/tries.h"
 
 /* What the sentences are made of. Arrays are as the input's nodes. */
 struct assessment {
@@ -76,7 +76,7 @@ static bool describe_fault(const struct policy_input *input, const struct verdic
 
     for (size_t i = 0; findings && i < findings->count; i++) {
         const Mha__Finding *finding = findings->items[i];
-        if (!verdict_counts(input, node, finding))
+        if (!verdict_counts(input, node, finding) || try_stake_of(finding->name) == TRY_STAKE_OTHER)
             continue;
         count++;
         if (!first || (finding->fatal && !first->fatal))
@@ -164,6 +164,24 @@ static struct node_health judge_health(const struct policy_input *input, const s
     if (all.cause == HEALTH_OK)
         add_cause(&all, seen.cause, seen.text);
     return all;
+}
+
+static void add_broken_promises(const struct policy_input *input, const struct verdict_findings *findings,
+                                const struct policy_node *node, struct node_health *health, char *all,
+                                size_t size)
+{
+    for (size_t i = 0; findings && i < findings->count; i++) {
+        const Mha__Finding *finding = findings->items[i];
+        char text[HEALTH_TEXT_BYTES / 2] = "";
+
+        if (!verdict_counts(input, node, finding) || try_stake_of(finding->name) != TRY_STAKE_OTHER)
+            continue;
+        append_on_one_line(text, sizeof text, "%.64s: %.400s", finding->subject, finding->problem);
+        append_on_one_line(all, size, "%s%s: %s", all[0] ? "; " : "", node->name, text);
+        if (health->cause == HEALTH_OK)
+            health->text[0] = '\0';
+        add_cause(health, HEALTH_PROMISE_BROKEN, text);
+    }
 }
 
 /* A primary's trouble may be one that replicas depend on, such as a log that they cannot read. Locks, a
@@ -395,6 +413,8 @@ void verdict_make(const struct policy_input *input, const struct verdict_finding
             snprintf(all.fault[i], sizeof all.fault[i], "%s", out->health[i].text);
             all.endangers[i] = true;
         }
+        add_broken_promises(input, findings, node, &out->health[i], out->promises_broken,
+                            sizeof out->promises_broken);
         if (node == all.primary || node->arbiter)
             continue;
         all.why_not[i] = why_no_successor(input, node, &out->health[i]);

@@ -6,7 +6,8 @@
  *   - a fault of a member that takes part is in its health, in `if_one_fails` and in `redundancy_lost`.
  *
  * A fault is a fatal finding of the regular check, a missing tool of a rebuild, or an operation that keeps
- * failing (NodeReport.failing).
+ * failing (NodeReport.failing). A broken promise on which no takeover depends (common/status/tries.h) is only
+ * in the member's health and in `promises_broken`.
  * The verdict is for people and their monitoring: the policy decides nothing by it. */
 #ifndef MHA_CLUSTER_VERDICT_H
 #define MHA_CLUSTER_VERDICT_H
@@ -28,6 +29,7 @@ struct verdict {
     unsigned successors;                         /* members that could take over now */
     struct takeover_time takeover;
     char redundancy_lost[2048]; /* why one more failure could stop the service; "": it could not */
+    char promises_broken[1024]; /* "db1: backups: ..."; "": none */
     char if_one_fails[8192];    /* a line for each member that is heard */
 };
 

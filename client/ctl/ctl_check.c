@@ -51,7 +51,7 @@ void check_print(const struct ctl *ctl, const Mha__ControlReply *reply)
     else if (fatal > 0)
         fprintf(ctl->out,
                 "\n"
-                "%zu of %zu findings %s fatal: until corrected, a failover can fail or lose writes.\n",
+                "%zu of %zu findings %s fatal: until corrected, rows or a service are at risk.\n",
                 fatal, reply->n_findings, fatal == 1 ? "is" : "are");
     else
         fprintf(ctl->out, "\n%zu finding%s, none fatal.\n", reply->n_findings,

@@ -31,7 +31,7 @@ static bool must_wait(const Mha__StatusReply *status, char why[STATUS_WHY_BYTES]
     }
     for (size_t i = 0; i < status->n_nodes; i++)
         hosts += status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER;
-    if (hosts < 2 || status_is_redundant(status, reason, sizeof reason))
+    if (hosts < 2 || status_bears_a_failure(status, reason, sizeof reason))
         return false;
     snprintf(why, STATUS_WHY_BYTES, "the cluster is not redundant: %s", reason);
     return true;

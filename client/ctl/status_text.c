@@ -12,6 +12,7 @@
 #include "common/status/jobs_verdict.h"
 #include "common/status/node_health.h"
 #include "common/status/priority.h"
+#include "common/status/tries.h"
 
 #define POSITION_WIDTH 32
 #define NOTE_BYTES 2048
@@ -298,6 +299,25 @@ static void show_jobs(struct table *facts, const Mha__JobsSummary *jobs)
         add_heading(facts, "schedules");
         table_set(facts, 1, CTL_PLAIN, "%s", text);
     }
+}
+
+static void show_tries(struct table *facts, const Mha__StatusReply *status)
+{
+    char text[TABLE_CELL_BYTES] = "", words[TRY_WORDS_BYTES];
+    bool broken = false;
+
+    for (enum try_id what = 0; what < TRY_COUNT; what++) {
+        const Mha__TryResult *worst = tries_find_worst(status, what);
+        if (!worst)
+            continue;
+        try_describe(worst, words);
+        text_append(text, sizeof text, "%s%s %s", text[0] ? ", " : "", worst->name, words);
+        broken = broken || try_is_broken(worst);
+    }
+    if (!text[0])
+        return;
+    add_heading(facts, "tried");
+    table_set(facts, 1, broken ? CTL_YELLOW : CTL_PLAIN, "%s", text);
 }
 
 static void show_members(struct table *facts, const Mha__StatusReply *status)
@@ -669,6 +689,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
     show_upgrade(&table, status);
     show_backups(&table, status);
     show_jobs(&table, status->jobs);
+    show_tries(&table, status);
     if (status->confirmed) {
         add_heading(&table, "confirmed");
         table_set(&table, 1, CTL_GREEN, "by a majority, after this request was made");

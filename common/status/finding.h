@@ -2,7 +2,7 @@
  *
  * Each finding has a name, by which scripts and monitoring know it: it stays as it is. The subject is what
  * people read in front of the problem; where it is NULL, the check gives one (a variable's name, say). The level
- * is WARNING, FATAL (acknowledged writes or the next failover are at risk) or VARIES, where the check decides.
+ * is WARNING, FATAL (it can cost rows or a service) or VARIES, where the check decides.
  * docs/troubleshooting.md has the same names and levels.
  *
  * A remedy that is carried out must leave the cluster better than it was. tests/cluster/remedies.py does so
@@ -20,6 +20,13 @@
 
 /* clang-format off */
 #define FINDINGS(FINDING) \
+    /* broken promises: common/status/tries.h */ \
+    FINDING(CANNOT_WRITE, "cannot-write", "writing", FATAL) \
+    FINDING(CANNOT_READ, "cannot-read", "reading", FATAL) \
+    FINDING(CANNOT_TAKE_OVER, "cannot-take-over", "takeover", FATAL) \
+    FINDING(COPIES_UNVERIFIED, "copies-unverified", "verify", FATAL) \
+    FINDING(CANNOT_RESTORE, "cannot-restore", "backups", FATAL) \
+    FINDING(CANNOT_RUN_JOBS, "cannot-run-jobs", "jobs", FATAL) \
     /* the cluster */ \
     FINDING(NO_PRIMARY, "no-primary", "primary", WARNING) \
     FINDING(OWN_KEY, "own-key", "key", FATAL) \

@@ -15,6 +15,7 @@ json_t *status_to_json(const Mha__StatusReply *status);
 json_t *history_to_json(const Mha__StatusReply *status);
 json_t *backup_to_json(const Mha__StatusReply *status);
 json_t *jobs_summary_to_json(const Mha__JobsSummary *jobs); /* null for NULL */
+json_t *tries_to_json(const Mha__StatusReply *status);
 json_t *members_to_json(const Mha__StatusReply *status);
 json_t *settings_to_json(const Mha__StatusReply *status);
 json_t *setting_value_json(const char *value); /* a number where it is one */

@@ -49,6 +49,7 @@ enum health_level {
     /* the regular check */ \
     CAUSE(FATAL_FINDING, "fatal-finding", FAULT, NULL) \
     CAUSE(REBUILD_TOOL, "rebuild-tool", NOTE, NULL) \
+    CAUSE(PROMISE_BROKEN, "promise-broken", NOTE, NULL) /* one on which no takeover depends */ \
     /* the virtual IP */ \
     CAUSE(VIP_TROUBLE, "vip-trouble", FAULT, NULL) \
     CAUSE(VIP_DIFFERS, "vip-differs", FAULT, NULL) \

@@ -72,11 +72,13 @@ static bool has_successor(const Mha__StatusReply *status, char *why, size_t size
     return false;
 }
 
-bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size)
+bool status_bears_a_failure(const Mha__StatusReply *status, char *why, size_t size)
 {
     why[0] = '\0';
     if (status_is_arbiters(status))
         snprintf(why, size, "an arbiter has no information on the databases: ask a database host");
+    else if (status_why_unwritable(status))
+        snprintf(why, size, "clients cannot write: %s", status_why_unwritable(status)->problem);
     else if (!status_is_serving(status))
         snprintf(why, size, "clients cannot write now");
     else if (status->verdict)
@@ -85,5 +87,15 @@ bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size)
         snprintf(why, size, "there is no failover during a pause; mhactl resume ends it");
     else
         return has_spare_vote(status, why, size) && has_successor(status, why, size);
+    return false;
+}
+
+bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size)
+{
+    bool bears = status_bears_a_failure(status, why, size);
+
+    if (!status->verdict || !status->verdict->promises_broken[0])
+        return bears;
+    text_append(why, size, "%s%s", bears ? "" : "; ", status->verdict->promises_broken);
     return false;
 }

@@ -7,6 +7,7 @@
 #include "common/status/galera.h"
 #include "common/status/jobs.h"
 #include "common/status/status.h"
+#include "common/status/tries.h"
 #include "common/status/writes_hang.h"
 
 const Mha__NodeStatus *status_find_node(const Mha__StatusReply *status, uint64_t id)
@@ -113,9 +114,24 @@ bool status_writes_hang(const Mha__StatusReply *status)
     return database && database->acknowledgement_wait_ms >= WRITES_HANG_MS;
 }
 
-bool status_is_serving(const Mha__StatusReply *status)
+bool status_takes_writes(const Mha__StatusReply *status)
 {
     return status_has_open_primary(status) && !status_writes_hang(status);
+}
+
+const Mha__Finding *status_why_unwritable(const Mha__StatusReply *status)
+{
+    const Mha__NodeStatus *primary = status_takes_writes(status) ? status_primary(status) : NULL;
+
+    for (size_t i = 0; primary && i < primary->n_findings; i++)
+        if (try_stake_of(primary->findings[i]->name) == TRY_STAKE_WRITES)
+            return primary->findings[i];
+    return NULL;
+}
+
+bool status_is_serving(const Mha__StatusReply *status)
+{
+    return status_takes_writes(status) && !status_why_unwritable(status);
 }
 
 bool status_is_arbiters(const Mha__StatusReply *status)

@@ -26,7 +26,11 @@ const Mha__Force *status_force(const Mha__StatusReply *status);
 bool status_has_open_primary(const Mha__StatusReply *status);
 /* There is one, and its commits have waited for WRITES_HANG_MS. */
 bool status_writes_hang(const Mha__StatusReply *status);
-/* Clients can write: there is one, and its commits do not hang. */
+/* There is one, and its commits do not hang. For programs that act: what they do must not depend on a try. */
+bool status_takes_writes(const Mha__StatusReply *status);
+/* It takes writes, but the try of writing (tries.h) says this. NULL: it does not, or nothing is said. */
+const Mha__Finding *status_why_unwritable(const Mha__StatusReply *status);
+/* Clients can write: it takes writes, and no try says otherwise. */
 bool status_is_serving(const Mha__StatusReply *status);
 /* The status comes from an arbiter, which sees the members but knows no database, primary or VIP. */
 bool status_is_arbiters(const Mha__StatusReply *status);
@@ -34,6 +38,8 @@ bool status_is_arbiters(const Mha__StatusReply *status);
 bool status_is_fine(const Mha__StatusReply *status);
 #define STATUS_WHY_BYTES 2048
 /* After any one further failure a node would still serve. false: `why` says what is missing, for a person. */
+bool status_bears_a_failure(const Mha__StatusReply *status, char *why, size_t size);
+/* For people and their monitoring: it would, and no other promise is broken. */
 bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size);
 /* Members other than the primary that could take over now, as the configured durability demands. */
 unsigned status_count_successors(const Mha__StatusReply *status);

@@ -454,6 +454,7 @@ json_t *status_to_json(const Mha__StatusReply *status)
                         number_or_null(status->verdict ? status->verdict->takeover_ms : 0));
     json_object_set_new(json, "takeover_doubt",
                         text_or_null(status->verdict ? status->verdict->takeover_doubt : ""));
+    json_object_set_new(json, "tries", tries_to_json(status));
     if (status->state && status->state->galera)
         json_object_set_new(json, "galera", galera_record_to_json(status));
     return json;

@@ -79,7 +79,8 @@ function fill(list, items, build) {
 // The phase of a change. One that takes long is none: the agent says what is missing.
 function underWay(status) {
   const primary = status.primary, move = status.switchover, service = status.page.service;
-  if (!primary || !service || service.ms > 5000)
+  const unwritable = status.nodes.some((node) => node.findings.some((finding) => finding.name === "cannot-write"));
+  if (!primary || !service || service.ms > 5000 || unwritable)
     return status.summary;
   if (!status.leader)
     return "A leader is being elected.";
@@ -243,7 +244,7 @@ function memberOf(status, node) {
   return {
     name: node.name, role: roleOf(node), troubles: troublesOf(node), notes: notesOf(status, node),
     sync: node.kind === "arbiter" ? "–" : node.in_sync ? "yes" : "no",
-    version: node.database && node.database.version ? node.database.version.match(/^[\d.]*(-MariaDB)?/)[0] : "–",
+    version: node.database && node.database.version ? node.database.version.match(/\d[\d.]*(-MariaDB)?|$/)[0] : "–",
     figures: {lag: replicates ? duration(database.lag_ms) : "–", since: since ? (since.at_least ? "before " : "") + when(status.page.now_ms - since.ms) : "–"},
   };
 }
@@ -276,6 +277,21 @@ function showMembers(status) {
       text.parentNode.classList.toggle("none", member.figures[key] === "–");
     }
   });
+}
+
+// ---- promises ----
+
+// Without the ages of those that hold, which change all the time.
+function tryOf(result) {
+  const broken = result.state === "failed" || result.state === "overdue";
+  const where = [result.subject, result.node && "on " + result.node, result.by !== result.node && "tried from " + result.by].filter(Boolean);
+  const state = {pending: "not shown yet", passed: result.outcome || "passed", failed: result.failure, overdue: "the try is overdue"};
+  return [broken ? "trouble" : "", result.promise.replace(/^./, (letter) => letter.toUpperCase()) + " (" + where.join(", ") + "): " + state[result.state] + "."];
+}
+
+function showTries(tries) {
+  at("promises").hidden = tries.length === 0;
+  fill(at("tries"), tries.map(tryOf), ([className, text]) => make("li", className, text));
 }
 
 // ---- backups ----
@@ -363,7 +379,7 @@ function showFindings(status) {
   else if (check.error)
     text = "Not known: " + check.error + ".";
   else if (fatal.length)
-    text = "Correct the fatal findings: until then a failover can fail, or lose writes.";
+    text = "Correct the fatal findings: each can cost rows or a service.";
   else if (findings.length)
     text = "None of these findings is fatal.";
   if (check && !check.error) // what has just been corrected stays until the members are asked again
@@ -371,7 +387,7 @@ function showFindings(status) {
   put(at("checked"), text);
   // On a phone the findings are some screens further down.
   at("alarm").hidden = fatal.length === 0;
-  put(at("alarm"), (fatal.length === 1 ? "One finding below is" : fatal.length + " findings below are") + " fatal: a failover can fail, or lose writes.");
+  put(at("alarm"), (fatal.length === 1 ? "One finding below is" : fatal.length + " findings below are") + " fatal, and can cost rows or a service.");
   fill(at("findings"), [...fatal, ...findings.filter((finding) => !finding.fatal)], buildFinding);
 }
 
@@ -427,6 +443,7 @@ function show(status) {
   showPause(status);
   fill(at("next"), status.if_one_fails.length ? status.if_one_fails : ["Not known while clients cannot write."], (text) => make("li", "", text));
   showMembers(status);
+  showTries(status.tries);
   showBackups(status.backup);
   showJobs(status.jobs);
   showFindings(status);

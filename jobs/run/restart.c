@@ -186,7 +186,7 @@ static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
     snprintf(why, WHY_BYTES, "%s", status->summary);
     if (!status_is_serving(status) || status_switchover(status))
         return WAIT;
-    return is_alone(restart) || status_is_redundant(status, why, WHY_BYTES) ? READY : WAIT;
+    return is_alone(restart) || status_bears_a_failure(status, why, WHY_BYTES) ? READY : WAIT;
 }
 
 static enum verdict may_begin(struct restart *restart, char why[WHY_BYTES])
@@ -231,7 +231,7 @@ static enum verdict is_open_here(struct restart *restart, char why[WHY_BYTES])
     const Mha__StatusReply *status = restart->reply->status;
 
     snprintf(why, WHY_BYTES, "%s", status->summary);
-    return !status_is_serving(status) ? WAIT : is_primary(restart) ? READY : FAILED;
+    return !status_takes_writes(status) ? WAIT : is_primary(restart) ? READY : FAILED;
 }
 
 /* ---- actions, which are tried again until they are accepted ---- */

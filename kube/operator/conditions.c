@@ -86,6 +86,8 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
         sentence_append(verdict.message, object_text(report, "notes.service"));
         return verdict;
     }
+    if (object_flag(report, "unwritable"))
+        return verdict_of("False", "CannotWrite", object_text(report, "summary"));
     if (object_at(report, "notes.application"))
         return verdict_of("False", "NoApplicationAccount", object_text(report, "notes.application"));
     if (troubles_in_credentials(cluster, verdict.message))
@@ -106,7 +108,9 @@ static struct verdict judge_redundant(const struct cluster *cluster)
         if (instance->member)
             spare += instance_is_ready(instance) && !object_is_terminating(instance->claim) ? 1 : -1;
     if (object_flag(cluster->report, "redundant") && cluster_primary(cluster) && spare >= 2)
-        return verdict_of("True", "Redundant", "any one pod can fail");
+        return object_at(cluster->report, "promisesBroken")
+                   ? verdict_of("False", "PromiseBroken", object_text(cluster->report, "promisesBroken"))
+                   : verdict_of("True", "Redundant", "any one pod can fail");
     EACH_INSTANCE (instance, cluster) {
         const char *health = object_text(instance->member, "health");
 

@@ -123,7 +123,7 @@ json_t *report_make(const struct status_view *view)
     if (!status || status->removed[0])
         return report;
     object_put(report, "member", json_boolean(status->formed));
-    object_put(report, "redundant", json_boolean(status_is_redundant(status, lost, sizeof lost)));
+    object_put(report, "redundant", json_boolean(status_bears_a_failure(status, lost, sizeof lost)));
     if (status->has_quorum && status->leader[0] && !is_leader(status) && status_view_not_primary(view))
         return report;
     object_put(report, "term", json_integer((json_int_t)status->term));
@@ -131,9 +131,14 @@ json_t *report_make(const struct status_view *view)
     object_put(report, "leads", json_boolean(is_leader(status)));
     object_put(report, "epoch", json_integer((json_int_t)status_epoch(status)));
     object_put(report, "primary", text_to_json(status_primary(status) ? status_primary(status)->name : ""));
-    object_put(report, "serving", json_boolean(!status_view_not_primary(view) && status_is_serving(status)));
+    object_put(report, "serving",
+               json_boolean(!status_view_not_primary(view) && status_takes_writes(status)));
     object_put(report, "summary", text_to_json(status->summary));
     object_put(report, "redundancyLost", text_to_json(lost));
+    if (status_why_unwritable(status))
+        object_put(report, "unwritable", json_true());
+    if (status->verdict && status->verdict->promises_broken[0])
+        object_put(report, "promisesBroken", text_to_json(status->verdict->promises_broken));
     object_put(report, "changing", text_to_json(status->changing));
     object_put(report, "members", list_members(status));
     object_put(report, "joiners", list_joiners(status));
@@ -188,5 +193,6 @@ bool report_order_is_due(const Mha__StatusReply *status, const json_t *order)
         return find_most_advanced(status) != NULL;
     if (object_is(order, "verb", "remove"))
         return status_find_name(status, node) != NULL;
-    return object_is(order, "verb", "switchover") && status_is_serving(status) && !status_switchover(status);
+    return object_is(order, "verb", "switchover") && status_takes_writes(status) &&
+           !status_switchover(status);
 }

@@ -3,6 +3,7 @@
 
 #include "agent/cluster/verdict.h"
 #include "common/status/json.h"
+#include "common/status/tries.h"
 #include "gate/page.h"
 #include "kube/operator/conditions.h"
 #include "kube/reporter/report.h"
@@ -23,7 +24,7 @@ static void invent_finding(void)
 }
 
 /* As the agent of db1 does. */
-static void put_finding_into_status(void)
+static void put_finding_into_status(unsigned index)
 {
     static struct verdict verdict;
     static Mha__Verdict message = MHA__VERDICT__INIT;
@@ -33,10 +34,11 @@ static void put_finding_into_status(void)
     w.nodes[B - 1].name = "db2";
     verdict_make(&w.input, &(struct verdict_findings){1, findings}, 0, &verdict);
     message.redundancy_lost = verdict.redundancy_lost;
+    message.promises_broken = verdict.promises_broken;
     it.status.verdict = &message;
-    it.node[1].findings = findings;
-    it.node[1].n_findings = 1;
-    node_set_health(&it.node[1], verdict.health[B - 1].cause, verdict.health[B - 1].text);
+    it.node[index].findings = findings;
+    it.node[index].n_findings = 1;
+    node_set_health(&it.node[index], verdict.health[index].cause, verdict.health[index].text);
 }
 
 static bool status_text_has(const char *words)
@@ -82,10 +84,56 @@ static void test_a_finding_is_in_all_five_views(void)
 {
     stand_beside(0);
     invent_finding();
-    put_finding_into_status();
+    put_finding_into_status(1);
     CU_ASSERT_EQUAL(node_health_cause(&it.node[1]), HEALTH_FATAL_FINDING);
     expect_finding_in_mhactl_and_gate();
     expect_finding_in_conditions();
+}
+
+static void break_promise(enum try_id what)
+{
+    static Mha__TryResult result, *results[] = {&result};
+    struct findings found = {0};
+
+    result = try_result_of(TRIED(what, .node = "db1"));
+    result.tried_by = s("db2");
+    result.failure = s(PROBLEM);
+    result.failing_ms = result.unproven_ms = 60000;
+    tries_find_broken(&(struct tries){.items = results, .count = 1}, &found);
+    stand_beside(0);
+    invent_finding();
+    invented.node = s("db1");
+    for (enum finding_id id = 0; id < FINDING_COUNT; id++)
+        if (findings_have(&found, id))
+            invented.name = (char *)finding_name(id);
+    findings_free(&found);
+    put_finding_into_status(0);
+    it.status.tries = results;
+    it.status.n_tries = 1;
+}
+
+static void test_each_broken_promise_takes_the_same_road(void)
+{
+    for (enum try_id what = 0; what < TRY_COUNT; what++) {
+        char why[STATUS_WHY_BYTES];
+        json_auto_t *status = NULL, *report = NULL;
+
+        break_promise(what);
+        status = status_to_json(&it.status);
+        report = report_make(&view);
+        CU_ASSERT(!status_is_redundant(&it.status, why, sizeof why) && strstr(why, PROBLEM));
+        CU_ASSERT(node_health_mentions(&it.node[0], PROBLEM));
+        CU_ASSERT(object_is(status, "tries.0.state", "failed"));
+        CU_ASSERT(status_text_has(" failed\n"));
+        expect_text("/metrics", 200, "member=\"db1\",subject=\"\",by=\"db2\"} 1\n");
+        expect_text("/metrics", 200, "member=\"db1\",cause=\"c");
+        CU_ASSERT_EQUAL(status_is_serving(&it.status), what != TRY_WRITE);
+        CU_ASSERT_EQUAL(object_flag(report, "unwritable"), what == TRY_WRITE);
+        /* Programs that act go on, and wait only for what a takeover depends on. */
+        CU_ASSERT(status_takes_writes(&it.status));
+        CU_ASSERT_EQUAL(object_flag(report, "redundant"), what != TRY_WRITE && what != TRY_TAKEOVER);
+        CU_ASSERT_EQUAL(object_at(report, "promisesBroken") != NULL, object_flag(report, "redundant"));
+    }
 }
 
 /* The conditions name a doubt only if it leaves no successor. */
@@ -137,6 +185,7 @@ int main(void)
 {
     static const struct policy_test tests[] = {
         {"a finding is in all five views", test_a_finding_is_in_all_five_views},
+        {"each broken promise takes the same road", test_each_broken_promise_takes_the_same_road},
         {"a doubt is shown as a finding", test_a_doubt_is_shown_as_a_finding},
         {"the cause counts, and not the words", test_the_cause_counts_and_not_the_words},
         {"an older agent sends only words", test_an_older_agent_sends_only_words},

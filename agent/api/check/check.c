@@ -183,6 +183,19 @@ static void take_findings(const struct gathering *gathering, struct findings *ou
     }
 }
 
+static void judge_tries(const struct gathering *gathering, struct findings *out)
+{
+    struct tries tries = {0};
+
+    for (unsigned i = 0; i < gathering->count; i++) {
+        const struct part *part = &gathering->parts[i];
+        for (size_t k = 0; part->reply && k < part->reply->n_tries; k++)
+            tries_take(&tries, part->name, part->reply->tries[k]);
+    }
+    tries_find_broken(&tries, out);
+    regular_keep_tries(&gathering->checks->regular, &tries);
+}
+
 static bool has_two_keys(const struct agent *agent, const char *name)
 {
     uint64_t fingerprints[KEYRING_KEYS_MAX];
@@ -307,6 +320,7 @@ static void finish_full_check(struct gathering *gathering)
     struct findings findings = {0};
 
     warn_in_an_outage(gathering->checks->agent, &findings);
+    judge_tries(gathering, &findings);
     take_findings(gathering, &findings);
     compare_gathered_facts(gathering, &findings);
     regular_take(&gathering->checks->regular, &findings, true);
@@ -327,6 +341,7 @@ static void finish_round(struct gathering *gathering)
 {
     struct findings findings = {0};
 
+    judge_tries(gathering, &findings);
     take_findings(gathering, &findings);
     compare_gathered_facts(gathering, &findings);
     regular_take(&gathering->checks->regular, &findings, false);

@@ -14,6 +14,7 @@
 #include "agent/api/links/jobs.h"
 #include "agent/api/reach.h"
 #include "agent/api/requests/config.h"
+#include "agent/api/tries/report.h"
 #include "agent/cluster/doubt.h"
 #include "agent/cluster/vip.h"
 #include "agent/vip/place.h"
@@ -392,6 +393,7 @@ static void answer_check(struct local_check *check)
     struct vip_place place;
     struct group_facts told = {0};
     struct text settings = {0};
+    struct tries tries = {0};
     char vip_text[VIP_ADDRESS_BYTES + VIP_INTERFACE_BYTES + 16];
 
     group_report_facts(agent->group, check->regular ? NULL : agent->settings->data_dir, &told, &facts);
@@ -416,9 +418,14 @@ static void answer_check(struct local_check *check)
     reply.facts = &facts;
     reply.n_findings = check->findings.count;
     reply.findings = check->findings.items;
-    if (check->findings.incomplete)
+    if (!check->switchover) /* it may be the cure */
+        tries_report(agent, &tries);
+    reply.n_tries = tries.count;
+    reply.tries = tries.items;
+    if (check->findings.incomplete || tries.incomplete)
         reply.error = (char *)CHECK_INCOMPLETE;
     check->done(check->context, &reply);
+    tries_free(&tries);
     text_free(&settings);
 }
 

@@ -86,8 +86,19 @@ void regular_take(struct regular *regular, const struct findings *found, bool by
     log_change(regular, shown_before);
 }
 
+void regular_keep_tries(struct regular *regular, struct tries *tries)
+{
+    struct agent *agent = regular->agent;
+
+    tries_free(&agent->tries);
+    agent->tries = *tries;
+    agent->tries_us = clock_now_us();
+    *tries = (struct tries){0};
+}
+
 void regular_free(struct regular *regular)
 {
+    tries_free(&regular->agent->tries);
     regular->agent->findings = (struct verdict_findings){0};
     lasting_free(&regular->lasting);
 }

@@ -27,6 +27,8 @@ bool regular_begin_round(struct regular *regular);
 bool regular_asks(const struct regular *regular, const char *member);
 /* What a round has found, or, `by_operator`, a whole `mhactl check`. */
 void regular_take(struct regular *regular, const struct findings *found, bool by_operator);
+/* The results that the members have just given, for the status; `tries` is empty afterwards. */
+void regular_keep_tries(struct regular *regular, struct tries *tries);
 void regular_free(struct regular *regular);
 
 #endif

@@ -1,3 +1,4 @@
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "agent/api/api.h"
@@ -10,9 +11,11 @@
 #include "agent/cluster/vip.h"
 #include "common/group/facts.h"
 #include "common/status/finding.h"
+#include "common/status/status.h"
 
 /* Asked seldom: some file systems take their time over that, and heartbeats wait. */
 #define DISK_PROBE_US 60000000u
+#define TRIES_SHOWN_MAX 128
 
 struct status_storage {
     Mha__StatusReply reply; /* first: api_status_free casts back */
@@ -30,6 +33,8 @@ struct status_storage {
     struct doubt_words doubt_words[POLICY_NODES_MAX];
     Mha__Finding doubts[POLICY_NODES_MAX];
     char settled[VERIFY_POSITION_BYTES];
+    Mha__TryResult tries[TRIES_SHOWN_MAX];
+    Mha__TryResult *try_pointers[TRIES_SHOWN_MAX];
 };
 
 /* Everything but `state` points into the agent, which lives longer than the packing of the reply. */
@@ -78,6 +83,7 @@ static void fill_verdict(const struct agent *agent, uint64_t asked_us, struct st
     storage->verdict_message.takeover_ms = storage->verdict.takeover.ms;
     storage->verdict_message.takeover_doubt = storage->verdict.takeover.why_uncertain;
     storage->verdict_message.redundancy_lost = storage->verdict.redundancy_lost;
+    storage->verdict_message.promises_broken = storage->verdict.promises_broken;
     storage->reply.verdict = &storage->verdict_message;
     storage->reply.if_one_fails = storage->verdict.if_one_fails;
     for (unsigned i = 0; i < input->node_count; i++) {
@@ -111,6 +117,29 @@ static void fill_doubts(const struct policy_input *input, struct status_storage 
         doubt->fatal = true;
         storage->nodes[i].doubt = doubt;
     }
+}
+
+static void fill_tries(const struct agent *agent, struct status_storage *storage)
+{
+    uint64_t now_us = agent->step.input.now_us;
+    uint64_t age_ms = now_us > agent->tries_us ? (now_us - agent->tries_us) / 1000 : 0;
+
+    storage->reply.tries = storage->try_pointers;
+    for (size_t i = 0; i < agent->tries.count && i < TRIES_SHOWN_MAX; i++) {
+        storage->tries[i] = *agent->tries.items[i];
+        storage->tries[i].unproven_ms += age_ms;
+        storage->try_pointers[storage->reply.n_tries++] = &storage->tries[i];
+    }
+}
+
+/* The policy's summary goes by what the primary says of itself. */
+static void correct_summary(struct status_storage *storage)
+{
+    const Mha__Finding *failed = status_why_unwritable(&storage->reply);
+
+    if (failed)
+        snprintf(storage->summary, sizeof storage->summary, "%s is open, but clients cannot write: %s",
+                 failed->node, failed->problem);
 }
 
 static void fill_members(struct agent *agent, struct status_storage *storage)
@@ -193,10 +222,12 @@ Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
     storage->reply.has_quorum = reachable > voters / 2;
     fill_verdict(agent, asked_us, storage);
     fill_doubts(input, storage);
+    fill_tries(agent, storage);
     fill_members(agent, storage);
     fill_backups(agent, storage);
     fill_host(agent, &storage->reply);
     policy_mode(input)->summary(input, storage->summary, sizeof storage->summary);
+    correct_summary(storage);
     if (group_is_unreachable(agent->group, storage->summary, sizeof storage->summary) ||
         group_removed(agent->group)[0])
         storage->upgrade[0] = '\0'; /* the level in force is not known here */
