@@ -39,6 +39,7 @@
 #define MHA_CLUSTER_POLICY_H
 
 #include "agent.pb-c.h"
+#include "agent/cluster/patience.h"
 #include "agent/cluster/state.h"
 #include "common/raft/raft.h"
 #include "common/status/node_health.h"
@@ -265,6 +266,7 @@ struct policy_tracker {
     uint64_t raise_again_us;  /* after a failed try: not before this */
     uint64_t failed_node;     /* the node that failed to join: others go first */
     uint64_t locked_out_us;   /* when the server let no replica connect, last; 0: never */
+    struct patience raising;  /* with a stronger rule that is not confirmed in time */
     uint64_t foreign_acks_since_us; /* more replicas acknowledge to it than may; 0: they do not */
 
     bool breached;              /* the open server was seen under a weaker rule, and k is not 0 yet */

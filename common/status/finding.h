@@ -29,6 +29,8 @@
     FINDING(CANNOT_RUN_JOBS, "cannot-run-jobs", "jobs", FATAL) \
     /* the cluster */ \
     FINDING(NO_PRIMARY, "no-primary", "primary", WARNING) \
+    FINDING(STALLS_RECUR, "stalls-recur", "stalls", FATAL) \
+    FINDING(REBUILD_FUTILE, "rebuild-futile", "rebuild", FATAL) \
     FINDING(OWN_KEY, "own-key", "key", FATAL) \
     FINDING(OTHER_KEY, "other-key", "key", FATAL) \
     FINDING(KEY_ROTATION, "key-rotation", "key", WARNING) \
@@ -186,6 +188,8 @@ const char *finding_name(enum finding_id what);
 const char *finding_subject(enum finding_id what); /* NULL: each one has its own */
 /* Findings cross processes by name, and a newer program may send one that is not in this table. */
 bool finding_is(const char *name, enum finding_id what);
+/* It sums up the last minutes: it has lasted already, and holds whatever state its member is in now. */
+bool finding_looks_back(const char *name);
 
 /* ---- what a check has found ---- */
 

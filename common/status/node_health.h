@@ -38,6 +38,7 @@ enum health_level {
     CAUSE(SERVER_HANGS, "server-hangs", FAULT, "database hangs") \
     CAUSE(ACCOUNT_REFUSED, "account-refused", FAULT, "database refuses our account") \
     CAUSE(SERVER_TROUBLE, "server-trouble", FAULT, NULL) \
+    CAUSE(NOT_REPLICATING, "not-replicating", FAULT, NULL) \
     CAUSE(HOUSEKEEPING, "housekeeping", NOTE, NULL) \
     CAUSE(GALERA_NOT_READY, "galera-not-ready", FAULT, NULL) \
     /* its data */ \
