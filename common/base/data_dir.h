@@ -25,8 +25,9 @@
 #define WORKER_EPOCH_SUFFIX ".epoch" /* db/postgres/record.h */
 #define WORKER_VIEW_SUFFIX ".view"   /* the last view of Galera's */
 
-#define REBUILD_CHILD_MARKER "rebuild.unfinished" /* see rebuild_child_unfinished */
-#define REBUILD_BRANCHED_FILE "rebuild.branched"  /* see compare_branch */
+#define REBUILD_CHILD_MARKER "rebuild.unfinished"  /* see rebuild_child_unfinished */
+#define REBUILD_BRANCHED_FILE "rebuild.branched"   /* see compare_branch */
+#define REBUILD_UNCHECKED_FILE "rebuild.unchecked" /* why the donor could not check the last copy */
 #define REBUILD_LOG_FILE "rebuild.log"
 #define DONATE_LOG_FILE "donate.log"
 #define SET_ASIDE_FOLDER "set-aside" /* rebuild/save.h */

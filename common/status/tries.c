@@ -199,7 +199,8 @@ void try_describe(const Mha__TryResult *result, char text[TRY_WORDS_BYTES])
         snprintf(text, TRY_WORDS_BYTES, "not yet");
         break;
     case TRY_STATE_PASSED:
-        snprintf(text, TRY_WORDS_BYTES, "%s ago", span(result->unproven_ms / 1000).text);
+        snprintf(text, TRY_WORDS_BYTES, result->outcome[0] ? "%s ago (%.16s)" : "%s ago",
+                 span(result->unproven_ms / 1000).text, result->outcome);
         break;
     case TRY_STATE_FAILED:
         snprintf(text, TRY_WORDS_BYTES, "failed");

@@ -114,7 +114,7 @@ bool try_is_broken(const Mha__TryResult *result); /* failed or overdue */
 /* Among the members' results for that promise. NULL: nobody tries it now. */
 const Mha__TryResult *tries_find_worst(const Mha__StatusReply *status, enum try_id what);
 #define TRY_WORDS_BYTES 48
-/* "3 s ago", "not yet", "failed" or "overdue" */
+/* "3 s ago", "2 days ago (read)", "not yet", "failed" or "overdue" */
 void try_describe(const Mha__TryResult *result, char text[TRY_WORDS_BYTES]);
 /* A fatal finding for each broken promise; of several members that say the same, the first is quoted. */
 void tries_find_broken(const struct tries *list, struct findings *out);
