@@ -112,8 +112,10 @@ struct agent {
     struct tries tries;               /* likewise, as they were at tries_us */
     uint64_t tries_us;
     struct settled settled;
-    struct backups *backups; /* api/links/backups.h; the api owns it */
-    struct jobs_link *jobs;  /* api/links/jobs.h; likewise */
+    struct backups *backups;             /* api/links/backups.h; the api owns it */
+    struct jobs_link *jobs;              /* api/links/jobs.h; likewise */
+    struct verify_record *verify_record; /* api/tries/verify_record.h; likewise */
+    const char *rebuild_program;
     bool makes_backups;
     const char *archived,
         *archive_error; /* this host's BackupState.position and its error; NULL: no backups */

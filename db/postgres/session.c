@@ -229,8 +229,8 @@ enum error_code pg_connect(struct pg_session *session, const char *password, str
     password_get(settings, own);
     code = open_connection(session, keys,
                            PG_PARAMETERS(folder, strrchr(file, '.') + 1, settings->user,
-                                         password ? password : own, PG_DATABASE, session->name,
-                                         session->options),
+                                         password ? password : own, session->database ?: PG_DATABASE,
+                                         session->name, session->options),
                            err);
     explicit_bzero(own, sizeof own);
     return code == ERR_OK ? lift_transaction_timeout(session, err) : code;

@@ -25,6 +25,7 @@ struct pg_session {
     const struct db_settings *settings;
     const char *name;     /* application_name; static */
     const char *options;  /* of pg_connect, for a server that lacks PostgreSQL's; static */
+    const char *database; /* of pg_connect; NULL: PG_DATABASE. The owner's */
     PGconn *connection;   /* NULL: not connected */
     uint64_t connections; /* made so far: what was learnt of a server holds for one of them */
     uint64_t deadline_us; /* of every call; 0: none. The owner's to set */
