@@ -111,6 +111,7 @@ struct agent {
     struct verdict_findings findings; /* of all members (api/check/regular.h) */
     struct tries tries;               /* likewise, as they were at tries_us */
     uint64_t tries_us;
+    struct takeover_try *takeover; /* api/tries/takeover.h; the api owns it */
     struct settled settled;
     struct backups *backups;             /* api/links/backups.h; the api owns it */
     struct jobs_link *jobs;              /* api/links/jobs.h; likewise */

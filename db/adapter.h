@@ -64,7 +64,7 @@ enum adapter_connection {
     CONN_HEARTBEAT_WRITE_LAST = CONN_HEARTBEAT_WRITE + 2,
     CONN_HOUSEKEEPING,
     CONN_BRAKE,
-    CONN_RECORD,  /* connected while the epoch record is restored */
+    CONN_RECORD,  /* connected while the epoch record is restored, or events are resumed */
     CONN_RESERVE, /* by which the others get a connection on a full server; of whichever thread needs one */
     CONN_COUNT
 };
@@ -260,6 +260,7 @@ struct check_request {
     bool regular;
     struct check_facts *facts; /* zeroed; gets those that this check learns */
     struct text *rules;        /* gets DbReply.access_rules; NULL: not wanted */
+    struct text *needs;        /* gets db/needs.h; NULL: not wanted */
     /* Not NULL: nothing is checked, and this gets the server's part of a db/configuration.h. */
     struct text *configuration;
 };
@@ -342,6 +343,10 @@ struct adapter_kind {
      * replaces it. */
     enum error_code (*restore_record)(struct adapter *adapter, uint64_t epoch, const char *node,
                                       struct error *err);
+
+    /* On an open primary: events that replication has disabled get the state that they had on the former one,
+     * whose list (db/needs.h) that is. NULL: this kind has no events. */
+    enum error_code (*resume_events)(struct adapter *adapter, const char *former_needs, struct error *err);
 
     /* For an operator: statements that remove a dump's records from a closed server, and open it. */
     const char *disown_records;

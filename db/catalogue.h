@@ -28,6 +28,7 @@ enum catalogue_class {
     /* With CATALOGUE_EQUAL: */
     CATALOGUE_SECRET = 128,   /* members compare only whether it is set */
     CATALOGUE_WITH_VIP = 256, /* only where there is a virtual IP */
+    CATALOGUE_VITAL = 512,    /* a difference is fatal, unless the primary has it off */
 };
 
 struct catalogue_group {

@@ -36,7 +36,7 @@
     FINDING(KEY_ROTATION, "key-rotation", "key", WARNING) \
     FINDING(MEMBER_SILENT, "member-silent", "agent", FATAL) \
     FINDING(MEMBER_NOT_CHECKED, "member-not-checked", "check", FATAL) \
-    FINDING(MEMBERS_APART, "members-apart", "connection", WARNING) \
+    FINDING(MEMBERS_APART, "members-apart", "connection", VARIES) \
     FINDING(TWO_VOTERS, "two-voters", "quorum", WARNING) \
     FINDING(PROGRAM_OLDER, "program-older", "mha4rdb", WARNING) \
     FINDING(PROGRAM_CANNOT_APPLY, "program-cannot-apply", "mha4rdb", FATAL) \
@@ -47,7 +47,7 @@
     FINDING(ARBITER_LIMIT, "arbiter-limit", "open files", WARNING) \
     FINDING(DISK, "disk", "disk", WARNING) \
     FINDING(HOOKS_DOWN, "hooks-down", "hooks", WARNING) \
-    FINDING(SERVICE_MISSING, "service-missing", NULL, WARNING) \
+    FINDING(SERVICE_MISSING, "service-missing", NULL, VARIES) \
     /* backups: common/status/backup.c */ \
     FINDING(BACKUP_MISSING, "backup-missing", "backups", WARNING) \
     FINDING(BACKUP_SILENT, "backup-silent", "backups", WARNING) \
@@ -87,8 +87,10 @@
     FINDING(SERVER_OLDER, "server-older", "server", VARIES) \
     FINDING(SERVER_ID_TWICE, "server-id-twice", "server_id", FATAL) \
     FINDING(LIMIT_SMALLER, "limit-smaller", NULL, VARIES) \
-    FINDING(ACCESS_RULES_DIFFER, "access-rules-differ", NULL, WARNING) \
+    FINDING(ACCESS_RULES_DIFFER, "access-rules-differ", NULL, VARIES) \
     FINDING(ACCESS_RULES_UNREADABLE, "access-rules-unreadable", NULL, WARNING) \
+    FINDING(NEED_UNMET, "need-unmet", NULL, VARIES) \
+    FINDING(DATABASES_NOT_SEEN, "databases-not-seen", "databases", WARNING) \
     FINDING(NUMBERS_RESET, "numbers-reset", "GTIDs", FATAL) \
     FINDING(DATA_IN_DOUBT, "data-in-doubt", "data", FATAL) \
     /* a server's settings */ \
@@ -97,7 +99,7 @@
     FINDING(MAX_BINLOG_SIZE, "max-binlog-size", "max_binlog_size", WARNING) \
     FINDING(LOG_EXPIRY, "log-expiry", "binlog_expire_logs_seconds", WARNING) \
     FINDING(THREAD_HANDLING, "thread-handling", "thread_handling", FATAL) \
-    FINDING(INIT_CONNECT, "init-connect", "init_connect", WARNING) \
+    FINDING(INIT_CONNECT, "init-connect", "init_connect", FATAL) \
     FINDING(SERVER_ID_DEFAULT, "server-id-default", "server_id", VARIES) \
     FINDING(SERVER_ID_LARGE, "server-id-large", "server_id", FATAL) \
     FINDING(WSREP_ON, "wsrep-on", "wsrep_on", FATAL) \
@@ -116,10 +118,10 @@
     FINDING(REPLICATION_FILTER, "replication-filter", NULL, FATAL) \
     FINDING(BINLOG_FILTER, "binlog-filter", NULL, FATAL) \
     FINDING(LOST_AND_FOUND, "lost-and-found", "datadir", WARNING) \
-    FINDING(TLS_FILE_MISSING, "tls-file-missing", NULL, WARNING) \
+    FINDING(TLS_FILE_MISSING, "tls-file-missing", NULL, VARIES) \
     FINDING(REBUILD_PROGRAM, "rebuild-program", "rebuild", WARNING) \
     FINDING(REBUILD_SOCKET, "rebuild-socket", "rebuild", WARNING) \
-    FINDING(GUARD_MISSING, "guard-missing", "shared_preload_libraries", WARNING) \
+    FINDING(GUARD_MISSING, "guard-missing", "shared_preload_libraries", VARIES) \
     FINDING(CONFIGURATION_ERROR, "configuration-error", "configuration", VARIES) \
     FINDING(OPTION_FILES_NOT_CHECKED, "option-files-not-checked", "option files", WARNING) \
     FINDING(LOCALE_MISSING, "locale-missing", "locale", FATAL) \
@@ -131,7 +133,7 @@
     FINDING(SUBSCRIPTION_COMMITS, "subscription-commits", "subscriptions", FATAL) \
     FINDING(SLOTS_FULL, "slots-full", "max_replication_slots", VARIES) \
     FINDING(EVENT_WRITES, "event-writes", "event_scheduler", VARIES) \
-    FINDING(EVENT_OFF, "event-off", "event_scheduler", WARNING) \
+    FINDING(EVENT_OFF, "event-off", "event_scheduler", VARIES) \
     FINDING(GTID_SLAVE_POS, "gtid-slave-pos", "gtid_slave_pos", FATAL) \
     FINDING(TABLES_NOT_INNODB, "tables-not-innodb", "tables", WARNING) \
     FINDING(TABLES_NOT_SEEN, "tables-not-seen", "tables", WARNING) \
@@ -147,7 +149,7 @@
     FINDING(RIGHT_MISSING, "right-missing", "grants", VARIES) \
     FINDING(RIGHT_TO_CHECK, "right-to-check", "grants", FATAL) \
     FINDING(SCHEMA_MISSING, "schema-missing", "grants", VARIES) \
-    FINDING(FUNCTIONS_PUBLIC, "functions-public", "grants", WARNING) \
+    FINDING(FUNCTIONS_PUBLIC, "functions-public", "grants", FATAL) \
     FINDING(ACCOUNT_WRITES, "account-writes", "accounts", VARIES) \
     FINDING(REPLICATION_ACCOUNT_MISSING, "replication-account-missing", "replication_user", FATAL) \
     FINDING(DONOR_RIGHT_MISSING, "donor-right-missing", "replication_user", WARNING) \
