@@ -81,6 +81,7 @@ struct diagnosis {
 };
 
 #define GALERA_MEMBERS_MAX 16
+#define GALERA_THREADS_MAX 128
 
 /* See GaleraView. */
 struct galera_view {
@@ -104,6 +105,14 @@ struct galera_probe {
     bool primary, ready, lazy_commits, inconsistent;
     unsigned local_state, cluster_size;
     uint64_t receive_queue, cached_from;
+    bool holds_up; /* it has asked the other nodes to pause: flow control */
+    bool can_evict, copy_blocks;
+    /* The threads that work on writes. Only of a server that is open, or holds the others up. */
+    unsigned thread_count;
+    struct galera_thread {
+        pid_t id;
+        bool may_wait; /* a client's, which does not wait for another client or by its own wish */
+    } threads[GALERA_THREADS_MAX];
 };
 
 /* What one probe of the database shows. Everything is measured. */

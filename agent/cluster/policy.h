@@ -208,6 +208,12 @@ struct policy_galera {
     uint64_t stuck_us, stuck_seqno;    /* it has joined, and applies nothing */
     uint64_t queued_us, queued_behind; /* so many others are to join first */
     uint64_t rebuild_id;               /* the exclusion for which it was last started without its position */
+    uint64_t evicted_seqno;            /* of the view in which ... */
+    unsigned evicted;                  /* ... it was told to evict these members, a bit for each */
+    uint64_t taken_out_us;             /* the last time that it was stopped for holding up the others */
+    uint64_t back_us;                  /* in the component again since then */
+    unsigned taken_out;                /* so many times, with no long calm in between */
+    const char *taken_out_for;         /* static text */
 };
 
 /* Since when. Derived by policy_track; may be zeroed at any time. */
@@ -334,6 +340,7 @@ struct policy_output {
 
     uint64_t campaign_delay_us;
     bool promotable;
+    bool stays_out;                     /* see NodeReport */
     char waiting_for[POLICY_WHY_BYTES]; /* why this node does not do more; "" */
     uint64_t again_us;                  /* decide again at this time at the latest */
 };
