@@ -67,6 +67,7 @@
     FINDING(JOBS_FAILED, "jobs-failed", "jobs", WARNING) \
     FINDING(JOBS_AUDIT, "jobs-audit", "jobs", WARNING) \
     FINDING(SCHEDULE_FAILING, "schedule-failing", NULL, WARNING) \
+    FINDING(SCHEDULE_AMBIGUOUS, "schedule-ambiguous", NULL, WARNING) \
     /* the virtual IP */ \
     FINDING(VIPD_MISSING, "vipd-missing", "VIP", FATAL) \
     FINDING(VIP_TROUBLE, "vip-trouble", "VIP", VARIES) \
