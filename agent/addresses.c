@@ -101,7 +101,8 @@ void agent_gather_addresses(struct agent *agent)
 
         if (i >= first_reader(agent))
             facts->readers.addresses[i - first_reader(agent)] =
-                (struct reader_fact){&agent->addresses[i].state, vip->connected, vip->released_epoch};
+                (struct reader_fact){&agent->addresses[i].state, vip->connected, vip->released_epoch,
+                                     agent->addresses[i].turns_away};
         else if (vip->released_epoch < facts->vip_released_epoch)
             facts->vip_released_epoch = vip->released_epoch;
     }

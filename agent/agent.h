@@ -46,6 +46,7 @@ struct agent_address {
     const char *text;
     struct vip *vip;
     Mha__VipState state; /* as of the last gathering */
+    bool turns_away;     /* for reader_fact; api/tries/addresses.h sets it */
 };
 
 struct agent {
@@ -117,6 +118,7 @@ struct agent {
     struct jobs_link *jobs;              /* api/links/jobs.h; likewise */
     struct verify_record *verify_record; /* api/tries/verify_record.h; likewise */
     const char *rebuild_program;
+    struct address_tries *address_tries; /* api/tries/addresses.h; likewise */
     bool makes_backups;
     const char *archived,
         *archive_error; /* this host's BackupState.position and its error; NULL: no backups */

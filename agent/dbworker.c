@@ -30,6 +30,8 @@ struct dbworker {
     char members[DBWORKER_REQUEST_BYTES_MAX]; /* as it was last told them, each with a line feed */
     struct dbworker_callbacks callbacks;
     void *context;
+    dbworker_visited visited;
+    void *visited_context;
     int fd;
     struct child child;
     struct event *readable;
@@ -120,6 +122,11 @@ static bool handle_reply(struct dbworker *worker, Mha__DbReply *reply)
         worker->newest = reply;
         enter_callback(worker);
         worker->callbacks.observation(worker->context, reply->observation);
+        alive = leave_callback(worker);
+    }
+    if (alive && reply->visit && worker->visited) {
+        enter_callback(worker);
+        worker->visited(worker->visited_context, reply->visit);
         alive = leave_callback(worker);
     }
     for (int i = 0; alive && i < WAITING_COUNT; i++) {
@@ -407,6 +414,16 @@ bool dbworker_members(struct dbworker *worker, const char *const *names, size_t 
         return false;
     strcpy(worker->members, text);
     return true;
+}
+
+bool dbworker_visit(struct dbworker *worker, const Mha__DbVisit *visit, dbworker_visited visited,
+                    void *context)
+{
+    const Mha__DbObservation *observation = dbworker_observation(worker);
+
+    worker->visited = visited;
+    worker->visited_context = context;
+    return observation && observation->makes_visits && send_notice(worker, &visit->base);
 }
 
 bool dbworker_stop(struct dbworker *worker)

@@ -97,6 +97,11 @@ bool dbworker_brake(struct dbworker *worker, unsigned delay_us);
 bool dbworker_source_rows(struct dbworker *worker, uint64_t open_rows);
 /* The data nodes. Nothing is sent if the worker has the same list. */
 bool dbworker_members(struct dbworker *worker, const char *const *names, size_t count);
+/* Its result comes to `visited`, unless the worker ends first; the callback of the last call gets them all.
+ * false also if the worker is too old, or has not reported yet. */
+typedef void (*dbworker_visited)(void *context, const Mha__DbVisitResult *result);
+bool dbworker_visit(struct dbworker *worker, const Mha__DbVisit *visit, dbworker_visited visited,
+                    void *context);
 /* Fence (unless paused) and exit; seen as `exited`. */
 bool dbworker_stop(struct dbworker *worker);
 

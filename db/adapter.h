@@ -16,6 +16,7 @@
  *   heartbeat write  the same, for writes that take waiting commits along
  *   housekeeping     is opened now and then, for slow work
  *   brake            is open while commits are delayed
+ *   visit            is opened to see whether a client would be let in
  *
  * No late statements (design, section 5): a statement that its caller has given up may still run in the
  * server. So before the first statement of the ops connection, before every opening, and in every fence, all
@@ -47,6 +48,7 @@
 #define PROBE_LARGE_ROWS 50000  /* about a second of applying */
 #define PROBE_TEXT_BYTES 512
 #define ACKNOWLEDGERS_MAX 16
+#define VISIT_TIMEOUT_S 3u /* of each step of adapter_kind.visit */
 
 enum adapter_connection {
     CONN_PROBE,
@@ -64,6 +66,7 @@ enum adapter_connection {
     CONN_HEARTBEAT_WRITE_LAST = CONN_HEARTBEAT_WRITE + 2,
     CONN_HOUSEKEEPING,
     CONN_BRAKE,
+    CONN_VISIT,
     CONN_RECORD,  /* connected while the epoch record is restored, or events are resumed */
     CONN_RESERVE, /* by which the others get a connection on a full server; of whichever thread needs one */
     CONN_COUNT
@@ -293,6 +296,18 @@ struct adapter_kind {
     void (*note_gtid_reset)(struct adapter *adapter, uint64_t since_us, bool unnoted, uint64_t logged);
     /* The number of the log's current file, as the last answer of ask_log had it; 0: none had. */
     uint64_t (*log_file)(struct adapter *adapter);
+
+    /* ---- from several threads at once ---- */
+
+    /* Logs in at host:port without an administrator's privileges, asks for a text that differs between servers,
+     * and logs out. ERR_REFUSED: the server refuses our account, which says nothing of other clients. ERR_BUSY:
+     * it turns every client away. Any other error: there was no answer. NULL: this kind has no account for
+     * other hosts. */
+    enum error_code (*visit)(struct adapter *adapter, const char *host, unsigned port, char *identity,
+                             size_t size, struct error *err);
+    /* Where there is no `visit`. ERR_BUSY: the own server has no connection free for a client. Any other error:
+     * not known. May be NULL. */
+    enum error_code (*find_room)(struct adapter *adapter, struct error *err);
 
     /* ---- probe connection ---- */
 

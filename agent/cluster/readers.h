@@ -31,6 +31,7 @@ struct reader_fact {
     const Mha__VipState *vip; /* as vipd said last, with the address */
     bool connected;
     uint64_t released_epoch; /* as policy_input.vip_released_epoch */
+    bool turns_away;         /* it is here, and new connections through it keep failing */
 };
 
 struct reader_facts {
@@ -65,6 +66,9 @@ struct reader_lease {
     uint64_t failing_us; /* since when it is leased, and not in service; 0: not so */
     uint64_t failed_us;  /* when it was last given up for that */
     unsigned failures;   /* in a row */
+    /* It was given up because readers were turned away: by which start of the server, and until when a spell of
+     * service does not undo `failures`; 0: it was not. */
+    uint64_t turned_away_by, probation_us;
 };
 
 struct reader_grant {
