@@ -46,7 +46,9 @@ struct agent_address {
     const char *text;
     struct vip *vip;
     Mha__VipState state; /* as of the last gathering */
-    bool turns_away;     /* for reader_fact; api/tries/addresses.h sets it */
+    /* Of a reader address; api/tries/addresses.h sets them. */
+    bool turns_away;   /* for reader_fact */
+    char refusal[256]; /* why it was given up here, for as long as that keeps it away; "" */
 };
 
 struct agent {
