@@ -132,10 +132,16 @@ def calm(cluster, act, bound_ms):
 
 
 def hand_over(cluster, *arguments):
-    """The primary moves as planned."""
+    """The primary moves as planned. A node that has just been rebuilt or restarted is in the sync set before it could take over."""
+    def is_clear():
+        checked = switch_over(cluster, "--check", *arguments)
+        return checked.returncode == 0 and "lag:" not in checked.stdout
+
     def move():
         result = switch_over(cluster, *arguments)
         assert result.returncode == 0, result.stdout + result.stderr
+
+    wait_for("nothing blocks a switchover", is_clear, 60, 0.2)
     calm(cluster, move, SWITCHOVER_MS)
 
 
