@@ -1,5 +1,6 @@
 """What the commit rule costs a client, and what the programs cost at rest."""
 
+import contextlib
 import os
 import re
 import time
@@ -153,6 +154,19 @@ def cpu_ticks(pid):
     return int(fields[11]) + int(fields[12])
 
 
+def server_ticks(cluster):
+    """With those of the children that have ended: PostgreSQL has a process for each login."""
+    ticks = 0
+    for node in cluster.data:
+        namespace = os.readlink("/proc/%d/ns/pid" % node.host.pid)
+        for pid in filter(str.isdigit, os.listdir("/proc")):
+            with contextlib.suppress(OSError), open("/proc/%s/stat" % pid) as f:
+                name, rest = f.read().split("(", 1)[1].rsplit(")", 1)
+                if name in ("mariadbd", "mysqld", "postgres") and os.readlink("/proc/%s/ns/pid" % pid) == namespace:
+                    ticks += sum(map(int, rest.split()[11:15]))
+    return ticks
+
+
 def bench_rest(server, seconds):
     """No client at all: what it costs to keep watch."""
     with host.Run("release", "bench") as run:
@@ -168,19 +182,22 @@ def bench_rest(server, seconds):
         if set(programs) != {"agent", "dbworker", "vipd", "arbiter"}:
             raise BedError("not all programs run: %s" % sorted(programs))
         before = sum(cpu_ticks(pid) for pids in programs.values() for pid in pids)
-        begun = time.monotonic()
+        servers_before, begun = server_ticks(cluster), time.monotonic()
         time.sleep(seconds)
+        servers = 100.0 * (server_ticks(cluster) - servers_before) / os.sysconf("SC_CLK_TCK") / (time.monotonic() - begun)
         ticks = sum(cpu_ticks(pid) for pids in programs.values() for pid in pids) - before
         share = 100.0 * ticks / os.sysconf("SC_CLK_TCK") / (time.monotonic() - begun)
         # the largest of the hosts', which is the primary's as a rule
         found = {program: max(map(resident_kb, pids)) for program, pids in programs.items()}
         print("bench: memory server=%s agent_kb=%d dbworker_kb=%d vipd_kb=%d arbiter_kb=%d cpu_percent_of_all_programs_on_all_hosts=%.2f "
-              "seconds=%d" % (server, found["agent"], found["dbworker"], found["vipd"], found["arbiter"], share, seconds), flush=True)
-        return {"server": server, "cpu": share, **found}
+              "cpu_percent_of_the_servers=%.2f seconds=%d"
+              % (server, found["agent"], found["dbworker"], found["vipd"], found["arbiter"], share, servers, seconds), flush=True)
+        return {"server": server, "cpu": share, "servers_cpu": servers, **found}
 
 
 def print_rests(rests):
-    print("\n| at rest | agent | dbworker | vipd | arbiter | CPU of all programs on all hosts |\n| --- | --- | --- | --- | --- | --- |")
+    print("\n| at rest | agent | dbworker | vipd | arbiter | CPU of all programs on all hosts | of the two servers |\n"
+          "| --- | --- | --- | --- | --- | --- | --- |")
     for rest in rests:
-        print("| %s | %s | %.1f %% of a core |" % (KINDS[rest["server"]].NAME, " | ".join(
-            "%.1f MB" % (rest[p] / 1024) for p in ("agent", "dbworker", "vipd", "arbiter")), rest["cpu"]))
+        print("| %s | %s | %.1f %% of a core | %.1f %% |" % (KINDS[rest["server"]].NAME, " | ".join(
+            "%.1f MB" % (rest[p] / 1024) for p in ("agent", "dbworker", "vipd", "arbiter")), rest["cpu"], rest["servers_cpu"]))
