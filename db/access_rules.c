@@ -1,5 +1,6 @@
 #include "db/access_rules.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/crc32c.h"
@@ -106,6 +107,59 @@ const char *access_rules_missing(const char *rules, const char *others)
         if (!*other)
             return rules;
     }
+    return NULL;
+}
+
+/* Whether the line has that word, after its first. */
+static bool has_word(const char *rule, const char *word, size_t length)
+{
+    const char *end = rule + strcspn(rule, "\n");
+
+    for (const char *at = rule; (at = memchr(at, ' ', (size_t)(end - at)));)
+        if (strcspn(++at, " \n") == length && strncmp(at, word, length) == 0)
+            return true;
+    return false;
+}
+
+static bool is_for_network(const char *rule)
+{
+    static const char *const types[] = {"host", "hostssl", "hostnossl", "hostgssenc", "hostnogssenc", NULL};
+    static const char *const own_host[] = {"127.0.0.1", "::1", "localhost", "samehost", NULL};
+    const char *address = next_field(next_field(next_field(rule)));
+
+    return is_one_of(rule, strcspn(rule, " \n"), types) &&
+           !is_one_of(address, strcspn(address, "/ \n"), own_host);
+}
+
+static bool is_rejection(const char *rule)
+{
+    return has_word(rule, "reject", strlen("reject"));
+}
+
+static bool is_mapping_in_use(const char *mapping, const char *hba)
+{
+    char option[128];
+
+    snprintf(option, sizeof option, "map=%.*s", (int)strcspn(mapping, " \n"), mapping);
+    for (; *hba; hba = text_next_line(hba))
+        if (is_for_network(hba) && has_word(hba, option, strlen(option)))
+            return true;
+    return false;
+}
+
+const char *access_rules_lost(const char *rules, const char *others, const char *hba)
+{
+    for (; (rules = access_rules_missing(rules, others)); rules = text_next_line(rules))
+        if (is_for_network(rules) ? !is_rejection(rules) : is_mapping_in_use(rules, hba))
+            return rules;
+    return NULL;
+}
+
+const char *access_rules_rejecting(const char *rules, const char *others)
+{
+    for (; (rules = access_rules_missing(rules, others)); rules = text_next_line(rules))
+        if (is_for_network(rules) && is_rejection(rules))
+            return rules;
     return NULL;
 }
 

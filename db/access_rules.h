@@ -16,6 +16,11 @@
 void access_rules_read(const char *file, const char *const *own_roles, struct text *out);
 /* The first line at or after `rules` that `others` lacks; NULL: none. */
 const char *access_rules_missing(const char *rules, const char *others);
+/* The first of those by which a client gets in over the network. A mapping of pg_ident.conf counts if such a
+ * rule in `hba` uses it. NULL: none. */
+const char *access_rules_lost(const char *rules, const char *others, const char *hba);
+/* The first of those that rejects clients from the network; NULL: none. */
+const char *access_rules_rejecting(const char *rules, const char *others);
 /* The length of what may be shown of a line: all but its checksum. */
 int access_rules_shown(const char *rule);
 

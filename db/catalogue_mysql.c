@@ -12,6 +12,7 @@
 #define LISTENS CATALOGUE_LISTENS
 #define SECRET CATALOGUE_SECRET
 #define WITH_VIP CATALOGUE_WITH_VIP
+#define VITAL CATALOGUE_VITAL
 
 /* clang-format off */
 const struct catalogue_group catalogue_mysql[] = {
@@ -91,10 +92,10 @@ const struct catalogue_group catalogue_mysql[] = {
 
     {BOTH, LISTENS,
      .names = "bind_address"},
-    {BOTH, EQUAL | WITH_VIP,
+    {BOTH, EQUAL | WITH_VIP | VITAL,
      .names = "port",
      .why = "clients of the virtual IP would not find the server after a change of the primary"},
-    {BOTH, EQUAL,
+    {BOTH, EQUAL | VITAL,
      .names = "innodb_page_size lower_case_table_names",
      .why = "neither server can use a copy of the other's files, and a replica could fail to apply what its primary accepts",
      .remedy = "initialise this server again with the primary's value in its option file   (it is fixed when the data directory is created; then mhactl rebuild)"},

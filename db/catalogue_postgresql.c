@@ -11,6 +11,7 @@
 #define LISTENS CATALOGUE_LISTENS
 #define SECRET CATALOGUE_SECRET
 #define WITH_VIP CATALOGUE_WITH_VIP
+#define VITAL CATALOGUE_VITAL
 
 /* clang-format off */
 const struct catalogue_group catalogue_postgresql[] = {
@@ -56,7 +57,7 @@ const struct catalogue_group catalogue_postgresql[] = {
      .names = "max_wal_senders"},
     {PG, LISTENS,
      .names = "listen_addresses"},
-    {PG, EQUAL | WITH_VIP,
+    {PG, EQUAL | WITH_VIP | VITAL,
      .names = "port",
      .why = "clients of the virtual IP would not find the server after a change of the primary"},
     {PG, EQUAL,
@@ -84,8 +85,11 @@ const struct catalogue_group catalogue_postgresql[] = {
      .names = "output_plugin_libraries",
      .why = "logical replication could stop at a change of the primary",
      .remedy = "allow the same output plugins on all members   (and a reload)"},
+    {PG, EQUAL | VITAL,
+     .names = "ssl",
+     .why = "a client that can log in now might be refused after a change of the primary"},
     {PG, EQUAL,
-     .names = "ssl ssl_min_protocol_version ssl_max_protocol_version password_encryption krb_caseins_users "
+     .names = "ssl_min_protocol_version ssl_max_protocol_version password_encryption krb_caseins_users "
               "db_user_namespace",
      .why = "a client that can log in now might be refused after a change of the primary"},
     {PG, EQUAL,

@@ -336,6 +336,8 @@ bool worker_upkeep_start(struct worker *worker);
 void worker_take_members(struct worker *worker, const Mha__DbMembers *members);
 /* After every probe: begins what is needed. What has failed goes into the view. */
 void worker_keep_up(struct worker *worker);
+/* Once, if the server is open: adapter_kind.resume_events, with a copy of that list. */
+void worker_resume_events(struct worker *worker, const char *former_needs);
 /* For an operation. false: the ops connection is not free yet, and will be soon. */
 bool worker_reclaim_ops_conn(struct worker *worker);
 

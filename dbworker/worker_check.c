@@ -14,7 +14,8 @@
 #define CHECK_LIMIT_US 20000000
 #define RECORD_RESTORED_US 5000000 /* after a dump was loaded on the primary */
 #define FINDINGS_MAX 48
-/* The rest of a reply's WORKER_MESSAGE_BYTES is for the observation, the facts and the access rules. */
+/* The rest of a reply's WORKER_MESSAGE_BYTES is for the observation, the facts and the access rules. The
+ * needs come out of this. */
 #define FINDINGS_BYTES_MAX 36000
 
 /* A check request and its id. */
@@ -36,7 +37,9 @@ struct worker_check {
     struct error error;
     struct findings findings; /* until they are sent */
     struct check_facts facts;
-    struct text text; /* the access rules or the configuration, until they are sent */
+    struct text text;         /* the access rules or the configuration, until they are sent */
+    struct text needs;        /* likewise */
+    struct text former_needs; /* of the newest request */
 };
 
 static void fill_findings(struct worker_check *check, Mha__DbReply *reply)
@@ -48,7 +51,9 @@ static void fill_findings(struct worker_check *check, Mha__DbReply *reply)
         reply->configuration = check->text.data;
     else if (check->text.data && !check->text.failed)
         reply->access_rules = check->text.data;
-    findings_shorten(&check->findings, FINDINGS_MAX, FINDINGS_BYTES_MAX);
+    if (check->needs.data && !check->needs.failed)
+        reply->needs = check->needs.data;
+    findings_shorten(&check->findings, FINDINGS_MAX, FINDINGS_BYTES_MAX - check->needs.size);
     reply->n_findings = check->findings.count;
     reply->findings = check->findings.items;
 }
@@ -127,7 +132,8 @@ static void prepare_check_request(struct worker *worker, uint64_t now_us)
         .copies = order->copies,
         .regular = order->regular,
         .facts = &check->facts,
-        .rules = order->regular ? NULL : &check->text,
+        .rules = order->configuration ? NULL : &check->text,
+        .needs = &check->needs,
         .configuration = order->configuration ? &check->text : NULL,
     };
     worker_describe_boot(worker, &check->request);
@@ -175,6 +181,8 @@ static void answer_check(struct worker *worker)
     }
     if (!check->running.configuration)
         worker_note_would_not_start(worker, findings_have(&check->findings, FINDING_CONFIGURATION_ERROR));
+    if (check->former_needs.size && findings_have(&check->findings, FINDING_EVENT_OFF))
+        worker_resume_events(worker, check->former_needs.data);
     worker_fill_observation(worker, worker->view_us, &observation);
     reply.id = check->running.id;
     reply.observation = &observation;
@@ -192,6 +200,7 @@ static void on_check_done(void *context)
     answer_check(worker);
     findings_free(&check->findings);
     text_free(&check->text);
+    text_free(&check->needs);
     check->pending.id = 0;
     if (next.id)
         begin_check(worker, &next);
@@ -212,6 +221,8 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *asked)
         worker_answer_error(worker, id, "unknown or malformed request");
         return;
     }
+    text_clear(&check->former_needs);
+    text_add(&check->former_needs, "%s", asked->former_needs);
     if (!task_busy(&check->task)) {
         begin_check(worker, &order);
         return;

@@ -1,9 +1,10 @@
 /* What the cluster keeps in a server, repaired without a request: the epoch record and the notes on its GTIDs
  * after a dump has replaced them, and each member's replication account, long before a failure calls for it.
- * When a member leaves, its account or slot is dropped.
+ * When a member leaves, its account or slot is dropped. A new primary resumes the former one's events.
  *
- * The record is logged, so it has a connection of its own, and nobody waits for it. The others are not
- * logged, and have to get past super_read_only: they borrow the ops connection between two operations. */
+ * The record and the events are logged, so they have a connection of their own, and nobody waits for them. The
+ * others are not logged, and have to get past super_read_only: they borrow the ops connection between two
+ * operations. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +22,7 @@
  * long. */
 #define BORROW_US 2000000
 
-enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_DEPARTED, UPKEEP_JOBS };
+enum upkeep_job { UPKEEP_RECORD, UPKEEP_NOTES, UPKEEP_ACCOUNT, UPKEEP_DEPARTED, UPKEEP_EVENTS, UPKEEP_JOBS };
 
 struct upkeep_outcome {
     uint64_t again_us;              /* no probe from before that begins the job again */
@@ -35,6 +36,7 @@ struct worker_upkeep {
     char departed[ACKNOWLEDGERS_MAX][DB_NODE_BYTES]; /* former ones, to be forgotten; "": a free slot */
     struct upkeep_outcome outcomes[UPKEEP_JOBS];
     uint64_t began_us;
+    char *former_needs; /* NULL: no events are to be resumed; the job's, while that runs */
     /* the job's arguments and results */
     enum upkeep_job job;
     uint64_t epoch;
@@ -121,6 +123,12 @@ static const char *member_without_account(const struct worker *worker)
     return NULL;
 }
 
+void worker_resume_events(struct worker *worker, const char *former_needs)
+{
+    if (worker->kind->resume_events && !worker->upkeep->former_needs)
+        worker->upkeep->former_needs = strdup(former_needs);
+}
+
 static bool upkeep_is_needed(const struct worker *worker, enum upkeep_job job)
 {
     const struct wrong_record record = worker_wrong_record(worker);
@@ -135,6 +143,9 @@ static bool upkeep_is_needed(const struct worker *worker, enum upkeep_job job)
                worker_gtid_notes_are_overwritten(worker);
     case UPKEEP_DEPARTED:
         return worker->kind->forget_node && next_departed(worker);
+    case UPKEEP_EVENTS:
+        return worker->upkeep->former_needs && !worker->probed.read_only &&
+               lease_lives(&worker->permit.lease, clock_now_us(), worker->permit.lease.open_epoch);
     default:
         return worker->kind->make_account && member_without_account(worker);
     }
@@ -152,6 +163,8 @@ static void upkeep_job(void *context)
         upkeep->code = worker->kind->write_notes(worker->adapter, &upkeep->error);
     else if (upkeep->job == UPKEEP_DEPARTED)
         upkeep->code = worker->kind->forget_node(worker->adapter, upkeep->node, &upkeep->error);
+    else if (upkeep->job == UPKEEP_EVENTS)
+        upkeep->code = worker->kind->resume_events(worker->adapter, upkeep->former_needs, &upkeep->error);
     else
         upkeep->code = worker->kind->make_account(worker->adapter, upkeep->node, &upkeep->error);
 }
@@ -165,6 +178,10 @@ static void on_upkeep_done(void *context)
 
     if (upkeep->job == UPKEEP_DEPARTED && !failure[0])
         rename_departed(upkeep, upkeep->node, "");
+    if (upkeep->job == UPKEEP_EVENTS) { /* the next check asks again, if any is left */
+        free(upkeep->former_needs);
+        upkeep->former_needs = NULL;
+    }
     if (failure[0] && strcmp(failure, outcome->failure) != 0)
         log_warning("%s", failure);
     snprintf(outcome->failure, sizeof outcome->failure, "%s", failure);
@@ -201,11 +218,12 @@ void worker_keep_up(struct worker *worker)
         struct upkeep_outcome *outcome = &upkeep->outcomes[job];
 
         if (!upkeep_is_needed(worker, job)) {
-            outcome->failure[0] = '\0';
+            if (job != UPKEEP_EVENTS) /* or it would be logged after each check */
+                outcome->failure[0] = '\0';
             continue;
         }
-        if (outcome->failure[0] && !probed->trouble[0] &&
-            job != UPKEEP_DEPARTED) { /* which endangers nothing */
+        /* A former node endangers nothing, and the check names an event. */
+        if (outcome->failure[0] && !probed->trouble[0] && job != UPKEEP_DEPARTED && job != UPKEEP_EVENTS) {
             probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_OTHER;
             snprintf(probed->trouble, sizeof probed->trouble, "%s", outcome->failure);
         }
@@ -218,7 +236,7 @@ bool worker_reclaim_ops_conn(struct worker *worker)
 {
     const struct worker_upkeep *upkeep = worker->upkeep;
 
-    if (!task_busy(&upkeep->task) || upkeep->job == UPKEEP_RECORD)
+    if (!task_busy(&upkeep->task) || upkeep->job == UPKEEP_RECORD || upkeep->job == UPKEEP_EVENTS)
         return true;
     /* Commits may be waiting for the operation. A closed server would be left half closed. */
     if (!worker->probed.read_only || clock_now_us() >= upkeep->began_us + BORROW_US)

@@ -111,6 +111,7 @@ const struct adapter_kind adapter_galera = {
     .renew = sql_renew,
     .write_closed = galera_write_closed,
     .restore_record = restore_record,
+    .resume_events = sql_resume_events,
     .disown_records = SQL_DISOWN_RECORDS,
     .diagnose = mariadb_diagnose,
     .prepare_fence = sql_prepare_fence,

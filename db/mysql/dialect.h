@@ -178,7 +178,7 @@ enum statement {
     STATEMENT_LAST_GTID,
     /* preflight */
     STATEMENT_CHECK_VARIABLES,
-    STATEMENT_CHECK_EVENTS,
+    STATEMENT_CHECK_EVENTS, /* MariaDB only: those that would write on a closed server */
     STATEMENT_CHECK_ORIGINS,
     STATEMENT_ALL_VARIABLES,   /* name, value, and whether somebody has set it */
     STATEMENT_PLUGIN_OPTIONS,  /* likewise: the options that would load the operator's plugins */
@@ -197,6 +197,15 @@ enum statement {
     STATEMENT_CHECK_GRANTS,
     STATEMENT_CHECK_ACCOUNTS,
     STATEMENT_CHECK_EXPIRY,
+    /* what a successor needs; sql_needs.c and sql_events.c name the columns */
+    STATEMENT_NEEDS_PLUGINS,
+    STATEMENT_NEEDS_FUNCTIONS,
+    STATEMENT_NEEDS_ACCOUNTS, /* those that can log in from other hosts */
+    STATEMENT_ENGINES_IN_USE, /* each between commas */
+    STATEMENT_EVENT_SCHEDULER,
+    STATEMENT_EVENTS, /* no column is NULL, and the name and the definer are quoted */
+    STATEMENT_EVENT_CHARACTERS,
+    STATEMENT_EVENT_RESUME, /* definer, name, state */
     STATEMENT_COUNT,
     /* Galera's own have their texts in db/galera/galera_session.c */
     STATEMENT_GALERA_SETUP,

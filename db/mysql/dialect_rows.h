@@ -26,6 +26,45 @@ extern const struct dialect_row mariadb_statements[], mysqld_statements[];
     "SEPARATOR ';'), ''), COUNT(*) > 0 FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE' " \
     "AND PLUGIN_LIBRARY NOT LIKE 'semisync%' AND PLUGIN_NAME NOT IN ('clone', 'rpl_semi_sync_guard')"
 
+/* The kinds of plugins that tables and accounts can depend on. Of those that are built in, only a few engines and
+ * ways to log in can be switched off. `also`: a condition for further ones that are wanted. */
+#define NEEDS_PLUGINS(also)                                                                           \
+    "SELECT PLUGIN_NAME, CASE PLUGIN_TYPE WHEN 'DAEMON' THEN " also                                   \
+    " WHEN 'STORAGE ENGINE' THEN PLUGIN_NAME IN ('ARCHIVE', 'BLACKHOLE', 'FEDERATED')"                \
+    " WHEN 'AUTHENTICATION' THEN CAST(PLUGIN_NAME AS BINARY) IN"                                      \
+    " (SELECT CAST(plugin AS BINARY) FROM mysql.user WHERE " FROM_OTHER_HOSTS ") ELSE 1 END,"         \
+    " PLUGIN_TYPE = 'STORAGE ENGINE' AND PLUGIN_LIBRARY IS NOT NULL"                                  \
+    " FROM information_schema.PLUGINS WHERE PLUGIN_STATUS = 'ACTIVE' AND"                             \
+    " (PLUGIN_TYPE IN ('STORAGE ENGINE', 'AUTHENTICATION') OR PLUGIN_NAME = 'rpl_semi_sync_guard' OR" \
+    " PLUGIN_LIBRARY IS NOT NULL AND"                                                                 \
+    " PLUGIN_TYPE IN ('FTPARSER', 'ENCRYPTION', 'KEYRING', 'DATA TYPE', 'FUNCTION', 'DAEMON'))"
+
+#define FROM_OTHER_HOSTS \
+    "Host NOT IN ('localhost', '127.0.0.1', '::1') AND CAST(Host AS BINARY) <> LOWER(@@hostname)"
+
+#define NEEDS_FUNCTIONS "SELECT name, dl, @@global.plugin_dir FROM mysql.func"
+
+#define ENGINES_IN_USE "CONCAT(',', GROUP_CONCAT(DISTINCT ENGINE), ',') FROM information_schema.TABLES"
+
+/* Whether our account has EVENT, and may keep an event's definer. */
+#define MAY_RESUME_EVENTS                                                                            \
+    "(SELECT SUM(PRIVILEGE_TYPE = 'EVENT') > 0 AND"                                                  \
+    " SUM(PRIVILEGE_TYPE IN ('SET USER', 'SET_USER_ID', 'SET_ANY_DEFINER')) > 0 FROM "               \
+    "information_schema.USER_PRIVILEGES WHERE GRANTEE = CONCAT('\\'', REPLACE(CURRENT_USER(), '@', " \
+    "'\\'@\\''), '\\''))"
+
+#define QUOTED(name) "CONCAT('`', REPLACE(" name ", '`', '``'), '`')"
+/* From user@host. A role has no host. */
+#define DEFINER_HOST "SUBSTRING_INDEX(definer, '@', -1)"
+#define DEFINER_USER "LEFT(definer, CHAR_LENGTH(definer) - CHAR_LENGTH(" DEFINER_HOST ") - 1)"
+#define AT_DEFINER_HOST "IF(definer LIKE '%@', '', CONCAT('@', " QUOTED(DEFINER_HOST) "))"
+#define QUOTED_DEFINER "CONCAT(" QUOTED(DEFINER_USER) ", " AT_DEFINER_HOST ")"
+
+#define EVENT_AND_DEFINER(db, name) "CONCAT(" QUOTED(db) ", '.', " QUOTED(name) "), " QUOTED_DEFINER
+
+#define EVENT_CHARACTERS "SET SESSION character_set_client = ?1, collation_connection = ?2"
+#define EVENT_RESUME "ALTER DEFINER = $1 EVENT $2 $3"
+
 #define OTHER_TABLES \
     "TABLE_SCHEMA, TABLE_NAME, ENGINE FROM " DIALECT_TABLES_AT_RISK " ORDER BY ENGINE <> 'MEMORY', 1, 2"
 

@@ -118,25 +118,16 @@ static void name_event(void *context, MYSQL_ROW row)
 {
     char remedy[REMEDY_BYTES];
 
-    if (!row[0] || !row[1] || !row[2])
+    if (!row[0] || !row[1])
         return;
-    if (sql_truth(row[2])) {
-        snprintf(remedy, sizeof remedy,
-                 "ALTER DEFINER = ... EVENT %s ENABLE;   (on the primary; replace ... with an account "
-                 "that cannot bypass read_only)",
-                 row[0]);
-        finding_add(context, FOUND(FINDING_EVENT_WRITES, .fatal = true), remedy,
-                    "the event %.200s also runs and writes on a read-only server, with the privileges of "
-                    "%.100s: after a switchover the old primary cannot replicate",
-                    row[0], row[1]);
-    } else {
-        /* without its definer it would become that of who runs this */
-        snprintf(remedy, sizeof remedy, "ALTER DEFINER = %s EVENT %s ENABLE;", row[1], row[0]);
-        finding_add(context, FOUND(FINDING_EVENT_OFF), remedy,
-                    "the event %.200s does not run: it was created on another server, and replicated events "
-                    "are disabled",
-                    row[0]);
-    }
+    snprintf(remedy, sizeof remedy,
+             "ALTER DEFINER = ... EVENT %s ENABLE;   (on the primary; replace ... with an account "
+             "that cannot bypass read_only)",
+             row[0]);
+    finding_add(context, FOUND(FINDING_EVENT_WRITES, .fatal = true), remedy,
+                "the event %.200s also runs and writes on a read-only server, with the privileges of "
+                "%.100s: after a switchover the old primary cannot replicate",
+                row[0], row[1]);
 }
 
 /* Written with each transaction that a replica applies, and committed with it only by the same engine. */

@@ -16,6 +16,8 @@
 /* Statements about accounts do not heed lock_wait_timeout (tried on 10.11). */
 #define MARIADB_ON_ACCOUNTS "SET STATEMENT sql_log_bin = 0, max_statement_time = 1 FOR "
 
+#define EVENT_NAMES EVENT_AND_DEFINER("db", "name")
+
 const struct dialect_row mariadb_statements[] = {
     /* Our own sessions: no limits of a global default (sql_select_limit cuts SHOW's answers too), no
        reconnect after a night, nothing that waits for a metadata lock for ever. */
@@ -291,14 +293,29 @@ const struct dialect_row mariadb_statements[] = {
     {STATEMENT_LAST_GTID, ANY, "SELECT @@last_gtid"},
 
     {STATEMENT_CHECK_VARIABLES, ANY, "SHOW GLOBAL VARIABLES WHERE FIND_IN_SET(Variable_name, ?1)"},
-    /* Those that read_only does not hold; and on the primary those that its replication has switched off. */
+    /* Those that read_only does not hold. */
     {STATEMENT_CHECK_EVENTS, ANY,
-     "SELECT name, definer, enabled FROM (SELECT CONCAT('`', db, '`.`', name, '`') AS name, CONCAT('''', "
-     "REPLACE(definer, '@', '''@'''), '''') AS definer, status = 'ENABLED' AS enabled FROM mysql.event WHERE "
-     "status IN ('ENABLED', 'SLAVESIDE_DISABLED')) e WHERE @@global.event_scheduler = 'ON' AND IF(enabled, "
-     "EXISTS (SELECT 1 FROM information_schema.USER_PRIVILEGES g WHERE g.PRIVILEGE_TYPE IN ('SUPER', "
-     "'READ_ONLY ADMIN', 'READ ONLY ADMIN') AND g.GRANTEE = e.definer), NOT " MARIADB_IS_READ_ONLY
-     ") LIMIT 5"},
+     "SELECT name, definer FROM (SELECT CONCAT('`', db, '`.`', name, '`') AS name, CONCAT('''', "
+     "REPLACE(definer, '@', '''@'''), '''') AS definer FROM mysql.event WHERE status = 'ENABLED') e WHERE "
+     "@@global.event_scheduler = 'ON' AND EXISTS (SELECT 1 FROM information_schema.USER_PRIVILEGES g WHERE "
+     "g.PRIVILEGE_TYPE IN ('SUPER', 'READ_ONLY ADMIN', 'READ ONLY ADMIN') AND g.GRANTEE = e.definer) "
+     "LIMIT 5"},
+    {STATEMENT_NEEDS_PLUGINS, ANY,
+     NEEDS_PLUGINS("PLUGIN_NAME = CONCAT('provider_', @@global.innodb_compression_algorithm)")},
+    {STATEMENT_NEEDS_FUNCTIONS, ANY, NEEDS_FUNCTIONS},
+    {STATEMENT_NEEDS_ACCOUNTS, ANY,
+     "SELECT User, Host FROM mysql.global_priv WHERE Host <> '' AND " FROM_OTHER_HOSTS
+     " AND COALESCE(JSON_VALUE(Priv, '$.account_locked'), '0') IN ('0', 'false') ORDER BY 1, 2 LIMIT 1000"},
+    {STATEMENT_ENGINES_IN_USE, ANY, "SET STATEMENT max_statement_time = 3 FOR SELECT " ENGINES_IN_USE},
+    {STATEMENT_EVENT_SCHEDULER, ANY,
+     "SELECT @@global.event_scheduler = 'ON', " MAY_RESUME_EVENTS ", 0, 'EVENT, SET USER'"},
+    {STATEMENT_EVENTS, ANY,
+     "SELECT " EVENT_NAMES ", status, COALESCE(UNIX_TIMESTAMP(modified), 0), "
+     "COALESCE(execute_at <= UTC_TIMESTAMP(), 0), COALESCE(character_set_client, 'utf8mb4'), "
+     "COALESCE(collation_connection, 'utf8mb4_general_ci') FROM mysql.event "
+     "WHERE definer LIKE '%@%' ORDER BY 1"},
+    {STATEMENT_EVENT_CHARACTERS, ANY, EVENT_CHARACTERS},
+    {STATEMENT_EVENT_RESUME, ANY, EVENT_RESUME},
     /* Nothing but names and engines is asked for: so it opens no table, and reads a small file of each. */
     {STATEMENT_CHECK_TABLES, ANY, "SET STATEMENT max_statement_time = 5 FOR SELECT " OTHER_TABLES},
     {STATEMENT_CHECK_KEYS, ANY,

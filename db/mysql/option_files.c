@@ -315,7 +315,8 @@ enum error_code option_files_check(struct session *session, struct adapter_call 
     ran = found && name_files(&trial.program, argv, &trial.why_not) &&
           server_program_run(argv, -1, true, call, &trial.printed, &parsed, &trial.why_not);
     if (ran && parsed)
-        code = sql_check_next_start(session, trial.printed.data, &trial.program, out, err);
+        code = sql_check_next_start(session, trial.printed.data, &trial.program,
+                                    fatal && !request->switchover, out, err);
     if (ran && parsed && code == ERR_OK && !request->regular)
         code = sql_check_pending(session, trial.printed.data, out, err);
     if (ran && code == ERR_OK)

@@ -14,6 +14,7 @@
 #include "db/adapter.h"
 #include "db/mysql/session.h"
 #include "db/mysql/sql_brake.h"
+#include "db/mysql/sql_needs.h"
 #include "db/mysql/sql_rows.h"
 #include "db/position/position.h"
 
@@ -193,7 +194,8 @@ struct sql_tables {
     .note_gtid_reset = sql_note_gtid_reset, .log_file = sql_log_file, .login = sql_login,                   \
     .login_as_replica = sql_login_as_replica, .renew = sql_renew, .write_logged = sql_write_logged,         \
     .make_account = sql_make_account, .write_notes = sql_write_notes, .restore_record = sql_restore_record, \
-    .disown_records = SQL_DISOWN_RECORDS, .forget_node = sql_drop_account, .check = sql_check
+    .resume_events = sql_resume_events, .disown_records = SQL_DISOWN_RECORDS,                               \
+    .forget_node = sql_drop_account, .check = sql_check
 
 struct adapter {
     const struct sql_kind *sql;
@@ -201,6 +203,7 @@ struct adapter {
     struct sessions list;
     struct session sessions[CONN_COUNT];
     struct sql_brake brake;
+    struct sql_engines engines;
     struct round probe;        /* the probe connection's */
     char log_end[512];         /* the log connection's last result */
     unsigned log_end_missing;  /* so many answers in a row named a place that the log's file does not have */

@@ -45,9 +45,13 @@ static void check_expiry(const char *value, const char *remedy, struct findings 
 
 void sql_check_wanted(const struct sql_check *kind, const char *name, const char *value, struct findings *out)
 {
+    /* Unlike MIXED, this logs statements that are known to give a replica other rows. */
+    bool unsafe = strcasecmp(name, "binlog_format") == 0 && strcasecmp(value, "STATEMENT") == 0;
+
     for (const struct sql_wanted *wanted = kind->wanted; wanted->name; wanted++)
         if (strcasecmp(name, wanted->name) == 0 && !values_equal(value, wanted->value))
-            finding_add(out, FOUND(FINDING_SETTING, .subject = wanted->name, .fatal = wanted->fatal),
+            finding_add(out,
+                        FOUND(FINDING_SETTING, .subject = wanted->name, .fatal = wanted->fatal || unsafe),
                         wanted->remedy, "it is %.60s: %s", value, wanted->problem);
     if (strcasecmp(name, "binlog_expire_logs_seconds") == 0)
         check_expiry(value, kind->log_expiry_remedy, out);
@@ -430,11 +434,13 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
         else
             code = request->switchover ? check_switchover(adapter, session, &is_source, out, err)
                                        : run_all_checks(adapter, session, request, out, err);
-        if (code == ERR_OK && !request->regular)
+        if (code == ERR_OK)
             code = sql_report_settings(session, request->facts, err);
         /* A switchover does not restart its source, and leaving such a server is the safe move. */
         if (code == ERR_OK)
             code = option_files_check(session, call, request, !is_source, out, err);
+        if (code == ERR_OK)
+            code = sql_list_needs(adapter, request, out, err);
     }
     session_close(session); /* it is seldom needed: a slot less that is taken */
     if (sql_stopped(call, err) != ERR_OK)

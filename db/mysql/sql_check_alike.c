@@ -240,7 +240,18 @@ static void check_stays_closed(enum catalogue_server server, const char *all, st
                 "writable after its next start");
 }
 
-static void check_tls_files(enum catalogue_server server, const char *all, struct findings *out)
+/* A server whose options ask for the guard has lost it, unless they switch it off as well. */
+static void demand_guard(const struct session *session, const char *all, struct findings *out)
+{
+    size_t at = findings_find(out, FINDING_GUARD_MISSING);
+    char ignored[CATALOGUE_VALUE_BYTES];
+
+    if (at < out->count && dialect_takes_guard(session->dialect) && strstr(all, "mha4rdb_guard") &&
+        (!find_option(all, "rpl_semi_sync_guard", ignored) || turns_option_on(all, "rpl_semi_sync_guard")))
+        out->items[at]->fatal = true;
+}
+
+static void check_tls_files(enum catalogue_server server, const char *all, bool fatal, struct findings *out)
 {
     static const char *const names[] = {"ssl_cert", "ssl_key", "ssl_ca"};
     const bool stops = server == CATALOGUE_MARIADB;
@@ -251,7 +262,7 @@ static void check_tls_files(enum catalogue_server server, const char *all, struc
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         if (find_option(all, names[i], path) && path[0] == '/' && access(path, F_OK) != 0 &&
             errno == ENOENT) {
-            finding_add(out, FOUND(FINDING_TLS_FILE_MISSING, .subject = names[i]),
+            finding_add(out, FOUND(FINDING_TLS_FILE_MISSING, .subject = names[i], .fatal = fatal),
                         "put that file back, or correct the option",
                         "%.300s does not exist, so the server would %s", path,
                         stops ? "not start again" : "have no TLS after its next start");
@@ -260,7 +271,7 @@ static void check_tls_files(enum catalogue_server server, const char *all, struc
 }
 
 enum error_code sql_check_next_start(struct session *session, const char *printed,
-                                     const struct server_program *program, struct findings *out,
+                                     const struct server_program *program, bool fatal, struct findings *out,
                                      struct error *err)
 {
     const char *end = program->line + sizeof program->line;
@@ -276,7 +287,8 @@ enum error_code sql_check_next_start(struct session *session, const char *printe
             text_add(&all, "%s ", word);
     if (!all.failed) {
         check_stays_closed(server_of(session), all.data, out);
-        check_tls_files(server_of(session), all.data, out);
+        check_tls_files(server_of(session), all.data, fatal, out);
+        demand_guard(session, all.data, out);
     }
     for (size_t i = out->count; !all.failed && i-- > 0;) {
         if (!ends_with_next_start(out->items[i], printed, all.data))

@@ -18,9 +18,9 @@ enum error_code sql_check_pending(struct session *session, const char *printed, 
                                   struct error *err);
 /* Takes back the findings that the server boots writable, or replicates at boot, where its next start is known
  * not to: the files say so, and neither its command line, an init_file nor SET PERSIST could undo that. Warns
- * where the files no longer make it read-only, or name a TLS file that is missing. */
+ * where the files no longer make it read-only. Names a missing TLS file, as `fatal` says. */
 enum error_code sql_check_next_start(struct session *session, const char *printed,
-                                     const struct server_program *program, struct findings *out,
+                                     const struct server_program *program, bool fatal, struct findings *out,
                                      struct error *err);
 
 /* Whether a server that started with that value in a file could show `running`. It rounds sizes, and expands

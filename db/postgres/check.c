@@ -126,7 +126,7 @@ static const char logical_slots[] =
     " FROM pg_replication_slots s WHERE slot_type = 'logical' AND NOT temporary"
     " AND to_jsonb(s) ->> 'failover' IS DISTINCT FROM 'true' ORDER BY 1";
 
-/* The agent's accounts may enter no other database, but the file names show it: only an unlogged relation has
+/* The agent may be unable to enter other databases, but the file names show it: only an unlogged relation has
  * an init fork. For the replication account, which may list folders. */
 static const char unlogged_tables[] =
     "SELECT format('the database %I has unlogged tables or sequences: no standby has their rows, and they "
@@ -213,6 +213,16 @@ static const char lagging[] =
     " OR EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup'"
     "  AND (wait_event_type IN ('Lock', 'BufferPin') OR wait_event LIKE 'RecoveryConflict%')))";
 
+/* From version 16 on a consumer can read from a standby, too. */
+static const char slots_left_behind[] =
+    "SELECT format('nothing reads the logical slot %s on this standby: it keeps WAL here%s', slot_name,"
+    "   CASE WHEN current_setting('hot_standby_feedback')::boolean THEN ', and holds back the vacuum of the "
+    "primary''s catalogues' END),"
+    " format('SELECT pg_drop_replication_slot(%L);   (if its consumer has moved on with the primary)', "
+    "slot_name)"
+    " FROM pg_replication_slots s WHERE slot_type = 'logical' AND NOT active"
+    " AND to_jsonb(s) ->> 'synced' IS DISTINCT FROM 'true' ORDER BY 1";
+
 static enum error_code check_replay(struct pg_check *check)
 {
     TRY(pg_find(check, FOUND(FINDING_APPLIER_STOPPED), replay_paused, NULL));
@@ -298,6 +308,8 @@ static enum error_code run_all_checks(struct pg_check *check)
     TRY(pg_find(check, FOUND(FINDING_PAGES_DAMAGED), damaged_pages,
                 PG_PARAMETERS(check->session->settings->node)));
     TRY(check->standby ? check_replay(check) : check_contents(check));
+    if (check->standby)
+        TRY(pg_find(check, FOUND(FINDING_LOGICAL_SLOT), slots_left_behind, NULL));
     return check_as_standby(check);
 }
 
@@ -311,20 +323,23 @@ static enum error_code check_server(struct pg_check *check)
     TRY(pg_check_own_privileges(check));
     TRY(pg_check_files(check));
     TRY(pg_check_host(check));
-    if (!check->request->regular)
-        TRY(pg_check_alike(check));
+    TRY(pg_check_alike(check));
+    TRY(pg_list_needs(check));
     return check->request->switchover ? check_switchover(check) : run_all_checks(check);
 }
 
-enum error_code pg_check(struct pg_session *session, const struct check_request *request,
-                         struct findings *out, struct error *err)
+enum error_code pg_check(struct pg_session *session, struct pg_databases *databases,
+                         const struct check_request *request, struct findings *out, struct error *err)
 {
-    struct pg_check check = {.session = session, .request = request, .out = out, .err = err};
+    struct pg_check check = {
+        .session = session, .request = request, .databases = databases, .out = out, .err = err};
     enum error_code code;
 
     code = pg_check_own_login(&check);
     if (code == ERR_OK && session->connection)
         code = check_server(&check);
+    if (code == ERR_OK)
+        pg_try_databases(&check);
     if (code == ERR_OK && request->source_host[0])
         pg_check_replication_login(&check, request->source_host, request->source_port);
     pg_session_close(session);

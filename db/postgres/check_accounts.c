@@ -29,7 +29,7 @@ static void report_refused(struct pg_check *check)
     /* Debian's and Red Hat's pg_hba.conf begin with `local all all peer`, which asks for no password. */
     if (lacks_hba_line(check->err) || (settings->password_file[0] && !check->session->password_asked &&
                                        strcmp(check->session->state, STATE_NOT_AUTHORISED) == 0))
-        snprintf(remedy, sizeof remedy, "in pg_hba.conf: local " PG_DATABASE " \"%s\" scram-sha-256" IN_HBA,
+        snprintf(remedy, sizeof remedy, "in pg_hba.conf: local all \"%s\" scram-sha-256" IN_HBA,
                  settings->user);
     else
         snprintf(remedy, sizeof remedy,

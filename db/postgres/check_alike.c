@@ -116,6 +116,8 @@ enum error_code pg_check_alike(struct pg_check *check)
     TRY(report_settings(check));
     if (check->request->rules)
         TRY(report_rules(check));
+    if (check->request->regular)
+        return ERR_OK;
     return pg_find(check, FOUND(FINDING_RESTART_PENDING), restart_pending, PG_PARAMETERS(REMEDY_RESTART));
 }
 

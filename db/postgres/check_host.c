@@ -69,8 +69,8 @@ static enum error_code check_next_start(struct pg_check *check)
     if (may)
         TRY(pg_find(check, FOUND(FINDING_CONFIGURATION_ERROR, .fatal = true), stops_listening,
                     PG_PARAMETERS("listen_addresses")));
-    if (may && !check->request->regular)
-        TRY(pg_find(check, FOUND(FINDING_GUARD_MISSING), drops_guard,
+    if (may)
+        TRY(pg_find(check, FOUND(FINDING_GUARD_MISSING, .fatal = !check->request->switchover), drops_guard,
                     PG_PARAMETERS("shared_preload_libraries")));
     return ERR_OK;
 }

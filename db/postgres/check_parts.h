@@ -14,15 +14,25 @@
     "  (SELECT string_agg(quote_literal(btrim(library, ' \"')) || ', ', '')" \
     "   FROM string_to_table(" list ", ',') library)"
 
+/* For format(), with the recorded version and this host's; and what follows the remedy's statements. */
+#define PG_COLLATION_CHANGED                                                                       \
+    "'its indexes were sorted by version %s, but this host has %s: they can miss rows, and admit " \
+    "duplicates'"
+#define PG_COLLATION_WHERE                                                                                \
+    "   (in that database on the primary, if all hosts have this version; otherwise first give them the " \
+    "same glibc or ICU)"
+
 struct pg_check {
     struct pg_session *session;
     const struct check_request *request;
+    struct pg_databases *databases;
     struct findings *out;
     struct error *err;
     unsigned version; /* server_version_num */
     bool standby;
     bool guarded;         /* mha4rdb_guard is loaded */
     bool lacks_privilege; /* and that has been named: what cannot be seen without it is passed over */
+    bool databases_listed;
 };
 
 /* check_findings.c. One finding for each of the first few rows of `statement`, which are a problem and its remedy. */

@@ -62,7 +62,7 @@ static const struct wanted {
      LONG_MAX},
     {"recovery_end_command", "", WARNS,
      "every promotion waits for that command, and crashes if the command is not found", 0, 0},
-    {"data_sync_retry", "off", WARNS,
+    {"data_sync_retry", "off", FATAL,
      "after a failed fsync it carries on, although the kernel may have dropped the data", 0, 0},
     {"ignore_invalid_pages", "off", WARNS,
      "as a standby it would skip WAL that it cannot apply, and lack those rows", 0, 0},

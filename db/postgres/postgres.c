@@ -293,6 +293,8 @@ static enum error_code do_housekeeping(struct adapter *adapter, struct error *er
         return code;
     }
     pg_learn_disks(adapter);
+    if (probe.streams && pg_drop_superseded_slots(adapter, err) != ERR_OK)
+        log_debug("failover slots: %s", err->text);
     return pg_maintain_receiver(adapter, &probe, err);
 }
 
@@ -351,7 +353,7 @@ static enum error_code run_checks(struct adapter *adapter, struct adapter_call *
 
     pg_session_resume(session);
     session->deadline_us = call->deadline_us;
-    return pg_check(session, request, out, err);
+    return pg_check(session, &adapter->databases, request, out, err);
 }
 
 static enum error_code set_acknowledging(struct adapter *adapter, struct adapter_call *call,

@@ -11,6 +11,7 @@
  *   postgres_disk.c          which disks it writes to, and whether one is full
  *   postgres_locks.c         a lock on a system catalogue
  *   postgres_housekeeping.c  spare sessions, slots, WAL that is not archived
+ *   postgres_slots.c         a former primary's failover slots
  *   postgres_server.c        what they share: settings, stopping */
 #ifndef MHA_DB_POSTGRES_POSTGRES_H
 #define MHA_DB_POSTGRES_POSTGRES_H
@@ -18,6 +19,7 @@
 #include <pthread.h>
 
 #include "db/adapter.h"
+#include "db/postgres/check_needs.h"
 #include "db/postgres/connections.h"
 #include "db/postgres/probe.h"
 #include "db/postgres/record.h"
@@ -56,6 +58,7 @@ struct adapter {
     struct pg_session conns[CONN_COUNT]; /* sweep and heartbeat write are the ops thread's here */
     struct pg_known known[CONN_COUNT];
     struct pg_records records;
+    struct pg_databases databases;
     pthread_mutex_t operating;    /* held while using the ops thread's connections: the housekeeping thread
                                   keeps them connected */
     uint64_t swept;               /* the generation of the ops connection that is the only one */
@@ -141,6 +144,12 @@ void pg_housekeeping(struct adapter *adapter, enum error_code probe_code, const 
  * `all`, as on a former primary, where they would hold WAL for ever. */
 enum error_code pg_drop_slots(struct pg_session *session, bool all, struct error *err);
 enum error_code pg_drop_slot_of(struct adapter *adapter, const char *node, struct error *err);
+
+/* ---- postgres_slots.c ---- */
+
+/* On the housekeeping connection of a standby that streams: drops the failover slots that it had as the primary, if
+ * its source has them now. */
+enum error_code pg_drop_superseded_slots(struct adapter *adapter, struct error *err);
 
 /* ---- postgres_rule.c ---- */
 

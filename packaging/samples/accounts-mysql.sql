@@ -21,6 +21,10 @@ GRANT RELOAD, PROCESS, SHOW DATABASES, SHOW VIEW, REPLICATION CLIENT, CREATE USE
 GRANT REPLICATION_SLAVE_ADMIN, SYSTEM_VARIABLES_ADMIN, CONNECTION_ADMIN, SYSTEM_USER, CLONE_ADMIN ON *.* TO 'mha4rdb'@'localhost';
 -- So that it can make the account of a node that joins later.
 GRANT REPLICATION SLAVE, SHOW VIEW, BACKUP_ADMIN ON *.* TO 'mha4rdb'@'localhost' WITH GRANT OPTION;
+-- So that it can enable events on a new primary, under their own definers. The privilege for that got a new name in 8.2.
+SET @events = CONCAT('GRANT EVENT, ', IF(@@version RLIKE '^8[.][01][.]', 'SET_USER_ID', 'SET_ANY_DEFINER'), ' ON *.* TO mha4rdb@localhost');
+PREPARE events FROM @events;
+EXECUTE events;
 GRANT SELECT ON mysql.* TO 'mha4rdb'@'localhost';
 GRANT SELECT ON performance_schema.* TO 'mha4rdb'@'localhost';
 GRANT ALL PRIVILEGES ON mha4rdb.* TO 'mha4rdb'@'localhost';

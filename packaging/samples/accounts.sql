@@ -13,6 +13,8 @@ GRANT RELOAD, PROCESS, SHOW DATABASES, SHOW VIEW, BINLOG MONITOR, BINLOG ADMIN, 
       ON *.* TO 'mha4rdb'@'localhost';
 -- So that it can make the account of a node that joins later.
 GRANT REPLICATION SLAVE ON *.* TO 'mha4rdb'@'localhost' WITH GRANT OPTION;
+-- So that it can enable events on a new primary, under their own definers.
+GRANT EVENT, SET USER ON *.* TO 'mha4rdb'@'localhost';
 GRANT SELECT ON mysql.* TO 'mha4rdb'@'localhost';
 GRANT ALL PRIVILEGES ON mha4rdb.* TO 'mha4rdb'@'localhost';
 

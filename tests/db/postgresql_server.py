@@ -17,7 +17,7 @@ from sql_server import AGENT_PASSWORD, REPLICATION_PASSWORD, ROOT, SERVER_UID, a
 REPLICATION_USER = "mha4rdb_replication"
 SMALL = "shared_buffers = 8MB\nmax_connections = 30\nwal_keep_size = 32MB\nmin_wal_size = 2MB\nlog_line_prefix = '%m %b[%p] '\n"
 HBA = """local all postgres trust
-local postgres mha4rdb scram-sha-256
+local all mha4rdb scram-sha-256
 host replication,postgres mha4rdb_replication 127.0.0.1/32 scram-sha-256
 host postgres app 127.0.0.1/32 trust
 """

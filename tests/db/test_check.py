@@ -193,15 +193,36 @@ def test_events(make_server, make_worker):
     first.server.query("CREATE USER app@localhost")
     first.server.query(finding["remedy"].split(";")[0].replace("...", "app@localhost"))
     assert event_findings(first) == event_findings(first, switchover=True) == []
+    (finding,) = [f for f in first.ask("check")["findings"] if "events stop" in f["problem"]]  # with the grants of 0.3.0
+    assert not finding["fatal"] and "GRANT EVENT, SET USER" in finding["remedy"]
     wanted = first.fresh()["executed"]
     second.wait(lambda o: o["executed"] == wanted)
     assert event_findings(second) == []  # a replica runs none
     second.ask("freeze", term=4)
     second.open(4)
     (finding,) = event_findings(second)
-    assert not finding["fatal"] and "does not run" in finding["problem"]
-    second.server.query(finding["remedy"])
-    assert event_findings(second) == []
+    assert finding["fatal"] and "does not run" in finding["problem"]
+    assert not event_findings(second, switchover=True)[0]["fatal"]
+    second.server.query(finding["remedy"].partition("   ")[0])
+    assert event_findings(second) == event_findings(second, switchover=True) == []
+
+
+def test_an_event_that_was_altered_since_is_not_resumed(make_server, make_worker):
+    first, second = (make_worker(make_server(i, "--event-scheduler=ON")) for i in (1, 2))
+    first.open(3)
+    first.server.query("GRANT EVENT, SET USER ON *.* TO mha4rdb@localhost")
+    create_orders(first.server)
+    second.up()
+    second.follow(first.server, 3)
+    for name in ("purges", "tidies"):
+        first.server.query(f"CREATE EVENT shop.{name} ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM shop.orders")
+    needs = first.ask("check")["needs"]
+    first.server.query("SET STATEMENT timestamp = 2000000000 FOR ALTER EVENT shop.purges DISABLE")
+    second.catch_up(first.server)
+    second.ask("freeze", term=4)
+    second.open(4)
+    wait_for(lambda: any(f["name"] == "event-writes" for f in event_findings(second, former_needs=needs)))
+    assert {(f["name"], "purges" in f["problem"]) for f in event_findings(second)} == {("event-writes", False), ("event-off", True)}
 
 
 @cures("lost-and-found")

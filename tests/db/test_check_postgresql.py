@@ -349,6 +349,45 @@ def test_a_stranger_under_a_nodes_name(primary, standby, tmp_path):
     assert finding["fatal"]
 
 
+def unmet_needs(node, **request):
+    """Kind and name -> trouble, of db/needs.h."""
+    entries = [line.split("\t") for line in node.worker.ask("check", 30, **request).get("needs", "").splitlines()]
+    return {kind + " " + name: trouble for kind, name, _state, trouble, _remedy, flags in entries if trouble and "w" in flags}
+
+
+@pytest.mark.full
+def test_what_other_databases_need(primary, standby):
+    """At first pg_hba.conf is that of an earlier release, and lets the agent into no other database."""
+    def refusals():
+        with open(primary.server.log, errors="replace") as log:
+            return log.read().count("no pg_hba.conf entry")
+
+    def in_orders(*statements):
+        primary.paste({"name": "", "problem": "", "remedy": "\n".join(statements)}, "orders")
+
+    earlier = HBA.replace("local all mha4rdb ", "local postgres mha4rdb ")
+    primary.set_hba(earlier)
+    primary.server.query("CREATE DATABASE orders TEMPLATE template0 ENCODING 'UTF8'")
+    in_orders("CREATE EXTENSION pg_trgm;", "CREATE COLLATION names (provider = icu, locale = 'de', version = '1.1');",
+              "CREATE COLLATION towns (provider = icu, locale = 'en');",
+              "CREATE TABLE people (name text COLLATE names PRIMARY KEY, town text COLLATE towns);",
+              "CREATE TEXT SEARCH DICTIONARY words (TEMPLATE = simple, STOPWORDS = english);",
+              "UPDATE pg_ts_dict SET dictinitoption = $$stopwords = 'gone'$$ WHERE dictname = 'words';")
+    [finding] = primary.find("databases-not-seen")
+    before = refusals()
+    needs = primary.worker.ask("check", 30, regular=True)["needs"]
+    assert re.search(r"(?m)^extension\tpg_trgm\t.*w-$", needs) and refusals() == before > 0
+    primary.server.query("REVOKE CONNECT ON DATABASE orders FROM PUBLIC")
+    primary.set_hba(hba_line(finding) + earlier)
+    primary.cure("databases-not-seen")
+    for node in (primary, standby):
+        wait_for(lambda: set(unmet_needs(node)) == {"collation names in orders", "dictionary words"})
+        assert "gone.stop" in unmet_needs(node, regular=True)["dictionary words"]
+    in_orders("DROP TEXT SEARCH DICTIONARY words;", re.search(r"REINDEX.*VERSION;", primary.worker.ask("check", 30)["needs"])[0])
+    for node in (primary, standby):
+        wait_for(lambda: not unmet_needs(node, regular=True))
+
+
 # ---- accounts ----
 
 def test_each_right(primary):
@@ -402,7 +441,7 @@ def test_the_agents_login(primary):
     primary.server.query(f"ALTER ROLE mha4rdb VALID UNTIL '2999-01-01'; ALTER ROLE {REPLICATION_USER} VALID UNTIL '2999-01-01'")
     primary.cure("passwords-expire")
     for instead in ("", "local all all peer"):
-        rules = re.sub("local postgres mha4rdb .*", instead, HBA)
+        rules = re.sub("local all mha4rdb .*", instead, HBA)
         primary.set_hba(rules)
         primary.set_hba(hba_line(primary.find("account-refused")[0]) + rules)
         primary.expect_nothing()

@@ -223,7 +223,7 @@ void postgresql_render_hba(const struct rendering *rendering, struct text *text)
 
     postgresql_remove_marked(text);
     text_add(&out,
-             "local   postgres              mha4rdb                       scram-sha-256  " POSTGRESQL_MARK
+             "local   all                   mha4rdb                       scram-sha-256  " POSTGRESQL_MARK
              "\n"
              "%-7s replication,postgres  " POSTGRESQL_REPLICATION_USER
              "  %-7s  scram-sha-256  " POSTGRESQL_MARK "\n%s",

@@ -30,7 +30,7 @@ NOBODY = 65534
 # The application's password goes in the clear, which is all that wire.py can do.
 HBA = """local all {superuser} trust
 local replication {superuser} trust
-local postgres {agent} scram-sha-256
+local all {agent} scram-sha-256
 host replication {replication} {network} scram-sha-256
 host postgres {replication} {network} scram-sha-256
 local all {app} password
