@@ -216,7 +216,7 @@ def test_postgresql(hosts):
     db2.shell("psql -p 5433 -U app shop -c 'SELECT 1'")
     assert_secret_kept(db1, db2)
 
-    rule = "host shop later 192.0.2.101/32 scram-sha-256"
+    rule = "host shop later 127.0.0.1/32 scram-sha-256"  # one for the network would be fatal
     db2.write(hba, rule + "\n", "a")
     db2.sql("ALTER SYSTEM SET statement_timeout = '1min'")
     db2.sql(reload)
@@ -247,6 +247,26 @@ def test_postgresql(hosts):
     assert [db3.sql("SHOW " + name) for name in ("timezone", "shared_preload_libraries")] == ["Asia/Tokyo", "pg_stat_statements"]
 
 
+def test_the_right_to_start_and_stop_the_server(hosts):
+    """Asking systemd for it leaves the server alone."""
+    def fault():
+        nodes = json.loads(db1.try_("mhactl", "-o", "json", "status").stdout)["nodes"]
+        return next((f for node in nodes for f in node["findings"] if (node["name"], f["name"]) == ("db2", "cannot-take-over")), None)
+
+    db1, db2, _arb = hosts.cluster("postgresql")
+    started = db2.sql("SELECT pg_postmaster_start_time()")
+    hide = "printf '[Service]\\nInaccessiblePaths=/run/systemd/generator\\n' >/run/systemd/system/polkit.service.d/hide.conf"
+    hide = f"mkdir -p /run/systemd/system/polkit.service.d; {hide}; systemctl daemon-reload; systemctl restart polkit"
+    for harm, words in ((hide, "uthentication"), ("systemctl mask " + db2.unit, "masked")):
+        db2.shell(harm)
+        finding = wait_for("the status shows it", fault, 60, 1)
+        assert words in finding["problem"] and db1.try_("mhactl", "status", "--redundant").returncode == 1
+        db2.shell(finding["remedy"].partition("   ")[0])
+        wait_for("it is cured", lambda: not fault(), 60, 1)
+    db1.shell("mhactl status --redundant")
+    assert db2.sql("SELECT pg_postmaster_start_time()") == started
+
+
 def test_what_a_postgresql_standby_lacks_later(hosts):
     def found(name):
         return [f for f in json.loads(db1.try_("sh", "-c", "mhactl -o json check 2>/dev/null").stdout)["findings"] if f["name"] == name]
@@ -261,7 +281,9 @@ def test_what_a_postgresql_standby_lacks_later(hosts):
     assert db2.sql("SELECT 1", "fr") == "1"
 
     db2.shell("systemctl disable mha4rdb-agent")
-    db2.shell(expect(db1, ("service-missing", "db2", "mha4rdb-agent"))[0]["remedy"])
+    [finding] = found("service-missing")
+    assert finding["fatal"] and (finding["node"], finding["subject"]) == ("db2", "mha4rdb-agent")
+    db2.shell(finding["remedy"])
     expect(db1)
 
     hba = db2.configuration + "/pg_hba.conf"

@@ -5,6 +5,7 @@
 
 #include "agent/api/compare/compare.h"
 #include "agent/vip/settings.h"
+#include "db/needs.h"
 #include "tests/unit/pod_pretend.h"
 
 enum { DB1, DB2, ARB, COUNT };
@@ -129,7 +130,7 @@ static void test_server_settings(void)
 
     facts[DB1].server_settings = s("port=3306\n");
     facts[DB2].server_settings = s("port=3307\n");
-    EXPECT("db2", false, "port", "virtual IP");
+    EXPECT("db2", true, "port", "virtual IP");
     input.vip = "";
     expect_nothing();
     facts[DB1].server_settings = s("time_zone=SYSTEM\n");
@@ -153,12 +154,12 @@ static void test_where_a_server_listens(void)
     }
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         snprintf(report, sizeof report, "bind_address=%s\n", bad[i]);
-        EXPECT("db2", false, "bind_address", "does not listen at 192.0.2.10");
+        EXPECT("db2", true, "bind_address", "does not listen at 192.0.2.10");
     }
     input.vips =
         &(struct vip_settings){.additional = {1, {"2001:db8::10"}}, .readers = {1, {"2001:db8::20"}}};
     facts[DB2].server_settings = s("bind_address=0.0.0.0\n");
-    EXPECT("db2", false, "bind_address", "is the primary, its server does not listen at 2001:db8::10");
+    EXPECT("db2", true, "bind_address", "is the primary, its server does not listen at 2001:db8::10");
     facts[DB2].server_settings = s("bind_address=0.0.0.0,2001:DB8:0::10\n");
     EXPECT("db2", false, "bind_address", "serves readers, its server does not listen at 2001:db8::20");
     facts[DB2].server_settings = s("bind_address=0.0.0.0,::\n");
@@ -245,9 +246,116 @@ static void test_partial_cut(void)
     facts[DB2].peers = peers;
     facts[DB2].n_peers = 1;
     EXPECT("db2", false, "connection", "no connection to arb: connection timed out");
+    nodes[DB1].voter = nodes[DB2].voter = nodes[ARB].voter = true;
+    EXPECT("db2", true, "connection", "no connection to arb");
     nodes[ARB].reply = NULL; /* nobody hears it: said once */
     nodes[ARB].trouble = "connection timed out";
     EXPECT("arb", true, "agent", "connection timed out");
+}
+
+static struct text lists[COUNT];
+
+static void list_need(unsigned node, const struct need *need)
+{
+    needs_add(&lists[node], need);
+    facts[node].needs = lists[node].data;
+}
+
+static void forget_needs(void)
+{
+    for (unsigned i = 0; i < COUNT; i++)
+        text_free(&lists[i]);
+    make_healthy();
+}
+
+static void test_needs_of_the_primary(void)
+{
+    forget_needs();
+    list_need(DB1, NEED("slot", .name = "feed", .wanted = true));
+    list_need(DB1, NEED("slot", .name = "spare"));
+    expect_nothing(); /* an older replica lists nothing */
+    list_need(DB2, NEED("slot", .trouble = "it has\tno\ncopy", .remedy = "make one"));
+    EXPECT("db2", true, "slot feed", "it has?no?copy");
+    input.switchover = true;
+    EXPECT("db2", false, "slot feed", "make one");
+    input.switchover = false;
+    list_need(DB2, NEED("slot", .name = "feed"));
+    list_need(DB2, NEED("slot", .name = "spare", .trouble = "nobody wants it"));
+    expect_nothing();
+    forget_needs();
+}
+
+static void test_needs_that_a_server_knows(void)
+{
+    const struct need library = {
+        .kind = "library", .name = "gis", .trouble = "no such file", .wanted = true, .bars_switchover = true};
+
+    forget_needs();
+    list_need(DB2, &library);
+    list_need(DB2, &library); /* in another database */
+    input.switchover = true;
+    EXPECT("db2", true, "library gis", "no such file");
+    input.primary = "db2";
+    vips[DB1].held = false, vips[DB2].held = true;
+    EXPECT("db2", false, "library gis", "no such file");
+    input.switchover = false;
+    list_need(DB1, &library);
+    EXPECT("db2", true, "library gis", "no such file");
+    forget_needs();
+}
+
+static void test_a_list_that_is_full(void)
+{
+    forget_needs();
+    list_need(DB1, NEED("account", .name = "last", .wanted = true));
+    for (unsigned i = 0; i < NEEDS_BYTES_MAX; i++)
+        list_need(DB2, NEED("account", .name = "earlier"));
+    list_need(DB2, NEED("account", .name = "last"));
+    list_need(DB2, NEED("account", .trouble = "it is missing"));
+    CU_ASSERT(lists[DB2].size < NEEDS_BYTES_MAX + 100);
+    expect_nothing();
+    forget_needs();
+}
+
+static void test_a_guard_that_only_the_primary_has(void)
+{
+    forget_needs();
+    finding_add(&found, FOUND(FINDING_GUARD_MISSING, .node = "db2"), "load it", "it is not loaded");
+    EXPECT("db2", false, "shared_preload_libraries", "not loaded");
+    list_need(DB1, NEED(NEED_GUARD, .name = NEED_GUARD_NAME));
+    finding_add(&found, FOUND(FINDING_GUARD_MISSING, .node = "db2"), "load it", "it is not loaded");
+    EXPECT("db2", true, "shared_preload_libraries", "not loaded");
+    forget_needs();
+}
+
+static void test_rules_that_would_refuse_clients(void)
+{
+#define HBA(rules) s("file:pg_hba.conf=\"" rules "\"")
+#define APP "host all app 10.0.0.0/8 md5\\x0a"
+#define LOCAL "local all app peer\\x0ahost all app 127.0.0.1/32 md5\\x0a"
+#define REJECT "host all all all reject\\x0a"
+    make_healthy();
+    facts[DB1].access_rules = HBA(LOCAL APP);
+    facts[DB2].access_rules = HBA(APP);
+    EXPECT("db2", false, "pg_hba.conf", "local all app peer");
+    facts[DB2].access_rules = HBA("");
+    EXPECT("db2", true, "pg_hba.conf", "10.0.0.0/8");
+    facts[DB2].access_rules = HBA(LOCAL APP "host all report all md5\\x0a");
+    EXPECT("db2", false, "pg_hba.conf", "report");
+    facts[DB2].access_rules = HBA(REJECT LOCAL APP);
+    EXPECT("db2", true, "pg_hba.conf", "reject");
+    facts[DB1].access_rules = HBA(LOCAL APP REJECT);
+    EXPECT("db2", true, "pg_hba.conf", "order");
+    input.switchover = true;
+    EXPECT("db2", false, "pg_hba.conf", "order");
+    input.switchover = false;
+    facts[DB1].access_rules = HBA("hostssl all all all cert map=people\\x0a\" file:pg_ident.conf=\"jobs root "
+                                  "app\\x0apeople ann app\\x0a");
+    facts[DB2].access_rules =
+        HBA("hostssl all all all cert map=people\\x0a\" file:pg_ident.conf=\"people ann app\\x0a");
+    EXPECT("db2", false, "pg_ident.conf", "jobs root");
+    facts[DB2].access_rules = HBA("hostssl all all all cert map=people\\x0a\" file:pg_ident.conf=\"");
+    EXPECT("db2", true, "pg_ident.conf", "people ann");
 }
 
 static void test_server_ids(void)
@@ -541,6 +649,11 @@ int main(void)
     CU_ADD_TEST(suite, test_keys);
     CU_ADD_TEST(suite, test_remedies_in_a_pod);
     CU_ADD_TEST(suite, test_partial_cut);
+    CU_ADD_TEST(suite, test_needs_of_the_primary);
+    CU_ADD_TEST(suite, test_needs_that_a_server_knows);
+    CU_ADD_TEST(suite, test_a_list_that_is_full);
+    CU_ADD_TEST(suite, test_a_guard_that_only_the_primary_has);
+    CU_ADD_TEST(suite, test_rules_that_would_refuse_clients);
     CU_ADD_TEST(suite, test_server_ids);
     CU_ADD_TEST(suite, test_servers);
     CU_ADD_TEST(suite, test_postgresql_versions);

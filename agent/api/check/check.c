@@ -11,6 +11,7 @@
 #include "agent/api/check/regular.h"
 #include "agent/api/check/server_places.h"
 #include "agent/api/compare/compare.h"
+#include "agent/api/tries/takeover.h"
 #include "agent/cluster/vip.h"
 #include "common/base/clock.h"
 #include "common/base/message.h"
@@ -215,7 +216,8 @@ static void compare_gathered_facts(const struct gathering *gathering, struct fin
                                   .port = settings->database.port,
                                   .cluster = settings->group.cluster,
                                   .key_file = settings->group.key_file,
-                                  .unmanaged = agent->state.galera.unmanaged > 0};
+                                  .unmanaged = agent->state.galera.unmanaged > 0,
+                                  .switchover = gathering->purpose == PURPOSE_SWITCHOVER};
 
     agent_gather(agent);
     if (group_removed(agent->group)[0]) { /* the others refuse it, and are not at fault */
@@ -247,6 +249,9 @@ static void compare_gathered_facts(const struct gathering *gathering, struct fin
                                          .two_keys = has_two_keys(agent, part->name),
                                          .asked_us = part->asked_us,
                                          .answered_us = part->answered_us};
+        if (input.primary_open && !part->self && strcmp(part->name, input.primary) == 0 && part->reply &&
+            part->reply->facts && part->reply->facts->needs[0])
+            server_check_keep_needs(&gathering->checks->server, part->reply->facts->needs);
         struct group_member member;
         if (agent_member_named(agent, part->name, &member)) {
             nodes[i].only_calls = member.calls && !member.connected;
@@ -345,6 +350,8 @@ static void finish_round(struct gathering *gathering)
     take_findings(gathering, &findings);
     compare_gathered_facts(gathering, &findings);
     regular_take(&gathering->checks->regular, &findings, false);
+    if (gathering->checks->regular.lasting.seen.count > gathering->checks->regular.lasting.shown_count)
+        server_check_hurry(&gathering->checks->server);
     findings_free(&findings);
 }
 
@@ -550,6 +557,7 @@ void checks_step(struct checks *checks)
     for (unsigned i = 0; i < CHECKS_MAX; i++)
         step_gathering(&checks->list[i]);
     server_check_step(&checks->server);
+    takeover_try_step(checks->agent->takeover);
     step_gathering(&checks->round);
     if (checks->round.purpose == PURPOSE_NONE && regular_begin_round(&checks->regular)) {
         checks->round = (struct gathering){.purpose = PURPOSE_REGULAR, .checks = checks};
@@ -571,6 +579,10 @@ struct checks *checks_new(struct agent *agent, struct forwards *forwards, check_
                               .regular.agent = agent,
                               .server.agent = agent};
     TAILQ_INIT(&checks->observers);
+    if (!(agent->takeover = takeover_try_new(&checks->server))) {
+        free(checks);
+        return NULL;
+    }
     return checks;
 }
 
@@ -592,6 +604,8 @@ void checks_free(struct checks *checks)
     if (checks->round.purpose != PURPOSE_NONE)
         free_gathering(&checks->round);
     regular_free(&checks->regular);
+    takeover_try_free(checks->agent->takeover);
+    checks->agent->takeover = NULL;
     server_check_free(&checks->server);
     free(checks);
 }

@@ -40,7 +40,7 @@ struct local_check {
     uint64_t server_id;
     char limits[256];
     char server_settings[CATALOGUE_REPORT_BYTES];
-    struct text access_rules, services;
+    struct text access_rules, needs, services;
     struct reach *reach; /* NULL: not tried, or over */
     bool reached;
     char unreachable[128];
@@ -171,8 +171,8 @@ static void take_result(struct local_check *check, const Mha__DbReply *reply, co
         check->server_id = reply->server_id;
         snprintf(check->limits, sizeof check->limits, "%s", reply->limits);
         snprintf(check->server_settings, sizeof check->server_settings, "%s", reply->settings);
-        if (!check->regular)
-            text_add(&check->access_rules, "%s", reply->access_rules);
+        text_add(&check->access_rules, "%s", reply->access_rules);
+        text_add(&check->needs, "%s", reply->needs);
     } else if (check->agent->step.input.db && check->agent->step.input.db->state == MHA__DB_STATE__DB_DOWN) {
         report_down(check);
     } else {
@@ -189,6 +189,8 @@ static void on_checked(void *context, enum error_code code, const char *why, con
     take_result(check, code == ERR_OK ? reply : NULL, why);
     if (!check->switchover)
         server_check_keep(check->kept, code, why, reply);
+    else /* a series of these keeps the regular one waiting */
+        check->kept->ended_us = clock_now_us();
     agent_wake(check->agent);
 }
 
@@ -245,6 +247,8 @@ static void ask_worker(struct local_check *check)
         return;
     body.switchover = check->switchover;
     body.copies = agent_settings_copies(agent->settings);
+    if (check->kept->former_needs && !check->switchover)
+        body.former_needs = check->kept->former_needs;
     name_source(check, &body);
     request.body_case = MHA__DB_REQUEST__BODY_CHECK;
     request.check = &body;
@@ -404,6 +408,8 @@ static void answer_check(struct local_check *check)
     facts.server_settings = check->server_settings;
     if (check->access_rules.data)
         facts.access_rules = check->access_rules.data;
+    if (check->needs.data)
+        facts.needs = check->needs.data;
     if (check->services.data)
         facts.services = check->services.data;
     if (agent->step.input.db && agent->step.input.db->version[0]) {
@@ -429,6 +435,14 @@ static void answer_check(struct local_check *check)
     text_free(&settings);
 }
 
+static void free_results(struct local_check *check)
+{
+    findings_free(&check->findings);
+    text_free(&check->access_rules);
+    text_free(&check->needs);
+    text_free(&check->services);
+}
+
 void local_check_kept(struct server_check *kept, local_check_done done, void *context)
 {
     struct local_check check = {
@@ -441,8 +455,9 @@ void local_check_kept(struct server_check *kept, local_check_done done, void *co
     judge_gtid_reset(&check);
     judge_rebuild(&check);
     address_check_bgp(check.agent, &check.findings);
+    report_services(&check.services);
     answer_check(&check);
-    findings_free(&check.findings);
+    free_results(&check);
 }
 
 struct local_check *local_check_start(struct server_check *kept, bool switchover, uint64_t target,
@@ -507,8 +522,6 @@ void local_check_free(struct local_check *check)
         return;
     reach_free(check->reach);
     address_check_end(&check->addresses);
-    findings_free(&check->findings);
-    text_free(&check->access_rules);
-    text_free(&check->services);
+    free_results(check);
     free(check);
 }

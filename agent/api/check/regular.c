@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "agent/api/tries/takeover.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
@@ -83,6 +84,7 @@ void regular_take(struct regular *regular, const struct findings *found, bool by
         lasting_take(&regular->lasting, &counted, clock_now_us());
     findings_free(&counted);
     agent->findings = (struct verdict_findings){regular->lasting.shown_count, regular->lasting.shown};
+    takeover_try_blame(&agent->tries, &agent->findings);
     log_change(regular, shown_before);
 }
 

@@ -39,6 +39,7 @@ void server_check_keep(struct server_check *check, enum error_code code, const c
     uint64_t now_us = clock_now_us(), pause_us = SERVER_CHECK_US;
 
     server_check_forget(check);
+    check->ended_us = now_us;
     if (code != ERR_OK || !reply)
         snprintf(check->error, sizeof check->error, "%s", why);
     else if (!(check->reply = message_copy(&reply->base)))
@@ -76,6 +77,18 @@ void server_check_yield(struct server_check *check)
     check->asked = false;
 }
 
+void server_check_hurry(struct server_check *check)
+{
+    if (check->due_us > clock_now_us() + SETTLE_US && check->due_us > check->ended_us + AGAIN_US)
+        check->due_us = check->ended_us + AGAIN_US;
+}
+
+void server_check_keep_needs(struct server_check *check, const char *needs)
+{
+    free(check->former_needs);
+    check->former_needs = strdup(needs);
+}
+
 /* The primary, if it is another node and serves: a login there says nothing while it does not. */
 static const Mha__NodeReport *source_of(const struct agent *agent)
 {
@@ -100,6 +113,8 @@ static void ask_worker(struct server_check *check, uint64_t now_us)
 
     body.regular = true;
     body.copies = agent_settings_copies(agent->settings);
+    if (check->former_needs && !source)
+        body.former_needs = check->former_needs;
     if (source) {
         body.source_host = source->database_host;
         body.source_port = source->database_port;
@@ -123,6 +138,10 @@ static void follow_role(struct server_check *check, const Mha__DbObservation *db
 
     if (memcmp(&role, &check->role, sizeof role) == 0)
         return;
+    if (role.incarnation != check->role.incarnation) { /* its data may be a backup's now */
+        free(check->former_needs);
+        check->former_needs = NULL;
+    }
     check->role = role;
     check->asked = false;
     if (check->fatal_since_us && now_us < check->fatal_since_us + LASTING_US) {
@@ -143,6 +162,8 @@ void server_check_free(struct server_check *check)
 {
     server_check_forget(check);
     drop_configuration(check);
+    free(check->former_needs);
+    check->former_needs = NULL;
 }
 
 static void on_configuration(void *context, enum error_code code, const char *why, const Mha__DbReply *reply)

@@ -20,10 +20,13 @@ struct server_check {
 
     bool asked; /* and the answer is still wanted */
     uint64_t due_us;
+    uint64_t ended_us;       /* the last check of any kind, whatever its result; 0: none has */
     uint64_t fatal_since_us; /* every result since then was fatal; 0: the last was not */
     struct server_role {
         uint64_t incarnation, epoch, source_epoch, open, primary_serves;
     } role;
+    /* The needs of the last other primary that this start of the server has followed; NULL: none. */
+    char *former_needs;
 
     /* The server's configuration, read for a joining host. */
     struct {
@@ -38,6 +41,11 @@ struct server_check {
 void server_check_step(struct server_check *check);
 /* An operator's check has been sent to the dbworker, which gives up the regular one for it. */
 void server_check_yield(struct server_check *check);
+/* A fault has turned up, on whichever member. If it comes from comparing an old result of this one with a new
+ * one of another, it must be gone before it would be shown. */
+void server_check_hurry(struct server_check *check);
+/* What another node, the primary, has listed (db/needs.h). */
+void server_check_keep_needs(struct server_check *check, const char *needs);
 /* The result of a whole check, as a dbworker_reply gets it. The other members are notified of the change. */
 void server_check_keep(struct server_check *check, enum error_code code, const char *why,
                        const Mha__DbReply *reply);

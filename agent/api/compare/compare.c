@@ -394,6 +394,7 @@ static void check_disks(const struct compare_input *input, struct findings *out)
 
 void compare_alike(const struct compare_input *input, struct findings *out)
 {
+    compare_needs(input, out);
     compare_catalogue(input, out);
     compare_hosts(input, out);
 }

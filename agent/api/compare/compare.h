@@ -36,6 +36,7 @@ struct compare_input {
     unsigned port;                   /* of the primary's database */
     const char *cluster, *key_file;  /* for remedies */
     bool unmanaged;                  /* a Galera node has no agent yet */
+    bool switchover;                 /* the nodes are its two ends, and only what is to refuse it is fatal */
 };
 
 /* Wall clocks that are further apart are reported: a second, beyond what the messages' transit time
@@ -45,8 +46,9 @@ struct compare_input {
 /* With less room on its disk a member is near the end of what it can store. */
 #define COMPARE_DISK_FREE_MB 64
 
+/* `out` has the nodes' own findings, of which some may become fatal. */
 void compare_nodes(const struct compare_input *input, struct findings *out);
-/* The part of that which applications would notice after a switchover; only warnings. */
+/* The part of that which applications would notice after a switchover. */
 void compare_alike(const struct compare_input *input, struct findings *out);
 
 /* For a host that cannot follow `mhactl vip set`. */

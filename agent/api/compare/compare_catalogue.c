@@ -74,19 +74,23 @@ static const char *value_or_empty(const char *value)
     return value[0] ? value : "empty";
 }
 
-static void compare_equal(const struct compare_node *node, const struct compare_node *reference,
-                          const struct server_setting *mine, const struct catalogue_group *group,
-                          struct findings *out)
+static void compare_equal(const struct compare_input *input, const struct compare_node *node,
+                          const struct compare_node *reference, const struct server_setting *mine,
+                          const struct catalogue_group *group, struct findings *out)
 {
     const Mha__CheckFacts *facts = facts_of(node), *theirs = facts_of(reference);
     char remedy[REMEDY_BYTES];
     struct server_setting wanted;
+    bool fatal;
 
     if (strcmp(facts->server_kind, theirs->server_kind) != 0 ||
         !find_setting(theirs->server_settings, mine->name, &wanted) || strcmp(mine->value, wanted.value) == 0)
         return;
     word_remedy(db_profile_find(facts->server_kind)->catalogue, &wanted, remedy);
-    finding_add(out, FOUND(FINDING_SETTINGS_DIFFER, .node = node->name, .subject = mine->name),
+    fatal = (group->classes & CATALOGUE_VITAL) && !input->switchover && strcmp(wanted.value, "off") != 0 &&
+            strcmp(reference->name, input->primary) == 0;
+    finding_add(out,
+                FOUND(FINDING_SETTINGS_DIFFER, .node = node->name, .subject = mine->name, .fatal = fatal),
                 group->remedy ? group->remedy : remedy, "it is %s, and %s on %s: %s",
                 value_or_empty(mine->value), value_or_empty(wanted.value), reference->name, group->why);
 }
@@ -134,12 +138,14 @@ static void check_listens(const struct compare_node *node, enum catalogue_server
 
     if (!vip && input->vips)
         vip = first_unheard(mine->value, server, &input->vips->additional);
+    /* The tries of writing and of reading tell of the addresses that it serves now. */
+    const bool fatal = vip && !input->switchover && strcmp(node->name, input->primary) != 0;
     if (!vip && input->vips && (vip = first_unheard(mine->value, server, &input->vips->readers)))
         role = "serves readers";
     /* MariaDB shows its default, all addresses, as no value. */
     if (!vip || (!postgresql && !mine->value[0]))
         return;
-    finding_add(out, FOUND(FINDING_SETTING, .node = node->name, .subject = mine->name),
+    finding_add(out, FOUND(FINDING_SETTING, .node = node->name, .subject = mine->name, .fatal = fatal),
                 postgresql ? "ALTER SYSTEM SET listen_addresses = '*';   (and a restart)"
                            : "[mysqld] bind_address = *   (and a restart)",
                 "it is %s: while this node %s, its server does not listen at %s", value_or_empty(mine->value),
@@ -169,7 +175,7 @@ void compare_catalogue(const struct compare_input *input, struct findings *out)
             if (group->classes & CATALOGUE_LISTENS)
                 check_listens(node, server, &mine, input, out);
             else if (group->classes & CATALOGUE_EQUAL)
-                compare_equal(node, reference, &mine, group, out);
+                compare_equal(input, node, reference, &mine, group, out);
         }
     }
 }

@@ -127,7 +127,17 @@ static void compare_presence(const struct compare_input *input, struct findings 
     }
 }
 
-/* Two that hear the one who was asked, but not each other: a partial cut. */
+static unsigned count_voters(const struct compare_input *input)
+{
+    unsigned voters = 0;
+
+    for (unsigned i = 0; i < input->count; i++)
+        voters += input->nodes[i].voter;
+    return voters;
+}
+
+/* Two that hear the one who was asked, but not each other: a partial cut. Two of three voters could not replace
+ * the third. */
 static void compare_connections(const struct compare_input *input, struct findings *out)
 {
     for (unsigned i = 0; i < input->count; i++) {
@@ -135,7 +145,9 @@ static void compare_connections(const struct compare_input *input, struct findin
         for (size_t k = 0; facts && k < facts->n_peers; k++) {
             const struct compare_node *other = node_named(input, facts->peers[k]->name);
             if (other && other->reply) /* who answers nobody was named already */
-                finding_add(out, FOUND(FINDING_MEMBERS_APART, .node = input->nodes[i].name),
+                finding_add(out,
+                            FOUND(FINDING_MEMBERS_APART, .node = input->nodes[i].name,
+                                  .fatal = other->voter && input->nodes[i].voter && count_voters(input) == 3),
                             "check the firewalls and routes between the two hosts",
                             "it has no connection to %s: %s", other->name, facts->peers[k]->trouble);
         }
@@ -167,14 +179,11 @@ static void check_rotation(const struct compare_input *input, struct findings *o
 
 static void check_voters(const struct compare_input *input, struct findings *out)
 {
-    unsigned voters = 0;
     bool arbiter = false;
 
-    for (unsigned i = 0; i < input->count; i++) {
-        voters += input->nodes[i].voter;
+    for (unsigned i = 0; i < input->count; i++)
         arbiter |= input->nodes[i].voter && input->nodes[i].arbiter;
-    }
-    if (voters == 2)
+    if (count_voters(input) == 2)
         finding_add(out, FOUND(FINDING_TWO_VOTERS),
                     input->count > 2 ? "mhactl member list   (it shows what the third is waiting for)"
                     : arbiter || input->unmanaged ? "mhactl invite"

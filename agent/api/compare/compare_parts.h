@@ -26,6 +26,7 @@ static inline const struct compare_node *node_named(const struct compare_input *
 
 void compare_members(const struct compare_input *input, struct findings *out);
 void compare_hosts(const struct compare_input *input, struct findings *out);
+void compare_needs(const struct compare_input *input, struct findings *out);
 void compare_vip(const struct compare_input *input, struct findings *out);
 
 #endif

@@ -1,13 +1,12 @@
 #include "agent/api/tries/report.h"
 
+#include "agent/api/tries/takeover.h"
+
 void tries_report(struct agent *agent, struct tries *out)
 {
-    (void)agent;
-    (void)out;
-
     /* write, read */
 
-    /* takeover */
+    takeover_try_report(agent->takeover, out);
 
     /* verify */
 

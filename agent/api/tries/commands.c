@@ -1,0 +1,138 @@
+#include "agent/api/tries/commands.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/text.h"
+
+#define FOR_A_SHELL "&|$`'\"\\(){}<>*?[#~\n"
+
+static const struct {
+    const char *verb, *options[2];
+    const char *allowed; /* is in the answer then */
+} asks[] = {
+    [ASK_START] = {"start", {"--job-mode=triggering"}, "only valid for stop"},
+    [ASK_LOADED] = {"show", {"--property=LoadState"}, "LoadState=loaded"},
+    [ASK_STOP] = {"stop", {"--job-mode=isolate"}, "only valid for start"},
+    /* A running server's unit has no control process. If it has, the signal does nothing to it. */
+    [ASK_KILL] = {"kill", {"--kill-who=control", "--signal=CONT"}, "No control process"},
+};
+
+struct listing {
+    struct command_question *items;
+    unsigned count;
+    enum command_ask ask; /* those that are listed in this pass */
+};
+
+static void add_question(struct listing *list, const struct command_question *question)
+{
+    for (unsigned i = 0; i < list->count; i++)
+        if (list->items[i].ask == question->ask && strcmp(list->items[i].unit, question->unit) == 0 &&
+            strcmp(list->items[i].program, question->program) == 0)
+            return;
+    if (list->count < COMMAND_QUESTIONS_MAX)
+        list->items[list->count++] = *question;
+}
+
+static bool is_start_asked(const struct listing *list, const char *program)
+{
+    for (unsigned i = 0; i < list->count; i++)
+        if (list->items[i].ask == ASK_START && strcmp(list->items[i].program, program) == 0)
+            return true;
+    return false;
+}
+
+static void list_command(struct listing *list, const char *key, char *command)
+{
+    const char *program = strtok_r(command, " \t", &command), *word, *last = "";
+    const char *verb = asks[list->ask == ASK_LOADED ? ASK_START : list->ask].verb;
+    struct command_question question = {.ask = list->ask, .key = key};
+    bool has_verb = false;
+
+    if (!program)
+        return;
+    snprintf(question.program, sizeof question.program, "%s", program);
+    if (list->ask == ASK_PROGRAM) {
+        if (program[0] == '/')
+            add_question(list, &question);
+        return;
+    }
+    if (strcmp(strrchr(program, '/') ? strrchr(program, '/') + 1 : program, "systemctl") != 0)
+        return;
+    while ((word = strtok_r(NULL, " \t", &command))) {
+        /* Another host's, or a container's. */
+        if (text_after(word, "-H") || text_after(word, "-M") || text_after(word, "--host") ||
+            text_after(word, "--machine"))
+            return;
+        question.of_user |= strcmp(word, "--user") == 0;
+        if (strcmp(word, verb) == 0)
+            has_verb = true;
+        else if (word[0] != '-' && has_verb && strcmp(last, "-s") != 0 && strcmp(last, "--signal") != 0)
+            snprintf(question.unit, sizeof question.unit, "%s%s", word, strchr(word, '.') ? "" : ".service");
+        last = word;
+    }
+    if (question.unit[0] && (list->ask == ASK_START || is_start_asked(list, program)))
+        add_question(list, &question);
+}
+
+unsigned commands_list_questions(const struct db_settings *settings,
+                                 struct command_question out[COMMAND_QUESTIONS_MAX])
+{
+    const struct {
+        const char *key, *line;
+    } lines[] = {{"start", settings->start},
+                 {"start_to_follow", settings->start_to_follow},
+                 {"promote", settings->promote},
+                 {"stop", settings->stop},
+                 {"kill", settings->kill}};
+    struct listing list = {.items = out};
+
+    for (list.ask = ASK_PROGRAM; list.ask <= ASK_KILL; list.ask++)
+        for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+            char line[DB_COMMAND_BYTES], *rest = line;
+
+            snprintf(line, sizeof line, "%s", strpbrk(lines[i].line, FOR_A_SHELL) ? "" : lines[i].line);
+            while (rest)
+                list_command(&list, lines[i].key, strsep(&rest, ";"));
+        }
+    return list.count;
+}
+
+void commands_word_question(const struct command_question *question, const char *argv[COMMAND_ARGUMENTS_MAX])
+{
+    const char *const words[] = {question->program,
+                                 question->of_user ? "--user" : NULL,
+                                 "--no-ask-password",
+                                 asks[question->ask].options[0],
+                                 asks[question->ask].options[1],
+                                 asks[question->ask].verb,
+                                 question->unit};
+    unsigned count = 0;
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        if (words[i])
+            argv[count++] = words[i];
+    argv[count] = NULL;
+}
+
+enum command_answer commands_judge_answer(const struct command_question *question, int status,
+                                          const char *said, char remedy[REMEDY_BYTES])
+{
+    remedy[0] = '\0';
+    if (strstr(said, asks[question->ask].allowed) || (question->ask == ASK_KILL && status == 0))
+        return ANSWER_ALLOWED;
+    if ((status == 0 && question->ask != ASK_LOADED) || strstr(said, "Job mode triggering invalid"))
+        return ANSWER_NOT_UNDERSTOOD;
+    if (strstr(said, "LoadState=masked"))
+        snprintf(remedy, REMEDY_BYTES, "systemctl unmask %s", question->unit);
+    else if (strcasestr(said, "authentication") || strstr(said, "Access denied"))
+        snprintf(
+            remedy, REMEDY_BYTES,
+            "echo 'polkit.addRule(function(a, s) { if (a.id == \"org.freedesktop.systemd1.manage-units\" && "
+            "s.user == \"mha4rdb\" && a.lookup(\"unit\") == \"%.70s\" && "
+            "/^(start|stop|kill)$/.test(a.lookup(\"verb\"))) return polkit.Result.YES; });' "
+            ">>/etc/polkit-1/rules.d/49-mha4rdb.rules   (if polkit is running, and the package's rule has "
+            "no effect)",
+            question->unit);
+    return ANSWER_REFUSED;
+}
