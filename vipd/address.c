@@ -65,7 +65,8 @@ void address_set_link(struct address *address, uint64_t now_us, const struct net
     problem = announce_bind(&address->announce, link->index, link->ethernet ? link->mac : NULL);
     if (problem)
         log_error("%s cannot be announced on %s: %s", address->settings->text, link->name, strerror(problem));
-    if (is_v6(address) && link->up && !address->lease.link_up && address->lease.held)
+    if ((is_v6(address) || address->settings->prefix_length < 32) && link->up && !address->lease.link_up &&
+        address->lease.held)
         lease_set_held(&address->lease, now_us, true); /* refreshed, with the route that it could not have */
     lease_set_link(&address->lease, now_us, true, link->up);
 }

@@ -275,22 +275,28 @@ static void begin_address(struct netlink *netlink, int type, int index, const st
 }
 
 /* For a route that is there the kernel takes the new lifetime, and says EEXIST. An interface that is down
- * takes none. It is not removed with the address: the clients are still to be told. */
+ * takes none. IPv6's is not removed with the address: the clients are still to be told. IPv4's has no lifetime, and
+ * goes with its source address. */
 static void put_route(struct netlink *netlink, int index, const struct ip_address *address,
                       unsigned prefix_length, uint32_t lifetime_s, unsigned number)
 {
+    const bool v6 = address->family == AF_INET6;
     const struct ip_address network = ip_address_network(address, prefix_length);
-    struct rtmsg fixed = {.rtm_family = AF_INET6,
+    struct rtmsg fixed = {.rtm_family = (uint8_t)address->family,
                           .rtm_dst_len = (uint8_t)prefix_length,
                           .rtm_table = RT_TABLE_MAIN,
                           .rtm_protocol = RTPROT_KERNEL,
+                          .rtm_scope = v6 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
                           .rtm_type = RTN_UNICAST};
 
     begin_message(netlink, RTM_NEWROUTE, NLM_F_ACK | NLM_F_CREATE, &fixed, sizeof fixed);
-    nla_put(netlink->message, RTA_DST, sizeof network.bytes, network.bytes);
+    nla_put(netlink->message, RTA_DST, (int)ip_address_size(&network), network.bytes);
     nla_put_u32(netlink->message, RTA_OIF, (uint32_t)index);
     nla_put_u32(netlink->message, RTA_PRIORITY, ROUTE_METRIC + number);
-    nla_put_u32(netlink->message, RTA_EXPIRES, lifetime_s + ROUTE_LONGER_S);
+    if (v6)
+        nla_put_u32(netlink->message, RTA_EXPIRES, lifetime_s + ROUTE_LONGER_S);
+    else
+        nla_put(netlink->message, RTA_PREFSRC, (int)ip_address_size(address), address->bytes);
     ask_kernel(netlink, NULL);
 }
 
@@ -301,13 +307,13 @@ int netlink_put(struct netlink *netlink, int index, const struct ip_address *add
     const struct ifa_cacheinfo lifetime = {.ifa_valid = lifetime_s, .ifa_prefered = v6 ? 0 : lifetime_s};
     int problem;
 
-    begin_address(netlink, RTM_NEWADDR, index, address, prefix_length);
+    begin_address(netlink, RTM_NEWADDR, index, address, v6 || index == LOOPBACK ? prefix_length : 32);
     nla_put(netlink->message, IFA_CACHEINFO, sizeof lifetime, &lifetime);
     nla_put_u8(netlink->message, ADDRESS_PROTOCOL, NETLINK_PROTOCOL_MARK);
     if (v6)
         nla_put_u32(netlink->message, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
     problem = ask_kernel(netlink, NULL);
-    if (problem == 0 && v6 && prefix_length < 128 && index != LOOPBACK)
+    if (problem == 0 && prefix_length < 8 * ip_address_size(address) && index != LOOPBACK)
         put_route(netlink, index, address, prefix_length, lifetime_s, number);
     return problem;
 }

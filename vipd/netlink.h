@@ -9,6 +9,10 @@
  * lifetime of a minute or less tells them from the host's own). They are removed by address alone: the same
  * address under another prefix length or without the mark goes, too.
  *
+ * An IPv4 address is a subnet for itself (/32), with a route to the configured one behind the host's. Otherwise it
+ * could become the first address of that subnet: the host's connections would come from it, and its removal could take
+ * the host's own address along.
+ *
  * An IPv6 address skips the kernel's duplicate detection, which takes a second, and is deprecated from the
  * start, so that the host's own connections do not come from it (RFC 6724 5, rule 3). It is usable once the
  * kernel has told of it, a moment after the call. Its subnet's route is one of its own, behind the host's:

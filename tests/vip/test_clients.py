@@ -229,7 +229,7 @@ def test_clients_of_a_dead_host_are_told_by_the_next_one(net, vipd, serve, clien
     serve("0.0.0.0")
     waiting = [connect(net) for _ in range(200)]
     vipd.stop(9)
-    net.ip("address", "del", f"{VIP}/24", "dev", LINK)
+    net.ip("address", "del", f"{VIP}/32", "dev", LINK)
     run("ip", "netns", "exec", net.left, "ss", "-K", "src", VIP)  # as on another host: nobody here knows of them
     waiting[0].settimeout(0.5)
     assert not is_reset(waiting[0])

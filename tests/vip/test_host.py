@@ -5,7 +5,7 @@ import socket
 import struct
 import time
 
-from conftest import LINK, VIP, AddressWatch, ArpWatch, inside, now_us, stalls
+from conftest import HOST_LEFT, HOST_RIGHT, LINK, VIP, AddressWatch, ArpWatch, inside, now_us, stalls
 
 STRANGER = bytes.fromhex("02005e000001")
 
@@ -32,7 +32,7 @@ def test_address_taken_away_is_put_back(net, vipd):
     time.sleep(0.1)
     watch, wire = AddressWatch(net), ArpWatch(net)
     wire.collect(0.4)  # the first burst passes
-    net.ip("address", "del", f"{VIP}/24", "dev", LINK)
+    net.ip("address", "del", f"{VIP}/32", "dev", LINK)
     went, came = watch.went(), watch.came()
     late = stalls.since_us(went)
     assert came - went < 20000 + late
@@ -44,7 +44,7 @@ def test_address_taken_away_again_and_again_is_put_back_at_a_bounded_rate(net, v
     agent = hold(vipd)
     watch = AddressWatch(net)
     for _ in range(5):
-        net.ip("address", "del", f"{VIP}/24", "dev", LINK)
+        net.ip("address", "del", f"{VIP}/32", "dev", LINK)
         assert watch.came()
     assert agent.query().held
 
@@ -53,7 +53,7 @@ def test_whole_lifetime_is_restored_after_an_outside_change(net, vipd):
     vipd.start()
     hold(vipd)
     watch = AddressWatch(net)
-    net.ip("address", "replace", f"{VIP}/24", "dev", LINK)  # now without an end
+    net.ip("address", "replace", f"{VIP}/32", "dev", LINK)  # now without an end
     assert watch.came() and watch.came()
     valid, = struct.unpack_from("=I", watch.attributes[6], 4)
     assert valid <= 20
@@ -107,18 +107,21 @@ def test_other_addresses_are_never_touched(net, vipd):
         net.ip("address", "del", other, "dev", LINK)
 
 
-def test_removal_of_the_first_address_of_a_subnet_is_warned_about(net, vipd):
-    with inside(net.left):
-        def sysctl(value):
-            for name in ("all", LINK):
-                with open(f"/proc/sys/net/ipv4/conf/{name}/promote_secondaries", "w") as file:
-                    file.write(value)
-        sysctl("0")
-        try:
-            vipd.start()
-            assert "promote_secondaries" in vipd.text()
-        finally:
-            sysctl("1")
+def test_the_hosts_own_address_comes_first_even_if_it_returns_second(net, vipd):
+    """As after a restart of the network."""
+    def source():
+        words = net.ip("route", "get", HOST_RIGHT, check=False).stdout.split()
+        return words[words.index("src") + 1] if "src" in words else None
+
+    vipd.start()
+    agent = hold(vipd)
+    net.ip("address", "del", f"{HOST_LEFT}/24", "dev", LINK)
+    assert agent.query().held
+    assert source() == VIP  # it has a route of its own
+    net.ip("address", "add", f"{HOST_LEFT}/24", "dev", LINK)
+    assert source() == HOST_LEFT
+    assert vipd.stop() == 0
+    assert f" {HOST_LEFT}/24" in net.addresses() and VIP not in net.ip("route", "show").stdout.split()
 
 
 def test_conflict_is_reported_and_not_fought_over(net, vipd):
@@ -252,7 +255,7 @@ def test_lost_events_are_made_up_for(net, vipd):
     vipd.start()
     agent = hold(vipd)
     vipd.send_signal(signal.SIGSTOP)
-    overrun(net, vipd, "", f"address del {VIP}/24 dev {LINK}")
+    overrun(net, vipd, "", f"address del {VIP}/32 dev {LINK}")
     watch = AddressWatch(net)
     vipd.send_signal(signal.SIGCONT)
     assert watch.came()
@@ -271,7 +274,7 @@ def test_events_from_before_a_loss_are_not_believed_after_it(net, vipd):
     vipd.send_signal(signal.SIGCONT)
     agent.query()
     watch = AddressWatch(net)
-    net.ip("address", "del", f"{VIP}/24", "dev", LINK)
+    net.ip("address", "del", f"{VIP}/32", "dev", LINK)
     assert watch.came()  # whatever was queued before is read by now
     assert "kernel events were lost" in vipd.text()
     assert agent.query().link_up

@@ -198,9 +198,8 @@ def test_the_last_word_waits_until_the_kernel_has_removed_the_address(net, vipd)
     agent = vipd.start().agent()
     agent.lease_for(1, 5000)
     agent.until(lambda state: state.held)
-    for length in range(9, 33):
-        if length != 24:
-            net.ip("address", "add", f"{VIP}/{length}", "dev", LINK)
+    for length in range(9, 32):
+        net.ip("address", "add", f"{VIP}/{length}", "dev", LINK)
     last_word(vipd, net, agent)
     assert "cannot be removed" in vipd.text(), "the first attempt did"
 

@@ -1,10 +1,8 @@
 /* The command line, and the settings against what this host has (settings.h). */
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/io.h"
 #include "common/base/program.h"
 #include "vipd/own.h"
 #include "vipd/unprivileged/settings.h"
@@ -50,34 +48,6 @@ static enum error_code check_own_addresses(const struct vipd_settings *settings,
         own->prefix_length, interface);
 }
 
-/* '\0': it cannot be read. */
-static char read_promotion(const char *interface)
-{
-    char path[64 + IFNAMSIZ], value = '\0';
-    int fd;
-
-    snprintf(path, sizeof path, "/proc/sys/net/ipv4/conf/%s/promote_secondaries", interface);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd >= 0 && read(fd, &value, 1) != 1)
-        value = '\0';
-    io_close(&fd);
-    return value;
-}
-
-/* ip-sysctl: without promote_secondaries the removal of a subnet's first address takes all others of that
- * subnet along. An interface that is not there yet will begin with the default. */
-static void warn_about_secondaries(const struct vipd_address_settings *address)
-{
-    char own = read_promotion(address->interface);
-
-    if (address->address.family == AF_INET && address->prefix_length < 32 && read_promotion("all") == '0' &&
-        (own ? own : read_promotion("default")) == '0')
-        log_warning("net.ipv4.conf.%s.promote_secondaries is 0: if %s/%u becomes the first address of its "
-                    "subnet there, removing it removes the others too; set it to 1, or give the address the "
-                    "prefix length 32",
-                    address->interface, address->text, address->prefix_length);
-}
-
 int vipd_settings_deliver(int argc, char **argv, int keeper)
 {
     struct program program = {.name = "mha4rdb-vipd", .usage = usage, .config_path = DEFAULT_CONFIG};
@@ -95,8 +65,6 @@ int vipd_settings_deliver(int argc, char **argv, int keeper)
     if (program.check_only)
         return EXIT_SUCCESS;
     log_set_level(settings.log_level);
-    for (unsigned i = 0; i < settings.address_count; i++)
-        warn_about_secondaries(&settings.addresses[i]);
     if (geteuid() != 0 && settings.run_as_named && settings.run_as_uid != geteuid())
         log_notice(
             "run_as has no effect: vipd was started as user %u, and stays that user; to choose another, "
