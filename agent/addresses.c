@@ -85,6 +85,8 @@ static const struct vip_state *gather_address(struct agent_address *address)
     state->interface = (char *)vip->interface;
     state->prefix_length = vip->prefix_length;
     state->trouble = (char *)(vip->connected ? vip->trouble : vip->reason);
+    if (!state->trouble[0] && !state->held)
+        state->trouble = address->refusal;
     return vip;
 }
 

@@ -106,6 +106,9 @@ static void handle_request(struct worker *worker, const Mha__DbRequest *request)
     case MHA__DB_REQUEST__BODY_SOURCE_ROWS:
         take_source_rows(worker, request->source_rows->open_rows);
         break;
+    case MHA__DB_REQUEST__BODY_VISIT:
+        worker_visit(worker, request->visit);
+        break;
     case MHA__DB_REQUEST__BODY_FENCE:
         worker_fence(worker, request->fence->reason, request->id);
         break;
@@ -174,7 +177,8 @@ bool worker_start(struct worker *worker)
            worker_fence_start(worker, on_lease_timer) && worker_request_start(worker) &&
            worker_observe_start(worker) && worker_housekeeping_start(worker) && worker_check_start(worker) &&
            worker_login_start(worker) && worker_disk_start(worker) && worker_commits_start(worker) &&
-           worker_upkeep_start(worker) && worker_brake_start(worker) && worker_galera_start(worker);
+           worker_visits_start(worker) && worker_upkeep_start(worker) && worker_brake_start(worker) &&
+           worker_galera_start(worker);
 }
 
 /* What follows from the events of one turn of the loop: the end, the next operation, another probe. (A fence

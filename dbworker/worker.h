@@ -91,6 +91,7 @@ struct worker {
     struct worker_login *login;
     struct worker_disk *disk;
     struct worker_commits *commits;
+    struct worker_visits *visits;
     struct worker_brake *brake;
     struct worker_trouble *trouble;
     struct worker_health *health;
@@ -168,11 +169,11 @@ const char *worker_replicas_refusal(const struct worker *worker);
 bool worker_disk_start(struct worker *worker);
 void worker_report_disk(const struct worker *worker, Mha__DbObservation *out);
 
-/* ---- worker_commits.c: how long writes wait for an acknowledgement ---- */
+/* ---- worker_commits.c: whether commits complete, and how long they wait for an acknowledgement ---- */
 
 bool worker_commits_start(struct worker *worker);
 /* After every probe. */
-void worker_see_commits(struct worker *worker, uint64_t probe_began_us);
+void worker_see_commits(struct worker *worker, uint64_t probe_began_us, bool probe_wrote);
 /* The server is open, and some were acknowledged a moment ago. */
 bool worker_commits_move(const struct worker *worker, uint64_t now_us);
 void worker_report_commits(const struct worker *worker, Mha__DbObservation *out);
@@ -289,6 +290,12 @@ void worker_refuse_fence(struct worker *worker, const char *why);
 void worker_report_lost_log(struct worker *worker, const char *lost_log);
 /* A check has shown whether its configuration would keep it from starting. */
 void worker_note_would_not_start(struct worker *worker, bool would_not_start);
+
+/* ---- worker_visit.c: new connections through the cluster's addresses ---- */
+
+bool worker_visits_start(struct worker *worker);
+/* Beside whatever else is under way, other visits too. */
+void worker_visit(struct worker *worker, const Mha__DbVisit *asked);
 
 /* ---- worker_records.c: epoch records that a dump has replaced ---- */
 

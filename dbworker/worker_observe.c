@@ -192,7 +192,7 @@ static void see_server_up(struct worker *worker)
         worker_expel(worker);
     if (worker_see_unacked_commits(worker, &before))
         worker_kill(worker, "it reports commits as done that no replica has acknowledged");
-    worker_see_commits(worker, probe->began_us);
+    worker_see_commits(worker, probe->began_us, probe->writes);
     worker_judge_health(worker);
     worker_ask_log(worker);
 }

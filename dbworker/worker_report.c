@@ -95,6 +95,7 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
     mha__db_observation__init(out);
     out->observed_us = observed_us;
     out->state = worker->state;
+    out->makes_visits = true;
     out->incarnation = worker->server.incarnation;
     out->fence_cost_us = lease_fence_cost_us(&worker->permit.lease);
     out->trouble = worker->state_text;

@@ -7,8 +7,8 @@
 #include "agent/api/check/local_check.h"
 #include "agent/api/links/backups.h"
 #include "agent/api/parts.h"
-#include "agent/api/reach.h"
 #include "agent/api/requests/table.h"
+#include "agent/api/tries/arrival.h"
 #include "common/base/clock.h"
 
 #define FORWARD_TIMEOUT_US 3000000u
@@ -18,15 +18,10 @@
 /* So many of those may wait for a feature level. */
 #define DEFERRED_MAX 8
 
-/* A connection through the virtual IP, after a change of primary: one try, and for how long it is tried
- * again. That it fails, where a firewall lets this host not in, say, is no failure of the command. */
-#define REACH_US 500000u
-#define REACH_AGAIN_US 3000000u
-
 /* A command that was asked for here, and waits: for a feature level, for the leader's word, for its outcome in
- * the replicated state, or for the virtual IP to answer. */
+ * the replicated state, or for the primary's addresses to answer. */
 struct pending {
-    enum { PENDING_NONE, PENDING_LEVEL, PENDING_ACCEPT, PENDING_OUTCOME, PENDING_REACH } stage;
+    enum { PENDING_NONE, PENDING_LEVEL, PENDING_ACCEPT, PENDING_OUTCOME, PENDING_ARRIVAL } stage;
     struct agent *agent;
     struct requester requester;
     struct outcome *outcome;
@@ -34,7 +29,7 @@ struct pending {
     uint64_t leader;     /* whose word is waited for */
     uint64_t timeout_us; /* how long it may take once the leader has agreed */
     uint64_t deadline_us;
-    struct reach *reach;
+    struct arrival *arrival;
 };
 
 struct api {
@@ -71,7 +66,7 @@ static struct pending *new_pending(struct api *api, const struct requester *requ
 
 static void release_pending(struct pending *pending)
 {
-    reach_free(pending->reach);
+    arrival_free(pending->arrival);
     outcome_free(pending->outcome);
     *pending = (struct pending){.stage = PENDING_NONE};
 }
@@ -100,44 +95,31 @@ static void on_leader_answered(void *context, const Mha__ControlReply *reply)
     }
 }
 
-static void on_reached(void *context, const char *why)
+static void await_arrival(struct pending *pending)
 {
-    struct pending *pending = context;
+    const char *why_not = arrival_step(pending->arrival);
+    char error[API_ANSWER_BYTES] = "";
 
-    reach_free(pending->reach);
-    pending->reach = NULL;
-    if (!why) /* else the next step tries again */
-        finish_pending(pending, "", pending->outcome->message);
-}
-
-/* The neighbours of this host may still send to where the address was. */
-static void try_address(struct pending *pending)
-{
-    struct agent *agent = pending->agent;
-    const struct policy_input *input = &agent->step.input;
-    unsigned port = 0;
-
-    for (unsigned i = 0; i < input->node_count; i++)
-        if (input->nodes[i].id == agent->state.primary.node && input->nodes[i].report)
-            port = input->nodes[i].report->database_port;
-    pending->reach =
-        port ? reach_start(agent->base, agent->settings->vip_address, port, REACH_US, on_reached, pending)
-             : NULL;
-    if (!pending->reach)
-        finish_pending(pending, "", pending->outcome->message);
+    if (!why_not)
+        return;
+    if (why_not[0])
+        snprintf(error, sizeof error, "%s has become the primary, but clients cannot reach it: %s",
+                 agent_node_name(pending->agent, pending->agent->state.primary.node), why_not);
+    finish_pending(pending, error, error[0] ? "" : pending->outcome->message);
 }
 
 static void take_outcome(struct pending *pending)
 {
     const struct outcome *outcome = pending->outcome;
 
-    if (outcome->error[0] || !outcome->kind->promotes || !pending->agent->vip) {
+    if (!outcome->error[0] && outcome->kind->promotes && pending->agent->vip)
+        pending->arrival = arrival_new(pending->agent);
+    if (!pending->arrival) {
         finish_pending(pending, outcome->error, outcome->message);
         return;
     }
-    pending->stage = PENDING_REACH;
-    pending->deadline_us = clock_now_us() + REACH_AGAIN_US;
-    try_address(pending);
+    pending->stage = PENDING_ARRIVAL;
+    await_arrival(pending);
 }
 
 static void step_pending(struct api *api, struct pending *pending, uint64_t now_us)
@@ -154,10 +136,8 @@ static void step_pending(struct api *api, struct pending *pending, uint64_t now_
         take_outcome(pending);
     } else if (pending->stage == PENDING_OUTCOME && now_us > pending->deadline_us) {
         finish_pending(pending, "it is still under way; see mhactl status", "");
-    } else if (pending->stage == PENDING_REACH && now_us > pending->deadline_us) {
-        finish_pending(pending, "", pending->outcome->message);
-    } else if (pending->stage == PENDING_REACH && !pending->reach) {
-        try_address(pending);
+    } else if (pending->stage == PENDING_ARRIVAL) {
+        await_arrival(pending);
     }
 }
 

@@ -2,12 +2,14 @@
 
 #include "agent/api/links/backups.h"
 #include "agent/api/links/jobs.h"
+#include "agent/api/tries/addresses.h"
 
 bool api_parts_start(struct api_parts *parts)
 {
     struct agent *agent = parts->agent;
 
     parts->forwards.agent = agent;
+    agent->address_tries = address_tries_new(agent, &parts->forwards);
     parts->checks = checks_new(agent, &parts->forwards, switchover_checked, parts);
     parts->switchover_hooks = switchover_hooks_new(agent, parts->cleared, parts->context);
     parts->donor = donor_new(agent, &parts->forwards);
@@ -18,8 +20,8 @@ bool api_parts_start(struct api_parts *parts)
         .agent = agent, .forwards = &parts->forwards, .checked = parts->cleared, .context = parts->context};
     agent->backups = backups_new(agent);
     agent->jobs = jobs_link_new(agent);
-    return parts->checks && parts->switchover_hooks && parts->donor && parts->join && parts->watch &&
-           parts->fresh && agent->backups && agent->jobs;
+    return agent->address_tries && parts->checks && parts->switchover_hooks && parts->donor && parts->join &&
+           parts->watch && parts->fresh && agent->backups && agent->jobs;
 }
 
 void api_parts_step(struct api_parts *parts)
@@ -27,6 +29,7 @@ void api_parts_step(struct api_parts *parts)
     confirmations_step(parts);
     leaving_step(&parts->leaving, parts->agent);
     forward_step(&parts->forwards);
+    address_tries_step(parts->agent->address_tries);
     checks_step(parts->checks);
     vip_set_step(&parts->vip_set);
     backups_step(parts->agent->backups);
@@ -42,6 +45,8 @@ void api_parts_stop(struct api_parts *parts)
     fresh_status_free(parts->fresh);
     vip_set_stop(&parts->vip_set);
     checks_free(parts->checks);
+    address_tries_free(agent->address_tries);
+    agent->address_tries = NULL;
     switchover_hooks_free(parts->switchover_hooks);
     donor_free(parts->donor);
     join_free(parts->join);

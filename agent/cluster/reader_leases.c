@@ -8,6 +8,16 @@
 #define TRY_AGAIN_ELECTIONS 2
 #define TAKE_BACK_ELECTIONS 20
 #define DOUBLINGS_MAX 7
+/* Only taking the address shows whether a server still turns readers away, and each move ends their sessions. So that
+ * counts as so many failures at once. A server that was full passes at first, so they are forgotten only so many E
+ * after the address could return. */
+#define TURNED_AWAY_FAILURES 5
+#define PROBATION_ELECTIONS 3600
+
+static uint64_t take_back_us(const struct reader_lease *lease, uint64_t election_us)
+{
+    return (TAKE_BACK_ELECTIONS * election_us << lease->failures) / 2;
+}
 
 static bool failed_within(const struct reader_lease *lease, uint64_t now_us, uint64_t length_us)
 {
@@ -35,6 +45,14 @@ bool readers_are_gone(const struct readers *readers, const struct reader_facts *
     return true;
 }
 
+bool readers_turned_away(const struct readers *readers, const char *address)
+{
+    for (size_t i = 0; i < readers->report.n_claims; i++)
+        if (strcmp(readers->claims[i].address, address) == 0)
+            return readers->leases[i].probation_us && readers->claims[i].failed;
+    return false;
+}
+
 /* ---- the report ---- */
 
 static void report_claim(struct readers *readers, const struct reader_fact *fact, unsigned i, uint64_t now_us)
@@ -46,7 +64,7 @@ static void report_claim(struct readers *readers, const struct reader_fact *fact
     mha__reader_claim__init(claim);
     claim->address = fact->vip->address;
     claim->able = is_able(lease, fact, now_us, election_us);
-    claim->failed = failed_within(lease, now_us, (TAKE_BACK_ELECTIONS * election_us << lease->failures) / 2);
+    claim->failed = failed_within(lease, now_us, take_back_us(lease, election_us));
     claim->leased = lease->until_us > now_us;
     /* vipd may yet read a lease from the socket of an earlier agent, whatever it has confirmed to this one. */
     if (readers->inherited_us && now_us >= readers->inherited_us && is_gone(lease, fact, now_us))
@@ -146,14 +164,52 @@ static void take_grant(struct reader_lease *lease, const Mha__ReaderGrant *grant
     lease->epoch = term;
 }
 
+static void forget_failures(struct reader_lease *lease)
+{
+    lease->failures = 0;
+    lease->turned_away_by = lease->probation_us = 0;
+}
+
+static void note_failure(struct reader_lease *lease, uint64_t now_us)
+{
+    lease->failed_us = now_us;
+    lease->failures += lease->failures <= DOUBLINGS_MAX;
+}
+
+/* Otherwise a move would only end the sessions that readers still have. */
+static bool could_fare_better(const struct policy_input *input, const char *address)
+{
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__ReaderClaim *claim = readers_claim_of(node, address);
+
+        if (!node->self && claim && claim->able && !claim->failed && !node->report->readers->obstacle[0] &&
+            policy_node_reachable(input, node))
+            return true;
+    }
+    return false;
+}
+
+static void note_turning_away(struct reader_lease *lease, const struct policy_input *input)
+{
+    uint64_t election_us = input->settings.election_us;
+
+    note_failure(lease, input->now_us);
+    if (lease->failures < TURNED_AWAY_FAILURES)
+        lease->failures = TURNED_AWAY_FAILURES;
+    lease->turned_away_by = input->db ? input->db->incarnation : 0;
+    lease->probation_us =
+        input->now_us + take_back_us(lease, election_us) + PROBATION_ELECTIONS * election_us;
+}
+
 /* It is leased, and has not been in service for E. */
 static bool keeps_failing(struct reader_lease *lease, const struct reader_fact *fact,
                           const struct policy_input *input)
 {
     bool serves = fact->connected && fact->vip->held && fact->vip->link_up;
 
-    if (lease->until_us && serves)
-        lease->failures = 0;
+    if (lease->until_us && serves && input->now_us >= lease->probation_us)
+        forget_failures(lease);
     if (!lease->until_us || serves)
         lease->failing_us = 0;
     else if (!lease->failing_us)
@@ -171,9 +227,14 @@ static void follow_grant(struct readers *readers, const struct reader_facts *fac
 
     if (grant && (grant->stamp_us < lease->void_us || grant->stamp_us > now_us))
         grant = NULL;
+    if (lease->turned_away_by && input->db && input->db->incarnation &&
+        input->db->incarnation != lease->turned_away_by)
+        forget_failures(lease); /* it may have other settings now */
     if (keeps_failing(lease, fact, input)) {
-        lease->failed_us = now_us;
-        lease->failures += lease->failures <= DOUBLINGS_MAX;
+        note_failure(lease, now_us);
+        give_up_lease(lease, now_us);
+    } else if (lease->until_us && fact->turns_away && could_fare_better(input, fact->vip->address)) {
+        note_turning_away(lease, input);
         give_up_lease(lease, now_us);
     } else if (readers->fitness.why_not[0] || (grant && !grant->length_us) ||
                (!lease->until_us && !is_able(lease, fact, now_us, input->settings.election_us))) {

@@ -106,6 +106,8 @@ Mha__ReaderReport *readers_report(struct readers *readers, const struct reader_f
                                   const struct raft_status *raft, uint64_t election_us, uint64_t now_us);
 /* None of the addresses is here, as far as this agent can see to that. */
 bool readers_are_gone(const struct readers *readers, const struct reader_facts *facts, uint64_t now_us);
+/* This node has given that address up because it turned readers away, and is still passed over for that. */
+bool readers_turned_away(const struct readers *readers, const char *address);
 /* What a node last reported of an address; NULL: nothing. */
 const Mha__ReaderClaim *readers_claim_of(const struct policy_node *node, const char *address);
 

@@ -91,6 +91,7 @@ Mha__TryResult try_result_of(const struct tried *tried)
     result.node = (char *)(tried->node ? tried->node : "");
     result.subject = (char *)(tried->subject ? tried->subject : "");
     result.outcome = (char *)(tried->outcome ? tried->outcome : "");
+    result.tried_by = (char *)(tried->by ? tried->by : "");
     result.interval_ms = try_interval_us(tried->what) / 1000;
     return result;
 }

@@ -28,7 +28,7 @@ enum try_stake {
 /* clang-format off */
 #define TRIES(ROW) \
     /*  id        name        promise                        interval_s patience_s late_s stake     finding */ \
-    ROW(WRITE,    "write",    "clients can write",           5,         5,         20,    WRITES,   CANNOT_WRITE) \
+    ROW(WRITE,    "write",    "clients can write",           5,         10,        20,    WRITES,   CANNOT_WRITE) \
     ROW(READ,     "read",     "readers are served",          5,         10,        20,    OTHER,    CANNOT_READ) \
     ROW(TAKEOVER, "takeover", "a replica can take over",     20,        0,         25,    TAKEOVER, CANNOT_TAKE_OVER) \
     ROW(VERIFY,   "verify",   "the copies are equal",        0,         0,         86400, OTHER,    COPIES_UNVERIFIED) \
@@ -82,7 +82,8 @@ struct tried {
     const char *node;    /* the member whose promise it is; NULL or "": the primary */
     const char *subject; /* which of several: an address, say; NULL: there is only one */
     const char
-        *outcome; /* a word for how far the last try that passed went: "restored", "read"; may be NULL */
+        *outcome;   /* a word for how far the last try that passed went: "restored", "read"; may be NULL */
+    const char *by; /* the member that made the last one; NULL or "": the one that lists it */
 };
 
 /* TRIED(TRY_WRITE, .subject = address) */

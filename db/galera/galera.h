@@ -2,7 +2,7 @@
  *
  * The agent's sessions stand outside replication (wsrep_on = OFF, sql_log_bin = 0). So they are answered in any
  * state of the node, never wait for another node, and write nothing that replicates or takes a GTID. Only the
- * epoch record and its tables go through Galera.
+ * epoch record, its tables, and the row that shows an idle writer's commits to complete go through Galera.
  *
  * The files, each of which uses those above it: galera_session.c (statements), galera_status.c, galera_role.c
  * (open, close, fence), galera_probe.c, galera_check_settings.c, galera_check.c, galera.c (the table, the record). */

@@ -31,6 +31,9 @@ static const char *const texts[] = {
         "AND (STATE = 'Commit' OR STATE LIKE 'Waiting for certification%' OR INFO LIKE 'COMMIT%')",
     [STATEMENT_PROBE_WRITE] = LOCAL_WRITE,
     [STATEMENT_WRITE_CLOSED] = LOCAL_WRITE,
+    [STATEMENT_WRITE_LOGGED] =
+        "INSERT INTO mha4rdb.probe (id, written_us) VALUES (2000, UNIX_TIMESTAMP(NOW(6)) * 1000000) "
+        "ON DUPLICATE KEY UPDATE written_us = VALUE(written_us)",
     [STATEMENT_GALERA_PROBE_ROWS] = "SELECT COUNT(*) FROM mha4rdb.probe WHERE id = 1",
     [STATEMENT_GALERA_PROBE_SEED] = "INSERT IGNORE INTO mha4rdb.probe (id, written_us) VALUES (1, 0)",
     /* Galera would send it to all nodes before it fails. */
@@ -77,8 +80,9 @@ static enum error_code set_up_session(struct session *session, struct error *err
     enum error_code code = session_run(session, STATEMENT_GALERA_SETUP, NO_ARGUMENTS, err);
 
     if (code == ERR_OK)
-        code = session_run(session, STATEMENT_GALERA_REPLICATE,
-                           ARGUMENTS(session->conn == CONN_RECORD ? "1" : "0"), err);
+        code = session_run(
+            session, STATEMENT_GALERA_REPLICATE,
+            ARGUMENTS(session->conn == CONN_RECORD || session->conn == CONN_COMMITS ? "1" : "0"), err);
     return session_lacks_privilege(session) && may_stay_in_replication(session->conn) ? ERR_OK : code;
 }
 

@@ -189,13 +189,13 @@ struct sql_tables {
 #define SQL_DISOWN_RECORDS "SET GLOBAL read_only = 0; DROP DATABASE mha4rdb;"
 
 /* The members of adapter_kind that are the same for both servers. */
-#define SQL_ADAPTER_MEMBERS                                                                                 \
-    .open_library = session_open_library, .interrupt = sql_interrupt, .refuse = sql_refuse,                 \
-    .note_gtid_reset = sql_note_gtid_reset, .log_file = sql_log_file, .login = sql_login,                   \
-    .login_as_replica = sql_login_as_replica, .renew = sql_renew, .write_logged = sql_write_logged,         \
-    .make_account = sql_make_account, .write_notes = sql_write_notes, .restore_record = sql_restore_record, \
-    .resume_events = sql_resume_events, .disown_records = SQL_DISOWN_RECORDS,                               \
-    .forget_node = sql_drop_account, .check = sql_check
+#define SQL_ADAPTER_MEMBERS                                                                             \
+    .open_library = session_open_library, .interrupt = sql_interrupt, .refuse = sql_refuse,             \
+    .note_gtid_reset = sql_note_gtid_reset, .log_file = sql_log_file, .login = sql_login,               \
+    .login_as_replica = sql_login_as_replica, .visit = sql_visit, .renew = sql_renew,                   \
+    .write_logged = sql_write_logged, .make_account = sql_make_account, .write_notes = sql_write_notes, \
+    .restore_record = sql_restore_record, .resume_events = sql_resume_events,                           \
+    .disown_records = SQL_DISOWN_RECORDS, .forget_node = sql_drop_account, .check = sql_check
 
 struct adapter {
     const struct sql_kind *sql;
@@ -497,6 +497,11 @@ enum error_code sql_fresh_login(struct adapter *adapter, struct session *session
 enum error_code sql_login(struct adapter *adapter, const char *password, struct error *err);
 enum error_code sql_login_as_replica(struct adapter *adapter, const char *host, unsigned port,
                                      bool standing_by, struct error *err);
+
+/* sql_visit.c: adapter_kind's */
+enum error_code sql_visit(struct adapter *adapter, const char *host, unsigned port, char *identity,
+                          size_t size, struct error *err);
+enum error_code sql_find_room(struct adapter *adapter, struct error *err);
 
 /* sql_check_tables.c */
 

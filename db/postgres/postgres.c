@@ -390,6 +390,7 @@ const struct adapter_kind adapter_postgresql = {
     .probe = run_probe,
     .login = try_login,
     .login_as_replica = login_as_replica,
+    .visit = pg_visit,
     .renew = renew_connections,
     .write_closed = write_closed,
     .housekeeping = do_housekeeping,

@@ -12,6 +12,7 @@
  *   postgres_locks.c         a lock on a system catalogue
  *   postgres_housekeeping.c  spare sessions, slots, WAL that is not archived
  *   postgres_slots.c         a former primary's failover slots
+ *   postgres_visit.c         a client's new connection
  *   postgres_server.c        what they share: settings, stopping */
 #ifndef MHA_DB_POSTGRES_POSTGRES_H
 #define MHA_DB_POSTGRES_POSTGRES_H
@@ -176,5 +177,11 @@ bool pg_source_of(const char *conninfo, char host[DB_TEXT_BYTES], unsigned *port
 
 adapter_operation pg_promote, pg_open, pg_close, pg_set_commit_rule;
 enum error_code pg_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err);
+
+/* ---- postgres_visit.c ---- */
+
+/* adapter_kind.visit */
+enum error_code pg_visit(struct adapter *adapter, const char *host, unsigned port, char *identity,
+                         size_t size, struct error *err);
 
 #endif

@@ -327,6 +327,8 @@ ELSEWHERE = {
     **dict.fromkeys(("jobs-stopped", "jobs-full", "jobs-failed", "jobs-audit"), "cluster/jobs/test_status.py::test_faults_of_the_queue"),
     "schedule-failing": "cluster/jobs/test_status.py::test_a_failing_schedule",
     "schedule-ambiguous": "cluster/upgrade/test_queue.py::test_schedules_and_operators_jobs",
+    "cannot-write": "cluster/test_reach.py::test_clients_cannot_write",
+    "cannot-read": "cluster/test_reach.py::test_readers_are_not_served",
     "hooks-down": "cluster/test_remedies_hosts.py::test_hooks_that_nobody_runs",
     "arbiter-file": "cluster/test_arbiter.py::test_a_mistake_changes_nothing",
     "arbiter-cluster": "cluster/test_arbiter.py::test_a_damaged_store",

@@ -283,7 +283,7 @@ static void free_worker_parts(void)
     void *parts[] = {worker.kill_command, worker.login,   worker.disk,       worker.commits,
                      worker.brake,        worker.trouble, worker.health,     worker.galera,
                      worker.report,       worker.records, worker.gtid_reset, worker.check,
-                     worker.housekeeping, worker.upkeep,  worker.requests};
+                     worker.housekeeping, worker.upkeep,  worker.requests,   worker.visits};
 
     event_free(worker.requests->shutdown_event);
     close(worker.ops.call.shutdown_fd);

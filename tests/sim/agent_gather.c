@@ -95,8 +95,9 @@ static void gather_vip(struct cluster *cluster, unsigned host)
     }
     for (unsigned i = 0; i < facts->readers.count; i++) {
         vip = gather_address(cluster, host, VIP_FIRST_READER + i);
-        facts->readers.addresses[i] = (struct reader_fact){&agent->vip_states[VIP_FIRST_READER + i],
-                                                           vip->connected, vip->released_epoch, false};
+        facts->readers.addresses[i] =
+            (struct reader_fact){&agent->vip_states[VIP_FIRST_READER + i], vip->connected,
+                                 vip->released_epoch, vip->held && cluster->faults.turns_readers_away[host]};
     }
 }
 

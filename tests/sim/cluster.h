@@ -91,6 +91,7 @@ struct cluster_faults {
     bool rule_removed;                            /* by hand: commits go unchecked until k = 0 is committed */
     uint64_t statement_hangs_us[WORLD_NODES_MAX]; /* each takes so much longer */
     uint64_t replication_delay_us[WORLD_NODES_MAX]; /* on the way to this replica, on top of the network's */
+    bool turns_readers_away[WORLD_NODES_MAX];       /* new connections through its reader addresses fail */
     bool vip_refused[WORLD_NODES_MAX];              /* the kernel refuses the address */
     bool archive_fails[WORLD_NODES_MAX];
     bool start_fails[WORLD_NODES_MAX]; /* the start command fails */

@@ -203,6 +203,42 @@ static void refused(void)
     CU_ASSERT_TRUE(is_on_a_replica(0));
 }
 
+static void turned_away(void)
+{
+    unsigned replica;
+    uint64_t before;
+
+    begin(2, 1, true);
+    replica = holder(0);
+    cluster->faults.turns_readers_away[replica] = true;
+    pass(500000);
+    CU_ASSERT_EQUAL(holder(0), primary);
+    before = takings();
+    cluster->faults.turns_readers_away[replica] = false; /* as a server that was full */
+    pass(300 * SECOND_US);
+    CU_ASSERT_EQUAL(takings(), before);
+    pass(40 * SECOND_US);
+    CU_ASSERT_EQUAL(holder(0), replica);
+    cluster->faults.turns_readers_away[replica] = true;
+    pass(340 * SECOND_US); /* it stays away for longer this time */
+    CU_ASSERT(holder(0) == primary && takings() == before + 2);
+    cluster->faults.turns_readers_away[replica] = false;
+    cluster_kill(cluster, replica, PROCESS_SERVER);
+    pass(15 * SECOND_US);
+    CU_ASSERT_EQUAL(holder(0), replica);
+}
+
+static void turned_away_everywhere(void)
+{
+    uint64_t before;
+
+    begin(2, 1, true);
+    before = takings();
+    cluster->faults.turns_readers_away[0] = cluster->faults.turns_readers_away[1] = true;
+    pass(30 * SECOND_US);
+    CU_ASSERT(holder(0) == primary && takings() <= before + 1);
+}
+
 static void back_from_a_cut(void)
 {
     unsigned away, other;
@@ -299,6 +335,8 @@ ON_EVERY_KIND(lag)
 ON_EVERY_KIND(maintenance)
 ON_EVERY_KIND(no_fall_back)
 ON_EVERY_KIND(refused)
+ON_EVERY_KIND(turned_away)
+ON_EVERY_KIND(turned_away_everywhere)
 ON_EVERY_KIND(back_from_a_cut)
 ON_EVERY_KIND(late_first_report)
 ON_EVERY_KIND(late_grant)
@@ -321,6 +359,8 @@ int main(void)
     CU_add_test(suite, "a node in maintenance has none", test_maintenance);
     CU_add_test(suite, "falling back can be switched off", test_no_fall_back);
     CU_add_test(suite, "an address that cannot be taken goes elsewhere", test_refused);
+    CU_add_test(suite, "an address that turns readers away moves, and stays away", test_turned_away);
+    CU_add_test(suite, "it stays if no other node would do better", test_turned_away_everywhere);
     CU_add_test(suite, "a grant from before a release is refused", test_late_grant);
     CU_add_test(suite, "a leader that may have been replaced grants nothing", test_stalled_leader);
     CU_add_test(suite, "a replica that was cut off must catch up first", test_back_from_a_cut);

@@ -4,40 +4,48 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/tries/addresses.h"
 #include "agent/cluster/vip.h"
 #include "agent/vip/bgp.h"
 
-static void on_reached(void *context, const char *why)
+/* The first is the one that clients use, whatever this host's file says. */
+static const char *address_at(const struct agent *agent, unsigned index)
 {
-    struct address_attempt *attempt = context;
-
-    reach_free(attempt->reach);
-    attempt->reach = NULL;
-    snprintf(attempt->failed, sizeof attempt->failed, "%s", why ? why : "");
-    agent_wake(attempt->agent);
+    return index ? agent->addresses[index].text : policy_vip_in_service(&agent->step.input);
 }
 
-void address_check_start(struct address_check *check, struct agent *agent, uint64_t timeout_us)
+/* Whose server is to answer there. NULL: nobody's. */
+static const struct policy_node *server_at(const struct agent *agent, unsigned index)
 {
-    for (unsigned i = 1; i < agent->address_count; i++) {
-        const char *address = agent->addresses[i].text;
-        const struct policy_node *holder = policy_address_holder(&agent->step.input, address);
-        struct address_attempt *attempt = &check->attempts[i];
+    const struct policy_input *input = &agent->step.input;
 
-        if (!holder)
+    if (index)
+        return policy_address_holder(input, address_at(agent, index));
+    for (unsigned i = 0; i < input->node_count && input->state->primary.opened; i++)
+        if (input->nodes[i].id == input->state->primary.node && input->nodes[i].report)
+            return &input->nodes[i];
+    return NULL;
+}
+
+void address_check_start(struct address_check *check, struct agent *agent)
+{
+    for (unsigned i = 0; i < agent->address_count && agent->step.input.self; i++) {
+        const struct policy_node *server = server_at(agent, i);
+        Mha__DbVisit knock = MHA__DB_VISIT__INIT;
+
+        if (!server)
             continue;
-        attempt->agent = agent;
-        attempt->port = holder->report->database_port;
-        attempt->reach = reach_start(agent->base, address, attempt->port, timeout_us, on_reached, attempt);
-        if (!attempt->reach)
-            snprintf(attempt->failed, sizeof attempt->failed, "it could not be tried");
+        knock.address = (char *)address_at(agent, i);
+        knock.port = check->ports[i] = server->report->database_port;
+        visits_ask(address_tries_visits(agent->address_tries), agent->step.input.self, &knock,
+                   &check->knocks[i]);
     }
 }
 
 bool address_check_is_done(const struct address_check *check)
 {
     for (unsigned i = 0; i < VIP_ADDRESSES_MAX; i++)
-        if (check->attempts[i].reach)
+        if (check->knocks[i].waits)
             return false;
     return true;
 }
@@ -62,26 +70,38 @@ static bool is_nowhere(const struct policy_input *input, const char *address)
            !policy_address_holder(input, address);
 }
 
+static void report_unreachable(const struct address_check *check, const struct agent *agent, unsigned index,
+                               struct findings *out)
+{
+    finding_add(out, FOUND(FINDING_VIP_UNREACHABLE),
+                "check the addresses that the server listens on, the firewalls and `ip neighbour show`",
+                "port %u at %s cannot be reached from here: %s", check->ports[index],
+                address_at(agent, index), check->knocks[index].failure);
+}
+
 void address_check_report(const struct address_check *check, const struct agent *agent, bool switchover,
                           struct findings *out)
 {
     unsigned of_primary = 1 + agent->settings->vips.additional.count;
 
+    if (check->knocks[0].failure[0] && policy_vip_is_due(&agent->step.input))
+        report_unreachable(check, agent, 0, out);
     /* Without a vipd, the finding about the first address says it all. */
     if (!agent->step.facts.vip_connected)
         return;
     for (unsigned i = 1; i < (switchover ? of_primary : agent->address_count); i++) {
         const Mha__VipState *state = &agent->addresses[i].state;
-        const struct address_attempt *attempt = &check->attempts[i];
 
-        if (state->trouble[0])
-            report_trouble(state, i >= of_primary, out);
-        else if (attempt->failed[0])
+        if (agent->addresses[i].refusal[0] && !state->held)
             finding_add(
                 out, FOUND(FINDING_VIP_UNREACHABLE),
-                "check the addresses that the server listens on, the firewalls and `ip neighbour show`",
-                "port %u at %s cannot be reached from here: %s", attempt->port, state->address,
-                attempt->failed);
+                "correct the cause   (the address then returns by itself; sooner after a restart of this "
+                "host's server or agent)",
+                "this node has given up %s: %s", state->address, agent->addresses[i].refusal);
+        else if (state->trouble[0])
+            report_trouble(state, i >= of_primary, out);
+        else if (check->knocks[i].failure[0])
+            report_unreachable(check, agent, i, out);
         else if (!switchover && is_nowhere(&agent->step.input, state->address))
             finding_add(out, FOUND(FINDING_VIP_NOWHERE, .fatal = i < of_primary),
                         "mhactl status   (it shows why)",
@@ -105,8 +125,8 @@ void address_check_bgp(const struct agent *agent, struct findings *out)
                     "the kernel does not say whether this host has a session: %s", strerror(problem));
 }
 
-void address_check_end(struct address_check *check)
+void address_check_end(struct address_check *check, const struct agent *agent)
 {
     for (unsigned i = 0; i < VIP_ADDRESSES_MAX; i++)
-        reach_free(check->attempts[i].reach);
+        visits_cancel(address_tries_visits(agent->address_tries), &check->knocks[i]);
 }

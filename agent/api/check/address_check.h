@@ -1,30 +1,26 @@
-/* address_check.h - `mhactl check` of the additional and the reader addresses, as one node sees them: whether its
- * vipd could take each, and whether the database can be reached at those that some node holds. */
+/* address_check.h - `mhactl check` of the addresses, as one node sees them: whether its vipd could take each, and
+ * whether the database's port answers there. The tries say whether any member gets through; this says whether this
+ * one does, now. */
 #ifndef MHA_API_CHECK_ADDRESS_CHECK_H
 #define MHA_API_CHECK_ADDRESS_CHECK_H
 
-#include "agent/agent.h"
-#include "agent/api/reach.h"
+#include "agent/api/tries/visits.h"
 #include "common/status/finding.h"
 
-/* Zeroed at first. */
+/* Zeroed at first. Arrays are as agent.addresses. */
 struct address_check {
-    struct address_attempt {
-        struct agent *agent;
-        struct reach *reach; /* NULL: not tried, or over */
-        unsigned port;
-        char failed[128];          /* why; "": it did not */
-    } attempts[VIP_ADDRESSES_MAX]; /* as agent.addresses */
+    struct visit knocks[VIP_ADDRESSES_MAX];
+    unsigned ports[VIP_ADDRESSES_MAX];
 };
 
-/* After agent_gather. The end of each attempt wakes the agent. */
-void address_check_start(struct address_check *check, struct agent *agent, uint64_t timeout_us);
+/* After agent_gather. The end of each knock wakes the agent. */
+void address_check_start(struct address_check *check, struct agent *agent);
 bool address_check_is_done(const struct address_check *check);
 /* Also without a start. Before a `switchover` only the primary's addresses count. */
 void address_check_report(const struct address_check *check, const struct agent *agent, bool switchover,
                           struct findings *out);
 /* Whether the routers can learn of any address of this host. It asks only the kernel. */
 void address_check_bgp(const struct agent *agent, struct findings *out);
-void address_check_end(struct address_check *check);
+void address_check_end(struct address_check *check, const struct agent *agent);
 
 #endif

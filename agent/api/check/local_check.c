@@ -12,7 +12,6 @@
 #include "agent/api/check/server_places.h"
 #include "agent/api/compare/compare.h"
 #include "agent/api/links/jobs.h"
-#include "agent/api/reach.h"
 #include "agent/api/requests/config.h"
 #include "agent/api/tries/report.h"
 #include "agent/cluster/doubt.h"
@@ -22,8 +21,6 @@
 #include "common/group/facts.h"
 #include "common/status/finding.h"
 #include "db/catalogue.h"
-
-#define REACH_US 2000000u
 
 enum worker_part { WORKER_TO_ASK, WORKER_ASKED, WORKER_DONE };
 
@@ -41,24 +38,8 @@ struct local_check {
     char limits[256];
     char server_settings[CATALOGUE_REPORT_BYTES];
     struct text access_rules, needs, services;
-    struct reach *reach; /* NULL: not tried, or over */
-    bool reached;
-    char unreachable[128];
     struct address_check addresses;
 };
-
-/* ---- the VIP's port ---- */
-
-static void on_reached(void *context, const char *why)
-{
-    struct local_check *check = context;
-
-    reach_free(check->reach);
-    check->reach = NULL;
-    check->reached = why == NULL;
-    snprintf(check->unreachable, sizeof check->unreachable, "%s", why ? why : "");
-    agent_wake(check->agent);
-}
 
 static const struct policy_node *node_of(const struct agent *agent, uint64_t id)
 {
@@ -73,19 +54,6 @@ static const struct policy_node *node_of(const struct agent *agent, uint64_t id)
 static const struct policy_node *primary_of(const struct agent *agent)
 {
     return node_of(agent, agent->state.primary.node);
-}
-
-static void try_vip(struct local_check *check)
-{
-    struct agent *agent = check->agent;
-    const struct policy_node *primary = primary_of(agent);
-
-    if (check->switchover || !agent->vip || !agent->state.primary.opened || !primary || !primary->report)
-        return;
-    check->reach = reach_start(agent->base, policy_vip_in_service(&agent->step.input),
-                               primary->report->database_port, REACH_US, on_reached, check);
-    if (!check->reach)
-        snprintf(check->unreachable, sizeof check->unreachable, "it could not be tried");
 }
 
 /* ---- the worker ---- */
@@ -340,8 +308,7 @@ static void report_vip(const struct local_check *check, Mha__CheckFacts *facts, 
     text[0] = '\0';
     if (!vip)
         return;
-    facts->vip_unreachable = (char *)check->unreachable;
-    facts->vip_reached = check->reached;
+    facts->vip_reached = check->addresses.knocks[0].answered;
     facts->vip = text;
     facts->vipd_trouble = (char *)vip->reason;
     if (!vip->connected)
@@ -477,9 +444,8 @@ struct local_check *local_check_start(struct server_check *kept, bool switchover
     check->began_us = clock_now_us();
     check->deadline_us = check->began_us + LOCAL_CHECK_US;
     agent_gather(agent);
-    try_vip(check);
     if (!switchover)
-        address_check_start(&check->addresses, agent, REACH_US);
+        address_check_start(&check->addresses, agent);
     agent_wake(agent);
     return check;
 }
@@ -493,7 +459,7 @@ bool local_check_step(struct local_check *check)
         check->part = WORKER_TO_ASK;
     if (check->part == WORKER_TO_ASK)
         ask_worker(check);
-    if (check->part != WORKER_DONE || check->reach || !address_check_is_done(&check->addresses))
+    if (check->part != WORKER_DONE || !address_check_is_done(&check->addresses))
         return false;
     judge_program(check);
     judge_vip(check);
@@ -520,8 +486,7 @@ void local_check_free(struct local_check *check)
 {
     if (!check)
         return;
-    reach_free(check->reach);
-    address_check_end(&check->addresses);
+    address_check_end(&check->addresses, check->agent);
     free_results(check);
     free(check);
 }

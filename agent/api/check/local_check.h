@@ -2,7 +2,7 @@
  * before a switchover.
  *
  * The worker is asked once it has nothing else to do, and again when an operation of the agent's took the
- * question's place; beside that the VIP's port is tried. What cannot be had in LOCAL_CHECK_US is a finding.
+ * question's place; beside that the addresses are tried. What cannot be had in LOCAL_CHECK_US is a finding.
  * The answer is a ControlReply with findings and facts (control.proto). */
 #ifndef MHA_API_CHECK_LOCAL_CHECK_H
 #define MHA_API_CHECK_LOCAL_CHECK_H

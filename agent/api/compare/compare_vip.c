@@ -161,7 +161,7 @@ void compare_vip(const struct compare_input *input, struct findings *out)
         if (!facts || node->arbiter)
             continue;
         check_vipd(input, node, facts, out);
-        if (input->primary_open && facts->vip_unreachable[0])
+        if (input->primary_open && facts->vip_unreachable[0]) /* of an older agent */
             finding_add(out, FOUND(FINDING_VIP_UNREACHABLE, .node = node->name),
                         is_postgresql(facts)
                             ? "check the server's listen_addresses, the firewalls and `ip neighbour show`"

@@ -1,6 +1,7 @@
 /* check.c - `mhactl check`, and the members' questions for their own checks. */
 #include "agent/api/parts.h"
 #include "agent/api/requests/table.h"
+#include "agent/api/tries/addresses.h"
 
 static void answer_check(struct api_parts *parts, const struct requester *requester,
                          const Mha__ControlRequest *asked)
@@ -16,7 +17,9 @@ static void answer_check(struct api_parts *parts, const struct requester *reques
 static void answer_agents_check(struct api_parts *parts, const struct requester *requester,
                                 const Mha__ControlRequest *asked)
 {
-    if (asked->check->configuration)
+    if (asked->check->visit)
+        visits_serve(address_tries_visits(parts->agent->address_tries), requester, asked->check->visit);
+    else if (asked->check->configuration)
         checks_give_configuration(parts->checks, requester);
     else if (asked->check->regular)
         checks_kept(parts->checks, requester);

@@ -76,7 +76,7 @@ struct request_kind {
     bool (*outcome_seen)(const struct agent *agent, struct outcome *outcome);
     /* How long that may take; by default as long as a switchover. */
     uint64_t (*timeout_us)(const struct agent *agent, const Mha__ControlRequest *asked);
-    /* It promises a primary behind the virtual IP, which is tried from here before the answer is given. */
+    /* It promises a primary behind the virtual IP, and fails if clients do not get there (tries/arrival.h). */
     bool promotes;
 };
 

@@ -1,10 +1,11 @@
 #include "agent/api/tries/report.h"
 
+#include "agent/api/tries/addresses.h"
 #include "agent/api/tries/takeover.h"
 
 void tries_report(struct agent *agent, struct tries *out)
 {
-    /* write, read */
+    address_tries_report(agent->address_tries, out);
 
     takeover_try_report(agent->takeover, out);
 

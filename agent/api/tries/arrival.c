@@ -1,0 +1,85 @@
+#include "agent/api/tries/arrival.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "agent/api/tries/addresses.h"
+
+#define PATIENCE_US 8000000u
+#define AGAIN_US 100000u
+
+struct arrival {
+    struct agent *agent;
+    uint64_t primary;
+    unsigned passed; /* so many addresses */
+    bool awaited;
+    uint64_t next_us, deadline_us;
+    struct approach approach;
+    char why_not[TRY_TEXT_BYTES + 2 * REMEDY_BYTES];
+};
+
+/* By the primary's own list. NULL: there is no more. */
+static const Mha__VipState *next_address(const struct arrival *arrival)
+{
+    const struct policy_input *input = &arrival->agent->step.input;
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const Mha__VipState *vip = input->nodes[i].report ? input->nodes[i].report->vip : NULL;
+
+        if (input->nodes[i].id == arrival->primary && vip && arrival->passed <= vip->n_additional)
+            return arrival->passed ? vip->additional[arrival->passed - 1] : vip;
+    }
+    return NULL;
+}
+
+const char *arrival_step(struct arrival *arrival)
+{
+    const struct policy_input *input = &arrival->agent->step.input;
+    struct visits *visits = address_tries_visits(arrival->agent->address_tries);
+    struct approach *approach = &arrival->approach;
+
+    approach_step(approach, visits, input);
+    while (!approach->runs && input->now_us >= arrival->next_us) {
+        const Mha__VipState *address;
+
+        if (arrival->awaited && approach->failure[0]) {
+            snprintf(arrival->why_not, sizeof arrival->why_not, "%s (tried from %s); %s", approach->failure,
+                     approach->by, approach->remedy);
+            arrival->awaited = false;
+            arrival->next_us = input->now_us + AGAIN_US;
+            return input->now_us >= arrival->deadline_us ? arrival->why_not : NULL;
+        }
+        arrival->passed += arrival->awaited;
+        address = next_address(arrival);
+        if (!address)
+            return "";
+        arrival->awaited = address->held;
+        if (!address->held) {
+            snprintf(arrival->why_not, sizeof arrival->why_not,
+                     "%s is not on that host%s%s; see mhactl status", address->address,
+                     address->trouble[0] ? ": " : "", address->trouble);
+            return input->now_us >= arrival->deadline_us ? arrival->why_not : NULL;
+        }
+        approach_begin(approach, visits, input, address->address, arrival->primary);
+    }
+    return NULL;
+}
+
+struct arrival *arrival_new(struct agent *agent)
+{
+    struct arrival *arrival = calloc(1, sizeof *arrival);
+
+    if (!arrival)
+        return NULL;
+    arrival->agent = agent;
+    arrival->primary = agent->state.primary.node;
+    arrival->deadline_us = agent->step.input.now_us + PATIENCE_US;
+    return arrival;
+}
+
+void arrival_free(struct arrival *arrival)
+{
+    if (arrival)
+        approach_cancel(&arrival->approach, address_tries_visits(arrival->agent->address_tries));
+    free(arrival);
+}

@@ -1,0 +1,17 @@
+/* arrival.h - the last step of a command that promotes: whether clients get to the new primary through each of its
+ * addresses. Each is tried again for some seconds, since the network may be slow to learn where it is. */
+#ifndef MHA_API_TRIES_ARRIVAL_H
+#define MHA_API_TRIES_ARRIVAL_H
+
+#include "agent/api/tries/approach.h"
+
+struct arrival;
+
+/* After agent_gather, with the new primary in the state. NULL: no memory. */
+struct arrival *arrival_new(struct agent *agent);
+/* After each step of the agent. NULL: it is not over. Else why they do not, valid until it is freed; "": they do, or
+ * no member could try. */
+const char *arrival_step(struct arrival *arrival);
+void arrival_free(struct arrival *arrival); /* NULL is allowed */
+
+#endif
