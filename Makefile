@@ -259,7 +259,7 @@ $(BUILD)/tests/unit/test_galera_policy: %: %.o $(AGENT_LIB) $(DB_LIB) $(COMMON_L
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(filter $(BUILD)/tests/unit/test_vipd_%,$(filter-out %_client,$(UNIT_TESTS))): %: %.o $(VIPD_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(CONFINE_LIBS)
-$(BUILD)/tests/unit/test_launcher: %: %.o $(LAUNCHER_LIB) $(DBWORKER_LIB) $(COMMON_LIB)
+$(BUILD)/tests/unit/test_launcher $(BUILD)/tests/unit/test_write_progress: %: %.o $(LAUNCHER_LIB) $(DBWORKER_LIB) $(COMMON_LIB)
 	$(link) -lcunit
 # These need common/ alone.
 COMMON_TESTS := test_run $(patsubst tests/unit/%.c,%,$(wildcard tests/unit/test_net*.c tests/unit/test_group*.c))

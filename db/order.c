@@ -108,7 +108,7 @@ bool galera_order_unpack(const Mha__GaleraOrder *message, struct galera_order *o
                                  .seqno = message->seqno,
                                  .afresh = message->afresh,
                                  .keep_data = message->keep_data};
-    return (unsigned)out->action <= MHA__GALERA_ACTION__GALERA_STOP &&
+    return (unsigned)out->action <= MHA__GALERA_ACTION__GALERA_EVICT &&
            take_text(out->uuid, sizeof out->uuid, message->uuid) &&
            take_text(out->peers, sizeof out->peers, message->peers) &&
            take_text(out->donors, sizeof out->donors, message->donors);

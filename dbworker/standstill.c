@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/sysmacros.h>
 #include <time.h>
 
@@ -58,6 +59,20 @@ uint64_t standstill_cpu_us(pid_t pid)
     if (clock_getcpuclockid(pid, &id) != 0 || clock_gettime(id, &used) != 0)
         return 0;
     return (uint64_t)used.tv_sec * 1000000 + (uint64_t)used.tv_nsec / 1000;
+}
+
+char standstill_thread_state(pid_t pid, pid_t thread, uint64_t *ticks)
+{
+    char stat[1024], state = '\0';
+    uint64_t user = 0, system = 0;
+    bool found = file_read_small(SPRINTF("/proc/%d/task/%d/stat", (int)pid, (int)thread), stat, sizeof stat);
+    const char *end = found ? strrchr(stat, ')') : NULL;
+
+    if (end)
+        sscanf(end, ") %c %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %" SCNu64 " %" SCNu64, &state, &user,
+               &system);
+    *ticks = user + system;
+    return state;
 }
 
 static bool is_in_disk_wait(pid_t pid, const void *unused)

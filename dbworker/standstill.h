@@ -35,5 +35,7 @@ enum standstill_cause standstill_sample(struct standstill *still, pid_t pid, boo
 /* Signs that a server which no longer responds is still at work. */
 uint64_t standstill_cpu_us(pid_t pid); /* 0: not known */
 bool standstill_waits_for_disk(pid_t pid);
+/* Of one of its threads, as in proc_pid_stat(5), with the processor time that it has used. '\0': not known. */
+char standstill_thread_state(pid_t pid, pid_t thread, uint64_t *ticks);
 
 #endif

@@ -3,13 +3,10 @@
 #include <string.h>
 
 static const struct field note_fields[] = {
-    FIELD_OF_CHARS(struct view_note, id),
-    FIELD_OF_CHARS(struct view_note, name),
-    FIELD_OF_CHARS(struct view_note, view.uuid),
-    FIELD(struct view_note, view.conf_id, U64),
-    FIELD(struct view_note, view.seqno, U64),
-    FIELD(struct view_note, view.member_count, UNSIGNED),
-    FIELD_END,
+    FIELD_OF_CHARS(struct view_note, id),        FIELD_OF_CHARS(struct view_note, name),
+    FIELD_OF_CHARS(struct view_note, view.uuid), FIELD(struct view_note, view.conf_id, U64),
+    FIELD(struct view_note, view.seqno, U64),    FIELD(struct view_note, view.member_count, UNSIGNED),
+    FIELD(struct view_note, by_hand, BOOL),      FIELD_END,
 };
 
 static const struct field member_fields[] = {

@@ -7,6 +7,7 @@
 #define VIEW_NOTE_BYTES 8192
 
 struct view_note {
+    bool by_hand; /* see GaleraState */
     struct galera_view view;
     char id[GALERA_UUID_BYTES], name[DB_NODE_BYTES]; /* the server's own in that view */
 };

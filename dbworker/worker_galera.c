@@ -25,7 +25,8 @@ static void answer_galera_order(struct worker *worker, const char *error)
 {
     struct error err;
 
-    if (worker_running(worker) != DB_OP_GALERA)
+    if (worker_running(worker) != DB_OP_GALERA ||
+        worker->ops.running.order.galera.action == MHA__GALERA_ACTION__GALERA_EVICT)
         return;
     error_set(&err, ERR_REFUSED, "%s", error);                            /* which hides passwords */
     worker_answer_operation(worker, worker->ops.running.id, 0, err.text); /* it needs no probe */
@@ -200,14 +201,17 @@ static void order_server_start(struct worker *worker)
     request.host = worker->settings.host;
     request.deadline_us = galera->ordered_us + ORDER_VALID_US;
     galera->ordered = true;
+    worker_forget_by_hand(worker);
     if (!send_to_launcher(worker, &request))
         disconnect_launcher(worker);
 }
 
 void worker_order_galera(struct worker *worker)
 {
-    if (worker->ops.running.order.galera.action == MHA__GALERA_ACTION__GALERA_STOP) {
-        worker_stop_galera(worker);
+    Mha__GaleraAction action = worker->ops.running.order.galera.action;
+
+    if (action == MHA__GALERA_ACTION__GALERA_STOP || action == MHA__GALERA_ACTION__GALERA_KILL) {
+        worker_stop_galera(worker, action == MHA__GALERA_ACTION__GALERA_KILL);
         answer_galera_order(worker, "");
         timer_set(worker->galera->timer, clock_now_us());
     } else {

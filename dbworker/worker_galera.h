@@ -10,6 +10,7 @@
 #include "dbworker/task.h"
 #include "dbworker/view_note.h"
 #include "dbworker/worker.h"
+#include "dbworker/write_progress.h"
 #include "launcher.pb-c.h"
 
 struct galera_stop {
@@ -32,7 +33,10 @@ struct worker_galera {
     pid_t answered_pid;
     struct galera_stop stop;
 
+    struct write_progress progress;
+
     struct view_note kept;
+    bool had_view, left_view; /* the server that answers now has been in a Primary view, and has left that */
     char note_path[PATH_MAX];
     bool unsaved, save_failed;
     struct task save_task;
@@ -48,8 +52,10 @@ struct worker_galera {
 };
 
 bool worker_galera_state_start(struct worker *worker);
+/* The agent has ordered a start, so it has dealt with a view that was made by hand. */
+void worker_forget_by_hand(struct worker *worker);
 /* Begins to stop the server and the launcher, unless that is under way. */
-void worker_stop_galera(struct worker *worker);
+void worker_stop_galera(struct worker *worker, bool kill);
 void worker_see_galera_stop(struct worker *worker);
 
 #endif

@@ -7,6 +7,7 @@
 #include "common/base/log.h"
 #include "common/base/note.h"
 #include "common/status/galera.h"
+#include "dbworker/standstill.h"
 #include "dbworker/worker_galera.h"
 
 bool worker_galera_is_starting(const struct worker *worker)
@@ -90,15 +91,60 @@ bool worker_galera_state_start(struct worker *worker)
     return task_start(&galera->save_task, "dbw-view", worker->base, on_view_saved, galera);
 }
 
+void worker_forget_by_hand(struct worker *worker)
+{
+    struct worker_galera *galera = worker->galera;
+
+    galera->unsaved |= galera->kept.by_hand;
+    galera->kept.by_hand = false;
+    save_view(galera);
+}
+
+/* By itself, a server that has left its Primary view gets into another only together with some other member. */
+static void see_view(struct worker_galera *galera, const struct galera_probe *probed)
+{
+    bool left = galera->had_view && (galera->left_view || strcmp(probed->id, galera->kept.id) != 0);
+
+    if (view_note_update(&galera->kept, probed)) {
+        galera->kept.by_hand = left && probed->view.member_count == 1;
+        galera->unsaved = true;
+    }
+    galera->had_view |= probed->view.uuid[0] != '\0';
+    galera->left_view = !probed->view.uuid[0] && (galera->left_view || !probed->primary);
+    save_view(galera);
+}
+
+/* ---- after a probe ---- */
+
+static void see_progress(struct worker *worker)
+{
+    struct write_progress *progress = &worker->galera->progress;
+    const struct galera_probe *probed = &worker->probed.galera;
+    struct thread_use uses[GALERA_THREADS_MAX];
+
+    if (worker->view_us >= progress->sampled_us + WRITE_PROGRESS_SAMPLE_US) {
+        for (unsigned i = 0; i < probed->thread_count; i++) {
+            uses[i].id = probed->threads[i].id;
+            uses[i].state = standstill_thread_state(worker->server.pid, uses[i].id, &uses[i].ticks);
+        }
+        write_progress_sample(progress, probed, uses, worker->view_us);
+    }
+    if (!worker->probed.read_only && probed->thread_count)
+        worker->probed.waiting_commits = progress->waiting;
+}
+
 void worker_see_galera(struct worker *worker)
 {
     struct worker_galera *galera = worker->galera;
 
+    if (galera->answered_incarnation != worker->server.incarnation) {
+        galera->progress = (struct write_progress){0};
+        galera->had_view = false;
+    }
     galera->answered_incarnation = worker->server.incarnation;
     galera->answered_pid = worker->server.pid;
-    if (view_note_update(&galera->kept, &worker->probed.galera))
-        galera->unsaved = true;
-    save_view(galera);
+    see_view(galera, &worker->probed.galera);
+    see_progress(worker);
 }
 
 /* ---- the report ---- */
@@ -124,6 +170,7 @@ static void fill_view(struct worker_galera *galera)
     galera->state.view = view->uuid[0] ? &galera->view : NULL;
     galera->state.id = galera->kept.id;
     galera->state.name = galera->kept.name;
+    galera->state.by_hand = galera->kept.by_hand;
 }
 
 static void fill_running_state(struct galera_probe *probed, Mha__GaleraState *state)
@@ -141,6 +188,8 @@ static void fill_running_state(struct galera_probe *probed, Mha__GaleraState *st
     state->lazy_commits = probed->lazy_commits;
     state->inconsistent = probed->inconsistent;
     state->cached_from = probed->cached_from;
+    state->can_evict = probed->can_evict;
+    state->copy_blocks = probed->copy_blocks;
 }
 
 static const char *why_server_is_down(const Mha__GaleraState *state, const char *otherwise)
@@ -181,6 +230,13 @@ void worker_report_galera(struct worker *worker, Mha__DbObservation *out)
     fill_view(galera);
     if (worker->has_probed)
         fill_running_state(&worker->probed.galera, state);
+    if (worker->has_probed && !worker->view_is_old && worker->probed.galera.holds_up &&
+        state->seqno == galera->progress.seqno)
+        state->holding_ms = write_progress_holding_ms(
+            &galera->progress, worker->probed.trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_DISK_FULL);
+    /* What is left of a killed server may wait for its disk for ever. */
+    state->ended = state->phase < MHA__GALERA_PHASE__GALERA_STARTING || worker->remains.pidfd >= 0 ||
+                   (galera->stop.under_way && galera->stop.killed);
     out->galera = state;
     /* The binary log has no part in what Galera sends. */
     out->doubt = state->inconsistent  ? (char *)GALERA_INCONSISTENT

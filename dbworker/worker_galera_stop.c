@@ -49,7 +49,7 @@ static void extend_deadline(struct worker *worker)
         clock_now_us() + SAMPLE_US + (limit_us < PATIENCE_US ? limit_us : PATIENCE_US);
 }
 
-void worker_stop_galera(struct worker *worker)
+void worker_stop_galera(struct worker *worker, bool kill)
 {
     struct galera_stop *stop = &worker->galera->stop;
     const Mha__LauncherReport *report = worker->galera->report;
@@ -61,7 +61,9 @@ void worker_stop_galera(struct worker *worker)
     server_process_init(&stop->server);
     server_process_attach(&stop->server,
                           worker->server.pid || !report ? worker->server.pid : (pid_t)report->server_pid);
-    if (phase == MHA__GALERA_PHASE__GALERA_STARTING) {
+    if (kill) {
+        kill_server(worker, "it holds up the other nodes");
+    } else if (phase == MHA__GALERA_PHASE__GALERA_STARTING) {
         kill_server(worker, "it is to stop, and is still starting");
     } else if (phase == MHA__GALERA_PHASE__GALERA_RUNNING && worker->state == MHA__DB_STATE__DB_HUNG) {
         kill_server(worker, "it is to stop, and hangs");

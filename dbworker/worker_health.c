@@ -17,6 +17,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
+#include "common/status/galera.h"
 #include "dbworker/timeouts.h"
 #include "dbworker/worker_health.h"
 
@@ -55,8 +56,11 @@ struct hang {
 
 static bool commits_are_its_work(const struct worker *worker)
 {
+    /* Such a donor locks its own log until the copy has ended. */
+    bool donates = worker->probed.galera.copy_blocks && worker->probed.galera.local_state == WSREP_DONOR;
+
     return worker->has_probed && !worker->probed.read_only && worker->permit.writable != WRITABLE_NO &&
-           !worker->permit.fencing;
+           !worker->permit.fencing && !donates;
 }
 
 /* How long the log has owed an answer, and not for the reason that commits wait for an acknowledgement: the

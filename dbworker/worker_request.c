@@ -48,6 +48,12 @@ static void ops_job(void *context)
 
 /* ---- in the loop ---- */
 
+/* It is about the server's process, and needs no connection. */
+static bool is_for_launcher(const struct db_order *order)
+{
+    return order->op == DB_OP_GALERA && order->galera.action != MHA__GALERA_ACTION__GALERA_EVICT;
+}
+
 /* Why it cannot begin, or NULL. */
 static const char *operation_refusal(struct worker *worker, const struct operation *operation, char *text,
                                      size_t size)
@@ -79,7 +85,7 @@ static const char *operation_refusal(struct worker *worker, const struct operati
                  IP_HOST_PORT(operation->order.host, operation->order.port));
         return text;
     }
-    if (operation->order.op == DB_OP_GALERA && worker->settings.kind->galera)
+    if (is_for_launcher(&operation->order) && worker->settings.kind->galera)
         return NULL;
     if (!worker->kind->operations[operation->order.op])
         return "this kind of database has no such operation";
@@ -130,7 +136,7 @@ void worker_next_operation(struct worker *worker)
     if (worker->ops.pending.id == 0 || worker->ops.running.id || worker_owes_answer(worker) ||
         worker->permit.fencing)
         return;
-    if (worker->ops.pending.order.op != DB_OP_GALERA && !worker_reclaim_ops_conn(worker))
+    if (!is_for_launcher(&worker->ops.pending.order) && !worker_reclaim_ops_conn(worker))
         return;
     worker->ops.running = worker->ops.pending;
     worker->ops.pending.id = 0;
@@ -141,7 +147,7 @@ void worker_next_operation(struct worker *worker)
         worker_answer_error(worker, id, why);
         return;
     }
-    if (worker->ops.running.order.op == DB_OP_GALERA)
+    if (is_for_launcher(&worker->ops.running.order))
         worker_order_galera(worker);
     else
         begin_operation(worker);

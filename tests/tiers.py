@@ -162,6 +162,7 @@ PATHS = {
 GALERA_SLICES = {
     "galera-backups": ("cluster/galera/test_galera_backups.py",),
     "galera-copies": ("cluster/galera/test_only_copy.py",),
+    "galera-taking-out": ("cluster/galera/test_taking_out.py",),
     "galera-stops": ("cluster/galera/test_full_stops.py",),
     "galera-faults": ("cluster/galera/test_bootstrap.py", "cluster/galera/test_one_node.py", "cluster/galera/test_transfers.py"),
 }

@@ -29,6 +29,8 @@ struct policy_mode {
     /* What clients notice if a node outside the sync set fails. The member is NULL where that is nothing. */
     const char *(*stalls_without)(const struct policy_input *input, const struct policy_node *node);
     const char *takeover;
+    /* What a rebuild of that node that has begun costs the clients: static text; NULL: nothing. The member may be NULL. */
+    const char *(*rebuild_costs)(const struct policy_input *input, uint64_t node);
 };
 
 extern const struct policy_mode galera_mode;

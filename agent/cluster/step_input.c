@@ -53,6 +53,7 @@ void step_report(struct step *step)
     report->database_host = (char *)facts->database_host;
     report->database_port = facts->database_port;
     report->promotable = step->output.promotable;
+    report->stays_out = step->output.stays_out;
     report->waiting_for = step->output.waiting_for;
     report->program_version = (char *)facts->program_version;
     report->held_ms = held_until_us > now_us ? (held_until_us - now_us + 999) / 1000 : 0;

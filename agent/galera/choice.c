@@ -18,15 +18,29 @@ static bool has_acknowledged(const struct policy_input *input, const struct poli
            (node->id == record->keeper || (record->several_writers && !record->bootstrap_term));
 }
 
+static bool is_recorded(const struct galera_record *record, const struct policy_node *node)
+{
+    for (unsigned i = 0; i < record->member_count; i++)
+        if (record->members[i] == node->id)
+            return true;
+    return false;
+}
+
+/* All that it has acknowledged came before the recorded view. */
+static bool has_split_without_a_write(const struct policy_input *input, const struct policy_node *node)
+{
+    return galera_data_of(input, node) == GALERA_DATA_SPLIT && !is_recorded(&input->state->galera, node) &&
+           !galera_may_have_written(galera_state(input, node));
+}
+
 bool galera_must_be_heard(const struct policy_input *input, const struct policy_node *node)
 {
     const struct galera_record *record = &input->state->galera;
 
     if (!record->version)
         return !node->arbiter;
-    for (unsigned i = 0; i < record->member_count; i++)
-        if (record->members[i] == node->id)
-            return true;
+    if (is_recorded(record, node))
+        return true;
     for (unsigned i = 0; i < input->node_count; i++)
         if (galera_view_has(galera_recent_view(input, &input->nodes[i]), node))
             return true;
@@ -148,7 +162,7 @@ static bool holds_all_acknowledged(const struct policy_input *input, const struc
         enum galera_data data = galera_data_of(input, node);
         flushed = flushed || (state->clean && data == GALERA_DATA_OURS && best &&
                               state->seqno >= galera_waiting(input, best)->seqno);
-        if (!has_acknowledged(input, node))
+        if (!has_acknowledged(input, node) || has_split_without_a_write(input, node))
             continue;
         if (data != GALERA_DATA_OURS)
             return text_refuse(why, size,

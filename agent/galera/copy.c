@@ -58,8 +58,11 @@ bool galera_is_rebuilt_unasked(const struct policy_input *input, const struct po
     if (data ==
         GALERA_DATA_ABANDONED) /* a restore keeps one node's data, and the others never had these rows */
         return !galera_state(input, node)->own_table[0];
-    return data == GALERA_DATA_DIVERGED && !galera_fork_of(input, node)->forced &&
-           galera_may_overwrite(input, node);
+    if (data == GALERA_DATA_SPLIT &&
+        (!galera_fork_of(input, node) || galera_may_have_written(galera_state(input, node))))
+        return false;
+    return (data == GALERA_DATA_DIVERGED || data == GALERA_DATA_SPLIT) &&
+           !galera_fork_of(input, node)->forced && galera_may_overwrite(input, node);
 }
 
 enum galera_join galera_join_of(const struct policy_input *input, const struct policy_node *node)

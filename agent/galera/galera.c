@@ -44,8 +44,12 @@ static void decide_as_leader(struct policy_tracker *tracker, const struct policy
     } else {
         galera_bootstrap(input, output);
     }
-    if (input->raft->ready && !output->transfer_to)
+    if (input->raft->ready && (!output->propose || output->command.kind == COMMAND_GALERA))
+        galera_record_splits(input, output);
+    if (input->raft->ready && !output->transfer_to) {
+        galera_end_rebuilt_forks(input, output);
         policy_end_exclusions(tracker, input, output);
+    }
 }
 
 /* Nodes that could not serve let the others go first, if there are any. */
@@ -78,6 +82,7 @@ static void decide_turn(struct policy_tracker *tracker, const struct policy_inpu
     if (!output->lease_epoch)
         galera_keep_server(&tracker->galera, input, output);
     policy_watch_restore(tracker, input, output);
+    galera_evict_dead(&tracker->galera, input, output);
     if (leads) {
         policy_record_doubts(input, output);
         policy_raise_level(tracker, input, output);
@@ -103,4 +108,5 @@ const struct policy_mode galera_mode = {
     .stops_without = galera_stops_without,
     .stalls_without = galera_stalls_without,
     .takeover = "another node takes over once Galera has evicted it, nothing is lost",
+    .rebuild_costs = galera_rebuild_costs,
 };

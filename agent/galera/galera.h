@@ -7,6 +7,7 @@
  *   copy.c        whole copies: who needs one, and whose data one may replace
  *   choice.c      the bootstrap rule: who must be heard, and who is chosen
  *   bootstrap.c   the leader, when there is no Primary component
+ *   take_out.c    members that hold up the others: evicting the dead, and killing one that applies nothing
  *   server.c      every node's own server: start, join, stop
  *   switchover.c  a planned change of writer
  *   writer.c      the leader, when there is a Primary component
@@ -20,17 +21,30 @@
 #include "agent/cluster/policy_internal.h"
 #include "common/status/galera.h"
 
+#define GALERA_APPLIES_NOTHING "it applies nothing"
+
 /* ---- nodes.c ---- */
 
 /* As last reported within E; NULL: not known. `node` may be NULL, here and in the next three. */
 const Mha__GaleraState *galera_state(const struct policy_input *input, const struct policy_node *node);
 /* Its state, if its launcher waits, as reported in this term; else NULL. */
 const Mha__GaleraState *galera_waiting(const struct policy_input *input, const struct policy_node *node);
-/* Its server is in a Primary component of this cluster's history. */
+/* NULL: none is heard, or what it has committed is not all known here. */
+const struct policy_node *galera_leader(const struct policy_input *input);
+bool galera_member_is(const Mha__GaleraMember *member, const struct policy_node *node);
+/* `view` may be NULL. */
+bool galera_view_has(const Mha__GaleraView *view, const struct policy_node *node);
+/* Its server is, or was last, in a Primary component beside the cluster's. */
+bool galera_has_split(const struct policy_input *input, const struct policy_node *node);
+/* Of a node that has split off: there. */
+bool galera_may_have_written(const Mha__GaleraState *state);
+/* Its server is in the cluster's Primary component. */
 bool galera_in_component(const struct policy_input *input, const struct policy_node *node);
 /* ... and serves queries, if only as a donor. */
 bool galera_is_synced(const struct policy_input *input, const struct policy_node *node);
 bool galera_has_component(const struct policy_input *input);
+/* Its flow control has stopped all writes for seconds, and it gets nowhere. */
+bool galera_holds_up(const struct policy_input *input, const struct policy_node *node);
 /* A process of its server is there. */
 bool galera_runs(const Mha__GaleraState *state);
 const struct galera_fork *galera_fork_of(const struct policy_input *input, const struct policy_node *node);
@@ -46,6 +60,7 @@ enum galera_data {
     GALERA_DATA_FOREIGN,   /* of another history, or of none */
     GALERA_DATA_ABANDONED, /* from before a restore, or from one that was given up */
     GALERA_DATA_DIVERGED,  /* beyond its fork */
+    GALERA_DATA_SPLIT,     /* see galera_has_split */
     GALERA_DATA_INCONSISTENT,
     GALERA_DATA_IN_DOUBT, /* it may have acknowledged writes that no other node has */
 };
@@ -71,8 +86,6 @@ void galera_yield(const struct policy_input *input, struct policy_output *output
 
 /* ---- view.c ---- */
 
-/* `view` may be NULL. */
-bool galera_view_has(const Mha__GaleraView *view, const struct policy_node *node);
 /* It is in the leader's view, though it does not say so itself: during an IST a server shows the old views that it
  * replays, and so is not Primary. */
 bool galera_is_replaying(const struct policy_input *input, const struct policy_node *node);
@@ -84,6 +97,10 @@ void galera_propose(const struct policy_input *input, struct policy_output *outp
                     const struct galera_record *record);
 /* On a leader whose server is synced and current. true: the record is not up to date yet. */
 bool galera_record_view(const struct policy_input *input, struct policy_output *output);
+/* On any leader. A node that has split off gets a fork at 0, since only a running one can be told by its view. */
+void galera_record_splits(const struct policy_input *input, struct policy_output *output);
+/* On any leader, before it ends a rebuild: a fork that outlived that would cost another copy. */
+void galera_end_rebuilt_forks(const struct policy_input *input, struct policy_output *output);
 
 /* ---- copy.c: `node` and `joiner` are waiting, except in the first ---- */
 
@@ -118,6 +135,20 @@ const struct policy_node *galera_choose(const struct policy_input *input, char *
 /* This leader has committed its own bootstrap, and recorded no view since. */
 bool galera_bootstraps_here(const struct policy_input *input);
 void galera_bootstrap(const struct policy_input *input, struct policy_output *output);
+
+/* ---- take_out.c ---- */
+
+/* On every node, after all else that may need its server. */
+void galera_evict_dead(struct policy_galera *since, const struct policy_input *input,
+                       struct policy_output *output);
+/* The own server holds up the others, which have all the data and a majority without it. */
+bool galera_is_in_the_way(const struct policy_input *input);
+/* It is being stopped for holding them up; `reason` is static text. */
+void galera_note_taken_out(struct policy_galera *since, const struct policy_input *input, const char *reason);
+void galera_track_return(struct policy_galera *since, const struct policy_input *input);
+/* true: it may not join yet, and `output` says so. The pause grows each time; a maintenance or a rebuild ends it. */
+bool galera_stays_out(const struct policy_galera *since, const struct policy_input *input,
+                      struct policy_output *output);
 
 /* ---- server.c ---- */
 
@@ -159,5 +190,6 @@ void galera_summary(const struct policy_input *input, char *text, size_t size);
 struct node_health galera_health(const struct policy_input *input, const struct policy_node *node);
 const char *galera_stops_without(const struct policy_input *input, const struct policy_node *node);
 const char *galera_stalls_without(const struct policy_input *input, const struct policy_node *node);
+const char *galera_rebuild_costs(const struct policy_input *input, uint64_t node);
 
 #endif

@@ -5,6 +5,8 @@
 #include "agent/cluster/additional.h"
 #include "agent/galera/galera.h"
 
+#define HOLDING_MS 2500u
+
 const Mha__GaleraState *galera_state(const struct policy_input *input, const struct policy_node *node)
 {
     const Mha__DbObservation *db = node && !node->arbiter ? policy_fresh_db(input, node) : NULL;
@@ -46,6 +48,125 @@ const struct cluster_exclusion *galera_rebuild_of(const struct policy_input *inp
                                                                                                    : NULL;
 }
 
+const struct policy_node *galera_leader(const struct policy_input *input)
+{
+    const struct policy_node *leader = policy_find_node(input, input->raft->leader);
+
+    return leader && input->raft->current && policy_node_reachable(input, leader) ? leader : NULL;
+}
+
+/* A server that was taken over keeps its own name until it restarts. However old a report is, an id in it is true. */
+bool galera_member_is(const Mha__GaleraMember *member, const struct policy_node *node)
+{
+    const Mha__GaleraState *state =
+        node->report && node->report->database ? node->report->database->galera : NULL;
+
+    return !member->garbd && !node->arbiter &&
+           (strcmp(member->name, node->name) == 0 ||
+            (state && state->id[0] && strcmp(member->id, state->id) == 0));
+}
+
+bool galera_view_has(const Mha__GaleraView *view, const struct policy_node *node)
+{
+    for (size_t i = 0; view && i < view->n_members; i++)
+        if (galera_member_is(view->members[i], node))
+            return true;
+    return false;
+}
+
+/* ---- a component of its own: it has the cluster's UUID, and may have the same seqnos too ---- */
+
+/* It has a member of the recorded view, or may have. */
+static bool follows_record(const struct policy_input *input, const Mha__GaleraView *view)
+{
+    const struct galera_record *record = &input->state->galera;
+
+    for (unsigned i = 0; i < record->member_count; i++) {
+        const struct policy_node *node = policy_find_node(input, record->members[i]);
+        if (!node || galera_view_has(view, node))
+            return true;
+    }
+    return false;
+}
+
+static bool share_a_node(const struct policy_input *input, const Mha__GaleraView *one,
+                         const Mha__GaleraView *other)
+{
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (galera_view_has(one, &input->nodes[i]) && galera_view_has(other, &input->nodes[i]))
+            return true;
+    return false;
+}
+
+/* Others have gone on without it, in a view that is not recorded yet. Of two such views, the keeper's counts, and
+ * one that was made by hand never does. */
+static bool is_outrun(const struct policy_input *input, const Mha__GaleraState *state)
+{
+    const struct galera_record *record = &input->state->galera;
+    const struct policy_node *keeper = policy_find_node(input, record->keeper);
+
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const Mha__GaleraState *other = galera_state(input, &input->nodes[i]);
+        const Mha__GaleraView *view = other && !other->by_hand ? other->view : NULL;
+        if (view && view->seqno > record->seqno && other->seqno >= view->seqno &&
+            strcmp(view->uuid, record->uuid) == 0 && !galera_fork_of(input, &input->nodes[i]) &&
+            follows_record(input, view) && !share_a_node(input, view, state->view) &&
+            (state->by_hand || (keeper && galera_view_has(view, keeper))))
+            return true;
+    }
+    return false;
+}
+
+/* A member of the recorded view has seen one of its nodes join since. */
+static bool is_vouched_for(const struct policy_input *input, const Mha__GaleraView *view)
+{
+    const struct galera_record *record = &input->state->galera;
+
+    for (unsigned i = 0; i < record->member_count; i++) {
+        const Mha__GaleraState *state = galera_state(input, policy_find_node(input, record->members[i]));
+        if (state && state->view && state->view->seqno > record->seqno &&
+            share_a_node(input, state->view, view))
+            return true;
+    }
+    return false;
+}
+
+/* A joiner reports the view of its previous start at first. */
+static bool is_in_its_view(const Mha__GaleraState *state)
+{
+    for (size_t i = 0; i < state->view->n_members; i++)
+        if (strcmp(state->view->members[i]->id, state->id) == 0)
+            return state->phase == MHA__GALERA_PHASE__GALERA_RUNNING && state->primary && state->ready &&
+                   state->cluster_size == state->view->n_members;
+    return false;
+}
+
+bool galera_has_split(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct galera_record *record = &input->state->galera;
+    const Mha__GaleraState *state = galera_state(input, node);
+    const struct galera_fork *fork;
+
+    if (!state || !state->view || !record->uuid[0] || strcmp(state->uuid, record->uuid) != 0 ||
+        strcmp(state->view->uuid, record->uuid) != 0)
+        return false;
+    fork = galera_fork_of(input, node);
+    /* Any other view may be an old one, or have come from a server without an agent. */
+    if (!state->by_hand && (fork ? fork->seqno != 0 : record->unmanaged || !is_in_its_view(state)))
+        return false;
+    if (is_outrun(input, state))
+        return true;
+    return !follows_record(input, state->view) &&
+           (state->by_hand || fork || !is_vouched_for(input, state->view));
+}
+
+bool galera_may_have_written(const Mha__GaleraState *state)
+{
+    return state->view->n_members > 1 || state->seqno > state->view->seqno;
+}
+
+/* ---- the cluster's component ---- */
+
 static bool has_our_history(const struct galera_record *record, const struct policy_node *node,
                             const Mha__GaleraState *state)
 {
@@ -61,7 +182,9 @@ bool galera_in_component(const struct policy_input *input, const struct policy_n
 
     return state && state->phase == MHA__GALERA_PHASE__GALERA_RUNNING && state->primary &&
            !state->inconsistent && has_our_history(record, node, state) && !galera_fork_of(input, node) &&
-           (!record->bootstrap_term || node->id == record->keeper);
+           (!record->bootstrap_term || node->id == record->keeper) && !galera_has_split(input, node) &&
+           /* Without a leader, the record may be from before the others went on. */
+           (!state->by_hand || record->member_count == 1 || galera_leader(input));
 }
 
 bool galera_is_synced(const struct policy_input *input, const struct policy_node *node)
@@ -78,6 +201,13 @@ bool galera_has_component(const struct policy_input *input)
         if (galera_in_component(input, &input->nodes[i]))
             return true;
     return false;
+}
+
+bool galera_holds_up(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__GaleraState *state = galera_state(input, node);
+
+    return state && state->phase == MHA__GALERA_PHASE__GALERA_RUNNING && state->holding_ms >= HOLDING_MS;
 }
 
 enum galera_data galera_data_of(const struct policy_input *input, const struct policy_node *node)
@@ -102,6 +232,8 @@ enum galera_data galera_data_of(const struct policy_input *input, const struct p
         return GALERA_DATA_INCONSISTENT;
     if (policy_may_hold_only_copy(input, node) && !begins_history)
         return GALERA_DATA_IN_DOUBT;
+    if (galera_has_split(input, node))
+        return GALERA_DATA_SPLIT;
     return fork && state->seqno > fork->seqno ? GALERA_DATA_DIVERGED : GALERA_DATA_OURS;
 }
 
@@ -114,6 +246,7 @@ const char *galera_data_words(enum galera_data data)
         [GALERA_DATA_FOREIGN] = "its data is not from this Galera cluster",
         [GALERA_DATA_ABANDONED] = "a restore left it with data that is not the cluster's",
         [GALERA_DATA_DIVERGED] = "it went beyond the position from which the cluster was bootstrapped",
+        [GALERA_DATA_SPLIT] = "it has formed a Primary component of its own",
         [GALERA_DATA_INCONSISTENT] = GALERA_INCONSISTENT,
         [GALERA_DATA_IN_DOUBT] = DOUBT_HEALTH,
     };
@@ -182,6 +315,8 @@ bool galera_promotable(const struct policy_input *input, const struct policy_nod
         return text_refuse(why, size, "its server is not synced with Galera's Primary component");
     if (disk_trouble)
         return text_refuse(why, size, "%s", disk_trouble);
+    if (galera_holds_up(input, node))
+        return text_refuse(why, size, GALERA_APPLIES_NOTHING);
     return galera_is_current(input, node, why, size);
 }
 

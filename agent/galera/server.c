@@ -47,17 +47,10 @@ static bool has_lasted(const struct policy_input *input, uint64_t since_us, uint
     return since_us && input->now_us - since_us >= length_us;
 }
 
-static const struct policy_node *leader_of(const struct policy_input *input)
-{
-    const struct policy_node *leader = policy_find_node(input, input->raft->leader);
-
-    return leader && input->raft->current && policy_node_reachable(input, leader) ? leader : NULL;
-}
-
 /* Galera restores a Primary component by itself only if all of its members still run. */
 static bool needs_bootstrap(const struct policy_input *input)
 {
-    if (galera_has_component(input) || !galera_state(input, leader_of(input)))
+    if (galera_has_component(input) || !galera_state(input, galera_leader(input)))
         return false;
     if (input->state->force.id)
         return true;
@@ -103,7 +96,7 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
     const struct galera_record *record = &input->state->galera;
     const Mha__GaleraState *own = galera_state(input, input->self);
     const Mha__DbObservation *db = input->db;
-    bool managed = own && record->version && leader_of(input);
+    bool managed = own && record->version && galera_leader(input);
     bool outside = managed && db->state == MHA__DB_STATE__DB_UP && !own->primary &&
                    !galera_is_replaying(input, input->self);
     bool joining = managed && own->phase == MHA__GALERA_PHASE__GALERA_STARTING &&
@@ -112,6 +105,7 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
                   own->local_state == WSREP_JOINED && own->receive_queue;
     const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
 
+    galera_track_return(since, input);
     track_condition(&since->waiting_us, galera_waiting(input, input->self) != NULL, input->now_us);
     track_condition(&since->hung_us,
                     own && db->state == MHA__DB_STATE__DB_HUNG && !policy_is_held_up(db) &&
@@ -122,7 +116,7 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
     track_condition(&since->bootstrap_us, galera_bootstraps_here(input), input->now_us);
     track_condition(&since->gathered_us, since->outside_us && all_have_gathered(input), input->now_us);
     track_value(&since->stuck_us, &since->stuck_seqno, behind ? db->galera->seqno + 1 : 0, input->now_us);
-    if (!since->waiting_us || !galera_is_synced(input, leader_of(input)))
+    if (!since->waiting_us || !galera_is_synced(input, galera_leader(input)))
         since->queued_behind = 0;
     if (own && own->phase != MHA__GALERA_PHASE__GALERA_STOPPED)
         since->launched_us = 0;
@@ -131,12 +125,31 @@ void galera_track_server(struct policy_galera *since, const struct policy_input 
         since->rebuild_id = rebuild->id;
 }
 
+static bool is_copying(const Mha__GaleraState *state)
+{
+    return state->phase == MHA__GALERA_PHASE__GALERA_STARTING && state->full_transfer && state->donor[0];
+}
+
+/* A joiner gives up once Galera has lost its donor, so this does not hold for a server that is frozen. */
+static bool is_being_copied(const struct policy_input *input)
+{
+    const Mha__GaleraState *own = galera_state(input, input->self);
+
+    for (unsigned i = 0; i < input->node_count && own; i++) {
+        const Mha__GaleraState *state = galera_state(input, &input->nodes[i]);
+        if (state && is_copying(state) && strcmp(state->donor, own->name) == 0)
+            return true;
+    }
+    return false;
+}
+
 bool galera_hang_is_due(const struct policy_galera *since, const struct policy_input *input)
 {
     for (unsigned i = 0; i < input->node_count; i++)
         if (galera_is_synced(input, &input->nodes[i]))
             return has_lasted(input, since->hung_us, HUNG_US);
-    return has_lasted(input, since->hung_us, HUNG_ALONE_US) && !policy_disk_trouble(input->db);
+    return has_lasted(input, since->hung_us, HUNG_ALONE_US) && !policy_disk_trouble(input->db) &&
+           !is_being_copied(input);
 }
 
 /* ---- starting ---- */
@@ -192,11 +205,6 @@ static uint64_t place_in_queue(const struct policy_input *input, const struct po
     return 2 * (uint64_t)galera_state(input, node)->failed_starts + needs_copy(input, node);
 }
 
-static bool is_copying(const Mha__GaleraState *state)
-{
-    return state->phase == MHA__GALERA_PHASE__GALERA_STARTING && state->full_transfer && state->donor[0];
-}
-
 static bool joins_first(const struct policy_input *input, const struct policy_node *node)
 {
     const Mha__GaleraState *state = galera_state(input, node);
@@ -209,7 +217,7 @@ static bool joins_first(const struct policy_input *input, const struct policy_no
     if (state->phase != MHA__GALERA_PHASE__GALERA_WAITING)
         return state->phase == MHA__GALERA_PHASE__GALERA_STARTING || (state->primary && !state->ready) ||
                galera_is_replaying(input, node);
-    if (policy_is_too_old(node) || galera_join_of(input, node) == GALERA_JOIN_NONE)
+    if (policy_is_too_old(node) || node->report->stays_out || galera_join_of(input, node) == GALERA_JOIN_NONE)
         return false;
     return place_in_queue(input, node) < place ||
            (place_in_queue(input, node) == place && node->id < input->self->id);
@@ -242,7 +250,7 @@ static bool has_forked_member(const struct policy_input *input)
 {
     for (unsigned i = 0; i < input->node_count; i++)
         if (galera_fork_of(input, &input->nodes[i]) &&
-            galera_view_has(galera_state(input, leader_of(input))->view, &input->nodes[i]))
+            galera_view_has(galera_state(input, galera_leader(input))->view, &input->nodes[i]))
             return true;
     return false;
 }
@@ -275,8 +283,8 @@ static void name_peers(const struct policy_input *input, const struct cluster_ex
         else if (node->id != input->raft->leader && !galera_rebuild_of(input, node))
             donors[count++] = galera_state(input, node)->name;
     }
-    if (!count || (failed >= 3 * count && will_do_as_donor(input, order, leader_of(input))))
-        donors[count++] = galera_state(input, leader_of(input))->name;
+    if (!count || (failed >= 3 * count && will_do_as_donor(input, order, galera_leader(input))))
+        donors[count++] = galera_state(input, galera_leader(input))->name;
     if (asked)
         snprintf(order->donors, sizeof order->donors, "%s", asked->name);
     for (unsigned i = 0; i < count && !asked; i++)
@@ -336,8 +344,9 @@ static void join_component(struct policy_galera *since, const struct policy_inpu
 {
     const struct cluster_exclusion *rebuild = galera_rebuild_of(input, input->self);
 
-    if (!may_join(input, leader_of(input), output->waiting_for, sizeof output->waiting_for) ||
-        !has_turn(since, input, output) || !order_join(since, input, output))
+    if (!may_join(input, galera_leader(input), output->waiting_for, sizeof output->waiting_for) ||
+        galera_stays_out(since, input, output) || !has_turn(since, input, output) ||
+        !order_join(since, input, output))
         return;
     name_peers(input, rebuild, &output->order.galera);
     since->rebuild_id = rebuild ? rebuild->id : 0;
@@ -348,7 +357,7 @@ static void start_server(struct policy_galera *since, const struct policy_input 
 {
     if (galera_bootstraps_here(input))
         bootstrap_server(since, input, output);
-    else if (galera_is_synced(input, leader_of(input)))
+    else if (galera_is_synced(input, galera_leader(input)))
         join_component(since, input, output);
     else if (galera_unmanaged(input) && !input->state->force.id && !galera_fork_of(input, input->self) &&
              galera_data_of(input, input->self) == GALERA_DATA_OURS &&
@@ -360,6 +369,18 @@ static void start_server(struct policy_galera *since, const struct policy_input 
 
 /* ---- stopping ---- */
 
+/* Static text; NULL: it does not hold up the others, or they cannot do without it. */
+static const char *reason_to_take_out(const struct policy_galera *since, const struct policy_input *input)
+{
+    if (!input->state->galera.version || (input->db->foreign && input->db->open))
+        return NULL;
+    if (galera_hang_is_due(since, input))
+        return "it hangs";
+    if (galera_is_in_the_way(input))
+        return GALERA_APPLIES_NOTHING;
+    return has_lasted(input, since->stuck_us, STUCK_US) ? "it has joined, but applies nothing" : NULL;
+}
+
 /* Static text; NULL: it may go on. */
 static const char *reason_to_stop(const struct policy_galera *since, const struct policy_input *input)
 {
@@ -369,14 +390,10 @@ static const char *reason_to_stop(const struct policy_galera *since, const struc
     bool keeper = record->keeper == input->self->id;
 
     if (rebuild && since->rebuild_id != rebuild->id && !keeper && input->raft->role != RAFT_LEADER &&
-        galera_is_synced(input, leader_of(input)))
+        galera_is_synced(input, galera_leader(input)))
         return "it is to be rebuilt";
     if (!record->version || (input->db->foreign && input->db->open))
         return NULL;
-    if (galera_hang_is_due(since, input))
-        return "it hangs";
-    if (has_lasted(input, since->stuck_us, STUCK_US))
-        return "it has joined, but applies nothing";
     if (has_lasted(input, since->stranded_us, input->settings.election_us / 2) ||
         has_lasted(input, since->gathered_us, GATHERED_US))
         return "no Primary component is left, and a bootstrap needs its position";
@@ -384,7 +401,11 @@ static const char *reason_to_stop(const struct policy_galera *since, const struc
         return own->inconsistent ? GALERA_INCONSISTENT : "it does not rejoin the Primary component";
     if (record->bootstrap_term && !keeper)
         return "the cluster is being bootstrapped from another node";
-    if (keeper || (rebuild && since->rebuild_id == rebuild->id))
+    if (rebuild && since->rebuild_id == rebuild->id)
+        return NULL;
+    if (galera_fork_of(input, input->self) && galera_has_split(input, input->self))
+        return galera_data_words(GALERA_DATA_SPLIT);
+    if (keeper)
         return NULL;
     if (galera_fork_of(input, input->self) ||
         (own->uuid[0] && strcmp(own->uuid, record->abandoned_uuid) == 0))
@@ -397,6 +418,23 @@ static const char *reason_to_stop(const struct policy_galera *since, const struc
                                   : own->cluster_size == 1))
         return "it is in a history that a restore has ended";
     return NULL;
+}
+
+static void stop_if_due(struct policy_galera *since, const struct policy_input *input,
+                        struct policy_output *output)
+{
+    const char *holds_up = reason_to_take_out(since, input);
+    const char *reason = holds_up ?: reason_to_stop(since, input);
+
+    if (!reason)
+        return;
+    policy_set_reason(output, "stopping its server: %s", reason);
+    policy_db_op(input, output, DB_OP_GALERA);
+    /* A shutdown would wait for its appliers. */
+    output->order.galera.action =
+        galera_is_in_the_way(input) ? MHA__GALERA_ACTION__GALERA_KILL : MHA__GALERA_ACTION__GALERA_STOP;
+    if (holds_up && output->order.op == DB_OP_GALERA)
+        galera_note_taken_out(since, input, holds_up);
 }
 
 static void report_exclusion(const struct policy_galera *since, const struct policy_input *input,
@@ -414,12 +452,11 @@ void galera_keep_server(struct policy_galera *since, const struct policy_input *
                         struct policy_output *output)
 {
     const Mha__GaleraState *own = galera_state(input, input->self);
-    const char *reason;
 
     report_exclusion(since, input, output);
     output->server_op = SERVER_OP_NONE;
     if (!own || input->stopping || input->self->outside || input->self->report->restoring ||
-        !leader_of(input) || output->order.op != DB_OP_NONE)
+        !galera_leader(input) || output->order.op != DB_OP_NONE)
         return;
     switch (own->phase) {
     case MHA__GALERA_PHASE__GALERA_STOPPED:
@@ -435,12 +472,8 @@ void galera_keep_server(struct policy_galera *since, const struct policy_input *
         break;
     case MHA__GALERA_PHASE__GALERA_STARTING:
     case MHA__GALERA_PHASE__GALERA_RUNNING:
-        reason = policy_maintenance(input->state, input->self->id) ? NULL : reason_to_stop(since, input);
-        if (!reason)
-            break;
-        policy_set_reason(output, "stopping its server: %s", reason);
-        policy_db_op(input, output, DB_OP_GALERA);
-        output->order.galera.action = MHA__GALERA_ACTION__GALERA_STOP;
+        if (!policy_maintenance(input->state, input->self->id))
+            stop_if_due(since, input, output);
         break;
     default:
         break;

@@ -50,6 +50,10 @@ static void describe_waiting(const struct policy_input *input, const struct poli
     text_append(text, size, "stopped");
     if (state->uuid[0])
         text_append(text, size, " at seqno %" PRIu64, state->seqno);
+    if (node->report->stays_out) {
+        text_append(text, size, ": %s", node->report->waiting_for);
+        return;
+    }
     if (data == GALERA_DATA_OURS
             ? galera_join_of(input, node) != GALERA_JOIN_NONE || !galera_has_component(input)
             : data == GALERA_DATA_FOREIGN && !input->state->galera.version)
@@ -69,7 +73,8 @@ static void describe_waiting(const struct policy_input *input, const struct poli
         return;
     if (state->own_table[0])
         text_append(text, size, "; it has rows that Galera does not replicate, in %s", state->own_table);
-    else if (data == GALERA_DATA_INCONSISTENT || data == GALERA_DATA_IN_DOUBT)
+    else if (data == GALERA_DATA_INCONSISTENT || data == GALERA_DATA_IN_DOUBT ||
+             (data == GALERA_DATA_SPLIT && galera_may_have_written(state)))
         text_append(text, size, "; it may have rows that no other node has");
     text_append(text, size, "; to replace its data, of which nothing is saved, run: mhactl rebuild --node %s",
                 node->name);
@@ -106,12 +111,16 @@ static void describe_running(const struct policy_input *input, const struct poli
         text_append(text, size, "joining Galera's Primary component");
     else if (!state->primary)
         text_append(text, size, "outside Galera's Primary component");
+    else if (galera_has_split(input, node) || (state->by_hand && !galera_in_component(input, node)))
+        text_append(text, size, "%s", galera_data_words(GALERA_DATA_SPLIT));
     else if (galera_fork_of(input, node))
         text_append(text, size, "its position has not been checked since the last bootstrap");
     else if (state->uuid[0] && !galera_in_component(input, node))
         text_append(text, size, "in another Galera cluster, %s", state->uuid);
     else if (!galera_is_synced(input, node))
         text_append(text, size, "joining Galera's Primary component");
+    else if (galera_holds_up(input, node))
+        text_append(text, size, "it applies nothing, and holds up the other nodes' writes");
     else if (state->receive_queue > GALERA_SHORT_QUEUE)
         text_append(text, size, "%" PRIu64 " write sets behind", state->receive_queue);
 }
@@ -149,12 +158,16 @@ struct node_health galera_health(const struct policy_input *input, const struct 
 static void describe_stall(const struct policy_input *input, const struct policy_node *writer, char *text,
                            size_t size)
 {
+    const Mha__GaleraState *own = galera_state(input, writer);
+
     snprintf(text, size, "%s is writable, but commits have waited for Galera for %" PRIu64 " s", writer->name,
              policy_fresh_db(input, writer)->acknowledgement_wait_ms / 1000);
+    if (own->copy_blocks && own->local_state == WSREP_DONOR)
+        text_append(text, size, "; it is a donor, and its wsrep_sst_method allows no writes meanwhile");
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
         const Mha__GaleraState *state = galera_state(input, node);
-        if (!galera_view_has(galera_state(input, writer)->view, node))
+        if (!galera_view_has(own->view, node))
             continue;
         if (!galera_is_synced(input, node))
             text_append(text, size, "; %s: %.60s", node->name, galera_health(input, node).text);
@@ -257,4 +270,26 @@ const char *galera_stalls_without(const struct policy_input *input, const struct
 {
     return votes_in_galera(input, node) ? "writes wait until Galera has evicted it, then continue"
                                         : "nothing changes for clients";
+}
+
+#define COPY_BLOCKS "with this wsrep_sst_method, a donor takes no writes until the copy has ended"
+
+const char *galera_rebuild_costs(const struct policy_input *input, uint64_t node)
+{
+    const struct cluster_exclusion *rebuild = cluster_exclusion_find(input->state, node);
+    bool blocks = false, spares_writer = false;
+
+    for (unsigned i = 0; i < input->node_count && rebuild; i++) {
+        const struct policy_node *other = &input->nodes[i];
+        const Mha__GaleraState *state = galera_state(input, other);
+        blocks = blocks || (state && state->copy_blocks);
+        spares_writer = spares_writer ||
+                        (other->id != node && other != writer_of(input) &&
+                         (rebuild->donor ? rebuild->donor == other->id : galera_can_donate(input, other)));
+    }
+    if (!blocks)
+        return NULL;
+    return spares_writer ? COPY_BLOCKS "; mhactl check has the remedy"
+                         : COPY_BLOCKS
+               ". The writer is the donor, so all writes stop; mhactl check has the remedy";
 }

@@ -4,25 +4,6 @@
 
 #include "agent/galera/galera.h"
 
-/* A server that was taken over keeps its own name until it restarts. However old a report is, an id in it is true. */
-static bool is_node(const Mha__GaleraMember *member, const struct policy_node *node)
-{
-    const Mha__GaleraState *state =
-        node->report && node->report->database ? node->report->database->galera : NULL;
-
-    return !member->garbd && !node->arbiter &&
-           (strcmp(member->name, node->name) == 0 ||
-            (state && state->id[0] && strcmp(member->id, state->id) == 0));
-}
-
-bool galera_view_has(const Mha__GaleraView *view, const struct policy_node *node)
-{
-    for (size_t i = 0; view && i < view->n_members; i++)
-        if (is_node(view->members[i], node))
-            return true;
-    return false;
-}
-
 bool galera_is_replaying(const struct policy_input *input, const struct policy_node *node)
 {
     const struct policy_node *leader = policy_find_node(input, input->raft->leader);
@@ -125,16 +106,21 @@ static bool take_settings(const struct policy_input *input, struct galera_record
     return record->several_writers != before->several_writers || record->lazy_commits != before->lazy_commits;
 }
 
-/* It has stopped short of its fork, or has been rebuilt. */
-static bool fork_is_over(const struct policy_input *input, const struct policy_node *node)
+static bool is_rebuilt(const struct policy_input *input, const struct policy_node *node)
 {
     const struct cluster_exclusion *rebuild = galera_rebuild_of(input, node);
 
+    return rebuild && node->report && node->report->term == input->raft->term &&
+           node->report->aside_over == rebuild->id;
+}
+
+/* It has stopped short of its fork, or has been rebuilt. */
+static bool fork_is_over(const struct policy_input *input, const struct policy_node *node)
+{
     if (galera_waiting(input, node))
         return galera_data_of(input, node) == GALERA_DATA_OURS ||
                galera_data_of(input, node) == GALERA_DATA_NONE;
-    return rebuild && node->report && node->report->term == input->raft->term &&
-           node->report->aside_over == rebuild->id;
+    return is_rebuilt(input, node);
 }
 
 static bool end_forks(const struct policy_input *input, struct galera_record *record)
@@ -167,4 +153,41 @@ bool galera_record_view(const struct policy_input *input, struct policy_output *
     if (changed)
         galera_propose(input, output, &record);
     return changed;
+}
+
+void galera_record_splits(const struct policy_input *input, struct policy_output *output)
+{
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const struct galera_fork *earlier = galera_fork_of(input, node);
+        struct galera_record record;
+        struct galera_fork *fork;
+
+        if ((earlier && !earlier->seqno) || !galera_has_split(input, node) ||
+            (!earlier && input->state->galera.fork_count == GALERA_NODES_MAX))
+            continue;
+        record = input->state->galera;
+        fork =
+            &record.forks[earlier ? (unsigned)(earlier - input->state->galera.forks) : record.fork_count++];
+        /* Where it has parted is not known. With several writers, its clients can write until it has stopped. */
+        *fork = (struct galera_fork){.forced = (earlier && earlier->forced) || record.several_writers ||
+                                               galera_may_have_written(galera_state(input, node))};
+        snprintf(fork->name, sizeof fork->name, "%s", node->name);
+        galera_propose(input, output, &record);
+        return;
+    }
+}
+
+void galera_end_rebuilt_forks(const struct policy_input *input, struct policy_output *output)
+{
+    for (unsigned i = 0; i < input->node_count && !output->propose && !input->state->galera.bootstrap_term;
+         i++) {
+        struct galera_record record;
+
+        if (!galera_fork_of(input, &input->nodes[i]) || !is_rebuilt(input, &input->nodes[i]))
+            continue;
+        record = input->state->galera;
+        if (end_forks(input, &record))
+            galera_propose(input, output, &record);
+    }
 }

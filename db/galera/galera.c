@@ -122,6 +122,7 @@ const struct adapter_kind adapter_galera = {
     .operations = {[DB_OP_CLOSE] = galera_close,
                    [DB_OP_PROMOTE] = sql_promote,
                    [DB_OP_OPEN] = galera_open,
+                   [DB_OP_GALERA] = galera_evict,
                    [DB_OP_FREEZE] = refuse_order,
                    [DB_OP_DRAIN] = refuse_order,
                    [DB_OP_FOLLOW] = refuse_order,

@@ -5,7 +5,7 @@
  * epoch record, its tables, and the row that shows an idle writer's commits to complete go through Galera.
  *
  * The files, each of which uses those above it: galera_session.c (statements), galera_status.c, galera_role.c
- * (open, close, fence), galera_probe.c, galera_check_settings.c, galera_check.c, galera.c (the table, the record). */
+ * (open, close, fence), galera_evict.c, galera_probe.c, galera_check_settings.c, galera_check.c, galera.c (the table, the record). */
 #ifndef MHA_DB_GALERA_GALERA_H
 #define MHA_DB_GALERA_GALERA_H
 
@@ -27,11 +27,14 @@ struct galera_status {
     uint64_t conf_id;
     unsigned weight; /* the votes of its component */
     char state[64];  /* local_state in words */
+    bool lists_evicted, changes_view;
 };
 enum error_code galera_ask_status(struct session *session, struct galera_status *out, struct error *err);
 /* Fills in status->node.view, if the server has stored the Primary view that `status` is of. */
 enum error_code galera_ask_view(struct session *session, struct galera_status *status, struct error *err);
 bool galera_probe_is_synced(const struct galera_probe *node);
+/* By that wsrep_sst_method, a donor takes no writes during a whole copy. */
+bool galera_copy_blocks(const char *method);
 
 /* galera_role.c */
 adapter_operation galera_open;
@@ -47,6 +50,12 @@ enum error_code galera_is_writer(struct adapter *adapter, struct session *sessio
  * server's variable into "closed", and brings the variables into line. Fails only with ERR_IO. */
 enum error_code galera_settle_role(struct adapter *adapter, struct session *session, uint64_t began_us,
                                    bool rejects, struct probe_result *probed, struct error *err);
+
+/* galera_evict.c */
+adapter_operation galera_evict; /* GALERA_EVICT */
+/* Fails only with ERR_IO. */
+enum error_code galera_forget_evicted(struct session *session, const struct galera_status *status,
+                                      struct error *err);
 
 /* galera_probe.c */
 enum error_code galera_run_probe(struct adapter *adapter, bool write, struct probe_result *probed,

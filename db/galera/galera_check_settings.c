@@ -193,5 +193,13 @@ enum error_code galera_check_settings(struct adapter *adapter, struct session *s
                          ARGUMENTS(logs ? VARIABLES LOG_VARIABLES : VARIABLES), check_variable, &reading,
                          err));
     TRY(check_programs(session, &reading, err));
+    if (galera_copy_blocks(reading.method))
+        finding_add(
+            out, FOUND(FINDING_GALERA_COPY_BLOCKS),
+            "[mysqld] wsrep_sst_method = mariabackup   (on every node, with wsrep_sst_auth and its account "
+            "as "
+            "in the samples galera.cnf and accounts-galera.sql; and a restart)",
+            "it is %s: a donor takes no writes during a whole copy, so all writes stop if that is the writer",
+            reading.method);
     return !regular ? check_cache(session, &reading, err) : ERR_OK;
 }

@@ -1,5 +1,6 @@
 /* The probe. Nothing in it waits for another node, so a late answer is this server's own fault. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/clock.h"
@@ -58,7 +59,11 @@ static enum error_code probe_node(struct session *session, struct variables *var
     snprintf(probed->galera.name, sizeof probed->galera.name, "%s", row[4] ? row[4] : "");
     variables->wsrep_on = sql_truth(row[5]);
     probed->galera.lazy_commits = sql_truth(row[6]);
+    probed->galera.can_evict = sql_truth(row[7]); /* with evs.auto_evict the list is Galera's own */
+    probed->galera.copy_blocks = row[8] && galera_copy_blocks(row[8]);
     mysql_free_result(result);
+    if (code == ERR_OK && probed->galera.can_evict)
+        code = galera_forget_evicted(session, &status, err);
     return code;
 }
 
@@ -91,14 +96,45 @@ static void judge_replication(struct probe_result *probed)
     probed->acks_enforced = true;
 }
 
-/* Under flow control, or until a silent node is evicted. */
-static enum error_code probe_commits(struct session *session, struct probe_result *probed, struct error *err)
-{
-    uint64_t waiting;
-    enum error_code code = session_ask_number(session, STATEMENT_WAITING_ASK, NO_ARGUMENTS, &waiting, err);
+struct thread_reading {
+    struct galera_probe *node;
+    uint64_t sessions[GALERA_THREADS_MAX];
+    bool any_may_wait;
+};
 
-    probed->waiting_commits = (unsigned)waiting;
-    return code;
+static void read_thread(void *context, MYSQL_ROW row)
+{
+    struct thread_reading *reading = context;
+    struct galera_probe *node = reading->node;
+
+    if (node->thread_count == GALERA_THREADS_MAX || !row[0] || !row[1])
+        return;
+    reading->sessions[node->thread_count] = strtoull(row[1], NULL, 10);
+    reading->any_may_wait |= sql_truth(row[2]);
+    node->threads[node->thread_count++] = (struct galera_thread){atoi(row[0]), sql_truth(row[2])};
+}
+
+static void read_row_wait(void *context, MYSQL_ROW row)
+{
+    struct thread_reading *reading = context;
+
+    for (unsigned i = 0; row[0] && i < reading->node->thread_count; i++)
+        if (reading->sessions[i] == strtoull(row[0], NULL, 10))
+            reading->node->threads[i].may_wait = false;
+}
+
+/* The worker sees whether they get anywhere. */
+static enum error_code probe_threads(struct session *session, struct galera_probe *node, struct error *err)
+{
+    struct thread_reading reading = {.node = node};
+    enum error_code code = ERR_OK;
+
+    TRY(session_ask_rows(session, STATEMENT_GALERA_THREADS, ARGUMENTS(node->holds_up ? "1" : "0"),
+                         read_thread, &reading, err));
+    if (reading.any_may_wait)
+        code =
+            session_ask_rows(session, STATEMENT_GALERA_ROW_WAITS, NO_ARGUMENTS, read_row_wait, &reading, err);
+    return code == ERR_IO ? code : ERR_OK;
 }
 
 /* Appliers that wait for room in the binary log say so only in the process list. */
@@ -150,8 +186,8 @@ static enum error_code probe_server(struct adapter *adapter, struct session *ses
     judge_variables(adapter, &variables, probed);
     code = galera_settle_role(adapter, session, began_us, variables.rejects, probed, err);
     judge_replication(probed);
-    if (code == ERR_OK && !probed->read_only)
-        code = probe_commits(session, probed, err);
+    if (code == ERR_OK && (!probed->read_only || probed->galera.holds_up))
+        code = probe_threads(session, &probed->galera, err);
     if (code == ERR_OK && !probed->drained)
         code = probe_appliers(session, probed, err);
     if (code == ERR_OK && write && !probed->read_only && !probed->foreign)

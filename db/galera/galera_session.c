@@ -19,13 +19,26 @@ static const char *const texts[] = {
         "SELECT @@global.version, " READ_ONLY ", " REJECTS ", @@global.gtid_binlog_state, "
         "@@global.wsrep_node_name, @@global.wsrep_on, @@global.innodb_flush_log_at_trx_commit NOT IN (1, 3) "
         "OR "
-        "(@@global.log_bin AND @@global.sync_binlog <> 1)",
+        "(@@global.log_bin AND @@global.sync_binlog <> 1), "
+        "@@global.wsrep_provider_options LIKE '%; evs.auto_evict = 0;%', @@global.wsrep_sst_method",
     [STATEMENT_GALERA_STATUS] = "SHOW GLOBAL STATUS LIKE 'wsrep%'",
     /* The server writes both tables in one transaction. Only garbd has no address for clients. */
     [STATEMENT_GALERA_VIEW] =
         "SET STATEMENT lock_wait_timeout = 0 FOR SELECT cluster_uuid, view_id, view_seqno, node_uuid, "
         "node_name, node_incoming_address = '' FROM mysql.wsrep_cluster JOIN mysql.wsrep_cluster_members "
         "USING (cluster_uuid) ORDER BY node_uuid",
+    /* $1: the appliers too. A state that is not known here counts as a wait for the server. */
+    [STATEMENT_GALERA_THREADS] =
+        "SELECT TID, ID, USER <> 'system user' AND COALESCE(STATE, '') NOT RLIKE '^User |^Waiting for table| "
+        "net$|^Reading file' FROM information_schema.PROCESSLIST WHERE IF(USER = 'system user', $1, TIME_MS "
+        "> "
+        "100 AND COMMAND IN ('Query', 'Execute', 'Bulk_execute') AND LEFT(COALESCE(INFO, ''), 500) NOT RLIKE "
+        "'(?is)^(?>[[:space:](]|/[*].*?[*]/)*(SELECT|WITH|SHOW|CHECK)') ORDER BY USER <> 'system user', "
+        "TIME_MS DESC",
+    [STATEMENT_GALERA_ROW_WAITS] =
+        "SELECT trx_mysql_thread_id FROM information_schema.INNODB_TRX WHERE trx_state = 'LOCK WAIT'",
+    [STATEMENT_GALERA_OPTION] = "SET GLOBAL wsrep_provider_options = ?1",
+    /* For the checks, which look only once. */
     [STATEMENT_WAITING_ASK] =
         "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE USER <> 'system user' AND TIME_MS > 100 "
         "AND (STATE = 'Commit' OR STATE LIKE 'Waiting for certification%' OR INFO LIKE 'COMMIT%')",

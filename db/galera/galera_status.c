@@ -59,6 +59,12 @@ static void read_status(void *context, MYSQL_ROW row)
         reading->connected = sql_truth(value);
     else if (strcasecmp(name, "wsrep_ready") == 0)
         node->ready = sql_truth(value);
+    else if (strcasecmp(name, "wsrep_flow_control_requested") == 0)
+        node->holds_up = strcmp(value, "true") == 0;
+    else if (strcasecmp(name, "wsrep_evs_evict_list") == 0)
+        status->lists_evicted = value[0] != '\0';
+    else if (strcasecmp(name, "wsrep_evs_state") == 0)
+        status->changes_view = strcmp(value, "OPERATIONAL") != 0;
 }
 
 enum error_code galera_ask_status(struct session *session, struct galera_status *out, struct error *err)
@@ -115,4 +121,9 @@ enum error_code galera_ask_view(struct session *session, struct galera_status *s
 bool galera_probe_is_synced(const struct galera_probe *node)
 {
     return node->primary && node->ready && node->local_state == GALERA_LOCAL_SYNCED;
+}
+
+bool galera_copy_blocks(const char *method)
+{
+    return strncmp(method, "rsync", 5) == 0 || strcmp(method, "mysqldump") == 0;
 }

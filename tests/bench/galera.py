@@ -15,7 +15,7 @@ FIGURES = {
     "full_stop": ("after a power failure of all hosts, from the last one's return to the first write", 5000),
     "switchover": ("switchover", 150),
     "alone": ("a dead writer, Galera alone", None),
-    "dead_writer": ("a dead writer, with mha4rdb", None),
+    "dead_writer": ("a dead writer, with mha4rdb", 1500),
 }
 ADDED_GOAL_MS = 500
 DEATHS = {"database_killed": "kill -9 of its server", "power_off": "its host loses power"}

@@ -185,6 +185,30 @@ def test_only_commits_count_as_waiting(make_node, make_worker):
 
 
 @full
+def test_writes_wait_for_the_server_or_for_each_other(make_node, make_worker):
+    node = make_node().found()
+    worker = make_worker(node)
+    worker.open(3)
+    node.write()
+    holder, other = node.app(), node.app()
+    holder.begin()
+    holder.query("DELETE FROM shop.t")
+    delete = meanwhile(other.query, "DELETE FROM shop.t")
+    with node.root() as session:
+        session.execute("DO BENCHMARK(4e6, MD5('at work'))")
+        session.execute("/* a reader */ SELECT SLEEP(1)")
+    assert not delete.done() and not any(o["acknowledgement_wait_ms"] > 500 for o in worker.observations + [worker.fresh()])
+    holder.rollback()
+    delete.result(20)
+    with node.root() as backup:
+        backup.execute("FLUSH TABLES WITH READ LOCK")
+        write = stalled_write(node)
+        worker.wait(lambda o: o["acknowledgement_wait_ms"] > 1000)
+    write.result(20)
+    worker.wait(lambda o: o["acknowledgement_wait_ms"] == 0)
+
+
+@full
 def test_the_writers_own_disk_fills(make_node, make_worker, make_disk):
     disk = make_disk("tmpfs", megabytes=20)
     node = make_node(options=[f"--log-bin={disk.path}/bin"]).found()

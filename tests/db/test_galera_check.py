@@ -96,6 +96,13 @@ def test_a_missing_script(worker, tmp_path, monkeypatch):
     assert found(worker) == []
 
 
+@cures("galera-copy-blocks")
+def test_a_copy_that_stops_writes(worker):
+    worker.server.query("SET GLOBAL wsrep_sst_method = 'rsync'")
+    assert "galera-copy-blocks" in found(worker)
+    cure(worker)
+
+
 def test_tables_and_accounts(worker):
     worker.server.script("CREATE TABLE shop.a (id INT PRIMARY KEY) ENGINE = MyISAM; CREATE TABLE shop.b (id INT);"
                          "GRANT READ_ONLY ADMIN ON *.* TO app; ALTER USER mha4rdb@localhost PASSWORD EXPIRE INTERVAL 9 DAY;")

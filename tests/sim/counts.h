@@ -143,6 +143,9 @@
     X(SEVERAL_WRITERS, several_writers, COUNT_OF_GALERA)                                                   \
     X(BOOTSTRAPS, bootstraps, COUNT_OF_GALERA)                                                             \
     X(EVICTIONS, evictions, COUNT_OF_GALERA)                                                               \
+    X(EVICTIONS_ORDERED, evictions_ordered, COUNT_OF_GALERA)                                               \
+    X(TAKEN_OUT, taken_out, COUNT_OF_GALERA)                                                               \
+    X(SPLITS, splits, COUNT_OF_GALERA)                                                                     \
     X(QUORUM_LOST, quorum_lost, COUNT_OF_GALERA)                                                           \
     X(REMERGES, remerges, COUNT_OF_GALERA)                                                                 \
     X(GRACEFUL_LEAVES, graceful_leaves, COUNT_OF_GALERA)                                                   \

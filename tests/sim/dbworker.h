@@ -49,6 +49,8 @@ struct worker_view {
     struct {
         unsigned history, seqno, local_state;
         bool primary, ready;
+        unsigned receive_queue;
+        uint64_t holding_ms;
     } galera;
 };
 

@@ -1,7 +1,8 @@
 /* galera.h - the model of Galera, for a cluster (cluster.h) with config.galera.
  *
  * A bootstrap begins a group: one total order, in which transactions and Primary views take a seqno each. A group has
- * at most one Primary component, which orders nothing while a member is silent. A server's log (database.h) is what
+ * at most one Primary component, which orders nothing while a member is silent, and no transaction while one is
+ * too far behind (flow control). A server's log (database.h) is what
  * it has applied, so its length is the seqno. What it has only received is lost with its process. Entries have
  * identities, so two logs can differ under the same history and seqno, which Galera does not notice.
  *
@@ -10,7 +11,8 @@
  *   galera_worker.c    what the dbworker reports and does
  *   galera_check.c     I4, I18 and I19, and copies that were not needed
  *   galera_strikes.c   the faults that only Galera has
- *   galera_operator.c  an operator who does what the status says, and I8 */
+ *   galera_operator.c  an operator who does what the status says, and I8
+ *   galera_trials.c    the rules that have a time limit, one fault at a time */
 #ifndef MHA_SIM_GALERA_H
 #define MHA_SIM_GALERA_H
 
@@ -30,6 +32,7 @@ struct galera_group {
     struct primary_view view; /* the last */
     bool primary;
     bool given_up;     /* by an operator, with whatever it still acknowledges */
+    bool split;        /* made beside the cluster's, by a server that was cut off; nobody joins it */
     uint64_t evict_us; /* of the silent members; 0: there are none */
     struct galera_group *next;
 };
@@ -46,10 +49,12 @@ struct galera_run {
     enum transfer transfer;
     unsigned donor, donor_start;
     bool full_transfer;
-    bool writable;    /* several_writers */
-    bool unordered;   /* a client's commit waits for the group */
-    unsigned commit;  /* the seqno of the one that waits for the applier; 0: none */
-    uint64_t opening; /* server.opening at its beginning */
+    bool stalled;      /* its appliers wait, and do nothing */
+    uint64_t still_us; /* since then, while it asks for a pause; 0: not so */
+    bool writable;     /* several_writers */
+    bool unordered;    /* a client's commit waits for the group */
+    unsigned commit;   /* the seqno of the one that waits for the applier; 0: none */
+    uint64_t opening;  /* server.opening at its beginning */
 };
 
 struct galera_node {
@@ -60,6 +65,8 @@ struct galera_node {
     bool own_rows;             /* in a table that Galera does not replicate */
     unsigned cached_from;
     struct primary_view kept; /* by the dbworker */
+    bool by_hand;             /* likewise */
+    bool wrote_split;         /* it has rows from a group of its own */
 
     Mha__GaleraPhase phase;
     uint64_t due_us; /* the end of the phase or the transfer */
@@ -68,7 +75,8 @@ struct galera_node {
     struct galera_order order;
     struct galera_run run;
 
-    unsigned side; /* Galera's traffic passes only between hosts on the same */
+    bool stalls_always; /* each start does, once it is synced */
+    unsigned side;      /* Galera's traffic passes only between hosts on the same */
 
     /* for the checkers */
     bool missed_bootstrap; /* its server has run through one, so it may have joined unchecked */
@@ -121,6 +129,12 @@ bool galera_is_member(const struct cluster *cluster, unsigned host);
 /* ... and no member of that is silent. */
 bool galera_can_commit(const struct cluster *cluster, unsigned host);
 unsigned galera_component_size(const struct cluster *cluster, unsigned host);
+/* Flow control. */
+bool galera_asks_for_pause(const struct cluster *cluster, unsigned host);
+bool galera_is_paused(const struct cluster *cluster, unsigned host);
+/* Its server, which the others have dropped, becomes Primary by itself. false: it cannot now. */
+bool galera_split_off(struct cluster *cluster, unsigned host, bool by_hand);
+void galera_evict(struct cluster *cluster, unsigned host, const struct galera_order *order);
 void galera_found_group(struct cluster *cluster, unsigned host);
 /* The group that it can join now through one of `peers` ("": any host); NULL: none. */
 struct galera_group *galera_find_group(const struct cluster *cluster, unsigned host, const char *peers);
@@ -147,7 +161,8 @@ struct galera_room {
     Mha__GaleraState state;
     Mha__GaleraView view;
     Mha__GaleraMember members[WORLD_NODES_MAX], *pointers[WORLD_NODES_MAX];
-    char uuid[GALERA_ID_BYTES], view_uuid[GALERA_ID_BYTES];
+    char uuid[GALERA_ID_BYTES], view_uuid[GALERA_ID_BYTES], id[GALERA_ID_BYTES],
+        ids[WORLD_NODES_MAX][GALERA_ID_BYTES];
 };
 
 void worker_galera_sample(struct cluster *cluster, unsigned host, struct worker_view *view);
@@ -164,6 +179,8 @@ void galera_check_order(struct cluster *cluster, unsigned host);
 void galera_check_bootstrap(struct cluster *cluster, unsigned host);
 void galera_check_joining(struct cluster *cluster, unsigned host, const struct galera_group *group);
 void galera_check_discarding(struct cluster *cluster, unsigned host);
+void galera_check_taking_out(struct cluster *cluster, unsigned host);
+void galera_check_evicting(struct cluster *cluster, unsigned host, unsigned start);
 void galera_check_disk_lost(struct cluster *cluster, unsigned host);
 /* Its log is a beginning of the group's. */
 bool galera_agrees(const struct cluster *cluster, unsigned host, const struct galera_group *group);
@@ -178,5 +195,9 @@ void galera_repair(struct cluster *cluster);
 void galera_operator_start(struct cluster *cluster, unsigned permille);
 /* After the faults: runs until all is well, or I8 is violated. */
 void galera_settle(struct cluster *cluster);
+
+/* ---- galera_trials.c ---- */
+/* On a cluster that has settled, which has to settle again. false: a host is missing, and nothing was done. */
+bool galera_try_a_rule(struct cluster *cluster);
 
 #endif

@@ -69,6 +69,9 @@ void galera_check_acknowledged(struct cluster *cluster, unsigned host, unsigned 
 
 void galera_check_opening(struct cluster *cluster, unsigned host)
 {
+    if (galera_node_of(cluster, host)->run.group->split)
+        world_violate(cluster->world, "I4: %s opens in a component of its own",
+                      cluster_host_name(cluster, host));
     demand_rows(cluster, host, "I4", "opens");
     if (!galera_agrees(cluster, host, galera_node_of(cluster, host)->run.group))
         world_violate(cluster->world, "I4: %s opens with data that differs from its component's",
@@ -124,7 +127,7 @@ void galera_check_discarding(struct cluster *cluster, unsigned host)
     const struct galera *galera = cluster->galera;
     const struct galera_node *node = &galera->nodes[host];
 
-    if (!node->may_discard && (node->own_rows || node->inconsistent))
+    if (!node->may_discard && (node->own_rows || node->inconsistent || node->wrote_split))
         world_violate(cluster->world, "I19: %s discards rows that Galera has not replicated",
                       cluster_host_name(cluster, host));
     if (!node->may_discard && !cluster->config.rejoin_auto && server_epoch(cluster->hosts[host].server))
@@ -140,6 +143,39 @@ void galera_check_discarding(struct cluster *cluster, unsigned host)
             world_violate(cluster->world, "I19: %s discards the only copy of the write at seqno %u",
                           cluster_host_name(cluster, host), row->seqno);
     }
+}
+
+void galera_check_taking_out(struct cluster *cluster, unsigned host)
+{
+    const struct galera_group *group = galera_node_of(cluster, host)->run.group;
+    unsigned members = 0, left = 0, ahead = 0;
+
+    counts_add(&cluster->world->counts, COUNT_TAKEN_OUT, 1);
+    /* While faults last, the reports may be out of date. */
+    if (!cluster->calm || !galera_is_member(cluster, host))
+        return;
+    for (unsigned i = 0; i < cluster->world->node_count; i++) {
+        bool is_ahead =
+            i < cluster->data_count && galera_log_of(cluster, i)->count > galera_log_of(cluster, host)->count;
+        members += group->view.starts[i] != 0;
+        ahead += is_ahead;
+        left += group->view.starts[i] &&
+                (i >= cluster->data_count || (is_ahead && !galera_asks_for_pause(cluster, i)));
+    }
+    if (!ahead || 2 * left <= members)
+        world_violate(cluster->world, "rule: %s is taken out, though the rest cannot go on without it",
+                      cluster_host_name(cluster, host));
+}
+
+void galera_check_evicting(struct cluster *cluster, unsigned host, unsigned start)
+{
+    const struct galera_group *group = galera_node_of(cluster, host)->run.group;
+
+    for (unsigned i = 0; i < cluster->world->node_count; i++)
+        if (galera_node_of(cluster, i)->run.start == start ||
+            (i >= cluster->data_count && group->view.starts[i]))
+            world_violate(cluster->world, "rule: %s evicts a member that runs, or beside garbd",
+                          cluster_host_name(cluster, host));
 }
 
 void galera_check_disk_lost(struct cluster *cluster, unsigned host)

@@ -6,6 +6,8 @@
 
 #define TICK_MAX_US 120000u
 #define SUSPECT_US (5 * SECOND_US) /* evs.suspect_timeout */
+#define EVICT_MAX_US 1200000u      /* evs.join_retrans_period, and a little */
+#define QUEUE_MAX 4u               /* gcs.fc_limit */
 
 static struct galera_run *run_of(const struct cluster *cluster, unsigned host)
 {
@@ -67,6 +69,22 @@ unsigned galera_component_size(const struct cluster *cluster, unsigned host)
 
 /* ---- commits ---- */
 
+bool galera_asks_for_pause(const struct cluster *cluster, unsigned host)
+{
+    const struct galera_run *run = run_of(cluster, host);
+
+    return galera_is_member(cluster, host) && run->transfer == TRANSFER_NONE &&
+           run->received > galera_log_of(cluster, host)->count + QUEUE_MAX;
+}
+
+bool galera_is_paused(const struct cluster *cluster, unsigned host)
+{
+    for (unsigned i = 0; i < cluster->data_count; i++)
+        if (run_of(cluster, i)->group == run_of(cluster, host)->group && galera_asks_for_pause(cluster, i))
+            return true;
+    return false;
+}
+
 void galera_replicate(struct cluster *cluster, struct galera_group *group, uint64_t epoch)
 {
     log_append(&group->order, &(struct txn){.server = 1,
@@ -84,7 +102,11 @@ void galera_apply(struct cluster *cluster, unsigned host)
     struct galera_run *run = run_of(cluster, host);
     struct server *server = cluster->hosts[host].server;
 
-    if (!cluster_runs(cluster, host, PROCESS_SERVER) || run->transfer != TRANSFER_NONE ||
+    if (!run->stalled || !galera_asks_for_pause(cluster, host))
+        run->still_us = 0;
+    else if (!run->still_us)
+        run->still_us = cluster->world->now_us;
+    if (!cluster_runs(cluster, host, PROCESS_SERVER) || run->transfer != TRANSFER_NONE || run->stalled ||
         server->disk_hangs || cluster->world->now_us < server->applier_held_until_us)
         return;
     while (server->log.count < run->received)
@@ -92,6 +114,7 @@ void galera_apply(struct cluster *cluster, unsigned host)
     if (run->commit && (run->writable || (!server->read_only && run->opening == server->opening)))
         galera_check_acknowledged(cluster, host, run->commit);
     run->commit = 0;
+    run->stalled = galera_node_of(cluster, host)->stalls_always && galera_is_member(cluster, host);
 }
 
 /* Clients write to every server that lets them. A commit is ordered even if its session was ended meanwhile. */
@@ -107,8 +130,9 @@ static void write_to(struct cluster *cluster, unsigned host)
         run->unordered = true;
         run->opening = server->opening;
     }
-    if (!run->unordered || !galera_can_commit(cluster, host))
+    if (!run->unordered || !galera_can_commit(cluster, host) || galera_is_paused(cluster, host))
         return;
+    galera_node_of(cluster, host)->wrote_split |= run->group->split;
     galera_replicate(cluster, run->group, 0);
     run->unordered = false;
     run->commit = run->received;
@@ -162,10 +186,53 @@ void galera_found_group(struct cluster *cluster, unsigned host)
     galera_enter(cluster, host, group);
 }
 
+bool galera_split_off(struct cluster *cluster, unsigned host, bool by_hand)
+{
+    struct galera_node *node = galera_node_of(cluster, host);
+    struct galera_group *own, *theirs = cluster->galera->groups;
+
+    if (node->run.group != theirs || !theirs || !theirs->primary || galera_is_member(cluster, host) ||
+        cluster->world->now_us < node->run.primary_until_us + SECOND_US ||
+        node->phase != MHA__GALERA_PHASE__GALERA_RUNNING || node->run.transfer != TRANSFER_NONE ||
+        node->run.received != galera_log_of(cluster, host)->count ||
+        !cluster_runs(cluster, host, PROCESS_SERVER) || !cluster_runs(cluster, host, PROCESS_WORKER))
+        return false;
+    cluster_trace(cluster, host, "galera: it forms a component of its own");
+    counts_add(&cluster->world->counts, COUNT_SPLITS, 1);
+    galera_found_group(cluster, host);
+    own = cluster->galera->groups;
+    own->split = own->given_up = true;
+    own->next = theirs->next; /* the first is the cluster's */
+    theirs->next = own;
+    cluster->galera->groups = theirs;
+    galera_apply(cluster, host);
+    node->kept = node->run.view;
+    node->by_hand = by_hand;
+    cluster->galera->at_stake = true;
+    return true;
+}
+
+void galera_evict(struct cluster *cluster, unsigned host, const struct galera_order *order)
+{
+    struct galera_group *group = run_of(cluster, host)->group;
+    uint64_t due_us = cluster->world->now_us + world_between(cluster->world, 1, EVICT_MAX_US);
+
+    if (!galera_is_member(cluster, host) || group->view.conf_id != order->seqno)
+        return;
+    galera_check_evicting(cluster, host, (unsigned)strtoul(order->uuid, NULL, 10));
+    counts_add(&cluster->world->counts, COUNT_EVICTIONS_ORDERED, 1);
+    for (unsigned i = 0; i < cluster->world->node_count; i++)
+        if (is_in_view(cluster, i, group) && !(heard_by(cluster, host, group) & 1u << i))
+            return; /* that one takes its time */
+    if (!group->evict_us || due_us < group->evict_us)
+        group->evict_us = due_us;
+}
+
 struct galera_group *galera_find_group(const struct cluster *cluster, unsigned host, const char *peers)
 {
     for (unsigned i = 0; i < cluster->data_count; i++)
         if ((!peers[0] || strstr(peers, cluster_host_name(cluster, i))) && galera_can_commit(cluster, i) &&
+            !run_of(cluster, i)->group->split &&
             galera_node_of(cluster, i)->side == galera_node_of(cluster, host)->side)
             return run_of(cluster, i)->group;
     return NULL;

@@ -48,7 +48,7 @@ void galera_lose_data(struct cluster *cluster, unsigned host)
 
     log_cut(galera_log_of(cluster, host), 0);
     node->history = node->cached_from = 0;
-    node->clean = node->unsafe = node->inconsistent = node->own_rows = false;
+    node->clean = node->unsafe = node->inconsistent = node->own_rows = node->wrote_split = false;
 }
 
 void galera_shut_down(struct cluster *cluster, unsigned host)
@@ -70,11 +70,20 @@ const char *galera_take_order(struct cluster *cluster, unsigned host, const stru
         galera_shut_down(cluster, host);
         return "";
     }
+    if (order->action == MHA__GALERA_ACTION__GALERA_KILL) {
+        galera_check_taking_out(cluster, host);
+        cluster_kill(cluster, host, PROCESS_SERVER);
+        return "";
+    }
+    if (order->action == MHA__GALERA_ACTION__GALERA_EVICT) {
+        galera_evict(cluster, host, order);
+        return "";
+    }
     if (node->phase != MHA__GALERA_PHASE__GALERA_WAITING || strtoul(order->uuid, NULL, 10) != node->history ||
         order->seqno != (node->history ? galera_log_of(cluster, host)->count : 0))
         return "the launcher is not waiting at that position";
     node->order = *order;
-    node->clean = node->copy_refused = false;
+    node->clean = node->copy_refused = node->by_hand = false;
     node->order.afresh |= node->unsafe && order->action == MHA__GALERA_ACTION__GALERA_JOIN;
     node->run.start = ++cluster->galera->starts;
     enter_phase(cluster, host, MHA__GALERA_PHASE__GALERA_STARTING);
@@ -111,7 +120,7 @@ static void bootstrap(struct cluster *cluster, unsigned host)
     node->failed_starts = 0;
     galera_found_group(cluster, host);
     galera_check_bootstrap(cluster, host);
-    node->unsafe = node->inconsistent = false;
+    node->unsafe = node->inconsistent = node->wrote_split = false;
     begin_answering(cluster, host);
     galera_moment(cluster, host, MOMENT_BOOTSTRAP);
 }

@@ -201,6 +201,8 @@ void galera_settle(struct cluster *cluster)
         writer = read_status(cluster, world_leader(world), &status) ? find_writer(cluster) : NO_HOST;
         straggler = writer == NO_HOST ? NO_HOST : find_straggler(cluster, writer, &status);
         well = writer != NO_HOST && straggler == NO_HOST ? well + 1 : 0;
+        if (straggler != NO_HOST && strstr(status.health[straggler], "stays out for"))
+            until_us = world->now_us + RECOVERY_US;
         unchanged = strcmp(before, status.summary) == 0 ? unchanged + 1 : 0;
         strcpy(before, status.summary);
         if (well == STEADY_SECONDS || (unchanged >= STEADY_SECONDS && is_hopeless(cluster))) {

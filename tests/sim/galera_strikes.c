@@ -1,4 +1,5 @@
 /* What can happen to a Galera cluster, beyond cluster_strikes.c. */
+#include "tests/sim/cluster_check.h"
 #include "tests/sim/cluster_strikes.h"
 #include "tests/sim/galera.h"
 
@@ -143,6 +144,29 @@ static void hold_appliers(struct cluster *cluster, struct dice *dice)
                 cluster->world->now_us + dice_between(dice, 0, 20 * SECOND_US);
 }
 
+static void stall_appliers(struct cluster *cluster, struct dice *dice)
+{
+    struct galera_node *node = galera_node_of(cluster, some_data(cluster, dice));
+
+    node->run.stalled = node->run.start != 0;
+    node->stalls_always = dice_chance(dice, 200);
+}
+
+/* Each server that the others have dropped. The dbworker sees that, and the leader has recorded a view without it. */
+static void bootstrap_by_hand(struct cluster *cluster, struct dice *dice)
+{
+    const struct galera_record *record = &cluster_check_state(cluster)->galera;
+
+    (void)dice;
+    for (unsigned i = 0; i < cluster->data_count; i++) {
+        bool recorded = !record->version || record->bootstrap_term;
+        for (unsigned k = 0; k < record->member_count; k++)
+            recorded = recorded || record->members[k] == cluster->world->nodes[i].id;
+        if (!recorded)
+            galera_split_off(cluster, i, true);
+    }
+}
+
 static void hang_server(struct cluster *cluster, struct dice *dice)
 {
     unsigned host = some_data(cluster, dice);
@@ -239,6 +263,8 @@ static const struct cluster_strike strikes[] = {
     {"Galera's network splits", split, 12, false},
     {"Galera's network heals", heal, 7, false},
     {"the appliers are held", hold_appliers, 5, false},
+    {"a node applies nothing", stall_appliers, 5, false},
+    {"servers that are outside are bootstrapped by hand", bootstrap_by_hand, 10, false},
     {"a server hangs", hang_server, 3, false},
     {"a data directory is lost", lose_disk, 4, false},
     {"transfers fail, and caches are too small", spoil_transfers, 5, false},
@@ -260,6 +286,7 @@ void galera_repair(struct cluster *cluster)
     heal(cluster, NULL);
     cluster->galera->transfer_fails_permille = cluster->galera->cache_misses_permille = 0;
     for (unsigned i = 0; i < cluster->data_count; i++) {
+        galera_node_of(cluster, i)->stalls_always = galera_node_of(cluster, i)->run.stalled = false;
         cluster->faults.agent_stays_down[i] = false;
         cluster_restart_agent_later(cluster, i);
     }

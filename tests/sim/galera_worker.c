@@ -24,6 +24,9 @@ void worker_galera_sample(struct cluster *cluster, unsigned host, struct worker_
     view->galera.primary = galera_is_member(cluster, host) || cluster->world->now_us < run->primary_until_us;
     view->galera.ready = view->galera.primary && synced && !rejects;
     view->galera.local_state = !synced ? WSREP_JOINING : is_donor(cluster, host) ? WSREP_DONOR : WSREP_SYNCED;
+    view->galera.receive_queue =
+        synced && run->received > view->galera.seqno ? run->received - view->galera.seqno : 0;
+    view->galera.holding_ms = run->still_us ? (cluster->world->now_us - run->still_us) / 1000 : 0;
     if (view->galera.primary && synced && view->galera.seqno >= run->view.seqno)
         node->kept = run->view;
     if (cluster->config.several_writers && view->galera.ready && !view->foreign)
@@ -49,6 +52,7 @@ static void fill_view(const struct cluster *cluster, const struct primary_view *
             continue;
         mha__galera_member__init(&room->members[i]);
         room->members[i].name = (char *)cluster_host_name(cluster, i);
+        room->members[i].id = uuid_text(kept->starts[i], room->ids[i]);
         room->members[i].garbd = i >= cluster->data_count;
         room->pointers[room->view.n_members++] = &room->members[i];
     }
@@ -82,11 +86,18 @@ void worker_galera_report(struct cluster *cluster, unsigned host, struct galera_
     if (node->run.full_transfer)
         state->donor = (char *)cluster_host_name(cluster, node->run.donor);
     fill_view(cluster, &node->kept, room);
+    state->id = uuid_text(node->kept.starts[host], room->ids[host]);
+    state->by_hand = node->by_hand;
+    state->ended = state->phase < MHA__GALERA_PHASE__GALERA_STARTING;
     out->n_acknowledgers = 0;
     if (worker->has_view) {
         state->uuid = uuid_text(worker->view.galera.history, room->uuid);
         state->seqno = worker->view.galera.seqno;
         state->primary = worker->view.galera.primary;
+        state->id = uuid_text(node->run.start, room->id);
+        state->can_evict = true;
+        state->receive_queue = worker->view.galera.receive_queue;
+        state->holding_ms = worker->view.galera.holding_ms;
         state->cached_from = node->cached_from;
         state->ready = out->receiving = out->applying = worker->view.galera.ready;
         state->local_state = worker->view.galera.local_state;
@@ -123,7 +134,8 @@ enum worker_outcome worker_galera_promote(struct cluster *cluster, unsigned host
         return worker_fail(worker, "it is not synced with a Primary component");
     if (run->group->order.epoch > epoch)
         return worker_fail(worker, "the database holds a newer epoch record");
-    if (run->group->order.epoch < epoch && galera_can_commit(cluster, host))
+    if (run->group->order.epoch < epoch && galera_can_commit(cluster, host) &&
+        !galera_is_paused(cluster, host))
         galera_replicate(cluster, run->group, epoch);
     galera_apply(cluster, host);
     if (server_epoch(server) != epoch)

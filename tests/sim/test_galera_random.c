@@ -10,6 +10,7 @@
 #include "tests/sim/restore.h"
 
 #define RESTORE_EVERY 10 /* seeds; with RESTORES in the environment, all */
+#define TRIAL_EVERY 2
 
 static uint64_t from_environment(const char *name, uint64_t otherwise)
 {
@@ -94,6 +95,8 @@ static void run(uint64_t seed, const struct chaos_choice *choice, struct counts 
         cluster_chaos_end(cluster, &chaos);
         galera_settle(cluster);
     }
+    if (!world->violation[0] && seed % TRIAL_EVERY == 1 && galera_try_a_rule(cluster) && !world->violation[0])
+        galera_settle(cluster);
     if (world->violation[0])
         tell_failure(cluster, seed);
     counts_sum(sums, &world->counts);

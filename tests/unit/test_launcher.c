@@ -264,6 +264,7 @@ static void test_view_note(void)
     CU_ASSERT(view_note_update(&note, &probed));
     CU_ASSERT_FALSE(view_note_update(&note, &probed));
     CU_ASSERT_FALSE(view_note_update(&note, &(struct galera_probe){.id = "c"}));
+    note.by_hand = true;
     view_note_write(&note, &text);
     view_note_read(text.data, &again);
     CU_ASSERT(again.view.seqno == 40 && memcmp(&note, &again, sizeof note) == 0);

@@ -4,6 +4,7 @@
 #include "agent/api/parts.h"
 #include "agent/api/requests/table.h"
 #include "agent/cluster/doubt.h"
+#include "agent/cluster/mode.h"
 
 static bool cancels_rebuild(const Mha__ControlRequest *asked)
 {
@@ -53,13 +54,16 @@ static bool rebuild_seen(const struct agent *agent, struct outcome *outcome)
     const struct cluster_state *state = &agent->state;
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(state, outcome->id);
     const char *name = agent_node_name(agent, outcome->id);
+    const struct policy_mode *mode = policy_mode(&agent->step.input);
+    const char *costs = mode->rebuild_costs ? mode->rebuild_costs(&agent->step.input, outcome->id) : NULL;
 
     if (cancels_rebuild(outcome->asked))
         return (!exclusion || exclusion->cancelled) &&
                outcome_done(outcome, "the rebuild of %s is %s", name,
                             exclusion ? "being cancelled; mhactl status shows when it has ended" : "over");
     if (exclusion && exclusion->kind == MHA__ASIDE_KIND__ASIDE_REBUILD)
-        return outcome_done(outcome, "%s is being rebuilt; mhactl status shows the progress", name);
+        return outcome_done(outcome, "%s is being rebuilt; mhactl status shows the progress%s%s", name,
+                            costs ? "\nWarning: " : "", costs ?: "");
     return state->last_request_id != outcome->before.last_request_id &&
            outcome_done(outcome, "the rebuild of %s has already ended: %s", name,
                         state->last_request_outcome);
