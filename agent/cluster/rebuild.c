@@ -154,6 +154,21 @@ static const struct policy_node *choose_donor(const struct policy_input *input,
     return best;
 }
 
+/* A donor sends one copy at a time. NULL: no other node is being rebuilt from it. */
+static const struct policy_node *recipient_of(const struct policy_input *input,
+                                              const struct policy_node *donor)
+{
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__RebuildState *rebuild = node->report ? node->report->rebuild : NULL;
+
+        if (!node->self && rebuild && rebuild->phase[0] && policy_node_reachable(input, node) &&
+            policy_find_named(input, rebuild->donor) == donor)
+            return node;
+    }
+    return NULL;
+}
+
 /* What was asked for by the state is over here, and nothing of it is under way. */
 static bool is_exclusion_over(const struct policy_input *input, const struct cluster_exclusion *exclusion)
 {
@@ -237,7 +252,7 @@ void policy_rebuild_reason(const struct policy_input *input, char *text, size_t 
 
     if (exclusion && exclusion->by_operator)
         reason = "an operator asked for it";
-    else if (input->rebuild_unfinished)
+    else if (input->rebuild_unfinished && !policy_restore_trouble(input, input->self))
         reason = reason_of(NEED_UNFINISHED, db);
     else if (db && db->trouble[0] && !is_empty(db) && !policy_restore_trouble(input, input->self))
         reason = db->trouble;
@@ -275,6 +290,10 @@ static void begin_rebuild(const struct policy_tracker *tracker, const struct pol
                           policy_node_name(input, exclusion->donor));
     } else if (input->server_busy) {
         policy_set_reason(output, "to be rebuilt; a command that starts its server is still running");
+    } else if (at_us && recipient_of(input, donor)) {
+        /* Each refusal would double the pause. The first attempt goes ahead, as a rewind needs no copy. */
+        policy_set_reason(output, "to be rebuilt; waiting for its donor %s, from which %s is being rebuilt",
+                          donor->name, recipient_of(input, donor)->name);
     } else if (input->now_us < at_us) {
         policy_set_reason(output, "to be rebuilt; the last attempt failed, the next one is in %llu s",
                           (unsigned long long)((at_us - input->now_us) / 1000000 + 1));

@@ -210,10 +210,12 @@ void step_took(struct step *step, const struct step_action *action, bool done)
             step->rebuild_again_us = now_us + REBUILD_AGAIN_US;
             break;
         }
+        /* Another attempt has the first one's reason, which the data no longer shows. */
+        if (step->rebuild_id != step->output.rebuild_id || !step->facts.rebuild_unfinished)
+            policy_rebuild_reason(&step->input, step->rebuild_reason, sizeof step->rebuild_reason);
         step->rebuild_id = step->output.rebuild_id;
         step->rebuild_began_us = now_us;
         step->rebuild_failed_us = 0;
-        policy_rebuild_reason(&step->input, step->rebuild_reason, sizeof step->rebuild_reason);
         break;
     default:
         break;

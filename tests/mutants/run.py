@@ -48,6 +48,7 @@ PROGRAMS = {
     "galera": ("tests/sim/test_galera_random", False),
     "galera-unit": ("tests/unit/test_galera_policy", True),
     "doubt-unit": ("tests/unit/test_policy_doubt", True),
+    "rebuild-unit": ("tests/unit/test_policy_rebuild", True),
     "step-unit": ("tests/unit/test_step", True),
     "readers-unit": ("tests/sim/test_readers", True),
     "raft-story": ("tests/sim/test_stories", True),

@@ -260,6 +260,33 @@ static void test_while_it_runs(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "mhactl rebuild --node c"));
 }
 
+static void test_a_busy_donor(void)
+{
+    Mha__RebuildState other = MHA__REBUILD_STATE__INIT;
+
+    c_has_diverged();
+    exclude(C, MHA__ASIDE_KIND__ASIDE_REBUILD, false);
+    w.raft.role = RAFT_FOLLOWER;
+    seen_from(C);
+    other.phase = (char *)"copying";
+    other.donor = (char *)policy_node_name(&w.input, A);
+    w.report[B].rebuild = &other;
+    w.db[B].receiving = false;
+    decide();
+    CU_ASSERT_EQUAL(w.out.rebuild_from, A);
+    w.input.rebuild_id = w.state.exclusions[0].id;
+    w.input.rebuild_failed_us = NOW_US;
+    w.input.rebuild_failures = 1;
+    w.input.rebuild_unfinished = true;
+    later(10000000);
+    decide();
+    CU_ASSERT_EQUAL(w.out.rebuild_from, 0);
+    CU_ASSERT_PTR_NOT_NULL(strstr(w.out.waiting_for, "waiting for its donor"));
+    other.phase = (char *)"";
+    decide();
+    CU_ASSERT_EQUAL(w.out.rebuild_from, A);
+}
+
 static void test_a_failure(void)
 {
     c_has_diverged();
@@ -551,6 +578,7 @@ int main(void)
         {"no member of the sync set is rebuilt", test_never_a_member},
         {"while it runs, and after it broke off", test_while_it_runs},
         {"a failure", test_a_failure},
+        {"a busy donor is waited for", test_a_busy_donor},
         {"the end is told", test_the_end_is_told},
         {"ended while the primary hangs", test_ended_while_the_primary_hangs},
         {"what operators ask for", test_requests},

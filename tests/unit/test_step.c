@@ -261,6 +261,13 @@ static void test_rebuilds(void)
     CU_ASSERT_EQUAL(step.input.rebuild_id, 12);
     CU_ASSERT_EQUAL(step.input.rebuild_failures, 2);
     CU_ASSERT_EQUAL(step.input.rebuild_failed_us, NOW_US + 6000);
+    strcpy(step.rebuild_reason, "the first reason");
+    step.facts.rebuild_unfinished = true;
+    step.output.rebuild_id = 12;
+    step_took(&step, &(struct step_action){.act = STEP_REBUILD}, true);
+    CU_ASSERT_STRING_EQUAL(step.rebuild_reason, "the first reason");
+    step.facts.rebuild_unfinished = false;
+    step.rebuild_began_us = NOW_US;
     step_rebuild_ended(&step, NOW_US + 8000, true);
     turn_at(NOW_US + 10000);
     CU_ASSERT_EQUAL(step.input.rebuild_failures, 0);
