@@ -84,6 +84,8 @@ struct restore_order {
     bool as_replica;
     const struct position *ends; /* of all lines, and of the running cluster */
     size_t end_count;
+    bool trial;      /* the result is thrown away (restore/trial.h), so it need not be synced */
+    bool only_check; /* an error says why this host cannot make that trial; nothing is unpacked */
 };
 
 /* The running agents must be able to log in to the result, so their accounts get this host's passwords. */
@@ -95,6 +97,7 @@ static inline bool restore_sets_passwords(const struct restore_order *order)
 struct backup_kind {
     const char *name;        /* database.kind */
     const char *server_user; /* the default */
+    unsigned server_mb;      /* about what a restoring server needs beside its buffers */
     const struct log_kind *log;
     const struct local_kind *local; /* restore/local.h */
 

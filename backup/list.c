@@ -3,12 +3,14 @@
 
 #include <jansson.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "backup/repository/gaps.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/names.h"
 #include "common/base/moment.h"
+#include "common/status/backup.h"
 
 static const char *const states[] = {[COPY_UNFINISHED] = "unfinished",
                                      [COPY_DAMAGED] = "damaged",
@@ -26,18 +28,23 @@ static json_t *describe_copy(struct repository *repository, const struct listed_
     const struct copy_entry *entry = copy->entry;
     const char *failure = NULL;
     char cause[ERROR_TEXT_BYTES];
+    struct outcome outcome = {0};
     struct error error;
 
+    if (entry->verified_us)
+        repository_read_outcome(repository, copy->line->name, entry, &outcome, &error);
     if (entry->failed_us)
         failure =
             repository_read_failure(repository, copy->line->name, entry, cause, &error) ? error.text : cause;
     return json_pack(
-        "{ss ss so so sI sI so so so? ss? ss?}", "name", entry->name, "state", states[copy->state], "began",
-        moment_json(entry->began_us), "ended", moment_json(entry->whole ? copy->ended_us : 0), "bytes",
-        (json_int_t)copy->bytes, "stored_bytes", (json_int_t)copy->stored_bytes, "verified",
+        "{ss ss so so sI sI so so so? ss? ss? ss? so?}", "name", entry->name, "state", states[copy->state],
+        "began", moment_json(entry->began_us), "ended", moment_json(entry->whole ? copy->ended_us : 0),
+        "bytes", (json_int_t)copy->bytes, "stored_bytes", (json_int_t)copy->stored_bytes, "verified",
         moment_json(entry->verified_us), "failed", moment_json(entry->failed_us), "failure",
         json_string(failure), "server_version", manifest->server_version[0] ? manifest->server_version : NULL,
-        "uncovered", manifest->uncovered[0] ? manifest->uncovered : NULL);
+        "uncovered", manifest->uncovered[0] ? manifest->uncovered : NULL, "outcome",
+        entry->verified_us ? backup_outcome(outcome.restored) : NULL, "why_only_read",
+        json_string(outcome.why_only_read[0] ? outcome.why_only_read : NULL));
 }
 
 /* What one usable copy can restore, or several that overlap. */
@@ -155,8 +162,11 @@ static void print_copy(const json_t *copy)
     if (*text_of(copy, "failed"))
         printf("\n              verification failed %s: %s", text_of(copy, "failed"),
                text_of(copy, "failure"));
+    else if (strcmp(text_of(copy, "outcome"), backup_outcome(true)) == 0)
+        printf(", restored %s", text_of(copy, "verified"));
     else if (*text_of(copy, "verified"))
-        printf(", verified %s", text_of(copy, "verified"));
+        printf(", only read %s%s%s", text_of(copy, "verified"), *text_of(copy, "why_only_read") ? ": " : "",
+               text_of(copy, "why_only_read"));
     if (*text_of(copy, "uncovered"))
         printf("\n              does not cover %s", text_of(copy, "uncovered"));
     putchar('\n');

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
@@ -12,23 +11,26 @@
 #include "backup/repository/inventory.h"
 #include "backup/repository/names.h"
 #include "backup/restore/target.h"
+#include "backup/restore/trial.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
 
-#define WORK_FOLDER "mha4rdb-verify"
+#define RESTORE_FAILED "the backup does not restore"
 
 struct verification {
     const struct command *command;
     struct repository *repository;
     const char *directory; /* "": it only reads */
+    bool demanded;         /* as in struct trial */
     struct line line;
-    const char *copy;
+    const struct copy_entry *copy;
     struct manifest manifest;
     enum verdict verdict;
+    struct outcome outcome;
     struct error cause;
-    bool in_gap; /* which is on record already */
+    bool on_record; /* the failure is known already */
 };
 
 static enum error_code choose_copy(struct verification *work, struct error *err)
@@ -48,7 +50,7 @@ static enum error_code choose_copy(struct verification *work, struct error *err)
     for (size_t i = 0; i < work->line.copy_count; i++)
         if (work->line.copies[i].whole &&
             (!work->copy || work->line.copies[i].began_us <= clock_wall_us() + DAY_US))
-            work->copy = work->line.copies[i].name;
+            work->copy = &work->line.copies[i];
     if (code != ERR_OK || work->copy)
         return code;
     if (typed)
@@ -61,7 +63,7 @@ static enum error_code read_copy(struct verification *work, struct error *err)
 {
     const struct manifest *manifest = &work->manifest;
     enum error_code code =
-        repository_read_manifest(work->repository, work->line.name, work->copy, &work->manifest, err);
+        repository_read_manifest(work->repository, work->line.name, work->copy->name, &work->manifest, err);
     int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
     uint64_t bytes = 0;
 
@@ -126,43 +128,50 @@ static enum error_code check_reachable(void *directory, struct error *err)
 
 static enum error_code take_directory(const struct verification *work, int *lock, struct error *err)
 {
-    if (!file_make_folder(work->directory, 0755, NULL))
+    if (!work->demanded) /* the service may not have run yet */
+        file_make_folder(work->command->settings.state_dir, 0700, NULL);
+    if (!file_make_folder(work->directory, work->demanded ? 0755 : 0700, NULL))
         return error_set(err, ERR_IO, "cannot create %s: %s%s", work->directory, strerror(errno),
-                         work->command->options.into
+                         work->command->options.into || !work->demanded
                              ? ""
                              : "; verify_dir must be a directory that the service's user owns");
-    if ((*lock = open(work->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
-        return error_set(err, ERR_IO, "cannot open %s: %s", work->directory, strerror(errno));
-    if (flock(*lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-        return error_set(err, ERR_BUSY, "another verification is using %s; wait for it to end",
-                         work->directory);
+    TRY(trial_lock(work->directory, !work->command->options.into, lock, err));
     return restore_as_server(work->command, check_reachable, (void *)work->directory, err);
 }
 
-static enum error_code try_restore(const struct verification *work, struct error *err)
+static enum error_code try_restore(struct verification *work, struct error *err)
 {
-    const struct command *command = work->command;
-    struct path directory = path_join(work->directory, WORK_FOLDER);
     struct restore_plan plan = {0};
-    struct text advice = {0};
-    struct error ignored;
-    enum error_code code = restore_remove(command, directory.text, err); /* left by one that was killed */
+    const struct trial trial = {work->command, work->repository, &plan, work->directory, work->demanded};
+    struct error why_not = {0};
+    enum error_code code = restore_make_plan(work->repository, work->command->kind->log, "latest",
+                                             path_format("%u", work->line.name.number).text, &plan, err);
 
-    if (code == ERR_OK)
-        code = restore_make_plan(work->repository, command->kind->log, "latest",
-                                 path_format("%u", work->line.name.number).text, &plan, err);
-    while (code == ERR_OK && strcmp(plan.manifest.name, work->copy) != 0)
+    while (code == ERR_OK && strcmp(plan.manifest.name, work->copy->name) != 0)
         code = target_use_earlier_copy(work->repository, &plan, err);
     if (code == ERR_OK)
-        code = restore_build(command, work->repository, &plan,
-                             &(struct restore_place){.directory = directory.text, .this_copy_only = true},
-                             &advice, err);
-    text_free(&advice);
+        code = trial_run(&trial, &why_not, err);
     restore_free_plan(&plan);
-    if (code == ERR_OK)
-        return restore_remove(command, directory.text, err);
-    restore_remove(command, directory.text, &ignored);
-    return code;
+    if (code != ERR_OK)
+        return code == ERR_BUSY || (code == ERR_REFUSED && work->demanded)
+                   ? code
+                   : error_prefix(err, RESTORE_FAILED);
+    if (why_not.code && work->demanded)
+        return error_set(err, ERR_REFUSED, "%s; make room first", why_not.text);
+    work->outcome.restored = !why_not.code;
+    snprintf(work->outcome.why_only_read, sizeof work->outcome.why_only_read, "%s", why_not.text);
+    return ERR_OK;
+}
+
+/* Reading does not disprove what a restore has found. */
+static enum error_code check_earlier_restore(struct verification *work, struct error *err)
+{
+    char cause[ERROR_TEXT_BYTES];
+
+    if (work->outcome.restored || !work->copy->failed_us)
+        return ERR_OK;
+    TRY(repository_read_failure(work->repository, work->line.name, work->copy, cause, err));
+    return text_after(cause, RESTORE_FAILED) ? error_set(err, ERR_CORRUPT, "%s", cause) : ERR_OK;
 }
 
 /* Reading comes first even before a restore, because it tells damage from any other failure. */
@@ -176,9 +185,11 @@ static enum error_code judge_copy(struct verification *work, struct error *err)
         work->verdict = VERDICT_LOG_DAMAGED;
     else if (code == ERR_OK &&
              (code = gaps_check_end(work->repository, work->line.name, &work->manifest, err)) == ERR_REFUSED)
-        work->in_gap = true;
+        work->on_record = true;
     else if (code == ERR_OK && *work->directory && (code = try_restore(work, err)) == ERR_CORRUPT)
         work->verdict = VERDICT_LOG_DAMAGED; /* only a new copy gets past it */
+    else if (code == ERR_OK && (code = check_earlier_restore(work, err)) == ERR_CORRUPT)
+        work->on_record = true;
     else if (code != ERR_OK)
         work->verdict = VERDICT_FAILED;
     return code;
@@ -189,8 +200,11 @@ static enum error_code record_verdict(void *context, struct error *err)
     const struct verification *work = context;
 
     TRY(repository_check_owner(work->repository, err));
-    return repository_put_verdict(work->repository, work->line.name, work->copy, work->verdict,
-                                  work->cause.code ? work->cause.text : "", err);
+    if (!work->cause.code)
+        return repository_put_outcome(work->repository, work->line.name, work->copy->name, &work->outcome,
+                                      err);
+    return repository_put_verdict(work->repository, work->line.name, work->copy->name, work->verdict,
+                                  work->cause.text, err);
 }
 
 static enum error_code verify_copy(struct verification *work, struct error *err)
@@ -198,7 +212,7 @@ static enum error_code verify_copy(struct verification *work, struct error *err)
     const struct command *command = work->command;
     enum error_code code = work->cause.code = judge_copy(work, &work->cause), recorded = ERR_OK;
     /* An interruption, or too little room in a directory that someone typed, says nothing about the backups. */
-    bool counts = code != ERR_BUSY && !work->in_gap && !(code == ERR_REFUSED && command->options.into);
+    bool counts = code != ERR_BUSY && !work->on_record && !(code == ERR_REFUSED && command->options.into);
 
     if (counts && !command->options.from && repository_is_ours(work->repository))
         recorded = command_work_as(command_service_user(command), record_verdict, work, err);
@@ -206,8 +220,10 @@ static enum error_code verify_copy(struct verification *work, struct error *err)
         return error_set(err, code, "%s%s", work->cause.text,
                          work->verdict == VERDICT_FAILED ? "" : "; make a new copy with `mhactl backup now`");
     printf("%s the copy %s and the log of line %u up to %s without an error.\n",
-           *work->directory ? "Restored" : "Read", work->copy, work->line.name.number,
+           work->outcome.restored ? "Restored" : "Read", work->copy->name, work->line.name.number,
            moment_format(work->line.pieces[work->line.piece_count - 1].time_us).text);
+    if (!work->outcome.restored)
+        printf("It was not restored: %s.\n", work->outcome.why_only_read);
     return recorded ? error_prefix(err, "cannot record the result") : ERR_OK;
 }
 
@@ -215,24 +231,28 @@ enum error_code backup_verify(struct command *command, struct error *err)
 {
     const struct command_options *options = &command->options;
     char into[BACKUP_PATH_BYTES] = "";
-    struct verification work = {.command = command, .directory = into};
+    struct verification work = {.command = command, .directory = into, .demanded = true};
     enum error_code code = ERR_OK;
     int lock = -1;
 
     if (options->into) {
         code = backup_absolute_path(options->into, into, err);
-    } else if (!options->from) { /* exactly as the service does it */
-        work.directory = command->settings.verify_dir;
+    } else if (options->from) {
+        strcpy(work.outcome.why_only_read, "with --from that needs --into DIRECTORY");
+    } else { /* exactly as the service does it */
+        work.directory = command->settings.verify_in;
+        work.demanded = strcmp(command->settings.verify_dir, BACKUP_VERIFY_AUTO) != 0;
+        strcpy(work.outcome.why_only_read, "verify_dir is empty in backup.conf");
         code = command_become_service(command, err);
     }
     if (code == ERR_OK)
         code = repository_open(&command->settings, &work.repository, err);
     if (code == ERR_OK)
         code = repository_check_present(work.repository, err);
-    if (code == ERR_OK)
-        code = choose_copy(&work, err);
     if (code == ERR_OK && *work.directory)
         code = take_directory(&work, &lock, err);
+    if (code == ERR_OK)
+        code = choose_copy(&work, err);
     if (code == ERR_OK)
         code = verify_copy(&work, err);
     io_close(&lock);

@@ -1,4 +1,4 @@
-/* verify.h - mhactl backup verify: reads or restores the newest copy and its log, and records the result. */
+/* verify.h - mhactl backup verify: reads the newest copy and its log, restores them if it can, and records the result. */
 #ifndef MHA_BACKUP_VERIFY_H
 #define MHA_BACKUP_VERIFY_H
 

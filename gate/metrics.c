@@ -260,6 +260,9 @@ static void write_backups(struct writer *writer, const Mha__StatusReply *status,
     sample_age(writer, "log", summary.archived);
     sample_age(writer, "copy", summary.copied);
     sample_age(writer, "verification", summary.verified);
+    if (summary.verified.at_us)
+        put_gauge(writer, "backup_restored", summary.restored,
+                  "1 if that verification restored the copy and replayed the log; 0 if it only read them.");
     begin_gauge(writer, "backup_fault", "1 for each finding about backups.");
     backup_find_faults(status, &faults);
     for (size_t i = 0; i < faults.count; i++)

@@ -40,17 +40,24 @@ static void make_hello(const char *token, char out[HELLO_BYTES + 1])
     snprintf(out, HELLO_BYTES + 1, HELLO "%s\n", token);
 }
 
-static enum error_code read_failure(struct net_stream *stream, struct error *err)
+static enum error_code read_why(struct net_stream *stream, char why[CHUNKS_WHY_BYTES], struct error *err)
 {
     uint8_t header[4];
-    char why[256] = "";
     uint32_t size;
 
+    memset(why, 0, CHUNKS_WHY_BYTES);
     TRY(read_exactly(stream, header, sizeof header, err));
     size = get_u32(header);
-    if (size >= sizeof why)
+    if (size >= CHUNKS_WHY_BYTES)
         return error_set(err, ERR_INVALID, "%s sent data that cannot be read", net_stream_peer(stream));
-    TRY(read_exactly(stream, why, size, err));
+    return read_exactly(stream, why, size, err);
+}
+
+static enum error_code read_failure(struct net_stream *stream, struct error *err)
+{
+    char why[CHUNKS_WHY_BYTES];
+
+    TRY(read_why(stream, why, err));
     return error_set(err, ERR_REFUSED, "the donor: %s", why);
 }
 
@@ -96,6 +103,13 @@ enum error_code chunks_read(struct net_stream *stream, void *data, size_t size, 
     return ERR_OK;
 }
 
+void chunks_read_unchecked(struct net_stream *stream, char why[CHUNKS_WHY_BYTES])
+{
+    struct error ignored;
+
+    read_why(stream, why, &ignored);
+}
+
 enum error_code chunks_hear(struct net_stream *stream, const char *token, struct error *err)
 {
     char expected[HELLO_BYTES + 1], said[HELLO_BYTES];
@@ -134,16 +148,26 @@ enum error_code chunks_write(struct net_stream *stream, const void *data, size_t
     return net_stream_write(stream, data, size, err);
 }
 
+/* In one write, so that the end does not arrive without its `why`, which may be NULL. */
+static enum error_code write_end(struct net_stream *stream, uint32_t mark, const char *why, struct error *err)
+{
+    uint8_t end[8 + CHUNKS_WHY_BYTES];
+    size_t length = why ? strnlen(why, 250) : 0;
+
+    put_u32(end, mark);
+    put_u32(end + 4, (uint32_t)length);
+    if (why)
+        memcpy(end + 8, why, length);
+    TRY(net_stream_write(stream, end, why ? 8 + length : 4, err));
+    return net_stream_finish(stream, err);
+}
+
 enum error_code chunks_end(struct net_stream *stream, const char *why, struct error *err)
 {
-    uint8_t header[8];
-    size_t length = why ? strnlen(why, 250) : 0;
-    bool refusal = why != NULL;
+    return write_end(stream, why ? FAILED : 0, why, err);
+}
 
-    put_u32(header, refusal ? FAILED : 0);
-    put_u32(header + 4, (uint32_t)length);
-    TRY(net_stream_write(stream, header, refusal ? 8 : 4, err));
-    if (length > 0)
-        TRY(net_stream_write(stream, why, length, err));
-    return net_stream_finish(stream, err);
+enum error_code chunks_end_unchecked(struct net_stream *stream, const char *why, struct error *err)
+{
+    return write_end(stream, 0, why, err);
 }

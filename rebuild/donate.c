@@ -141,6 +141,7 @@ static enum error_code serve_copy(struct rebuild_run *run, struct net_stream *st
     const struct db_settings *database = &run->settings->database;
     uint64_t total_bytes = 0;
     struct census *census = run->kind->stream_begin ? run->kind->stream_begin(database, &total_bytes) : NULL;
+    struct error unchecked = {0};
     struct run command = {0};
     struct run_order order = {.argv = ARGV_SHELL(run->settings->rebuild.donate),
                               .in = RUN_NULL,
@@ -162,10 +163,14 @@ static enum error_code serve_copy(struct rebuild_run *run, struct net_stream *st
     if (code == ERR_OK && command.result.status != 0)
         code = error_set(err, ERR_IO, "rebuild.donate %s: %s", command.result.how, command.result.cause);
     if (code == ERR_OK && census) /* the recipient replaces nothing before it hears of the end */
-        code = run->kind->stream_check(census, database, err);
+        code = run->kind->stream_check(census, database, &unchecked, err);
     if (census)
         run->kind->stream_free(census);
     rebuild_run_lives(run);
+    if (code == ERR_OK && unchecked.code) {
+        log_warning("cannot check that the copy has every table: %s", unchecked.text);
+        return chunks_end_unchecked(stream, unchecked.text, err);
+    }
     if (code == ERR_OK)
         return chunks_end(stream, NULL, err);
     if (!run->cancelled) { /* it says why to the recipient, as far as that still listens */

@@ -100,9 +100,10 @@ struct rebuild_kind {
     /* Begins a census of what the stream contains; NULL: no memory. *bytes: about how many will come; 0: not known. */
     struct census *(*stream_begin)(const struct db_settings *settings, uint64_t *bytes);
     void (*stream_see)(struct census *census, const char *bytes, size_t size);
-    /* After the whole stream. ERR_REFUSED: it lacks some of the server's data. */
+    /* After the whole stream. ERR_REFUSED: it lacks some of the server's data. If that cannot be told, it is
+     * ERR_OK, and `unchecked` gets the cause. */
     enum error_code (*stream_check)(struct census *census, const struct db_settings *settings,
-                                    struct error *err);
+                                    struct error *unchecked, struct error *err);
     void (*stream_free)(struct census *census);
 
     /* ---- from a backup (restored.h) ---- */

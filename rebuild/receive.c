@@ -242,6 +242,7 @@ static enum error_code receive_copy(struct receive *receive, const char *lock_pa
         TRY(restored_copy(receive, err));
     else
         TRY(receive->kind->copy(receive, err));
+    TRY(receive_note_unchecked(receive, err));
     return receive_unmark(receive, err);
 }
 

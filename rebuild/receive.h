@@ -3,6 +3,7 @@
 #ifndef MHA_REBUILD_RECEIVE_H
 #define MHA_REBUILD_RECEIVE_H
 
+#include "rebuild/chunks.h"
 #include "rebuild/kind.h"
 #include "rebuild/rebuild_run.h"
 #include "rebuild/save.h"
@@ -17,12 +18,13 @@ struct restored {
 struct receive {
     struct rebuild_run *run;
     const struct rebuild_kind *kind;
-    struct query *own;           /* not connected where the server does not even start */
-    struct query *donor;         /* stays connected, so that its end is noticed */
-    struct position mine;        /* what this server held when that was compared, and saved */
-    struct position theirs;      /* what the donor held then */
-    bool unfinished;             /* an earlier one had begun to destroy, and has left what there is */
-    char saved[SAVE_PATH_BYTES]; /* the folder with the errant transactions; "": there were none */
+    struct query *own;                /* not connected where the server does not even start */
+    struct query *donor;              /* stays connected, so that its end is noticed */
+    struct position mine;             /* what this server held when that was compared, and saved */
+    struct position theirs;           /* what the donor held then */
+    bool unfinished;                  /* an earlier one had begun to destroy, and has left what there is */
+    char saved[SAVE_PATH_BYTES];      /* the folder with the errant transactions; "": there were none */
+    char unchecked[CHUNKS_WHY_BYTES]; /* why the donor could not check its copy; "": it could */
     struct restored restored;
 };
 
@@ -35,5 +37,7 @@ enum error_code receive_unmark(const struct receive *receive, struct error *err)
 bool receive_is_marked(const struct receive *receive);
 /* This server holds nothing more than what was compared; the last check before its data is discarded. */
 enum error_code receive_recheck(struct receive *receive, struct error *err);
+/* After a copy: leaves `unchecked` for the agent to show, or takes back that of an earlier copy. */
+enum error_code receive_note_unchecked(const struct receive *receive, struct error *err);
 
 #endif

@@ -46,6 +46,16 @@ bool receive_is_marked(const struct receive *receive)
     return access(path, F_OK) == 0;
 }
 
+enum error_code receive_note_unchecked(const struct receive *receive, struct error *err)
+{
+    char path[1024];
+
+    snprintf(path, sizeof path, "%s/" REBUILD_UNCHECKED_FILE, receive->run->settings->data_dir);
+    if (receive->unchecked[0] ? note_write_public(path, receive->unchecked) : file_remove(path))
+        return ERR_OK;
+    return error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
+}
+
 enum error_code receive_recheck(struct receive *receive, struct error *err)
 {
     struct position now;

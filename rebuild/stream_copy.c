@@ -169,6 +169,7 @@ static enum error_code take_copy(struct receive *receive, struct net_stream *str
         code = pump_copy(run, stream, total_bytes, taker, err);
     sent = code;
     if (sent == ERR_OK) {
+        chunks_read_unchecked(stream, receive->unchecked);
         io_close(&taker->command.in);
         rebuild_run_phase(run, "preparing");
     }

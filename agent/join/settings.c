@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/api/links/backups.h"
 #include "agent/api/links/jobs.h"
 #include "agent/join/join.h"
 #include "common/base/note.h"
@@ -192,6 +193,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
 {
     const struct agent_settings *settings = agent->settings;
     struct join_settings *all = calloc(1, sizeof *all);
+    Mha__BackupState backup;
 
     if (!all)
         return NULL;
@@ -199,6 +201,9 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
     reply->cluster = (char *)settings->group.cluster;
     reply->key = all->key;
     reply->uses_jobs = agent->jobs && jobs_link_summary(agent->jobs);
+    if (agent->backups && agent->step.input.self &&
+        backups_state(agent->backups, agent->step.input.self, &backup))
+        reply->backups = backup.repository;
     add_members(all, agent, reply);
     add_times(all, &settings->group);
     if (settings->database.kind->galera)

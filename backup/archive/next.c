@@ -428,6 +428,14 @@ static uint64_t archive_period_us(const Mha__StatusReply *status, uint64_t inter
     return holds_only_copy(status) ? SECONDS(1) : interval_us;
 }
 
+/* A copy that is lost from a directory shows within a minute. */
+static uint64_t look_period_us(const struct backup_settings *settings)
+{
+    uint64_t period_us = next_survey_period_us(settings);
+
+    return settings->repository[0] == '/' ? MIN(period_us, SECONDS(30)) : period_us;
+}
+
 bool next_is_due(const struct next *next, const struct status_view *view, enum duty duty)
 {
     const struct duty_state *state = &next->duties[duty], *survey = &next->duties[DUTY_SURVEY];
@@ -439,7 +447,7 @@ bool next_is_due(const struct next *next, const struct status_view *view, enum d
         return duty == DUTY_ARCHIVE && next->epoch &&
                (state->prompted || now_us >= next->stop_us + SETTLE_US);
     if (duty == DUTY_SURVEY)
-        return state->prompted || (is_time(state, now_us, next_survey_period_us(next->settings)) &&
+        return state->prompted || (is_time(state, now_us, look_period_us(next->settings)) &&
                                    may_retry(state, now_us, SECONDS(1), MIN(3 * interval_us, SECONDS(30))));
     if (duty == DUTY_ARCHIVE && next->epoch && is_closing(view))
         return state->prompted || now_us >= state->began_us + HURRY_US;
@@ -456,6 +464,8 @@ bool next_is_due(const struct next *next, const struct status_view *view, enum d
                is_time(state, now_us, HOURS(24));
     if (!state->wanted_us || next->duties[DUTY_COPY].running || next->duties[DUTY_VERIFY].running ||
         next->copying_by_hand)
+        return false;
+    if (duty == DUTY_VERIFY && next_why_give_way(view, next->epoch))
         return false;
     if (duty == DUTY_COPY &&
         (next_why_no_copy(view) || status_primary(view->status)->backup->line != next->survey.line))

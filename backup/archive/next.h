@@ -32,6 +32,7 @@ struct survey {
     struct newest_copy newest;
     unsigned recent;                /* how many began in the last 24 hours */
     uint64_t verified_us;           /* the last success */
+    struct outcome outcome;         /* of that */
     unsigned damaged;               /* copies with damaged files or log, since the last that passed */
     uint64_t damaged_us;            /* when the newest of those began */
     bool log_damaged;               /* after the newest copy */
@@ -90,7 +91,7 @@ uint64_t next_own_epoch(const struct status_view *view);
 const char *next_why_new_line(const Mha__StatusReply *status, uint64_t epoch);
 /* Why no copy can be made here; NULL: one can. */
 const char *next_why_no_copy(const struct status_view *view);
-/* Why a copy must stop reading the server; NULL: it need not. `epoch`: next_own_epoch when it began. */
+/* Why a copy or a verification must stop; NULL: it need not. `epoch`: next_own_epoch when it began. */
 const char *next_why_give_way(const struct status_view *view, uint64_t epoch);
 /* The time_us of a piece, whose goal was settled at `settled_us`. `complete`: it reaches that goal. */
 uint64_t next_piece_time(uint64_t previous_us, uint64_t latest_us, uint64_t settled_us, bool complete);

@@ -12,6 +12,7 @@
 #include "backup/archive/survey.h"
 #include "backup/kind.h"
 #include "backup/prune.h"
+#include "backup/restore/trial.h"
 #include "backup/verify.h"
 #include "common/base/clock.h"
 #include "common/base/loop.h"
@@ -75,6 +76,8 @@ static enum error_code run_survey_job(void *context, struct error *err)
 {
     struct service *service = context;
 
+    if (service->command->settings.verify_in[0])
+        trial_tidy(service->command, service->command->settings.verify_in);
     return survey_repository(&service->command->settings, &service->surveyed, err);
 }
 
@@ -211,6 +214,8 @@ static void tell_agent(struct service *service, uint64_t now_us)
         state.copied_us = next->survey.copied_us;
         state.copy_every_s = next_scheduled_gap_s(&settings->copy_at, state.copied_us);
         state.verified_us = next->survey.verified_us;
+        state.restored = next->survey.outcome.restored;
+        state.why_only_read = next->survey.outcome.why_only_read;
         state.gap = next->survey.newest.gap;
         state.uncovered = next->survey.newest.uncovered;
         state.incomplete = next->survey.newest.incomplete;
@@ -297,6 +302,9 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
         worker_cancel(&service->workers[DUTY_ARCHIVE], "the line is changing");
     }
     copier_supervise(&service->workers[DUTY_COPY], &view, service->epochs[DUTY_COPY]);
+    copier_supervise(&service->workers[DUTY_VERIFY], &view, service->epochs[DUTY_VERIFY]);
+    if (!service->next.duties[DUTY_VERIFY].wanted_us) /* it would hold up a new copy, as after a gap */
+        worker_cancel(&service->workers[DUTY_VERIFY], "it is no longer due");
     for (enum duty duty = 0; duty < DUTY_COUNT; duty++) {
         if ((duty == DUTY_ARCHIVE || duty == DUTY_PRUNE) && service->epochs[duty] != service->next.epoch)
             worker_cancel(&service->workers[duty], "this node is no longer the primary");

@@ -81,6 +81,36 @@ static void examine_copy(struct repository *repository, struct line_name line, c
         snprintf(out->gap, sizeof out->gap, "%s", code ? err.text : "");
 }
 
+/* This is cheap, so it need not wait for the next count. */
+static bool lacks_parts(struct repository *repository, const struct line *line, uint64_t copied_us)
+{
+    struct manifest manifest;
+    struct error ignored;
+
+    for (size_t i = 0; i < line->copy_count; i++)
+        if (line->copies[i].whole && line->copies[i].began_us == copied_us)
+            return (repository_read_manifest(repository, line->name, line->copies[i].name, &manifest,
+                                             &ignored) == ERR_OK &&
+                    repository_check_parts(repository, line->name, &manifest, &ignored) == ERR_CORRUPT);
+    return false;
+}
+
+/* A record never changes, so one that has said something is not read again. */
+static void read_outcome(struct repository *repository, const struct line *line, const struct survey *before,
+                         struct survey *out)
+{
+    struct error ignored;
+
+    if (out->verified_us == before->verified_us &&
+        (before->outcome.restored || before->outcome.why_only_read[0])) {
+        out->outcome = before->outcome;
+        return;
+    }
+    for (size_t i = 0; out->verified_us && i < line->copy_count; i++)
+        if (line->copies[i].verified_us == out->verified_us)
+            repository_read_outcome(repository, line->name, &line->copies[i], &out->outcome, &ignored);
+}
+
 static void summarise_line(const struct backup_settings *settings, struct repository *repository,
                            const struct line *line, struct survey *out)
 {
@@ -96,8 +126,11 @@ static void summarise_line(const struct backup_settings *settings, struct reposi
         out->counted_us = clock_now_us();
     else if (out->copied_us >= before.copied_us)
         out->counted_us = before.counted_us;
+    if (lacks_parts(repository, line, out->copied_us))
+        out->counted_us = 0;
     if ((copy = next_copy_to_count(settings, line, out, clock_now_us())))
         count_files(repository, line, copy, out);
+    read_outcome(repository, line, &before, out);
     if (out->copied_us == before.copied_us)
         out->newest = before.newest;
     for (size_t i = 0; i < line->copy_count; i++)

@@ -89,6 +89,12 @@ static void check_optional_path(const struct setting_reading *at)
         check_path(at);
 }
 
+static void check_verify_dir(const struct setting_reading *at)
+{
+    if (strcmp(at->text, BACKUP_VERIFY_AUTO) != 0)
+        check_optional_path(at);
+}
+
 static void take_copy_at(const struct setting_reading *at)
 {
     struct backup_settings *out = at->record;
@@ -121,7 +127,7 @@ static const struct setting rows[] = {
     {"verify_days", SETTING_NUMBER, AT(verify_days), .fallback = 7, .max = 366},
     {"timeout_s", SETTING_NUMBER, AT(timeout_s), .fallback = 60, .min = 1, .max = 86400},
     {"state_dir", SETTING_TEXT, AT(state_dir), .text = "/var/lib/mha4rdb/backup", .check = check_path},
-    {"verify_dir", SETTING_TEXT, AT(verify_dir), .check = check_optional_path},
+    {"verify_dir", SETTING_TEXT, AT(verify_dir), .text = BACKUP_VERIFY_AUTO, .check = check_verify_dir},
     {"clone_dir", SETTING_TEXT, AT(clone_dir), .check = check_optional_path},
     {"server_programs", SETTING_TEXT, AT(server_programs), .check = check_optional_path},
     {"donate", SETTING_TEXT, AT(donate)},
@@ -163,6 +169,10 @@ enum error_code backup_settings_read(const char *path, struct backup_settings *o
     backup_settings_beside(out, "rclone.conf", out->rclone_config);
     if (path_may_exist(path))
         code = settings_read_file(path, rows, out, err);
+    if (strcmp(out->verify_dir, BACKUP_VERIFY_AUTO) == 0) /* not state_dir itself, which a copy may lock */
+        snprintf(out->verify_in, sizeof out->verify_in, "%s/verify", out->state_dir);
+    else
+        strcpy(out->verify_in, out->verify_dir);
     config_show(NULL); /* -T is about backup.conf */
     out->member = path_may_exist(out->agent_path);
     if (code == ERR_OK && out->member)

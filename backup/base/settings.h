@@ -8,6 +8,7 @@
 
 #define BACKUP_FILE "/etc/mha4rdb/backup.conf"
 #define BACKUP_RCLONE "rclone:"
+#define BACKUP_VERIFY_AUTO "auto"
 #define BACKUP_PATH_BYTES 512
 #define BACKUP_IDENTITY_BYTES 33
 
@@ -30,9 +31,10 @@ struct backup_settings {
     unsigned verify_days; /* 0: never */
     unsigned timeout_s;   /* without any progress */
     char state_dir[BACKUP_PATH_BYTES];
-    char verify_dir[BACKUP_PATH_BYTES]; /* "": a verification only reads */
-    char clone_dir[BACKUP_PATH_BYTES];  /* MySQL; "": the default */
-    char donate[DB_COMMAND_BYTES];      /* reads the server's files as their owner; "": the kind's default */
+    char verify_dir[BACKUP_PATH_BYTES];    /* as given */
+    char verify_in[BACKUP_PATH_BYTES + 8]; /* where that makes a verification restore; "": it only reads */
+    char clone_dir[BACKUP_PATH_BYTES];     /* MySQL; "": the default */
+    char donate[DB_COMMAND_BYTES]; /* reads the server's files as their owner; "": the kind's default */
     char
         server_programs[BACKUP_PATH_BYTES]; /* the folder with the server and its tools; "": the usual ones */
     char server_user[DB_NODE_BYTES];        /* as whom root restores; "": the kind's default */

@@ -87,6 +87,7 @@ static enum error_code make_copy(const struct backup_settings *settings, struct 
 const struct backup_kind backup_galera = {
     .name = "galera",
     .server_user = "mysql",
+    .server_mb = 150,
     .log = &log_galera,
     .local = &local_galera,
     .check_server = check_server,

@@ -24,6 +24,16 @@ static bool is_among(const char *list, const char *word)
     return strcasestr(list, spaced) != NULL;
 }
 
+const char *coverage_find_remote_engine(const struct manifest *manifest)
+{
+    static const char *const engines[] = {"FEDERATED", "SPIDER", "S3", "CONNECT"};
+
+    for (size_t i = 0; i < sizeof engines / sizeof engines[0]; i++)
+        if (strcasestr(manifest->uncovered, SPRINTF("(%s)", engines[i])))
+            return engines[i];
+    return NULL;
+}
+
 void coverage_begin(struct census *census, const struct db_settings *database)
 {
     struct query sql;

@@ -12,5 +12,7 @@
 void coverage_begin(struct census *census, const struct db_settings *database);
 /* Fills manifest->uncovered. MySQL needs only this call, as it refuses to clone what it would lose. */
 void coverage_finish(struct census *census, const struct db_settings *database, struct manifest *manifest);
+/* An engine of that copy whose tables pass their changes on to another server; NULL: it names none. */
+const char *coverage_find_remote_engine(const struct manifest *manifest);
 
 #endif

@@ -4,6 +4,7 @@
 const struct backup_kind backup_mariadb = {
     .name = "mariadb",
     .server_user = "mysql",
+    .server_mb = 150,
     .log = &log_mariadb,
     .local = &local_mariadb,
     .copy = copy_by_mariadb_backup,
@@ -13,6 +14,7 @@ const struct backup_kind backup_mariadb = {
 const struct backup_kind backup_mysql = {
     .name = "mysql",
     .server_user = "mysql",
+    .server_mb = 450,
     .log = &log_mysql,
     .local = &local_mysql,
     .copy = copy_by_clone,

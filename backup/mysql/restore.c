@@ -18,6 +18,7 @@
 #include "backup/base/printable.h"
 #include "backup/base/task.h"
 #include "backup/mysql/copy.h"
+#include "backup/mysql/coverage.h"
 #include "backup/mysql/numbers.h"
 #include "backup/mysql/replay.h"
 #include "common/base/clock.h"
@@ -349,9 +350,30 @@ enum error_code copy_finish_restore(struct scratch *scratch, struct text *advice
         code = remove_matching(scratch, leftovers, &removed, err);
     if (code == ERR_OK && !scratch->order->in_place)
         code = advise_on_start(scratch, advice, err);
-    if (code == ERR_OK && syncfs(scratch->directory) != 0)
+    if (code == ERR_OK && !scratch->order->trial && syncfs(scratch->directory) != 0)
         code = error_set(err, ERR_IO, "cannot sync %s: %s", scratch->order->directory, strerror(errno));
     return code;
+}
+
+static enum error_code check_trial(const struct scratch *scratch, struct error *err)
+{
+    const char *engine = coverage_find_remote_engine(scratch->order->manifest);
+
+    if (engine)
+        return error_set(err, ERR_REFUSED, "a replay would write to other servers through the %s tables",
+                         engine);
+    return scratch_check_access(scratch, err);
+}
+
+static enum error_code build_directory(struct scratch *scratch, struct feed *feed, struct text *advice,
+                                       struct error *err)
+{
+    TRY(unpack_copy(scratch, feed, err));
+    if (scratch->mariadb)
+        TRY(prepare_copy(scratch, advice, err));
+    TRY(scratch_start(scratch, err));
+    TRY(replay_log(scratch, feed, err));
+    return copy_finish_restore(scratch, advice, err);
 }
 
 static enum error_code restore_copy(const struct restore_order *order, bool mariadb, struct feed *feed,
@@ -361,15 +383,7 @@ static enum error_code restore_copy(const struct restore_order *order, bool mari
     enum error_code code = scratch_open(&scratch, order, mariadb, err);
 
     if (code == ERR_OK)
-        code = unpack_copy(&scratch, feed, err);
-    if (code == ERR_OK && mariadb)
-        code = prepare_copy(&scratch, advice, err);
-    if (code == ERR_OK)
-        code = scratch_start(&scratch, err);
-    if (code == ERR_OK)
-        code = replay_log(&scratch, feed, err);
-    if (code == ERR_OK)
-        code = copy_finish_restore(&scratch, advice, err);
+        code = order->only_check ? check_trial(&scratch, err) : build_directory(&scratch, feed, advice, err);
     scratch_close(&scratch);
     return code;
 }

@@ -12,12 +12,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/base/spare_memory.h"
 #include "backup/base/task.h"
 #include "backup/mysql/needs.h"
 #include "backup/mysql/numbers.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
-#include "common/base/note.h"
 #include "common/base/program_path.h"
 #include "db/mysql/connection.h"
 #include "db/space.h"
@@ -25,8 +25,9 @@
 #define OPTIONS SCRATCH_FOLDER "/my.cnf"
 #define SOCKET SCRATCH_FOLDER "/socket"
 #define INIT SCRATCH_FOLDER "/init.sql"
+#define PROBE "probe.cnf"
 #define USER "mha4rdb-restore"
-#define CGROUP "/sys/fs/cgroup/"
+#define TRIAL_MAX_MB 1024
 #define CONNECT_US 20000u
 #define ALIVE_US 500000u
 
@@ -94,55 +95,15 @@ static enum error_code check_version(const struct scratch *scratch, struct error
                           : code;
 }
 
-/* What is left below a container's memory limit, which /proc/meminfo ignores. */
-static uint64_t container_room_kb(const char *limit_file, const char *usage_file)
-{
-    char text[32];
-    uint64_t limit;
-
-    note_read(limit_file, text, sizeof text);
-    limit = strtoull(text, NULL, 10);
-    note_read(usage_file, text, sizeof text);
-    return limit ? (limit - MIN(limit, strtoull(text, NULL, 10))) / 1024 : UINT64_MAX;
-}
-
-/* A third of what is available, since the host's own server may be running. */
-static uint64_t spare_memory_mb(void)
-{
-    static const char key[] = "MemAvailable:";
-    FILE *file = fopen("/proc/meminfo", "re");
-    char line[128];
-    uint64_t kb = 0;
-
-    if (!file)
-        return 0;
-    while (fgets(line, sizeof line, file))
-        if (strncmp(line, key, strlen(key)) == 0)
-            kb = strtoull(line + strlen(key), NULL, 10);
-    fclose(file);
-    kb = MIN(kb, container_room_kb(CGROUP "memory.max", CGROUP "memory.current"));
-    kb = MIN(kb,
-             container_room_kb(CGROUP "memory/memory.limit_in_bytes", CGROUP "memory/memory.usage_in_bytes"));
-    return kb / 1024 / 3;
-}
-
-/* If memory runs out, the kernel should kill our children and not the live server. */
-static void yield_memory(void)
-{
-    int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
-
-    if (fd >= 0)
-        dprintf(fd, "1000");
-    io_close(&fd);
-}
-
 enum error_code scratch_open(struct scratch *scratch, const struct restore_order *order, bool mariadb,
                              struct error *err)
 {
     uint64_t wanted_mb = (order->manifest->streams[0].bytes + 2 * order->log_bytes) >> 20,
-             spare_mb = spare_memory_mb();
+             spare_mb = spare_memory_mb() / 3; /* the host's own server may be running */
     char found[PATH_MAX];
 
+    if (order->trial)
+        spare_mb = MIN(spare_mb, TRIAL_MAX_MB);
     *scratch = (struct scratch){.order = order,
                                 .mariadb = mariadb,
                                 .memory_mb = MAX(128, MIN(wanted_mb, spare_mb)),
@@ -154,7 +115,7 @@ enum error_code scratch_open(struct scratch *scratch, const struct restore_order
         return error_set(err, ERR_REFUSED,
                          "MySQL cannot use %s, because its name begins with a dot; choose another",
                          order->directory);
-    yield_memory();
+    spare_memory_yield();
     text_add(&scratch->options, "%s%s", safe_both, mariadb ? safe_mariadb : safe_mysql);
     TRY(needs_write_options(order->manifest->detail, &scratch->options, err));
     if (scratch->options.failed)
@@ -183,6 +144,17 @@ enum error_code scratch_write(const struct scratch *scratch, const char *name, c
 
     io_close(&fd);
     return code == ERR_OK ? code : error_prefix(err, "%s/%s", scratch->order->directory, name);
+}
+
+enum error_code scratch_check_access(const struct scratch *scratch, struct error *err)
+{
+    const char *argv[] = {scratch->program, SPRINTF("--defaults-file=%s/" PROBE, scratch->order->directory),
+                          "--version", NULL};
+
+    TRY(scratch_write(scratch, PROBE, &(struct text){0}, err));
+    if (tool_run(&(struct run_order){.argv = argv}, TASK_FOR_EVER, err) == ERR_OK)
+        return ERR_OK;
+    return error_prefix(err, "the server may not use %s", scratch->order->directory);
 }
 
 /* A server waits for room for ever. */

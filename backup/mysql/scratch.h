@@ -47,6 +47,8 @@ enum error_code scratch_find(const struct scratch *scratch, const char *name, ch
 /* `name` is relative to the directory. */
 enum error_code scratch_write(const struct scratch *scratch, const char *name, const struct text *text,
                               struct error *err);
+/* Whether the server may read in the directory, which AppArmor can forbid. It leaves a file there. */
+enum error_code scratch_check_access(const struct scratch *scratch, struct error *err);
 /* Appends the lines of its standard error that have `mark`, from there on and each after a space. */
 void scratch_find_messages(const struct run *tool, const char *mark, char *out, size_t size);
 /* As tool_finish, with signs of life. The error has the tool's first errors, for its last words are routine. */

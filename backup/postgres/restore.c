@@ -176,6 +176,11 @@ static enum error_code build_directory(struct pg_restore *restore, struct feed *
 {
     TRY(read_order(restore, err));
     TRY(pg_replay_find_programs(restore, err));
+    if (restore->order->only_check)
+        return getpwuid(geteuid())
+                   ? ERR_OK
+                   : error_set(err, ERR_REFUSED, "PostgreSQL cannot run as user %u, who has no name",
+                               geteuid());
     TRY(unpack_copy(restore, feed, err));
     TRY(set_configuration_aside(err));
     TRY(pg_replay_read_control(restore, err));
@@ -183,7 +188,7 @@ static enum error_code build_directory(struct pg_restore *restore, struct feed *
     TRY(pg_segments_write(restore, feed, err));
     TRY(pg_replay(restore, err));
     TRY(pg_segments_unpatch(restore, err));
-    return pg_places_sync(restore, err);
+    return restore->order->trial ? ERR_OK : pg_places_sync(restore, err);
 }
 
 static enum error_code restore_postgresql(const struct restore_order *order, struct feed *feed,
@@ -205,6 +210,7 @@ static enum error_code restore_postgresql(const struct restore_order *order, str
 const struct backup_kind backup_postgresql = {
     .name = "postgresql",
     .server_user = "postgres",
+    .server_mb = 50,
     .log = &log_postgresql,
     .copy = pg_backup_copy,
     .restore = restore_postgresql,

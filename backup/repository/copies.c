@@ -5,6 +5,10 @@
 
 #include "backup/repository/internal.h"
 #include "common/base/clock.h"
+#include "common/base/text.h"
+
+#define RESTORED "restored"
+#define ONLY_READ "only read: "
 
 struct tally {
     const struct manifest *manifest;
@@ -111,6 +115,33 @@ enum error_code repository_put_verdict(struct repository *repository, struct lin
 
     if (code == ERR_OK)
         code = storage_put_text(&repository->storage, path.text, path_format("%s\n", cause).text, err);
+    return code;
+}
+
+/* It is inside the record, whose name older programs know. */
+enum error_code repository_put_outcome(struct repository *repository, struct line_name line, const char *copy,
+                                       const struct outcome *outcome, struct error *err)
+{
+    return repository_put_verdict(
+        repository, line, copy, VERDICT_VERIFIED,
+        outcome->restored ? RESTORED : path_format(ONLY_READ "%s", outcome->why_only_read).text, err);
+}
+
+enum error_code repository_read_outcome(struct repository *repository, struct line_name line,
+                                        const struct copy_entry *copy, struct outcome *out, struct error *err)
+{
+    struct path path =
+        path_in_copy(line, copy->name, name_of_verdict(VERDICT_VERIFIED, copy->verified_us).text);
+    char *text = NULL;
+    enum error_code code = storage_get_text(&repository->storage, path.text, &text, err);
+
+    *out = (struct outcome){0};
+    if (code == ERR_OK) {
+        text[strcspn(text, "\n")] = '\0';
+        out->restored = strcmp(text, RESTORED) == 0;
+        snprintf(out->why_only_read, sizeof out->why_only_read, "%s", text_after(text, ONLY_READ) ?: "");
+    }
+    free(text);
     return code;
 }
 

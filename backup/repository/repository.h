@@ -154,9 +154,22 @@ enum error_code repository_remove_copy(struct repository *repository, struct lin
 /* Sets manifest->name from its began_us and node. */
 void manifest_set_name(struct manifest *manifest);
 
-/* `cause` is "" for VERDICT_VERIFIED. */
+/* How far a verification that passed went. */
+struct outcome {
+    bool restored;
+    char why_only_read[ERROR_TEXT_BYTES]; /* "": it restored, or 0.3.0 made it and did not say */
+};
+
+/* `cause`: why it failed. */
 enum error_code repository_put_verdict(struct repository *repository, struct line_name line, const char *copy,
                                        enum verdict verdict, const char *cause, struct error *err);
+/* VERDICT_VERIFIED. */
+enum error_code repository_put_outcome(struct repository *repository, struct line_name line, const char *copy,
+                                       const struct outcome *outcome, struct error *err);
+/* Of the verification at copy->verified_us. After an error it says that it only read. */
+enum error_code repository_read_outcome(struct repository *repository, struct line_name line,
+                                        const struct copy_entry *copy, struct outcome *out,
+                                        struct error *err);
 /* Why the verification at copy->failed_us failed. */
 enum error_code repository_read_failure(struct repository *repository, struct line_name line,
                                         const struct copy_entry *copy, char cause[ERROR_TEXT_BYTES],

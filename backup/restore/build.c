@@ -3,12 +3,17 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
 #include <pwd.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
@@ -27,6 +32,7 @@ struct build {
     struct restore_order order;
     char directory[BACKUP_PATH_BYTES];
     int sockets[2]; /* the feed's: the reader's end, and the builder's */
+    int lock;       /* the directory, open */
     int advice;     /* a file in memory */
 };
 
@@ -119,10 +125,15 @@ static enum error_code take_directory(struct build *build, int *fd, struct error
 }
 
 /* The log counts twice: as it is, and as the rows that it may add. */
+uint64_t restore_needed_bytes(const struct restore_plan *plan)
+{
+    return restore_copy_bytes(plan) + 2 * plan->log_bytes;
+}
+
 enum error_code restore_check_room(const struct restore_plan *plan, const char *directory,
                                    uint64_t spare_bytes, struct error *err)
 {
-    uint64_t needed = restore_copy_bytes(plan) + 2 * plan->log_bytes + spare_bytes;
+    uint64_t needed = restore_needed_bytes(plan) + spare_bytes;
     struct statvfs disk;
 
     if (statvfs(directory, &disk) != 0)
@@ -137,6 +148,31 @@ enum error_code restore_check_room(const struct restore_plan *plan, const char *
     return ERR_OK;
 }
 
+/* A replay writes through tables that are stored on other servers, which a trial must never do. Namespaces would
+ * need privileges. This guards against accidents, so it ignores other calling conventions. */
+static enum error_code forbid_connections(struct error *err)
+{
+    enum { LOW_HALF = __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? 4 : 0, TYPE_BITS = 0xf };
+    struct sock_filter rules[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_socket, 0, 6),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0]) + LOW_HALF),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, AF_UNIX, 4, 0),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[1]) + LOW_HALF),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, TYPE_BITS),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SOCK_STREAM, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EACCES),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    const struct sock_fprog filter = {sizeof rules / sizeof rules[0], rules};
+
+    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
+        prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) != 0)
+        return error_set(err, ERR_IO, "cannot keep the restoring server off the network: %s",
+                         strerror(errno));
+    return ERR_OK;
+}
+
 static enum error_code build_as_server(void *context, struct error *err)
 {
     struct build *build = context;
@@ -145,6 +181,8 @@ static enum error_code build_as_server(void *context, struct error *err)
 
     io_close(&build->sockets[0]);
     umask(077);
+    if (code == ERR_OK && build->order.trial)
+        code = forbid_connections(err);
     if (code == ERR_OK)
         code = build->kind->restore(&build->order, &(struct feed){build->sockets[1]}, &advice, err);
     if (code == ERR_OK)
@@ -166,7 +204,8 @@ static enum error_code attempt_build(struct build *build, struct repository *rep
     code = command_fork(&child, build->user, build_as_server, build, err);
     io_close(&build->sockets[1]);
     if (code == ERR_OK)
-        feed_serve(build->sockets[0], repository, &build->plan, damage);
+        feed_serve(build->sockets[0], repository, &build->plan, build->order.trial ? build->lock : -1,
+                   damage);
     io_close(&build->sockets[0]);
     if (code == ERR_OK)
         code = command_join(&child, err);
@@ -197,11 +236,11 @@ enum error_code restore_build(const struct command *command, struct repository *
                               struct text *advice, struct error *err)
 {
     struct position *ends = calloc(plan->end_count + 1, sizeof *ends);
-    struct build build = {.kind = command->kind, .plan = *plan, .advice = io_memory_file("advice", "")};
+    struct build build = {
+        .kind = command->kind, .plan = *plan, .lock = -1, .advice = io_memory_file("advice", "")};
     enum error_code code = ends && build.advice >= 0 ? find_server_user(command, &build.user, err)
                                                      : error_set(err, ERR_NO_MEMORY, "out of memory");
     char bytes[4096];
-    int lock = -1;
 
     build.order = (struct restore_order){.settings = &command->settings,
                                          .manifest = &build.plan.manifest,
@@ -210,6 +249,8 @@ enum error_code restore_build(const struct command *command, struct repository *
                                          .directory = build.directory,
                                          .in_place = place->in_place,
                                          .as_replica = place->as_replica,
+                                         .trial = place->trial,
+                                         .only_check = place->only_check,
                                          .ends = ends,
                                          .end_count = plan->end_count + (place->running != NULL)};
     for (size_t i = 0; ends && i < build.order.end_count; i++)
@@ -217,13 +258,13 @@ enum error_code restore_build(const struct command *command, struct repository *
     if (code == ERR_OK)
         code = backup_absolute_path(place->directory, build.directory, err);
     if (code == ERR_OK)
-        code = take_directory(&build, &lock, err);
+        code = take_directory(&build, &build.lock, err);
     if (code == ERR_OK)
         code = try_copies(&build, repository, place->this_copy_only, err);
     for (ssize_t at = 0, got; code == ERR_OK && (got = pread(build.advice, bytes, sizeof bytes, at)) > 0;
          at += got)
         text_add_bytes(advice, bytes, (size_t)got);
-    io_close(&lock);
+    io_close(&build.lock);
     io_close(&build.advice);
     free(ends);
     return code;

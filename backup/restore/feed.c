@@ -1,11 +1,16 @@
 #include "backup/restore/feed.h"
 
 #include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
 
 #include "backup/base/task.h"
+#include "common/base/clock.h"
 #include "common/base/io.h"
 
 #define NEXT_PIECE (-1) /* a request is this, or the number of a stream */
+#define STEP_BYTES (32u << 20)
+#define REST_MAX_US 5000000u
 
 struct answer {
     bool final;        /* otherwise only `advanced` is sent */
@@ -19,7 +24,7 @@ union descriptor_room {
     char bytes[CMSG_SPACE(sizeof(int))];
 };
 
-static int progress_socket = -1;
+static int progress_socket = -1, paced_file = -1;
 
 /* A failure shows at the next receive. */
 static void send_message(int socket, void *data, size_t size, int fd)
@@ -88,15 +93,29 @@ enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plai
     return code;
 }
 
+static void keep_pace(uint64_t bytes)
+{
+    static uint64_t unsynced_bytes;
+    uint64_t began_us = clock_now_us(), took_us;
+
+    if (paced_file < 0 || (unsynced_bytes += bytes) < STEP_BYTES)
+        return;
+    unsynced_bytes = 0;
+    syncfs(paced_file);
+    took_us = clock_now_us() - began_us;
+    task_pause(MIN(took_us, REST_MAX_US), NULL);
+}
+
 static void pass_progress(uint64_t bytes)
 {
     static struct answer answer;
 
     answer.advanced = bytes;
     send_message(progress_socket, &answer, offsetof(struct answer, result), -1);
+    keep_pace(bytes);
 }
 
-void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan,
+void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan, int paced,
                 struct feed_damage *damage)
 {
     struct piece_reader *reader =
@@ -106,6 +125,7 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
     int request, out;
 
     progress_socket = socket;
+    paced_file = paced;
     task_divert_progress(pass_progress);
     while (reader && receive_message(socket, &request, sizeof request, &out, NULL) == ERR_OK) {
         int plain = -1;
@@ -116,6 +136,7 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
             damage->in_copy |= result->code == ERR_CORRUPT;
         } else {
             result->code = piece_reader_next(reader, &answer.head, &plain, result);
+            keep_pace(plain >= 0 ? answer.head.bytes : 0);
             damage->in_log |= result->code == ERR_CORRUPT;
             if (plain >= 0 && position_contains(&answer.head.to, &plan->manifest.to))
                 damage->whole_until_us = answer.head.time_us;

@@ -41,11 +41,13 @@ void restore_print_plan(const struct restore_plan *plan);
 /* As in struct restore_order. */
 struct restore_place {
     const char *directory; /* missing or empty; an earlier attempt in place is removed */
-    bool in_place, as_replica;
+    bool in_place, as_replica, trial, only_check;
     bool this_copy_only;            /* otherwise a damaged copy gives way to an earlier one */
     const struct position *running; /* the running cluster's position; may be NULL */
 };
 
+/* On disk, roughly. */
+uint64_t restore_needed_bytes(const struct restore_plan *plan);
 /* Whether the result fits into `directory`, and leaves `spare_bytes`. */
 enum error_code restore_check_room(const struct restore_plan *plan, const char *directory,
                                    uint64_t spare_bytes, struct error *err);

@@ -8,6 +8,7 @@
 #include "client/setup/galera/garbd.h"
 #include "client/setup/notice.h"
 #include "client/setup/plan.h"
+#include "common/status/backup.h"
 
 #define REMIND_MS 300000
 
@@ -130,6 +131,17 @@ static void take_code(struct joining *joining, char *argument)
     memset(argument, 'x', strlen(argument));
 }
 
+static void remind_of_backups(const struct joining *joining)
+{
+    char remedy[REMEDY_BYTES];
+
+    backup_suggest_init(joining->backups, joining->host, remedy);
+    fprintf(joining->ctl->json ? joining->ctl->err : joining->ctl->out,
+            "The cluster makes backups. Switch them on here too, or nothing is archived while this host is "
+            "the primary:\n    %s\n",
+            remedy);
+}
+
 static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *line)
 {
     struct joining joining = {
@@ -178,6 +190,8 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
             joining.source.from && !has_joined(&joining) ? enter_and_seed(&joining) : join_enter(&joining);
     if (result == CTL_OK && !joining.dry_run)
         result = join_become_member(&joining);
+    if (result == CTL_OK && joining.backups[0] && !joining.arbiter)
+        remind_of_backups(&joining);
     if (result == CTL_OK && joining.uses_jobs)
         fprintf(ctl->json ? ctl->err : ctl->out,
                 "The cluster uses jobs. Switch them on here too, adding --port and --allow as on the other "

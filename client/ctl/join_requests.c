@@ -158,6 +158,7 @@ enum ctl_exit join_get_settings(struct joining *joining)
     }
     joining->gives_configuration = reply->gives_configuration;
     joining->uses_jobs = reply->uses_jobs;
+    snprintf(joining->backups, sizeof joining->backups, "%s", reply->backups);
     mha__join_reply__free_unpacked(reply, NULL);
     return result;
 }

@@ -17,6 +17,7 @@ struct joining {
     bool arbiter, dry_run;
     bool runs_garbd;
     bool keep_settings, gives_configuration, uses_jobs;
+    char backups[512];             /* the repository; "": the cluster has none */
     Mha__JoinReply *configuration; /* NULL: none */
     struct join_listener listener;
     struct backup_source source;
@@ -30,7 +31,7 @@ struct joining {
 
 /* Prints the error, and returns its exit status. */
 enum ctl_exit join_fail(const struct joining *joining, const struct error *err);
-/* Fills in `spec`, `replaces`, `gives_configuration` and `uses_jobs`. */
+/* Fills in `spec`, `replaces`, `gives_configuration`, `uses_jobs` and `backups`. */
 enum ctl_exit join_get_settings(struct joining *joining);
 /* Sets spec.configuration to the primary's settings and access rules, unless this server keeps its own. It
  * points into `configuration`, which the caller frees. */

@@ -272,6 +272,10 @@ static void show_backups(struct table *facts, const Mha__StatusReply *status)
         add_heading(facts, "repository");
         table_set(facts, 1, CTL_PLAIN, "%s", summary.reference->backup->repository);
     }
+    if (summary.why_only_read[0]) {
+        add_heading(facts, "not restored");
+        table_set(facts, 1, CTL_YELLOW, "%s", summary.why_only_read);
+    }
     if (summary.reference->backup->uncovered[0] &&
         !summary.reference->backup->incomplete) { /* or a note has it */
         add_heading(facts, "not covered");
@@ -582,7 +586,8 @@ static void note_faults(const struct ctl *ctl, bool *any, const Mha__NodeStatus 
     if (node->failing[0])
         show_note(ctl, any, node->name, "%s", node->failing);
     for (size_t i = 0; node_finding_at(node, i); i++)
-        note_finding(ctl, any, node->name, node_finding_at(node, i));
+        if (!finding_is(node_finding_at(node, i)->name, FINDING_CANNOT_RESTORE)) /* its causes follow */
+            note_finding(ctl, any, node->name, node_finding_at(node, i));
 }
 
 static void note_backups_and_jobs(const struct ctl *ctl, bool *any, const Mha__StatusReply *status)

@@ -16,7 +16,6 @@
 #define READ_JOURNAL "journalctl -u mha4rdb-backup"
 #define RESTART_SERVICE "systemctl restart mha4rdb-backup"
 #define COPY_NOW "mhactl backup now"
-#define VERIFY_NOW "mhactl backup verify"
 #define AFTER_THE_CAUSE "once the cause is removed"
 
 static bool is_heard(const Mha__NodeStatus *node)
@@ -69,9 +68,20 @@ static void take_archived(struct backup_summary *summary, const Mha__BackupState
     summary->position = state->position;
 }
 
+/* An older program on another host names the same verification without its outcome. */
+static void take_verified(struct backup_summary *summary, const Mha__BackupState *state, uint64_t now_us)
+{
+    if (state->verified_us > summary->verified.at_us ||
+        (state->verified_us == summary->verified.at_us && (state->restored || state->why_only_read[0]))) {
+        summary->restored = state->restored;
+        summary->why_only_read = state->why_only_read;
+    }
+    take_newer(&summary->verified, state->verified_us, now_us);
+}
+
 bool backup_summarise(const Mha__StatusReply *status, struct backup_summary *out)
 {
-    *out = (struct backup_summary){.position = ""};
+    *out = (struct backup_summary){.position = "", .why_only_read = ""};
     for (size_t i = 0; i < status->n_nodes; i++)
         if (report_authority(status, status->nodes[i]) > report_authority(status, out->reference))
             out->reference = status->nodes[i];
@@ -84,13 +94,18 @@ bool backup_summarise(const Mha__StatusReply *status, struct backup_summary *out
             strcmp(state->identity, reference->identity) != 0)
             continue;
         take_archived(out, state);
-        take_newer(&out->verified, state->verified_us, reference->now_us);
+        take_verified(out, state, reference->now_us);
         if (!out->line)
             out->line = state->line;
         if (state->line == out->line)
             take_newer(&out->copied, state->copied_us, reference->now_us);
     }
     return true;
+}
+
+const char *backup_outcome(bool restored)
+{
+    return restored ? "restored" : "read";
 }
 
 static void add_age(char *text, const char *what, struct backup_moment moment, const char *otherwise)
@@ -107,7 +122,9 @@ void backup_describe_ages(const struct backup_summary *summary, char text[BACKUP
     text[0] = '\0';
     add_age(text, "log", summary->archived, "reported");
     add_age(text, "full copy", summary->copied, summary->line ? "yet" : "reported");
-    if (summary->verified.at_us || summary->reference->backup->verify_days)
+    if (summary->verified.at_us)
+        add_age(text, summary->restored ? "restored" : "only read", summary->verified, "");
+    else if (summary->reference->backup->verify_days)
         add_age(text, "verification", summary->verified, summary->line ? "yet" : "reported");
 }
 
@@ -150,7 +167,7 @@ static void judge_errors(struct search *search, const Mha__NodeStatus *node)
     if (state->verify_error[0] &&
         (node == reference || strcmp(state->verify_error, reference->backup->verify_error) != 0))
         finding_add(search->out, FOUND(FINDING_BACKUP_VERIFY, .node = node->name),
-                    VERIFY_NOW "   (if a file is damaged or missing, run " COPY_NOW " first)",
+                    BACKUP_VERIFY_NOW "   (if a file is damaged or missing, run " COPY_NOW " first)",
                     "the last verification failed: %s", state->verify_error);
     if (state->prune_error[0])
         finding_add(search->out, FOUND(FINDING_BACKUP_PRUNE, .node = node->name),
@@ -159,14 +176,13 @@ static void judge_errors(struct search *search, const Mha__NodeStatus *node)
 }
 
 /* A name that a shell would change, or with hidden credentials, is left for the operator to fill in. */
-static void suggest_init(const Mha__NodeStatus *reference, char *remedy, size_t size)
+void backup_suggest_init(const char *repository, const char *from, char remedy[REMEDY_BYTES])
 {
-    const char *repository = reference->backup->repository;
     bool plain = repository[0] && !strpbrk(repository, " !\"#$&'()*;<>?[\\]`{|}~");
 
-    snprintf(remedy, size, "mhactl backup init %s --key backup.key%s   (with the %s copied from %s)",
+    snprintf(remedy, REMEDY_BYTES, "mhactl backup init %s --key backup.key%s   (with the %s copied from %s)",
              plain ? repository : "REPOSITORY", repository[0] == 'r' ? " --rclone-config rclone.conf" : "",
-             repository[0] == 'r' ? "files" : "key", reference->name);
+             repository[0] == 'r' ? "files" : "key", from);
 }
 
 static void judge_host(struct search *search, const Mha__NodeStatus *node)
@@ -175,7 +191,7 @@ static void judge_host(struct search *search, const Mha__NodeStatus *node)
     const Mha__BackupState *state = node->backup;
     char remedy[REMEDY_BYTES];
 
-    suggest_init(reference, remedy, sizeof remedy);
+    backup_suggest_init(reference->backup->repository, reference->name, remedy);
     if (!state) {
         finding_add(
             search->out, FOUND(FINDING_BACKUP_MISSING, .node = node->name), remedy,
@@ -249,7 +265,7 @@ static void judge_schedule(struct search *search)
         finding_add(search->out, FOUND(FINDING_BACKUP_COPY), COPY_NOW, "the newest full copy is %s old",
                     span(summary->copied.age_s).text);
     if (state->verify_days && unverified_s > state->verify_days * DAY_S + DAY_S)
-        finding_add(search->out, FOUND(FINDING_BACKUP_VERIFY), VERIFY_NOW,
+        finding_add(search->out, FOUND(FINDING_BACKUP_VERIFY), BACKUP_VERIFY_NOW,
                     "no verification has succeeded for %s, and verify_days is %u", span(unverified_s).text,
                     state->verify_days);
 }

@@ -9,6 +9,17 @@ static json_t *moment_to_json(struct backup_moment moment)
     return moment.at_us ? json_pack("{s:s s:I}", "at", at, "age_s", (json_int_t)moment.age_s) : json_null();
 }
 
+static json_t *verification_to_json(const struct backup_summary *summary)
+{
+    json_t *json = moment_to_json(summary->verified);
+
+    if (summary->verified.at_us) {
+        json_object_set_new(json, "outcome", json_string(backup_outcome(summary->restored)));
+        json_object_set_new(json, "why_only_read", text_or_null(summary->why_only_read));
+    }
+    return json;
+}
+
 static json_t *faults_to_json(const struct findings *found)
 {
     json_t *faults = json_array();
@@ -62,6 +73,6 @@ json_t *backup_to_json(const Mha__StatusReply *status)
     return json_pack("{s:b s:s s:o s:o s:o s:o s:o s:o s:o s:o s:o}", "ok", ok, "summary", ages, "repository",
                      text_or_null(repository), "line", number_or_null(summary.line), "position",
                      text_or_null(summary.position), "archived", moment_to_json(summary.archived), "copied",
-                     moment_to_json(summary.copied), "verified", moment_to_json(summary.verified), "running",
+                     moment_to_json(summary.copied), "verified", verification_to_json(&summary), "running",
                      tasks_to_json(status), "faults", faults, "uncovered", text_or_null(uncovered));
 }

@@ -77,13 +77,13 @@ const struct usage backup_release_usage = {
 
 static const struct usage_option verify_options[] = {
     {"line", "NUMBER", .help = "verify this older line of `mhactl backup list`"},
-    {"into", "DIRECTORY", .help = "also restore it under this directory, and remove the result",
+    {"into", "DIRECTORY", .help = "restore it under this directory, and remove the result",
      .offers = OFFER_FILES},
     {0}};
 
 const struct usage backup_verify_usage = {
     .name = "backup verify",
-    .purpose = "check that the newest copy and the log after it can be read",
+    .purpose = "restore the newest copy and its log on trial, or read them if there is no room",
     .options = verify_options,
     .shared = backup_source_options,
     .examples = {"backup verify --into /var/tmp"},

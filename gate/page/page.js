@@ -305,7 +305,8 @@ function showBackups(backup) {
   put(at("repository"), backup.repository ? "Stored in " + backup.repository : "");
   const faults = backup.faults.map((fault) => ["trouble", (fault.node ? fault.node + ": " : "") + fault.problem]);
   const tasks = backup.running.map((task) => ["", task.node + ": " + task.summary]);
-  fill(at("backup-notes"), [...faults, ...tasks], ([className, text]) => make("li", className, text));
+  const limits = backup.verified && backup.verified.why_only_read ? [["", "Not restored: " + backup.verified.why_only_read]] : [];
+  fill(at("backup-notes"), [...faults, ...limits, ...tasks], ([className, text]) => make("li", className, text));
 }
 
 // ---- jobs ----

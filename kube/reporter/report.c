@@ -109,6 +109,10 @@ static json_t *judge_backups(const Mha__StatusReply *status)
     status_wall_time(summary.copied.at_us, copied);
     if (ok)
         snprintf(text, sizeof text, "the log is being archived, and the last full copy is from %s", copied);
+    if (ok && summary.verified.at_us)
+        text_append(text, sizeof text, "; the last verification %s%s%s",
+                    summary.restored ? "restored" : "only read", summary.why_only_read[0] ? ": " : "",
+                    summary.why_only_read);
     return json_pack("{s:b s:o}", "ok", ok, "message",
                      text_to_json(text[0] ? text : "there is no full copy yet"));
 }

@@ -27,9 +27,9 @@ struct census *copy_mariadb_begin(const struct db_settings *settings, uint64_t *
     return census;
 }
 
-/* A copy that cannot be checked is almost certainly good, and may be the cluster's only way to a second node. */
+/* A copy that cannot be checked goes on: it is almost certainly good, and may be the only way to a second node. */
 enum error_code copy_mariadb_check(struct census *census, const struct db_settings *settings,
-                                   struct error *err)
+                                   struct error *unchecked, struct error *err)
 {
     struct query own = {0};
     enum error_code code = census->error.code;
@@ -40,7 +40,7 @@ enum error_code copy_mariadb_check(struct census *census, const struct db_settin
         code = census_finish(census, &own);
     query_close(&own);
     if (code != ERR_OK)
-        log_warning("cannot check that the copy has every table: %s", census->error.text);
+        error_set(unchecked, code, "%s", census->error.text);
     else if (census->lost[0])
         return error_set(
             err, ERR_REFUSED,

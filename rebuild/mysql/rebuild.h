@@ -56,7 +56,7 @@ enum error_code binlog_write_raw(struct rebuild_run *run, const struct save_part
 enum error_code copy_mariadb(struct receive *receive, struct error *err);
 struct census *copy_mariadb_begin(const struct db_settings *settings, uint64_t *bytes);
 enum error_code copy_mariadb_check(struct census *census, const struct db_settings *settings,
-                                   struct error *err);
+                                   struct error *unchecked, struct error *err);
 void copy_mariadb_free(struct census *census);
 
 /* copy_mysql.c */

@@ -50,6 +50,7 @@ int main(int argc, char **argv)
                   settings, "vip", reply->vip, "server_kind", reply->server_kind, "agent_password",
                   reply->agent_password, "replication_password", reply->replication_password, "member",
                   reply->member, "other_vips", vips, "configuration", reply->configuration);
+    json_object_set_new(answer, "backups", json_string(reply->backups));
     json_dumpf(answer, stdout, 0);
     json_decref(answer);
     mha__join_reply__free_unpacked(reply, NULL);

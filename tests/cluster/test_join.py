@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from bed import settings, wire
+from bed.backup import Backups
 from bed.cluster import Node
 from bed.host import Host, wait_for
 from bed.server import AGENT_PASSWORD, REPLICATION_PASSWORD
@@ -66,6 +67,14 @@ def test_a_new_mysql_host_does_not_sync_either(make_cluster):
     cluster.begin(writer=False)
     answer = ask(cluster, Host(cluster.run, "one", 51, cluster.switch), invite(cluster), kind="mysql")
     assert answer["settings"]["database.sync_received"] == "false"
+
+
+@pytest.mark.full
+def test_a_new_host_hears_of_the_backups(cluster, hosts):
+    assert ask(cluster, hosts[0], invite(cluster))["backups"] == ""
+    backups = Backups(cluster, verify_days=0)
+    backups.begin()
+    assert ask(cluster, hosts[1], invite(cluster))["backups"] == backups.repository
 
 
 OTHER_CODE = "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s"  # well formed, but another cluster's

@@ -59,6 +59,19 @@ def test_a_table_that_has_just_been_imported(pair):
     assert sorted(row["v"] for row in replica.server.query("SELECT v FROM shop.imported")) == list(range(20))
 
 
+@pytest.mark.full
+@pytest.mark.parametrize("same_series", [True, False])
+def test_upgrade_info_stays_if_it_is_true_of_the_copy(pair, same_series):
+    """No copy has this file either."""
+    primary, replica = pair
+    info = os.path.join(replica.server.data, "mysql_upgrade_info")
+    with open(info, "w") as file:
+        file.write(primary.server.value("VERSION()") if same_series else "99.1.0-MariaDB")
+    give(info, SERVER_UID)
+    rebuild(replica, primary, f"{LIBEXEC}/mariadb-donate --user=root --socket={primary.server.socket}").done()
+    assert os.path.exists(info) == same_series
+
+
 def test_a_copy_without_it_fails(pair):
     primary, replica = pair
     diverge(replica)
@@ -152,6 +165,8 @@ def test_a_copy_that_cannot_be_checked_goes_on(pair, obstacle):
                                f"--datadir={replica.server.data}")
     rebuild(replica, primary, donate, **settings).done()
     primary.jobs[-1].wait_logged("cannot check that the copy has every table")
+    with open(os.path.join(replica.dir, "rebuild.unchecked")) as note:
+        assert {"grant": "PROCESS", "format": "not a plain xbstream"}[obstacle] in note.read()
 
 
 @pytest.mark.full

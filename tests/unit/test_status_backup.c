@@ -1,6 +1,7 @@
 /* The verdict on backups, and how it is shown. */
 #include "common/base/text.h"
 #include "common/status/backup.h"
+#include "common/status/backup_promise.h"
 #include "common/status/finding.h"
 #include "common/status/public_text.h"
 #include "tests/unit/gate_fixture.h"
@@ -31,6 +32,7 @@ static void begin(void)
     db1.now_us = ago(0);
     db1.copied_us = ago(5 * HOUR);
     db1.verified_us = ago(2 * DAY);
+    db1.restored = true;
     db2 = db1;
     db1.archived_us = ago(3);
     db1.primary_s = DAY;
@@ -151,6 +153,76 @@ static void test_overdue(void)
     FAULTS("verify@db1");
 }
 
+static struct backup_promise promise;
+
+/* "STATE OUTCOME", `seconds` after the test's beginning. */
+static const char *tried_at(uint64_t seconds)
+{
+    struct tries tries = {0};
+
+    backup_promise_judge(&promise, &it.status, (1 + seconds) * 1000000, &tries);
+    CU_ASSERT_EQUAL_FATAL(tries.count, 1);
+    snprintf(names, sizeof names, "%s %s", try_state_name(try_judge(tries.items[0])),
+             tries.items[0]->outcome);
+    tries_free(&tries);
+    return names;
+}
+
+#define TRIED_AT(seconds, expected) CU_ASSERT_STRING_EQUAL(tried_at(seconds), expected)
+
+static void test_what_breaks_the_promise(void)
+{
+    char **const causes[] = {&db1.archive_error, &db2.copy_error, &db2.verify_error, &db1.gap};
+
+    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
+        begin();
+        TRIED_AT(0, "passed restored");
+        db1.failing_s = BACKUP_GRACE_S;
+        *causes[i] = s("a cause");
+        TRIED_AT(0, "failed restored");
+    }
+    begin();
+    db1.prune_error = s("Permission denied");
+    db2.keep_days = 90;
+    TRIED_AT(0, "passed restored");
+    db2.silent_s = BACKUP_GRACE_S;
+    TRIED_AT(0, "failed restored");
+    it.node[1].backup = NULL;
+    TRIED_AT(0, "passed restored");
+    db1.verified_us = ago(9 * DAY);
+    TRIED_AT(0, "overdue restored");
+    begin();
+    it.node[0].backup = NULL;
+    TRIED_AT(0, "failed restored");
+}
+
+static void test_a_line_without_a_copy(void)
+{
+    begin();
+    TRIED_AT(0, "passed restored");
+    db1.copied_us = db2.copied_us = 0;
+    TRIED_AT(1, "failed "); /* it was lost */
+    db1.line = db2.line = 4;
+    TRIED_AT(2, "pending ");
+    TRIED_AT(1 + BACKUP_FIRST_COPY_IDLE_S, "failed ");
+    db2.phase = s("copying");
+    TRIED_AT(HOUR, "pending ");
+    TRIED_AT(1 + DAY, "failed ");
+}
+
+static void test_reading_is_not_restoring(void)
+{
+    begin();
+    db1.restored = false; /* its program is older */
+    TRIED_AT(0, "passed restored");
+    db2.restored = false;
+    TRIED_AT(0, "passed read");
+    db2.why_only_read = s("there is no room");
+    expect_text("/status", 200, "\"why_only_read\": \"there is no room\"");
+    expect_text("/status", 200, "only read 2 days ago");
+    expect_text("/metrics", 200, "mha4rdb_backup_restored{");
+}
+
 static void expect_remedy(enum finding_id what, const char *on_host, const char *in_pod)
 {
     for (int pod = 1; pod >= 0; pod--) {
@@ -249,6 +321,9 @@ static void add(CU_pSuite suite)
     CU_ADD_TEST(suite, test_failover);
     CU_ADD_TEST(suite, test_clocks);
     CU_ADD_TEST(suite, test_overdue);
+    CU_ADD_TEST(suite, test_what_breaks_the_promise);
+    CU_ADD_TEST(suite, test_a_line_without_a_copy);
+    CU_ADD_TEST(suite, test_reading_is_not_restoring);
     CU_ADD_TEST(suite, test_remedies);
     CU_ADD_TEST(suite, test_shown);
     CU_ADD_TEST(suite, test_public_text);

@@ -286,7 +286,7 @@ static void warn_in_an_outage(struct agent *agent, struct findings *out)
                     "restarting it or changing its replication, as advised below, can discard them");
 }
 
-/* Always warnings, and no part of the regular check or a switchover's: the service does not depend on backups. */
+/* Warnings that name the causes. What they cost is judged by the try `restore`. */
 static void check_backups(struct agent *agent, struct findings *out)
 {
     Mha__StatusReply *status = api_status_make(agent, 0);

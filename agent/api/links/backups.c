@@ -11,7 +11,7 @@
 
 #define SECOND_US 1000000u
 #define GONE_S 6 /* the program reports every 5 s */
-#define TEXTS 10
+#define TEXTS 11
 #define TEXT_BYTES 512
 
 struct kept {
@@ -27,15 +27,16 @@ struct backups {
     uint64_t on_since_us, primary_since_us, failing_since_us, unverified_since_us; /* 0: not so */
     struct kept own, members[POLICY_NODES_MAX];
     char archived[VERIFY_POSITION_BYTES];
+    struct backup_promise promise;
 };
 
 static void keep_state(struct kept *kept, const Mha__BackupState *given)
 {
     Mha__BackupState *state = &kept->state;
-    char **texts[TEXTS] = {&state->repository,    &state->identity,   &state->position,
-                           &state->archive_error, &state->copy_error, &state->verify_error,
-                           &state->prune_error,   &state->phase,      &state->gap,
-                           &state->uncovered};
+    char **texts[TEXTS] = {&state->repository,    &state->identity,     &state->position,
+                           &state->archive_error, &state->copy_error,   &state->verify_error,
+                           &state->prune_error,   &state->phase,        &state->gap,
+                           &state->uncovered,     &state->why_only_read};
 
     *state = *given;
     state->base = (ProtobufCMessage)PROTOBUF_C_MESSAGE_INIT(&mha__backup_state__descriptor);
@@ -172,6 +173,11 @@ bool backups_state(const struct backups *backups, const struct policy_node *node
             out->now_us += clock_now_us() - backups->members[i].taken_us;
         }
     return true;
+}
+
+struct backup_promise *backups_promise(struct backups *backups)
+{
+    return &backups->promise;
 }
 
 struct backups *backups_new(struct agent *agent)

@@ -6,6 +6,7 @@
 #define MHA_API_LINKS_BACKUPS_H
 
 #include "agent/agent.h"
+#include "common/status/backup_promise.h"
 
 struct backups *backups_new(struct agent *agent); /* NULL: no memory */
 void backups_free(struct backups *backups);
@@ -17,5 +18,7 @@ void backups_take_member(struct backups *backups, uint64_t from, const Mha__Back
 void backups_step(struct backups *backups);
 /* NodeStatus.backup, valid until the next of the calls above. false: that host makes no backups. */
 bool backups_state(const struct backups *backups, const struct policy_node *node, Mha__BackupState *out);
+/* What the try `restore` remembers. */
+struct backup_promise *backups_promise(struct backups *backups);
 
 #endif

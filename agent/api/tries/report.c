@@ -1,6 +1,7 @@
 #include "agent/api/tries/report.h"
 
 #include "agent/api/tries/addresses.h"
+#include "agent/api/tries/restore.h"
 #include "agent/api/tries/takeover.h"
 
 void tries_report(struct agent *agent, struct tries *out)
@@ -11,7 +12,8 @@ void tries_report(struct agent *agent, struct tries *out)
 
     /* verify */
 
-    /* restore */
+    tries_report_restore(agent, out);
+    tries_report_unchecked_copy(agent, out);
 
     /* job */
 }

@@ -38,8 +38,8 @@ def faults(cluster, asked):
     return backup and {(fault["name"], fault["node"] or "") for fault in backup["faults"]}
 
 
-def expect(backups, name, node, cause):
-    """Every host shows it in every way, and the service counts as healthy. Returns the finding."""
+def expect(backups, name, node, cause, breaks=True):
+    """Every host shows it in every way, and the service counts as healthy. `breaks`: the promise that a backup restores. Returns the finding."""
     cluster = backups.cluster
     for asked in cluster.data:
         backups.wait("%s shows %s" % (asked.name, name), lambda: (name, node.name) in (faults(cluster, asked) or ()))
@@ -48,7 +48,8 @@ def expect(backups, name, node, cause):
         assert shown.returncode == 0 and cause in shown.stdout, shown
     finding = look(cluster, node)[name, node.name, "backups"]
     assert cause in finding["problem"] and not finding["fatal"] and not backups.state()["ok"]
-    assert cluster.mhactl("status", "--redundant", "--wait", "10", node=node).returncode == 0 and code(cluster.primary().host) == 200
+    backups.wait("--redundant shows the promise", lambda: cluster.mhactl("status", "--redundant", node=node).returncode == breaks, 30)
+    assert code(cluster.primary().host) == 200
     return finding
 
 
@@ -86,12 +87,12 @@ def test_hosts_that_make_no_backups(make_cluster):
     replica.host.stop(SERVICE)
     rewrite(replica, '"%s"' % backups.repository, '"%s,secret_access_key=hunter2"' % backups.repository, "etc/backup.conf")
     replica.host.start(SERVICE)
-    finding = expect(backups, "backup-differs", replica, "secret_access_key=***")
+    finding = expect(backups, "backup-differs", replica, "secret_access_key=***")  # and it finds no repository there
     assert "hunter2" not in get(primary, "/status")[1]
     cure(backups, finding)
 
     backups.mhactl("backup", "off", node=replica)
-    finding = expect(backups, "backup-missing", replica, "but not here")
+    finding = expect(backups, "backup-missing", replica, "but not here", breaks=False)
     backups.configure(replica)
     cure(backups, finding)
 
@@ -134,7 +135,7 @@ def test_a_failing_repository(make_cluster):
     leftover.mkdir()
     (leftover / part.name).touch()
     backups.mhactl("backup", "now", node=replica)
-    finding = expect(backups, "backup-prune", primary, "Permission denied")
+    finding = expect(backups, "backup-prune", primary, "Permission denied", breaks=False)
     leftover.chmod(0o777)
     cure(backups, finding)
     backups.wait("it is pruned", lambda: not (leftover / part.name).exists())
@@ -149,6 +150,7 @@ def test_a_failover_raises_no_alarm(make_cluster, kind):
 
     def archived_quietly():
         assert faults(cluster, replica) == set(), backups.state()
+        assert not {result["state"] for result in cluster.status(replica)["tries"] if result["name"] == "restore"} & {"failed", "overdue"}
         return backups.time_of("archived") > until
     backups.wait("the new primary archives", archived_quietly, 90)
 
