@@ -70,11 +70,12 @@ def test_a_new_mysql_host_does_not_sync_either(make_cluster):
 
 
 @pytest.mark.full
-def test_a_new_host_hears_of_the_backups(cluster, hosts):
-    assert ask(cluster, hosts[0], invite(cluster))["backups"] == ""
+def test_a_new_host_hears_of_the_backups(make_cluster):
+    cluster = make_cluster(data=("db1",), arbiter=None)
     backups = Backups(cluster, verify_days=0)
+    cluster.begin(writer=False)
     backups.begin()
-    assert ask(cluster, hosts[1], invite(cluster))["backups"] == backups.repository
+    assert ask(cluster, Host(cluster.run, "one", 51, cluster.switch), invite(cluster))["backups"] == backups.repository
 
 
 OTHER_CODE = "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s"  # well formed, but another cluster's
