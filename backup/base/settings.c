@@ -111,6 +111,8 @@ static void take_copy_at(const struct setting_reading *at)
         setting_fail(at, "copy_at is not a time of day; write it like \"02:00\"");
     else if (cron_parse(text, &out->copy_at, &why) != ERR_OK)
         setting_fail(at, "copy_at: %s", why.text);
+    else if (cron_check(text, &why) != ERR_OK)
+        config_flag(at->file, at->given ?: at->group, "copy_at: %s", why.text);
 }
 
 #define AT(member) SETTING_FIELD(struct backup_settings, member)

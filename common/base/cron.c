@@ -43,7 +43,7 @@ static bool read_value(const char **at, const struct range *range, unsigned *val
     return *value >= range->first && *value <= range->last;
 }
 
-static bool read_item(const char **at, const struct range *range, uint64_t *values)
+static bool read_item(const char **at, const struct range *range, struct cron *cron)
 {
     /* A longer step would not mean what it seems to, since each hour, day or year starts again. */
     const struct range steps = {"step", 1, range->last - range->first + 1, ""};
@@ -58,18 +58,20 @@ static bool read_item(const char **at, const struct range *range, uint64_t *valu
         if (skip_char(at, '-') && !read_value(at, range, &to))
             return false;
     }
-    if (weekdays && from && !to) /* fri-sun */
+    if (weekdays && from && !to) { /* fri-sun */
+        cron->ends_on_sunday = true;
         to = 7;
+    }
     if (skip_char(at, '/') && !read_value(at, &steps, &step))
         return false;
     for (unsigned value = from; value <= to; value += step)
-        *values |= UINT64_C(1) << (weekdays ? value % 7 : value);
+        cron->values[range - ranges] |= UINT64_C(1) << (weekdays ? value % 7 : value);
     return from <= to;
 }
 
-static bool read_field(const char *at, const char *end, const struct range *range, uint64_t *values)
+static bool read_field(const char *at, const char *end, const struct range *range, struct cron *cron)
 {
-    while (read_item(&at, range, values))
+    while (read_item(&at, range, cron))
         if (!skip_char(&at, ','))
             return at == end;
     return false;
@@ -109,16 +111,39 @@ enum error_code cron_parse(const char *text, struct cron *out, struct error *err
     for (unsigned i = 0; i < CRON_FIELDS; i++) {
         int length = (int)strcspn(fields[i], BLANKS);
 
-        if (!read_field(fields[i], fields[i] + length, &ranges[i], &out->values[i]))
+        if (!read_field(fields[i], fields[i] + length, &ranges[i], out))
             return error_set(err, ERR_INVALID, "\"%.*s\" is not valid for the %s, which runs from %u to %u",
                              length, fields[i], ranges[i].name, ranges[i].first, ranges[i].last);
         if ((i == CRON_DAY || i == CRON_WEEKDAY) && strchr("*?", fields[i][0]) &&
             (length == 1 || (length == 3 && strncmp(fields[i] + 1, "/1", 2) == 0)))
             out->either_day = false;
+        if ((i == CRON_DAY || i == CRON_WEEKDAY) && fields[i][0] == '*')
+            out->star_day = true;
     }
     return cron_next(out, 0) < 0
                ? error_set(err, ERR_INVALID, "\"%s\" names a date that does not exist", text)
                : ERR_OK;
+}
+
+enum error_code cron_check(const char *text, struct error *err)
+{
+    struct cron cron;
+
+    TRY(cron_parse(text, &cron, err));
+    if (cron.either_day && cron.star_day)
+        return error_set(
+            err, ERR_INVALID,
+            "\"%s\" is ambiguous: cron runs it when both the day and the weekday match, and mha4rdb "
+            "when either does; put a plain * in one of them, or write 1-31 or 0-6 for the * if you mean "
+            "either",
+            text);
+    if (cron.ends_on_sunday)
+        return error_set(
+            err, ERR_INVALID,
+            "\"%s\" is ambiguous: for Debian's cron a range that ends in sun or 0 is empty; end it in 7, "
+            "as in 5-7",
+            text);
+    return ERR_OK;
 }
 
 static bool has_value(const struct cron *cron, unsigned field, int value)

@@ -64,5 +64,7 @@ enum error_code render_backup_settings(const json_t *section, const char *engine
     if (cron_parse(object_text(section, "schedule"), &schedule, err) != ERR_OK)
         return error_prefix(err, "copies are made daily at 02:00 UTC, because spec.backup.schedule is wrong");
     conf_set_string(conf, "copy_at", object_text(section, "schedule"));
+    if (cron_check(object_text(section, "schedule"), err) != ERR_OK)
+        return error_prefix(err, "copies are made as before, but spec.backup.schedule should be changed");
     return ERR_OK;
 }

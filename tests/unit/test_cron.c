@@ -74,13 +74,38 @@ static void test_mistakes(void)
     }
 }
 
+static void test_what_cron_would_read_differently(void)
+{
+    static const char *const refused[] = {"0 4 1-7 * */7",      "0 0 */2 * 1", "0 0 *,10 * 2",
+                                          "0 0 */2 * */3",      "0 3 * * 5-0", "0 3 * * fri-sun",
+                                          "0 3 * * 1,SAT-sun/1"};
+    static const char *const alike[] = {"0 0 */2 * *", "0 0 * * */2",    "0 0 1-31/2 * 1", "0 0 1,15 * 5",
+                                        "0 3 */1 * 7", "0 0 10,* * 2",   "0 3 * * 5-7",    "0 3 * * sun-sat",
+                                        "@weekly",     "*/5 */2 1 */3 1"};
+    struct cron cron;
+    struct error err;
+
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
+        CU_assertImplementation(cron_check(refused[i], &err) == ERR_INVALID &&
+                                    strstr(err.text, "ambiguous") &&
+                                    cron_parse(refused[i], &cron, NULL) == ERR_OK,
+                                __LINE__, refused[i], __FILE__, "", CU_FALSE);
+    for (size_t i = 0; i < sizeof alike / sizeof alike[0]; i++)
+        CU_assertImplementation(cron_check(alike[i], NULL) == ERR_OK, __LINE__, alike[i], __FILE__, "",
+                                CU_FALSE);
+    /* One that is stored keeps its days. */
+    cron_parse("0 4 1-7 * */7", &cron, NULL);
+    CU_ASSERT(cron_next(&cron, at("2027-01-01 04:00")) == at("2027-01-02 04:00"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
     unsigned failures;
 
     if (CU_initialize_registry() != CUE_SUCCESS || !(suite = CU_add_suite("cron", NULL, NULL)) ||
-        !CU_ADD_TEST(suite, test_neighbours) || !CU_ADD_TEST(suite, test_mistakes))
+        !CU_ADD_TEST(suite, test_neighbours) || !CU_ADD_TEST(suite, test_mistakes) ||
+        !CU_ADD_TEST(suite, test_what_cron_would_read_differently))
         return 2;
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();

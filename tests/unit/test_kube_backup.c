@@ -111,6 +111,9 @@ static void test_a_wrong_schedule_leaves_the_rest(void)
     CU_ASSERT(render_backup_settings(section, "mariadb", &text, &err) && strstr(err.text, "\"25\""));
     CU_ASSERT_STRING_EQUAL(text.data, "keep_days = 7;\ndonate = \"env MYSQL_HOME=/etc/mha4rdb "
                                       "/mha4rdb/libexec/mysql-donate --user=mha4rdb-copy\";\n");
+    json_object_set_new(section, "schedule", json_string("0 4 1-7 * */7"));
+    CU_ASSERT(render_backup_settings(section, "mariadb", &text, &err) && strstr(err.text, "ambiguous"));
+    CU_ASSERT(strstr(text.data, "copy_at = \"0 4 1-7 * */7\";") != NULL);
     text_free(&text);
     json_decref(section);
 }
