@@ -3,10 +3,19 @@
 #define MHA_JOBS_CLUSTER_H
 
 #include "common/base/repeat.h"
+#include "common/status/tries.h"
 #include "common/status/watch.h"
+#include "jobs/beanstalk/port.h"
 #include "jobs/health.h"
 #include "jobs/run/runner.h"
 #include "jobs/settings.h"
+
+/* try/trials.h keeps it. */
+struct jobs_tried {
+    struct try_record own, primarys; /* this host's port, and the primary's */
+    enum port_refusal refusal;       /* of the last try of its own */
+    char primary[GROUP_NAME_BYTES];
+};
 
 struct jobs_cluster {
     const struct jobs_settings *settings;
@@ -14,6 +23,7 @@ struct jobs_cluster {
     struct status_watch *watch; /* of this host's agent; NULL on an arbiter's host */
     char *hosts[GROUP_NODES_MAX];
     struct health health;
+    struct jobs_tried tried;
     bool served; /* the database, by the last status */
     uint64_t next_us;
     struct repeat trouble;

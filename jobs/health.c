@@ -1,11 +1,14 @@
 #include "jobs/health.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/clock.h"
 #include "jobs/member.h"
 
 #define VALID_US 3000000u
+
+static const struct health_report none;
 
 void health_begin(struct health *health, uint64_t election_us)
 {
@@ -52,7 +55,9 @@ void health_tell(struct health *health, bool knows_cluster)
         {"has stopped: ", group_cannot_apply(group)},
         {"", is_overdue(health) ? "has no leader, or has not caught up with it" : ""}};
     Mha__JobHealth message = MHA__JOB_HEALTH__INIT;
-    uint8_t bytes[HEALTH_TROUBLE_BYTES + 16] = {0};
+    struct access *access = &health->own.access;
+    char networks[JOBS_NETWORKS_MAX][ACCESS_TEXT_BYTES], *allow[JOBS_NETWORKS_MAX];
+    uint8_t bytes[HEALTH_TROUBLE_BYTES + sizeof networks + 2 * ACCESS_TEXT_BYTES] = {0};
 
     health->own.trouble[0] = '\0';
     for (size_t i = 0; i < sizeof troubles / sizeof troubles[0] && !health->own.trouble[0]; i++)
@@ -62,9 +67,27 @@ void health_tell(struct health *health, bool knows_cluster)
     message.sends_gauges = true;
     message.knows_cluster = knows_cluster;
     message.port_open = health->own.port_open;
+    message.access = access->way;
+    message.on_all_addresses = access->on_all_addresses;
+    message.allow = allow;
+    for (; message.n_allow < access->network_count; message.n_allow++)
+        allow[message.n_allow] =
+            access_print_network(&access->networks[message.n_allow], networks[message.n_allow]);
     health->own.heard_us = clock_now_us();
     if (group_formed(group))
         group_send(health->group, 0, bytes, 1 + mha__job_health__pack(&message, bytes + 1));
+}
+
+static void take_access(struct access *access, const Mha__JobHealth *message)
+{
+    snprintf(access->way, sizeof access->way, "%s", message->access);
+    access->on_all_addresses = message->on_all_addresses;
+    for (size_t i = 0; i < message->n_allow && i < JOBS_NETWORKS_MAX; i++) {
+        struct network *network = &access->networks[access->network_count];
+
+        access->network_count +=
+            ip_address_parse_prefix(message->allow[i], &network->address, &network->prefix_length);
+    }
 }
 
 bool health_take(struct health *health, uint64_t from, const void *data, size_t size)
@@ -82,7 +105,11 @@ bool health_take(struct health *health, uint64_t from, const void *data, size_t 
     for (unsigned i = 1; i < GROUP_TOLD_MAX && report->id != from; i++)
         if (health->others[i].id == from || health->others[i].heard_us < report->heard_us)
             report = &health->others[i];
-    *report = (struct health_report){from, clock_now_us(), message->knows_cluster, message->port_open, ""};
+    *report = (struct health_report){.id = from,
+                                     .heard_us = clock_now_us(),
+                                     .knows_cluster = message->knows_cluster,
+                                     .port_open = message->port_open};
+    take_access(&report->access, message);
     snprintf(report->trouble, sizeof report->trouble, "%s", message->trouble);
     mha__job_health__free_unpacked(message, NULL);
     return older;
@@ -90,13 +117,23 @@ bool health_take(struct health *health, uint64_t from, const void *data, size_t 
 
 const struct health_report *health_report_of(const struct health *health, const struct group_member *member)
 {
-    static const struct health_report none;
-
     if (member->self)
         return &health->own;
     for (unsigned i = 0; i < GROUP_TOLD_MAX; i++)
         if (health->others[i].id == member->id && clock_now_us() < health->others[i].heard_us + VALID_US)
             return &health->others[i];
+    return &none;
+}
+
+const struct health_report *health_report_named(const struct health *health, const char *name)
+{
+    struct group_member member;
+
+    for (unsigned i = 0; i < group_member_count(health->group); i++) {
+        group_member_at(health->group, i, &member);
+        if (strcmp(member.name, name) == 0)
+            return health_report_of(health, &member);
+    }
     return &none;
 }
 

@@ -4,6 +4,7 @@
 #define MHA_JOBS_HEALTH_H
 
 #include "common/group/group.h"
+#include "jobs/try/access.h"
 
 #define HEALTH_TROUBLE_BYTES 400
 
@@ -11,9 +12,10 @@ struct health_report {
     uint64_t id, heard_us;
     bool knows_cluster, port_open;
     char trouble[HEALTH_TROUBLE_BYTES];
+    struct access access;
 };
 
-/* Others set `group` and `own.port_open`, and only read the rest. */
+/* Others set `group`, `own.port_open` and `own.access`, and only read the rest. */
 struct health {
     struct raft_group *group;
     uint64_t election_us;
@@ -37,5 +39,6 @@ bool health_take(struct health *health, uint64_t from, const void *data, size_t 
 const char *health_trouble_of(const struct health *health, const struct group_member *member);
 /* Zeroed if it has said nothing lately. */
 const struct health_report *health_report_of(const struct health *health, const struct group_member *member);
+const struct health_report *health_report_named(const struct health *health, const char *name); /* likewise */
 
 #endif

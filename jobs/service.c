@@ -18,6 +18,7 @@
 #include "jobs/run/calendar.h"
 #include "jobs/run/launches.h"
 #include "jobs/run/supervisor.h"
+#include "jobs/try/trials.h"
 
 #define FOUNDERS_PACE_US 1000000u
 #define LEASE_MS 15000 /* at least */
@@ -37,6 +38,7 @@ struct service {
     struct runner *runner;
     struct launches *launches;
     struct desk *desk;
+    struct trials *trials; /* also NULL once it stops */
     struct event *work, *drain;
     struct timer *timer;
     struct program_signals signals;
@@ -75,7 +77,9 @@ static void on_replied(void *context, const struct reply *reply)
 {
     struct service *service = context;
 
-    if (reply->client && service->port)
+    if (reply->kind == REPLY_TRIAL)
+        trials_replied(service->trials, reply);
+    else if (reply->client && service->port)
         port_replied(service->port, reply);
     else if (reply->kind == REPLY_ANSWER && reply->ticket < DESK_FIRST_TICKET)
         runner_answered(service->runner);
@@ -135,6 +139,7 @@ static enum error_code apply_entry(void *context, uint64_t index, uint64_t term,
                                    size_t size, struct error *err)
 {
     (void)term;
+    notify_alive(); /* a long log is applied in one turn */
     wake_service(context);
     return member_apply(((struct service *)context)->member, index, data, size, err);
 }
@@ -301,6 +306,7 @@ static void on_work(evutil_socket_t fd, short what, void *context)
 
     (void)fd;
     (void)what;
+    notify_alive();
     if (!follow_founders(service))
         return;
     group_status(service->group, &raft);
@@ -311,6 +317,8 @@ static void on_work(evutil_socket_t fd, short what, void *context)
     follow_room(service, &raft);
     if (service->port)
         port_step(service->port);
+    if (service->trials)
+        trials_step(service->trials);
     if (service->runner) {
         struct member_time time = member_read_clock(service->member, current_time());
 
@@ -339,6 +347,8 @@ static void on_stop(evutil_socket_t number, short what, void *context)
     (void)number;
     (void)what;
     notify_manager("STOPPING=1");
+    trials_free(service->trials);
+    service->trials = NULL;
     port_close(service->port);
     service->port = NULL;
     if (service->runner)
@@ -417,10 +427,12 @@ static enum error_code start_service(struct service *service, struct error *err)
     service->member = member_new(&config, &callbacks, service);
     if (!settings->on_arbiter)
         TRY(start_for_operators(service, err));
-    if (!settings->beanstalk.listen[0])
-        return ERR_OK;
-    return port_open(service->base, &settings->beanstalk, service->member, service->work, &service->port,
-                     err);
+    if (settings->beanstalk.listen[0])
+        TRY(port_open(service->base, &settings->beanstalk, service->member, service->work, &service->port,
+                      err));
+    if (!settings->on_arbiter)
+        service->trials = trials_new(&service->cluster, service->member, service->port, service->work);
+    return ERR_OK;
 }
 
 int jobs_service_run(const struct jobs_settings *settings)
@@ -430,6 +442,7 @@ int jobs_service_run(const struct jobs_settings *settings)
 
     health_begin(&service.cluster.health, settings->group.election_us);
     service.cluster.health.own.port_open = settings->beanstalk.listen[0];
+    access_describe(&settings->beanstalk, &service.cluster.health.own.access);
     if (start_service(&service, &err) == ERR_OK) {
         log_notice("version %s, node %s", MHA_VERSION, settings->group.node);
         notify_manager("READY=1");
@@ -439,6 +452,7 @@ int jobs_service_run(const struct jobs_settings *settings)
         log_error("%s", err.text);
         service.exit_status = err.code == ERR_INVALID ? PROGRAM_EXIT_USAGE : PROGRAM_EXIT_FATAL;
     }
+    trials_free(service.trials);
     port_close(service.port);
     desk_close(service.desk);
     launches_free(service.launches);

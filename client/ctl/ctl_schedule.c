@@ -1,9 +1,11 @@
+#include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "client/ctl/jobs.h"
+#include "common/base/cron.h"
 
 #define SCRIPTS "/etc/mha4rdb/scripts"
 
@@ -42,6 +44,36 @@ static void print_next_run(const struct ctl *ctl, const Mha__Schedule *schedule)
         job_print_field(ctl, "Next run", "%s (%s)", job_time(schedule->next_ms).text, schedule->zone);
 }
 
+static void print_drops(const struct ctl *ctl, const Mha__Schedule *schedule)
+{
+    static const char *const headings[] = {"DROPPED FROM", "UP TO, BUT NOT", "INSTANTS", "BECAUSE"};
+    static struct table table;
+
+    table_start(&table, 4, headings);
+    for (size_t i = 0; i < schedule->n_drops; i++) {
+        const Mha__ScheduleDrop *drop = schedule->drops[i];
+
+        job_add_row(ctl, &table);
+        table_set(&table, 0, CTL_PLAIN, "%s", job_time(drop->first_ms).text);
+        table_set(&table, 1, CTL_PLAIN, "%s", job_time(drop->until_ms).text);
+        table_set(&table, 2, CTL_PLAIN, "%" PRIu64 "%s", drop->count, drop->at_least ? " or more" : "");
+        job_set_cell(&table, 3, 100, drop->why);
+    }
+    fputc('\n', ctl->out);
+    table_print(&table, ctl);
+}
+
+/* Only an earlier release can have stored such times. */
+static void warn_if_ambiguous(const struct ctl *ctl, const Mha__JobsReply *reply)
+{
+    struct error err;
+
+    for (size_t i = 0; i < reply->n_schedules; i++)
+        if (cron_check(reply->schedules[i]->cron, &err) != ERR_OK)
+            job_print_line(ctl->err, "mhactl: warning: ",
+                           SPRINTF("schedule %s: %s", reply->schedules[i]->name, err.text));
+}
+
 static void print_schedule(const struct ctl *ctl, const Mha__Schedule *schedule)
 {
     job_print_field(ctl, "Name", "%s", schedule->name);
@@ -49,6 +81,9 @@ static void print_schedule(const struct ctl *ctl, const Mha__Schedule *schedule)
     print_next_run(ctl, schedule);
     job_print_field(ctl, "Last success", "%s", job_time(schedule->last_success_ms).text);
     job_print_field(ctl, "Trouble", "%s", schedule->trouble);
+    if (schedule->dropped)
+        job_print_field(ctl, "Dropped", "%" PRIu64 " instant%s", schedule->dropped,
+                        schedule->dropped == 1 ? "" : "s");
     job_print_order(ctl, schedule->order);
     job_print_field(ctl, "Missed", "%s", schedule->missed);
     job_print_field(ctl, "Overlap", "%s", schedule->overlap);
@@ -60,6 +95,8 @@ static void print_schedule(const struct ctl *ctl, const Mha__Schedule *schedule)
         fputc('\n', ctl->out);
         job_print_list(ctl, schedule->results, schedule->n_results);
     }
+    if (schedule->n_drops > 0)
+        print_drops(ctl, schedule);
 }
 
 /* For the requests whose reply has one schedule. */
@@ -80,6 +117,7 @@ static enum ctl_exit ask_for_schedule(struct ctl *ctl, const Mha__JobsRequest *r
         job_print_line(ctl->out, "", reply->jobs->message);
         print_next_run(ctl, reply->jobs->schedules[0]);
     }
+    warn_if_ambiguous(ctl, reply->jobs);
     control_client_reply_free(reply);
     return result;
 }
@@ -179,6 +217,7 @@ static enum ctl_exit list_schedules(struct ctl *ctl, const struct command_line *
     } else {
         print_list(ctl, reply->jobs);
     }
+    warn_if_ambiguous(ctl, reply->jobs);
     control_client_reply_free(reply);
     return result;
 }

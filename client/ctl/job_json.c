@@ -109,6 +109,21 @@ json_t *job_added_to_json(const Mha__JobsReply *reply)
                      (json_int_t)reply->duplicates, "jobs", job_list_to_json(reply->jobs, reply->n_jobs));
 }
 
+static json_t *drops_to_json(const Mha__Schedule *schedule)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < schedule->n_drops; i++) {
+        const Mha__ScheduleDrop *drop = schedule->drops[i];
+
+        json_array_append_new(list, json_pack("{s:o s:o s:I s:b s:o}", "first_at",
+                                              time_or_null(drop->first_ms), "until",
+                                              time_or_null(drop->until_ms), "count", (json_int_t)drop->count,
+                                              "at_least", drop->at_least, "why", clean_or_null(drop->why)));
+    }
+    return list;
+}
+
 json_t *job_schedule_to_json(const Mha__Schedule *schedule)
 {
     json_t *json = json_object(), *order = json_object();
@@ -126,6 +141,9 @@ json_t *job_schedule_to_json(const Mha__Schedule *schedule)
     json_object_set_new(json, "next_at", time_or_null(schedule->paused ? 0 : schedule->next_ms));
     json_object_set_new(json, "last_success_at", time_or_null(schedule->last_success_ms));
     json_object_set_new(json, "trouble", clean_or_null(schedule->trouble));
+    json_object_set_new(json, "failing_since", time_or_null(schedule->failing_since_ms));
+    json_object_set_new(json, "dropped", json_integer((json_int_t)schedule->dropped));
+    json_object_set_new(json, "drops", drops_to_json(schedule));
     json_object_set_new(json, "results", job_list_to_json(schedule->results, schedule->n_results));
     return json;
 }

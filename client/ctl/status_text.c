@@ -605,6 +605,8 @@ static void note_backups_and_jobs(const struct ctl *ctl, bool *any, const Mha__S
             shown.subject = (char *)"jobs";
             if (jobs_scope_of(shown.name) == JOBS_OF_HOST)
                 shown.node = status->self;
+            if (jobs_fault_is_said(status, &shown))
+                continue;
         }
         note_finding(ctl, any, shown.node[0] ? shown.node : "the cluster", &shown);
     }

@@ -7,6 +7,10 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
+
+#define ALIVE_US 1000000u
+
 void notify_manager(const char *state)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -25,4 +29,16 @@ void notify_manager(const char *state)
     (void)sendto(fd, state, strlen(state), MSG_NOSIGNAL, (struct sockaddr *)&address,
                  (socklen_t)(offsetof(struct sockaddr_un, sun_path) + length));
     close(fd);
+}
+
+void notify_alive(void)
+{
+    static uint64_t next_us;
+    uint64_t now_us = clock_now_us();
+
+    if (now_us < next_us)
+        return;
+    next_us = now_us + ALIVE_US;
+    if (getenv("WATCHDOG_USEC"))
+        notify_manager("WATCHDOG=1");
 }

@@ -1,10 +1,12 @@
 #include "common/status/jobs_verdict.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/text.h"
 #include "common/status/public_text.h"
 #include "common/status/span.h"
+#include "common/status/tries.h"
 
 #define PROBLEM_BYTES 400
 
@@ -12,10 +14,11 @@
 
 enum jobs_scope jobs_scope_of(const char *fault_name)
 {
-    if (finding_is(fault_name, FINDING_JOBS_MEMBER))
+    if (finding_is(fault_name, FINDING_JOBS_MEMBER) || finding_is(fault_name, FINDING_CANNOT_RUN_JOBS))
         return JOBS_OF_MEMBER;
     if (finding_is(fault_name, FINDING_JOBS_FULL) || finding_is(fault_name, FINDING_JOBS_FAILED) ||
-        finding_is(fault_name, FINDING_SCHEDULE_FAILING))
+        finding_is(fault_name, FINDING_SCHEDULE_FAILING) ||
+        finding_is(fault_name, FINDING_SCHEDULE_AMBIGUOUS))
         return JOBS_OF_CLUSTER;
     return JOBS_OF_HOST;
 }
@@ -48,8 +51,7 @@ void jobs_find_faults(const Mha__JobsSummary *summary, struct findings *out)
         return;
     public_text(summary->silent, silent, sizeof silent);
     if (summary->silent[0])
-        finding_add(out, FOUND(FINDING_JOBS_SILENT, .subject = ""), "systemctl status mha4rdb-jobs", "%s",
-                    silent);
+        finding_add(out, FOUND(FINDING_JOBS_SILENT, .subject = ""), JOBS_SILENT_REMEDY, "%s", silent);
     for (size_t i = 0; i < summary->n_faults; i++) {
         const Mha__JobsFault *fault = summary->faults[i];
         if (fault_counts(summary, fault) &&
@@ -59,6 +61,41 @@ void jobs_find_faults(const Mha__JobsSummary *summary, struct findings *out)
     if (failing > JOBS_FAILING_SCHEDULES_NAMED)
         finding_add(out, FOUND(FINDING_SCHEDULE_FAILING, .subject = ""), "mhactl schedule list",
                     "%u schedules are failing in all", failing);
+}
+
+bool jobs_member_is_connected(const Mha__JobsSummary *summary, const char *name)
+{
+    for (size_t i = 0; i < summary->n_members; i++)
+        if (strcmp(summary->members[i]->name, name) == 0)
+            return summary->members[i]->connected;
+    return false;
+}
+
+bool jobs_promise_is_broken(const Mha__StatusReply *status)
+{
+    const Mha__TryResult *worst = tries_find_worst(status, TRY_JOB);
+
+    return worst && try_is_broken(worst);
+}
+
+/* Their problems are of different moments, so they are known by their remedies. */
+static bool says_the_same(const Mha__JobsSummary *summary, const Mha__Finding *promise,
+                          const Mha__Finding *fault)
+{
+    if (!finding_is(promise->name, FINDING_CANNOT_RUN_JOBS) ||
+        (fault->node[0] && strcmp(fault->node, promise->node) != 0))
+        return false;
+    return strcmp(promise->remedy, fault->remedy) == 0 ||
+           (finding_is(fault->name, FINDING_JOBS_MEMBER) && !jobs_member_is_connected(summary, fault->node));
+}
+
+bool jobs_fault_is_said(const Mha__StatusReply *status, const Mha__Finding *fault)
+{
+    for (size_t i = 0; i < status->n_nodes; i++)
+        for (size_t k = 0; k < status->nodes[i]->n_findings; k++)
+            if (says_the_same(status->jobs, status->nodes[i]->findings[k], fault))
+                return true;
+    return false;
 }
 
 /* ---- in words ---- */

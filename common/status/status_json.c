@@ -5,6 +5,7 @@
 #include "common/base/moment.h"
 #include "common/status/addresses.h"
 #include "common/status/galera.h"
+#include "common/status/jobs_verdict.h"
 #include "common/status/json.h"
 #include "common/status/priority.h"
 #include "common/status/status.h"
@@ -455,6 +456,8 @@ json_t *status_to_json(const Mha__StatusReply *status)
     json_object_set_new(json, "takeover_doubt",
                         text_or_null(status->verdict ? status->verdict->takeover_doubt : ""));
     json_object_set_new(json, "tries", tries_to_json(status));
+    if (jobs_promise_is_broken(status)) /* also on another host, of which the summary knows nothing */
+        json_object_set_new(json_object_get(json, "jobs"), "ok", json_false());
     if (status->state && status->state->galera)
         json_object_set_new(json, "galera", galera_record_to_json(status));
     return json;

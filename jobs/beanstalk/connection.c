@@ -57,14 +57,27 @@ static void on_event(struct bufferevent *socket, short what, void *context)
     make_due(connection);
 }
 
-void connection_open(struct port *port, struct bufferevent *socket)
+static void on_trial_reply(void *context, const struct reply *reply)
+{
+    connection_replied(context, reply);
+}
+
+void connection_open(struct port *port, struct bufferevent *socket, bool is_trial)
 {
     struct connection *connection = memory_or_exit(malloc(sizeof *connection));
     const struct timeval handshake = {.tv_sec = HANDSHAKE_S};
 
-    *connection =
-        (struct connection){.port = port, .number = port->free_numbers[--port->free_count], .socket = socket};
-    port->connections[connection->number] = connection;
+    *connection = (struct connection){.port = port, .socket = socket};
+    if (is_trial) {
+        connection->number = QUEUE_CLIENTS_MAX + 1 + port->trial_count++;
+        connection->trial = queue_new(on_trial_reply, connection);
+        port->on_trial = connection;
+        port->trial.accepted = true;
+        make_due(connection);
+    } else {
+        connection->number = port->free_numbers[--port->free_count];
+        port->connections[connection->number] = connection;
+    }
     bufferevent_setcb(socket, on_data, on_data, on_event, connection);
     bufferevent_setwatermark(socket, EV_READ, 0, BUFFERED_BYTES_MAX);
     if (port->certificate)
@@ -82,8 +95,13 @@ void connection_free(struct connection *connection)
         TAILQ_REMOVE(&port->held, connection, held_entry);
     if (connection->due)
         TAILQ_REMOVE(&port->due, connection, entry);
-    port->connections[connection->number] = NULL;
-    port->free_numbers[port->free_count++] = connection->number;
+    if (connection->trial) {
+        queue_free(connection->trial);
+        port->on_trial = NULL;
+    } else {
+        port->connections[connection->number] = NULL;
+        port->free_numbers[port->free_count++] = connection->number;
+    }
     text_free(&connection->replies);
     free(connection);
 }
@@ -100,7 +118,10 @@ void connection_replied(struct connection *connection, const struct reply *reply
     }
     if (!connection->socket)
         return;
-    if (limit && repeat_is_due(&port->limit, clock_now_us(), limit))
+    if (limit)
+        port_note_refusal(port, connection->trial,
+                          reply->kind == REPLY_TOO_MANY_TUBES ? PORT_REFUSED_TUBE : PORT_REFUSED_ROOM);
+    if (limit && !connection->trial && repeat_is_due(&port->limit, clock_now_us(), limit))
         log_warning("%s", limit);
     if (reply->kind == REPLY_STATS)
         port_describe_host(port, host);
@@ -170,9 +191,11 @@ static void submit_command(struct connection *connection, Mha__JobCommand *comma
 {
     command->client = connection->number;
     member_submit(connection->port->member, command);
-    connection->known = true;
     connection->open++;
     connection->open_bytes += command->body.len;
+    if (connection->trial) /* the queue does not learn of it, and all its commands share one entry */
+        return;
+    connection->known = true;
     connection->barred = !has_prompt_short_reply(command->verb);
     connection->may_wait = command->verb == MHA__JOB_VERB__JOB_RESERVE ||
                            command->verb == MHA__JOB_VERB__JOB_RESERVE_WITH_TIMEOUT;
@@ -183,7 +206,8 @@ static bool admit_put(struct connection *connection, struct beanstalk_request *r
 {
     struct port *port = connection->port;
     struct budget budget = member_budget(port->member, clock_now_us());
-    bool fits = budget.bytes + request->command.body.len < budget.bytes_max;
+    size_t size = connection->trial ? QUEUE_BODY_BYTES_MAX : request->command.body.len;
+    bool fits = budget.bytes + size < budget.bytes_max;
 
     if (!port->draining && fits && port_holds_puts(budget)) {
         connection->held = true;
@@ -194,7 +218,8 @@ static bool admit_put(struct connection *connection, struct beanstalk_request *r
         return true;
     request->kind = BEANSTALK_REFUSED;
     request->refusal = port->draining ? "DRAINING\r\n" : "OUT_OF_MEMORY\r\n";
-    if (!port->draining && repeat_is_due(&port->limit, clock_now_us(), "room"))
+    port_note_refusal(port, connection->trial, port->draining ? PORT_REFUSED_DRAINING : PORT_REFUSED_ROOM);
+    if (!port->draining && !connection->trial && repeat_is_due(&port->limit, clock_now_us(), "room"))
         log_warning("a job was refused: a member has no room for more; see mhactl status");
     return true;
 }

@@ -15,6 +15,7 @@ struct connection {
     struct port *port;
     uint32_t number;
     struct bufferevent *socket; /* NULL: closed */
+    struct queue *trial;        /* NULL: it is an application's */
     struct beanstalk_parser parser;
     struct text replies; /* for the next step to write */
     unsigned open;       /* commands without a reply yet */
@@ -40,7 +41,11 @@ struct port {
     uint32_t *free_numbers, free_count;
     struct connection_list due;
     struct connection_list held; /* their next command is a put, which the budget holds back */
-    bool draining;
+    bool draining, has_refused;
+    int trial_fd;
+    struct port_trial trial;
+    struct connection *on_trial; /* NULL: none */
+    uint16_t trial_count;        /* so that a late command is not taken for the next trial's */
     uint64_t opened_us, id;
     struct repeat turned_away, full, limit, handshake; /* as last logged */
 };
@@ -53,10 +58,11 @@ static inline bool port_holds_puts(struct budget budget)
 
 /* ---- port.c ---- */
 void port_describe_host(const struct port *port, char text[PORT_HOST_STATS_BYTES]);
+void port_note_refusal(struct port *port, bool of_trial, enum port_refusal refusal);
 
 /* ---- connection.c ---- */
 /* Takes `socket`. A number must be free. */
-void connection_open(struct port *port, struct bufferevent *socket);
+void connection_open(struct port *port, struct bufferevent *socket, bool is_trial);
 /* Without telling the queue. */
 void connection_free(struct connection *connection);
 void connection_replied(struct connection *connection, const struct reply *reply);

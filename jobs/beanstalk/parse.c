@@ -82,6 +82,15 @@ static void refuse_request(struct beanstalk_request *out, const char *refusal)
     out->refusal = refusal;
 }
 
+/* A program that puts a blank around a tube's name may mean another tube. A person's line may have any. */
+static bool has_padded_name(const struct beanstalk_request *out, size_t text_size)
+{
+    Mha__JobVerb verb = out->command.verb;
+
+    return strcmp(verbs[verb].arguments, "t") == 0 &&
+           text_size != strlen(verbs[verb].name) + 1 + strlen(out->command.tube);
+}
+
 static void parse_line(struct beanstalk_request *out)
 {
     char *rest, *word = strtok_r(out->line, " ", &rest);
@@ -165,6 +174,8 @@ size_t beanstalk_parse(struct beanstalk_parser *parser, const uint8_t *data, siz
     memcpy(out->line, data, text_size);
     out->line[text_size] = '\0';
     parse_line(out);
+    if (out->kind == BEANSTALK_COMMAND && end[0] == '\r' && has_padded_name(out, text_size))
+        refuse_request(out, BAD_FORMAT);
     if (out->kind == BEANSTALK_COMMAND && out->command.verb == MHA__JOB_VERB__JOB_PUT)
         return take_body(parser, data, size, line_size, end, out);
     return line_size;

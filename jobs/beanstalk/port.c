@@ -10,6 +10,7 @@
 #include "common/base/loop.h"
 #include "common/net/sockets.h"
 #include "jobs/beanstalk/internal.h"
+#include "jobs/queue/aside.h"
 #include "jobs/queue/memory.h"
 
 #define OTHER_DESCRIPTORS 256 /* for members, their handshakes, and files */
@@ -27,16 +28,33 @@ static bool is_allowed(const struct port_settings *settings, const struct sockad
     return settings->network_count == 0;
 }
 
-static struct bufferevent *new_socket(const struct port *port, int fd)
+/* Whether `near` has that address which `far` is connected to. */
+static bool is_end_of(int near, int far)
+{
+    struct sockaddr_storage own, peer;
+    socklen_t own_size = sizeof own, peer_size = sizeof peer;
+    char own_text[SOCKETS_ADDRESS_BYTES], peer_text[SOCKETS_ADDRESS_BYTES];
+
+    if (getsockname(near, (struct sockaddr *)&own, &own_size) != 0 ||
+        getpeername(far, (struct sockaddr *)&peer, &peer_size) != 0)
+        return false;
+    sockets_address_text((struct sockaddr *)&own, own_size, own_text);
+    sockets_address_text((struct sockaddr *)&peer, peer_size, peer_text);
+    return strcmp(own_text, peer_text) == 0;
+}
+
+static struct bufferevent *new_socket(const struct port *port, int fd, bool is_trial)
 {
     struct event_base *base = evconnlistener_get_base(port->listener);
+    SSL *tls;
 
     sockets_prepare(fd, SILENCE_MS);
     if (!port->certificate)
         return bufferevent_socket_new(base, fd, BEV_OPT_CLOSE_ON_FREE);
-    return bufferevent_openssl_socket_new(base, fd,
-                                          memory_or_exit(certificate_new_connection(port->certificate)),
-                                          BUFFEREVENT_SSL_ACCEPTING, BEV_OPT_CLOSE_ON_FREE);
+    tls = memory_or_exit(certificate_new_connection(port->certificate));
+    if (is_trial)
+        SSL_set_verify(tls, SSL_VERIFY_NONE, NULL);
+    return bufferevent_openssl_socket_new(base, fd, tls, BUFFEREVENT_SSL_ACCEPTING, BEV_OPT_CLOSE_ON_FREE);
 }
 
 static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struct sockaddr *address, int size,
@@ -44,21 +62,24 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
 {
     static const char full[] = "OUT_OF_MEMORY\r\n"; /* the protocol's word for "try again later" */
     struct port *port = context;
+    /* By both of its ends, which no other connection has: an application's jobs would be lost in a trial. */
+    bool is_trial = port->trial_fd >= 0 && is_end_of(port->trial_fd, fd) && is_end_of(fd, port->trial_fd);
     char from[SOCKETS_ADDRESS_BYTES];
 
     (void)listener;
-    if (!is_allowed(port->settings, address)) {
+    if (!is_trial && !is_allowed(port->settings, address)) {
         sockets_address_text(address, (socklen_t)size, from);
         if (repeat_is_due(&port->turned_away, clock_now_us(), "network"))
             log_warning("a client at %s was refused: its network is not in \"allow\"", from);
     } else if (port->free_count == 0) {
-        if (repeat_is_due(&port->full, clock_now_us(), "full"))
+        port_note_refusal(port, is_trial, PORT_REFUSED_CONNECTION);
+        if (!is_trial && repeat_is_due(&port->full, clock_now_us(), "full"))
             log_warning("a client was refused: %u are connected already; raise max_connections",
                         port->settings->connections_max);
         if (!port->certificate)
             send(fd, full, sizeof full - 1, MSG_NOSIGNAL);
     } else {
-        connection_open(port, memory_or_exit(new_socket(port, fd)));
+        connection_open(port, memory_or_exit(new_socket(port, fd, is_trial)), is_trial);
         return;
     }
     close(fd);
@@ -113,6 +134,7 @@ enum error_code port_open(struct event_base *base, const struct port_settings *s
     enum error_code code;
 
     *port = (struct port){.settings = settings, .member = member, .work = work, .opened_us = clock_now_us()};
+    port->trial_fd = -1;
     TAILQ_INIT(&port->due);
     TAILQ_INIT(&port->held);
     evutil_secure_rng_get_bytes(&port->id, sizeof port->id);
@@ -136,6 +158,7 @@ void port_close(struct port *port)
     for (uint32_t number = 0; number < port->settings->connections_max; number++)
         if (port->connections[number])
             connection_free(port->connections[number]);
+    port_expect_trial(port, -1);
     if (port->listener)
         evconnlistener_free(port->listener);
     loop_free_event(&port->refresh);
@@ -170,13 +193,50 @@ void port_session_lost(struct port *port, const char *why)
             count += port->connections[number]->socket != NULL;
             connection_free(port->connections[number]);
         }
+    if (port->on_trial)
+        connection_free(port->on_trial);
     if (count)
         log_warning("%s, so its clients were disconnected (%u)", why, count);
 }
 
 void port_drain(struct port *port)
 {
-    port->draining = true;
+    port->draining = port->has_refused = true;
+}
+
+void port_note_refusal(struct port *port, bool of_trial, enum port_refusal refusal)
+{
+    if (!of_trial)
+        port->has_refused = true;
+    else if (port->trial.refusal == PORT_REFUSED_NOTHING)
+        port->trial.refusal = refusal;
+}
+
+bool port_take_refusals(struct port *port)
+{
+    bool has_refused = port->has_refused;
+
+    port->has_refused = false;
+    return has_refused;
+}
+
+void port_expect_trial(struct port *port, int fd)
+{
+    if (port->on_trial)
+        connection_free(port->on_trial);
+    port->trial_fd = fd;
+    port->trial = (struct port_trial){0};
+}
+
+struct port_trial port_trial(const struct port *port)
+{
+    return port->trial;
+}
+
+void port_run_trial(struct port *port, const Mha__JobCommand *committed)
+{
+    if (port->on_trial && port->on_trial->number == committed->client)
+        queue_run_trial(port->on_trial->trial, member_queue(port->member), committed);
 }
 
 void port_describe_host(const struct port *port, char text[PORT_HOST_STATS_BYTES])

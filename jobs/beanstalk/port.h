@@ -24,4 +24,27 @@ void port_session_lost(struct port *port, const char *why);
 /* From now on a put is answered with DRAINING. */
 void port_drain(struct port *port);
 
+/* ---- trials (queue/aside.h) ---- */
+
+enum port_refusal {
+    PORT_REFUSED_NOTHING,
+    PORT_REFUSED_CONNECTION,
+    PORT_REFUSED_DRAINING,
+    PORT_REFUSED_ROOM,
+    PORT_REFUSED_TUBE
+};
+
+struct port_trial {
+    bool accepted;
+    enum port_refusal refusal; /* the first */
+};
+
+/* The connection from this process's socket `fd` is a trial; -1: none is. It is treated like an application's, but
+ * needs no network in `allow` and no certificate, and takes nobody's place. */
+void port_expect_trial(struct port *port, int fd);
+struct port_trial port_trial(const struct port *port); /* since then */
+void port_run_trial(struct port *port, const Mha__JobCommand *committed);
+/* Whether an application has been refused since the last call. */
+bool port_take_refusals(struct port *port);
+
 #endif

@@ -162,6 +162,7 @@ void beanstalk_reply(const struct queue *queue, const struct reply *reply, const
     case REPLY_CLOSED:
     case REPLY_ANSWER:
     case REPLY_RESULT:
+    case REPLY_TRIAL:
         return;
     case REPLY_INSERTED:
         text_add(out, "INSERTED %" PRIu64, reply->job->id);

@@ -1,15 +1,21 @@
 #include "jobs/desk/desk.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "common/base/clock.h"
+#include "common/base/cron.h"
+#include "common/group/unapplied.h"
 #include "common/net/control.h"
 #include "jobs/desk/audit.h"
 #include "jobs/desk/summary.h"
 #include "jobs/desk/views.h"
 #include "jobs/outbox.h"
+#include "jobs/queue/aside.h"
 #include "jobs/queue/owned.h"
 #include "jobs/run/calendar.h"
+
+#define UNAWAITED_TICKET (DESK_FIRST_TICKET + CONTROL_SHARED_CLIENTS_MAX)
 
 struct desk {
     struct jobs_cluster *cluster;
@@ -33,10 +39,32 @@ static struct member_time current_time(const struct desk *desk)
                                 member_agreement(desk->member)->at.wall_us ?: clock_wall_us()};
 }
 
+static void preview_entry(void *context, const void *data, size_t size)
+{
+    queue_preview(context, data, size);
+}
+
+/* A member that has had no leader since its start has not applied its log, and may be the last with the schedules.
+ * NULL: the queue has them. */
+static struct queue *preview_schedules(const struct desk *desk)
+{
+    const struct health *health = &desk->cluster->health;
+    struct queue *preview;
+
+    if (health->recovery_ms || health->leader[0])
+        return NULL;
+    preview = queue_new_preview(member_queue(desk->member));
+    preview->last_job = member_queue(desk->member)->last_job;
+    group_visit_unapplied(desk->cluster->group, preview_entry, preview);
+    return preview;
+}
+
 static void read_state(struct desk *desk, const struct runner_facts *facts, const Mha__JobsRequest *request,
                        Mha__JobsReply *answer)
 {
-    const struct queue *queue = member_queue(desk->member);
+    struct queue *preview =
+        request->action == MHA__JOBS_ACTION__JOBS_SCHEDULES ? preview_schedules(desk) : NULL;
+    const struct queue *queue = preview ?: member_queue(desk->member);
     const struct summary_input input = {queue,         desk->member,        desk->cluster,
                                         &desk->search, desk->audit.trouble, current_time(desk)};
     const struct health *health = &desk->cluster->health;
@@ -57,6 +85,7 @@ static void read_state(struct desk *desk, const struct runner_facts *facts, cons
                   "this host is not in touch with a leader of the queue, so this may be out of date");
     if (strcmp(request->role, "observer") == 0)
         view_hide_secrets(answer);
+    queue_free(preview);
 }
 
 static enum error_code find_next_instant(const struct desk *desk, Mha__JobsRequest *request,
@@ -76,6 +105,63 @@ static enum error_code find_next_instant(const struct desk *desk, Mha__JobsReque
                          "member's; try again");
     return calendar_next(schedule->cron, schedule->zone, current_time(desk).wall_us / 1000, &request->next_ms,
                          err);
+}
+
+/* Times that an earlier release has stored may be set again. */
+static enum error_code check_times(const struct desk *desk, const Mha__JobsRequest *request,
+                                   struct error *err)
+{
+    const Mha__Schedule *given = request->action == MHA__JOBS_ACTION__JOBS_SET ? request->schedule : NULL;
+    const Mha__Schedule *stored = given ? queue_schedule(member_queue(desk->member), given->name) : NULL;
+
+    return !given || (stored && strcmp(stored->cron, given->cron) == 0) ? ERR_OK
+                                                                        : cron_check(given->cron, err);
+}
+
+static void cancel_run(struct desk *desk, const Mha__JobsRequest *cause, uint64_t job)
+{
+    Mha__JobCommand command = MHA__JOB_COMMAND__INIT;
+    Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
+
+    request.action = MHA__JOBS_ACTION__JOBS_CANCEL;
+    request.id = job;
+    request.by = cause->by;
+    request.role = cause->role;
+    command.request = &request;
+    command.job = UNAWAITED_TICKET;
+    member_submit(desk->member, &command);
+}
+
+/* A schedule's runs that have not begun go with it, and the answer names what is left. This is not the state machine's
+ * work, since all releases must compute the same there. */
+static void settle_runs(struct desk *desk, const Mha__JobsRequest *request, struct control_request *asker)
+{
+    const struct queue *queue = member_queue(desk->member);
+    const Mha__Schedule *schedule = queue_schedule(queue, request->name);
+    bool removes = request->action == MHA__JOBS_ACTION__JOBS_REMOVE;
+    const struct job *task;
+    char note[1024] = "";
+
+    if (!schedule || (!removes && request->action != MHA__JOBS_ACTION__JOBS_PAUSE))
+        return;
+    removes = removes && queue_role_may(request->role, schedule->order);
+    for (enum job_state state = 0; state < JOB_STATES; state++)
+        for (uint32_t i = 0; (task = queue_task_at(queue, state, i)); i++) {
+            bool waits = state == JOB_READY || state == JOB_DELAYED;
+            bool half_done = queue_verb_of(task) == JOBS_RESTART && task->reserves;
+
+            if (strcmp(task->info->schedule, schedule->name) != 0)
+                continue;
+            if (removes && waits && !half_done && queue_role_may(request->role, task->info->order)) {
+                cancel_run(desk, request, task->id);
+                text_append(note, sizeof note, "; its job %" PRIu64 " is cancelled", task->id);
+            } else {
+                text_append(note, sizeof note,
+                            "; its job %" PRIu64 " is still open (mhactl job cancel %" PRIu64 " ends it)",
+                            task->id, task->id);
+            }
+        }
+    control_request_set_note(asker, note);
 }
 
 static enum error_code check_room(const struct desk *desk, const Mha__JobsRequest *request, struct error *err)
@@ -119,11 +205,13 @@ static enum error_code submit_request(struct desk *desk, const struct runner_fac
         return error_set(err, ERR_NEWER,
                          "this version of mha4rdb-jobs does not know that request; upgrade all members");
     TRY(check_room(desk, &request, err));
+    TRY(check_times(desk, &request, err));
     TRY(find_next_instant(desk, &request, err));
     if (mha__job_command__get_packed_size(&command) > RAFT_ENTRY_BYTES_MAX - 2 * OUTBOX_SPARE_BYTES)
         return error_set(err, ERR_INVALID, "the request is too large; a payload can have at most %d bytes",
                          JOBS_PAYLOAD_BYTES_MAX);
     desk->waiting[place] = asker;
+    settle_runs(desk, &request, asker);
     member_submit(desk->member, &command);
     return ERR_OK;
 }
@@ -176,18 +264,22 @@ static void on_request(void *context, struct control_request *asker, const uint8
 static void finish_request(struct desk *desk, size_t place, Mha__JobsReply answer)
 {
     struct control_request *asker = desk->waiting[place];
+    char message[SPRINTF_BYTES];
 
+    if (!asker)
+        return;
     desk->waiting[place] = NULL;
     answer.answered = true;
-    if (asker)
-        control_reply_message(asker, &answer.base);
+    if (answer.message[0])
+        answer.message = text_print(message, "%s%s", answer.message, control_request_note(asker));
+    control_reply_message(asker, &answer.base);
 }
 
 void desk_replied(struct desk *desk, const struct reply *reply)
 {
     if (reply->kind == REPLY_RESULT)
         audit_file_add(&desk->audit, reply->result, group_room(desk->cluster->group));
-    else
+    else if (reply->ticket != UNAWAITED_TICKET)
         finish_request(desk, reply->ticket - DESK_FIRST_TICKET, *reply->answer);
 }
 

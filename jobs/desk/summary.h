@@ -2,12 +2,17 @@
 #ifndef MHA_JOBS_DESK_SUMMARY_H
 #define MHA_JOBS_DESK_SUMMARY_H
 
+#include "common/status/finding.h"
 #include "jobs/cluster.h"
 
-/* A large queue is searched for its oldest ready job a part at a time. Zeroed at first. */
+/* A large queue is searched a part at a time. Zeroed at first. */
 struct summary_search {
     uint64_t bucket;
-    uint64_t so_far_ms, found_ms; /* since 1970; 0: none */
+    struct summary_found {
+        uint64_t oldest_ready_ms; /* since 1970; 0: none */
+        /* Dead letters among the jobs that mhactl has enqueued for workers. */
+        uint64_t dead_count, dead_job;
+    } so_far, found;
 };
 
 struct summary_input {
@@ -28,7 +33,11 @@ struct summary_room {
 };
 void summary_explain_room(const struct jobs_cluster *cluster, const struct budget *budget,
                           struct summary_room *out);
-/* Sets `shown->trouble` from the queue's schedule of that name. */
-void summary_judge_schedule(const struct queue *queue, uint64_t wall_ms, Mha__Schedule *shown);
+/* Sets `shown->trouble` and `failing_since_ms` from the queue's schedule of that name. true: no instant can run for now
+ * because the clock was set back, and `next_ms` is the first that can. */
+bool summary_judge_schedule(const struct queue *queue, uint64_t wall_ms, Mha__Schedule *shown);
+/* The caller sets its problem. */
+Mha__JobsFault *summary_add_fault(Mha__JobsSummary *summary, enum finding_id what, const char *subject,
+                                  const char *remedy);
 
 #endif

@@ -166,7 +166,7 @@ void view_schedules(const struct queue *queue, const Mha__JobsRequest *request, 
         Mha__Schedule schedule = *queue->board->schedules[i];
 
         if (!request->name[0]) {
-            schedule.n_results = 0;
+            schedule.n_results = schedule.n_drops = 0;
             OWNED_ADD(answer, schedules, owned_copy(&schedule));
             drop_payload(answer->schedules[i]->order);
         } else if (strcmp(request->name, schedule.name) == 0) {

@@ -5,7 +5,7 @@
  *   clients.c   watching, waiting, timeouts   snapshot.c  the state as bytes
  *   requests.c  what mhactl asks for          orders.c    how orders become jobs
  *   results.c   tries, retries, dead letters  leases.c    tasks on their hosts
- *   schedules.c schedules and their instants */
+ *   schedules.c schedules and their instants   history.c  their failures and dropped instants */
 #ifndef MHA_JOBS_QUEUE_INTERNAL_H
 #define MHA_JOBS_QUEUE_INTERNAL_H
 
@@ -19,6 +19,10 @@
 /* ---- queue.c ---- */
 struct queue *queue_new_without_tubes(queue_replied replied, void *context);
 struct session *session_new(struct queue *queue, uint64_t host, uint64_t nonce, uint64_t number);
+struct session *session_of(const struct queue *queue, uint64_t host); /* NULL: none */
+/* Its client with that number, who is new if there was none. */
+struct client *session_connect(struct queue *queue, struct session *session, uint32_t number);
+void queue_say_nothing(void *context, const struct reply *reply);
 
 /* ---- commands.c ---- */
 void client_run_command(struct queue *queue, struct client *client, const Mha__JobCommand *command);
@@ -78,6 +82,18 @@ void schedule_set(struct queue *queue, const Mha__JobsRequest *request, Mha__Job
 /* Pauses, resumes or removes it. */
 void schedule_change(struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer);
 void schedule_fire(struct queue *queue, const Mha__JobStep *step);
+
+/* ---- history.c ---- */
+#define HISTORY_DROPS 50
+#define HISTORY_TEXT_BYTES 300
+void history_note_result(Mha__Schedule *schedule, const Mha__JobInfo *result);
+/* Failures on other hosts are forgotten: those have left. */
+void history_keep_hosts(Mha__Schedule *schedule, char *const *hosts, size_t count);
+/* With its results and its last resumption, which a member of release 0.3.0 may have applied. */
+void history_catch_up(Mha__Schedule *schedule);
+/* `count` may be 0. */
+void history_note_drop(Mha__Schedule *schedule, uint64_t first_ms, uint64_t until_ms, uint64_t count,
+                       const char *why);
 
 /* ---- jobs.c ---- */
 struct job *job_find(const struct queue *queue, uint64_t id); /* NULL: none */

@@ -49,7 +49,7 @@ static void session_free(struct queue *queue, struct session *session)
     free(session);
 }
 
-static void say_nothing(void *context, const struct reply *reply)
+void queue_say_nothing(void *context, const struct reply *reply)
 {
     (void)context;
     (void)reply;
@@ -59,7 +59,7 @@ void queue_free(struct queue *queue)
 {
     if (!queue)
         return;
-    queue->replied = say_nothing; /* of the jobs that its clients give back */
+    queue->replied = queue_say_nothing; /* of the jobs that its clients give back */
     while (!TAILQ_EMPTY(&queue->sessions))
         session_free(queue, TAILQ_FIRST(&queue->sessions));
     jobs_free(queue);
@@ -72,7 +72,7 @@ void queue_free(struct queue *queue)
     free(queue);
 }
 
-static struct session *session_of(const struct queue *queue, uint64_t host)
+struct session *session_of(const struct queue *queue, uint64_t host)
 {
     struct session *session = TAILQ_FIRST(&queue->sessions);
 
@@ -123,7 +123,7 @@ static void open_session(struct queue *queue, uint64_t host, uint64_t nonce)
     session_new(queue, host, nonce, ++queue->last_number);
 }
 
-static struct client *find_or_connect(struct queue *queue, struct session *session, uint32_t number)
+struct client *session_connect(struct queue *queue, struct session *session, uint32_t number)
 {
     struct client *client = client_find(session, number);
 
@@ -148,7 +148,9 @@ static void run_commands(struct queue *queue, const Mha__JobEntry *entry)
         if (command->request || command->step)
             request_run(queue, session, command);
         else if (command->client < QUEUE_CLIENTS_MAX)
-            client_run_command(queue, find_or_connect(queue, session, command->client), command);
+            client_run_command(queue, session_connect(queue, session, command->client), command);
+        else
+            queue->replied(queue->context, &(struct reply){REPLY_TRIAL, session, .command = command});
         tubes_settle(queue);
     }
 }

@@ -39,6 +39,10 @@
 
 #define QUEUE_LATE_MS 600000  /* a disruptive task that has been due for longer is never started */
 #define QUEUE_MISSED_MS 60000 /* an instant of a schedule counts as missed after this */
+/* If a schedule is resumed or changed while the clock is behind by up to this much, what has fired does not
+ * fire again. A clock that was further ahead was simply wrong. */
+#define QUEUE_SET_BACK_MS (24 * 3600000ull)
+#define QUEUE_PASSED_OVER_MAX 1500 /* instants that one firing counts */
 
 #define QUEUE_VERBS (MHA__JOB_VERB__JOB_PAUSE_TUBE + 1)
 #define QUEUE_NEVER HEAP_NO_KEY
@@ -152,6 +156,7 @@ enum reply_kind {
     /* These have no client. */
     REPLY_ANSWER, /* to a request or a step */
     REPLY_RESULT, /* for all members' audit files */
+    REPLY_TRIAL,  /* that command is committed (aside.h) */
 };
 
 /* Each command has one, except JOB_STOP_WAITING. A reserve's may come with a later entry. */
@@ -165,6 +170,7 @@ struct reply {
     uint64_t ticket;         /* ANSWER: JobCommand.job */
     const Mha__JobsReply *answer;
     const Mha__JobInfo *result;
+    const Mha__JobCommand *command; /* TRIAL */
 };
 
 /* What `reply` points to is valid during the call, which must not change the queue. */
@@ -211,6 +217,7 @@ const struct session *queue_session_of(const struct queue *queue, uint64_t host)
  * milliseconds until one would, or QUEUE_NEVER. */
 uint64_t queue_due_in_ms(const struct queue *queue, uint64_t steady_ms, uint64_t wall_ms);
 bool queue_name_is_valid(const char *name);
+bool queue_role_may(const char *role, const Mha__JobOrder *order);
 /* It would make every member of this version stop applying. */
 bool queue_command_is_newer(const Mha__JobCommand *command);
 
@@ -222,6 +229,12 @@ const char *queue_state_name(const struct job *job);
 /* A task that keeps this one from starting; NULL: none. */
 const struct job *queue_task_in_the_way(const struct queue *queue, const struct job *task);
 bool queue_task_is_late(const struct job *task, uint64_t wall_ms);
+/* It is no later than the last one that has fired, so it will have no run. */
+static inline bool queue_instant_is_spent(const Mha__Schedule *schedule, uint64_t instant_ms)
+{
+    return instant_ms <= schedule->fired_ms && schedule->fired_ms - instant_ms < QUEUE_SET_BACK_MS;
+}
+
 /* A holder may count on `lease_ms` from when it asked. The queue waits so much longer: for clocks that differ by
  * a tenth, and for the holder's processes to die. */
 static inline uint64_t queue_lease_margin_ms(uint64_t lease_ms)

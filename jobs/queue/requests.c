@@ -17,9 +17,14 @@ bool answer_refuse(Mha__JobsReply *answer, const char *format, ...)
     return false;
 }
 
+bool queue_role_may(const char *role, const Mha__JobOrder *order)
+{
+    return !jobs_verbs[jobs_verb_of(order->verb)].for_admin || strcmp(role, "admin") == 0;
+}
+
 bool role_may(const Mha__JobsRequest *request, const Mha__JobOrder *order, Mha__JobsReply *answer)
 {
-    return !jobs_verbs[jobs_verb_of(order->verb)].for_admin || strcmp(request->role, "admin") == 0 ||
+    return queue_role_may(request->role, order) ||
            answer_refuse(answer, "a %s job needs the admin role; run the command as root on a database host",
                          order->verb);
 }

@@ -61,6 +61,8 @@ void result_keep(struct queue *queue, Mha__JobInfo *result, const char *state)
     if (schedule && strcmp(state, "done") == 0)
         schedule->last_success_ms = queue->wall_ms;
     if (schedule)
+        history_note_result(schedule, result);
+    if (schedule)
         keep_in_list(&schedule->results, &schedule->n_results, SCHEDULE_RESULTS, result);
     else if (result->order->verb[0])
         keep_in_list(&board->results, &board->n_results, OTHER_RESULTS, result);

@@ -1,14 +1,13 @@
 /* Schedules. The queue knows no calendar, since hosts' time zone files may differ: whoever sets or fires a
  * schedule names its next instant. A firing counts only for the instant that is next, so each fires once. */
 #include <inttypes.h>
+#include <stdio.h>
 #include <sys/param.h>
 
 #include "jobs/queue/internal.h"
 
 #define TEXT_BYTES_MAX 200
-/* If a schedule is resumed or changed while the clock is behind by up to this much, what has fired does not
- * fire again. A clock that was further ahead was simply wrong. */
-#define SET_BACK_MS (24 * 3600000ull)
+#define PASSED_OVER "the queue had no leader at that time, or the clock jumped over it"
 
 static size_t index_of(const struct queue *queue, const char *name)
 {
@@ -68,7 +67,7 @@ static void echo_schedule(const Mha__Schedule *schedule, const char *what, Mha__
 {
     Mha__Schedule bare = *schedule;
 
-    bare.n_results = 0;
+    bare.n_results = bare.n_drops = 0;
     OWNED_ADD(answer, schedules, owned_copy(&bare));
     owned_print(&answer->message, "schedule %s is %s", schedule->name, what);
 }
@@ -121,6 +120,7 @@ void schedule_change(struct queue *queue, const Mha__JobsRequest *request, Mha__
         schedule->next_ms = schedule->paused ? request->next_ms : MIN(schedule->next_ms, request->next_ms);
         schedule->paused = false;
         schedule->resumed_after = queue->board->last_result;
+        history_catch_up(schedule);
         echo_schedule(schedule, "resumed", answer);
     }
 }
@@ -153,7 +153,7 @@ static const char *judge_firing(const struct queue *queue, const Mha__Schedule *
     unsigned open = 0;
 
     if (strcmp(schedule->missed, "skip") == 0 && queue->wall_ms > info->instant_ms + QUEUE_MISSED_MS) {
-        owned_set(&info->outcome, "the queue had no leader at that time, or the clock jumped over it");
+        owned_set(&info->outcome, PASSED_OVER);
         return "missed";
     }
     for (enum job_state state = 0; state < JOB_STATES; state++)
@@ -176,13 +176,15 @@ static const char *judge_firing(const struct queue *queue, const Mha__Schedule *
     return "missed";
 }
 
+/* `why` is set if it makes no job. */
 static void fire_on_host(struct queue *queue, const Mha__Schedule *schedule, const char *place,
-                         const struct origin *origin)
+                         const struct origin *origin, char why[HISTORY_TEXT_BYTES])
 {
     Mha__JobInfo *info = order_make_info(schedule->order, place, origin);
     const char *state = judge_firing(queue, schedule, info);
 
     if (state) {
+        snprintf(why, HISTORY_TEXT_BYTES, "%s", info->outcome);
         result_keep(queue, info, state);
         return;
     }
@@ -190,22 +192,35 @@ static void fire_on_host(struct queue *queue, const Mha__Schedule *schedule, con
     order_admit(queue, schedule->order, info);
 }
 
+static void fire_instant(struct queue *queue, Mha__Schedule *schedule, const Mha__JobStep *step,
+                         char why[HISTORY_TEXT_BYTES])
+{
+    struct origin origin = {schedule->by, step->schedule, step->instant_ms, step->hosts, step->n_hosts};
+
+    schedule->fired_ms = step->instant_ms;
+    history_keep_hosts(schedule, step->hosts, step->n_hosts);
+    if (!order_is_for_each_host(schedule->order))
+        fire_on_host(queue, schedule, order_place(schedule->order, &origin), &origin, why);
+    else
+        for (size_t i = 0; i < step->n_hosts; i++)
+            fire_on_host(queue, schedule, step->hosts[i], &origin, why);
+}
+
 void schedule_fire(struct queue *queue, const Mha__JobStep *step)
 {
     Mha__Schedule *schedule = schedule_find(queue, step->schedule);
-    struct origin origin = {"", step->schedule, step->instant_ms, step->hosts, step->n_hosts};
+    uint64_t passed_over = step->token, first_passed_ms = passed_over ? step->runner : step->next_ms;
+    char why[HISTORY_TEXT_BYTES] = "";
 
     if (!schedule || schedule->paused || step->instant_ms != schedule->next_ms ||
         step->instant_ms > queue->wall_ms)
         return;
     schedule->next_ms = step->next_ms;
-    if (step->instant_ms <= schedule->fired_ms && schedule->fired_ms - step->instant_ms < SET_BACK_MS)
-        return;
-    schedule->fired_ms = step->instant_ms;
-    origin.by = schedule->by;
-    if (!order_is_for_each_host(schedule->order))
-        fire_on_host(queue, schedule, order_place(schedule->order, &origin), &origin);
-    else
-        for (size_t i = 0; i < step->n_hosts; i++)
-            fire_on_host(queue, schedule, step->hosts[i], &origin);
+    if (!queue_instant_is_spent(schedule, step->instant_ms))
+        fire_instant(queue, schedule, step, why);
+    else if (step->instant_ms != schedule->fired_ms)
+        snprintf(why, sizeof why, "the clock was set back to before its last run");
+    if (why[0])
+        history_note_drop(schedule, step->instant_ms, first_passed_ms, 1, why);
+    history_note_drop(schedule, first_passed_ms, step->next_ms, passed_over, PASSED_OVER);
 }

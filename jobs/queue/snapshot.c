@@ -175,7 +175,8 @@ static uint64_t schedule_bytes(const Mha__Schedule *schedule)
     uint64_t runs = (strcmp(schedule->overlap, "skip") == 0 ? 1 : SCHEDULE_QUEUED_MAX + 1) *
                     (order_is_for_each_host(schedule->order) ? HOSTS_MAX : 1);
 
-    return (1 + runs) * (TASK_BYTES + schedule->order->payload.len) + SCHEDULE_RESULTS * TASK_BYTES;
+    return (1 + runs) * (TASK_BYTES + schedule->order->payload.len) + SCHEDULE_RESULTS * TASK_BYTES +
+           (HISTORY_DROPS + HOSTS_MAX) * (HISTORY_TEXT_BYTES + 200);
 }
 
 uint64_t queue_bytes(const struct queue *queue)
@@ -364,6 +365,8 @@ static bool load_queue(struct loader *loader, const Mha__JobQueueState *head)
     if (!sound)
         return false;
     queue->board = owned_copy(head->board);
+    for (size_t i = 0; i < queue->board->n_schedules; i++)
+        history_catch_up(queue->board->schedules[i]);
     queue->steady_ms = head->steady_ms;
     queue->wall_ms = head->wall_ms;
     queue->last_job = head->last_job;

@@ -35,8 +35,10 @@ static void submit_step(struct runner *runner, Mha__JobStep *step, Mha__JobStepK
     if (!runner->may_submit)
         return;
     step->kind = kind;
-    step->job = task ? task->id : 0;
-    step->token = task ? task->info->token : 0;
+    if (task) {
+        step->job = task->id;
+        step->token = task->info->token;
+    }
     runner->unanswered++;
     runner->callbacks.submit(runner->context, step);
 }
@@ -187,6 +189,17 @@ static void claim_next_task(struct runner *runner, const struct queue *queue,
 
 /* ---- as the leader ---- */
 
+/* jobs.proto explains the fields. */
+static void count_passed_over(const struct runner *runner, const Mha__Schedule *schedule, Mha__JobStep *step)
+{
+    for (uint64_t at_ms = step->instant_ms; step->token < QUEUE_PASSED_OVER_MAX; step->token++) {
+        at_ms = runner->callbacks.next_instant(runner->context, schedule, at_ms);
+        if (!at_ms || at_ms >= step->next_ms)
+            return;
+        step->runner = step->runner ?: at_ms;
+    }
+}
+
 static void act_as_leader(struct runner *runner, const struct queue *queue, const struct runner_facts *facts,
                           uint64_t wall_ms)
 {
@@ -207,6 +220,7 @@ static void act_as_leader(struct runner *runner, const struct queue *queue, cons
                                                       strcmp(schedule->missed, "skip") == 0
                                                           ? MAX(step.instant_ms, wall_ms - QUEUE_MISSED_MS)
                                                           : wall_ms);
+        count_passed_over(runner, schedule, &step);
         if (step.next_ms)
             submit_step(runner, &step, MHA__JOB_STEP_KIND__STEP_FIRE, NULL);
     }

@@ -329,7 +329,7 @@ static void on_signal(evutil_socket_t number, short what, void *context)
 {
     (void)number;
     (void)what;
-    stop_task(context, "its supervisor was told to stop");
+    stop_task(context, "it was stopped by a signal from outside, as when its host shuts down");
 }
 
 void supervisor_run(const char *scripts)

@@ -326,6 +326,7 @@ ELSEWHERE = {
     "backup-uncovered": "cluster/backup/test_replay.py::test_what_mariadb_backup_leaves_out_is_named",
     **dict.fromkeys(("jobs-silent", "jobs-member"), "cluster/jobs/test_status.py::test_a_stopped_process"),
     **dict.fromkeys(("jobs-stopped", "jobs-full", "jobs-failed", "jobs-audit"), "cluster/jobs/test_status.py::test_faults_of_the_queue"),
+    "cannot-run-jobs": "cluster/jobs/test_promise.py::test_whatever_keeps_applications_out",
     "schedule-failing": "cluster/jobs/test_status.py::test_a_failing_schedule",
     "schedule-ambiguous": "cluster/upgrade/test_queue.py::test_schedules_and_operators_jobs",
     "cannot-write": "cluster/test_reach.py::test_clients_cannot_write",

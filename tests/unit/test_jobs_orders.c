@@ -5,6 +5,7 @@
 #include "common/base/message.h"
 #include "jobs/desk/summary.h"
 #include "jobs/desk/views.h"
+#include "jobs/queue/aside.h"
 #include "jobs/queue/owned.h"
 #include "jobs/run/calendar.h"
 #include "tests/unit/queue_pack.h"
@@ -16,7 +17,7 @@
 #define LEASE_MS 15000
 
 static char *hosts[] = {(char *)"db1", (char *)"db2"};
-static struct queue *queue;
+static struct queue *queue, *trial;
 static uint64_t now_ms, jobs_max;
 static Mha__JobsReply *answer;
 static enum reply_kind replied;
@@ -26,6 +27,8 @@ static void on_reply(void *context, const struct reply *reply)
     (void)context;
     if (reply->client)
         replied = reply->kind;
+    if (reply->kind == REPLY_TRIAL)
+        queue_run_trial(trial, queue, reply->command);
     if (reply->kind != REPLY_ANSWER)
         return;
     owned_free(answer);
@@ -308,6 +311,110 @@ static void test_a_run_that_no_host_takes_is_trouble(void)
     CU_ASSERT(is_in_trouble("no host has taken job 1"));
 }
 
+static uint64_t failing_since_ms(void)
+{
+    Mha__Schedule *shown = owned_copy(queue_schedule(queue, "s"));
+    uint64_t since_ms;
+
+    summary_judge_schedule(queue, now_ms, shown);
+    since_ms = shown->failing_since_ms;
+    owned_free(shown);
+    return since_ms;
+}
+
+static void test_a_failure_outlasts_the_results_that_are_kept(void)
+{
+    const Mha__Schedule *schedule;
+    uint64_t first_ms, token;
+
+    set_schedule("primary", "* * * * *");
+    fire();
+    first_ms = now_ms;
+    step(STEP(REPORT), 1, claim(1), false);
+    fire();
+    step(STEP(REPORT), 2, claim(2), false);
+    fire();
+    token = claim(3);
+    for (unsigned i = 0; i < 30; i++) { /* it hangs */
+        for (unsigned k = 0; k < 4; k++, now_ms += MINUTE_MS / 4)
+            step(STEP(RENEW), 3, token, false);
+        fire();
+    }
+    schedule = queue_schedule(queue, "s");
+    CU_ASSERT_STRING_EQUAL(schedule->results[0]->state, "skipped");
+    CU_ASSERT(is_in_trouble("it has been failing since") && failing_since_ms() == first_ms);
+    CU_ASSERT(schedule->dropped == 30 && schedule->n_drops == 1 && schedule->drops[0]->count == 30 &&
+              schedule->drops[0]->first_ms == first_ms + 3 * MINUTE_MS);
+    step(STEP(REPORT), 3, token, true);
+    CU_ASSERT(!is_in_trouble("") && !failing_since_ms());
+}
+
+/* It keeps the fields that it does not know as they were. */
+static void test_a_snapshot_from_an_older_member(void)
+{
+    Mha__Schedule *schedule;
+    Mha__ScheduleFailure *stale;
+    uint64_t noted;
+
+    set_schedule("primary", "* * * * *");
+    fire();
+    step(STEP(REPORT), 1, claim(1), false);
+    schedule = queue->board->schedules[0];
+    stale = OWNED_REMOVE(schedule, failures, 0);
+    noted = schedule->noted;
+    schedule->noted = 0;
+    pass(0);
+    CU_ASSERT(is_in_trouble("has not succeeded"));
+    fire();
+    step(STEP(REPORT), 2, claim(2), true);
+    schedule = queue->board->schedules[0];
+    OWNED_ADD(schedule, failures, stale);
+    schedule->noted = noted;
+    pass(0);
+    CU_ASSERT(!is_in_trouble(""));
+}
+
+static void test_resuming_hides_no_clock_that_was_set_back(void)
+{
+    Mha__JobsRequest resume = request_for(ACTION(RESUME));
+
+    set_schedule("primary", "* * * * *");
+    fire();
+    step(STEP(REPORT), 1, claim(1), true);
+    now_ms -= 120 * MINUTE_MS;
+    resume.name = (char *)"s";
+    resume.next_ms = now_ms + MINUTE_MS;
+    CU_ASSERT(!ask(resume)[0]);
+    for (unsigned i = 0; i < 5; i++)
+        fire();
+    CU_ASSERT(queue->last_job == 1 && is_in_trouble("the clock was set back"));
+    CU_ASSERT(queue_schedule(queue, "s")->dropped == 5 && queue_schedule(queue, "s")->n_drops == 1);
+}
+
+static enum reply_kind try_put(void)
+{
+    Mha__JobCommand command = MHA__JOB_COMMAND__INIT;
+
+    trial = queue_new(on_reply, NULL);
+    command.verb = VERB(PUT);
+    command.client = QUEUE_CLIENTS_MAX;
+    apply(&command);
+    queue_free(trial);
+    return replied;
+}
+
+static void test_a_trial_meets_the_limits_and_leaves_no_trace(void)
+{
+    uint64_t number = queue->last_number;
+
+    jobs_max = 1;
+    CU_ASSERT(try_put() == REPLY_INSERTED);
+    CU_ASSERT(!queue->last_job && !queue->total_clients && !queue->commands[VERB(PUT)] &&
+              queue->last_number == number);
+    work(VERB(PUT), 0);
+    CU_ASSERT(try_put() == REPLY_TOO_MANY_JOBS);
+}
+
 static void test_a_restart_is_of_the_hosts_at_its_start(void)
 {
     Mha__JobsRequest request = request_for(ACTION(ADD));
@@ -410,6 +517,10 @@ int main(void)
     CU_ADD_TEST(suite, test_a_switchover_never_starts_late);
     CU_ADD_TEST(suite, test_a_host_that_is_down_holds_up_no_other);
     CU_ADD_TEST(suite, test_a_run_that_no_host_takes_is_trouble);
+    CU_ADD_TEST(suite, test_a_failure_outlasts_the_results_that_are_kept);
+    CU_ADD_TEST(suite, test_a_snapshot_from_an_older_member);
+    CU_ADD_TEST(suite, test_resuming_hides_no_clock_that_was_set_back);
+    CU_ADD_TEST(suite, test_a_trial_meets_the_limits_and_leaves_no_trace);
     CU_ADD_TEST(suite, test_a_restart_is_of_the_hosts_at_its_start);
     CU_ADD_TEST(suite, test_an_abandoned_restart_names_its_maintenance);
     CU_ADD_TEST(suite, test_a_list_comes_in_pages);

@@ -3,7 +3,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/cron.h"
+#include "common/base/text.h"
 #include "common/status/jobs_verdict.h"
+
+static void check_times(const Mha__Schedule *schedule, struct findings *out)
+{
+    struct error err;
+
+    if (cron_check(schedule->cron, &err) != ERR_OK)
+        finding_add(out, FOUND(FINDING_SCHEDULE_AMBIGUOUS, .subject = SPRINTF("schedule %s", schedule->name)),
+                    SPRINTF("mhactl schedule show %s   (then set it again with other times)", schedule->name),
+                    "%s", err.text);
+}
 
 void jobs_check(const Mha__JobsSummary *summary, struct findings *out)
 {
@@ -14,6 +26,8 @@ void jobs_check(const Mha__JobsSummary *summary, struct findings *out)
         Mha__Finding shown = *faults.items[i];
         char subject[sizeof "schedule " + JOBS_NAME_BYTES_MAX] = "jobs";
 
+        if (finding_is(shown.name, FINDING_CANNOT_RUN_JOBS)) /* it comes with the tries */
+            continue;
         if (!finding_is(shown.name, FINDING_SCHEDULE_FAILING))
             shown.node = shown.subject; /* a member, if any */
         else if (shown.subject[0])
@@ -21,6 +35,8 @@ void jobs_check(const Mha__JobsSummary *summary, struct findings *out)
         shown.subject = subject;
         findings_take(out, "", &shown);
     }
+    for (size_t i = 0; summary && i < summary->n_schedules; i++)
+        check_times(summary->schedules[i], out);
     out->incomplete = out->incomplete || faults.incomplete;
     findings_free(&faults);
 }

@@ -1,4 +1,5 @@
-/* jobs_check.h - the faults of the job queue as findings. Always warnings: the database does not depend on it.
+/* jobs_check.h - the faults of the job queue as findings. Always warnings: they name causes, and a broken
+ * promise has a finding of its own (agent/api/tries/jobs.h).
  *
  * An agent knows only its own host's summary, so each reports all that it sees, and the one that was asked
  * merges them. Pure. */

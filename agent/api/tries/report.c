@@ -1,6 +1,7 @@
 #include "agent/api/tries/report.h"
 
 #include "agent/api/tries/addresses.h"
+#include "agent/api/tries/jobs.h"
 #include "agent/api/tries/restore.h"
 #include "agent/api/tries/takeover.h"
 
@@ -15,5 +16,5 @@ void tries_report(struct agent *agent, struct tries *out)
     tries_report_restore(agent, out);
     tries_report_unchecked_copy(agent, out);
 
-    /* job */
+    tries_report_jobs(agent, out);
 }

@@ -83,6 +83,8 @@ def test_the_same_replies_as_beanstalkd(make_queue, seed):
     assert seen >= {"INSERTED", "USING", "RESERVED", "TIMED_OUT", "DELETED", "RELEASED", "BURIED", "TOUCHED", "WATCHING", "NOT_IGNORED", "FOUND",
                     "NOT_FOUND", "KICKED", "PAUSED", "OK", "BAD_FORMAT", "UNKNOWN_COMMAND", "JOB_TOO_BIG"}
     assert [client.ask(b"put 0 0 1 3\r\nabcde") for client in pairs[0]] == ["EXPECTED_CRLF"] * 2  # last, as beanstalkd spends an id on it
+    for request in ("use ; ", "watch  a", "ignore a ", "stats-tube default "):
+        assert [client.ask(request) for client in pairs[0]] == ["BAD_FORMAT"] * 2
     assert set(pairs[0][0].stats()) >= set(pairs[0][1].stats())
 
 

@@ -55,7 +55,7 @@ def test_summer_time_a_clock_set_back_and_a_new_leader(make_cluster):
     assert [line.split()[1] for line in queue.shared("runs")] == ["2031-03-30T01:00", "2031-10-26T00:30"]
 
     for words, cause in ((["30 25 * * *"], "hour"), (["@daily", "--zone", "Europe/Berln"], "no time zone"),
-                         (["@daily", "--missed", "all"], "once or skip")):
+                         (["@daily", "--missed", "all"], "once or skip"), (["0 4 1-7 * */7"], "ambiguous")):
         assert cause in cluster.mhactl("schedule", "set", "wrong", *words, "script", "note", node=cluster.data[0]).stderr
     assert [schedule["name"] for schedule in queue.json("schedule", "list")] == ["nightly"]
     queue.stop()
@@ -74,12 +74,72 @@ def test_all_hosts_are_down_over_an_instant(make_cluster):
     wait_next(queue, "each", "2031-01-05T00:00")
     assert sorted(queue.shared("runs")) == ["each 2031-01-02T00:00 db1", "each 2031-01-02T00:00 db2"]
     assert "was missed" in queue.json("schedule", "show", "move")["trouble"] and len(history(cluster)) == changes
+    for name, first_at, count in (("each", "2031-01-03", 2), ("move", "2031-01-02", 3)):
+        drop, = queue.json("schedule", "show", name)["drops"]
+        assert (drop["first_at"][:10], drop["until"][:10], drop["count"]) == (first_at, "2031-01-05", count)
 
     set_clocks(cluster, "2031-01-05 00:00:00")
     wait_next(queue, "move", "2031-01-06T00:00")
     assert cluster.wait_primary(but=first) and len(history(cluster)) == changes + 1
     assert any("; reason: job " in node.host.log("agent") for node in cluster.data)
     assert not queue.json("schedule", "show", "move")["trouble"]
+    queue.stop()
+
+
+@pytest.mark.full
+def test_a_clock_that_was_ahead_and_a_removed_schedule(make_cluster):
+    def redundant():
+        return cluster.mhactl("status", "--redundant", node=cluster.primary())
+
+    def set_tick():
+        queue.mhactl("schedule", "set", "tick", "0 * * * *", "--zone", "UTC", "script", "note")
+
+    cluster, queue = begin(make_cluster, "2031-03-01 12:00:10")
+    set_tick()
+    for hour in (17, 18):
+        set_clocks(cluster, "2031-03-01 %d:00:30" % hour)
+        wait_next(queue, "tick", "2031-03-01T%d:00" % (hour + 1))
+    set_clocks(cluster, "2031-03-01 12:02:00")
+    wait_for("it is in trouble", lambda: queue.json("schedule", "show", "tick")["trouble"])
+    queue.mhactl("schedule", "resume", "tick")
+    set_clocks(cluster, "2031-03-01 13:00:01")
+    wait_for("the instant is recorded", lambda: "set back" in queue.json("schedule", "show", "tick")["drops"][-1]["why"])
+    wait_for("the promise is broken", lambda: "jobs schedule tick: it will not run before 2031-03-01T19:00Z" in redundant().stdout, 60, 0.5)
+    notes = queue.mhactl("status").split("Notes")[1]
+    assert redundant().returncode == 1 and notes.count("will not run") == 1 and "remove it and set it again" in notes
+    queue.mhactl("schedule", "remove", "tick")
+    set_tick()
+    set_clocks(cluster, "2031-03-01 14:00:01")
+    wait_next(queue, "tick", "2031-03-01T15:00")
+    assert [line.split()[1][11:] for line in queue.shared("runs")] == ["13:00", "18:00", "14:00"]
+    wait_for("it holds again", lambda: redundant().returncode == 0, 30, 0.5)
+    queue.mhactl("schedule", "remove", "tick")
+
+    queue.script("fail", "exit 1")
+    queue.mhactl("schedule", "set", "gone", "@daily", "--zone", "UTC", "script", "fail", "--tries", "9")
+    set_clocks(cluster, "2031-03-02 00:00:01")
+    job, = wait_for("its run waits for the next try", lambda: queue.json("job", "list", "--state", "waiting")["jobs"])
+    assert "job %d is still open" % job["id"] in queue.mhactl("schedule", "pause", "gone")
+    assert "job %d is cancelled" % job["id"] in queue.mhactl("schedule", "remove", "gone")
+    assert not queue.json("job", "list")["jobs"]
+    queue.stop()
+
+
+@pytest.mark.full
+def test_the_last_member_shows_the_schedules_after_a_restart(make_cluster):
+    cluster = make_cluster()
+    last = cluster.begin(writer=False)
+    queue = Queue.on_cluster(cluster)
+    for name in ("kept", "gone"):
+        queue.mhactl("schedule", "set", name, "@yearly", "switchover", node=last)
+    queue.mhactl("schedule", "set", "kept", "@monthly", "switchover", node=last)
+    queue.mhactl("schedule", "remove", "gone", node=last)
+    for host in queue.hosts:
+        host.kill(SERVICE)
+    last.host.start(SERVICE)
+    wait_for("it answers", lambda: cluster.mhactl("schedule", "list", node=last).returncode == 0)
+    assert [(schedule["name"], schedule["cron"]) for schedule in queue.json("schedule", "list", node=last)] == [("kept", "@monthly")]
+    assert "may be out of date" in cluster.mhactl("schedule", "show", "kept", node=last).stderr
     queue.stop()
 
 

@@ -35,12 +35,17 @@ def expect_well(cluster):
     assert not findings(cluster, cluster.data[0])
 
 
+def said_by_promise(cluster, asked, member):
+    """The status does not say twice that a member's process is gone."""
+    return any(f["name"] == "cannot-run-jobs" for node in cluster.status(asked)["nodes"] if node["name"] == member for f in node["findings"])
+
+
 def expect(cluster, node, name, subject="", timeout_s=30):
     """That host shows it in every way, and counts as healthy."""
     wait_for("%s shows %s" % (node.name, name), lambda: name + subject in faults(node), timeout_s, 0.2)
     fault, = (f for f in cluster.status(node)["jobs"]["faults"] if (f["name"], f["subject"] or "") == (name, subject))
     shown = cluster.mhactl("status", node=node)
-    assert shown.returncode == 0 and fault["remedy"] in shown.stdout, shown
+    assert shown.returncode == 0 and (fault["remedy"] in shown.stdout or said_by_promise(cluster, node, subject)), shown
     assert code(node.host, "/health") == 200
 
 

@@ -8,6 +8,7 @@ import pytest
 
 from bed.host import wait_for
 from bed.jobs import SERVICE, Queue
+from cures import look
 from releases import SINCE_0_3_0, TODAY, Running, packages, wait_level
 
 DAY_S = 86400
@@ -119,7 +120,7 @@ def test_schedules_and_operators_jobs(cluster_of, release):
     replica, running, queue = cluster.other(primary), Running(cluster), Queue.on_cluster(cluster)
     queue.script("note", 'echo "$MHA4RDB_SCHEDULE_TIME" >>$SHARED/$1')
     queue.script("fail", "echo no good; exit 3")
-    for name, cron in (("often", "* * * * *"), ("yearly", "30 2 1 7 *"), ("paused", "* * * * *")):
+    for name, cron in (("often", "* * * * *"), ("yearly", "30 2 1 7 *"), ("odd", "0 4 1-7 7 */7"), ("paused", "* * * * *")):
         queue.mhactl("schedule", "set", name, cron, "--zone", "Europe/Berlin", "script", "note", "--", name)
     queue.mhactl("schedule", "pause", "paused")
     file = primary.host.file("jobs.json", json.dumps([{"id": "job-001", "payload": {"to": "jane@example.com"}}]))
@@ -127,7 +128,7 @@ def test_schedules_and_operators_jobs(cluster_of, release):
     orders = [str(queue.json(*enqueue)["jobs"][0]["id"]), queue.run_job("script", "note", "--at", "2036-01-03 02:00", "--", "later"),
               queue.run_job("script", "fail")]
     queue.wait_state(orders[-1], "failed")
-    jobs = fill(queue)
+    jobs, odd_at = fill(queue), queue.json("schedule", "show", "odd")["next_at"]
 
     def shown(node):
         return [*(queue.json("job", "show", job, node=node) for job in orders),
@@ -151,6 +152,11 @@ def test_schedules_and_operators_jobs(cluster_of, release):
     wait_for("the schedule fires again", lambda: len(queue.shared("often")) > runs, 90, 0.5)
     assert len(set(queue.shared("often"))) == len(queue.shared("often"))
     assert len(queue.shared("tried")) == 12 and not queue.shared("yearly") + queue.shared("later")
+    assert ("schedule-ambiguous", None, "schedule odd") in look(cluster, primary)
+    assert queue.json("schedule", "show", "odd")["next_at"] == odd_at
+    queue.mhactl("schedule", "set", "odd", "0 4 1-7 7 */7", "--zone", "Europe/Berlin", "script", "note")
+    queue.mhactl("schedule", "set", "odd", "0 4 1-7 7 0-6/7", "--zone", "Europe/Berlin", "script", "note")
+    wait_for("the finding ends", lambda: "schedule-ambiguous" not in [key[0] for key in look(cluster, primary)], 20, 0.5)
     assert queue.json(*enqueue)["duplicates"] == 1
     with open(os.path.join(primary.host.dir, SERVICE, "audit.jsonl")) as f:
         assert int(orders[-1]) in [json.loads(line)["job"] for line in f]
