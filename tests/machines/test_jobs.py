@@ -102,6 +102,12 @@ def test_jobs_run(hosts, server, tmp_path, monkeypatch):
         wait_members(db2, db1, db2, arb)
     run_script(db1)
 
+    for host in (db2, arb):
+        hung = pids(host)
+        host.shell("kill -STOP " + hung)
+        wait_for("the watchdog replaces it", lambda: pids(host) not in ("", hung), 45, 1)
+        wait_members(db1, db1, db2, arb)
+
     db2.shell("mhactl job off --delete; mhactl job on")
     wait_members(db2, db1, db2, arb)
     run_script(db2)
