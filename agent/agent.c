@@ -251,6 +251,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
         TRY(open_trace(agent, err));
     config.trace = agent->trace;
     TRY(make_events(agent, err));
+    agent->rebuild_program = rebuild_program;
     TRY(agent_open_rebuild(agent, rebuild_program, err));
     TRY(net_new(base, &agent->net, err));
     TRY(group_open(base, agent->net, &config, &callbacks, agent, &agent->group, err));

@@ -113,6 +113,11 @@ void member_set_room(struct member *member, struct gauge_room room)
     member->own.room = room;
 }
 
+bool member_hears_older(const struct member *member, uint64_t now_us)
+{
+    return gauges_are_valid(&member->gauges, member->older_us, now_us);
+}
+
 void member_note_older(struct member *member, uint64_t now_us)
 {
     member->older_us = now_us;

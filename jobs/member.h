@@ -54,6 +54,7 @@ uint64_t member_step(struct member *member, const struct raft_status *raft, stru
 void member_set_room(struct member *member, struct gauge_room room);
 /* Another member has said that it sends no gauges. */
 void member_note_older(struct member *member, uint64_t now_us);
+bool member_hears_older(const struct member *member, uint64_t now_us);
 /* Valid until the next input. */
 struct budget member_budget(const struct member *member, uint64_t now_us);
 /* `time`, with the queue's wall clock in place of the host's. That is 0 while it is not known, or uncertain;

@@ -16,6 +16,7 @@ static int print_usage(void)
 {
     fputs("usage: " PROGRAM " connect SOCKET\n"
           "       " PROGRAM " receive|donate -c agent.conf [-l LOCKFILE]   (started by mha4rdb-agent)\n"
+          "       " PROGRAM " verify -c agent.conf                         (likewise)\n"
           "       " PROGRAM " -V\n",
           stderr);
     return 2;

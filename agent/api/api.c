@@ -9,6 +9,7 @@
 #include "agent/api/parts.h"
 #include "agent/api/requests/table.h"
 #include "agent/api/tries/arrival.h"
+#include "agent/api/tries/verify_record.h"
 #include "common/base/clock.h"
 
 #define FORWARD_TIMEOUT_US 3000000u
@@ -305,6 +306,8 @@ static void on_agent_message(void *context, uint64_t from, const Mha__AgentMessa
         forward_take(&api->parts.forwards, from, message->reply);
     else if (message->body_case == MHA__AGENT_MESSAGE__BODY_BACKUP)
         backups_take_member(api->agent->backups, from, message->backup);
+    else if (message->body_case == MHA__AGENT_MESSAGE__BODY_VERIFY_RECORD)
+        verify_record_take(api->agent->verify_record, message->verify_record);
     else if (message->body_case == MHA__AGENT_MESSAGE__BODY_PROBE)
         agent_probe_now(api->agent);
 }

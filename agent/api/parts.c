@@ -3,6 +3,7 @@
 #include "agent/api/links/backups.h"
 #include "agent/api/links/jobs.h"
 #include "agent/api/tries/addresses.h"
+#include "agent/api/tries/verify_record.h"
 
 bool api_parts_start(struct api_parts *parts)
 {
@@ -13,6 +14,10 @@ bool api_parts_start(struct api_parts *parts)
     parts->checks = checks_new(agent, &parts->forwards, switchover_checked, parts);
     parts->switchover_hooks = switchover_hooks_new(agent, parts->cleared, parts->context);
     parts->donor = donor_new(agent, &parts->forwards);
+    parts->reader = reader_link_new(agent, &parts->forwards);
+    agent->verify_record = verify_record_new(agent);
+    if (!parts->reader || !agent->verify_record)
+        return false;
     parts->join = join_new(agent, &parts->forwards, parts->checks);
     parts->watch = watch_new(agent);
     parts->fresh = fresh_status_new(agent, status_is_fresh, agent);
@@ -33,6 +38,8 @@ void api_parts_step(struct api_parts *parts)
     checks_step(parts->checks);
     vip_set_step(&parts->vip_set);
     backups_step(parts->agent->backups);
+    reader_link_step(parts->reader);
+    verify_record_step(parts->agent->verify_record);
     watch_step(parts->watch);
     fresh_status_step(parts->fresh);
 }
@@ -49,6 +56,9 @@ void api_parts_stop(struct api_parts *parts)
     agent->address_tries = NULL;
     switchover_hooks_free(parts->switchover_hooks);
     donor_free(parts->donor);
+    reader_link_free(parts->reader);
+    verify_record_free(agent->verify_record);
+    agent->verify_record = NULL;
     join_free(parts->join);
     jobs_link_free(agent->jobs);
     agent->jobs = NULL;

@@ -4,6 +4,7 @@
 
 #include "agent/api/check/check.h"
 #include "agent/api/links/donor.h"
+#include "agent/api/links/reader.h"
 #include "agent/api/links/switchover_hooks.h"
 #include "agent/api/requests/vip.h"
 #include "agent/api/status/fresh_status.h"
@@ -23,6 +24,7 @@ struct api_parts {
     struct checks *checks;
     struct switchover_hooks *switchover_hooks;
     struct donor *donor;
+    struct reader_link *reader;
     struct join *join;
     struct watch *watch;
     struct fresh_status *fresh;

@@ -127,6 +127,11 @@ void evidence_take_check(struct evidence *evidence, const struct policy_input *i
         take_finding(evidence, input, findings[i]);
 }
 
+void evidence_take_difference(struct evidence *evidence, const struct policy_input *input, const char *reason)
+{
+    note_evidence(evidence, input, EVIDENCE_OWN, 0, reason);
+}
+
 static const char *own_position(const struct policy_input *input)
 {
     const Mha__DbObservation *db = input->db;

@@ -1,8 +1,8 @@
 /* evidence.h - what this node has seen that casts doubt on a copy of the data (doubt.h).
  *
- * It comes from a probe (DbObservation.doubt), from a finding of the server's check, or from a breach of the
- * commit rule that ended with another node's promotion. The node claims it in its reports until the
- * replicated state has it, and for as long as the probes or the last check still show it.
+ * It comes from a probe (DbObservation.doubt), from a finding of the server's check, from `mhactl verify`,
+ * or from a breach of the commit rule that ended with another node's promotion. The node claims it in its
+ * reports until the replicated state has it, and for as long as the probes or the last check still show it.
  *
  * Pure. The agent keeps the note in a synced file, so that neither its restart nor a cluster that cannot
  * commit anything yet loses the evidence. */
@@ -39,6 +39,9 @@ void evidence_update(struct evidence *evidence, const struct policy_input *input
 /* With the result of each check of the own server. */
 void evidence_take_check(struct evidence *evidence, const struct policy_input *input,
                          Mha__Finding *const *findings, size_t count);
+/* `mhactl verify` has found that the own data differs from the primary's. */
+void evidence_take_difference(struct evidence *evidence, const struct policy_input *input,
+                              const char *reason);
 /* The own data was replaced. */
 void evidence_forget(struct evidence *evidence);
 /* For NodeReport.doubt; it points into `evidence` or `db`, which may be NULL. NULL: nothing is claimed. */

@@ -131,8 +131,9 @@ static const struct usage run_usage = {
     .name = "job run",
     .purpose = "add a job",
     .words = {{.value = "JOB",
-               .help = "script NAME [[--] ARGUMENT...], switchover, restart, backup, verify or prune",
-               .choices = "script switchover restart backup verify prune"}},
+               .help =
+                   "script NAME [[--] ARGUMENT...], switchover, restart, compare, backup, verify or prune",
+               .choices = "script switchover restart compare backup verify prune"}},
     .place = WORDS_ANYWHERE,
     .options = run_options,
     .shared = job_order_options,

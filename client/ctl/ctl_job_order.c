@@ -80,7 +80,7 @@ bool job_order_make(struct ctl *ctl, const struct command_line *line, int first,
 
     mha__job_order__init(order);
     if (verb == JOBS_FOR_WORKER)
-        trouble = "say what to run: script NAME, switchover, restart, backup, verify or prune";
+        trouble = "say what to run: script NAME, switchover, restart, compare, backup, verify or prune";
     else if (to && verb != JOBS_SWITCHOVER)
         trouble = "--to is for a switchover; --on chooses where a job runs";
     else if (primary_first && verb != JOBS_RESTART)

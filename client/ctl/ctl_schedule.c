@@ -272,8 +272,9 @@ static const struct usage set_usage = {
     .words = {{.value = "NAME"},
               {.value = "CRON", .help = "the five fields of crontab(5) in quotes, or a word such as @daily"},
               {.value = "JOB",
-               .help = "script NAME [[--] ARGUMENT...], switchover, restart, backup, verify or prune",
-               .choices = "script switchover restart backup verify prune"}},
+               .help =
+                   "script NAME [[--] ARGUMENT...], switchover, restart, compare, backup, verify or prune",
+               .choices = "script switchover restart compare backup verify prune"}},
     .place = WORDS_ANYWHERE,
     .options = set_options,
     .shared = job_order_options,

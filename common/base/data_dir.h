@@ -17,6 +17,8 @@
 #define EVIDENCE_FILE "doubt"    /* agent/cluster/evidence.h */
 #define VERIFY_FILE "promotion"  /* agent/cluster/verify.h */
 
+#define VERIFY_RECORD_FILE "compared" /* agent/api/tries/verify_record.h */
+
 /* Held by the dbworker, or by a rebuild instead. The dbworker's notes have its path and a suffix. */
 #define WORKER_LOCK_FILE "dbworker.lock"
 #define WORKER_START_SUFFIX ".start" /* dbworker/start_note.h */

@@ -10,6 +10,7 @@ const struct jobs_verb_rules jobs_verbs[JOBS_VERBS] = {
     [JOBS_BACKUP] = {"backup", "replica", 3, 86400, .for_admin = true},
     [JOBS_VERIFY] = {"verify", "replica", 1, 86400, .for_admin = true},
     [JOBS_PRUNE] = {"prune", "primary", 3, 86400, .for_admin = true},
+    [JOBS_COMPARE] = {"compare", "any", 2, 86400, .for_admin = true},
 };
 
 enum jobs_verb jobs_verb_of(const char *name)

@@ -38,6 +38,7 @@ enum jobs_verb {
     JOBS_BACKUP,
     JOBS_VERIFY,
     JOBS_PRUNE,
+    JOBS_COMPARE, /* `mhactl verify`; the job "verify" is that of backups */
     JOBS_VERBS
 };
 

@@ -70,10 +70,11 @@ bool order_check(const Mha__JobOrder *order, const Mha__JobsRequest *request, Mh
     enum jobs_verb verb = jobs_verb_of(order->verb);
 
     if (verb == JOBS_VERBS)
-        return answer_refuse(answer,
-                             "there is no job \"%.100s\"; choose script, switchover, restart, backup, "
-                             "verify or prune",
-                             order->verb);
+        return answer_refuse(
+            answer,
+            "there is no job \"%.100s\"; choose script, switchover, restart, compare, backup, "
+            "verify or prune",
+            order->verb);
     if (order->payload.len > JOBS_PAYLOAD_BYTES_MAX)
         return answer_refuse(answer,
                              "a payload can have at most %d bytes; store it elsewhere, and pass its name",

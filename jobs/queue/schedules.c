@@ -42,8 +42,8 @@ static bool check_schedule(const struct queue *queue, const Mha__JobsRequest *re
     const Mha__Schedule *given = request->schedule, *old;
 
     if (!given || !given->order || !given->order->verb[0])
-        return answer_refuse(answer,
-                             "a schedule needs a job: script, switchover, restart, backup, verify or prune");
+        return answer_refuse(
+            answer, "a schedule needs a job: script, switchover, restart, compare, backup, verify or prune");
     if (!order_name_is_valid(given->name))
         return answer_refuse(answer,
                              "\"%.100s\" is not a schedule's name; use up to %d letters, digits and _.-, "

@@ -73,6 +73,10 @@ static void add_command(Mha__JobLaunch *launch, const struct jobs_settings *sett
         if (order->n_args)
             ADD_TEXT(launch, args, "--to=%s", order->args[0]);
         break;
+    case JOBS_COMPARE:
+        add_program(launch, "mhactl");
+        ADD_WORDS(launch, "-s", settings->agent_socket, "verify");
+        break;
     case JOBS_RESTART:
         ADD_WORDS(launch, THIS_PROGRAM,
                   order->n_args && info->n_hosts_done == 0 ? "--restart-in-place" : "--restart-server",

@@ -7,7 +7,7 @@ SET SESSION sql_log_off = 1, long_query_time = 31536000;
 
 -- The agent's own, on this host only: the password stands in /etc/mha4rdb/db.password.
 -- SUPER is for SET SESSION wsrep_on = OFF, by which it watches a server without waiting for the other nodes.
--- SHOW VIEW is for finding tables that are not InnoDB: it shows how tables are made, not what is in them.
+-- SHOW VIEW is for finding tables that are not InnoDB.
 CREATE USER IF NOT EXISTS 'mha4rdb'@'localhost' IDENTIFIED BY 'password one' PASSWORD EXPIRE NEVER;
 GRANT SUPER, RELOAD, PROCESS, SHOW DATABASES, SHOW VIEW, BINLOG MONITOR, BINLOG ADMIN, CONNECTION ADMIN, READ_ONLY ADMIN
       ON *.* TO 'mha4rdb'@'localhost';
@@ -17,6 +17,8 @@ GRANT REPLICATION SLAVE ON *.* TO 'mha4rdb'@'localhost';
 GRANT EVENT, SET USER ON *.* TO 'mha4rdb'@'localhost';
 GRANT SELECT ON mysql.* TO 'mha4rdb'@'localhost';
 GRANT ALL PRIVILEGES ON mha4rdb.* TO 'mha4rdb'@'localhost';
+-- Only for mhactl verify.
+GRANT SELECT ON *.* TO 'mha4rdb'@'localhost';
 
 -- For whole copies (wsrep_sst_auth): the server's own system user. Most installations have this account already.
 CREATE USER IF NOT EXISTS 'mysql'@'localhost' IDENTIFIED VIA unix_socket;

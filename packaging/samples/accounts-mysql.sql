@@ -28,6 +28,8 @@ EXECUTE events;
 GRANT SELECT ON mysql.* TO 'mha4rdb'@'localhost';
 GRANT SELECT ON performance_schema.* TO 'mha4rdb'@'localhost';
 GRANT ALL PRIVILEGES ON mha4rdb.* TO 'mha4rdb'@'localhost';
+-- Only for mhactl verify.
+GRANT SELECT ON *.* TO 'mha4rdb'@'localhost';
 
 -- The replicas', from the other hosts: one for each node, named after it (replication_user = "mha4rdb_%n"), and one for those who
 -- stand by, whose acknowledgements never count. All have one password, of 32 characters at most: it stands in

@@ -14,6 +14,9 @@ GRANT pg_monitor, pg_signal_backend TO mha4rdb;
 GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_reload_conf(), pg_wal_replay_resume() TO mha4rdb;
 GRANT EXECUTE ON FUNCTION pg_show_all_file_settings() TO mha4rdb;
 GRANT ALTER SYSTEM ON PARAMETER primary_conninfo, primary_slot_name, synchronous_standby_names, recovery_min_apply_delay TO mha4rdb;
+-- Only for mhactl verify.
+GRANT pg_read_all_data TO mha4rdb;
+ALTER ROLE mha4rdb BYPASSRLS;
 -- From version 16 on, connections can be kept free for it (reserved_connections).
 DO $$ BEGIN
     IF to_regrole('pg_use_reserved_connections') IS NOT NULL THEN GRANT pg_use_reserved_connections TO mha4rdb; END IF;

@@ -6,7 +6,7 @@ SET SESSION sql_log_bin = 0;
 SET SESSION sql_log_off = 1, long_query_time = 31536000;
 
 -- The agent's own, on this host only: the password stands in /etc/mha4rdb/db.password.
--- SHOW VIEW is for finding tables that are not InnoDB: it shows how tables are made, not what is in them.
+-- SHOW VIEW is for finding tables that are not InnoDB.
 CREATE USER IF NOT EXISTS 'mha4rdb'@'localhost' IDENTIFIED BY 'password one' PASSWORD EXPIRE NEVER;
 GRANT RELOAD, PROCESS, SHOW DATABASES, SHOW VIEW, BINLOG MONITOR, BINLOG ADMIN, CONNECTION ADMIN, READ_ONLY ADMIN,
       REPLICATION MASTER ADMIN, REPLICATION SLAVE ADMIN, SLAVE MONITOR, CREATE USER
@@ -17,6 +17,8 @@ GRANT REPLICATION SLAVE ON *.* TO 'mha4rdb'@'localhost' WITH GRANT OPTION;
 GRANT EVENT, SET USER ON *.* TO 'mha4rdb'@'localhost';
 GRANT SELECT ON mysql.* TO 'mha4rdb'@'localhost';
 GRANT ALL PRIVILEGES ON mha4rdb.* TO 'mha4rdb'@'localhost';
+-- Only for mhactl verify.
+GRANT SELECT ON *.* TO 'mha4rdb'@'localhost';
 
 -- The replicas', from the other hosts: one for each node, named after it (replication_user = "mha4rdb_%n"), and one for those who
 -- stand by, whose acknowledgements never count. All have one password: it stands in /etc/mha4rdb/replication.password.

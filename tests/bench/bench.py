@@ -2,7 +2,7 @@
 the commit rule costs, what the programs cost at rest, and how fast the replicated log, the gate and backups are. Ends with tables for
 docs/figures.md. PARTS=probe: how long busy servers take to answer. PARTS=arbiter: an arbiter of 10,000 clusters. PARTS=kubernetes: the operator.
 PARTS=jobs: the job queue. PARTS=galera: a Galera cluster. PARTS=addresses: IPv6 beside IPv4, and readers whose replica fails.
-PARTS=busy: the events on a busy database. PARTS=peers: Patroni beside mha4rdb.
+PARTS=busy: the events on a busy database. PARTS=peers: Patroni beside mha4rdb. PARTS=verify: mhactl verify on 1 GB.
 
 Every round is printed; a round that fails, loses a row or leaves a connected client waiting for ever fails the bench. The gap is the
 writer's own: from its last acknowledged row before to its first after. Release build.
@@ -30,6 +30,7 @@ import kubernetes  # noqa: E402
 import peers  # noqa: E402
 import probe  # noqa: E402
 import replicated_log  # noqa: E402
+import verify  # noqa: E402
 from bed import host  # noqa: E402
 from bed.cluster import KINDS, sleep_ms  # noqa: E402
 from bed.host import BedError  # noqa: E402
@@ -113,7 +114,7 @@ def main():
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
                            help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera, "
-                                "busy, peers, unsynced (a part of cost), addresses (which is ipv6 and readers)")
+                                "busy, peers, verify, unsynced (a part of cost), addresses (which is ipv6 and readers)")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None,
                            help="of `probe`, some of %s; of `busy`, some of %s" % (", ".join(probe.LOADS), ", ".join(busy.LOADS)))
@@ -150,6 +151,8 @@ def main():
                 costs += cost.bench_commit_rule(server, options.seconds)
             if server == "mysql" and {"cost", "unsynced"} & set(options.parts):
                 unsynced = cost.bench_unsynced(options.rounds)
+            if "verify" in options.parts:
+                verify.bench_verify(server)
             if "rest" in options.parts:
                 rests.append(cost.bench_rest(server, 20))
             if "backup" in options.parts:

@@ -350,6 +350,7 @@ ELSEWHERE["need-unmet"] = "cluster/test_takeover.py::test_what_a_postgresql_stan
 ELSEWHERE["cannot-take-over"] = "cluster/test_takeover.py::test_a_command_that_could_not_be_run"
 ELSEWHERE["databases-not-seen"] = "db/test_check_postgresql.py::test_what_other_databases_need"
 ELSEWHERE["data-in-doubt"] = "cluster/test_doubts.py::test_a_filter_that_is_removed_again"
+ELSEWHERE["copies-unverified"] = "cluster/test_verify.py::test_the_promise"
 ELSEWHERE["pages-damaged"] = "cluster/test_doubts.py::test_a_damaged_page_on_a_postgresql_standby"
 ELSEWHERE["received-unsynced"] = "cluster/test_unsynced_mysql.py::test_switching_back"
 ELSEWHERE["galera-own-rows"] = "cluster/test_remedies_rows.py::test_rows_of_a_former_galera_writer"

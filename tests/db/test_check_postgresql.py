@@ -392,7 +392,8 @@ def test_what_other_databases_need(primary, standby):
 
 def test_each_right(primary):
     """Each GRANT of the sample is taken back, one thing at a time; and what it makes is dropped."""
-    accounts = re.sub(r"(?s)DO \$\$.*?\$\$;|--[^\n]*", "", sample("accounts-postgresql.sql"))
+    accounts = re.sub(r"(?s)DO \$\$.*?\$\$;|--[^\n]*|GRANT pg_read_all_data[^\n]*", "", sample("accounts-postgresql.sql"))
+    primary.server.query("REVOKE pg_read_all_data FROM mha4rdb")  # earlier releases lack it, and it would stand in for other rights
     harms = [("right-missing", "ALTER ROLE mha4rdb NOREPLICATION"), ("right-missing", "ALTER FUNCTION mha4rdb.stop_server OWNER TO app"),
              ("right-missing", "ALTER FUNCTION mha4rdb.end_sessions SECURITY INVOKER"),
              ("functions-public", "GRANT EXECUTE ON FUNCTION mha4rdb.stop_server TO PUBLIC")]

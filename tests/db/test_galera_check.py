@@ -113,6 +113,7 @@ def test_tables_and_accounts(worker):
 def test_each_grant(worker):
     rights = re.findall(r'\{\{"([A-Z_ ]+)"', pathlib.Path(ROOT, "db/galera/galera_check.c").read_text())
     assert "SUPER" in rights
+    worker.server.query("REVOKE SELECT ON *.* FROM mha4rdb@localhost")  # earlier releases lack it, and it would stand in for the last
     for grant in [f"{right} ON *.*" for right in rights] + ["SELECT ON mysql.*"]:
         worker.server.query(f"REVOKE {grant} FROM mha4rdb@localhost")
         assert [f"GRANT {grant}" in remedy for remedy in found(worker, "remedy")] == [True], grant

@@ -24,6 +24,7 @@ static const struct {
     {"maintenance", "the maintenance of ", LEVEL_EXCLUSION_REASON},
     {"priority", "priority 0 for ", LEVEL_OPERATIONS},
     {"trust", "the end of the doubt about ", LEVEL_DOUBT},
+    {"verify", "a comparison of the copies", 0},
     {"rebuild", "a rebuild of ", LEVEL_FIRST},
     {"donate", "a copy of the database", 0},
     {"restore", "a restore on  to ", LEVEL_OPERATIONS},

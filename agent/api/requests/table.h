@@ -22,6 +22,7 @@
     ROW(MAINTENANCE, request_maintenance) \
     ROW(PRIORITY, request_priority)       \
     ROW(TRUST, request_trust)             \
+    ROW(VERIFY, request_verify)           \
     ROW(REBUILD, request_rebuild)         \
     ROW(DONATE, request_donate)           \
     ROW(RESTORE, request_restore)         \

@@ -4,6 +4,7 @@
 #include "agent/api/tries/jobs.h"
 #include "agent/api/tries/restore.h"
 #include "agent/api/tries/takeover.h"
+#include "agent/api/tries/verify_record.h"
 
 void tries_report(struct agent *agent, struct tries *out)
 {
@@ -11,7 +12,7 @@ void tries_report(struct agent *agent, struct tries *out)
 
     takeover_try_report(agent->takeover, out);
 
-    /* verify */
+    verify_record_report(agent->verify_record, out);
 
     tries_report_restore(agent, out);
     tries_report_unchecked_copy(agent, out);
