@@ -131,8 +131,9 @@ const struct health_report *health_report_named(const struct health *health, con
 
     for (unsigned i = 0; i < group_member_count(health->group); i++) {
         group_member_at(health->group, i, &member);
-        if (strcmp(member.name, name) == 0)
-            return health_report_of(health, &member);
+        if (strcmp(member.name, name) != 0)
+            continue;
+        return health_report_of(health, &member);
     }
     return &none;
 }

@@ -17,7 +17,7 @@ void queue_run_trial(struct queue *trial, const struct queue *real, const Mha__J
     }
     trial->jobs_max = room_left(real->job_count, real->jobs_max);
     trial->bytes_max = room_left(real->body_bytes + QUEUE_BODY_BYTES_MAX, real->bytes_max);
-    client_run_command(trial, session_connect(trial, TAILQ_FIRST(&trial->sessions), 0), command);
+    client_run_command(trial, client_find_or_new(trial, TAILQ_FIRST(&trial->sessions), 0), command);
     tubes_settle(trial);
 }
 

@@ -21,7 +21,7 @@ struct queue *queue_new_without_tubes(queue_replied replied, void *context);
 struct session *session_new(struct queue *queue, uint64_t host, uint64_t nonce, uint64_t number);
 struct session *session_of(const struct queue *queue, uint64_t host); /* NULL: none */
 /* Its client with that number, who is new if there was none. */
-struct client *session_connect(struct queue *queue, struct session *session, uint32_t number);
+struct client *client_find_or_new(struct queue *queue, struct session *session, uint32_t number);
 void queue_say_nothing(void *context, const struct reply *reply);
 
 /* ---- commands.c ---- */

@@ -123,7 +123,7 @@ static void open_session(struct queue *queue, uint64_t host, uint64_t nonce)
     session_new(queue, host, nonce, ++queue->last_number);
 }
 
-struct client *session_connect(struct queue *queue, struct session *session, uint32_t number)
+struct client *client_find_or_new(struct queue *queue, struct session *session, uint32_t number)
 {
     struct client *client = client_find(session, number);
 
@@ -148,7 +148,7 @@ static void run_commands(struct queue *queue, const Mha__JobEntry *entry)
         if (command->request || command->step)
             request_run(queue, session, command);
         else if (command->client < QUEUE_CLIENTS_MAX)
-            client_run_command(queue, session_connect(queue, session, command->client), command);
+            client_run_command(queue, client_find_or_new(queue, session, command->client), command);
         else
             queue->replied(queue->context, &(struct reply){REPLY_TRIAL, session, .command = command});
         tubes_settle(queue);

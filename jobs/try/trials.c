@@ -104,12 +104,13 @@ static struct ip_address find_primarys_address(const struct trials *trials, cons
     const Mha__NodeStatus *primary = status_primary(status);
     const struct access *access =
         &health_report_named(&cluster->health, primary ? primary->name : "")->access;
+    const struct access *own = &cluster->health.own.access;
     struct ip_address address = {0}, source;
     char host[GROUP_ADDRESS_BYTES];
     unsigned number;
 
     if (!primary || primary->self || !status_is_serving(status) || status_switchover(status) ||
-        !access->on_all_addresses || strcmp(access->way, cluster->health.own.access.way) != 0)
+        !access->on_all_addresses || strcmp(access->way, own->way) != 0)
         return address;
     if (status->vip[0] && strcmp(status->vip_holder, primary->name) == 0)
         ip_address_parse(status->vip, &address);
