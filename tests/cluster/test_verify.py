@@ -254,11 +254,10 @@ def test_the_promise(make_cluster):
         stop_agent(node)
     for node in cluster.data:
         node.host.start("agent")
-    cluster.wait_in_sync(90)
-    primary = cluster.primary()
-    replica = cluster.other(primary)
+    assert cluster.wait_primary(90) is primary
     finding = broken("shop.listed cannot be read")
-    primary.server.query("DROP TABLE shop.listed")
+    wait_doubt(cluster, replica, "shop.listed is damaged")
+    rebuild(cluster, replica)
     cured(finding)
 
     change_file(cluster, replica, "shop/big.ibd", with_a_wrong_entry)
