@@ -21,6 +21,13 @@ static bool lacks_hba_line(const struct error *err)
     return strstr(err->text, "pg_hba.conf") != NULL;
 }
 
+static void grant_connect(const struct db_settings *settings, char remedy[REMEDY_BYTES])
+{
+    snprintf(remedy, REMEDY_BYTES,
+             "GRANT CONNECT ON DATABASE " PG_DATABASE " TO \"%s\", \"%s\";" PG_ON_PRIMARY, settings->user,
+             settings->replication_user);
+}
+
 static void report_refused(struct pg_check *check)
 {
     const struct db_settings *settings = check->session->settings;
@@ -31,6 +38,8 @@ static void report_refused(struct pg_check *check)
                                        strcmp(check->session->state, STATE_NOT_AUTHORISED) == 0))
         snprintf(remedy, sizeof remedy, "in pg_hba.conf: local all \"%s\" scram-sha-256" IN_HBA,
                  settings->user);
+    else if (pg_lacks_privilege(check->session))
+        grant_connect(settings, remedy);
     else
         snprintf(remedy, sizeof remedy,
                  "ALTER ROLE \"%s\" LOGIN PASSWORD '...' VALID UNTIL 'infinity';   (on the primary, with "
@@ -80,7 +89,7 @@ static void seen_address(const struct pg_check *check, const struct error *err, 
     snprintf(out, DB_TEXT_BYTES, "%s", check->session->settings->host);
 }
 
-static void report_replication_login(struct pg_check *check, const char *host, unsigned port,
+static void report_replication_login(struct pg_check *check, const char *host, unsigned port, bool physical,
                                      enum error_code code, const struct error *err)
 {
     const struct db_settings *settings = check->session->settings;
@@ -98,6 +107,8 @@ static void report_replication_login(struct pg_check *check, const char *host, u
                  "ALTER SYSTEM SET ssl = on; SELECT pg_reload_conf();   (on %s, once ssl_cert_file and "
                  "ssl_key_file are there)",
                  host);
+    } else if (!physical && pg_lacks_privilege(check->session)) {
+        grant_connect(settings, remedy);
     } else if (code == ERR_REFUSED) {
         snprintf(remedy, sizeof remedy,
                  "ALTER ROLE \"%s\" LOGIN REPLICATION PASSWORD '...' VALID UNTIL 'infinity';   (on the "
@@ -123,10 +134,12 @@ bool pg_check_replication_login(struct pg_check *check, const char *host, unsign
     struct pg_session *session = check->session;
     uint64_t deadline_us = session->deadline_us;
     enum error_code code = ERR_OK;
+    bool physical = true;
     struct error err;
 
     /* A standby streams by the first, and makes its slot by the second. */
-    for (int physical = 1; physical >= 0 && code == ERR_OK; physical--) {
+    for (int login = 0; login < 2 && code == ERR_OK; login++) {
+        physical = login == 0;
         pg_session_close(session);
         session->deadline_us = clock_now_us() + OTHER_HOST_US;
         code = pg_connect_other(session, host, port, physical, &err);
@@ -134,7 +147,7 @@ bool pg_check_replication_login(struct pg_check *check, const char *host, unsign
     session->deadline_us = deadline_us;
     /* One that is full, starts or stops says nothing about the account. */
     if (code != ERR_OK && code != ERR_BUSY && !session->not_ready)
-        report_replication_login(check, host, port, code, &err);
+        report_replication_login(check, host, port, physical, code, &err);
     return code == ERR_OK;
 }
 

@@ -317,7 +317,11 @@ static enum error_code try_login(struct adapter *adapter, const char *password, 
 
     session->deadline_us = clock_now_us() + LOGIN_US;
     code = pg_connect(session, password, err);
-    if (code == ERR_REFUSED && !blame_full_disk(session, &adapter->known[CONN_LOGIN], err)) {
+    if (code == ERR_REFUSED && pg_lacks_privilege(session)) {
+        text_append(err->text, sizeof err->text,
+                    "; on the primary, run: GRANT CONNECT ON DATABASE " PG_DATABASE " TO \"%s\", \"%s\"",
+                    adapter->settings->user, adapter->settings->replication_user);
+    } else if (code == ERR_REFUSED && !blame_full_disk(session, &adapter->known[CONN_LOGIN], err)) {
         text_append(
             err->text, sizeof err->text,
             "; the role %s needs the password of password_file, and a line in pg_hba.conf: local " PG_DATABASE

@@ -34,6 +34,7 @@
     SESSION_OPTIONS " -c synchronous_commit=local -c default_transaction_read_only=off -c " \
                     "plan_cache_mode=force_generic_plan"
 #define TRANSACTION_TIMEOUT_VERSION 170000
+#define STATE_NO_PRIVILEGE "42501"
 #define STATE_LOCKED "55P03"
 #define STATE_SHUTDOWN "57P01"
 #define STATE_NOT_READY "57P03"
@@ -59,6 +60,11 @@ char *pg_quote(struct pg_session *session, const char *text)
 bool pg_met_lock(const struct pg_session *session, enum error_code code)
 {
     return code == ERR_REFUSED && strcmp(session->state, STATE_LOCKED) == 0;
+}
+
+bool pg_lacks_privilege(const struct pg_session *session)
+{
+    return strcmp(session->state, STATE_NO_PRIVILEGE) == 0;
 }
 
 void pg_session_close(struct pg_session *session)

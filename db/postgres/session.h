@@ -48,6 +48,8 @@ bool pg_session_init(struct pg_session *session, const struct db_settings *setti
 void pg_session_limit_lock_waits(struct pg_session *session, bool soon);
 /* The last statement, which ended with `code`, gave up on a lock. */
 bool pg_met_lock(const struct pg_session *session, enum error_code code);
+/* That is why the last statement or login was refused. */
+bool pg_lacks_privilege(const struct pg_session *session);
 void pg_session_end(struct pg_session *session);
 void pg_session_close(struct pg_session *session);
 

@@ -66,8 +66,7 @@ static const char replace_postgresql[] =
     "        IF to_regrole(name) IS NULL THEN EXECUTE 'CREATE ROLE ' || name; END IF;\n"
     "    END LOOP;\n"
     "END $$;\n"
-    "ALTER ROLE postgres SUPERUSER LOGIN PASSWORD ?3;\n"
-    "GRANT CONNECT ON DATABASE postgres TO mha4rdb, mha4rdb_replication;\n";
+    "ALTER ROLE postgres SUPERUSER LOGIN PASSWORD ?3;\n";
 
 static const char replace_mysql[] =
     "FLUSH PRIVILEGES;\n"

@@ -245,6 +245,8 @@ BEGIN
 END $$;
 
 REVOKE ALL ON ALL FUNCTIONS IN SCHEMA mha4rdb FROM PUBLIC;
+-- Hardening often takes this away from PUBLIC.
+GRANT CONNECT ON DATABASE postgres TO mha4rdb, mha4rdb_replication;
 GRANT USAGE ON SCHEMA mha4rdb TO mha4rdb, mha4rdb_replication;
 GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA mha4rdb TO mha4rdb;
 GRANT SELECT, INSERT ON mha4rdb.epoch TO mha4rdb;

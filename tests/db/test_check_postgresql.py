@@ -392,11 +392,14 @@ def test_what_other_databases_need(primary, standby):
 
 def test_each_right(primary):
     """Each GRANT of the sample is taken back, one thing at a time; and what it makes is dropped."""
-    accounts = re.sub(r"(?s)DO \$\$.*?\$\$;|--[^\n]*|GRANT pg_read_all_data[^\n]*", "", sample("accounts-postgresql.sql"))
+    accounts = re.sub(r"(?s)DO \$\$.*?\$\$;|--[^\n]*|GRANT (pg_read_all_data|CONNECT)[^\n]*", "", sample("accounts-postgresql.sql"))
     primary.server.query("REVOKE pg_read_all_data FROM mha4rdb")  # earlier releases lack it, and it would stand in for other rights
     harms = [("right-missing", "ALTER ROLE mha4rdb NOREPLICATION"), ("right-missing", "ALTER FUNCTION mha4rdb.stop_server OWNER TO app"),
              ("right-missing", "ALTER FUNCTION mha4rdb.end_sessions SECURITY INVOKER"),
              ("functions-public", "GRANT EXECUTE ON FUNCTION mha4rdb.stop_server TO PUBLIC")]
+    primary.server.query("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
+    primary.expect_nothing()
+    harms.append(("account-refused", "REVOKE CONNECT ON DATABASE postgres FROM mha4rdb"))
     for what, roles in re.findall(r"(?ms)^GRANT (.*?) TO ([\w, ]+);", accounts):
         kind, items = re.fullmatch(r"(?s)(.* ON (?:FUNCTION|PARAMETER)\s|)(.*)", what).groups()
         role = roles.split(",")[0]

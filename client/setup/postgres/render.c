@@ -273,8 +273,7 @@ void postgresql_render_accounts(const struct setup_spec *spec, struct text *text
                    "SET password_encryption = 'scram-sha-256';\n"
                    "DROP SCHEMA IF EXISTS mha4rdb CASCADE;\n"
                    "SELECT 'CREATE ROLE ' || name FROM unnest('{mha4rdb, " POSTGRESQL_REPLICATION_USER
-                   "}'::text[]) name WHERE to_regrole(name) IS NULL \\gexec\n"
-                   "GRANT CONNECT ON DATABASE postgres TO mha4rdb, " POSTGRESQL_REPLICATION_USER ";\n");
+                   "}'::text[]) name WHERE to_regrole(name) IS NULL \\gexec\n");
     db_accounts_render(&accounts, text->data ?: "", text->size, &out);
     text_add(&out, "COMMIT;\n");
     replace_text(text, &out);
