@@ -202,10 +202,12 @@ enum error_code sql_refuse_other(const struct replica_status *replica, const str
 
 /* What it stopped over may be over by now: half of an event, of a full disk, that is whole once there is room
  * ("relay log read failure": MariaDB's number, and MySQL's since 8.0); or rows that stayed locked for longer
- * than it tries, by a large transaction that was rolled back. */
+ * than it tries, by a large transaction that was rolled back; or a lack of room or memory. */
 static bool is_transient_error(unsigned number)
 {
-    return number == 1594 || number == 13121 || number == ER_LOCK_WAIT_TIMEOUT || number == ER_LOCK_DEADLOCK;
+    return number == 1594 || number == 13121 || number == ER_LOCK_WAIT_TIMEOUT ||
+           number == ER_LOCK_DEADLOCK || number == ER_RECORD_FILE_FULL || number == ER_DISK_FULL ||
+           number == ER_OUTOFMEMORY || number == ER_OUT_OF_RESOURCES || number == ER_LOCK_TABLE_FULL;
 }
 
 /* The primary's change does not fit what this server has, or its own table is damaged. */
