@@ -482,7 +482,10 @@ static void follow_primary(struct policy_tracker *tracker, const struct policy_i
         return;
     }
     if (!policy_holds(theirs->executed, db->received)) {
-        wait_for_rebuild(input, output, primary, theirs);
+        if (theirs->state == MHA__DB_STATE__DB_UP && theirs->version[0])
+            wait_for_rebuild(input, output, primary, theirs);
+        else /* its position is not known, or old */
+            policy_set_reason(output, "waiting until the database of %s is up", primary->name);
         return;
     }
     const struct sync_member *self = cluster_sync_find(&input->state->sync, input->self->id);

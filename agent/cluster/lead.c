@@ -42,6 +42,8 @@ void policy_promotion_reason(const struct policy_input *input, struct cluster_co
                state->primary.node != input->self->id && loses_nothing(input, db)) {
         command->change = MHA__CHANGE_KIND__CHANGE_SWITCHOVER;
         what = "an operator asked for it";
+        if (policy_dead(db) && input->settings.kind->closes_by_stopping)
+            detail = ""; /* it was stopped on purpose */
     } else if (state->primary.node == input->self->id) {
         command->change = MHA__CHANGE_KIND__CHANGE_RESTART;
         what = "the same node leads under a new term";

@@ -64,7 +64,8 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
         Mha__ControlReply *reply = ctl_try_status(ctl, "");
         bool serves = reply && status_is_serving(reply->status), late = clock_now_us() >= deadline_us;
         if (serves) {
-            fprintf(ctl->out, "%s is serving on %s.\n", reply->status->self, reply->status->vip);
+            fprintf(ctl->out, "%s is serving on %s.\n", status_primary(reply->status)->name,
+                    reply->status->vip);
             mention_health(ctl, reply->status);
             invitation_print_missing(ctl, reply->status);
         } else if (late) {

@@ -77,10 +77,10 @@ static enum error_code same_or_fill(const char *conf, const char *key, char *out
     if (!conf_get(conf, key, value, sizeof value))
         return error_set(err, ERR_INVALID, "%s: %s is missing", FILES_AGENT, key);
     if (out[0] && !ip_host_equal(out, value))
-        return error_set(err, ERR_REFUSED,
-                         "this host is already set up, with %s = \"%s\" in %s: change it there, or run "
-                         "`mhactl leave` first",
-                         key, value, FILES_AGENT);
+        return error_set(err, ERR_REFUSED, "this host is already set up, with %s = \"%s\" in %s: %s", key,
+                         value, FILES_AGENT,
+                         strcmp(key, "vip.address") == 0 ? "to change the address, run `mhactl vip set`"
+                                                         : "change it there, or run `mhactl leave` first");
     if (!out[0])
         snprintf(out, size, "%s", value);
     return ERR_OK;

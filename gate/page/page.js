@@ -353,6 +353,9 @@ async function copy(button, text) {
   setTimeout(() => { button.textContent = "Copy"; }, 2000);
 }
 
+// A statement, a program or a line for a file. Other remedies are sentences, with nothing to paste.
+const PASTED = /^([A-Z]{2,}\b|[[\\\/]|in [^:]+: |(mhactl|systemctl|journalctl|timedatectl|kubectl|ssh|scp|ss|ip|apt|dnf|dpkg-\w+|chown|chmod|mkdir|sha256sum|pg_\w+) )/;
+
 // What is to be pasted ends at three spaces; behind them stands what else there is to do.
 function buildRemedy(finding) {
   const split = finding.remedy.indexOf("   ");
@@ -362,7 +365,8 @@ function buildRemedy(finding) {
   button.type = "button";
   button.setAttribute("aria-label", "Copy the remedy for " + finding.subject);
   button.addEventListener("click", () => copy(button, command));
-  return [command && make("div", "command", make("pre", "", command), button), note && make("p", "soft", note)];
+  const shown = PASTED.test(command) ? make("div", "command", make("pre", "", command), button) : make("p", "", command);
+  return [command && shown, note && make("p", "soft", note)];
 }
 
 function buildFinding(finding) {

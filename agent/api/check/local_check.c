@@ -200,6 +200,12 @@ static void ask_worker(struct local_check *check)
     uint64_t now_us = clock_now_us();
     struct error err;
 
+    if (agent->step.input.rebuilding && !agent->worker && !check->switchover) {
+        check->part = WORKER_DONE;
+        finding_add(&check->findings, FOUND(FINDING_SERVER_DOWN), "mhactl status   (it shows the progress)",
+                    "its database is being rebuilt, and was not checked");
+        return;
+    }
     if (now_us >= check->deadline_us) {
         char remedy[REMEDY_BYTES];
 
