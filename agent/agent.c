@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/cluster/stalls.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
@@ -134,6 +135,7 @@ static void run_step(evutil_socket_t fd, short what, void *context)
     if (agent->vip)
         agent_follow_vip(agent);
     agent_log_readers(agent);
+    stalls_track(agent->stalls, &agent->step.input);
     name_former_members(agent);
     trace_flush(agent->trace);
     if (agent->report_due || agent->raft.term != agent->report_term)
@@ -250,6 +252,8 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
     if (settings->trace.path[0])
         TRY(open_trace(agent, err));
     config.trace = agent->trace;
+    if (!(agent->stalls = stalls_new()))
+        return error_set(err, ERR_NO_MEMORY, "no memory for the agent's tally of stalls");
     TRY(make_events(agent, err));
     agent->rebuild_program = rebuild_program;
     TRY(agent_open_rebuild(agent, rebuild_program, err));
@@ -292,6 +296,7 @@ void agent_free(struct agent *agent)
     group_close(agent->group);
     net_free(agent->net);
     timer_free(agent->timer);
+    stalls_free(agent->stalls);
     policy_tracer_end(&agent->tracer);
     trace_close(agent->trace);
     for (unsigned i = 0; i < agent->node_count; i++)

@@ -14,9 +14,11 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/note.h"
+#include "db/orphans.h"
 
 #define WAITING_PREFIX 48
 #define START_COMMAND "the command that starts the database"
+#define ONE_THEN_THE_OTHER "/bin/sh -c \"$1\"; exec /bin/sh -c \"$2\""
 #define PASSED_ON_BYTES 8192
 #define QUOTED_BYTES 300
 
@@ -161,16 +163,22 @@ static bool start_server(struct agent *agent)
                       : cuts  ? "as a replica: unacknowledged transactions are truncated"
                               : "as a replica";
     const char *line = follow ? database->start_to_follow : database->start;
-    const struct run_order order = {.argv = ARGV_SHELL(line),
-                                    .in = RUN_NULL,
-                                    .err = RUN_KEPT,
-                                    .outlives = true, /* the agent's end does not undo a start */
-                                    .timeout_ms = database->command_timeout_ms,
-                                    .context = agent};
+    bool orphans = agent->step.input.db && orphans_remain((pid_t)agent->step.input.db->last_pid);
+    const struct run_order order = {
+        .argv = orphans ? ARGV("/bin/sh", "-c", ONE_THEN_THE_OTHER, "sh", database->kill, line)
+                        : ARGV_SHELL(line),
+        .in = RUN_NULL,
+        .err = RUN_KEPT,
+        .outlives = true, /* the agent's end does not undo a start */
+        .timeout_ms = database->command_timeout_ms,
+        .context = agent};
     uint64_t now_us = clock_now_us();
     struct error err;
 
     if (repeat_is_due(&agent->start_said, now_us, how)) {
+        if (orphans)
+            log_warning(
+                "processes of the last server are still running: the kill command runs before the start");
         if (agent->start_said.count == 1)
             log_notice("starting the database %s", how);
         else

@@ -2,9 +2,11 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "agent/agent.h"
+#include "agent/cluster/stalls.h"
 #include "agent/cluster/takeover_time.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -154,14 +156,19 @@ void agent_pass_source_rows(struct agent *agent)
 void agent_pass_timeouts(struct agent *agent)
 {
     const struct policy_settings *in_force = &agent->step.input.settings;
-    unsigned probe_ms = dynamic_value(in_force, DYNAMIC_PROBE_TIMEOUT_MS);
+    unsigned factor = stalls_probe_factor(agent->stalls, agent->step.input.now_us);
+    unsigned probe_ms = MIN(factor * dynamic_value(in_force, DYNAMIC_PROBE_TIMEOUT_MS), DB_TIMEOUT_MAX_MS);
     unsigned standstill_ms = dynamic_value(in_force, DYNAMIC_STANDSTILL_TIMEOUT_MS);
 
     if (!agent->worker ||
         (probe_ms == agent->worker_probe_ms && standstill_ms == agent->worker_standstill_ms))
         return;
-    if (dbworker_timeouts(agent->worker, probe_ms, standstill_ms)) {
-        agent->worker_probe_ms = probe_ms;
-        agent->worker_standstill_ms = standstill_ms;
-    }
+    if (!dbworker_timeouts(agent->worker, probe_ms, standstill_ms))
+        return;
+    if (factor > 1)
+        log_warning(
+            "servers keep responding too late, so a busy one now gets %u ms: %u times probe_timeout_ms",
+            probe_ms, factor);
+    agent->worker_probe_ms = probe_ms;
+    agent->worker_standstill_ms = standstill_ms;
 }

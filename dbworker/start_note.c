@@ -45,8 +45,8 @@ bool start_note_open(struct start_note *note, const char *lock_path)
         return true;
     }
     note_read(note->path, text, sizeof text);
-    if (sscanf(text, "v1 %u %u %" SCNx64 " %" SCNu64 " %u %u", &ours, &complete, &incarnation, &epoch, &boots,
-               &killed) != 6 ||
+    if (sscanf(text, "v1 %u %u %" SCNx64 " %" SCNu64 " %u %u %d", &ours, &complete, &incarnation, &epoch,
+               &boots, &killed, &note->pid) < 6 ||
         boots > BOOTS_OPEN) {
         note->ours = has_let_the_agent_in(lock_path);
         return false;
@@ -71,9 +71,9 @@ bool start_note_save(const struct start_note *note, bool wait)
         return false; /* its disk hangs, say */
     if (wait)
         pthread_mutex_lock(&saving);
-    snprintf(text, sizeof text, "v1 %u %u %" PRIx64 " %" PRIu64 " %u %u\n", (unsigned)note->ours,
+    snprintf(text, sizeof text, "v1 %u %u %" PRIx64 " %" PRIu64 " %u %u %d\n", (unsigned)note->ours,
              (unsigned)note->complete, note->incarnation, note->epoch, (unsigned)note->boots,
-             (unsigned)note->killed);
+             (unsigned)note->killed, note->pid);
     saved = note_write(note->path, text);
     if (!saved) {
         log_warning("cannot write %s: %s; if the agent restarts and cannot log in, it will not know whether "

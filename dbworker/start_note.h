@@ -9,10 +9,11 @@
  * What is needed to know that over a restart of the worker stands beside its lock file, in
  * <data_dir>/dbworker.lock.start, one line of
  *
- *   v1 OURS COMPLETE INCARNATION EPOCH BOOTS KILLED
+ *   v1 OURS COMPLETE INCARNATION EPOCH BOOTS KILLED PID
  *
- * which are the fields below: numbers in decimal, INCARNATION in hexadecimal. A worker ignores a line of
- * another version. Where there is none an earlier release may have served here: a server that has let its
+ * which are the fields below: numbers in decimal, INCARNATION in hexadecimal. Older workers leave PID out,
+ * and ignore it. A worker ignores a line of another version.
+ * Where there is none an earlier release may have served here: a server that has let its
  * agent in, as that agent's own note shows (agent/cluster/received.h), counts as ours. The note is not
  * synced: a crash of the machine ends the server, too. */
 #ifndef MHA_DBWORKER_START_NOTE_H
@@ -34,6 +35,7 @@ struct start_note {
     uint64_t epoch;          /* under which it is open; 0: it is closed again */
     enum server_boots boots; /* how a start was seen last */
     bool killed;             /* because it refused our login and might have been open; done only once */
+    int pid;                 /* of the one that ran last, if it works in child processes; 0: not known */
 };
 
 /* Reads what an earlier worker left beside `lock_path` (NULL: none is kept). false: nothing, and what is

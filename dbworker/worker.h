@@ -225,6 +225,8 @@ void worker_probe_answered(struct worker *worker);
 /* No answer will come: the server has ended. */
 void worker_forget_probe(struct worker *worker);
 bool worker_probe_is_unanswered(const struct worker *worker);
+/* DbObservation.late_ms */
+uint64_t worker_late_us(const struct worker *worker);
 /* Sets the time at which the next answer is late. */
 void worker_expect_answer(struct worker *worker);
 /* Every 10 ms while the server does not respond: is it busy or stalled? */
@@ -276,6 +278,8 @@ bool worker_send(struct worker *worker, Mha__DbReply *reply);
 void worker_answer_error(struct worker *worker, uint64_t id, const char *text);
 /* Sends an observation, inside the answer that waits for it if there is one. */
 void worker_report(struct worker *worker, uint64_t observed_us);
+/* The same, as old as the last: nothing new was seen, but the worker is alive. */
+void worker_repeat_report(struct worker *worker);
 void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__DbObservation *out);
 /* The answer goes with the first observation made from `after_us` on, or of a server that is not up. `error` is
  * copied; "": the operation succeeded. */

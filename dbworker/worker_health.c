@@ -409,7 +409,7 @@ void worker_forget_health(struct worker *worker)
 {
     struct worker_health *health = worker->health;
 
-    health->hung_us = health->diagnosed_us = 0;
+    health->hung_us = health->diagnosed_us = health->took_us = 0;
     health->ack_resent = false;
     health->log_answer = LOG_HOLDS_ALL;
 }

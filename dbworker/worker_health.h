@@ -11,6 +11,7 @@ struct worker_health {
 
     /* the probe */
     uint64_t unanswered_us;             /* since when a query has gone unanswered; 0: none has */
+    uint64_t took_us;                   /* the last answer */
     bool probe_writes;                  /* the one under way, or the last */
     struct standstill still;            /* while it is unanswered */
     enum standstill_cause stands_still; /* why it has stalled for standstill_timeout_ms */

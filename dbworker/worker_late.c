@@ -91,6 +91,7 @@ void worker_probe_answered(struct worker *worker)
     struct worker_health *health = worker->health;
     uint64_t now_us = clock_now_us();
 
+    health->took_us = timeout_late_us(health->unanswered_us, now_us);
     if (now_us >= health->unanswered_us + SLOW_ANSWER_US)
         log_debug("a %s completed after %llu us, including a stall of %llu us",
                   health->probe_writes ? "write" : "query",
@@ -106,6 +107,16 @@ void worker_probe_answered(struct worker *worker)
 bool worker_probe_is_unanswered(const struct worker *worker)
 {
     return worker->health->unanswered_us != 0;
+}
+
+uint64_t worker_late_us(const struct worker *worker)
+{
+    uint64_t least_us = MS_TO_US(worker->settings.standstill_timeout_ms) / 2;
+    uint64_t late_us = timeout_late_us(worker->health->unanswered_us, clock_now_us());
+
+    if (late_us < least_us)
+        late_us = worker->health->took_us;
+    return late_us < least_us ? 0 : late_us;
 }
 
 bool worker_disk_is_stalled(const struct worker *worker)

@@ -329,6 +329,9 @@ static void on_diagnose_timer(void *arg)
     /* at the normal pace, so that the agent sees that we live */
     if (worker->state == MHA__DB_STATE__DB_HUNG)
         worker_report(worker, clock_now_us());
+    else if (worker->state == MHA__DB_STATE__DB_UP && !worker->permit.fencing &&
+             worker_late_us(worker) >= MS_TO_US(worker->settings.standstill_timeout_ms))
+        worker_repeat_report(worker);
     worker_expect_answer(worker);
 }
 

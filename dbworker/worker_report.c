@@ -10,6 +10,7 @@
 #include "dbworker/worker.h"
 
 struct worker_report {
+    uint64_t observed_us;                   /* of the last report */
     char *acknowledgers[ACKNOWLEDGERS_MAX]; /* into worker->probed, for an observation */
     char cannot_start[320];                 /* why, in words for an operator; "": no reason is known */
     bool would_not_start;                   /* by the last check that was completed */
@@ -104,11 +105,13 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
     if (worker->has_probed)
         fill_from_view(worker, out);
     worker_report_hang(worker, out);
+    out->late_ms = worker_late_us(worker) / 1000;
     worker_report_trouble(worker, out);
     if (worker->state == MHA__DB_STATE__DB_DOWN) {
         out->fenced = !worker->permit.fencing;
         out->ending = worker->remains.pidfd >= 0 || worker->not_ready ||
                       (worker->settings.kind->has_children && worker_kill_command_runs(worker));
+        out->last_pid = (uint32_t)worker->starts.pid;
         out->log_lost = worker->report->cannot_start[0] != '\0';
         if (out->log_lost)
             out->trouble = worker->report->cannot_start;
@@ -156,12 +159,23 @@ void worker_answer_error(struct worker *worker, uint64_t id, const char *text)
     worker_send(worker, &reply);
 }
 
+void worker_repeat_report(struct worker *worker)
+{
+    Mha__DbObservation observation;
+    Mha__DbReply reply = MHA__DB_REPLY__INIT;
+
+    worker_fill_observation(worker, worker->report->observed_us, &observation);
+    reply.observation = &observation;
+    worker_send(worker, &reply);
+}
+
 void worker_report(struct worker *worker, uint64_t observed_us)
 {
     struct worker_report *report = worker->report;
     Mha__DbObservation observation;
     Mha__DbReply reply = MHA__DB_REPLY__INIT;
 
+    report->observed_us = observed_us;
     worker_fill_observation(worker, observed_us, &observation);
     reply.observation = &observation;
     if (report->fence_asked && !worker->permit.fencing) {

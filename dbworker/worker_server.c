@@ -67,6 +67,10 @@ void worker_attach(struct worker *worker, pid_t pid)
         log_info("the server is process %d, incarnation %016llx", (int)pid,
                  (unsigned long long)worker->server.incarnation);
     }
+    if (worker->settings.kind->has_children && worker->starts.pid != pid) {
+        worker->starts.pid = pid;
+        worker_save_starts_soon(worker);
+    }
     watch->event = event_new(worker->base, worker->server.pidfd, EV_READ, on_server_gone, worker);
     if (watch->event)
         event_add(watch->event, NULL);

@@ -390,6 +390,8 @@ bool policy_diverged(const char *position, const char *primary);
  * stopped there. (In GTID sets each server has its own numbers.) */
 bool policy_has_errant_write(const Mha__DbObservation *db, const Mha__DbObservation *primary);
 enum policy_need policy_needs_rebuild(const struct policy_input *input, const struct policy_node *node);
+/* Static text; `db` may be NULL. */
+const char *policy_need_words(enum policy_need need, const Mha__DbObservation *db);
 /* On every node that does not lead. true: nothing else is to be done with its database. */
 bool policy_rebuild_self(const struct policy_tracker *tracker, const struct policy_input *input,
                          struct policy_output *output);

@@ -221,7 +221,7 @@ static bool is_empty(const Mha__DbObservation *db)
 }
 
 /* In the past tense, as the status still shows it afterwards. */
-static const char *reason_of(enum policy_need need, const Mha__DbObservation *db)
+const char *policy_need_words(enum policy_need need, const Mha__DbObservation *db)
 {
     if (need != NEED_UNFINISHED && is_empty(db))
         return "its server was empty, and needed a first copy";
@@ -248,12 +248,12 @@ void policy_rebuild_reason(const struct policy_input *input, char *text, size_t 
 {
     const struct cluster_exclusion *exclusion = cluster_exclusion_find(input->state, input->self->id);
     const Mha__DbObservation *db = input->db;
-    const char *reason = reason_of(policy_needs_rebuild(input, input->self), db);
+    const char *reason = policy_need_words(policy_needs_rebuild(input, input->self), db);
 
     if (exclusion && exclusion->by_operator)
         reason = "an operator asked for it";
     else if (input->rebuild_unfinished && !policy_restore_trouble(input, input->self))
-        reason = reason_of(NEED_UNFINISHED, db);
+        reason = policy_need_words(NEED_UNFINISHED, db);
     else if (db && db->trouble[0] && !is_empty(db) && !policy_restore_trouble(input, input->self))
         reason = db->trouble;
     snprintf(text, size, "%s", reason);
@@ -482,7 +482,7 @@ static void exclude_for_rebuild(struct policy_tracker *tracker, const struct pol
         output->command = (struct cluster_command){
             .kind = COMMAND_EXCLUSION, .node = node->id, .aside = MHA__ASIDE_KIND__ASIDE_REBUILD};
         snprintf(output->command.text, sizeof output->command.text, "%s",
-                 reason_of(need, policy_fresh_db(input, node)));
+                 policy_need_words(need, policy_fresh_db(input, node)));
     }
 }
 

@@ -9,12 +9,14 @@ static struct policy_settings step_settings(const struct step_facts *facts)
     return settings;
 }
 
-/* An observation that is older than the probe's deadline says nothing any more: the worker itself hangs. */
+/* An observation that is older than the probe's deadline says nothing any more: the worker itself hangs.
+ * Under a deadline that has grown (stalls.h), the worker repeats it meanwhile, and says how late the probe is. */
 static const Mha__DbObservation *own_observation(const struct step_facts *facts,
                                                  const struct policy_settings *settings)
 {
     const Mha__DbObservation *db = facts->has_worker ? facts->db : NULL;
-    uint64_t max_us = settings->probe_timeout_us * 2;
+    uint64_t max_us =
+        settings->probe_timeout_us * 2 + (db && db->state == MHA__DB_STATE__DB_UP ? db->late_ms * 1000 : 0);
 
     if (!db || (facts->now_us > db->observed_us && facts->now_us - db->observed_us > max_us))
         return NULL;
@@ -27,6 +29,7 @@ static void report_rebuild(struct step *step)
 
     step->report_rebuild = *facts->rebuild;
     step->report_rebuild.reason = step->rebuild_reason;
+    step->report_rebuild.failures = step->rebuild_failures;
     if (step->rebuild_done_us)
         step->report_rebuild.done_ms_ago = (facts->now_us - step->rebuild_done_us) / 1000 + 1;
     step->report.rebuild = &step->report_rebuild;

@@ -259,9 +259,20 @@ static void give_up_change(struct policy_tracker *tracker, const struct policy_i
 
     if (timed_out || pause_us > RAISE_AGAIN_US)
         pause_us = RAISE_AGAIN_US;
+    if (timed_out)
+        patience_fail(&tracker->raising, input->now_us);
     tracker->failed_node = tracker->change_node;
     tracker->raise_again_us = input->now_us + pause_us;
     policy_end_change(tracker);
+}
+
+/* On overloaded hosts the reports that confirm a stronger rule come late. They are waited for longer and longer,
+ * but only while no commit is held up for that. */
+static uint64_t raise_timeout_us(const struct policy_tracker *tracker, const struct policy_input *input)
+{
+    if (input->db->acknowledgement_wait_ms * 1000 >= RAISE_TIMEOUT_US)
+        return RAISE_TIMEOUT_US;
+    return (uint64_t)RAISE_TIMEOUT_US * patience_factor(&tracker->raising, input->now_us);
 }
 
 static bool took_too_long(const struct policy_tracker *tracker, const struct policy_input *input)
@@ -269,7 +280,7 @@ static bool took_too_long(const struct policy_tracker *tracker, const struct pol
     if (tracker->change == RULE_CHANGE_FIRST && !tracker->strained_us && input->db->acks == 0)
         return input->now_us - tracker->change_since_us > PREPARE_TIMEOUT_US;
     return input->now_us - (tracker->strained_us ? tracker->strained_us : tracker->change_since_us) >
-           RAISE_TIMEOUT_US;
+           raise_timeout_us(tracker, input);
 }
 
 /* It is allowed to acknowledge while no commit waits for it, and changes over: once it is seen to do so, and

@@ -58,7 +58,7 @@ bool verdict_counts(const struct policy_input *input, const struct policy_node *
                     const Mha__Finding *finding)
 {
     return verdict_is_fault(finding) && strcmp(finding->node, node->name) == 0 &&
-           verdict_takes_part(input, node);
+           (verdict_takes_part(input, node) || finding_looks_back(finding->name));
 }
 
 static const char *failing_operation_of(const struct policy_input *input, const struct policy_node *node)

@@ -37,6 +37,11 @@ bool finding_is(const char *name, enum finding_id what)
     return strcmp(name, rows[what].name) == 0;
 }
 
+bool finding_looks_back(const char *name)
+{
+    return finding_is(name, FINDING_STALLS_RECUR) || finding_is(name, FINDING_REBUILD_FUTILE);
+}
+
 /* ---- adding ---- */
 
 static bool grow_list(struct findings *list)

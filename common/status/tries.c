@@ -39,7 +39,7 @@ enum try_stake try_stake_of(const char *finding_name)
     for (size_t i = 0; i < TRY_COUNT; i++)
         if (finding_is(finding_name, rows[i].finding))
             return rows[i].stake;
-    return TRY_STAKE_TAKEOVER;
+    return finding_looks_back(finding_name) ? TRY_STAKE_OTHER : TRY_STAKE_TAKEOVER;
 }
 
 const char *try_promise_of(const Mha__TryResult *result)

@@ -349,6 +349,8 @@ ELSEWHERE.update({name: "db/test_check_postgresql.py::test_" + test for name, te
 ELSEWHERE["need-unmet"] = "cluster/test_takeover.py::test_what_a_postgresql_standby_needs"
 ELSEWHERE["cannot-take-over"] = "cluster/test_takeover.py::test_a_command_that_could_not_be_run"
 ELSEWHERE["databases-not-seen"] = "db/test_check_postgresql.py::test_what_other_databases_need"
+ELSEWHERE["stalls-recur"] = "cluster/test_stalls.py::test_stalls_add_up"
+ELSEWHERE["rebuild-futile"] = "cluster/test_stalls.py::test_a_rebuild_that_does_not_help"
 ELSEWHERE["data-in-doubt"] = "cluster/test_doubts.py::test_a_filter_that_is_removed_again"
 ELSEWHERE["copies-unverified"] = "cluster/test_verify.py::test_the_promise"
 ELSEWHERE["pages-damaged"] = "cluster/test_doubts.py::test_a_damaged_page_on_a_postgresql_standby"

@@ -50,6 +50,7 @@ PROGRAMS = {
     "doubt-unit": ("tests/unit/test_policy_doubt", True),
     "rebuild-unit": ("tests/unit/test_policy_rebuild", True),
     "step-unit": ("tests/unit/test_step", True),
+    "stalls-unit": ("tests/unit/test_stalls", True),
     "readers-unit": ("tests/sim/test_readers", True),
     "raft-story": ("tests/sim/test_stories", True),
     "cluster-story": ("tests/sim/test_policy_stories", True),

@@ -12,6 +12,7 @@
 #include "agent/api/check/server_places.h"
 #include "agent/api/compare/compare.h"
 #include "agent/api/tries/takeover.h"
+#include "agent/cluster/stalls.h"
 #include "agent/cluster/vip.h"
 #include "common/base/clock.h"
 #include "common/base/message.h"
@@ -102,7 +103,7 @@ static void on_answered(void *context, const Mha__ControlReply *reply)
     if (reply)
         on_local(part, reply);
     else
-        snprintf(part->trouble, sizeof part->trouble, "connected, but no response within %u s: is it hung?",
+        snprintf(part->trouble, sizeof part->trouble, "it is connected, but no response arrived within %u s",
                  (unsigned)(answer_us(part->gathering) / 1000000));
     part->over = true;
 }
@@ -256,6 +257,7 @@ static void compare_gathered_facts(const struct gathering *gathering, struct fin
         if (agent_member_named(agent, part->name, &member)) {
             nodes[i].only_calls = member.calls && !member.connected;
             nodes[i].only_answers = member.connected && !member.calls;
+            nodes[i].connected = member.connected;
             nodes[i].voter = member.voter;
             nodes[i].address = member.address;
         }
@@ -266,6 +268,7 @@ static void compare_gathered_facts(const struct gathering *gathering, struct fin
     }
     compare_nodes(&input, out);
     server_places_check(agent, 0, out);
+    stalls_find(agent->stalls, &agent->step.input, out);
 }
 
 /* The remedies below it are for a cluster that serves. */
@@ -350,7 +353,7 @@ static void finish_round(struct gathering *gathering)
     take_findings(gathering, &findings);
     compare_gathered_facts(gathering, &findings);
     regular_take(&gathering->checks->regular, &findings, false);
-    if (gathering->checks->regular.lasting.seen.count > gathering->checks->regular.lasting.shown_count)
+    if (gathering->checks->regular.lasting.seen_count > gathering->checks->regular.lasting.shown_count)
         server_check_hurry(&gathering->checks->server);
     findings_free(&findings);
 }

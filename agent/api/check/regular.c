@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agent/api/tries/takeover.h"
+#include "agent/cluster/stalls.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
 
@@ -23,7 +24,7 @@ bool regular_begin_round(struct regular *regular)
 {
     struct agent *agent = regular->agent;
     uint64_t now_us = clock_now_us(), news = news_of(&agent->step.input);
-    uint64_t pause_us = regular->lasting.seen.count ? ROUND_WITH_FINDINGS_US : ROUND_US;
+    uint64_t pause_us = regular->lasting.seen_count ? ROUND_WITH_FINDINGS_US : ROUND_US;
 
     if (!group_formed(agent->group) || agent->step.stopping ||
         (news == regular->news && now_us < regular->began_us + pause_us))
@@ -75,9 +76,11 @@ void regular_take(struct regular *regular, const struct findings *found, bool by
 
     for (size_t i = 0; i < found->count; i++) {
         const struct policy_node *node = node_named(input, found->items[i]->node);
-        if (node && verdict_takes_part(input, node) && regular_asks(regular, node->name))
+        if (node && (finding_looks_back(found->items[i]->name) ||
+                     (verdict_takes_part(input, node) && regular_asks(regular, node->name))))
             findings_take(&counted, node->name, found->items[i]);
     }
+    regular->lasting.excused = stalls_are_excused(agent->stalls, clock_now_us());
     if (by_operator)
         lasting_drop_others(&regular->lasting, &counted, clock_now_us());
     else

@@ -11,7 +11,8 @@
 
 /* After a change of role, which is over by then. */
 #define SETTLE_US 3000000u
-/* After a fatal finding: what passes must be seen to have passed before it would be shown. */
+/* After a fatal finding: what passes must be seen to have passed before it would be shown, and what
+ * comes back must be seen to do so. */
 #define AGAIN_US (LASTING_US * 2 / 5)
 #define AGAIN_FOR_US 60000000u
 /* Operations that follow each other without a break do not put the check off for longer. */
@@ -48,11 +49,14 @@ void server_check_keep(struct server_check *check, enum error_code code, const c
     if (check->reply)
         evidence_take_check(&check->agent->step.evidence, &check->agent->step.input, check->reply->findings,
                             check->reply->n_findings);
+    if (!is_fatal(check) && check->fatal_since_us)
+        check->passed_us = now_us;
     if (!is_fatal(check))
         check->fatal_since_us = 0;
     else if (!check->fatal_since_us)
         check->fatal_since_us = now_us;
-    if (check->fatal_since_us && now_us < check->fatal_since_us + AGAIN_FOR_US)
+    if ((check->fatal_since_us && now_us < check->fatal_since_us + AGAIN_FOR_US) ||
+        (check->passed_us && now_us < check->passed_us + AGAIN_FOR_US))
         pause_us = AGAIN_US;
     if (check->due_us <= now_us || check->due_us > now_us + SETTLE_US) /* else its role has just changed */
         check->due_us = now_us + pause_us;

@@ -22,6 +22,7 @@ struct server_check {
     uint64_t due_us;
     uint64_t ended_us;       /* the last check of any kind, whatever its result; 0: none has */
     uint64_t fatal_since_us; /* every result since then was fatal; 0: the last was not */
+    uint64_t passed_us;      /* a clean result last followed a fatal one; 0: never */
     struct server_role {
         uint64_t incarnation, epoch, source_epoch, open, primary_serves;
     } role;

@@ -18,6 +18,7 @@ struct compare_node {
     const Mha__ControlReply *reply; /* NULL: it has not answered */
     const char *trouble;            /* why not, as far as the one that was asked knows; "" */
     bool other_key;                 /* `trouble` is that it has another key */
+    bool connected;                 /* to the node that was asked */
     bool only_calls;                /* it connects to the node that was asked, which cannot connect to it */
     bool only_answers;              /* the other way round */
     bool voter;

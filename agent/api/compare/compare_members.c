@@ -75,8 +75,10 @@ static void report_silence(const struct compare_node *node, struct findings *out
 {
     char remedy[REMEDY_BYTES];
 
-    snprintf(remedy, sizeof remedy, "ssh %s systemctl start %s   (and systemctl status %s there)", node->name,
-             program_of(node), program_of(node));
+    snprintf(remedy, sizeof remedy, "ssh %s systemctl start %s   (and systemctl status %s there%s)",
+             node->name, program_of(node), program_of(node),
+             node->connected ? "; if it is well, the network may be losing large packets: compare the MTUs"
+                             : "");
     finding_add(out, FOUND(FINDING_MEMBER_SILENT, .node = node->name),
                 REMEDY(REMEDY_READ_LOG, remedy, node->name), "it does not respond and was not checked: %s",
                 node->trouble[0] ? node->trouble : "the cause is unknown");
