@@ -160,6 +160,17 @@ static void take_notice(void *context, const PGresult *notice)
         session->told_to_quit = true;
 }
 
+/* A server's message ends before libpq's "DETAIL:  " or "LOCATION:  ". Some translations break it into lines. */
+static int message_length(const char *text)
+{
+    for (const char *end = strchr(text, '\n'); end; end = strchr(end + 1, '\n')) {
+        size_t word = strspn(end + 1, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+        if (word && strncmp(end + 1 + word, ":  ", 3) == 0)
+            return (int)(end - text);
+    }
+    return (int)strcspn(text, "\n");
+}
+
 /* libpq gives the SQLSTATE of a failed login only within a verbose message: "FATAL:  28P01: password ...". */
 static enum error_code explain_login(struct pg_session *session, struct error *err)
 {
@@ -177,7 +188,9 @@ static enum error_code explain_login(struct pg_session *session, struct error *e
         code = ERR_BUSY;
     else if (session->state[0] && strncmp(session->state, "57", 2) != 0) /* those end a server, not a login */
         code = ERR_REFUSED;
-    error_set(err, code, "%.*s", (int)strcspn(text, "\n"), text);
+    error_set(err, code, "%.*s", session->state[0] ? message_length(text) : (int)strcspn(text, "\n"), text);
+    for (char *end = err ? strchr(err->text, '\n') : NULL; end; end = strchr(end, '\n'))
+        *end = ' ';
     pg_session_close(session);
     return code;
 }

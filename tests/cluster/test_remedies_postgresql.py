@@ -1,6 +1,9 @@
 """The remedies that `mhactl check` prints where servers of PostgreSQL differ from each other. Those for one server are tried in
 tests/db/test_check_postgresql.py."""
 
+import os
+import subprocess
+
 import pytest
 
 from bed.host import wait_for
@@ -33,3 +36,24 @@ def test_a_limit_that_differs(make_cluster):
     expect_better(cluster, primary, before, [key])
     assert primary.server.standby() and primary.server.variable("max_prepared_transactions") == "7"
     assert cluster.judge() == []
+
+
+@pytest.mark.full
+@pytest.mark.skipif(not os.path.exists("/usr/share/i18n/locales/fr_FR"), reason="needs the package locales")
+def test_the_line_for_pg_hba_from_a_french_server(make_cluster):
+    """Its refusal has the standby's address on a second line."""
+    cluster = make_cluster(kind="postgresql", profile="wan")
+    locales = cluster.client.directory("locales", 0)
+    subprocess.run(["localedef", "-i", "fr_FR", "-f", "UTF-8", os.path.join(locales, "fr_FR.UTF-8")], check=True)
+    for node in cluster.data:
+        node.server.environment = {"LOCPATH": locales, "LANG": "fr_FR.UTF-8"}
+        node.server.write_service(node.server.before_start)
+        node.server.configure("lc_messages = 'fr_FR.UTF-8'\n")
+    primary = cluster.begin(writer=False)
+    standby = cluster.other(primary)
+    with open(os.path.join(primary.host.dir, "etc/pg_hba.conf")) as f:
+        rules = "".join(line for line in f if "mha4rdb_replication" not in line)
+    primary.host.file("etc/pg_hba.conf", rules)
+    primary.server.set()
+    said = cluster.mhactl("check", node=standby).stdout
+    assert '"mha4rdb_replication" %s/32 scram-sha-256' % standby.host.address in said, said
