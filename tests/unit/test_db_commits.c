@@ -21,7 +21,7 @@ static void probe(uint64_t ago_us, uint64_t acknowledged)
     worker.probed.waiting_commits = 1;
     worker.probed.acknowledged = acknowledged;
     worker.view_us = clock_now_us() - ago_us;
-    worker_see_commits(&worker, worker.view_us);
+    worker_see_commits(&worker, worker.view_us, false);
 }
 
 static void test_only_what_was_seen(void)
