@@ -265,10 +265,6 @@ properties:
             x-kubernetes-validations:
               - rule: self.matches('^(@(hourly|daily|midnight|weekly|monthly|yearly|annually)|[-0-9*,/]+( +[-0-9A-Za-z*?,/]+){4})$')
                 message: give minute, hour, day, month and weekday, like "0 2 * * *"
-              - rule: '!self.matches("^([^ ]+ +){2}([*][^ ]+ +[^ ]+ +[^ ]+|[^ ]+ +[^ ]+ +[*][^ ]+)$") || self.matches("^([^ ]+ +){2}([*?](/1)? .*|.* [*?](/1)?)$")'
-                message: cron would read this differently; put a plain * in the day or the weekday, or write 1-31 or 0-6 for the * if either may match
-              - rule: '!self.matches("(?i)[ ,]([1-7]|mon|tue|wed|thu|fri|sat)-(0+|sun)([,/][^ ]*)?$")'
-                message: cron would read this differently; end a range of weekdays in 7, as in 5-7
           keep: {description: How many days back a restore can go., type: integer, default: 14, minimum: 1, maximum: 3660}
           {{- include "mha4rdb.repository" . | nindent 10 }}
       restore:
