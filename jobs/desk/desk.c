@@ -182,16 +182,6 @@ static enum error_code check_room(const struct desk *desk, const Mha__JobsReques
                      room.problem, room.remedy);
 }
 
-/* Release 0.3.0 would refuse it where the others accept it, and their queues would differ. */
-static bool orders_comparison(const Mha__JobsRequest *request)
-{
-    for (size_t i = 0; i < request->n_orders; i++)
-        if (jobs_verb_of(request->orders[i]->verb) == JOBS_COMPARE)
-            return true;
-    return request->schedule && request->schedule->order &&
-           jobs_verb_of(request->schedule->order->verb) == JOBS_COMPARE;
-}
-
 static enum error_code submit_request(struct desk *desk, const struct runner_facts *facts,
                                       Mha__JobsRequest request, struct control_request *asker,
                                       struct error *err)
@@ -205,6 +195,7 @@ static enum error_code submit_request(struct desk *desk, const struct runner_fac
     request.n_hosts = facts->host_count;
     command.request = &request;
     command.job = DESK_FIRST_TICKET + place;
+    command.compares = queue_orders_comparison(&request);
     if (health_why_stopped(&desk->cluster->health)[0])
         return error_set(err, ERR_BUSY,
                          "nothing was changed, as the queue is not serving: %s; see mhactl status",
@@ -214,7 +205,7 @@ static enum error_code submit_request(struct desk *desk, const struct runner_fac
     if (queue_command_is_newer(&command))
         return error_set(err, ERR_NEWER,
                          "this version of mha4rdb-jobs does not know that request; upgrade all members");
-    if (orders_comparison(&request) && member_hears_older(desk->member, clock_now_us()))
+    if (command.compares && member_hears_older(desk->member, clock_now_us()))
         return error_set(err, ERR_REFUSED,
                          "a member's mha4rdb-jobs does not know the job compare; upgrade all members");
     TRY(check_room(desk, &request, err));

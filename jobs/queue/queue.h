@@ -218,6 +218,7 @@ const struct session *queue_session_of(const struct queue *queue, uint64_t host)
 uint64_t queue_due_in_ms(const struct queue *queue, uint64_t steady_ms, uint64_t wall_ms);
 bool queue_name_is_valid(const char *name);
 bool queue_role_may(const char *role, const Mha__JobOrder *order);
+bool queue_orders_comparison(const Mha__JobsRequest *request); /* for JobCommand.compares */
 /* It would make every member of this version stop applying. */
 bool queue_command_is_newer(const Mha__JobCommand *command);
 

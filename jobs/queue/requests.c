@@ -152,6 +152,15 @@ static void change_job(struct queue *queue, const Mha__JobsRequest *request, Mha
         retry_job(queue, job, request, answer);
 }
 
+bool queue_orders_comparison(const Mha__JobsRequest *request)
+{
+    for (size_t i = 0; i < request->n_orders; i++)
+        if (jobs_verb_of(request->orders[i]->verb) == JOBS_COMPARE)
+            return true;
+    return request->schedule && request->schedule->order &&
+           jobs_verb_of(request->schedule->order->verb) == JOBS_COMPARE;
+}
+
 void request_run(struct queue *queue, const struct session *session, const Mha__JobCommand *command)
 {
     const Mha__JobsRequest *request = command->request;
@@ -161,6 +170,8 @@ void request_run(struct queue *queue, const struct session *session, const Mha__
         schedule_fire(queue, command->step);
     else if (command->step)
         lease_step(queue, command->step);
+    else if (queue_orders_comparison(request) && !command->compares)
+        answer_refuse(answer, "this host's mha4rdb-jobs does not know the job compare; upgrade all members");
     else if (request->action == MHA__JOBS_ACTION__JOBS_ADD)
         add_jobs(queue, request, answer);
     else if (request->action == MHA__JOBS_ACTION__JOBS_CANCEL ||
