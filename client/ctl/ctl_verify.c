@@ -20,6 +20,7 @@
 #define PATIENCE_US 60000000u /* with a node's trouble; it outlasts a failover */
 #define LINES_MAX 30          /* of each list */
 #define LINE_BYTES 512
+#define BOUNDS "; in the range "
 #define STEP(name) MHA__VERIFY_STEP__VERIFY_##name
 
 struct lines {
@@ -85,12 +86,31 @@ static void leave_out_rows(void *context, const char *what, const char *why)
     report_line(run, &run->unchecked, SPRINTF("%s: %s", what, why));
 }
 
-static Mha__VerifyOutcome mark_node(struct run *run, struct verify_node *node, const char *what)
+/* `what` goes into the status, so values of keys are only in `where`. */
+static void report_failure(struct run *run, struct verify_node *node, const char *what, const char *where)
+{
+    report_line(run, &run->failures,
+                SPRINTF("on %s, %s%s%s", node->name, what, where[0] ? BOUNDS : "", where));
+    node->excused = true;
+}
+
+static Mha__VerifyOutcome mark_node(struct run *run, struct verify_node *node, const char *what,
+                                    const char *where)
 {
     if (verify_mark(&run->nodes, node, SPRINTF("mhactl verify found that %s", what)) != OUTCOME(DONE))
         return OUTCOME(TROUBLE);
-    report_line(run, &run->failures, SPRINTF("on %s, %s", node->name, what));
-    node->excused = true;
+    run->nodes.primary_in_doubt |= node == run->nodes.list;
+    report_failure(run, node, what, where);
+    return OUTCOME(DONE);
+}
+
+/* A replica that differs from a primary in doubt may be the only good copy. */
+static Mha__VerifyOutcome mark_difference(struct run *run, struct verify_node *replica, const char *what,
+                                          const char *where)
+{
+    if (!run->nodes.primary_in_doubt)
+        return mark_node(run, replica, what, where);
+    report_failure(run, replica, SPRINTF("%s, whose own data is in doubt", what), where);
     return OUTCOME(DONE);
 }
 
@@ -149,7 +169,7 @@ static Mha__VerifyOutcome find_next_table(struct run *run)
 
 struct range {
     Mha__VerifyAnswer *first, *snapshot; /* of the first round, which has the bound; of a later one */
-    char words[400];
+    char words[200];                     /* its bounds; "": it is the whole table */
     uint64_t bytes;
 };
 
@@ -159,9 +179,9 @@ static void describe_range(const struct run *run, struct range *range)
 
     tuple_describe(run->after.data, false, after, sizeof after);
     tuple_describe(range->first->upto, false, upto, sizeof upto);
-    snprintf(range->words, sizeof range->words, "%s", run->name);
+    range->words[0] = '\0';
     if (run->after.size || range->first->upto[0])
-        text_append(range->words, sizeof range->words, " (%.48s%s%s%s%s)", range->first->key,
+        text_append(range->words, sizeof range->words, "%.48s%s%s%s%s", range->first->key,
                     run->after.size ? " after " : "", after, range->first->upto[0] ? " up to " : "", upto);
 }
 
@@ -215,17 +235,18 @@ static Mha__VerifyOutcome judge_replica(struct run *run, struct verify_node *nod
 
     node->asked = verdict == TALLY_OPEN;
     if (verdict == TALLY_RESTLESS)
-        leave_out_rows(run, SPRINTF("a few rows of %s", range->words), "they change too quickly");
+        leave_out_rows(run, SPRINTF("a few rows of %s", run->name), "they change too quickly");
     if (verdict == TALLY_OTHER_ROWS)
-        return mark_node(run, node,
-                         SPRINTF("rows of %s differ from those on %s", range->words, primary->name));
+        return mark_difference(
+            run, node, SPRINTF("rows of %s differ from those on %s", run->name, primary->name), range->words);
     if (verdict == TALLY_OTHER_SHAPE)
-        return mark_node(run, node,
-                         SPRINTF("%s %s %s", run->name,
-                                 !node->answer->shape      ? "is missing, though it is on"
-                                 : !primary->answer->shape ? "exists, though it is not on"
-                                                           : "is defined otherwise than on",
-                                 primary->name));
+        return mark_difference(run, node,
+                               SPRINTF("%s %s %s", run->name,
+                                       !node->answer->shape      ? "is missing, though it is on"
+                                       : !primary->answer->shape ? "exists, though it is not on"
+                                                                 : "is defined otherwise than on",
+                                       primary->name),
+                               "");
     return OUTCOME(DONE);
 }
 
@@ -309,7 +330,7 @@ static Mha__VerifyOutcome give_up_stage(struct run *run, Mha__VerifyOutcome outc
     bool is_primary = node == run->nodes.list;
 
     if (outcome == OUTCOME(DAMAGED) && !is_primary)
-        return mark_node(run, node, SPRINTF("%s is damaged: %s", run->name, why));
+        return mark_node(run, node, SPRINTF("%s is damaged: %s", run->name, why), "");
     if (outcome == OUTCOME(SKIPPED))
         leave_out_rows(run, run->name, why);
     else if (outcome == OUTCOME(BUSY) && run->stage == AT_INDEXES)
@@ -350,6 +371,7 @@ static bool save_record(struct run *run, bool ended, const char *stopped)
 {
     Mha__VerifyRecord record = *run->record, *kept;
     Mha__VerifyProgress progress = MHA__VERIFY_PROGRESS__INIT;
+    char failure[LINE_BYTES];
     uint64_t now_ms = clock_wall_us() / 1000;
 
     progress.table = run->table.data;
@@ -367,7 +389,10 @@ static bool save_record(struct run *run, bool ended, const char *stopped)
     record.serial = run->record->serial = now_ms > record.serial ? now_ms : record.serial + 1;
     if (run->failures.count || stopped) {
         record.failing_ms = record.failure[0] ? record.failing_ms : now_ms;
-        record.failure = run->failures.count ? run->failures.list[0] : (char *)stopped;
+        snprintf(failure, sizeof failure, "%s", run->failures.count ? run->failures.list[0] : stopped);
+        if (strstr(failure, BOUNDS))
+            *strstr(failure, BOUNDS) = '\0';
+        record.failure = failure;
     } else if (ended) {
         record.failure = (char *)"";
         record.passed_ms = now_ms;

@@ -77,6 +77,8 @@ Mha__VerifyOutcome verify_find_nodes(struct verify_nodes *nodes,
         if (node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER)
             continue;
         hosts++;
+        if (node->id == primary->node)
+            nodes->primary_in_doubt = node->doubt != NULL;
         if (why && node->id != primary->node)
             left_out(context, node->name, why);
         else

@@ -21,6 +21,7 @@ struct verify_nodes {
     struct ctl *ctl;
     uint64_t run, step, epoch;
     unsigned count;
+    bool primary_in_doubt;
     struct verify_node list[RAFT_MEMBERS_MAX]; /* the primary first */
     /* After an outcome other than DONE. */
     struct verify_node *culprit; /* NULL: the local agent, or the cluster */

@@ -171,10 +171,13 @@ def test_each_difference_is_named(make_cluster, kind):
                             "DROP TABLE shop.listed", "CREATE TABLE shop.more (k INT PRIMARY KEY)")
     with writing(primary.server, WRITES):
         failures = verify(cluster, primary, False)["failures"]
-    expected = ["rows of shop.a `b'.%s é (", "rows of shop.big (`k` after 3839 up to 7935) differ", "rows of shop.keyless differ",
+    expected = ["rows of shop.a `b'.%s é differ", "rows of shop.big differ", "rows of shop.keyless differ",
                 "shop.listed is missing", "shop.more exists"]
     assert len(failures) == len(expected) and all("on %s, %s" % (replica.name, e) in f for e, f in zip(expected, failures)), failures
+    assert failures[1].endswith("; in the range `k` after 3839 up to 7935")
     wait_doubt(cluster, replica, expected[0])
+    wait_for("the try has failed", lambda: any(t["name"] == "verify" and t["failure"] for t in cluster.status(primary)["tries"]), 30)
+    assert "in the range" not in json.dumps(cluster.status(primary))
     assert [node for node in cluster.data if doubt(cluster, node)] == [replica]
 
 
@@ -188,7 +191,8 @@ def test_damage_on_a_postgresql_standby(make_cluster):
         change_file(cluster, standby, primary.server.value("SELECT pg_relation_filepath('shop.%s')" % relation),
                     lambda data: data.replace(b"note-105001", b"note-905001"))
     failures = verify(cluster, primary, False)["failures"]
-    assert len(failures) == 2 and "shop.big is damaged" in failures[0] and "rows of postgres.shop.t (page after" in failures[1], failures
+    assert len(failures) == 2 and "shop.big is damaged" in failures[0] and "rows of postgres.shop.t differ" in failures[1], failures
+    assert "in the range page after" in failures[1]
     wait_doubt(cluster, standby, "by_note")
     rebuild(cluster, standby)
     verify(cluster, standby, True)
