@@ -72,10 +72,11 @@ static struct floors find_floors(const struct trial *trial)
 
     if (!trial->command->settings.member || statvfs(trial->parent, &disk) != 0)
         return (struct floors){0};
-    floors.disk_bytes =
-        MIN((uint64_t)disk.f_blocks * disk.f_frsize / (trial->demanded ? 20 : 10), RESERVE_BYTES);
-    if (!trial->demanded)
-        floors.disk_bytes = MAX(floors.disk_bytes, (uint64_t)disk.f_bavail * disk.f_frsize / 4);
+    if (trial->demanded)
+        floors.disk_bytes = MIN((uint64_t)disk.f_blocks * disk.f_frsize / 20, RESERVE_BYTES);
+    else /* more than the job queue needs by default, which may share the disk */
+        floors.disk_bytes = MAX(MIN((uint64_t)disk.f_blocks * disk.f_frsize / 4, 2 * RESERVE_BYTES),
+                                (uint64_t)disk.f_bavail * disk.f_frsize / 4);
     return floors;
 }
 
