@@ -152,7 +152,8 @@ static enum error_code try_things(struct pg_session *session, struct text *unmet
         code = pg_value(session, PQgetvalue(rows, i, STATEMENT), NULL, trouble, sizeof trouble, err);
         if (was_disturbed(session, code))
             break;
-        if (code != ERR_OK)
+        if (code != ERR_OK &&
+            !pg_lacks_privilege(session)) /* on its schema, which says nothing of the host */
             snprintf(trouble, sizeof trouble, "the database %.63s cannot use it here: %s", session->database,
                      err->text);
         if (trouble[0])
