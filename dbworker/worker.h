@@ -110,6 +110,8 @@ struct worker {
 
 /* ---- worker_state.c: what the parts know of each other ---- */
 
+/* It is about the server's process, and needs no connection. */
+bool worker_is_for_launcher(const struct db_order *order);
 void worker_set_state(struct worker *worker, Mha__DbState state, const char *trouble);
 /* DB_OP_NONE: no operation runs. */
 enum db_op worker_running(const struct worker *worker);

@@ -48,12 +48,6 @@ static void ops_job(void *context)
 
 /* ---- in the loop ---- */
 
-/* It is about the server's process, and needs no connection. */
-static bool is_for_launcher(const struct db_order *order)
-{
-    return order->op == DB_OP_GALERA && order->galera.action != MHA__GALERA_ACTION__GALERA_EVICT;
-}
-
 /* Why it cannot begin, or NULL. */
 static const char *operation_refusal(struct worker *worker, const struct operation *operation, char *text,
                                      size_t size)
@@ -85,7 +79,7 @@ static const char *operation_refusal(struct worker *worker, const struct operati
                  IP_HOST_PORT(operation->order.host, operation->order.port));
         return text;
     }
-    if (is_for_launcher(&operation->order) && worker->settings.kind->galera)
+    if (worker_is_for_launcher(&operation->order) && worker->settings.kind->galera)
         return NULL;
     if (!worker->kind->operations[operation->order.op])
         return "this kind of database has no such operation";
@@ -136,7 +130,7 @@ void worker_next_operation(struct worker *worker)
     if (worker->ops.pending.id == 0 || worker->ops.running.id || worker_owes_answer(worker) ||
         worker->permit.fencing)
         return;
-    if (!is_for_launcher(&worker->ops.pending.order) && !worker_reclaim_ops_conn(worker))
+    if (!worker_is_for_launcher(&worker->ops.pending.order) && !worker_reclaim_ops_conn(worker))
         return;
     worker->ops.running = worker->ops.pending;
     worker->ops.pending.id = 0;
@@ -147,7 +141,7 @@ void worker_next_operation(struct worker *worker)
         worker_answer_error(worker, id, why);
         return;
     }
-    if (is_for_launcher(&worker->ops.running.order))
+    if (worker_is_for_launcher(&worker->ops.running.order))
         worker_order_galera(worker);
     else
         begin_operation(worker);

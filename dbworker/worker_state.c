@@ -48,9 +48,14 @@ struct permit_facts worker_seen(const struct worker *worker)
     };
 }
 
+bool worker_is_for_launcher(const struct db_order *order)
+{
+    return order->op == DB_OP_GALERA && order->galera.action != MHA__GALERA_ACTION__GALERA_EVICT;
+}
+
 void worker_stop_operation(struct worker *worker, enum adapter_stop stop)
 {
-    if (worker->ops.running.id == 0 || worker->ops.running.order.op == DB_OP_GALERA)
+    if (worker->ops.running.id == 0 || worker_is_for_launcher(&worker->ops.running.order))
         return;
     atomic_store(&worker->ops.call.stop, stop);
     /* A drain looks at the flag between its slices; a close, and anything under a fence, may sit in one
