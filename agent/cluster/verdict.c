@@ -76,7 +76,7 @@ static bool describe_fault(const struct policy_input *input, const struct verdic
 
     for (size_t i = 0; findings && i < findings->count; i++) {
         const Mha__Finding *finding = findings->items[i];
-        if (!verdict_counts(input, node, finding) || try_stake_of(finding->name) == TRY_STAKE_OTHER)
+        if (!verdict_counts(input, node, finding) || try_stake_of(finding->name) != TRY_STAKE_TAKEOVER)
             continue;
         count++;
         if (!first || (finding->fatal && !first->fatal))
@@ -174,7 +174,7 @@ static void add_broken_promises(const struct policy_input *input, const struct v
         const Mha__Finding *finding = findings->items[i];
         char text[HEALTH_TEXT_BYTES / 2] = "";
 
-        if (!verdict_counts(input, node, finding) || try_stake_of(finding->name) != TRY_STAKE_OTHER)
+        if (!verdict_counts(input, node, finding) || try_stake_of(finding->name) == TRY_STAKE_TAKEOVER)
             continue;
         append_on_one_line(text, sizeof text, "%.64s: %.400s", finding->subject, finding->problem);
         append_on_one_line(all, size, "%s%s: %s", all[0] ? "; " : "", node->name, text);

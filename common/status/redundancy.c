@@ -77,9 +77,7 @@ bool status_bears_a_failure(const Mha__StatusReply *status, char *why, size_t si
     why[0] = '\0';
     if (status_is_arbiters(status))
         snprintf(why, size, "an arbiter has no information on the databases: ask a database host");
-    else if (status_why_unwritable(status))
-        snprintf(why, size, "clients cannot write: %s", status_why_unwritable(status)->problem);
-    else if (!status_is_serving(status))
+    else if (!status_takes_writes(status))
         snprintf(why, size, "clients cannot write now");
     else if (status->verdict)
         return snprintf(why, size, "%s", status->verdict->redundancy_lost) == 0;
@@ -96,6 +94,8 @@ bool status_is_redundant(const Mha__StatusReply *status, char *why, size_t size)
 
     if (!status->verdict || !status->verdict->promises_broken[0])
         return bears;
-    text_append(why, size, "%s%s", bears ? "" : "; ", status->verdict->promises_broken);
+    text_append(why, size, "%s%s%s", bears ? "" : "; ",
+                status_why_unwritable(status) ? "clients cannot write: " : "",
+                status->verdict->promises_broken);
     return false;
 }

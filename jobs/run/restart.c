@@ -184,7 +184,7 @@ static enum verdict all_is_well(struct restart *restart, char why[WHY_BYTES])
             return WAIT;
     }
     snprintf(why, WHY_BYTES, "%s", status->summary);
-    if (!status_is_serving(status) || status_switchover(status))
+    if (!status_takes_writes(status) || status_switchover(status))
         return WAIT;
     return is_alone(restart) || status_bears_a_failure(status, why, WHY_BYTES) ? READY : WAIT;
 }

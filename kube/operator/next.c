@@ -185,7 +185,8 @@ static bool may_update(const struct cluster *cluster, const json_t *plan, const 
         return cluster_primary(cluster) && all_others_vote(cluster, instance) && !is_stalled(cluster, plan);
     return may_act(cluster, instance) &&
            (is_redundant(cluster) ||
-            health_cause_of_text(object_text(instance->member, "health")) != HEALTH_OK);
+            (health_cause_of_text(object_text(instance->member, "health")) != HEALTH_OK &&
+             !object_flag(instance->member, "onlyNoted")));
 }
 
 static bool update_pods(const struct cluster *cluster, const json_t *plan, struct next *out)

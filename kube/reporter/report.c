@@ -9,6 +9,7 @@
 #include "common/status/drained.h"
 #include "common/status/galera.h"
 #include "common/status/json.h"
+#include "common/status/node_health.h"
 #include "kube/api/object.h"
 
 #define READER_LAG_MAX_MS 30000
@@ -72,6 +73,8 @@ static json_t *list_members(const Mha__StatusReply *status)
                       text_to_json(node->health), "reader", reader, "well", works && votes);
         const Mha__GaleraState *galera = galera_of(node);
 
+        if (health_level_of(node_health_cause(node)) == HEALTH_LEVEL_NOTE)
+            object_put(member, "onlyNoted", json_true());
         if (galera)
             object_put(member, "inComponent",
                        json_boolean(galera->primary || galera->phase == MHA__GALERA_PHASE__GALERA_STARTING));

@@ -131,7 +131,7 @@ static void test_each_broken_promise_takes_the_same_road(void)
         CU_ASSERT_EQUAL(object_flag(report, "unwritable"), what == TRY_WRITE);
         /* Programs that act go on, and wait only for what a takeover depends on. */
         CU_ASSERT(status_takes_writes(&it.status));
-        CU_ASSERT_EQUAL(object_flag(report, "redundant"), what != TRY_WRITE && what != TRY_TAKEOVER);
+        CU_ASSERT_EQUAL(object_flag(report, "redundant"), what != TRY_TAKEOVER);
         CU_ASSERT_EQUAL(object_at(report, "promisesBroken") != NULL, object_flag(report, "redundant"));
     }
 }
