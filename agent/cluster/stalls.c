@@ -130,8 +130,10 @@ static void track_stalls(const struct policy_input *input, const struct policy_n
     bool unwell = health_level_of(health.cause) == HEALTH_LEVEL_FAULT &&
                   !(up && health.cause == HEALTH_GALERA_NOT_READY);
     bool follows = up && in_sync && node->id != input->state->primary.node;
-    uint64_t wait_ms =
-        up && db->acknowledgement_wait_ms >= COMMIT_WAIT_MIN_MS ? db->acknowledgement_wait_ms : 0;
+    /* Galera's commits also wait behind ordinary DDL; a node that holds them up is judged by its own progress. */
+    uint64_t wait_ms = up && !db->galera && db->acknowledgement_wait_ms >= COMMIT_WAIT_MIN_MS
+                           ? db->acknowledgement_wait_ms
+                           : 0;
     uint64_t now_us = input->now_us;
 
     if (unwell && !member->stalls[STALL_UNWELL].waited_us && !excused)
