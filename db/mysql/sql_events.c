@@ -38,7 +38,9 @@ static void name_idle_event(struct events *events, MYSQL_ROW row)
     snprintf(remedy, sizeof remedy, "ALTER DEFINER = %s EVENT %s ENABLE;   (or DISABLE, if it is not to run)",
              row[DEFINER], row[NAME]);
     if (events->named++ < NAMED_MAX)
-        finding_add(events->out, FOUND(FINDING_EVENT_OFF, .fatal = !events->request->switchover), remedy,
+        finding_add(events->out,
+                    FOUND(FINDING_EVENT_OFF, .fatal = events->may_resume && !events->request->switchover),
+                    remedy,
                     "the event %.200s does not run: it was created on another server, and replicated events "
                     "are disabled",
                     row[NAME]);
