@@ -323,6 +323,18 @@ static void test_only_a_reformed_galera_is_initialised(void)
     EXPECT("init shop-2");
 }
 
+static void test_an_update_spares_a_successor_with_a_note(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.image", "'mysql:9'");
+    set(reports, "shop-2.redundant", "false");
+    set(object_at(leader, "members.1"), "health", "'backups: no copy restores'");
+    set(object_at(leader, "members.1"), "onlyNoted", "true");
+    EXPECT("");
+    set(object_at(leader, "members.1"), "onlyNoted", "false");
+    EXPECT("shop-1/eviction");
+}
+
 static void test_a_stalled_update_spares_a_lagging_replica(void)
 {
     begin(3);
@@ -670,6 +682,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_failover_during_an_update_keeps_its_quorum);
     CU_ADD_TEST(suite, test_two_broken_replicas_do_not_wait_for_each_other);
     CU_ADD_TEST(suite, test_a_stalled_update_spares_a_lagging_replica);
+    CU_ADD_TEST(suite, test_an_update_spares_a_successor_with_a_note);
     CU_ADD_TEST(suite, test_ready_waits_for_a_new_password);
     CU_ADD_TEST(suite, test_a_users_secret_follows_the_service);
     CU_ADD_TEST(suite, test_network_policy);
