@@ -475,6 +475,22 @@ static const char *next(const char *cron, const char *zone, const char *after)
     return text;
 }
 
+static void test_a_comparison_that_an_older_desk_passes_on_is_refused(void)
+{
+    Mha__JobOrder order = order_of("compare", "equal", 1), *orders[] = {&order};
+    Mha__JobsRequest request = request_for(ACTION(ADD));
+    Mha__JobCommand command = MHA__JOB_COMMAND__INIT;
+
+    request.orders = orders;
+    request.n_orders = 1;
+    CU_ASSERT_PTR_NOT_NULL(strstr(ask(request), "upgrade all members"));
+    command.request = &request;
+    command.compares = true;
+    apply(&command);
+    CU_ASSERT_STRING_EQUAL(answer->error, "");
+    CU_ASSERT_EQUAL(answer->n_jobs, 1);
+}
+
 static void test_the_calendar(void)
 {
     static const char *const cases[][4] = {
@@ -524,6 +540,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_restart_is_of_the_hosts_at_its_start);
     CU_ADD_TEST(suite, test_an_abandoned_restart_names_its_maintenance);
     CU_ADD_TEST(suite, test_a_list_comes_in_pages);
+    CU_ADD_TEST(suite, test_a_comparison_that_an_older_desk_passes_on_is_refused);
     CU_ADD_TEST(suite, test_the_calendar);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
