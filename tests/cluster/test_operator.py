@@ -148,7 +148,7 @@ def test_check_names_who_is_not_heard_and_why(cluster):
     # The two that do not hear each other are named by one who hears both.
     cluster.switch.block(replica.host, cluster.arbiter.host)
     cluster.switch.block(cluster.arbiter.host, replica.host)
-    wait_finding(cluster, primary, replica.name, "connection", ["no connection to arb"], fatal=False)
+    wait_finding(cluster, primary, replica.name, "connection", ["no connection to arb"], fatal=True)
     assert about(check(cluster, primary), "arb", "agent") == []
     cluster.switch.unblock()
     wait_for("they hear each other", lambda: not [f for f in check(cluster, primary) if f["subject"] == "connection"], 20)
