@@ -41,15 +41,15 @@ static void test_a_failure_must_outlast_the_patience(void)
     try_pass(&record, at_second(1));
     try_fail(&record, at_second(6), NO_REMEDY, "refused");
     try_fail(&record, at_second(9), "open the port", "timed out");
-    CU_ASSERT_EQUAL(state_at(10), TRY_STATE_PASSED);
-    CU_ASSERT_EQUAL_FATAL(state_at(11), TRY_STATE_FAILED);
+    CU_ASSERT_EQUAL(state_at(15), TRY_STATE_PASSED);
+    CU_ASSERT_EQUAL_FATAL(state_at(16), TRY_STATE_FAILED);
     CU_ASSERT(finding_is(found.items[0]->name, FINDING_CANNOT_WRITE) && found.items[0]->fatal);
     CU_ASSERT_STRING_EQUAL(found.items[0]->node, "db1");
     CU_ASSERT_STRING_EQUAL(found.items[0]->subject, "writing 192.0.2.10");
     CU_ASSERT_STRING_EQUAL(found.items[0]->problem, "timed out (tried from db2)");
     CU_ASSERT_STRING_EQUAL(found.items[0]->remedy, "open the port");
-    try_pass(&record, at_second(12));
-    CU_ASSERT_EQUAL(state_at(12), TRY_STATE_PASSED);
+    try_pass(&record, at_second(17));
+    CU_ASSERT_EQUAL(state_at(17), TRY_STATE_PASSED);
 }
 
 static void test_a_try_that_never_ends_is_overdue(void)
@@ -71,10 +71,10 @@ static void test_a_promise_that_is_not_made_has_no_history(void)
 {
     begin_record();
     try_fail(&record, at_second(1), NO_REMEDY, "%s", "");
-    CU_ASSERT_EQUAL(state_at(9), TRY_STATE_FAILED);
-    try_set_due(&record, false, at_second(10));
+    CU_ASSERT_EQUAL(state_at(11), TRY_STATE_FAILED);
+    try_set_due(&record, false, at_second(12));
     tries_free(&list);
-    tries_add(&list, TRIED(TRY_WRITE), &record, at_second(11));
+    tries_add(&list, TRIED(TRY_WRITE), &record, at_second(13));
     CU_ASSERT_EQUAL(list.count, 0);
     try_set_due(&record, true, at_second(100));
     CU_ASSERT_EQUAL(state_at(101), TRY_STATE_PENDING);
