@@ -206,7 +206,7 @@ enum error_code sql_refuse_other(const struct replica_status *replica, const str
 static bool is_transient_error(unsigned number)
 {
     return number == 1594 || number == 13121 || number == ER_LOCK_WAIT_TIMEOUT ||
-           number == ER_LOCK_DEADLOCK || number == ER_RECORD_FILE_FULL || number == ER_DISK_FULL ||
+           number == ER_LOCK_DEADLOCK || number == ER_RECORD_FILE_FULL || number == SESSION_ERRNO_DISK_FULL ||
            number == ER_OUTOFMEMORY || number == ER_OUT_OF_RESOURCES || number == ER_LOCK_TABLE_FULL;
 }
 
