@@ -201,8 +201,7 @@ def test_events(make_server, make_worker):
     second.ask("freeze", term=4)
     second.open(4)
     (finding,) = event_findings(second)
-    assert finding["fatal"] and "does not run" in finding["problem"]
-    assert not event_findings(second, switchover=True)[0]["fatal"]
+    assert not finding["fatal"] and "does not run" in finding["problem"]  # with those grants
     second.server.query(finding["remedy"].partition("   ")[0])
     assert event_findings(second) == event_findings(second, switchover=True) == []
 
@@ -223,6 +222,8 @@ def test_an_event_that_was_altered_since_is_not_resumed(make_server, make_worker
     second.open(4)
     wait_for(lambda: any(f["name"] == "event-writes" for f in event_findings(second, former_needs=needs)))
     assert {(f["name"], "purges" in f["problem"]) for f in event_findings(second)} == {("event-writes", False), ("event-off", True)}
+    for switchover in (False, True):
+        assert [f["fatal"] for f in event_findings(second, switchover=switchover) if f["name"] == "event-off"] == [not switchover]
 
 
 @cures("lost-and-found")
