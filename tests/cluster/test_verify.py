@@ -46,7 +46,8 @@ OF_POSTGRESQL = ['CREATE TABLE shop."a ""b\'.%s é" AS SELECT now() AS t, 0.1::r
 WRITES = (lambda: ["UPDATE shop.hot SET v = 1 - v WHERE k = 1"],
           lambda: ["INSERT INTO shop.hot VALUES (3, 0)", "DELETE FROM shop.hot WHERE k = 3"],
           lambda: ["UPDATE shop.big SET v = v + 1 WHERE k = %d" % random.randrange(0, ROWS, 2)])
-DDL = (lambda: ["CREATE TABLE shop.brief (k INT PRIMARY KEY)", "ALTER TABLE shop.brief ADD v INT", "DROP TABLE shop.brief"],)
+# A replica of MariaDB adds IF EXISTS to what it logs, and the logs are compared in the end.
+DDL = (lambda: ["CREATE TABLE shop.brief (k INT PRIMARY KEY)", "ALTER TABLE shop.brief ADD v INT", "DROP TABLE IF EXISTS shop.brief"],)
 
 
 def filled(make_cluster, kind):
@@ -145,7 +146,7 @@ def test_equal_copies(make_cluster, kind):
     wait_try(cluster, "passed")
     assert tries(cluster, primary)[0]["outcome"] == "partly"
 
-    primary.server.query("DROP TABLE shop.fleeting", "CREATE TABLE shop.wide (k INT PRIMARY KEY, v TEXT)",
+    primary.server.query("DROP TABLE IF EXISTS shop.fleeting", "CREATE TABLE shop.wide (k INT PRIMARY KEY, v TEXT)",
                          "INSERT INTO shop.wide SELECT k, REPEAT('x', 1000) FROM shop.big", timeout_s=60)
     process = start_slowly(cluster, replica)
     primary.power_off()
@@ -158,6 +159,9 @@ def test_equal_copies(make_cluster, kind):
     if process.returncode:  # the old primary was away for over a minute
         verify(cluster, replica, True)
     assert not any(doubt(cluster, node) for node in cluster.data)
+    if kind == "postgresql":  # the judge compares rows as text
+        for node in cluster.data:
+            node.server.set(timezone="UTC", extra_float_digits="1")
     assert cluster.judge() == []
 
 
