@@ -92,11 +92,13 @@ def test_leases_and_releases_go_on_without_the_help_for_clients(net, vipd, name,
 
 def test_news_that_nobody_reads_holds_nothing_up(net, vipd):
     """More than the socket to the stopped helper holds."""
-    agent, watch = hold(vipd.start(), 60000), AddressWatch(net)
+    agent = hold(vipd.start(), 60000)
     with vipd.stopped(vipd.processes()["vipd-agent"]):
         for _ in range(150):
             for state in ("down", "up"):
                 net.ip("link", "set", "vip0", state)
+        watch = AddressWatch(net)  # only now: each "up" renews the address, which would fill its socket
+        assert net.has_vip()
         vipd.send_signal(signal.SIGTERM)
         asked = now_us()
         assert watch.went() - asked < LATE_US + stalls.since_us(asked)
