@@ -56,7 +56,7 @@ def test_ordinary_load(make_cluster, kind):
     statements, begun = itertools.cycle(STATEMENTS), time.monotonic()
     while time.monotonic() - begun < 60 * MINUTES:
         primary.server.query(next(statements), timeout_s=60)
-        job = application.put("work")
+        job = application.put(b"work")
         assert application.ask("delete %d" % job) == "DELETED"
         for node in cluster.data:
             for alarm in alarms(cluster.status(node)):
