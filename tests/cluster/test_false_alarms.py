@@ -26,7 +26,7 @@ STATEMENTS = (
     "CREATE INDEX by_n ON shop.report (n)",
     "ALTER TABLE shop.report ADD note VARCHAR(20)",
     "DELETE FROM shop.report WHERE k % 2 = 0",
-    "DROP TABLE shop.report",
+    "DROP TABLE IF EXISTS shop.report",  # as a replica of MariaDB logs it
 )
 
 
