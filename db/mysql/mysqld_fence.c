@@ -142,21 +142,14 @@ static enum error_code close_and_sweep(struct adapter *adapter, uint64_t deadlin
     return code == ERR_OK ? confirm_read_only(session, err) : code;
 }
 
-enum error_code mysqld_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
+static enum error_code try_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
 {
     struct session *session = &adapter->sessions[CONN_FENCE], *sweep = &adapter->sessions[CONN_SWEEP];
-    bool reconnected = !session_connected(session) || !session_connected(sweep), all_dying, read_only;
-    enum error_code code;
+    bool all_dying, read_only;
+    enum error_code code = connect_fence_and_sweep(adapter, err);
 
-    for (;;) {
-        code = connect_fence_and_sweep(adapter, err);
-        if (code == ERR_OK)
-            code = close_and_sweep(adapter, deadline_us, err);
-        /* connections that were cut while idle are worth one more try */
-        if (code != ERR_IO || reconnected)
-            break;
-        reconnected = true;
-    }
+    if (code == ERR_OK)
+        code = close_and_sweep(adapter, deadline_us, err);
     if (code != ERR_OK) {
         /* It may be pending still: the next try ends it first. */
         session_close(session);
@@ -172,4 +165,18 @@ enum error_code mysqld_fence(struct adapter *adapter, uint64_t deadline_us, stru
         /* a late statement of a session that is gone now opened it again */
         code = close_and_sweep(adapter, deadline_us, err);
     return code;
+}
+
+enum error_code mysqld_fence(struct adapter *adapter, uint64_t deadline_us, struct error *err)
+{
+    struct session *session = &adapter->sessions[CONN_FENCE], *sweep = &adapter->sessions[CONN_SWEEP];
+    bool was_idle = session_connected(session) || session_connected(sweep);
+    enum error_code code = try_fence(adapter, deadline_us, err);
+
+    if (code != ERR_IO || !was_idle)
+        return code;
+    /* Either may have been cut while it was idle, or be of the server before a restart. */
+    session_close(session);
+    session_close(sweep);
+    return try_fence(adapter, deadline_us, err);
 }

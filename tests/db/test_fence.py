@@ -1,5 +1,6 @@
 """The right to write ends: at the lease's end, when told, when the agent is gone; gently if it can be done in time, else by SIGKILL."""
 
+import contextlib
 import os
 import select
 import signal
@@ -79,6 +80,16 @@ def test_asked_for(server, worker):
     # the lease lives: it may be opened again
     worker.ask("open", epoch=3)
     assert server.value("@@read_only") == 0
+
+
+def test_connections_that_were_cut_while_idle_cost_no_kill(server, worker):
+    worker.open(3)
+    for session in server.query("SELECT ID FROM information_schema.PROCESSLIST WHERE USER = 'mha4rdb'"):
+        with contextlib.suppress(pymysql.Error):  # it has just ended
+            server.query("KILL %d" % session["ID"])
+    with urgent(worker.process, server.process):
+        assert worker.ask("fence", reason="a test")["observation"]["fenced"]
+    assert not server.killed() and server.value("@@read_only") == 1
 
 
 def test_dump_threads_stay(make_server, make_worker):
