@@ -11,8 +11,8 @@
 #define ENDING_US 15000000u
 #define DRAIN_S 10u
 
-static enum error_code kill_own_sessions(struct query *own, const char *user, unsigned *left,
-                                         struct error *err)
+static enum error_code kill_sessions_of(struct query *own, const char *user, unsigned *left,
+                                        struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
@@ -23,7 +23,8 @@ static enum error_code kill_own_sessions(struct query *own, const char *user, un
     if (code != ERR_OK)
         return code;
     while ((row = mysql_fetch_row(result)) && *left < sizeof ids / sizeof ids[0])
-        if (row[0] && row[1] && strcmp(row[1], user) == 0 && strtoul(row[0], NULL, 10) != self)
+        if (row[0] && row[1] && strcmp(row[1], user) == 0 && strtoul(row[0], NULL, 10) != self &&
+            !(row[4] && strcmp(row[4], "Daemon") == 0))
             ids[(*left)++] = strtoul(row[0], NULL, 10);
     mysql_free_result(result);
     for (unsigned i = 0; i < *left; i++)
@@ -32,21 +33,19 @@ static enum error_code kill_own_sessions(struct query *own, const char *user, un
     return ERR_OK;
 }
 
-/* Statements of an earlier worker, or of one that was killed, end here, and are seen gone: the CLONE of a
- * rebuild that was killed goes on, and no other one begins beside it (tried on 9.7: 3634). */
-static enum error_code end_own_sessions(struct rebuild_run *run, struct query *own, const char *user,
-                                        struct error *err)
+/* They are seen gone. */
+static enum error_code end_sessions_of(struct rebuild_run *run, struct query *own, const char *user,
+                                       struct error *err)
 {
     uint64_t until_us = clock_now_us() + ENDING_US;
     unsigned left;
 
     for (;;) {
-        TRY(kill_own_sessions(own, user, &left, err));
+        TRY(kill_sessions_of(own, user, &left, err));
         if (left == 0)
             return ERR_OK;
         if (clock_now_us() >= until_us)
-            return error_set(err, ERR_TIMEOUT,
-                             "%u earlier sessions of the agent's own account have not ended", left);
+            return error_set(err, ERR_TIMEOUT, "%u sessions of %s have not ended", left, user);
         TRY(rebuild_run_pause(run, POLL_US, err));
     }
 }
@@ -142,7 +141,8 @@ static enum error_code drain_relay_log(struct query *own, struct error *err)
 
 enum error_code replica_quiet(struct rebuild_run *run, struct query *own, struct error *err)
 {
-    enum error_code code = end_own_sessions(run, own, run->settings->database.user, err);
+    /* The CLONE of a rebuild that was killed goes on, and no other one begins beside it (tried on 9.7: 3634). */
+    enum error_code code = end_sessions_of(run, own, run->settings->database.user, err);
 
     if (code == ERR_OK)
         code = query_run(own, err, "%s",
@@ -151,6 +151,10 @@ enum error_code replica_quiet(struct rebuild_run *run, struct query *own, struct
     if (code != ERR_OK)
         return error_prefix(err, "this server cannot be made read-only");
     TRY(drain_relay_log(own, err));
+    /* STOP REPLICA would wait a minute for the rest of a transaction (db/mysql/mysqld_replica.c). It still waits
+     * for a thread that takes long to roll back. */
+    if (!own->mariadb && end_sessions_of(run, own, "system user", err) == ERR_BUSY)
+        return ERR_BUSY;
     return query_run(own, err, "%s", by_dialect(own, "STOP SLAVE", "STOP REPLICA"));
 }
 

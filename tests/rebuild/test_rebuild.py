@@ -5,10 +5,12 @@ import re
 import signal
 import subprocess
 import time
+import types
 import zlib
 
 import pytest
 
+from cable import Cable
 from node import Load, diverge, fill, start_on_a_slow_disk, values
 from sql_server import SERVER_UID, give
 
@@ -699,6 +701,22 @@ def test_a_server_that_is_down_is_started(pair):
     replica.server.stop()
     job = replica.receive(primary).done()
     check_set_aside(replica, job)
+
+
+@pytest.mark.kinds("mysql")
+def test_a_replica_with_a_part_of_a_transaction(pair):
+    """As after a crash. STOP REPLICA would wait a minute for the rest."""
+    primary, replica = pair
+    cable = Cable(primary.server)
+    replica.follow(types.SimpleNamespace(server=cable))
+    replica.caught_up(primary)
+    cable.left = 300000
+    primary.server.query("INSERT INTO shop.orders (v) VALUES " + ", ".join("(%d)" % (1000000 + i) for i in range(100000)))
+    assert cable.dead.wait(20), "the whole transaction went through"
+    job = replica.receive(primary)
+    job.wait("phase", timeout=45, name="copying")
+    job.done()
+    assert values(replica) == values(primary)
 
 
 def test_it_waits_for_the_worker(pair):
