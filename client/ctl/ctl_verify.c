@@ -99,18 +99,7 @@ static Mha__VerifyOutcome mark_node(struct run *run, struct verify_node *node, c
 {
     if (verify_mark(&run->nodes, node, SPRINTF("mhactl verify found that %s", what)) != OUTCOME(DONE))
         return OUTCOME(TROUBLE);
-    run->nodes.primary_in_doubt |= node == run->nodes.list;
     report_failure(run, node, what, where);
-    return OUTCOME(DONE);
-}
-
-/* A replica that differs from a primary in doubt may be the only good copy. */
-static Mha__VerifyOutcome mark_difference(struct run *run, struct verify_node *replica, const char *what,
-                                          const char *where)
-{
-    if (!run->nodes.primary_in_doubt)
-        return mark_node(run, replica, what, where);
-    report_failure(run, replica, SPRINTF("%s, whose own data is in doubt", what), where);
     return OUTCOME(DONE);
 }
 
@@ -185,23 +174,12 @@ static void describe_range(const struct run *run, struct range *range)
                     run->after.size ? " after " : "", after, range->first->upto[0] ? " up to " : "", upto);
 }
 
-/* The primary is asked alone; those that were asked before are asked again afterwards. */
 static Mha__VerifyOutcome take_snapshot(struct run *run, struct range *range)
 {
-    struct verify_nodes *nodes = &run->nodes;
     Mha__VerifyQuestion question = question_for(run, STEP(SNAPSHOT));
-    Mha__VerifyAnswer **kept = range->first ? &range->snapshot : &range->first;
-    unsigned count = nodes->count;
-    Mha__VerifyOutcome outcome;
 
     question.size = range->first ? 0 : run->size;
-    nodes->count = 1;
-    outcome = verify_ask(nodes, question);
-    nodes->count = count;
-    mha__verify_answer__free_unpacked(*kept, NULL);
-    *kept = nodes->list[0].answer;
-    nodes->list[0].answer = NULL;
-    return outcome;
+    return verify_ask_primary(&run->nodes, question, range->first ? &range->snapshot : &range->first);
 }
 
 static Mha__VerifyOutcome read_round(struct run *run, struct range *range, bool voting)
@@ -228,6 +206,25 @@ static Mha__VerifyOutcome read_round(struct run *run, struct range *range, bool 
     return OUTCOME(DONE);
 }
 
+/* A replica that differs from a primary in doubt, or from a damaged table, may be the only good copy. */
+static Mha__VerifyOutcome mark_difference(struct run *run, struct verify_node *replica, const char *what,
+                                          const char *where)
+{
+    Mha__VerifyAnswer *answer = NULL;
+    Mha__VerifyOutcome checked = verify_ask_primary(&run->nodes, question_for(run, STEP(INDEXES)), &answer);
+
+    mha__verify_answer__free_unpacked(answer, NULL);
+    if (checked == OUTCOME(TROUBLE))
+        return checked;
+    if (checked == OUTCOME(DAMAGED))
+        report_failure(run, replica, SPRINTF("%s, where that table is damaged", what), where);
+    else if (run->nodes.primary_in_doubt)
+        report_failure(run, replica, SPRINTF("%s, whose own data is in doubt", what), where);
+    else
+        return mark_node(run, replica, what, where);
+    return OUTCOME(DONE);
+}
+
 static Mha__VerifyOutcome judge_replica(struct run *run, struct verify_node *node, const struct range *range)
 {
     const struct verify_node *primary = run->nodes.list;
@@ -244,7 +241,7 @@ static Mha__VerifyOutcome judge_replica(struct run *run, struct verify_node *nod
                                SPRINTF("%s %s %s", run->name,
                                        !node->answer->shape      ? "is missing, though it is on"
                                        : !primary->answer->shape ? "exists, though it is not on"
-                                                                 : "is defined otherwise than on",
+                                                                 : "is not defined as it is on",
                                        primary->name),
                                "");
     return OUTCOME(DONE);

@@ -160,6 +160,22 @@ Mha__VerifyOutcome verify_ask(struct verify_nodes *nodes, Mha__VerifyQuestion qu
     return OUTCOME(DONE);
 }
 
+Mha__VerifyOutcome verify_ask_primary(struct verify_nodes *nodes, Mha__VerifyQuestion question,
+                                      Mha__VerifyAnswer **answer)
+{
+    Mha__VerifyAnswer *last = nodes->list[0].answer;
+    unsigned count = nodes->count;
+    Mha__VerifyOutcome outcome;
+
+    nodes->list[0].answer = *answer;
+    nodes->count = 1;
+    outcome = verify_ask(nodes, question);
+    nodes->count = count;
+    *answer = nodes->list[0].answer;
+    nodes->list[0].answer = last;
+    return outcome;
+}
+
 Mha__VerifyOutcome verify_mark(struct verify_nodes *nodes, struct verify_node *node, const char *reason)
 {
     Mha__VerifyRequest request = request_for(nodes, node);

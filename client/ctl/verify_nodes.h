@@ -35,6 +35,9 @@ Mha__VerifyOutcome verify_find_nodes(struct verify_nodes *nodes,
                                      void *context);
 /* Asks those that are `asked`, side by side. TROUBLE of any counts first, then the first that is not DONE. */
 Mha__VerifyOutcome verify_ask(struct verify_nodes *nodes, Mha__VerifyQuestion question);
+/* The primary alone. Replaces *answer, which the caller frees; the nodes keep their last answers. */
+Mha__VerifyOutcome verify_ask_primary(struct verify_nodes *nodes, Mha__VerifyQuestion question,
+                                      Mha__VerifyAnswer **answer);
 /* Puts the node's data in doubt. DONE or TROUBLE. */
 Mha__VerifyOutcome verify_mark(struct verify_nodes *nodes, struct verify_node *node, const char *reason);
 /* Stores `record` unless it is NULL. Returns the agent's, which the caller frees; NULL: see `why`. */

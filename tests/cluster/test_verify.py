@@ -13,7 +13,7 @@ from bed.host import wait_for
 from bed.jobs import Queue
 from bed.server import settle
 from cures import look
-from steps import rewrite, stop_agent
+from steps import force, rewrite, stop_agent
 from test_doubts import begin, doubt, wait_doubt
 
 pytestmark = pytest.mark.full
@@ -211,6 +211,37 @@ def test_damage_on_a_postgresql_standby(make_cluster):
     primary.server.query("SELECT pg_reload_conf()")
     failures = verify(cluster, primary, False)["failures"]
     assert all("on %s, o ther" % primary.name in f and "local all mha4rdb" in f for f in failures) and not doubt(cluster, standby), failures
+
+
+def test_a_standby_is_not_blamed_for_damage_on_the_primary(make_cluster):
+    cluster, standby, primary = filled(make_cluster, "postgresql")  # as they will be
+    standby.server.query("VACUUM FREEZE shop.big", "CHECKPOINT")
+    cluster.end_writing()
+    settle(primary.server, standby.server)
+    primary.server.query("CHECKPOINT")
+    change_file(cluster, primary, standby.server.value("SELECT pg_relation_filepath('shop.big')"),
+                lambda data: data.replace(b"note-105001", b"note-905001"))
+    assert cluster.mhactl("switchover", node=primary, timeout_s=60).returncode == 0
+    cluster.wait_in_sync(90)
+    failures = verify(cluster, primary, False)["failures"]
+    assert len(failures) == 2 and "where that table is damaged" in failures[0] and "on %s, " % primary.name in failures[1], failures
+    assert "the data here is in doubt" not in standby.host.log("agent") and not doubt(cluster, standby)
+
+
+def test_a_replica_is_not_blamed_while_the_primary_is_in_doubt(make_cluster):
+    cluster, good, bad = filled(make_cluster, "mariadb")
+    cluster.end_writing()
+    settle(bad.server, good.server)
+    bad.server.unlogged("DELETE FROM shop.big WHERE k = 5001")
+    verify(cluster, good, False)
+    wait_for("the doubt is recorded", lambda: "the data on %s is in doubt" % bad.name in good.host.log("agent"), 30)
+    stop_agent(good)
+    wait_for("it is promoted", lambda: force(cluster, bad, bad).returncode == 0, 60, 1)
+    good.host.start("agent")
+    wait_for("the other one follows", lambda: good.server.replicating_from(bad.server), 90)
+    [failure] = verify(cluster, bad, False)["failures"]
+    assert "whose own data is in doubt" in failure
+    assert "the data here is in doubt" not in good.host.log("agent") and not doubt(cluster, good)
 
 
 def with_a_wrong_entry(tablespace):
