@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 
 static struct command_question questions[COMMAND_QUESTIONS_MAX];
+static bool partly;
 
 static void expect_questions(const char *start, const char *stop, const char *kill, const char *expected)
 {
@@ -17,7 +18,7 @@ static void expect_questions(const char *start, const char *stop, const char *ki
     snprintf(settings.start, sizeof settings.start, "%s", start);
     snprintf(settings.stop, sizeof settings.stop, "%s", stop);
     snprintf(settings.kill, sizeof settings.kill, "%s", kill);
-    count = commands_list_questions(&settings, questions);
+    count = commands_list_questions(&settings, questions, &partly);
     for (unsigned i = 0; i < count; i++) {
         const char *argv[COMMAND_ARGUMENTS_MAX] = {questions[i].program};
 
@@ -39,14 +40,18 @@ static void test_the_samples(void)
                      "systemctl --no-ask-password --property=LoadState show mariadb.service\n"
                      "systemctl --no-ask-password --job-mode=isolate stop mariadb.service\n"
                      "systemctl --no-ask-password --kill-who=control --signal=CONT kill mariadb.service\n");
+    CU_ASSERT_FALSE(partly);
 }
 
 static void test_other_commands(void)
 {
     expect_questions("/opt/db start", "/opt/db stop", "kill -9 1; /opt/other", "/opt/db\n/opt/other\n");
+    CU_ASSERT_FALSE(partly);
     expect_questions("test -x /opt/db && /opt/db start", "/opt/$KIND stop", "", "");
+    CU_ASSERT(partly);
     expect_questions("systemctl -M other start db", "", "", "");
     expect_questions("/opt/db start", "systemctl stop db", "systemctl kill db", "/opt/db\n");
+    CU_ASSERT(partly);
     expect_questions(
         "/bin/systemctl --user start db", "", "/bin/systemctl --user kill db -s KILL",
         "/bin/systemctl\n"

@@ -21,11 +21,13 @@ static const struct {
 struct listing {
     struct command_question *items;
     unsigned count;
-    enum command_ask ask; /* those that are listed in this pass */
+    enum command_ask ask;   /* those that are listed in this pass */
+    unsigned line, covered; /* the index of the one that is read; a bit for each that has led to a question */
 };
 
 static void add_question(struct listing *list, const struct command_question *question)
 {
+    list->covered |= 1u << list->line;
     for (unsigned i = 0; i < list->count; i++)
         if (list->items[i].ask == question->ask && strcmp(list->items[i].unit, question->unit) == 0 &&
             strcmp(list->items[i].program, question->program) == 0)
@@ -76,7 +78,7 @@ static void list_command(struct listing *list, const char *key, char *command)
 }
 
 unsigned commands_list_questions(const struct db_settings *settings,
-                                 struct command_question out[COMMAND_QUESTIONS_MAX])
+                                 struct command_question out[COMMAND_QUESTIONS_MAX], bool *partly)
 {
     const struct {
         const char *key, *line;
@@ -88,13 +90,17 @@ unsigned commands_list_questions(const struct db_settings *settings,
     struct listing list = {.items = out};
 
     for (list.ask = ASK_PROGRAM; list.ask <= ASK_KILL; list.ask++)
-        for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        for (list.line = 0; list.line < sizeof lines / sizeof lines[0]; list.line++) {
+            const char *given = lines[list.line].line;
             char line[DB_COMMAND_BYTES], *rest = line;
 
-            snprintf(line, sizeof line, "%s", strpbrk(lines[i].line, FOR_A_SHELL) ? "" : lines[i].line);
+            snprintf(line, sizeof line, "%s", strpbrk(given, FOR_A_SHELL) ? "" : given);
             while (rest)
-                list_command(&list, lines[i].key, strsep(&rest, ";"));
+                list_command(&list, lines[list.line].key, strsep(&rest, ";"));
         }
+    *partly = false;
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++)
+        *partly |= lines[i].line[0] && !(list.covered >> i & 1);
     return list.count;
 }
 

@@ -19,6 +19,7 @@ struct takeover_try {
 
     struct command_question questions[COMMAND_QUESTIONS_MAX];
     unsigned count;
+    bool partly;   /* some command cannot be tried */
     unsigned next; /* the one that `watch` is asking, if that runs */
     struct run_watch watch;
     uint64_t due_us;
@@ -79,6 +80,7 @@ static void judge_answer(struct takeover_try *takeover, const struct run_result 
     case ANSWER_NOT_UNDERSTOOD:
         log_warning("%s cannot be asked whether the agent may start and stop its server", question->program);
         takeover->count = takeover->next;
+        takeover->partly = true;
         break;
     case ANSWER_ALLOWED:
         takeover->next++;
@@ -134,12 +136,13 @@ void takeover_try_report(const struct takeover_try *takeover, struct tries *out)
 {
     const struct agent *agent = takeover->agent;
     const struct policy_node *self = agent->step.input.self;
-    const char *node = agent->settings->group.node;
+    const char *node = agent->settings->group.node, *outcome = takeover->partly ? "partly" : NULL;
     uint64_t now_us = clock_now_us();
     struct tries own = {0};
 
-    tries_add(&own, TRIED(TRY_TAKEOVER, .node = node), &takeover->check, now_us);
-    tries_add(&own, TRIED(TRY_TAKEOVER, .node = node, .subject = "commands"), &takeover->commands, now_us);
+    tries_add(&own, TRIED(TRY_TAKEOVER, .node = node, .outcome = outcome), &takeover->check, now_us);
+    tries_add(&own, TRIED(TRY_TAKEOVER, .node = node, .subject = "commands", .outcome = outcome),
+              &takeover->commands, now_us);
     for (size_t i = 0; self && i < own.count; i++)
         if (self->id != agent->state.primary.node || try_is_broken(own.items[i]))
             tries_take(out, "", own.items[i]);
@@ -186,7 +189,8 @@ struct takeover_try *takeover_try_new(const struct server_check *server)
         return NULL;
     takeover->agent = server->agent;
     takeover->server = server;
-    takeover->count = commands_list_questions(&server->agent->settings->database, takeover->questions);
+    takeover->count =
+        commands_list_questions(&server->agent->settings->database, takeover->questions, &takeover->partly);
     return takeover;
 }
 
