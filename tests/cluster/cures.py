@@ -1,12 +1,13 @@
 """A remedy that `mhactl check` prints is carried out as it stands: the harm is done, found and cured, and the cluster is better than it was: the
 finding is gone, no other one has come, all replicate, and writes go on."""
 
+import contextlib
 import json
 
 import remedies
 import remedies_hosts  # noqa: F401
 from bed import wire
-from bed.host import wait_for
+from bed.host import BedError, wait_for
 from bed.paste import Operator
 
 
@@ -20,8 +21,12 @@ def look(cluster, asked):
 
 def expect_better(cluster, asked, before, cured):
     """None of `cured` is left, and there is nothing that was not there before."""
-    wait_for("%s: cured, with nothing new" % ", ".join(sorted({"%s %s" % (c[0], c[2]) for c in cured})),
-             lambda: not set(look(cluster, asked)) - (set(before) - set(cured)), 60, 0.5)
+    def left():
+        return ["%(node)s %(name)s: %(problem)s" % f for key, f in look(cluster, asked).items() if key in cured or key not in before]
+
+    with contextlib.suppress(BedError):
+        wait_for("it is cured, with nothing new", lambda: not left(), 60, 0.5)
+    assert left() == []
     cluster.wait_in_sync(60)
     cluster.wait_acknowledged(wire.now_ns())
 
