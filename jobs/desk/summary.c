@@ -54,7 +54,7 @@ static void judge_member(Mha__JobsSummary *summary, const struct summary_input *
         owned_print(&fault->problem, "mha4rdb-jobs on %s is not connected: %s", member->name,
                     member->trouble);
         if (node && !node->reachable)
-            owned_print(&fault->remedy, "bring %s back   (the cluster does not hear it either)",
+            owned_print(&fault->remedy, "bring %s back   (if mhactl status shows it as unreachable)",
                         member->name);
     } else if (health_trouble_of(health, member)[0]) {
         fault = summary_add_fault(summary, FINDING_JOBS_MEMBER, member->name,
