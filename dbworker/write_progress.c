@@ -1,6 +1,7 @@
 #include "dbworker/write_progress.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define STANDSTILL_MIN_US 1000000u
 #define WORKED_MAX_US 60000000u
@@ -8,11 +9,6 @@
 #define SEEN_MAX_US 2000000u
 /* So that one long standstill, which has ended by itself, is soon forgotten. */
 #define CARRIED_MAX_US 10000000u
-
-static uint64_t shorter_us(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* NULL: it was not in the last sample. */
 static const struct thread_use *earlier_use(const struct write_progress *progress, pid_t id)
@@ -29,15 +25,15 @@ static void count_time(struct write_progress *progress, bool holds_up, bool move
     if (moved)
         progress->worked_us = 0;
     else if (holds_up && works)
-        progress->worked_us = shorter_us(progress->worked_us + passed_us, WORKED_MAX_US);
+        progress->worked_us = MIN(progress->worked_us + passed_us, WORKED_MAX_US);
     if (holds_up && !moved && !works) {
         progress->still_us += passed_us;
         return;
     }
     if (progress->still_us >= STANDSTILL_MIN_US)
-        progress->carried_us = shorter_us(progress->carried_us + progress->still_us, CARRIED_MAX_US);
+        progress->carried_us = MIN(progress->carried_us + progress->still_us, CARRIED_MAX_US);
     else
-        progress->carried_us -= shorter_us(progress->carried_us, progress->still_us + passed_us);
+        progress->carried_us -= MIN(progress->carried_us, progress->still_us + passed_us);
     progress->still_us = 0;
 }
 
@@ -58,7 +54,7 @@ void write_progress_sample(struct write_progress *progress, const struct galera_
     }
     /* Threads that cannot be seen count as working. */
     count_time(progress, probed->holds_up, moved, works || !compared,
-               progress->sampled_us ? shorter_us(now_us - progress->sampled_us, SEEN_MAX_US) : 0);
+               progress->sampled_us ? MIN(now_us - progress->sampled_us, SEEN_MAX_US) : 0);
     progress->sampled_us = now_us;
     progress->seqno = probed->seqno;
     progress->count = probed->thread_count;
@@ -73,5 +69,5 @@ uint64_t write_progress_holding_ms(const struct write_progress *progress, bool d
         return (progress->worked_us + progress->still_us) / 1000;
     if (progress->still_us < STANDSTILL_MIN_US)
         return 0;
-    return (held_us - shorter_us(held_us, progress->worked_us)) / 1000;
+    return (held_us - MIN(held_us, progress->worked_us)) / 1000;
 }

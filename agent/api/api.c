@@ -104,7 +104,7 @@ static void await_arrival(struct pending *pending)
     if (!why_not)
         return;
     if (why_not[0])
-        snprintf(error, sizeof error, "%s has become the primary, but clients cannot reach it: %s",
+        snprintf(error, sizeof error, "%s has become the primary, but %s",
                  agent_node_name(pending->agent, pending->agent->state.primary.node), why_not);
     finish_pending(pending, error, error[0] ? "" : pending->outcome->message);
 }

@@ -39,7 +39,7 @@
 #define MHA_CLUSTER_POLICY_H
 
 #include "agent.pb-c.h"
-#include "agent/cluster/patience.h"
+#include "agent/cluster/backoff.h"
 #include "agent/cluster/state.h"
 #include "common/raft/raft.h"
 #include "common/status/node_health.h"
@@ -272,7 +272,7 @@ struct policy_tracker {
     uint64_t raise_again_us;  /* after a failed try: not before this */
     uint64_t failed_node;     /* the node that failed to join: others go first */
     uint64_t locked_out_us;   /* when the server let no replica connect, last; 0: never */
-    struct patience raising;  /* with a stronger rule that is not confirmed in time */
+    struct backoff raising;   /* with a stronger rule that is not confirmed in time */
     uint64_t foreign_acks_since_us; /* more replicas acknowledge to it than may; 0: they do not */
 
     bool breached;              /* the open server was seen under a weaker rule, and k is not 0 yet */
@@ -429,6 +429,7 @@ bool policy_has_successor(const struct policy_input *input);
 /* While an upgrade is not complete: which members keep the feature level down; else "". */
 void policy_explain_level(const struct policy_input *input, char *text, size_t size);
 
+const struct policy_node *policy_find_node(const struct policy_input *input, uint64_t id);       /* or NULL */
 const struct policy_node *policy_find_named(const struct policy_input *input, const char *name); /* or NULL */
 const char *policy_node_role(const struct policy_input *input, const struct policy_node *node);
 /* As far as its agent and its server tell; verdict.h adds the other causes. */

@@ -42,7 +42,6 @@ uint64_t policy_calm_until_us(const struct policy_tracker *tracker, uint64_t id)
 
 /* ---- predicates.c: what is ---- */
 
-const struct policy_node *policy_find_node(const struct policy_input *input, uint64_t id); /* NULL: unknown */
 const char *policy_node_name(const struct policy_input *input, uint64_t id);
 unsigned policy_data_nodes(const struct policy_input *input); /* that vote */
 unsigned policy_databases(const struct policy_input *input);  /* without a vote, too: they follow like any */

@@ -45,7 +45,7 @@ struct stalls {
     uint64_t excused_until_us; /* 0: nothing was tracked yet */
     uint64_t term;
     struct recurrence elections;
-    struct patience hangs;
+    struct backoff hangs;
     struct stalls_member members[POLICY_NODES_MAX];
 };
 
@@ -114,9 +114,9 @@ static void track_hang(struct stalls *stalls, const struct policy_input *input,
     if (!node->self && node->id != input->state->primary.node)
         return;
     if (member->hung && !was_hung && db->silent_ms >= timeout_ms)
-        patience_fail(&stalls->hangs, input->now_us);
+        backoff_fail(&stalls->hangs, input->now_us);
     else if (db->state == MHA__DB_STATE__DB_UP && db->late_ms >= timeout_ms)
-        patience_keep(&stalls->hangs, input->now_us);
+        backoff_keep(&stalls->hangs, input->now_us);
 }
 
 static void track_stalls(const struct policy_input *input, const struct policy_node *node, bool excused,
@@ -185,7 +185,7 @@ void stalls_track(struct stalls *stalls, const struct policy_input *input)
 
 unsigned stalls_probe_factor(const struct stalls *stalls, uint64_t now_us)
 {
-    return patience_factor(&stalls->hangs, now_us);
+    return backoff_factor(&stalls->hangs, now_us);
 }
 
 /* ---- findings ---- */

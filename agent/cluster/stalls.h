@@ -23,7 +23,7 @@ void stalls_track(struct stalls *stalls, const struct policy_input *input);
 void stalls_find(const struct stalls *stalls, const struct policy_input *input, struct findings *out);
 /* Planned work on the whole cluster is under way, or has just ended. */
 bool stalls_are_excused(const struct stalls *stalls, uint64_t now_us);
-/* The factor for this node's probe_timeout_ms (patience.h). It grows if a primary, whichever that is, or this
+/* The factor for this node's probe_timeout_ms (backoff.h). It grows if a primary, whichever that is, or this
  * node's own server keeps running into that timeout. */
 unsigned stalls_probe_factor(const struct stalls *stalls, uint64_t now_us);
 

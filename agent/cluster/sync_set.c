@@ -260,7 +260,7 @@ static void give_up_change(struct policy_tracker *tracker, const struct policy_i
     if (timed_out || pause_us > RAISE_AGAIN_US)
         pause_us = RAISE_AGAIN_US;
     if (timed_out)
-        patience_fail(&tracker->raising, input->now_us);
+        backoff_fail(&tracker->raising, input->now_us);
     tracker->failed_node = tracker->change_node;
     tracker->raise_again_us = input->now_us + pause_us;
     policy_end_change(tracker);
@@ -272,7 +272,7 @@ static uint64_t raise_timeout_us(const struct policy_tracker *tracker, const str
 {
     if (input->db->acknowledgement_wait_ms * 1000 >= RAISE_TIMEOUT_US)
         return RAISE_TIMEOUT_US;
-    return (uint64_t)RAISE_TIMEOUT_US * patience_factor(&tracker->raising, input->now_us);
+    return (uint64_t)RAISE_TIMEOUT_US * backoff_factor(&tracker->raising, input->now_us);
 }
 
 static bool took_too_long(const struct policy_tracker *tracker, const struct policy_input *input)

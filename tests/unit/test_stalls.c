@@ -280,7 +280,7 @@ static void test_a_stronger_rule_gets_longer(void)
     for (unsigned i = 0; i < 6; i++)
         CU_ASSERT_EQUAL(raise_lasts_ms(0) / 1000, seconds[i]);
     CU_ASSERT_EQUAL(raise_lasts_ms(2000) / 1000, 2);
-    later(3 * (uint64_t)PATIENCE_FORGOTTEN_US);
+    later(3 * (uint64_t)BACKOFF_FORGOTTEN_US);
     CU_ASSERT_EQUAL(raise_lasts_ms(0) / 1000, 2);
 }
 

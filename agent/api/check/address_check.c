@@ -18,13 +18,11 @@ static const char *address_at(const struct agent *agent, unsigned index)
 static const struct policy_node *server_at(const struct agent *agent, unsigned index)
 {
     const struct policy_input *input = &agent->step.input;
+    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
 
     if (index)
         return policy_address_holder(input, address_at(agent, index));
-    for (unsigned i = 0; i < input->node_count && input->state->primary.opened; i++)
-        if (input->nodes[i].id == input->state->primary.node && input->nodes[i].report)
-            return &input->nodes[i];
-    return NULL;
+    return input->state->primary.opened && primary && primary->report ? primary : NULL;
 }
 
 void address_check_start(struct address_check *check, struct agent *agent)

@@ -19,10 +19,9 @@
 /* NULL: it has left, or has not reported yet. */
 static const struct policy_node *holder_of(const struct approach *approach, const struct policy_input *input)
 {
-    for (unsigned i = 0; i < input->node_count; i++)
-        if (input->nodes[i].id == approach->holder && input->nodes[i].report)
-            return &input->nodes[i];
-    return NULL;
+    const struct policy_node *holder = policy_find_node(input, approach->holder);
+
+    return holder && holder->report ? holder : NULL;
 }
 
 static bool can_visit(const struct policy_input *input, const struct policy_node *node)

@@ -19,17 +19,29 @@ struct arrival {
 };
 
 /* By the primary's own list. NULL: there is no more. */
-static const Mha__VipState *next_address(const struct arrival *arrival)
+static const Mha__VipState *next_address(const struct arrival *arrival, const Mha__NodeReport *primary)
 {
-    const struct policy_input *input = &arrival->agent->step.input;
+    const Mha__VipState *vip = primary ? primary->vip : NULL;
 
-    for (unsigned i = 0; i < input->node_count; i++) {
-        const Mha__VipState *vip = input->nodes[i].report ? input->nodes[i].report->vip : NULL;
+    if (!vip || arrival->passed > vip->n_additional)
+        return NULL;
+    return arrival->passed ? vip->additional[arrival->passed - 1] : vip;
+}
 
-        if (input->nodes[i].id == arrival->primary && vip && arrival->passed <= vip->n_additional)
-            return arrival->passed ? vip->additional[arrival->passed - 1] : vip;
-    }
-    return NULL;
+/* An address that nobody could try has failed too, unless the primary is of a release that cannot. */
+static bool has_failed(struct arrival *arrival, const Mha__NodeReport *primary)
+{
+    const struct approach *approach = &arrival->approach;
+
+    if (approach->failure[0])
+        snprintf(arrival->why_not, sizeof arrival->why_not, "clients cannot reach it: %s (tried from %s); %s",
+                 approach->failure, approach->by, approach->remedy);
+    else if (!approach->made && primary && (!primary->database || primary->database->makes_visits))
+        snprintf(arrival->why_not, sizeof arrival->why_not,
+                 "no member could try whether clients reach it at %s; see mhactl status", approach->address);
+    else
+        return false;
+    return true;
 }
 
 const char *arrival_step(struct arrival *arrival)
@@ -37,27 +49,27 @@ const char *arrival_step(struct arrival *arrival)
     const struct policy_input *input = &arrival->agent->step.input;
     struct visits *visits = address_tries_visits(arrival->agent->address_tries);
     struct approach *approach = &arrival->approach;
+    const struct policy_node *node = policy_find_node(input, arrival->primary);
+    const Mha__NodeReport *primary = node ? node->report : NULL;
 
     approach_step(approach, visits, input);
     while (!approach->runs && input->now_us >= arrival->next_us) {
         const Mha__VipState *address;
 
-        if (arrival->awaited && approach->failure[0]) {
-            snprintf(arrival->why_not, sizeof arrival->why_not, "%s (tried from %s); %s", approach->failure,
-                     approach->by, approach->remedy);
+        if (arrival->awaited && has_failed(arrival, primary)) {
             arrival->awaited = false;
             arrival->next_us = input->now_us + AGAIN_US;
             return input->now_us >= arrival->deadline_us ? arrival->why_not : NULL;
         }
         arrival->passed += arrival->awaited;
-        address = next_address(arrival);
+        address = next_address(arrival, primary);
         if (!address)
             return "";
         arrival->awaited = address->held;
         if (!address->held) {
             snprintf(arrival->why_not, sizeof arrival->why_not,
-                     "%s is not on that host%s%s; see mhactl status", address->address,
-                     address->trouble[0] ? ": " : "", address->trouble);
+                     "clients cannot reach it: %s is not on that host%s%s; see mhactl status",
+                     address->address, address->trouble[0] ? ": " : "", address->trouble);
             return input->now_us >= arrival->deadline_us ? arrival->why_not : NULL;
         }
         approach_begin(approach, visits, input, address->address, arrival->primary);

@@ -9,8 +9,8 @@ struct arrival;
 
 /* After agent_gather, with the new primary in the state. NULL: no memory. */
 struct arrival *arrival_new(struct agent *agent);
-/* After each step of the agent. NULL: it is not over. Else why they do not, valid until it is freed; "": they do, or
- * no member could try. */
+/* After each step of the agent. NULL: it is not over. Else what is wrong, valid until it is freed; "": they do,
+ * or the primary is of a release that cannot try. */
 const char *arrival_step(struct arrival *arrival);
 void arrival_free(struct arrival *arrival); /* NULL is allowed */
 
