@@ -136,7 +136,7 @@
     FINDING(EVENT_WRITES, "event-writes", "event_scheduler", VARIES) \
     FINDING(EVENT_OFF, "event-off", "event_scheduler", VARIES) \
     FINDING(GTID_SLAVE_POS, "gtid-slave-pos", "gtid_slave_pos", FATAL) \
-    FINDING(TABLES_NOT_INNODB, "tables-not-innodb", "tables", WARNING) \
+    FINDING(TABLES_NOT_INNODB, "tables-not-innodb", "tables", VARIES) \
     FINDING(TABLES_NOT_SEEN, "tables-not-seen", "tables", WARNING) \
     FINDING(TABLES_WITHOUT_KEY, "tables-without-key", "tables", WARNING) \
     FINDING(TABLES_UNLOGGED, "tables-unlogged", "tables", WARNING) \

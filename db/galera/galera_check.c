@@ -58,8 +58,7 @@ static enum error_code check_cluster(struct adapter *adapter, struct session *se
             "invite, with --arbiter for garbd)",
             "its %u members have %u votes: if half of those fail or are cut off, no server can accept writes",
             status.node.cluster_size, status.weight);
-    if (!regular)
-        TRY(sql_if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out));
+    TRY(sql_if_allowed(adapter, session, sql_check_tables(adapter, session, regular, out, err), out));
     if (!adapter->settings->several_writers)
         TRY(sql_if_allowed(adapter, session, sql_check_writers(adapter, session, out, err), out));
     return ERR_OK;

@@ -204,6 +204,13 @@ struct adapter {
     struct session sessions[CONN_COUNT];
     struct sql_brake brake;
     struct sql_engines engines;
+    /* The tables that are not InnoDB, as last scanned; the check's thread. */
+    struct other_tables {
+        const struct sql_check *kind;
+        unsigned long count;
+        char names[128], remedy[REMEDY_BYTES];
+        uint64_t again_us;
+    } other_tables;
     struct round probe;        /* the probe connection's */
     char log_end[512];         /* the log connection's last result */
     unsigned log_end_missing;  /* so many answers in a row named a place that the log's file does not have */
@@ -505,9 +512,10 @@ enum error_code sql_find_room(struct adapter *adapter, struct error *err);
 
 /* sql_check_tables.c */
 
-/* Tables whose rows a crash can take; and, on an open server, those that slow down a replica's applier. */
-enum error_code sql_check_tables(struct adapter *adapter, struct session *session, struct findings *out,
-                                 struct error *err);
+/* Tables whose rows a crash can take; and, on an open server, those that slow down a replica's applier.
+ * `regular`: only the former, and by the last scan unless another is due. */
+enum error_code sql_check_tables(struct adapter *adapter, struct session *session, bool regular,
+                                 struct findings *out, struct error *err);
 #define SQL_TABLE_BYTES 416
 /* Quoted for a statement; `suffix` is added to the database's name. `table` NULL: only that. */
 void sql_name_table(char out[SQL_TABLE_BYTES], const char *schema, const char *suffix, const char *table);

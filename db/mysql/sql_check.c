@@ -397,7 +397,7 @@ static enum error_code run_all_checks(struct adapter *adapter, struct session *s
         code = sql_if_allowed(adapter, session, check_log_filters(session, request->commits_move, out, err),
                               out);
     if (code == ERR_OK && !request->regular)
-        code = sql_if_allowed(adapter, session, sql_check_tables(adapter, session, out, err), out);
+        code = sql_if_allowed(adapter, session, sql_check_tables(adapter, session, false, out, err), out);
     if (code == ERR_OK)
         code =
             sql_if_allowed(adapter, session, kind->start(session, request->booted_writable, out, err), out);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/clock.h"
 #include "common/base/text.h"
 #include "db/mysql/sql.h"
 
@@ -11,13 +12,6 @@
 
 #define NAMED_TABLES 3
 #define BY_COPYING "\"Tables that are not InnoDB\" in limits.md"
-
-struct other_tables {
-    const struct sql_check *kind;
-    unsigned long count;
-    char names[128];
-    char remedy[REMEDY_BYTES];
-};
 
 void sql_name_table(char out[SQL_TABLE_BYTES], const char *schema, const char *suffix, const char *table)
 {
@@ -87,26 +81,41 @@ static void see_table(void *context, MYSQL_ROW row)
             name);
 }
 
-static enum error_code check_engines(struct adapter *adapter, struct session *session, struct findings *out,
-                                     struct error *err)
+static enum error_code scan_tables(struct adapter *adapter, struct session *session, struct error *err)
 {
     struct other_tables tables = {.kind = adapter->sql->check};
+    uint64_t began_us = clock_now_us();
     enum error_code code =
         session_ask_rows(session, STATEMENT_CHECK_TABLES, NO_ARGUMENTS, see_table, &tables, err);
+
+    if (code == ERR_OK)
+        adapter->other_tables = tables;
+    adapter->other_tables.again_us = clock_now_us() + (clock_now_us() - began_us) * SQL_SCAN_REST;
+    return code;
+}
+
+/* Where only InnoDB's rows are replicated, every change of the primary loses the others. */
+static enum error_code check_engines(struct adapter *adapter, struct session *session, bool regular,
+                                     struct findings *out, struct error *err)
+{
+    const struct other_tables *tables = &adapter->other_tables;
+    const struct sql_check *kind = adapter->sql->check;
+    enum error_code code =
+        regular && clock_now_us() < tables->again_us ? ERR_OK : scan_tables(adapter, session, err);
     char more[32] = "";
 
-    if (tables.count > NAMED_TABLES)
-        snprintf(more, sizeof more, " and %lu more", tables.count - NAMED_TABLES);
-    if (code == ERR_OK && tables.count)
-        finding_add(out, FOUND(FINDING_TABLES_NOT_INNODB), tables.remedy, "not InnoDB: %s%s; %s",
-                    tables.names, more, tables.kind->other_engines);
+    if (tables->count > NAMED_TABLES)
+        snprintf(more, sizeof more, " and %lu more", tables->count - NAMED_TABLES);
+    if (code == ERR_OK && tables->count)
+        finding_add(out, FOUND(FINDING_TABLES_NOT_INNODB, .fatal = kind->only_innodb_replicates),
+                    tables->remedy, "not InnoDB: %s%s; %s", tables->names, more, kind->other_engines);
     if (code != ERR_TIMEOUT)
         return code;
     finding_add(out, FOUND(FINDING_TABLES_NOT_SEEN),
                 "SELECT TABLE_SCHEMA, TABLE_NAME, ENGINE FROM " DIALECT_TABLES_AT_RISK
                 ";   (then convert each: see " BY_COPYING ")",
                 "there are too many tables to find those that are not InnoDB in time; %s",
-                tables.kind->other_engines);
+                kind->other_engines);
     return ERR_OK;
 }
 
@@ -158,9 +167,9 @@ static enum error_code check_keys(struct session *session, struct findings *out,
     return code == ERR_TIMEOUT ? ERR_OK : code;
 }
 
-enum error_code sql_check_tables(struct adapter *adapter, struct session *session, struct findings *out,
-                                 struct error *err)
+enum error_code sql_check_tables(struct adapter *adapter, struct session *session, bool regular,
+                                 struct findings *out, struct error *err)
 {
-    TRY(check_engines(adapter, session, out, err));
-    return check_keys(session, out, err);
+    TRY(check_engines(adapter, session, regular, out, err));
+    return regular ? ERR_OK : check_keys(session, out, err);
 }

@@ -11,8 +11,6 @@
 
 /* What a replica that lags more does not have may be on its way. */
 #define CURRENT_LAG_S 2
-/* A scan of all tables is followed by a rest that is so many times as long. */
-#define SCAN_REST 200
 
 struct listing {
     struct adapter *adapter;
@@ -37,7 +35,7 @@ static enum error_code scan_engines(const struct listing *listing)
         return ERR_OK;
     code = session_ask_text(listing->session, STATEMENT_ENGINES_IN_USE, NO_ARGUMENTS, names, sizeof names,
                             listing->err);
-    engines->again_us = clock_now_us() + (clock_now_us() - began_us) * SCAN_REST;
+    engines->again_us = clock_now_us() + (clock_now_us() - began_us) * SQL_SCAN_REST;
     if (code == ERR_OK)
         memcpy(engines->names, names, sizeof names);
     return code == ERR_TIMEOUT ? ERR_OK : code;

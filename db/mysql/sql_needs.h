@@ -4,6 +4,9 @@
 
 #include "db/mysql/session.h"
 
+/* In the regular check, a scan of all tables is followed by a rest that is so many times as long. */
+#define SQL_SCAN_REST 200
+
 /* The storage engines that have tables, between commas; the check's thread. Zeroed at first. */
 struct sql_engines {
     char names[512];

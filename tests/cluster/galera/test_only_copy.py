@@ -108,11 +108,14 @@ def test_a_lost_grastate_needs_rejoin_auto(make_cluster):
 def test_rows_that_galera_does_not_replicate_are_not_overwritten(make_cluster):
     cluster, old, new = begun(make_cluster, 2, profile="wan", rejoin="auto")
     fill_myisam(old)
+    wait_for("the status shows it unasked", lambda: "not InnoDB: `shop`.`legacy`" in told(cluster, old)["health"], 60, 0.5)
+    assert cluster.mhactl("status", "--redundant", node=new).returncode == 1
     order(cluster, old, "switchover", "--to", new.name)
     leave_behind(cluster, old)
     overflow_caches(new)
     Clean.up([old])
     waits_for_rebuild(cluster, old, "shop/legacy.MYD")
+    new.server.query("DROP TABLE shop.legacy")
     rebuilt(cluster, old)
 
 
