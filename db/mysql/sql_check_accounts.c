@@ -402,8 +402,10 @@ void sql_check_replication_login(struct adapter *adapter, const struct check_req
 
     db_replication_user(settings, settings->node, own, sizeof own);
     db_replication_user(settings, DB_STANDBY_NAME, standby, sizeof standby);
+    /* A primary's own account is locked, so each regular check would count as an aborted connection. */
     if (!request->switchover)
-        check_login(adapter, settings->host, settings->port, own, here, out);
+        check_login(adapter, settings->host, settings->port,
+                    request->regular && !request->source_host[0] ? standby : own, here, out);
     if (!request->source_host[0])
         return;
     if (check_login(adapter, request->source_host, request->source_port, own, there, out) &&
