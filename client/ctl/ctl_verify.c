@@ -39,6 +39,7 @@ struct run {
     char name[200]; /* of the table, for a person */
     uint32_t shape, size;
     uint64_t tables, bytes;
+    uint64_t members; /* that the tables so far were compared on; see verify_nodes.members */
     struct lines failures, unchecked;
     bool partly;
 };
@@ -212,13 +213,14 @@ static Mha__VerifyOutcome mark_difference(struct run *run, struct verify_node *r
 {
     Mha__VerifyAnswer *answer = NULL;
     Mha__VerifyOutcome checked = verify_ask_primary(&run->nodes, question_for(run, STEP(INDEXES)), &answer);
+    bool in_doubt;
 
     mha__verify_answer__free_unpacked(answer, NULL);
-    if (checked == OUTCOME(TROUBLE))
-        return checked;
-    if (checked == OUTCOME(DAMAGED))
-        report_failure(run, replica, SPRINTF("%s, where that table is damaged", what), where);
-    else if (run->nodes.primary_in_doubt)
+    if (checked == OUTCOME(TROUBLE) || verify_is_primary_in_doubt(&run->nodes, &in_doubt) != OUTCOME(DONE))
+        return OUTCOME(TROUBLE);
+    if (checked == OUTCOME(DAMAGED) || checked == OUTCOME(FAILED))
+        report_failure(run, replica, SPRINTF("%s, where that table fails its check", what), where);
+    else if (in_doubt)
         report_failure(run, replica, SPRINTF("%s, whose own data is in doubt", what), where);
     else
         return mark_node(run, replica, what, where);
@@ -354,6 +356,7 @@ static void resume_run(struct run *run, const Mha__VerifyProgress *progress)
     run->tables = progress->tables;
     run->bytes = progress->bytes;
     run->partly = progress->partly;
+    run->members = progress->members;
     if (!run->nodes.ctl->json)
         fprintf(run->nodes.ctl->out, "Resuming at %s, after %" PRIu64 " MB.\n", run->name,
                 run->bytes / 1000000);
@@ -382,6 +385,7 @@ static bool save_record(struct run *run, bool ended, const char *stopped)
     progress.unchecked = run->unchecked.list;
     progress.n_unchecked = run->unchecked.count;
     progress.partly = run->partly;
+    progress.members = run->members;
     record.progress = run->stage == AT_END || !run->table.size ? NULL : &progress;
     record.serial = run->record->serial = now_ms > record.serial ? now_ms : record.serial + 1;
     if (run->failures.count || stopped) {
@@ -410,6 +414,19 @@ static unsigned attempts_for(const struct run *run, Mha__VerifyOutcome outcome)
                                                                   : 3;
 }
 
+/* What was compared says nothing of a host that has joined since. */
+static void follow_members(struct run *run)
+{
+    if (run->members != run->nodes.members && run->table.size) {
+        if (!run->nodes.ctl->json)
+            fprintf(run->nodes.ctl->out, "The members have changed, so it starts from the first table.\n");
+        replace_text(&run->table, "");
+        run->tables = run->bytes = 0;
+        enter_stage(run, AT_NEXT_TABLE);
+    }
+    run->members = run->nodes.members;
+}
+
 static Mha__VerifyOutcome take_stage(struct run *run)
 {
     Mha__VerifyOutcome outcome =
@@ -422,6 +439,7 @@ static Mha__VerifyOutcome take_stage(struct run *run)
     }
     if (outcome != OUTCOME(DONE))
         return outcome;
+    follow_members(run);
     return run->stage == AT_ROWS      ? compare_range(run)
            : run->stage == AT_INDEXES ? check_indexes(run)
                                       : find_next_table(run);

@@ -69,6 +69,7 @@ Mha__VerifyOutcome verify_find_nodes(struct verify_nodes *nodes,
     if (!reply)
         return OUTCOME(TROUBLE);
     nodes->count = 1;
+    nodes->members = 0;
     nodes->epoch = primary ? primary->epoch : 0;
     for (size_t i = 0; primary && i < status->n_nodes && nodes->count < RAFT_MEMBERS_MAX; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
@@ -77,8 +78,7 @@ Mha__VerifyOutcome verify_find_nodes(struct verify_nodes *nodes,
         if (node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER)
             continue;
         hosts++;
-        if (node->id == primary->node)
-            nodes->primary_in_doubt = node->doubt != NULL;
+        nodes->members += node->id;
         if (why && node->id != primary->node)
             left_out(context, node->name, why);
         else
@@ -91,6 +91,20 @@ Mha__VerifyOutcome verify_find_nodes(struct verify_nodes *nodes,
     if (nodes->count == 1)
         return blame_node(nodes, NULL, hosts > 1 ? OUTCOME(TROUBLE) : OUTCOME(FAILED),
                           "there is no replica to compare with the primary; see mhactl status");
+    return OUTCOME(DONE);
+}
+
+Mha__VerifyOutcome verify_is_primary_in_doubt(struct verify_nodes *nodes, bool *out)
+{
+    Mha__StatusRequest asked = MHA__STATUS_REQUEST__INIT;
+    Mha__ControlReply *reply = ask_agent(nodes, NULL, &asked.base);
+    const Mha__NodeStatus *primary;
+
+    if (!reply)
+        return OUTCOME(TROUBLE);
+    primary = reply->status ? status_find_name(reply->status, nodes->list[0].name) : NULL;
+    *out = !primary || primary->doubt;
+    control_client_reply_free(reply);
     return OUTCOME(DONE);
 }
 

@@ -21,7 +21,7 @@ struct verify_nodes {
     struct ctl *ctl;
     uint64_t run, step, epoch;
     unsigned count;
-    bool primary_in_doubt;
+    uint64_t members; /* a digest of all database hosts, also of those that are left out */
     struct verify_node list[RAFT_MEMBERS_MAX]; /* the primary first */
     /* After an outcome other than DONE. */
     struct verify_node *culprit; /* NULL: the local agent, or the cluster */
@@ -38,6 +38,8 @@ Mha__VerifyOutcome verify_ask(struct verify_nodes *nodes, Mha__VerifyQuestion qu
 /* The primary alone. Replaces *answer, which the caller frees; the nodes keep their last answers. */
 Mha__VerifyOutcome verify_ask_primary(struct verify_nodes *nodes, Mha__VerifyQuestion question,
                                       Mha__VerifyAnswer **answer);
+/* By the status of this moment. DONE or TROUBLE. */
+Mha__VerifyOutcome verify_is_primary_in_doubt(struct verify_nodes *nodes, bool *out);
 /* Puts the node's data in doubt. DONE or TROUBLE. */
 Mha__VerifyOutcome verify_mark(struct verify_nodes *nodes, struct verify_node *node, const char *reason);
 /* Stores `record` unless it is NULL. Returns the agent's, which the caller frees; NULL: see `why`. */

@@ -434,6 +434,8 @@ static enum error_code check_table(struct reader *reader, const struct table *ta
                                                 : ERR_REFUSED;
     }
     mysql_free_result(result);
+    if (strstr(first, " of table ")) /* a record's values can follow, and this goes into the status */
+        *strstr(first, " of table ") = '\0';
     return code == ERR_OK ? ERR_OK : error_set(err, code, "CHECK TABLE: %s", first);
 }
 

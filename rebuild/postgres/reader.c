@@ -170,7 +170,7 @@ static enum error_code list_tables(struct reader *reader, struct text *out, stru
     for (int row = 0; code == ERR_OK && row < PQntuples(result); row++) {
         const char *name = PQgetvalue(result, row, 0);
 
-        code = list_database(reader, name, out, err);
+        code = classify_error(list_database(reader, name, out, err));
         if (code == ERR_REFUSED) {
             tuple_add(out, name, strlen(name));
             text_add(out, "\n");
@@ -212,6 +212,7 @@ static enum error_code use_table(struct reader *reader,
     const char *tuple = reader->question->table;
     struct text parts[3] = {0};
     PGresult *table = NULL;
+    bool unlisted = false;
     enum error_code code = ERR_OK;
 
     if (tuple_take(&tuple, &parts[0]) && tuple_take(&tuple, &parts[1]) && tuple_take(&tuple, &parts[2]))
@@ -224,6 +225,8 @@ static enum error_code use_table(struct reader *reader,
             "relpersistence = 'p', c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
             "WHERE current_database() = $1 AND nspname = $2 AND relname = $3 AND relkind IN ('r', 'm')",
             PG_PARAMETERS(parts[0].data, parts[1].data, parts[2].data), &table, err);
+    else if (parts[0].size && strcmp(database, parts[0].data) == 0)
+        unlisted = true;
     if (code == ERR_OK && PQntuples(table) == 1) {
         for (int i = TABLE_VALUES; i <= TABLE_LOGGED; i++)
             reader->shape =
@@ -233,7 +236,8 @@ static enum error_code use_table(struct reader *reader,
     PQclear(table);
     for (int i = 0; i < 3; i++)
         text_free(&parts[i]);
-    return classify_error(code);
+    return unlisted ? error_set(err, ERR_REFUSED, "its tables could not be listed when the run began")
+                    : classify_error(code);
 }
 
 static bool is_logged(const PGresult *table)

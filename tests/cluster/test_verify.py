@@ -9,6 +9,7 @@ import threading
 
 import pytest
 
+from bed import postgresql
 from bed.host import wait_for
 from bed.jobs import Queue
 from bed.server import settle
@@ -165,7 +166,7 @@ def test_equal_copies(make_cluster, kind):
     assert cluster.judge() == []
 
 
-@pytest.mark.parametrize("kind", ["mariadb", "mysql", "galera"])
+@pytest.mark.parametrize("kind", [pytest.param("mariadb", marks=pytest.mark.quick), "mysql", "galera"])
 def test_each_difference_is_named(make_cluster, kind):
     cluster, primary, replica = filled(make_cluster, kind)
     wait_for("the rows have arrived", lambda: replica.server.query("SELECT k FROM shop.parts LIMIT 1"), 60)
@@ -224,7 +225,7 @@ def test_a_standby_is_not_blamed_for_damage_on_the_primary(make_cluster):
     assert cluster.mhactl("switchover", node=primary, timeout_s=60).returncode == 0
     cluster.wait_in_sync(90)
     failures = verify(cluster, primary, False)["failures"]
-    assert len(failures) == 2 and "where that table is damaged" in failures[0] and "on %s, " % primary.name in failures[1], failures
+    assert len(failures) == 2 and "where that table fails its check" in failures[0] and "on %s, " % primary.name in failures[1], failures
     assert "the data here is in doubt" not in standby.host.log("agent") and not doubt(cluster, standby)
 
 
@@ -305,6 +306,30 @@ def test_the_promise(make_cluster):
     wait_doubt(cluster, replica, "by_note")
     rebuild(cluster, replica)
     cured(finding)
+
+
+def test_progress_does_not_count_for_other_members(make_cluster):
+    cluster, primary, _ = begin(make_cluster, "postgresql", data=("db1", "db2", "db3"), arbiter=None)
+    primary.server.query("CREATE TABLE shop.wide AS SELECT k, repeat('x', 1000) FROM generate_series(1, 30000) k", timeout_s=60)
+    process = start_slowly(cluster, primary)
+    wait_for("it has recorded its progress", lambda: tries(cluster, primary), 60)
+    process.kill()
+    process.wait()
+    leaving = cluster.other(primary)
+    assert cluster.mhactl("member", "remove", leaving.name, "--drain", node=primary, timeout_s=60).returncode == 0
+    again = cluster.mhactl("verify", "--rate", "0", node=primary, timeout_s=120)
+    assert again.returncode == 0 and "starts from the first table" in again.stdout, again
+
+
+def test_a_database_whose_tables_cannot_be_listed(make_cluster):
+    cluster, primary, standby = filled(make_cluster, "postgresql")
+    primary.server.query("CREATE DATABASE closed")
+    postgresql.run_all(primary.server.connect(dbname="closed", timeout_s=30),
+                       ["CREATE TABLE t (k int)", "REVOKE EXECUTE ON FUNCTION current_database() FROM PUBLIC"])
+    cluster.end_writing()
+    settle(standby.server, primary.server)
+    failures = verify(cluster, primary, False)["failures"]
+    assert len(failures) == 1 and "closed cannot be read" in failures[0] and not doubt(cluster, standby), failures
 
 
 def test_it_resumes_and_gives_way(make_cluster):
