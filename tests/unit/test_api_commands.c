@@ -46,7 +46,7 @@ static void test_the_samples(void)
 static void test_other_commands(void)
 {
     expect_questions("/opt/db start", "/opt/db stop", "kill -9 1; /opt/other", "/opt/db\n/opt/other\n");
-    CU_ASSERT_FALSE(partly);
+    CU_ASSERT(partly);
     expect_questions("test -x /opt/db && /opt/db start", "/opt/$KIND stop", "", "");
     CU_ASSERT(partly);
     expect_questions("systemctl -M other start db", "", "", "");

@@ -21,7 +21,7 @@ struct arrival {
 /* By the primary's own list. NULL: there is no more. */
 static const Mha__VipState *next_address(const struct arrival *arrival, const Mha__NodeReport *primary)
 {
-    const Mha__VipState *vip = primary ? primary->vip : NULL;
+    const Mha__VipState *vip = primary->vip;
 
     if (!vip || arrival->passed > vip->n_additional)
         return NULL;
@@ -36,7 +36,7 @@ static bool has_failed(struct arrival *arrival, const Mha__NodeReport *primary)
     if (approach->failure[0])
         snprintf(arrival->why_not, sizeof arrival->why_not, "clients cannot reach it: %s (tried from %s); %s",
                  approach->failure, approach->by, approach->remedy);
-    else if (!approach->made && primary && (!primary->database || primary->database->makes_visits))
+    else if (!approach->made && (!primary->database || primary->database->makes_visits))
         snprintf(arrival->why_not, sizeof arrival->why_not,
                  "no member could try whether clients reach it at %s; see mhactl status", approach->address);
     else
@@ -52,6 +52,8 @@ const char *arrival_step(struct arrival *arrival)
     const struct policy_node *node = policy_find_node(input, arrival->primary);
     const Mha__NodeReport *primary = node ? node->report : NULL;
 
+    if (!primary)
+        return input->now_us >= arrival->deadline_us ? "it does not report; see mhactl status" : NULL;
     approach_step(approach, visits, input);
     while (!approach->runs && input->now_us >= arrival->next_us) {
         const Mha__VipState *address;

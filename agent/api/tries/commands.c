@@ -21,13 +21,14 @@ static const struct {
 struct listing {
     struct command_question *items;
     unsigned count;
-    enum command_ask ask;   /* those that are listed in this pass */
-    unsigned line, covered; /* the index of the one that is read; a bit for each that has led to a question */
+    enum command_ask ask; /* those that are listed in this pass */
+    /* A bit for each command of all lines: the one that is read, those that exist, those that are asked about. */
+    uint64_t read, given, covered;
 };
 
 static void add_question(struct listing *list, const struct command_question *question)
 {
-    list->covered |= 1u << list->line;
+    list->covered |= list->read;
     for (unsigned i = 0; i < list->count; i++)
         if (list->items[i].ask == question->ask && strcmp(list->items[i].unit, question->unit) == 0 &&
             strcmp(list->items[i].program, question->program) == 0)
@@ -53,6 +54,8 @@ static void list_command(struct listing *list, const char *key, char *command)
 
     if (!program)
         return;
+    list->read = list->read ? list->read << 1 : 1;
+    list->given |= list->read;
     snprintf(question.program, sizeof question.program, "%s", program);
     if (list->ask == ASK_PROGRAM) {
         if (program[0] == '/')
@@ -89,18 +92,18 @@ unsigned commands_list_questions(const struct db_settings *settings,
                  {"kill", settings->kill}};
     struct listing list = {.items = out};
 
-    for (list.ask = ASK_PROGRAM; list.ask <= ASK_KILL; list.ask++)
-        for (list.line = 0; list.line < sizeof lines / sizeof lines[0]; list.line++) {
-            const char *given = lines[list.line].line;
-            char line[DB_COMMAND_BYTES], *rest = line;
-
-            snprintf(line, sizeof line, "%s", strpbrk(given, FOR_A_SHELL) ? "" : given);
-            while (rest)
-                list_command(&list, lines[list.line].key, strsep(&rest, ";"));
-        }
     *partly = false;
-    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++)
-        *partly |= lines[i].line[0] && !(list.covered >> i & 1);
+    for (list.ask = ASK_PROGRAM; list.ask <= ASK_KILL; list.ask++, list.read = 0)
+        for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+            char line[DB_COMMAND_BYTES], *rest = line;
+            bool needs_shell = strpbrk(lines[i].line, FOR_A_SHELL) != NULL;
+
+            *partly |= needs_shell;
+            snprintf(line, sizeof line, "%s", needs_shell ? "" : lines[i].line);
+            while (rest)
+                list_command(&list, lines[i].key, strsep(&rest, ";"));
+        }
+    *partly |= list.covered != list.given;
     return list.count;
 }
 

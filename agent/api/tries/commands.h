@@ -26,7 +26,7 @@ struct command_question {
 
 /* Returns how many. A line that needs a shell to be understood is left out. So is stopping and killing by
  * systemctl, unless an ASK_START comes first: only its answer shows that this systemctl heeds the mode.
- * `partly`: nothing is asked about some line. */
+ * `partly`: nothing is asked about some command. */
 unsigned commands_list_questions(const struct db_settings *settings,
                                  struct command_question out[COMMAND_QUESTIONS_MAX], bool *partly);
 /* Not for ASK_PROGRAM. It points into `question`. */
