@@ -234,6 +234,9 @@ static void add_agent(const struct kube_pod *pod, const struct db_profile *engin
              "    stop = \"" POD_SELF " server stop\";\n"
              "    kill = \"" POD_SELF " server kill\";\n",
              engine->name, engine_socket(engine), pod->address);
+    /* Where members are given long to respond, servers need as long; by default it is twice the time, too. */
+    if (election_ms(pod->spec) > 1000)
+        text_add(out, "    probe_timeout_ms = %u;\n", 2 * election_ms(pod->spec));
     if (engine->galera) {
         text_add(out, "};\nrejoin = \"auto\";\n");
         return;

@@ -116,6 +116,7 @@ static void test_times_and_ipv6(void)
     read_group(false, &group);
     CU_ASSERT_TRUE(group.election_us == 1500000 && group.heartbeat_us == 290000);
     HAS(out.data, "\"[2001:db8::1]:7420\"");
+    HAS(out.data, "probe_timeout_ms = 3000;");
     for (const char *const *wrong = ARGV("", "5", "s", "-1s", "2m", "800ms"); *wrong; wrong++) {
         object_put(pod.spec, "raftConfig.electionTimeout", json_string(*wrong));
         CU_ASSERT_EQUAL(configure_check(pod.spec, &err), ERR_INVALID);
