@@ -430,7 +430,7 @@ spec:
                 programsImage: {description: The image that the pods take mha4rdb's programs from., type: string}
                 observedGeneration: {description: The generation of the spec that this status describes., type: integer}
                 conditions:
-                  description: Ready (clients can write), Redundant (any one pod may fail), UpToDate (the whole spec is in effect) and BackedUp.
+                  description: Ready (clients can write), Redundant (any one pod may fail, and no promise is broken), UpToDate (the whole spec is in effect) and BackedUp.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
@@ -862,7 +862,7 @@ spec:
                 programsImage: {description: The image that the pods take mha4rdb's programs from., type: string}
                 observedGeneration: {description: The generation of the spec that this status describes., type: integer}
                 conditions:
-                  description: Ready (clients can write), Redundant (any one pod may fail), UpToDate (the whole spec is in effect) and BackedUp.
+                  description: Ready (clients can write), Redundant (any one pod may fail, and no promise is broken), UpToDate (the whole spec is in effect) and BackedUp.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

@@ -9,7 +9,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: Clients of {{ $labels.scope }} cannot write
-      description: No member knows of a primary that serves, or its commits hang. "mhactl status" on any member says what is missing.
+      description: No member knows of a primary that serves, its commits hang, or its addresses cannot be reached. "mhactl status" on any member says what is missing.
   - alert: Mha4rdbAgentDown
     expr: up{job="mha4rdb"} == 0
     for: 1m
