@@ -354,7 +354,7 @@ async function copy(button, text) {
 }
 
 // A statement, a program or a line for a file. Other remedies are sentences, with nothing to paste.
-const PASTED = /^([A-Z]{2,}\b|[[\\\/]|in [^:]+: |(mhactl|systemctl|journalctl|timedatectl|kubectl|ssh|scp|ss|ip|apt|dnf|dpkg-\w+|chown|chmod|mkdir|sha256sum|pg_\w+) )/;
+const PASTED = /^([A-Z]{2,}\b|[[\\\/]|in [^:]+: |(mhactl|systemctl|journalctl|timedatectl|kubectl|ssh|scp|ss|ip|apt|dnf|dpkg-\w+|chown|chmod|mkdir|echo|sha256sum|pg_\w+) )/;
 
 // What is to be pasted ends at three spaces; behind them stands what else there is to do.
 function buildRemedy(finding) {

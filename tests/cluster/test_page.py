@@ -190,6 +190,11 @@ def test_a_browser_shows_what_happens(make_cluster, browser):
         screen.call("Input.dispatchKeyEvent", type=kind, key="Enter", code="Enter", windowsVirtualKeyCode=13, text="\r")
     wait_for("it is copied", lambda: screen.text("#findings button") == "Copied", 5)
 
+    for remedy, pasted in (("echo x >>file   (as root)", True), ("bring db1 back", False)):
+        assert screen.value("buildRemedy({remedy: '%s', subject: 's'})[0].className == 'command'" % remedy) == pasted
+    standby = "{name: 'n', role: 'replica', findings: [], database: {version: 'PostgreSQL 15.20'}}"
+    assert screen.value("memberOf({page: {members: {}}, asides: []}, %s).version" % standby) == "15.20"
+
     # a fatal one is seen without scrolling, and so is who is in maintenance
     replica = cluster.other(cluster.primary())
     assert screen.value("document.querySelector('#now').className") == "good"
