@@ -86,5 +86,5 @@ def pytest_configure(config):
     config.pluginmanager.register(standstill)
     config.addinivalue_line("markers", "separate_users: needs more than one user, which only root can have")
     config.addinivalue_line("markers", "scenario(number, title, without, options): one fault, on several kinds of clusters; see scenario.py")
-    config.addinivalue_line("markers", "quick: a scenario's case that `make check` may run; see scenario.py")
+    config.addinivalue_line("markers", "quick: `make check` may run it, though it is a scenario's case (scenario.py) or its file is marked full")
     config.addinivalue_line("markers", "full: no scenario, and too long for `make check`")

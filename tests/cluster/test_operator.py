@@ -320,6 +320,8 @@ def test_rebuild_is_cancelled(cluster):
     refused = cluster.mhactl("rebuild", "--node", replica.name, "--cancel", node=primary)
     assert refused.returncode == 1 and replica.name in refused.stderr, refused
     rebuild_slowly(cluster, primary, replica)
+    checked = cluster.mhactl("check", node=primary).stdout
+    assert "is being rebuilt, and was not checked" in checked and "dbworker is not running" not in checked, checked
     event = wire.now_ns()
     done = cluster.mhactl("rebuild", "--node", replica.name, "--cancel", node=replica)
     assert done.returncode == 0, done

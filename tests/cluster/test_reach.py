@@ -144,7 +144,7 @@ def test_one_member_that_is_shut_out_raises_no_alarm(make_cluster):
         assert {key[:2] for key in look(cluster, primary) if key[0] in ("cannot-write", "vip-unreachable")} == {("vip-unreachable", first.name)}
 
 
-@pytest.mark.parametrize("kind", ["mariadb", "postgresql"])
+@pytest.mark.parametrize("kind", [pytest.param("mariadb", marks=pytest.mark.quick), "postgresql"])
 def test_a_switchover_whose_address_stays_behind(make_cluster, kind):
     cluster = make_cluster(kind=kind)
     old = cluster.begin(writer=False)

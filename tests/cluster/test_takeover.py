@@ -143,6 +143,7 @@ def test_what_a_mariadb_replica_needs(make_cluster):
     wait_cured(cluster, replica)
 
 
+@pytest.mark.quick
 def test_a_command_that_could_not_be_run(make_cluster):
     cluster, primary, replica = begin(make_cluster, "postgresql")
     program = cluster.run.program("tests/cluster/hostctl")

@@ -61,6 +61,7 @@ def test_three_commands_and_a_lost_majority(hosts):
     hosts.assert_nothing_lost()
 
     assert hosts.wait_redundant() is db2
+    assert "db2 is serving" in db1.shell(SETUP)
     hosts.destroy(arb)
     hosts.destroy(db2)
     db1.shell("mhactl leave --removed")

@@ -209,6 +209,12 @@ static void test_remedies_in_a_pod(void)
     nodes[DB2].reply = NULL;
     expect_remedy("ssh db2 systemctl start mha4rdb-agent   (and systemctl status mha4rdb-agent there)",
                   "kubectl -n web logs db2");
+    nodes[DB2].connected = true;
+    expect_remedy(
+        "ssh db2 systemctl start mha4rdb-agent   (and systemctl status mha4rdb-agent there; if it is "
+        "well, the network may be losing large packets: compare the MTUs)",
+        "kubectl -n web logs db2");
+    nodes[DB2].connected = false;
     nodes[DB2].other_key = true;
     expect_remedy(
         "scp /etc/mha4rdb/shop.key db2:/etc/mha4rdb/shop.key && ssh db2 systemctl restart mha4rdb-agent",

@@ -39,7 +39,7 @@ def work_folder(node):
     return pathlib.Path(node.host.dir, "backup/verify/mha4rdb-verify")
 
 
-@pytest.mark.parametrize("kind", ["mariadb", "mysql", "postgresql"])
+@pytest.mark.parametrize("kind", ["mariadb", "mysql", pytest.param("postgresql", marks=pytest.mark.quick)])
 def test_a_verification_restores_by_default(make_cluster, kind):
     cluster = make_cluster(kind=kind, profile="wan", database_extra=PATIENT)
     backups = Backups(cluster)

@@ -68,6 +68,15 @@ def nft(host, script):
     host.run_command("nft", script, check=True)
 
 
+def test_a_port_that_takes_no_jobs(make_cluster):
+    cluster, queue, _, replica = begin(make_cluster, port=ALLOW)
+    replica.host.signal(SERVICE, signal.SIGUSR1)
+    expect_broken(cluster, replica, "DRAINING")
+    restart(queue, replica.host)
+    expect_kept(cluster)
+    queue.stop()
+
+
 @pytest.mark.full
 def test_whatever_keeps_applications_out(make_cluster):
     cluster, queue, primary, replica = begin(make_cluster, port=ALLOW + "max_connections = 5;")
@@ -83,11 +92,6 @@ def test_whatever_keeps_applications_out(make_cluster):
     expect_broken(cluster, primary, "all connections are in use")
     for other in idle:
         other.close()
-    expect_kept(cluster)
-
-    replica.host.signal(SERVICE, signal.SIGUSR1)
-    expect_broken(cluster, replica, "DRAINING")
-    restart(queue, replica.host)
     expect_kept(cluster)
 
     cluster.switch.block_port(PORT, [replica])

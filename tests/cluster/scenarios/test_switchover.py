@@ -19,7 +19,7 @@ def test_under_load(cluster):
         assert cluster.wait_primary(10, but=old) is new
         cluster.wait_acknowledged(wire.now_ns())
         assert gap_ms(cluster, event) < 5 * ELECTION_MS
-        recorded(cluster, "switchover", old, new, ["an operator asked for it"])
+        assert recorded(cluster, "switchover", old, new, ["an operator asked for it"])["reason"].endswith("asked for it")
         cluster.wait_in_sync(60)
         sleep_ms(200)
     cluster.end_writing()
