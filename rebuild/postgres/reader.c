@@ -12,6 +12,9 @@
 
 #define ROWS_PER_PAGE 32
 #define NAME_BYTES 64
+/* Of COPY's binary format, which costs the server less than text. */
+#define COPY_HEADER_BYTES 19 /* in front of the first row */
+#define COPY_CTID_BYTES 12   /* a row up to the end of its first column; the trailer is shorter */
 
 static struct pg_session sql, watch;
 static char database[NAME_BYTES] = PG_DATABASE;
@@ -204,7 +207,7 @@ enum { TABLE_NAME, TABLE_VALUES, TABLE_FILE, TABLE_LOGGED, TABLE_OID };
 
 /* Runs `work` on the question's table, if that exists. A rewrite moves all rows, so the file is a part of the
  * shape. With xmin, a row that has changed and changed back is not the same. A virtual column would run its
- * owner's code as our role. */
+ * owner's code as our role. So might a cast, so `format` prints the types that may have no binary form. */
 static enum error_code use_table(struct reader *reader,
                                  enum error_code (*work)(struct reader *, const PGresult *, struct error *),
                                  struct error *err)
@@ -218,9 +221,10 @@ static enum error_code use_table(struct reader *reader,
     if (tuple_take(&tuple, &parts[0]) && tuple_take(&tuple, &parts[1]) && tuple_take(&tuple, &parts[2]))
         code = pg_query(
             &sql,
-            "SELECT format('%I.%I', nspname, relname), (SELECT string_agg(quote_ident(attname), ', ' "
-            "ORDER BY attnum > 0, abs(attnum)) FROM pg_attribute WHERE attrelid = c.oid AND NOT attisdropped "
-            "AND "
+            "SELECT format('%I.%I', nspname, relname), (SELECT string_agg(format(CASE WHEN typtype = 'b' AND "
+            "typelem = 0 AND typsend::oid <> 0 THEN '%I' ELSE 'pg_catalog.format(''%%L'', %I)' END, "
+            "attname), ', ' ORDER BY attnum > 0, abs(attnum)) FROM pg_attribute JOIN pg_type t ON "
+            "t.oid = atttypid WHERE attrelid = c.oid AND NOT attisdropped AND "
             "attgenerated <> 'v' AND (attnum > 0 OR attname IN ('ctid', 'xmin'))), relfilenode, "
             "relpersistence = 'p', c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
             "WHERE current_database() = $1 AND nspname = $2 AND relname = $3 AND relkind IN ('r', 'm')",
@@ -276,7 +280,7 @@ static enum error_code find_bound(struct reader *reader, const PGresult *table, 
 static enum error_code receive_rows(struct reader *reader, struct error *err)
 {
     PGresult *begun;
-    size_t size;
+    size_t size, skip = COPY_HEADER_BYTES;
 
     TRY(pg_receive_next(&sql, &begun, err));
     PQclear(begun);
@@ -284,8 +288,10 @@ static enum error_code receive_rows(struct reader *reader, struct error *err)
         char *row = NULL;
 
         TRY(pg_receive_data(&sql, &row, &size, err));
-        if (size)
-            reader_add_row(reader, crc32c(0, row, strcspn(row, "\t")), crc32c(0, row, size), size);
+        if (size >= skip + COPY_CTID_BYTES)
+            reader_add_row(reader, crc32c(0, row + skip, COPY_CTID_BYTES), crc32c(0, row + skip, size - skip),
+                           size - skip);
+        skip = 0;
         PQfreemem(row);
     } while (size);
     return pg_receive(&sql, NULL, err);
@@ -300,7 +306,7 @@ static enum error_code digest_range(struct reader *reader, const PGresult *table
         return ERR_OK;
     text_add(&copy,
              "COPY (SELECT %s FROM ONLY %s WHERE ctid >= '(%" PRIu64 ",0)' AND ctid < '(%" PRIu64
-             ",0)') TO STDOUT",
+             ",0)') TO STDOUT (FORMAT binary)",
              PQgetvalue(table, 0, TABLE_VALUES), PQgetvalue(table, 0, TABLE_NAME),
              page_after(reader->question->after, 0), page_after(reader->question->upto, UINT32_MAX));
     code = copy.failed ? error_set(err, ERR_NO_MEMORY, "no memory for a statement")

@@ -39,6 +39,7 @@ OF_MYSQL = ["CREATE TABLE shop.`a ``b'.%s é` (`x y` VARCHAR(20) CHARACTER SET l
             "INSERT INTO shop.parts SELECT 18446744073709551615 - n FROM " + NUMBERS + " WHERE n < 1000"]
 OF_POSTGRESQL = ['CREATE TABLE shop."a ""b\'.%s é" AS SELECT now() AS t, 0.1::real AS "x y", 1::money AS m, repeat(md5(n::text), 9000) AS long'
                  " FROM generate_series(1, 20) n",
+                 "CREATE TABLE shop.unsent AS SELECT a AS many, a[1] AS one, NULL::aclitem AS nothing FROM acldefault('r', 10) a",
                  "CREATE TABLE shop.parts (k int) PARTITION BY HASH (k)",
                  "CREATE TABLE shop.part PARTITION OF shop.parts FOR VALUES WITH (MODULUS 1, REMAINDER 0)",
                  "INSERT INTO shop.parts VALUES (1)", "ALTER TABLE shop.hot ENABLE ROW LEVEL SECURITY", "CREATE TABLE shop.bare ()",
