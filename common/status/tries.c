@@ -39,7 +39,10 @@ enum try_stake try_stake_of(const char *finding_name)
     for (size_t i = 0; i < TRY_COUNT; i++)
         if (finding_is(finding_name, rows[i].finding))
             return rows[i].stake;
-    return finding_looks_back(finding_name) ? TRY_STAKE_OTHER : TRY_STAKE_TAKEOVER;
+    /* No member would be a better successor after any wait. */
+    return finding_looks_back(finding_name) || finding_is(finding_name, FINDING_TABLES_NOT_INNODB)
+               ? TRY_STAKE_OTHER
+               : TRY_STAKE_TAKEOVER;
 }
 
 const char *try_promise_of(const Mha__TryResult *result)

@@ -8,6 +8,7 @@ import threading
 import pytest
 
 from bed.host import wait_for
+from bed.jobs import Queue
 from bed.server import ERRORS
 from galera_steps import FULL, Clean, begun, ends_well, leave_behind, order, overflow_caches, serves, stay_stopped, whole
 from steps import kill_database
@@ -117,6 +118,17 @@ def test_rows_that_galera_does_not_replicate_are_not_overwritten(make_cluster):
     waits_for_rebuild(cluster, old, "shop/legacy.MYD")
     new.server.query("DROP TABLE shop.legacy")
     rebuilt(cluster, old)
+
+
+def test_such_rows_hold_up_no_restart(make_cluster):
+    """Updates and replaced hosts wait for the same verdict."""
+    cluster, writer, _ = begun(make_cluster, 2, profile="wan")
+    queue = Queue.on_cluster(cluster)
+    fill_myisam(writer)
+    wait_for("the status shows it", lambda: "not InnoDB" in told(cluster, writer)["health"], 60, 0.5)
+    queue.mhactl("restart", timeout_s=240)
+    queue.stop()
+    assert len(writer.server.query("SELECT k FROM shop.legacy")) == 1000
 
 
 def test_a_crash_during_ddl_is_no_inconsistency(make_cluster):
