@@ -420,6 +420,7 @@ static void follow_members(struct run *run)
     if (run->members != run->nodes.members && run->table.size) {
         if (!run->nodes.ctl->json)
             fprintf(run->nodes.ctl->out, "The members have changed, so it starts from the first table.\n");
+        fflush(run->nodes.ctl->out);
         replace_text(&run->table, "");
         run->tables = run->bytes = 0;
         enter_stage(run, AT_NEXT_TABLE);
@@ -429,8 +430,10 @@ static void follow_members(struct run *run)
 
 static Mha__VerifyOutcome take_stage(struct run *run)
 {
-    Mha__VerifyOutcome outcome =
-        run->nodes.count ? OUTCOME(DONE) : verify_find_nodes(&run->nodes, leave_out_rows, run);
+    /* A host that joins causes no trouble, so the members are looked at after each table, the last one too. */
+    Mha__VerifyOutcome outcome = run->nodes.count && run->stage != AT_NEXT_TABLE
+                                     ? OUTCOME(DONE)
+                                     : verify_find_nodes(&run->nodes, leave_out_rows, run);
 
     if (outcome == OUTCOME(DONE) && !run->has_begun) { /* shows at once what an account lacks */
         choose_nodes(run);

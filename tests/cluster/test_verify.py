@@ -322,6 +322,23 @@ def test_progress_does_not_count_for_other_members(make_cluster):
     assert again.returncode == 0 and "starts from the first table" in again.stdout, again
 
 
+def test_a_host_that_joins_meanwhile_is_compared(make_cluster):
+    cluster, primary, replica = begin(make_cluster, "mariadb")
+    primary.server.query(*primary.server.accounts_for("db3"), "CREATE TABLE shop.z (k INT PRIMARY KEY, v TEXT)",
+                         "INSERT INTO shop.z SELECT seq, REPEAT('x', 1000) FROM shop.seq_1_to_40000", timeout_s=60)
+    third = cluster.add_data_host("db3", ["db1", "db2", "db3"])
+    third.server.install_separately()
+    third.start()
+    process = start_slowly(cluster, primary)
+    wait_for("it is let in", lambda: cluster.mhactl("member", "add", "db3", node=primary, timeout_s=60).returncode == 0, 30, 0.5)
+    assert process.poll() is None
+    said = process.stdout.readline()
+    while "Not checked" in said or "waiting" in said:
+        said = process.stdout.readline()
+    process.kill()
+    assert "starts from the first table" in said
+
+
 def test_a_database_whose_tables_cannot_be_listed(make_cluster):
     cluster, primary, standby = filled(make_cluster, "postgresql")
     primary.server.query("CREATE DATABASE closed")
