@@ -209,6 +209,7 @@ struct adapter {
         const struct sql_check *kind;
         unsigned long count;
         char names[128], remedy[REMEDY_BYTES];
+        bool outdated; /* a later scan has timed out */
         uint64_t again_us;
     } other_tables;
     struct round probe;        /* the probe connection's */

@@ -90,8 +90,9 @@ static enum error_code scan_tables(struct adapter *adapter, struct session *sess
 
     if (code == ERR_OK)
         adapter->other_tables = tables;
+    adapter->other_tables.outdated |= code == ERR_TIMEOUT;
     adapter->other_tables.again_us = clock_now_us() + (clock_now_us() - began_us) * SQL_SCAN_REST;
-    return code;
+    return code == ERR_TIMEOUT ? ERR_OK : code;
 }
 
 /* Where only InnoDB's rows are replicated, every change of the primary loses the others. */
@@ -100,17 +101,17 @@ static enum error_code check_engines(struct adapter *adapter, struct session *se
 {
     const struct other_tables *tables = &adapter->other_tables;
     const struct sql_check *kind = adapter->sql->check;
-    enum error_code code =
-        regular && clock_now_us() < tables->again_us ? ERR_OK : scan_tables(adapter, session, err);
     char more[32] = "";
 
+    if (!regular || clock_now_us() >= tables->again_us)
+        TRY(scan_tables(adapter, session, err));
     if (tables->count > NAMED_TABLES)
         snprintf(more, sizeof more, " and %lu more", tables->count - NAMED_TABLES);
-    if (code == ERR_OK && tables->count)
+    if (tables->count)
         finding_add(out, FOUND(FINDING_TABLES_NOT_INNODB, .fatal = kind->only_innodb_replicates),
                     tables->remedy, "not InnoDB: %s%s; %s", tables->names, more, kind->other_engines);
-    if (code != ERR_TIMEOUT)
-        return code;
+    if (!tables->outdated)
+        return ERR_OK;
     finding_add(out, FOUND(FINDING_TABLES_NOT_SEEN),
                 "SELECT TABLE_SCHEMA, TABLE_NAME, ENGINE FROM " DIALECT_TABLES_AT_RISK
                 ";   (then convert each: see " BY_COPYING ")",

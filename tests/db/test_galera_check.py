@@ -107,7 +107,24 @@ def test_tables_and_accounts(worker):
     worker.server.script("CREATE TABLE shop.a (id INT PRIMARY KEY) ENGINE = MyISAM; CREATE TABLE shop.b (id INT);"
                          "GRANT READ_ONLY ADMIN ON *.* TO app; ALTER USER mha4rdb@localhost PASSWORD EXPIRE INTERVAL 9 DAY;")
     assert found(worker) == ["account-writes", "passwords-expire", "tables-not-innodb", "tables-without-key"]
+    assert [f["fatal"] for f in worker.ask("check", regular=True)["findings"] if f["name"] == "tables-not-innodb"] == [True]
     cure(worker)
+
+
+@pytest.mark.quick
+def test_a_scan_of_tables_that_fails_hides_nothing(worker):
+    """A pipe in place of a table's file holds the server up as a great many tables do."""
+    worker.server.script("CREATE TABLE shop.old (id INT PRIMARY KEY) ENGINE = MyISAM;")
+    assert found(worker) == ["tables-not-innodb"]
+    slow = os.path.join(worker.server.data, "shop", "a_slow.frm")
+    os.mkfifo(slow, 0o644)
+    asked = worker.send("check")
+    until(lambda: worker.server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE USER = 'mha4rdb' AND COMMAND = 'Killed'"))
+    with open(os.open(slow, os.O_RDWR), "wb"):
+        os.unlink(slow)
+    for answer in worker.answer(asked), worker.ask("check", regular=True):
+        assert {"tables-not-innodb", "tables-not-seen"} <= {f["name"] for f in answer["findings"]}
+    assert found(worker) == ["tables-not-innodb"]
 
 
 def test_each_grant(worker):
