@@ -8,6 +8,7 @@
 #include "agent/api/links/backups.h"
 #include "agent/api/parts.h"
 #include "agent/api/requests/table.h"
+#include "agent/api/tries/addresses.h"
 #include "agent/api/tries/arrival.h"
 #include "agent/api/tries/verify_record.h"
 #include "common/base/clock.h"
@@ -112,9 +113,11 @@ static void await_arrival(struct pending *pending)
 static void take_outcome(struct pending *pending)
 {
     const struct outcome *outcome = pending->outcome;
+    struct agent *agent = pending->agent;
 
-    if (!outcome->error[0] && outcome->kind->promotes && pending->agent->vip)
-        pending->arrival = arrival_new(pending->agent);
+    if (!outcome->error[0] && outcome->kind->promotes && agent->vip)
+        pending->arrival = arrival_new(&agent->step.input, address_tries_visits(agent->address_tries),
+                                       agent->state.primary.node);
     if (!pending->arrival) {
         finish_pending(pending, outcome->error, outcome->message);
         return;

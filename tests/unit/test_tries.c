@@ -1,4 +1,5 @@
 /* When a promise counts as broken, and what is said of it. */
+#include "agent/api/tries/arrival.h"
 #include "common/status/tries.h"
 #include "tests/unit/policy_fixture.h"
 
@@ -108,6 +109,42 @@ static void test_members_that_agree_make_one_finding(void)
     findings_free(&found);
 }
 
+/* Of a switchover to `node`, whose address no member can visit. */
+static const char *outcome_without_witness(struct policy_node node)
+{
+    static char outcome[TRY_TEXT_BYTES];
+    struct policy_input input = {.nodes = &node, .self = &node, .node_count = 1, .now_us = at_second(0)};
+    struct arrival *arrival = arrival_new(&input, NULL, node.id);
+    const char *why_not = NULL;
+
+    for (unsigned second = 0; !why_not && second <= 10; second++) {
+        input.now_us = at_second(second);
+        why_not = arrival_step(arrival);
+    }
+    snprintf(outcome, sizeof outcome, "%s", why_not ?: "waits");
+    arrival_free(arrival);
+    return outcome;
+}
+
+static void test_an_address_that_nobody_could_try_has_failed(void)
+{
+    Mha__NodeReport report = MHA__NODE_REPORT__INIT;
+    Mha__DbObservation database = MHA__DB_OBSERVATION__INIT;
+    Mha__VipState vip = MHA__VIP_STATE__INIT;
+    struct policy_node node = {.id = 1, .name = "db1", .self = true};
+
+    CU_ASSERT_STRING_EQUAL(outcome_without_witness(node), "it does not report; see mhactl status");
+    vip.address = (char *)"192.0.2.10";
+    vip.held = true;
+    report.vip = &vip;
+    report.database = &database;
+    report.observed_ms = 60000;
+    node.report = &report;
+    CU_ASSERT_STRING_EQUAL(outcome_without_witness(node), ""); /* an earlier release makes no visits */
+    database.makes_visits = true;
+    CU_ASSERT_PTR_NOT_NULL(strstr(outcome_without_witness(node), "no member could try"));
+}
+
 int main(void)
 {
     static const struct policy_test tests[] = {
@@ -115,6 +152,7 @@ int main(void)
         {"a try that never ends is overdue", test_a_try_that_never_ends_is_overdue},
         {"a promise that is not made has no history", test_a_promise_that_is_not_made_has_no_history},
         {"members that agree make one finding", test_members_that_agree_make_one_finding},
+        {"an address that nobody could try has failed", test_an_address_that_nobody_could_try_has_failed},
     };
 
     return run_policy_tests("tries", tests, sizeof tests / sizeof tests[0]);

@@ -3,13 +3,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/api/tries/addresses.h"
-
 #define PATIENCE_US 8000000u
 #define AGAIN_US 100000u
 
 struct arrival {
-    struct agent *agent;
+    const struct policy_input *input;
+    struct visits *visits;
     uint64_t primary;
     unsigned passed; /* so many addresses */
     bool awaited;
@@ -46,8 +45,8 @@ static bool has_failed(struct arrival *arrival, const Mha__NodeReport *primary)
 
 const char *arrival_step(struct arrival *arrival)
 {
-    const struct policy_input *input = &arrival->agent->step.input;
-    struct visits *visits = address_tries_visits(arrival->agent->address_tries);
+    const struct policy_input *input = arrival->input;
+    struct visits *visits = arrival->visits;
     struct approach *approach = &arrival->approach;
     const struct policy_node *node = policy_find_node(input, arrival->primary);
     const Mha__NodeReport *primary = node ? node->report : NULL;
@@ -79,21 +78,19 @@ const char *arrival_step(struct arrival *arrival)
     return NULL;
 }
 
-struct arrival *arrival_new(struct agent *agent)
+struct arrival *arrival_new(const struct policy_input *input, struct visits *visits, uint64_t primary)
 {
     struct arrival *arrival = calloc(1, sizeof *arrival);
 
     if (!arrival)
         return NULL;
-    arrival->agent = agent;
-    arrival->primary = agent->state.primary.node;
-    arrival->deadline_us = agent->step.input.now_us + PATIENCE_US;
+    *arrival = (struct arrival){input, visits, primary, .deadline_us = input->now_us + PATIENCE_US};
     return arrival;
 }
 
 void arrival_free(struct arrival *arrival)
 {
     if (arrival)
-        approach_cancel(&arrival->approach, address_tries_visits(arrival->agent->address_tries));
+        approach_cancel(&arrival->approach, arrival->visits);
     free(arrival);
 }

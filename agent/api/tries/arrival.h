@@ -7,8 +7,8 @@
 
 struct arrival;
 
-/* After agent_gather, with the new primary in the state. NULL: no memory. */
-struct arrival *arrival_new(struct agent *agent);
+/* After agent_gather. `input` and `visits` are the agent's, and outlive it. NULL: no memory. */
+struct arrival *arrival_new(const struct policy_input *input, struct visits *visits, uint64_t primary);
 /* After each step of the agent. NULL: it is not over. Else what is wrong, valid until it is freed; "": they do,
  * or the primary is of a release that cannot try. */
 const char *arrival_step(struct arrival *arrival);
