@@ -14,7 +14,8 @@ import steps
 from bed import rows, wire
 from bed.backup import SERVICE, Backups
 from bed.cluster import sleep_ms
-from bed.host import NETWORK, BedError, wait_for
+from bed.host import NETWORK, wait_for
+from bed.server import APP_USER
 from tiers import SERVERS
 
 pytestmark = [pytest.mark.full, pytest.mark.separate_users, pytest.mark.parametrize("kind", SERVERS)]
@@ -106,16 +107,12 @@ class Story(Backups):
         self.cluster.wait_in_sync(120)
         self.is_whole()
         self.cluster.end_writing()
+        primary = self.cluster.wait_primary().server
+        wait_for("the writer's last statement has ended", lambda: not any(APP_USER in session.values() for session in primary.sessions()))
         nodes = self.cluster.wait_settled()
-
-        def unequal():
-            own, *others = (set(rows.written(node.server)) for node in nodes)
-            return [(sorted(own - other), sorted(other - own)) for other in others if other != own]
-
-        # The stopped writer's last statement may still commit. A true difference never goes away.
-        with contextlib.suppress(BedError):
-            wait_for("all nodes have the same rows", lambda: not unequal(), 10)
-        assert unequal() == [] and len(nodes) == len(self.cluster.data)
+        own, *others = (set(rows.written(node.server)) for node in nodes)
+        assert [(sorted(own - other), sorted(other - own)) for other in others if other != own] == []
+        assert len(nodes) == len(self.cluster.data)
         assert not self.cluster.sights().two_writers() + self.cluster.sights().two_addresses()
 
 
