@@ -82,7 +82,7 @@ class Demo:
         seen = sorted((ms, words[phase]) for phase, ms in phases.items() if ms is not None)
         seen = sorted(seen + [(written_ms, "the writer's first acknowledged row")])
         self.say("   seen: " + ", ".join("%s at %.0f ms" % (what, ms) for ms, what in seen))
-        status = self.cluster.data_status()
+        status = self.cluster.status(new)  # a host that is cut off still tells of the change before
         if status and status["history"]:
             told = status["history"][-1]
             if told["phases_us"]:
