@@ -162,6 +162,21 @@ static void check_replication_user(const struct setting_reading *at)
                      strlen(at->text), out->kind->user_bytes_max);
 }
 
+/* Whether it can be read is a finding: the agent must start, and fence, without it. */
+static void check_ca_file(const struct setting_reading *at)
+{
+    const struct db_settings *out = at->record;
+
+    if (!at->text[0])
+        return;
+    if (at->text[0] != '/' || strpbrk(at->text, "\"'\\\r\n"))
+        setting_fail(at,
+                     "\"replication_ca_file\" must be an absolute path without quotes or backslashes, as in "
+                     "\"/etc/mha4rdb/ca.pem\"");
+    else if (!out->kind->galera && !out->replication_tls)
+        setting_fail(at, "\"replication_ca_file\" needs TLS; set replication_tls = true, or remove it");
+}
+
 /* A file that names only the one timeout says how long every server is waited for. */
 static void pass_on_probe_timeout(const struct setting_reading *at)
 {
@@ -182,6 +197,11 @@ static void cap_standstill_timeout(const struct setting_reading *at)
 static bool has_accounts(const void *record)
 {
     return !kind_of(record)->replicates_without_account;
+}
+
+static bool has_certificates(const void *record)
+{
+    return has_accounts(record) || kind_of(record)->galera;
 }
 
 static bool syncs_each_event(const void *record)
@@ -237,6 +257,8 @@ const struct setting db_setting_rows[] = {
      .flags = SETTING_REQUIRED, .check = read_password},
     {"replication_tls", SETTING_BOOL, AT(replication_tls), ONLY_IF(has_accounts), .flags = SETTING_INHERITED,
      .differs = "whether replication is encrypted depends on the node"},
+    {"replication_ca_file", SETTING_TEXT, AT(replication_ca_file), ONLY_IF(has_certificates),
+     .flags = SETTING_INHERITED | SETTING_IF_CHANGED, .check = check_ca_file},
     {"sync_received", SETTING_BOOL, AT(unsynced), ONLY_IF(syncs_each_event), .fallback = true,
      .flags = SETTING_NEGATED | SETTING_INHERITED | SETTING_IF_CHANGED | SETTING_DEFAULT_IS_SAFER,
      .differs = "the commit rate, and what survives a power cut, depend on which node is the replica"},

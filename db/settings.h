@@ -39,6 +39,9 @@ struct db_settings {
     char replication_password_file[DB_PATH_BYTES];
     char replication_password[DB_TEXT_BYTES];
     bool replication_tls; /* replicas demand TLS of their source */
+    /* PEM: whoever answers for a member's server must show a certificate of one of these CAs, for the name or
+     * address that was dialled. "": nobody is verified. Only with replication_tls, or for Galera. */
+    char replication_ca_file[DB_TEXT_BYTES];
     bool unsynced;        /* sync_received = false: a replica acknowledges what it has not synced yet */
     bool several_writers; /* Galera: every ready server accepts writes; the virtual IP still follows one */
     unsigned probe_interval_ms;

@@ -66,12 +66,21 @@ static void add_times(struct join_settings *all, const struct group_settings *gr
     add_setting(all, "election_ms", "%llu", (unsigned long long)group->election_us / 1000);
 }
 
+static bool is_default(const struct setting_entry *entry, const struct agent_settings *settings)
+{
+    const struct setting *row = entry->row;
+
+    if (row->type == SETTING_TEXT)
+        return strcmp((const char *)settings + entry->base + row->offset, row->text ?: "") == 0;
+    return setting_get(entry, settings) == row->fallback;
+}
+
 static bool is_inherited(const struct setting_entry *entry, const struct agent_settings *settings)
 {
     const struct setting *row = entry->row;
 
     return row->flags & SETTING_INHERITED && setting_applies(entry, settings) &&
-           !(row->flags & SETTING_IF_CHANGED && setting_get(entry, settings) == row->fallback);
+           !(row->flags & SETTING_IF_CHANGED && is_default(entry, settings));
 }
 
 static void add_inherited(struct join_settings *all, const struct agent_settings *settings,

@@ -112,6 +112,15 @@ static void test_good(void)
     CU_ASSERT_STRING_EQUAL(settings.kill, "d");
 }
 
+static void test_a_ca_needs_tls_and_a_plain_path(void)
+{
+    CU_ASSERT_EQUAL(read_with("replication_tls = true; replication_ca_file = \"/no/ca.pem\";"), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(settings.replication_ca_file, "/no/ca.pem");
+    CU_ASSERT_EQUAL(read_with("replication_ca_file = \"/no/ca.pem\";"), ERR_INVALID);
+    CU_ASSERT_EQUAL(read_with("replication_tls = true; replication_ca_file = \"ca.pem\";"), ERR_INVALID);
+    CU_ASSERT_EQUAL(read_with("replication_tls = true; replication_ca_file = \"/it's.pem\";"), ERR_INVALID);
+}
+
 /* Files from before standstill_timeout_ms was there mean the same as then. */
 static void test_one_timeout_is_for_every_hang(void)
 {
@@ -250,6 +259,7 @@ int main(void)
     suite = CU_add_suite("database settings", set_up, tear_down);
     CU_add_test(suite, "good", test_good);
     CU_add_test(suite, "sync_received", test_sync_received);
+    CU_add_test(suite, "a CA needs TLS and a plain path", test_a_ca_needs_tls_and_a_plain_path);
     CU_add_test(suite, "one timeout is for every hang", test_one_timeout_is_for_every_hang);
     CU_add_test(suite, "accounts of nodes", test_accounts_of_nodes);
     CU_add_test(suite, "start_to_follow", test_start_to_follow);
