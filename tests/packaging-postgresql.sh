@@ -105,13 +105,14 @@ done
 # ---- the step before a start, as Red Hat's units run it, and Debian's ----
 
 mkdir -p "$work/data/pg_wal" && echo 15 >"$work/data/PG_VERSION"
-PGDATA=$work/data "$root/usr/libexec/mha4rdb/postgresql-unit" before-start postgresql-15.service || fail "before-start with PGDATA"
+# Root may own no data directory, so the script is made to see another user.
+PGDATA=$work/data unshare --map-user=1 "$root/usr/libexec/mha4rdb/postgresql-unit" before-start postgresql-15.service || fail "before-start with PGDATA"
 [ -e "$work/data/standby.signal" ] || fail "before-start with PGDATA makes no standby"
 rm "$work/data/standby.signal"
 mkdir -p "$work/postgresql/15/my-shop"
 echo "data_directory = '$work/data'" >"$work/postgresql/15/my-shop/postgresql.conf"
 # shellcheck disable=SC2086,SC2016 # words; the inner shell's
-unshare $as_root --mount sh -ec 'mount --bind "$1" /etc/postgresql; "$2" before-start postgresql@15-my-shop.service' \
+unshare $as_root --mount sh -ec 'mount --bind "$1" /etc/postgresql; unshare --map-user=1 "$2" before-start postgresql@15-my-shop.service' \
 	- "$work/postgresql" "$root/usr/libexec/mha4rdb/postgresql-unit" || fail "before-start on Debian"
 [ -e "$work/data/standby.signal" ] || fail "before-start on Debian makes no standby"
 # Debian's postgresql.service is no server: it starts all of them.

@@ -8,11 +8,11 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "common/base/foreign.h"
 #include "common/base/message.h"
 #include "common/net/control_client.h"
 
@@ -51,10 +51,10 @@ static enum error_code become_user(struct command_user user, struct error *err)
 
 struct command_user command_service_user(const struct command *command)
 {
-    struct stat folder;
+    struct file_owner owner;
 
-    if (geteuid() == 0 && command->settings.member && stat(command->settings.data_dir, &folder) == 0)
-        return (struct command_user){folder.st_uid, folder.st_gid};
+    if (geteuid() == 0 && command->settings.member && foreign_find_owner(command->settings.data_dir, &owner))
+        return (struct command_user){owner.uid, owner.gid};
     return (struct command_user){geteuid(), getegid()};
 }
 

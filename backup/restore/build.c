@@ -19,7 +19,7 @@
 #include "backup/base/task.h"
 #include "backup/restore/feed.h"
 #include "backup/restore/target.h"
-#include "common/base/file.h"
+#include "common/base/foreign.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
 
@@ -36,8 +36,8 @@ struct build {
     int advice;     /* a file in memory */
 };
 
-static enum error_code find_server_user(const struct command *command, struct command_user *out,
-                                        struct error *err)
+enum error_code restore_find_server_user(const struct command *command, struct command_user *out,
+                                         struct error *err)
 {
     const char *name =
         command->settings.server_user[0] ? command->settings.server_user : command->kind->server_user;
@@ -63,7 +63,7 @@ enum error_code restore_as_server(const struct command *command, command_work *w
 {
     struct command_user user = {0};
 
-    TRY(find_server_user(command, &user, err));
+    TRY(restore_find_server_user(command, &user, err));
     return command_work_as(user, work, context, err);
 }
 
@@ -79,11 +79,21 @@ static enum error_code empty_directory(void *directory, struct error *err)
     return ERR_OK;
 }
 
+void restore_remove_if_empty(const char *directory)
+{
+    struct foreign_place place;
+
+    if (foreign_enter(directory, 0, false, &place, NULL) != ERR_OK)
+        return;
+    rmdir(place.path);
+    foreign_leave(&place);
+}
+
 enum error_code restore_remove(const struct command *command, const char *directory, struct error *err)
 {
     enum error_code code = restore_as_server(command, empty_directory, (void *)directory, err);
 
-    rmdir(directory); /* a mount point stays */
+    restore_remove_if_empty(directory); /* a mount point stays */
     return code;
 }
 
@@ -102,25 +112,24 @@ static bool is_empty(int fd)
     return !entry;
 }
 
-/* *fd holds the lock on it. */
+/* *fd holds the lock on it. The server has named the data directory, and so a place in it. */
 static enum error_code take_directory(struct build *build, int *fd, struct error *err)
 {
+    const struct file_owner owner = {build->user.uid, build->user.gid};
     char real[PATH_MAX], *directory = build->directory;
+    struct stat facts;
 
-    if (!file_make_folder(directory, 0700, NULL))
-        return error_set(err, ERR_IO, "cannot create %s: %s", directory, strerror(errno));
+    if (build->order.in_place && lstat(directory, &facts) == 0 && S_ISLNK(facts.st_mode))
+        return error_set(err, ERR_IO, "cannot open %s: it is a link; remove it", directory);
+    TRY(foreign_give_folder(directory, build->order.in_place ? owner.uid : 0, owner, fd, err));
     if (!build->order.in_place && realpath(directory, real))
         TRY(backup_absolute_path(real, directory, err));
-    if ((*fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)) < 0)
-        return error_set(err, ERR_IO, "cannot open %s: %s", directory, strerror(errno));
     if (flock(*fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return error_set(err, ERR_BUSY, "another restore is writing to %s; wait for it to end", directory);
     if (build->order.in_place)
         TRY(command_work_as(build->user, empty_directory, directory, err));
     if (!is_empty(*fd))
         return error_set(err, ERR_REFUSED, "%s is not empty; name a new or empty directory", directory);
-    if (fchown(*fd, build->user.uid, build->user.gid) != 0 || fchmod(*fd, 0700) != 0)
-        return error_set(err, ERR_IO, "cannot give %s to the server's user: %s", directory, strerror(errno));
     return ERR_OK;
 }
 
@@ -238,7 +247,7 @@ enum error_code restore_build(const struct command *command, struct repository *
     struct position *ends = calloc(plan->end_count + 1, sizeof *ends);
     struct build build = {
         .kind = command->kind, .plan = *plan, .lock = -1, .advice = io_memory_file("advice", "")};
-    enum error_code code = ends && build.advice >= 0 ? find_server_user(command, &build.user, err)
+    enum error_code code = ends && build.advice >= 0 ? restore_find_server_user(command, &build.user, err)
                                                      : error_set(err, ERR_NO_MEMORY, "out of memory");
     char bytes[4096];
 

@@ -12,7 +12,8 @@
 #include "backup/base/task.h"
 #include "backup/restore/links.h"
 #include "backup/restore/restore.h"
-#include "common/base/file.h"
+#include "common/base/foreign.h"
+#include "common/base/io.h"
 #include "common/base/note.h"
 
 #define BESIDE ".mha4rdb-kept" /* after the data directory's name */
@@ -364,7 +365,7 @@ void shelf_close(struct shelf *shelf)
         return;
     task_clean_up();
     run_as_server(shelf, NULL, remove_empty, &ignored);
-    rmdir(in_datadir(shelf, "", BESIDE).text);
+    restore_remove_if_empty(in_datadir(shelf, "", BESIDE).text);
     munmap(shelf, sizeof *shelf);
 }
 
@@ -381,10 +382,16 @@ bool shelf_lacks_data(struct shelf *shelf)
 /* The server's user may be unable to write beside its data directory. */
 static bool make_beside(const struct shelf *shelf)
 {
-    struct stat owner;
+    struct command_user user;
+    struct file_owner owner;
+    struct error ignored;
+    int fd = -1;
+    bool made = restore_find_server_user(shelf->swap->command, &user, &ignored) == ERR_OK &&
+                foreign_find_owner(shelf->swap->places.datadir, &owner) && owner.uid == user.uid &&
+                foreign_give_folder(shelf->root, 0, owner, &fd, NULL) == ERR_OK;
 
-    return stat(shelf->swap->places.datadir, &owner) == 0 &&
-           file_make_folder(shelf->root, 0700, &(struct file_owner){owner.st_uid, owner.st_gid});
+    io_close(&fd);
+    return made;
 }
 
 static struct kept *find_free(struct shelf *shelf)
@@ -405,13 +412,13 @@ enum error_code shelf_prepare(struct shelf *shelf, struct error *err)
                          "this host keeps %u old data directories, which is the most; remove one with mhactl "
                          "backup release",
                          RESTORE_KEPT_MAX);
-    rmdir(beside.text);
+    restore_remove_if_empty(beside.text);
     if (access(shelf->root, F_OK) == 0)
         return run_as_server(shelf, NULL, try_link, err);
     if (!kind_of(shelf)->confined && make_beside(shelf) &&
         run_as_server(shelf, NULL, try_link, err) == ERR_OK)
         return ERR_OK;
-    rmdir(beside.text);
+    restore_remove_if_empty(beside.text);
     snprintf(shelf->root, sizeof shelf->root, "%.*s", (int)sizeof shelf->root - 1,
              in_datadir(shelf, "/", kind_of(shelf)->shelf).text);
     return run_as_server(shelf, NULL, try_link, err);

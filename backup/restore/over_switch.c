@@ -12,6 +12,7 @@
 #include "backup/base/task.h"
 #include "backup/restore/over.h"
 #include "common/base/clock.h"
+#include "common/base/foreign.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
 #include "common/net/control_client.h"
@@ -156,8 +157,8 @@ enum error_code over_take_lock(const struct over *over, int *fd, struct error *e
 
     TRY(swap_write_note(&over->swap, RESTORE_LOCK_FILE, "", err));
     snprintf(path, sizeof path, "%s/" RESTORE_LOCK_FILE, over->command->settings.data_dir);
-    *fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    if (*fd < 0 || fcntl(*fd, F_OFD_SETLK, &lock) != 0)
+    TRY(foreign_open(path, 0, O_WRONLY, fd, err));
+    if (fcntl(*fd, F_OFD_SETLK, &lock) != 0)
         return error_set(err, ERR_IO, "%s cannot be locked: %s", path, strerror(errno));
     return ERR_OK;
 }

@@ -61,6 +61,10 @@ enum error_code restore_as_server(const struct command *command,
                                   struct error *err);
 /* Removes a directory that restore_build has made. */
 enum error_code restore_remove(const struct command *command, const char *directory, struct error *err);
+void restore_remove_if_empty(const char *directory);
+/* As whom restore_as_server works. ERR_REFUSED. */
+enum error_code restore_find_server_user(const struct command *command, struct command_user *out,
+                                         struct error *err);
 
 /* mhactl restore --into */
 command_run restore_into;

@@ -12,6 +12,7 @@
 #include "backup/restore/seed.h"
 #include "backup/restore/swap.h"
 #include "common/base/clock.h"
+#include "common/base/foreign.h"
 #include "common/base/io.h"
 #include "common/net/control_client.h"
 #include "common/status/status.h"
@@ -189,14 +190,30 @@ static enum error_code begin_rebuild(struct seed *seed, struct error *err)
 
 /* ---- the rebuild ---- */
 
+/* The socket is made with the rights of the folder's owner, and so belongs to the agent. */
+static enum error_code listen_as_agent(int listener, const char *path, struct error *err)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    struct foreign_place place;
+    mode_t mask;
+    bool listens;
+
+    TRY(foreign_enter(path, 0, false, &place, err));
+    text_append(address.sun_path, sizeof address.sun_path, "%s", place.path);
+    unlink(place.path);
+    mask = umask(0177);
+    listens =
+        bind(listener, (struct sockaddr *)&address, sizeof address) == 0 && listen(listener, SOMAXCONN) == 0;
+    umask(mask);
+    foreign_leave(&place);
+    return listens ? ERR_OK : error_set(err, ERR_IO, "cannot listen on %s: %s", path, strerror(errno));
+}
+
 static enum error_code start_listening(struct seed *seed, struct error *err)
 {
     const char *folder = seed->command->settings.data_dir;
     char *path = seed->address.sun_path;
-    struct stat owner;
-    mode_t mask;
     int other;
-    bool listens;
 
     seed->address.sun_family = AF_UNIX;
     if ((size_t)snprintf(path, sizeof seed->address.sun_path, "%s/" RESTORE_SOCKET, folder) >=
@@ -206,14 +223,8 @@ static enum error_code start_listening(struct seed *seed, struct error *err)
         close(other);
         return error_set(err, ERR_BUSY, "%s is being rebuilt from a backup already", seed->node);
     }
-    unlink(path);
     seed->listener = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    mask = umask(0177);
-    listens = seed->listener >= 0 && stat(folder, &owner) == 0 &&
-              bind(seed->listener, (struct sockaddr *)&seed->address, sizeof seed->address) == 0 &&
-              lchown(path, owner.st_uid, owner.st_gid) == 0 && listen(seed->listener, SOMAXCONN) == 0;
-    umask(mask);
-    return listens ? ERR_OK : error_set(err, ERR_IO, "cannot listen on %s: %s", path, strerror(errno));
+    return listen_as_agent(seed->listener, path, err);
 }
 
 /* Rebuilds that were cancelled meanwhile are still in the queue. */
@@ -306,7 +317,7 @@ static void stop_listening(struct seed *seed, const char *why)
 
     if (seed->listener < 0)
         return;
-    unlink(seed->address.sun_path);
+    foreign_remove(seed->address.sun_path, 0, NULL);
     if (why && seed->rebuild >= 0)
         restore_socket_send(seed->rebuild, &failed);
     else if (why)

@@ -23,9 +23,8 @@
 #include "backup/restore/restore.h"
 #include "common/base/clock.h"
 #include "common/base/data_dir.h"
-#include "common/base/file.h"
+#include "common/base/foreign.h"
 #include "common/base/io.h"
-#include "common/base/note.h"
 #include "db/server_commands.h"
 
 #define SCRIPT_OPTIONS 5
@@ -54,16 +53,18 @@ enum error_code swap_write_note(const struct swap *swap, const char *name, const
                                 struct error *err)
 {
     struct path path = agent_file(swap, name);
-    struct stat folder;
+    struct command_user agent = command_service_user(swap->command);
+    const struct file_order order = {.data = text,
+                                     .size = strlen(text),
+                                     .mode = 0600,
+                                     .owner = &(struct file_owner){agent.uid, agent.gid}};
+    struct foreign_place place;
+    enum error_code code;
 
-    if (stat(swap->command->settings.data_dir, &folder) != 0)
-        return error_set(err, ERR_IO, "%s cannot be written: %s", path.text, strerror(errno));
-    return file_replace(path.text,
-                        &(struct file_order){.data = text,
-                                             .size = strlen(text),
-                                             .mode = 0600,
-                                             .owner = &(struct file_owner){folder.st_uid, folder.st_gid}},
-                        err);
+    TRY(foreign_enter(path.text, 0, false, &place, err));
+    code = foreign_replace(&place, &order, err);
+    foreign_leave(&place);
+    return code;
 }
 
 bool swap_has_note(const struct swap *swap, const char *name)
@@ -73,22 +74,17 @@ bool swap_has_note(const struct swap *swap, const char *name)
 
 enum error_code swap_remove_note(const struct swap *swap, const char *name, struct error *err)
 {
-    struct path path = agent_file(swap, name);
-
-    if (!file_remove(path.text))
-        return error_set(err, ERR_IO, "%s cannot be removed: %s", path.text, strerror(errno));
-    return ERR_OK;
+    return foreign_remove(agent_file(swap, name).text, 0, err);
 }
 
 /* flock(2) has no descriptor to wait on. */
-static enum error_code take_lock(const char *path, int flags, const char *holder, int *fd, struct error *err)
+static enum error_code take_lock(const char *path, uid_t named_by, int flags, const char *holder, int *fd,
+                                 struct error *err)
 {
     uint64_t until_us = clock_now_us() + LOCK_US;
     enum error_code code = ERR_OK;
 
-    *fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | flags, 0600);
-    if (*fd < 0)
-        return error_set(err, ERR_IO, "%s cannot be opened: %s", path, strerror(errno));
+    TRY(foreign_open(path, named_by, O_RDONLY | flags, fd, err));
     while (code == ERR_OK && flock(*fd, LOCK_EX | LOCK_NB) != 0) {
         if (errno != EWOULDBLOCK)
             code = error_set(err, ERR_IO, "%s cannot be locked: %s", path, strerror(errno));
@@ -100,6 +96,15 @@ static enum error_code take_lock(const char *path, int flags, const char *holder
     if (code != ERR_OK)
         io_close(fd);
     return code;
+}
+
+/* The server, or the agent's note, has named the folder, and the server's user gets the descriptor. */
+static enum error_code lock_datadir(const struct swap *swap, const char *holder, int *fd, struct error *err)
+{
+    struct command_user server = {0};
+
+    TRY(restore_find_server_user(swap->command, &server, err));
+    return take_lock(swap->places.datadir, server.uid, O_DIRECTORY, holder, fd, err);
 }
 
 /* ---- the script ---- */
@@ -186,13 +191,14 @@ static enum error_code ask_server(const struct command *command, struct local_pl
 
 static void recall_places(struct swap *swap)
 {
-    char text[4 * sizeof swap->places];
-    struct words words;
+    struct text text = {0};
+    struct words words = {0};
 
-    note_read(agent_file(swap, RESTORE_PLACES_FILE).text, text, sizeof text);
-    if (words_read(&words, text))
+    if (foreign_read(agent_file(swap, RESTORE_PLACES_FILE).text, 0, &text, NULL) == ERR_OK &&
+        words_read(&words, text.data))
         fields_read(&words, "", place_fields, &swap->places);
     words_free(&words);
+    text_free(&text);
 }
 
 static enum error_code note_places(const struct swap *swap, struct error *err)
@@ -257,8 +263,25 @@ static enum error_code take_turn(struct swap *swap, struct error *err)
     struct path turn = agent_file(swap, RESTORE_TURN_FILE);
 
     if (!has_launcher(swap))
-        return take_lock(swap->places.datadir, 0, "another restore or a rebuild", &swap->lock, err);
-    return take_lock(turn.text, O_CREAT | O_NOFOLLOW, "another restore", &swap->lock, err);
+        return lock_datadir(swap, "another restore or a rebuild", &swap->lock, err);
+    if (foreign_check(turn.text, 0, NULL) == ERR_REFUSED) /* earlier releases made it root's */
+        TRY(foreign_remove(turn.text, 0, err));
+    return take_lock(turn.text, 0, O_CREAT, "another restore", &swap->lock, err);
+}
+
+/* Root runs its database.start and database.stop. */
+static enum error_code check_agent_file(const char *path, struct error *err)
+{
+    struct file_owner owner;
+    struct stat facts;
+
+    if (foreign_find_owner(path, &owner) && owner.uid == 0 && stat(path, &facts) == 0 &&
+        !(facts.st_mode & (S_IWGRP | S_IWOTH)))
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "a user other than root can change %s, whose commands root would run; check them, then "
+                     "give the file and its folder to root, and run: chmod go-w %s",
+                     path, path);
 }
 
 enum error_code swap_open(const struct command *command, struct swap *swap, struct error *err)
@@ -266,6 +289,8 @@ enum error_code swap_open(const struct command *command, struct swap *swap, stru
     *swap = (struct swap){.command = command, .lock = -1};
     if (geteuid() != 0)
         return error_set(err, ERR_REFUSED, "this replaces the server's files: run it as root");
+    if (command->settings.member)
+        TRY(check_agent_file(command->settings.agent_path, err));
     swap->was_unfinished = command->settings.member && swap_has_note(swap, REBUILD_CHILD_MARKER);
     TRY(find_places(swap, err));
     TRY(take_turn(swap, err));
@@ -296,13 +321,13 @@ enum error_code swap_files(struct swap *swap, bool as_replica, struct error *err
 
     task_phase("replacing the server's files", 0);
     if (has_launcher(swap))
-        TRY(take_lock(swap->places.datadir, 0, "mha4rdb-galera", &datadir, err));
+        TRY(lock_datadir(swap, "mha4rdb-galera", &datadir, err));
     code = run_script(swap, as_replica ? "replica" : "new", err);
     io_close(&datadir);
     if (code != ERR_OK)
         return code;
     if (swap->command->settings.member) /* the worker's note of the old data's epoch record */
-        unlink(agent_file(swap, WORKER_LOCK_FILE WORKER_EPOCH_SUFFIX).text);
+        foreign_remove(agent_file(swap, WORKER_LOCK_FILE WORKER_EPOCH_SUFFIX).text, 0, NULL);
     return ERR_OK;
 }
 
@@ -352,7 +377,7 @@ enum error_code swap_stop(struct swap *swap, bool cleanly, struct error *err)
                         "A restore began to replace this node's database and did not finish.\n"
                         "The agent does not use the data. Run the restore again, or rebuild this node.\n",
                         err));
-    TRY(take_lock(agent_file(swap, WORKER_LOCK_FILE).text, 0, "the agent's worker or a rebuild", &worker,
+    TRY(take_lock(agent_file(swap, WORKER_LOCK_FILE).text, 0, 0, "the agent's worker or a rebuild", &worker,
                   err));
     io_close(&worker);
     TRY(stop_server(&settings->database,

@@ -1,5 +1,4 @@
 /* The steps carried out. */
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -56,7 +55,7 @@ static enum error_code put_back_file(void *options_file, const char *path, const
     if (strcmp(path, options_file) != 0)
         return ERR_OK;
     if (!copy)
-        unlink(path);
+        foreign_remove(path, 0, NULL);
     else if ((code = file_read(copy, &old, err)) == ERR_OK)
         code = file_write(path, old.data, FILE_PUBLIC, err);
     text_free(&old);
@@ -100,7 +99,8 @@ static bool restore_options(const struct setup_plan *plan, const struct step *st
     bool restored = true;
 
     while (step > plan->steps)
-        if ((--step)->before && file_write(step->path, step->before, FILE_PUBLIC, err) != ERR_OK)
+        if ((--step)->before && file_write_named(step->path, plan_named_by(plan, step->path), step->before,
+                                                 FILE_PUBLIC, NULL, err) != ERR_OK)
             restored = false;
     return undo_log_visit(put_back, err) == ERR_OK && restored;
 }
@@ -139,19 +139,17 @@ static enum error_code restart_with_new_options(const struct setup_plan *plan, c
 
 static enum error_code do_step(const struct setup_plan *plan, const struct step *step, struct error *err)
 {
+    uid_t named_by = plan_named_by(plan, step->path);
+
     switch (step->kind) {
     case STEP_FILE:
-        TRY(undo_log_file(step->path, err));
-        if (step->reader)
-            TRY(file_restrict(step->path, step->reader, err));
-        return file_write(step->path, step->text, step->manner, err);
+        TRY(undo_log_file(step->path, named_by, err));
+        return file_write_named(step->path, named_by, step->text, step->manner, step->reader, err);
     case STEP_CERTIFICATE:
-        TRY(undo_log_file(step->path, err));
+        TRY(undo_log_file(step->path, named_by, err));
         return certificate_create(step->path, step->text, plan->host.node, err);
     case STEP_REMOVE:
-        return unlink(step->path) == 0 || errno == ENOENT
-                   ? ERR_OK
-                   : error_set(err, ERR_IO, "%s cannot be removed: %s", step->path, strerror(errno));
+        return foreign_remove(step->path, named_by, err);
     case STEP_STATEMENTS:
         return server_ask(&plan->host, step->text, NULL, err);
     case STEP_AT_PRIMARY:

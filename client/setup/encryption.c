@@ -138,7 +138,7 @@ static bool uses_ours(const struct setup_host *host)
 {
     struct text options = {0};
     char path[SETUP_PATH_BYTES];
-    bool used = file_read(host->options_file, &options, NULL) == ERR_OK &&
+    bool used = foreign_read(host->options_file, 0, &options, NULL) == ERR_OK &&
                 option_get(options.data, "ssl_cert", path, sizeof path) &&
                 strcmp(path, CERTIFICATE_FILE) == 0;
 

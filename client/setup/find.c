@@ -1,5 +1,6 @@
 #include "client/setup/find.h"
 
+#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -10,6 +11,7 @@
 #include "client/setup/postgres/postgresql.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"
+#include "common/base/run.h"
 
 /* ---- the server's program ---- */
 
@@ -21,6 +23,24 @@ enum error_code find_check_version(const struct db_profile *server, const char *
         return error_set(err, ERR_REFUSED, "the server here is %s %s: %s or later is needed", server->product,
                          version, needed);
     return ERR_OK;
+}
+
+enum error_code find_ask_program(const char *user, const char *const *argv, struct text *out,
+                                 struct error *err)
+{
+    const char *words[16] = {"runuser", "-u", user, "--", "env", "--chdir=/"};
+    const struct passwd *entry;
+    struct file_owner owner;
+
+    if (!user[0] && foreign_find_owner(argv[0], &owner) && owner.uid != 0) {
+        if (!(entry = getpwuid(owner.uid)))
+            return error_set(err, ERR_REFUSED, "%s belongs to an unknown user; run: chown root %s", argv[0],
+                             argv[0]);
+        words[2] = entry->pw_name;
+    }
+    for (unsigned i = 0; argv[i] && i + 7 < sizeof words / sizeof words[0]; i++)
+        words[i + 6] = argv[i];
+    return run_capture(words[2][0] && geteuid() == 0 ? words : argv, NULL, RUN_QUERY_MS, out, err);
 }
 
 /* ---- all of it ---- */

@@ -3,6 +3,7 @@
 #define MHA_CLIENT_SETUP_FIND_H
 
 #include "client/setup/setup.h"
+#include "common/base/text.h"
 
 struct find_candidate {
     char unit[SETUP_NAME_BYTES];
@@ -19,5 +20,10 @@ enum error_code find_address(enum setup_role role, const char *toward, const cha
                              struct setup_host *host, struct error *err);
 /* Whether a server could listen on this TCP port now. */
 bool find_port_is_free(unsigned port);
+
+/* Asks a server's program something, with at most eight arguments, as `user`: it reads that user's files. With
+ * "", as root only if nobody else can have put the program there. Errors as in run_capture. */
+enum error_code find_ask_program(const char *user, const char *const *argv, struct text *out,
+                                 struct error *err);
 
 #endif

@@ -275,6 +275,20 @@ enum error_code jobs_host_switch_off(const struct jobs_host *host, bool delete_d
     return code;
 }
 
+static bool set_store_aside(const char *data_dir)
+{
+    struct foreign_place place;
+    char aside[sizeof place.path + 8];
+    bool moved;
+
+    if (foreign_enter(data_dir, 0, false, &place, NULL) != ERR_OK)
+        return false;
+    snprintf(aside, sizeof aside, "%s.left", place.path);
+    moved = file_rename(place.path, aside);
+    foreign_leave(&place);
+    return moved;
+}
+
 enum error_code jobs_host_leave(const char *cluster, bool last, bool dry_run, FILE *out, struct error *err)
 {
     struct jobs_host host;
@@ -297,11 +311,11 @@ enum error_code jobs_host_leave(const char *cluster, bool last, bool dry_run, FI
     if (dry_run)
         return ERR_OK;
     TRY(jobs_host_switch_off(&host, !last, err));
-    if (last && !file_rename(data_dir, aside))
+    if (last && !set_store_aside(data_dir))
         return error_set(err, ERR_IO, "%s cannot be renamed: %s; save it, and run mhactl job off --delete",
                          data_dir, strerror(errno));
     if (host.arbiter) { /* it keeps nothing of a cluster that has gone */
-        rmdir(data_dir);
+        foreign_remove(data_dir, 0, NULL);
         unlink(host.aside);
     }
     return ERR_OK;

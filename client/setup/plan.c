@@ -120,6 +120,8 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
         code = plan_database(plan, &rendering, err);
     if (code == ERR_OK && plan->failed)
         code = error_set(err, ERR_NO_MEMORY, "no memory for a plan");
+    if (code == ERR_OK)
+        code = plan_check_files(plan, err);
     server_facts_free(&facts);
     if (code == ERR_OK)
         *out = plan;

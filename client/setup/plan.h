@@ -52,7 +52,11 @@ void plan_add(struct setup_plan *plan, enum step_kind kind, const char *why, con
 void plan_add_command(struct setup_plan *plan, enum step_kind kind, const char *why, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
-/* What `path` will hold after the steps so far. ERR_IO. */
+/* The server's user if its settings have named `path`, else 0: `named_by` of foreign.h. */
+uid_t plan_named_by(const struct setup_plan *plan, const char *path);
+/* Before the first step: whether each file may be written. ERR_REFUSED, ERR_IO. */
+enum error_code plan_check_files(const struct setup_plan *plan, struct error *err);
+/* What `path` will hold after the steps so far. ERR_IO, ERR_REFUSED. */
 enum error_code plan_read(const struct setup_plan *plan, const char *path, struct text *text,
                           struct error *err);
 /* As plan_add with STEP_FILE, for an edit of the operator's file: no step if nothing changes, and a dry run
@@ -79,7 +83,7 @@ void setup_name_reason(const char *unit, struct error *err);
 
 /* Before `path` is written: a copy of what stands there, or a note that there was nothing. Once: a later call
  * keeps the first. */
-enum error_code undo_log_file(const char *path, struct error *err);
+enum error_code undo_log_file(const char *path, uid_t named_by, struct error *err);
 /* Whether there was nothing at `path` before. */
 bool undo_log_made(const char *path);
 /* That systemd started `unit` at boot. */

@@ -22,6 +22,7 @@ static bool rejects_connections(const struct setup_host *host, const char *folde
                                     .out = RUN_KEPT,
                                     .err = RUN_NULL,
                                     .shares_session = true,
+                                    .without_terminal = true,
                                     .timeout_ms = RUN_QUERY_MS};
     struct run run;
 
@@ -85,9 +86,10 @@ enum error_code server_ask(const struct setup_host *host, const char *statements
     if (host->server == &db_postgresql)
         return ask_postgresql(host, statements, rows, err);
     snprintf(socket, sizeof socket, "--socket=%s", host->socket);
-    code = run_capture(
-        ARGV(host->server->client, socket, "--batch", "--skip-column-names", "--connect-timeout=5"),
-        statements, ASK_MS, rows, err);
+    /* Whoever answers there could otherwise ask for one of root's files. */
+    code = run_capture(ARGV(host->server->client, socket, "--batch", "--skip-column-names",
+                            "--connect-timeout=5", "--local-infile=0"),
+                       statements, ASK_MS, rows, err);
     if (code == ERR_REFUSED && (strstr(err->text, "ERROR 1045") || strstr(err->text, "ERROR 1698")))
         return error_prefix(err,
                             "the server denies access to root: run this as root; if the server's root has a "

@@ -26,6 +26,7 @@
 
 #include <stdbool.h>
 #include <stdio.h>
+#include <sys/types.h>
 
 #include "common/base/error.h"
 #include "db/galera_handover.h"
@@ -121,6 +122,7 @@ struct setup_postgresql {
     char hba_file[SETUP_PATH_BYTES];
     char ident_file[SETUP_PATH_BYTES];
     char start_file[SETUP_PATH_BYTES]; /* Debian's start.conf; "" elsewhere */
+    uid_t uid;                         /* of `owner` */
 };
 
 /* What a MariaDB host has of Galera. */
@@ -148,6 +150,7 @@ struct setup_host {
     const struct db_profile *server;     /* NULL: none. A node of Galera has db_mariadb */
     char version[PROFILE_VERSION_BYTES]; /* "10.11.6", as the program says; "": no server */
     char unit[SETUP_NAME_BYTES];         /* "mariadb.service" */
+    char unit_user[SETUP_NAME_BYTES];    /* MariaDB, MySQL: its User; "": root starts the server */
     bool runs;
     struct {
         bool configured, turned_off;     /* in its option files: a certificate; skip_ssl or the like */

@@ -6,6 +6,7 @@
 
 #include "client/setup/host/units.h"
 #include "client/setup/plan.h"
+#include "client/setup/postgres/postgresql.h"
 #include "common/base/secret.h"
 
 void plan_add(struct setup_plan *plan, enum step_kind kind, const char *why, const char *path,
@@ -37,6 +38,19 @@ void plan_add_command(struct setup_plan *plan, enum step_kind kind, const char *
     plan_add(plan, kind, why, "", &text);
 }
 
+uid_t plan_named_by(const struct setup_plan *plan, const char *path)
+{
+    return postgresql_has_named(&plan->host, path) ? plan->host.postgresql.uid : 0;
+}
+
+enum error_code plan_check_files(const struct setup_plan *plan, struct error *err)
+{
+    for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++)
+        if (step->kind == STEP_FILE)
+            TRY(foreign_check(step->path, plan_named_by(plan, step->path), err));
+    return ERR_OK;
+}
+
 enum error_code plan_read(const struct setup_plan *plan, const char *path, struct text *text,
                           struct error *err)
 {
@@ -45,7 +59,7 @@ enum error_code plan_read(const struct setup_plan *plan, const char *path, struc
             text_add(text, "%s", plan->steps[i].text);
             return ERR_OK;
         }
-    return file_read(path, text, err);
+    return foreign_read(path, plan_named_by(plan, path), text, err);
 }
 
 void plan_write(struct setup_plan *plan, const char *why, const char *path, struct text *text)
@@ -70,7 +84,7 @@ void plan_persist(struct setup_plan *plan, const char *why, struct text *stateme
     if (plan->host.server == &db_postgresql)
         snprintf(path, sizeof path, "%s/postgresql.auto.conf", plan->host.postgresql.data);
     plan_add(plan, STEP_STATEMENTS, why, path, statements);
-    if (!plan->failed && path[0] && file_read(path, &before, NULL) == ERR_OK)
+    if (!plan->failed && path[0] && foreign_read(path, plan_named_by(plan, path), &before, NULL) == ERR_OK)
         plan->steps[plan->count - 1].before = before.data;
     else
         text_free(&before);
@@ -82,7 +96,7 @@ enum error_code plan_file(struct setup_plan *plan, const struct rendering *rende
 {
     bool there = access(path, F_OK) == 0;
     struct text text = {0}, old = {0};
-    enum error_code code = there ? file_read(path, &text, err) : file_read_sample(sample, &text, err);
+    enum error_code code = there ? foreign_read(path, 0, &text, err) : file_read_sample(sample, &text, err);
 
     if (code == ERR_OK) {
         if (there)

@@ -80,7 +80,7 @@ static enum error_code take_include_out(struct setup_plan *plan, struct error *e
     const char *options = plan->host.options_file, *end = strrchr(options, '/');
     char line[SETUP_PATH_BYTES + 16], *last = NULL;
     struct text text = {0};
-    enum error_code code = file_read(SERVER_FILE, &text, err);
+    enum error_code code = foreign_read(SERVER_FILE, 0, &text, err);
 
     snprintf(line, sizeof line, "!includedir %.*s\n", end ? (int)(end - options) : 0, options);
     for (char *at = text.data; code == ERR_OK && at && (at = strstr(at, line)); at++)
@@ -191,6 +191,8 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     move_to_end(plan, FILES_AGENT);
     if (code == ERR_OK && plan->failed)
         code = error_set(err, ERR_NO_MEMORY, "no memory for a plan");
+    if (code == ERR_OK)
+        code = plan_check_files(plan, err);
     server_facts_free(&facts);
     return code;
 }

@@ -51,26 +51,28 @@ static enum error_code make_log_folder(struct error *err)
 }
 
 /* Owner and mode, too: it may hold secrets. */
-static enum error_code copy_file(const char *from, const char *to, struct error *err)
+static enum error_code copy_file(const char *from, uid_t named_by, const char *to, struct error *err)
 {
     struct text content = {0};
-    struct stat facts;
-    enum error_code code = file_read(from, &content, err);
+    struct foreign_place place;
+    enum error_code code;
 
-    if (code == ERR_OK && stat(from, &facts) != 0)
-        code = error_set(err, ERR_IO, "%s cannot be read: %s", from, strerror(errno));
+    TRY(foreign_enter(from, named_by, true, &place, err));
+    code = foreign_read_place(&place, &content, err);
+    foreign_leave(&place);
     if (code == ERR_OK)
-        code = file_replace(to,
-                            &(struct file_order){.data = content.data,
-                                                 .size = content.size,
-                                                 .mode = facts.st_mode & 07777,
-                                                 .owner = &(struct file_owner){facts.st_uid, facts.st_gid}},
-                            err);
+        code = file_replace(
+            to,
+            &(struct file_order){.data = content.data,
+                                 .size = content.size,
+                                 .mode = place.facts.st_mode & 0777,
+                                 .owner = &(struct file_owner){place.facts.st_uid, place.facts.st_gid}},
+            err);
     text_free(&content);
     return code;
 }
 
-enum error_code undo_log_file(const char *path, struct error *err)
+enum error_code undo_log_file(const char *path, uid_t named_by, struct error *err)
 {
     char made[SETUP_PATH_BYTES + 16], kept[SETUP_PATH_BYTES + 16], target[2 * SETUP_PATH_BYTES];
     bool there = access(path, F_OK) == 0;
@@ -82,7 +84,7 @@ enum error_code undo_log_file(const char *path, struct error *err)
         return code;
     copy_path(path, target, sizeof target);
     if (there)
-        code = copy_file(path, target, err);
+        code = copy_file(path, named_by, target, err);
     strcat(there ? kept : made, "\n");
     return code == ERR_OK ? add_line(there ? kept : made, err) : code;
 }

@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
@@ -43,6 +44,15 @@ static bool tie_to_parent(pid_t parent)
     return prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent;
 }
 
+static void leave_terminal(void)
+{
+    int terminal = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+    if (terminal >= 0 && ioctl(terminal, TIOCNOTTY) != 0)
+        setsid();
+    io_close(&terminal);
+}
+
 /* Between fork and exec: async-signal-safe calls only (glibc's execvpe, too, allocates nothing). */
 static void exec_program(const struct child_order *order, pid_t parent)
 {
@@ -53,6 +63,8 @@ static void exec_program(const struct child_order *order, pid_t parent)
         _exit(127);
     if (!order->shares_session)
         setsid();
+    else if (order->without_terminal)
+        leave_terminal();
     sigemptyset(&none);
     for (int signo = 1; signo < NSIG; signo++)
         sigaction(signo, &action, NULL);

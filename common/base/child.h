@@ -26,6 +26,7 @@ struct child_order {
     int in, out, err;        /* its standard input, output and error; -1: this program's own */
     int third;               /* becomes its descriptor 3; -1: none */
     bool shares_session;     /* with this program: no session of its own */
+    bool without_terminal;   /* even so, it cannot open ours or type into it; a Ctrl-C still reaches it */
     bool dies_with_parent;   /* by SIGKILL, however this program ends */
     const char *const *env;  /* "NAME=value", NULL at its end; NULL: this program's own */
 };

@@ -41,21 +41,28 @@ bool file_read_small(const char *path, char *out, size_t size)
     return count > 0;
 }
 
-enum error_code file_read(const char *path, struct text *out, struct error *err)
+bool file_read_open(int fd, struct text *out)
 {
     char part[4096];
     ssize_t size = 0;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
 
-    if (fd < 0)
-        return file_error(path, "read", errno, err);
     text_add_bytes(out, "", 0);
     while (!out->failed && (size = read(fd, part, sizeof part)) > 0)
         text_add_bytes(out, part, (size_t)size);
+    if (out->failed)
+        errno = ENOMEM;
+    return !out->failed && size == 0;
+}
+
+enum error_code file_read(const char *path, struct text *out, struct error *err)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool whole = fd >= 0 && file_read_open(fd, out);
+
     io_close(&fd);
     if (out->failed)
         return error_set(err, ERR_NO_MEMORY, "out of memory for %s", path);
-    return size < 0 ? file_error(path, "read", errno, err) : ERR_OK;
+    return whole ? ERR_OK : file_error(path, "read", errno, err);
 }
 
 /* ---- names ---- */
@@ -109,6 +116,11 @@ static bool set_owner(int fd, const struct file_owner *owner)
     return !owner || fchown(fd, owner->uid, owner->gid) == 0;
 }
 
+static bool set_file_access(int fd, const struct file_order *order)
+{
+    return set_owner(fd, order->owner) && fchmod(fd, order->mode) == 0;
+}
+
 /* Always a new file: whoever owns the folder may have left a link to another one under that name. Nobody else
  * can open it until it has its owner. */
 static bool write_draft(const char *draft, const struct file_order *order)
@@ -117,8 +129,8 @@ static bool write_draft(const char *draft, const struct file_order *order)
 
     unlink(draft);
     fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd >= 0 && write_bytes(fd, order->data, order->size) && set_owner(fd, order->owner) &&
-        fchmod(fd, order->mode) == 0 && (order->unsynced || fsync(fd) == 0))
+    if (fd >= 0 && write_bytes(fd, order->data, order->size) &&
+        (order->set_access ?: set_file_access)(fd, order) && (order->unsynced || fsync(fd) == 0))
         return close(fd) == 0;
     io_close(&fd);
     return false;

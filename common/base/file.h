@@ -1,7 +1,8 @@
 /* file.h - reading, replacing and removing files and folders.
  *
  * Nothing is written or removed through a symbolic link: if `path` is one, the link itself is replaced or
- * removed. Links in the folders above it are followed. "Synced" means that the change outlasts a crash of the
+ * removed. Links in the folders above it are followed: where they may be another user's, root needs
+ * foreign.h. "Synced" means that the change outlasts a crash of the
  * machine. After every failure errno says why, for callers that have their own words for it. */
 #ifndef MHA_BASE_FILE_H
 #define MHA_BASE_FILE_H
@@ -23,10 +24,14 @@ struct file_order {
     mode_t mode;                    /* whatever the umask */
     const struct file_owner *owner; /* NULL: this process's user */
     bool unsynced;                  /* a crash of the machine may lose it, or leave it empty */
+    /* NULL, or what gives the new file its owner and mode. */
+    bool (*set_access)(int fd, const struct file_order *order);
 };
 
 /* Appends all of it to `out`, whose data is then not NULL. It follows a link. ERR_IO, ERR_NO_MEMORY. */
 enum error_code file_read(const char *path, struct text *out, struct error *err);
+/* The same for the rest of an open file. */
+bool file_read_open(int fd, struct text *out);
 /* What one read(2) gives, as a string: for the files of /proc and /sys. false, with "": unreadable or empty. */
 bool file_read_small(const char *path, char *out, size_t size);
 

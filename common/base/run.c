@@ -88,6 +88,7 @@ static enum error_code start_child(struct run *run, const struct child_ends *end
         .err = stream_descriptor(run, order->err, ends->null, ends->out),
         .third = order->third > 0 ? order->third : -1,
         .shares_session = order->shares_session,
+        .without_terminal = order->without_terminal,
         .dies_with_parent = order->dies_with_parent};
 
     return child_start(&run->child, &child, err);
@@ -305,6 +306,7 @@ enum error_code run_capture(const char *const *argv, const char *input, unsigned
                                     .out = RUN_ANSWER,
                                     .err = RUN_KEPT,
                                     .shares_session = true,
+                                    .without_terminal = true,
                                     .timeout_ms = timeout_ms};
     struct run run;
     enum error_code code = ERR_OK;

@@ -34,10 +34,10 @@ struct run_order {
     int third;     /* becomes its descriptor 3; 0 or -1: none */
     int kept_file; /* a readable file to use for RUN_KEPT; 0 or -1: one in memory */
 
-    bool shares_session, dies_with_parent; /* as in child.h */
-    bool outlives;                         /* run_stop does not kill it */
-    unsigned timeout_ms;                   /* then it is killed with all that it has started; 0: never */
-    unsigned grace_ms;                     /* unless 0, it gets SIGTERM at that time, and this much longer */
+    bool shares_session, without_terminal, dies_with_parent; /* as in child.h */
+    bool outlives;                                           /* run_stop does not kill it */
+    unsigned timeout_ms; /* then it is killed with all that it has started; 0: never */
+    unsigned grace_ms;   /* unless 0, it gets SIGTERM at that time, and this much longer */
 
     /* Gets each whole line from the pipe, without its end. NULL: the caller reads run.out. */
     void (*on_line)(void *context, const char *line);
@@ -85,7 +85,8 @@ void run_stop(struct run *run);
  * `bytes_max`. */
 bool run_add_file(int fd, size_t bytes_max, struct text *text);
 
-/* All of it in one call, for a command that a person waits for: it shares our session, and so a Ctrl-C.
+/* All of it in one call, for a command that a person waits for: it shares our session, and so a Ctrl-C, but not
+ * our terminal: it may run as a user who must not type into root's.
  * `input` and `out`, to which its standard output is added, may be NULL. ERR_REFUSED: it failed, and the text
  * has its standard error. ERR_TIMEOUT, ERR_IO, ERR_NO_MEMORY. */
 enum error_code run_capture(const char *const *argv, const char *input, unsigned timeout_ms, struct text *out,

@@ -226,9 +226,15 @@ def test_failures_and_interruptions(hosts):
     assert db1.sql("SHOW shared_preload_libraries") == "auto_explain"
     db1.shell(f"mv /root/guard {guard}")
 
+    settings = db1.configuration + "/postgresql.conf"
+    db1.shell(f"cp -p {settings} /root/; echo '# of root' >/etc/of-root; echo \"ident_file = '/etc/of-root'\" >>{settings}")
+    db1.shell(f"echo \"hba_file = '/etc/of-root'\" >>{settings}")
+    assert "/etc/of-root cannot be written by the user postgres" in refusal(db1, SETUP) and db1.read("/etc/of-root") == "# of root\n"
+    db1.shell(f"cp -p /root/postgresql.conf {settings}")
+
     start = db1.configuration + "/start.conf"
     db1.shell(f"mv {start} /root/; echo auto >/etc/other; runuser -u postgres -- ln -s /etc/other {start}")
-    assert "a file with another owner" in refusal(db1, SETUP) and db1.read("/etc/other") == "auto\n"
+    assert "by the user postgres" in refusal(db1, SETUP) and db1.read("/etc/other") == "auto\n"
     db1.shell(f"mv /root/start.conf {start}; mhactl leave --removed; systemctl restart {db1.unit}")
     assert files(db1) == before
 

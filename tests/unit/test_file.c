@@ -238,6 +238,7 @@ static void test_an_operators_file_stays_a_link(void)
     CU_ASSERT((facts_of("folder").st_mode & 0777) == 0755 && (facts_of("folder/b").st_mode & 0777) == 0644);
     if (!has_users)
         return;
+    CU_ASSERT_EQUAL(chmod(".", 0711), 0); /* a link is followed with its owner's rights */
     CU_ASSERT(lchown("a", STRANGER, STRANGER) == 0 && file_write("a", "z", FILE_PUBLIC, &err) == ERR_REFUSED);
     CU_ASSERT(chown("real", STRANGER, STRANGER + 1) == 0 &&
               file_write("a", "z", FILE_PUBLIC, &err) == ERR_OK);

@@ -228,7 +228,7 @@ static void plan_rules(struct setup_plan *plan, const char *theirs, const char *
                     path);
         return;
     }
-    file_read(path, &file, NULL);
+    plan_read(plan, path, &file, NULL);
     access_rules_read(file.data ? file.data : "", own_roles, &own);
     access_rules_read(theirs, own_roles, &wanted);
     plan->failed |= own.failed || wanted.failed;
@@ -280,8 +280,8 @@ static enum error_code decide_settings(struct setup_plan *plan, const struct wor
     char hidden[SETUP_PATH_BYTES];
 
     name_file(&plan->host, PRIVATE, hidden);
-    file_read(path, &earlier, NULL);
-    file_read(hidden, &earlier, NULL);
+    plan_read(plan, path, &earlier, NULL);
+    plan_read(plan, hidden, &earlier, NULL);
     if (code == ERR_OK && plan->profile != &db_postgresql)
         code = file_read_sample(plan->profile->settings_sample, &ours, err);
     const struct carry_host host = {.server = plan->profile->catalogue,

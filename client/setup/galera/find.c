@@ -42,7 +42,8 @@ static bool file_has_option(const char *path, const char *name)
 {
     struct text text = {0};
     char value[4096];
-    bool has = file_read(path, &text, NULL) == ERR_OK && option_get(text.data, name, value, sizeof value);
+    bool has =
+        foreign_read(path, 0, &text, NULL) == ERR_OK && option_get(text.data, name, value, sizeof value);
 
     text_free(&text);
     return has;

@@ -100,7 +100,7 @@ static bool will_mention(const struct setup_plan *plan, const char *file, const 
     for (unsigned i = plan->count; i-- > 0;)
         if (file_is_same(plan->steps[i].path, file))
             return plan->steps[i].text && strstr(plan->steps[i].text, path);
-    found = file_read(file, &text, NULL) == ERR_OK && strstr(text.data, path);
+    found = plan_read(plan, file, &text, NULL) == ERR_OK && strstr(text.data, path);
     text_free(&text);
     return found;
 }

@@ -19,7 +19,7 @@
 enum error_code file_read_line(const char *path, char *out, size_t size, struct error *err)
 {
     struct text text = {0};
-    enum error_code code = file_read(path, &text, err);
+    enum error_code code = foreign_read(path, 0, &text, err);
     const char *line = text.data;
 
     if (code == ERR_OK) {
@@ -43,47 +43,57 @@ bool file_agent_has(const char *key, const char *expected)
 }
 
 /* As that of MySQL's options, which its own RPM may lack. The server's user reads it. */
-static void make_folder_of(const char *path)
+static void make_folder_of(const char *path, uid_t named_by)
 {
+    struct foreign_place place;
     char folder[PATH_MAX];
 
     snprintf(folder, sizeof folder, "%s", path);
-    file_make_folder(dirname(folder), 0755, NULL);
+    if (foreign_enter(dirname(folder), named_by, false, &place, NULL) != ERR_OK)
+        return;
+    if (!place.exists)
+        file_make_folder(place.path, 0755, NULL);
+    foreign_leave(&place);
 }
 
-/* PostgreSQL's user owns the folder of its configuration, and must not send root to somebody else's file. */
-static bool is_foreign_link(const char *path)
+enum error_code file_write_named(const char *path, uid_t named_by, const char *content,
+                                 enum file_manner manner, const char *reader, struct error *err)
 {
-    struct stat link, target;
+    const struct group *group = manner == FILE_SECRET ? getgrnam("mha4rdb") : NULL;
+    struct file_owner owner = {.gid = group ? group->gr_gid : 0};
+    const struct passwd *user = reader ? getpwnam(reader) : NULL;
+    gid_t readers = user ? user->pw_gid : 0;
+    struct file_order order = {.data = content,
+                               .size = strlen(content),
+                               .mode = manner == FILE_SECRET ? 0640 : 0644,
+                               .owner = &owner};
+    struct foreign_place place;
+    enum error_code code;
 
-    return lstat(path, &link) == 0 && stat(path, &target) == 0 && link.st_uid != 0 &&
-           link.st_uid != target.st_uid;
+    if (reader && !user)
+        return error_set(err, ERR_IO, "%s cannot be written: there is no user %s", path, reader);
+    make_folder_of(path, named_by);
+    TRY(foreign_enter(path, named_by, true, &place, err));
+    if (place.exists) { /* somebody may have set them */
+        owner = (struct file_owner){place.facts.st_uid, place.facts.st_gid};
+        order.mode = place.facts.st_mode & 0777;
+    }
+    if (reader && (!place.exists || (order.mode & S_IROTH))) {
+        owner.gid = readers;
+        order.mode = 0640;
+    }
+    if (!place.exists && manner == FILE_SECRET && !group)
+        code = error_set(err, ERR_IO,
+                         "%s cannot be written: there is no group mha4rdb; install the package first", path);
+    else
+        code = foreign_replace(&place, &order, err);
+    foreign_leave(&place);
+    return code;
 }
 
 enum error_code file_write(const char *path, const char *content, enum file_manner manner, struct error *err)
 {
-    const struct group *group = manner == FILE_SECRET ? getgrnam("mha4rdb") : NULL;
-    struct stat facts = {.st_gid = group ? group->gr_gid : 0, .st_mode = manner == FILE_SECRET ? 0640 : 0644};
-    char real[PATH_MAX];
-
-    if (is_foreign_link(path))
-        return error_set(err, ERR_REFUSED,
-                         "%s is a link to a file with another owner; if that is intended: chown -h root %s",
-                         path, path);
-    if (!realpath(path, real))
-        snprintf(real, sizeof real, "%s", path);
-    /* One that is replaced keeps its owner and mode: somebody may have set them. */
-    if (stat(real, &facts) != 0 && manner == FILE_SECRET && !group)
-        return error_set(err, ERR_IO,
-                         "%s cannot be written: there is no group mha4rdb; install the package first", path);
-    make_folder_of(real);
-    const struct file_order order = {.data = content,
-                                     .size = strlen(content),
-                                     .mode = facts.st_mode & 07777,
-                                     .owner = &(struct file_owner){facts.st_uid, facts.st_gid}};
-    if (file_replace(real, &order, NULL) != ERR_OK)
-        return error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
-    return ERR_OK;
+    return file_write_named(path, 0, content, manner, NULL, err);
 }
 
 bool file_is_same(const char *a, const char *b)
@@ -101,25 +111,6 @@ int file_lock(const char *folder)
     for (int i = 0; fd >= 0 && i < 300 && flock(fd, LOCK_EX | LOCK_NB) != 0; i++)
         usleep(10000);
     return fd;
-}
-
-enum error_code file_restrict(const char *path, const char *user, struct error *err)
-{
-    const struct passwd *reader = getpwnam(user);
-    enum error_code code = ERR_OK;
-    struct stat facts;
-    int fd;
-
-    if (lstat(path, &facts) == 0 && (S_ISLNK(facts.st_mode) || !(facts.st_mode & S_IROTH)))
-        return ERR_OK;
-    if (!reader)
-        return error_set(err, ERR_IO, "%s cannot be written: there is no user %s", path, user);
-    make_folder_of(path);
-    fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0 || fchown(fd, (uid_t)-1, reader->pw_gid) != 0 || fchmod(fd, 0640) != 0)
-        code = error_set(err, ERR_IO, "%s cannot be written: %s", path, strerror(errno));
-    io_close(&fd);
-    return code;
 }
 
 enum error_code file_read_sample(const char *name, struct text *out, struct error *err)

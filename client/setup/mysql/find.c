@@ -105,6 +105,7 @@ static enum error_code read_unit(const char *block, struct setup_host *host, cha
     enum error_code code;
 
     get_property(block, "Id", host->unit, sizeof host->unit);
+    get_property(block, "User", host->unit_user, sizeof host->unit_user);
     get_property(block, "ActiveState", state, sizeof state);
     host->runs = strcmp(state, "active") == 0;
     if (!find_program("", block, program, size))
@@ -113,7 +114,7 @@ static enum error_code read_unit(const char *block, struct setup_host *host, cha
             "%s exists, but neither mariadbd nor mysqld is in its ExecStart, its main process or "
             "/usr/sbin: install the server, or start it: systemctl start %s",
             host->unit, host->unit);
-    code = run_capture(ARGV(program, "--version"), NULL, RUN_QUERY_MS, &version, err);
+    code = find_ask_program(host->unit_user, ARGV(program, "--version"), &version, err);
     if (code == ERR_OK)
         host->server = db_profile_identify(version.data, host->version);
     if (code == ERR_OK && !host->server)
@@ -127,7 +128,7 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
 {
     struct text units = {0};
     enum error_code code =
-        run_capture(ARGV("systemctl", "show", "--property=Id,LoadState,ActiveState,ExecStart,MainPID",
+        run_capture(ARGV("systemctl", "show", "--property=Id,LoadState,ActiveState,ExecStart,MainPID,User",
                          "mariadb.service", "mysqld.service", "mysql.service"),
                     NULL, RUN_QUERY_MS, &units, err);
 
@@ -184,7 +185,7 @@ static bool includes_folder(const char *root, const char *file, const char *fold
     bool found = false;
 
     snprintf(path, sizeof path, "%s%s", root, file);
-    if (file_read(path, &text, NULL) == ERR_OK)
+    if (foreign_read(path, 0, &text, NULL) == ERR_OK)
         for (const char *line = text.data; line && !found; line = strchr(line, '\n')) {
             line += strspn(line, " \t\n");
             if (strncmp(line, "!includedir", 11) == 0) {
@@ -245,11 +246,11 @@ bool find_setting(const char *help, const char *name, char *value, size_t size)
 
 static enum error_code find_settings(const char *program, struct setup_host *host, struct error *err)
 {
-    /* Some versions make the binary log's index even so, and as root: the server could not write it. */
+    /* Some versions make the binary log's index even so. */
     struct text help = {0};
     char port[16];
     enum error_code code =
-        run_capture(ARGV(program, "--verbose", "--help", "--skip-log-bin"), NULL, RUN_QUERY_MS, &help, err);
+        find_ask_program(host->unit_user, ARGV(program, "--verbose", "--help", "--skip-log-bin"), &help, err);
 
     if (code == ERR_OK && (!find_setting(help.data, "socket", host->socket, sizeof host->socket) ||
                            !find_setting(help.data, "port", port, sizeof port)))

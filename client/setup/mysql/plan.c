@@ -131,7 +131,7 @@ enum error_code setup_mysql_plan_includer(struct setup_plan *plan, const struct 
     }
     snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(host->options_file, '/') - host->options_file),
              host->options_file);
-    code = file_read(host->options_includer, &text, err);
+    code = foreign_read(host->options_includer, 0, &text, err);
     if (code == ERR_OK) {
         text_add(&text, "%s!includedir %s\n", text.size && text.data[text.size - 1] != '\n' ? "\n" : "",
                  folder);

@@ -8,10 +8,12 @@
 #include <unistd.h>
 
 #include "client/setup/find.h"
+#include "client/setup/host/files.h"
 #include "client/setup/host/units.h"
 #include "client/setup/postgres/postgresql.h"
 #include "common/base/run.h"
 
+#define UNIT_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789@:._-\\"
 #define PID_LINE_PORT 4 /* of postmaster.pid */
 #define PID_LINE_SOCKET_FOLDER 5
 
@@ -48,6 +50,9 @@ static bool locate_server(const char *unit, char folder[SETUP_PATH_BYTES], struc
     char name[SETUP_NAME_BYTES], command[4096], *end;
     unsigned major;
 
+    /* Debian's user postgres names the folders, and so the units, and root's commands will hold this name. */
+    if (unit[strspn(unit, UNIT_LETTERS)])
+        return false;
     if (sscanf(unit, "postgresql@%u-%63s", &major, name) == 2 && (end = strrchr(name, '.'))) {
         *end = '\0';
         snprintf(folder, SETUP_PATH_BYTES, "/etc/postgresql/%u/%s", major, name);
@@ -107,12 +112,11 @@ void postgresql_list(struct text *units)
 
 /* ---- one server ---- */
 
-static enum error_code read_setting(const char *program, const char *folder, const char *name,
-                                    char value[SETUP_PATH_BYTES], struct error *err)
+static enum error_code read_setting(const char *user, const char *program, const char *folder,
+                                    const char *name, char value[SETUP_PATH_BYTES], struct error *err)
 {
     struct text said = {0};
-    enum error_code code =
-        run_capture(ARGV(program, "-C", name, "-D", folder), NULL, RUN_QUERY_MS, &said, err);
+    enum error_code code = find_ask_program(user, ARGV(program, "-C", name, "-D", folder), &said, err);
 
     if (code == ERR_OK && said.size >= SETUP_PATH_BYTES - SETUP_NAME_BYTES) /* room for a file's name */
         code = error_set(err, ERR_REFUSED, "the server's %s is too long for setup: %s", name, said.data);
@@ -123,18 +127,29 @@ static enum error_code read_setting(const char *program, const char *folder, con
 }
 
 /* A running server knows best: its command line overrides the files. */
-static void read_pid_file(const char *data, char port[SETUP_PATH_BYTES], char sockets[SETUP_PATH_BYTES])
+static void read_pid_file(const struct setup_postgresql *server, char port[SETUP_PATH_BYTES],
+                          char sockets[SETUP_PATH_BYTES])
 {
     char path[2 * SETUP_PATH_BYTES];
     struct text text = {0};
     unsigned number = 1;
 
-    snprintf(path, sizeof path, "%s/postmaster.pid", data);
-    file_read(path, &text, NULL);
+    snprintf(path, sizeof path, "%s/postmaster.pid", server->data);
+    foreign_read(path, server->uid, &text, NULL);
     for (char *rest = text.data, *line; (line = strsep(&rest, "\n")); number++)
         if (line[0] && (number == PID_LINE_PORT || number == PID_LINE_SOCKET_FOLDER))
             snprintf(number == PID_LINE_PORT ? port : sockets, SETUP_PATH_BYTES, "%s", line);
     text_free(&text);
+}
+
+/* That name is not the choice of the server's user, and a link of root's there vouches for its target. */
+static void prefer_usual_name(const char *folder, const char *name, char path[SETUP_PATH_BYTES])
+{
+    char usual[SETUP_PATH_BYTES] = "";
+
+    text_append(usual, sizeof usual, "%s/%s", folder, name);
+    if (file_is_same(usual, path))
+        memcpy(path, usual, sizeof usual);
 }
 
 static enum error_code read_settings(const char *program, const char *folder, struct setup_host *host,
@@ -150,9 +165,12 @@ static enum error_code read_settings(const char *program, const char *folder, st
                   {"unix_socket_directories", sockets}, {"port", port}};
 
     for (unsigned i = 0; i < sizeof wanted / sizeof wanted[0]; i++)
-        TRY(read_setting(program, folder, wanted[i].name, wanted[i].value, err));
+        TRY(read_setting(server->owner, program, folder, wanted[i].name, wanted[i].value, err));
+    prefer_usual_name(folder, "postgresql.conf", server->config_file);
+    prefer_usual_name(folder, "pg_hba.conf", server->hba_file);
+    prefer_usual_name(folder, "pg_ident.conf", server->ident_file);
     if (host->runs)
-        read_pid_file(server->data, port, sockets);
+        read_pid_file(server, port, sockets);
     host->port = (unsigned)strtoul(port, NULL, 10);
     text_append(host->socket, sizeof host->socket, "%.*s/.s.PGSQL.%u", (int)strcspn(sockets, ","), sockets,
                 host->port);
@@ -163,7 +181,7 @@ static enum error_code read_settings(const char *program, const char *folder, st
 static enum error_code read_version(const char *program, struct setup_host *host, struct error *err)
 {
     struct text said = {0};
-    enum error_code code = run_capture(ARGV(program, "--version"), NULL, RUN_QUERY_MS, &said, err);
+    enum error_code code = find_ask_program(host->postgresql.owner, ARGV(program, "--version"), &said, err);
 
     if (code == ERR_OK && sscanf(said.data, "%*s %*s %63[0-9.]", host->version) != 1)
         code = error_set(err, ERR_REFUSED, "%s --version printed no version", program);
@@ -171,11 +189,33 @@ static enum error_code read_version(const char *program, struct setup_host *host
     return code;
 }
 
+/* Not simply the owner of data_directory: the server's user can name any folder there. */
+static enum error_code find_server_user(const char *unit, const char *program, const char *folder,
+                                        struct setup_postgresql *server, struct error *err)
+{
+    const struct passwd *entry;
+    struct file_owner owner = {0};
+
+    unit_property(unit, "User", server->owner, sizeof server->owner);
+    if (server->owner[0] && (entry = getpwnam(server->owner)))
+        owner.uid = entry->pw_uid;
+    if (owner.uid == 0 && foreign_find_owner(server->config_file, &owner) && owner.uid == 0) {
+        TRY(read_setting("", program, folder, "data_directory", server->data, err));
+        foreign_find_owner(server->data, &owner);
+    }
+    if (owner.uid == 0 || !(entry = getpwuid(owner.uid)))
+        return error_set(err, ERR_REFUSED,
+                         "cannot tell the user of %s: give %s and the data directory to that user", unit,
+                         server->config_file);
+    server->uid = owner.uid;
+    snprintf(server->owner, sizeof server->owner, "%s", entry->pw_name);
+    return ERR_OK;
+}
+
 enum error_code postgresql_find(const char *unit, struct setup_host *host, struct error *err)
 {
     struct setup_postgresql *server = &host->postgresql;
     char folder[SETUP_PATH_BYTES], program[2 * SETUP_PATH_BYTES];
-    const struct passwd *owner;
     struct stat data;
 
     if (geteuid() != 0)
@@ -193,12 +233,29 @@ enum error_code postgresql_find(const char *unit, struct setup_host *host, struc
             strstr(server->programs, "pgsql-") ? "" : "--", unit);
     text_append(server->config_file, sizeof server->config_file, "%s/postgresql.conf", folder);
     snprintf(program, sizeof program, "%s/postgres", server->programs);
+    TRY(find_server_user(unit, program, folder, server, err));
     TRY(read_version(program, host, err));
     TRY(read_settings(program, folder, host, err));
-    if (stat(server->data, &data) != 0 || !(owner = getpwuid(data.st_uid)))
-        return error_set(err, ERR_REFUSED, "the data directory %s is missing, or has no owner", server->data);
-    snprintf(server->owner, sizeof server->owner, "%s", owner->pw_name);
+    if (stat(server->data, &data) != 0 || data.st_uid != server->uid)
+        return error_set(err, ERR_REFUSED,
+                         "the data directory %s is missing, or does not belong to the server's user, %s",
+                         server->data, server->owner);
     return ERR_OK;
+}
+
+bool postgresql_has_named(const struct setup_host *host, const char *path)
+{
+    static const char *const usual[] = {"/postgresql.conf", "/pg_hba.conf", "/pg_ident.conf"};
+    const struct setup_postgresql *server = &host->postgresql;
+    const char *const files[] = {server->config_file, server->hba_file, server->ident_file};
+    const char *ours = strrchr(host->options_file, '/');
+    size_t folder = ours ? (size_t)(ours - host->options_file) : 0;
+
+    for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++)
+        if (files[i][0] && text_after(path, files[i]) &&
+            (strncmp(files[i], host->options_file, folder) != 0 || strcmp(files[i] + folder, usual[i]) != 0))
+            return true;
+    return server->data[0] && text_after(text_after(path, server->data), "/");
 }
 
 bool postgresql_is_gone(const struct setup_host *host)

@@ -301,7 +301,7 @@ static enum error_code plan_settings(struct setup_plan *plan, const struct rende
 
     if (certificate)
         TRY(plan_certificate(plan, CERTIFICATE_FILE, host->postgresql.owner, err));
-    if (file_read(host->options_file, settings, NULL) == ERR_OK)
+    if (plan_read(plan, host->options_file, settings, NULL) == ERR_OK)
         return strstr(settings->data, POSTGRESQL_GUARD)
                    ? ERR_OK
                    : error_set(err, ERR_REFUSED,
@@ -377,7 +377,7 @@ static void plan_boot(struct setup_plan *plan)
     struct text text = {0};
 
     if (start_file[0]) {
-        file_read(start_file, &text, NULL);
+        plan_read(plan, start_file, &text, NULL);
         postgresql_render_start("manual", &text);
         plan_write(plan, why, start_file, &text);
     }

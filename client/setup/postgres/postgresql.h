@@ -22,6 +22,8 @@ void postgresql_list(struct text *units);
 enum error_code postgresql_find(const char *unit, struct setup_host *host, struct error *err);
 /* Whether that failed because there is no such server, or it has no database. */
 bool postgresql_is_gone(const struct setup_host *host);
+/* Whether the server's settings, which its user can change, have chosen `path` or its beginning. */
+bool postgresql_has_named(const struct setup_host *host, const char *path);
 
 /* ---- texts (render.c; pure) ---- */
 

@@ -283,7 +283,10 @@ static void add_unit_path(struct text *text, const char *key, const char *prefix
 {
     text_add(text, "%s=\"%s", key, prefix);
     for (; *path && *path != '\n'; path++)
-        text_add(text, "%s%c", *path == '%' ? "%" : strchr("\"\\", *path) ? "\\" : "", *path);
+        if (*path == '\r') /* for systemd it ends a line too */
+            text_add(text, "?");
+        else
+            text_add(text, "%s%c", *path == '%' ? "%" : strchr("\"\\", *path) ? "\\" : "", *path);
     text_add(text, "\"\n");
 }
 

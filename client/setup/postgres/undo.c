@@ -133,7 +133,8 @@ static enum error_code plan_files(struct setup_plan *plan, struct error *err)
 {
     const struct setup_postgresql *server = &plan->host.postgresql;
     const char *const marked[] = {server->config_file, server->hba_file};
-    int folder = (int)(strrchr(server->config_file, '/') - server->config_file);
+    const char *ours = plan->host.options_file;
+    int folder = (int)(strrchr(ours, '/') - ours);
     struct text text = {0};
 
     for (unsigned i = 0; i < sizeof marked / sizeof marked[0]; i++) {
@@ -141,11 +142,11 @@ static enum error_code plan_files(struct setup_plan *plan, struct error *err)
         postgresql_remove_marked(&text);
         plan_write(plan, "without the lines that setup added", marked[i], &text);
     }
-    plan_remove(plan, "the cluster's settings", server->config_file, folder, "mha4rdb.conf");
-    plan_remove(plan, "the cluster's settings", server->config_file, folder, "conf.d/mha4rdb.conf");
+    plan_remove(plan, "the cluster's settings", ours, folder, "mha4rdb.conf");
+    plan_remove(plan, "the cluster's settings", ours, folder, "conf.d/mha4rdb.conf");
     plan_remove(plan, "the replication password", server->data, SETUP_PATH_BYTES, "mha4rdb.pgpass");
     if (server->start_file[0]) {
-        file_read(server->start_file, &text, NULL);
+        plan_read(plan, server->start_file, &text, NULL);
         postgresql_render_start("auto", &text);
         plan_write(plan, "start the server at boot", server->start_file, &text);
     } else {
