@@ -7,7 +7,8 @@ from tiers import ROOT
 
 # Our own functions are listed where they delete whatever their caller names.
 CALLS = re.compile(r"""\b(?:unlink(?:at)?|remove|rmdir|rename(?:at2?)?|f?truncate|creat|fallocate|storage_remove|repository_remove_\w+
-                            |file_(?:remove\w*|empty_folder|rename|replace)|restore_remove|save_remove|pg_drop_slots|jobs_host_leave)\(
+                            |file_(?:remove\w*|empty_folder|rename|replace)|foreign_(?:remove|replace)|restore_remove\w*
+                            |save_remove|pg_drop_slots|jobs_host_leave)\(
                        | \bO_TRUNC\b | fopen\((?!"/dev/null")[^()]*,\ "w | ->(?:remove|rename|truncate)\(
                        | \bAPI_DELETE\b | \bSTATEMENT_REPLICA_FORGET\b | "(?:rm|mv|purge|delete)",""", re.X)
 COMMANDS = re.compile(r"""(?<![\w./$-])(?:rm|rmdir|mv|truncate|shred|dd|userdel|deluser)\ +[-"$\w] | \ -delete\b | \bsed\ -i
