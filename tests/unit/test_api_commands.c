@@ -78,7 +78,7 @@ static void test_answers(void)
         {ASK_LOADED, 0, "LoadState=masked\n", ANSWER_REFUSED, "systemctl unmask db.service"},
         {ASK_LOADED, 0, "LoadState=not-found\n", ANSWER_REFUSED, ""},
         {ASK_START, 1, "Failed to start db.service: Interactive authentication required.\n", ANSWER_REFUSED,
-         "polkit.addRule"},
+         " && [\"db.service\", \"follow.service\"].indexOf("},
         {ASK_START, 1, "Failed to connect to bus: No such file or directory\n", ANSWER_REFUSED, ""},
         {ASK_START, 0, "", ANSWER_NOT_UNDERSTOOD,
          ""}, /* a script of that name, which would really stop the server */
@@ -86,9 +86,11 @@ static void test_answers(void)
     char remedy[REMEDY_BYTES];
 
     for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++) {
-        const struct command_question question = {.ask = answers[i].ask, .unit = "db.service"};
+        const struct command_question open[] = {{.ask = answers[i].ask, .unit = "db.service"},
+                                                {.unit = "follow.service"},
+                                                {.unit = "db.service"}};
 
-        CU_ASSERT_EQUAL(commands_judge_answer(&question, answers[i].status, answers[i].said, remedy),
+        CU_ASSERT_EQUAL(commands_judge_answer(open, 3, answers[i].status, answers[i].said, remedy),
                         answers[i].means);
         CU_ASSERT(answers[i].remedy[0] ? strstr(remedy, answers[i].remedy) != NULL : !remedy[0]);
     }

@@ -124,7 +124,26 @@ void commands_word_question(const struct command_question *question, const char 
     argv[count] = NULL;
 }
 
-enum command_answer commands_judge_answer(const struct command_question *question, int status,
+/* For the units that are still to be asked about, too: what is wrong with polkit is seldom so for one alone. */
+static void word_polkit_rule(const struct command_question *open, unsigned count, char remedy[REMEDY_BYTES])
+{
+    char units[REMEDY_BYTES / 2] = "";
+
+    for (unsigned i = 0; i < count; i++) {
+        const char *unit = SPRINTF("\"%.70s\"", open[i].unit);
+        if (!strstr(units, unit))
+            text_append(units, sizeof units, "%s%s", units[0] ? ", " : "", unit);
+    }
+    snprintf(remedy, REMEDY_BYTES,
+             "echo 'polkit.addRule(function(a, s) { if (a.id == \"org.freedesktop.systemd1.manage-units\" && "
+             "s.user == \"mha4rdb\" && [%s].indexOf(a.lookup(\"unit\")) >= 0 && "
+             "/^(start|stop|kill)$/.test(a.lookup(\"verb\"))) return polkit.Result.YES; });' "
+             ">>/etc/polkit-1/rules.d/49-mha4rdb.rules   (if polkit is running, and the package's rule has "
+             "no effect)",
+             units);
+}
+
+enum command_answer commands_judge_answer(const struct command_question *question, unsigned count, int status,
                                           const char *said, char remedy[REMEDY_BYTES])
 {
     remedy[0] = '\0';
@@ -135,13 +154,6 @@ enum command_answer commands_judge_answer(const struct command_question *questio
     if (strstr(said, "LoadState=masked"))
         snprintf(remedy, REMEDY_BYTES, "systemctl unmask %s", question->unit);
     else if (strcasestr(said, "authentication") || strstr(said, "Access denied"))
-        snprintf(
-            remedy, REMEDY_BYTES,
-            "echo 'polkit.addRule(function(a, s) { if (a.id == \"org.freedesktop.systemd1.manage-units\" && "
-            "s.user == \"mha4rdb\" && a.lookup(\"unit\") == \"%.70s\" && "
-            "/^(start|stop|kill)$/.test(a.lookup(\"verb\"))) return polkit.Result.YES; });' "
-            ">>/etc/polkit-1/rules.d/49-mha4rdb.rules   (if polkit is running, and the package's rule has "
-            "no effect)",
-            question->unit);
+        word_polkit_rule(question, count, remedy);
     return ANSWER_REFUSED;
 }

@@ -38,8 +38,9 @@ enum command_answer {
     ANSWER_NOT_UNDERSTOOD, /* this is no systemd that can be asked in this way: ask it nothing more */
 };
 
-/* By the exit status and all that was printed. Fills `remedy`, with "" if the cause has no name. */
-enum command_answer commands_judge_answer(const struct command_question *question, int status,
+/* By the exit status and all that was printed. `question` is the first of `count` that are still open. Fills
+ * `remedy`, with "" if the cause has no name. */
+enum command_answer commands_judge_answer(const struct command_question *question, unsigned count, int status,
                                           const char *said, char remedy[REMEDY_BYTES]);
 
 #endif

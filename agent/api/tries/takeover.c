@@ -73,7 +73,7 @@ static void judge_answer(struct takeover_try *takeover, const struct run_result 
     const struct command_question *question = &takeover->questions[takeover->next];
     char remedy[REMEDY_BYTES];
 
-    switch (commands_judge_answer(question, result->status, said, remedy)) {
+    switch (commands_judge_answer(question, takeover->count - takeover->next, result->status, said, remedy)) {
     case ANSWER_REFUSED:
         fail_question(takeover, remedy, said[0] ? said : result->how);
         return;
