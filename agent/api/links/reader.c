@@ -206,8 +206,9 @@ void reader_link_ask(struct reader_link *link, const struct requester *requester
         return;
     }
     agent_gather(agent);
-    why_not = link->state != CHILD_ABSENT && link->run != verify->run ? "another mhactl verify is reading it"
-                                                                      : why_not_read(agent, verify->epoch);
+    why_not = link->state != CHILD_ABSENT && link->run != verify->run
+                  ? "another mhactl verify is reading it, or has just ended"
+                  : why_not_read(agent, verify->epoch);
     if (why_not) {
         requester_reply_text(agent, requester, why_not, "");
     } else if (verify->doubt[0]) {
