@@ -80,6 +80,17 @@ static void on_message(void *context, uint64_t from, const void *data, size_t si
     mha__agent_message__free_unpacked(message, NULL);
 }
 
+/* An arbiter only answers. */
+static void on_arbiter_message(void *context, uint64_t from, const void *data, size_t size)
+{
+    struct agent *agent = context;
+    Mha__AgentMessage *message = mha__agent_message__unpack(NULL, size, data);
+
+    if (message && message->body_case == MHA__AGENT_MESSAGE__BODY_REPLY && agent->arbiter_reply)
+        agent->arbiter_reply(agent->stepped_context, from, message->reply);
+    mha__agent_message__free_unpacked(message, NULL);
+}
+
 static void on_fatal(void *context, const char *why)
 {
     struct agent *agent = context;
@@ -217,14 +228,15 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
     static const struct group_callbacks callbacks = {.apply = agent_apply,
                                                      .changed = on_changed,
                                                      .message = on_message,
+                                                     .arbiter_message = on_arbiter_message,
                                                      .fatal = on_fatal,
                                                      .pack_state = agent_pack_state,
                                                      .restore_state = agent_restore_state,
                                                      .read_done = on_read_done};
     struct group_config config = {.cluster = settings->group.cluster,
                                   .name = settings->group.node,
-                                  .key = settings->group.keyring.keys[0],
-                                  .next_key = keyring_next(&settings->group.keyring),
+                                  .keyring = &settings->group.keyring,
+                                  .host_of = settings->group.cluster,
                                   .data_dir = settings->data_dir,
                                   .heartbeat_us = settings->group.heartbeat_us,
                                   .election_us = settings->group.election_us,

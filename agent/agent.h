@@ -132,6 +132,7 @@ struct agent {
     /* an AgentMessage that is no report */
     void (*request)(void *context, uint64_t from, const Mha__AgentMessage *message);
     /* A rebuild waits for its donor: the answer to DonateRequest goes to rebuild_child_offer. */
+    void (*arbiter_reply)(void *context, uint64_t from, const Mha__ForwardedReply *reply);
     void (*ask_donor)(void *context, const char *donor, unsigned rate_mb);
     int exit_status;
 };

@@ -9,12 +9,12 @@
 #include "common/base/message.h"
 #include "common/base/text.h"
 #include "common/group/facts.h"
+#include "common/status/arbiter_remedies.h"
 #include "common/status/finding.h"
 
 #define CLUSTERS_NAMED_MAX 20
 #define DESCRIPTORS_OF_PROCESS 128 /* sockets to listen on, their clients, files that are being read */
 #define DESCRIPTORS_OF_CLUSTER 5   /* its log, and two connections with each database host */
-#define RELOAD(when) REMEDY(REMEDY_RESTART_SERVICE, "systemctl reload mha4rdb-arbiter", .condition = when)
 
 static void put_findings(Mha__ControlReply *reply, const struct findings *found)
 {
@@ -30,15 +30,13 @@ static void check_process(const struct arbiter *arbiter, struct findings *out)
     unsigned needed = DESCRIPTORS_OF_PROCESS + DESCRIPTORS_OF_CLUSTER * arbiter->cluster_count;
 
     if (arbiter->trouble.code)
-        finding_add(out, FOUND(FINDING_ARBITER_FILE), RELOAD("once that is corrected"),
+        finding_add(out, FOUND(FINDING_ARBITER_FILE), ARBITER_REMEDY_CORRECT(NULL),
                     "the arbiter runs with its earlier settings, and cannot reload: %s",
                     arbiter->trouble.text);
     if (needed > arbiter_descriptors_max())
-        finding_add(
-            out, FOUND(FINDING_ARBITER_LIMIT),
-            REMEDY(REMEDY_READ_LOG, "systemctl edit mha4rdb-arbiter   (raise LimitNOFILE, then restart it)"),
-            "the arbiter may open %llu files, and needs %u when all its clusters are connected",
-            (unsigned long long)arbiter_descriptors_max(), needed);
+        finding_add(out, FOUND(FINDING_ARBITER_LIMIT), ARBITER_REMEDY_LIMIT(NULL),
+                    "the arbiter may open %llu files, and needs %u when all its clusters are connected",
+                    (unsigned long long)arbiter_descriptors_max(), needed);
 }
 
 /* ---- on the control socket ---- */
@@ -53,7 +51,7 @@ static unsigned check_clusters(const struct arbiter *arbiter, struct findings *o
     {
         connected += cluster->group && group_is_connected(cluster->group);
         if (cluster->trouble[0] && failed++ < CLUSTERS_NAMED_MAX)
-            finding_add(out, FOUND(FINDING_ARBITER_CLUSTER), RELOAD("once that is corrected"),
+            finding_add(out, FOUND(FINDING_ARBITER_CLUSTER), ARBITER_REMEDY_CORRECT(NULL),
                         "the arbiter does not vote in \"%s\": %s", cluster->settings.cluster,
                         cluster->trouble);
     }
@@ -75,7 +73,7 @@ void arbiter_answer_request(struct arbiter *arbiter, const struct arbiter_questi
 
     check_process(arbiter, &found);
     if (outdated)
-        finding_add(&found, FOUND(FINDING_ARBITER_FILE), RELOAD(NULL),
+        finding_add(&found, FOUND(FINDING_ARBITER_FILE), ARBITER_REMEDY_RELOAD(NULL, NULL),
                     "%s has changes for cluster \"%s\" that are not in force", arbiter->settings->path,
                     outdated);
     for (size_t i = 0; i < found.count; i++)
@@ -140,7 +138,7 @@ static void answer_check(struct arbiter *arbiter, const struct arbiter_question 
         return;
     check_process(arbiter, &found);
     if (!arbiter_settings_find(arbiter->settings, question->cluster))
-        finding_add(&found, FOUND(FINDING_ARBITER_FILE), "add it to `clusters` again",
+        finding_add(&found, FOUND(FINDING_ARBITER_FILE), ARBITER_REMEDY_LIST,
                     "%s no longer lists this cluster: the next reload or restart ends the arbiter's vote",
                     arbiter->settings->path);
     group_report_facts(cluster->group, question->regular ? NULL : arbiter->settings->data_dir, &told, &facts);

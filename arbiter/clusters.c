@@ -100,7 +100,7 @@ static enum error_code open_group(struct arbiter_cluster *cluster, struct error 
     char dir[GROUP_PATH_BYTES + GROUP_NAME_BYTES];
     struct group_config config = {.cluster = settings->cluster,
                                   .name = settings->node,
-                                  .key = settings->keyring.keys[0],
+                                  .keyring = &settings->keyring,
                                   .data_dir = dir,
                                   .heartbeat_us = settings->heartbeat_us,
                                   .election_us = settings->election_us,
@@ -115,10 +115,9 @@ static enum error_code open_group(struct arbiter_cluster *cluster, struct error 
                          "the limit of %llu open files leaves no room for it; raise LimitNOFILE",
                          (unsigned long long)arbiter_descriptors_max());
     /* The key may have been rotated since the file was read. */
-    code = keyring_read(settings->key_file, &settings->keyring, err);
+    code = keyring_read(settings->key_file, settings->cluster, &settings->keyring, err);
     if (code != ERR_OK && settings->keyring.count == 0)
         return code;
-    config.next_key = keyring_next(&settings->keyring);
     snprintf(dir, sizeof dir, "%s/%s", arbiter->settings->data_dir, settings->cluster);
     return group_open(arbiter->base, arbiter->net, &config, &callbacks, cluster, &cluster->group, err);
 }
@@ -233,7 +232,8 @@ enum error_code clusters_compare(struct arbiter *arbiter, const struct group_set
         memcpy(arbiter->outdated, wanted->cluster, sizeof arbiter->outdated);
     if (cluster && !shares_a_key(cluster, &wanted->keyring) && group_is_connected(cluster->group))
         return error_set(err, ERR_REFUSED,
-                         "%s does not hold the key that cluster \"%s\" is using; copy it from another member",
+                         "%s does not hold the key that cluster \"%s\" is using; `mhactl key arbiter` on a "
+                         "database host prints it",
                          wanted->key_file, wanted->cluster);
     return ERR_OK;
 }

@@ -67,7 +67,22 @@ void jobs_cluster_facts(struct jobs_cluster *cluster, struct runner_facts *out)
             out->hosts[out->host_count++] = (char *)group->nodes[i].name;
 }
 
-/* The arbiter's host keeps the queue like any other, which takes less room than storing its log. And the queue
+bool jobs_cluster_is_arbiter(const struct jobs_cluster *cluster, const char *name)
+{
+    const struct group_settings *group = &cluster->settings->group;
+    const Mha__NodeStatus *node;
+    struct status_view view;
+
+    read_view(cluster, &view);
+    if (view.status && (node = status_find_name(view.status, name)))
+        return node->kind == MHA__MEMBER_KIND__MEMBER_ARBITER;
+    for (unsigned i = 0; i < group->node_count; i++)
+        if (strcmp(group->nodes[i].name, name) == 0)
+            return group->nodes[i].arbiter;
+    return false;
+}
+
+/* The arbiter's host founds the queue like any other, as in release 0.3.0 (group_callbacks.is_arbiter). And the queue
  * forms only if every node is new to it, whenever that node came to the cluster. But of two, only the cluster's
  * one voter founds it, and then admits the other: two voters would both have to be up. */
 unsigned jobs_cluster_founders(const struct jobs_cluster *cluster, const struct group_settings *settings,
@@ -96,7 +111,8 @@ static const struct raft_peer_status *best_successor(const struct jobs_cluster *
 
     for (unsigned i = 0; i < group_member_count(cluster->group); i++) {
         group_member_at(cluster->group, i, &member);
-        if (!member.voter || member.self || health_trouble_of(&cluster->health, &member)[0] ||
+        if (!member.voter || member.self || member.arbiter ||
+            health_trouble_of(&cluster->health, &member)[0] ||
             (must_know_cluster && !health_report_of(&cluster->health, &member)->knows_cluster))
             continue;
         for (const struct raft_peer_status *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++)
@@ -161,9 +177,9 @@ static enum error_code follow_keys(const struct jobs_cluster *cluster, struct er
     const struct keyring *now = group_keyring(cluster->group);
     struct keyring keyring;
 
-    TRY(keyring_read(cluster->settings->group.key_file, &keyring, err));
-    if (keyring.count == now->count &&
-        memcmp(keyring.keys, now->keys, keyring.count * sizeof keyring.keys[0]) == 0)
+    TRY(keyring_read(cluster->settings->group.key_file,
+                     cluster->settings->on_arbiter ? cluster->settings->cluster : NULL, &keyring, err));
+    if (keyring_equal(&keyring, now))
         return ERR_OK;
     log_notice("the cluster's keys have changed");
     return group_set_keys(cluster->group, &keyring, err);

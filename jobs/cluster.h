@@ -33,6 +33,8 @@ struct jobs_cluster {
 void jobs_cluster_facts(struct jobs_cluster *cluster, struct runner_facts *out);
 /* NULL: the agent does not know now who the members are. */
 const Mha__StatusReply *jobs_cluster_status(const struct jobs_cluster *cluster);
+/* By the agent's last word, or else by the configuration. */
+bool jobs_cluster_is_arbiter(const struct jobs_cluster *cluster, const char *name);
 /* The nodes to open the group with: who founds it, if it is new. Returns how many there are. */
 unsigned jobs_cluster_founders(const struct jobs_cluster *cluster, const struct group_settings *settings,
                                struct group_node nodes[GROUP_NODES_MAX]);

@@ -73,7 +73,7 @@ static void note_reading(const struct gauges *gauges, struct gauge *gauge, const
     gauge->agreed_us = message->agreed_us;
 }
 
-bool gauges_take(struct gauges *gauges, const void *data, size_t size, uint64_t now_us)
+bool gauges_take(struct gauges *gauges, uint64_t arbiter, const void *data, size_t size, uint64_t now_us)
 {
     Mha__JobGauge *message;
     struct gauge *gauge;
@@ -81,7 +81,9 @@ bool gauges_take(struct gauges *gauges, const void *data, size_t size, uint64_t 
     if (size < sizeof prefix || memcmp(data, prefix, sizeof prefix) != 0)
         return false;
     message = mha__job_gauge__unpack(NULL, size - sizeof prefix, (const uint8_t *)data + sizeof prefix);
-    if (message && (gauge = find_gauge(gauges, message->host)))
+    if (message && arbiter)
+        message->agreed_us = 0;
+    if (message && (!arbiter || message->host == arbiter) && (gauge = find_gauge(gauges, message->host)))
         note_reading(gauges, gauge, message, now_us);
     mha__job_gauge__free_unpacked(message, NULL);
     return true;

@@ -49,8 +49,9 @@ void gauges_follow(struct gauges *gauges, const struct raft_status *raft);
 /* Ours for that member, from `own`'s room and clocks. `urgent`: it is to answer at once. Returns its size. */
 size_t gauges_pack(const struct gauges *gauges, const struct gauge *to, const struct gauge *own, bool urgent,
                    uint64_t now_us, uint8_t out[GAUGE_BYTES_MAX]);
-/* false: that is another kind of message. */
-bool gauges_take(struct gauges *gauges, const void *data, size_t size, uint64_t now_us);
+/* false: that is another kind of message. `arbiter`: the sender, if it is one, else 0. It speaks only for itself,
+ * and cannot give a member that starts the queue's time. */
+bool gauges_take(struct gauges *gauges, uint64_t arbiter, const void *data, size_t size, uint64_t now_us);
 
 static inline bool gauges_are_valid(const struct gauges *gauges, uint64_t since_us, uint64_t now_us)
 {

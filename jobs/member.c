@@ -33,6 +33,7 @@ struct member {
     bool knows_members, leads_alone;
 
     /* As a host. */
+    bool only_votes;
     uint64_t nonce;
     uint64_t session; /* its number; 0: not open */
     bool nonce_sent;
@@ -179,7 +180,7 @@ bool member_receive(struct member *member, const struct raft_status *raft, struc
                     const void *data, size_t size)
 {
     follow_members(member, raft, time.now_us);
-    if (gauges_take(&member->gauges, data, size, time.now_us))
+    if (gauges_take(&member->gauges, 0, data, size, time.now_us))
         return true;
     if (size == 0 || *(const uint8_t *)data == 0)
         return false;
@@ -188,6 +189,13 @@ bool member_receive(struct member *member, const struct raft_status *raft, struc
         stamp_and_propose(member, size, member_read_clock(member, time), 0);
     }
     return true;
+}
+
+bool member_receive_arbiters(struct member *member, const struct raft_status *raft, uint64_t now_us,
+                             uint64_t from, const void *data, size_t size)
+{
+    follow_members(member, raft, now_us);
+    return gauges_take(&member->gauges, from, data, size, now_us);
 }
 
 static bool is_silent(const struct member *member, const struct raft_status *raft, uint64_t host,
@@ -287,6 +295,8 @@ static void act_as_host(struct member *member, const struct raft_status *raft, s
     uint64_t resend_after_us = member->config.election_us / STEPS_PER_ELECTION;
     const struct batch *batch;
 
+    if (member->only_votes)
+        return;
     if (member->advanced || (has_leader && member->session && outbox_is_empty(&member->outbox))) {
         member->advanced = false;
         member->advanced_us = time.now_us;
@@ -331,6 +341,12 @@ uint64_t member_step(struct member *member, const struct raft_status *raft, stru
             next_us = MS_TO_US(due_in_ms);
     }
     return MIN(time.now_us + next_us, member->gauge_us);
+}
+
+void member_set_only_votes(struct member *member, bool only_votes)
+{
+    member->advanced |= member->only_votes;
+    member->only_votes = only_votes;
 }
 
 void member_submit(struct member *member, const Mha__JobCommand *command)
@@ -401,5 +417,5 @@ const struct queue *member_queue(const struct member *member)
 
 bool member_is_serving(const struct member *member)
 {
-    return member->session != 0;
+    return member->session != 0 || member->only_votes;
 }

@@ -46,12 +46,17 @@ void member_submit(struct member *member, const Mha__JobCommand *command);
 /* What another member sent. `raft` is as for member_step. false: it is not for this header. */
 bool member_receive(struct member *member, const struct raft_status *raft, struct member_time time,
                     const void *data, size_t size);
+/* What the arbiter `from` sent: only its gauge is taken. */
+bool member_receive_arbiters(struct member *member, const struct raft_status *raft, uint64_t now_us,
+                             uint64_t from, const void *data, size_t size);
 /* To be called after any other input or a change of `raft`, whose `ready` must mean that all entries of earlier
  * terms are applied. Returns when to call it again at the latest. */
 uint64_t member_step(struct member *member, const struct raft_status *raft, struct member_time hosts_time);
 
 /* This host's, before each member_step. Until the first call it has no limit. */
 void member_set_room(struct member *member, struct gauge_room room);
+/* As an arbiter it opens no session, and sends the leader nothing. */
+void member_set_only_votes(struct member *member, bool only_votes);
 /* Another member has said that it sends no gauges. */
 void member_note_older(struct member *member, uint64_t now_us);
 bool member_hears_older(const struct member *member, uint64_t now_us);
@@ -73,7 +78,7 @@ enum error_code member_restore(struct member *member, uint64_t index, const void
 
 /* Valid until member_restore. */
 const struct queue *member_queue(const struct member *member);
-/* Its session is open. */
+/* Its session is open, or it needs none. */
 bool member_is_serving(const struct member *member);
 
 #endif

@@ -14,6 +14,7 @@
 #include "common/base/timer.h"
 #include "jobs/beanstalk/port.h"
 #include "jobs/desk/desk.h"
+#include "jobs/outbox.h"
 #include "jobs/queue/memory.h"
 #include "jobs/run/calendar.h"
 #include "jobs/run/launches.h"
@@ -60,6 +61,9 @@ static void wake_service(void *context)
 }
 
 /* ---- the member's callbacks ---- */
+
+/* A JobEntry has eight numbers beside its commands. */
+_Static_assert(8 * 11 + GROUP_SEAL_BYTES <= OUTBOX_SPARE_BYTES, "the largest entry can be sealed");
 
 static uint64_t propose_entry(void *context, const void *data, size_t size)
 {
@@ -172,6 +176,23 @@ static void on_message(void *context, uint64_t from, const void *data, size_t si
     wake_service(service);
 }
 
+/* An arbiter tells of its clock, its room and its health. */
+static void on_arbiter_message(void *context, uint64_t from, const void *data, size_t size)
+{
+    struct service *service = context;
+    struct raft_status raft;
+
+    group_status(service->group, &raft);
+    if (!member_receive_arbiters(service->member, &raft, clock_now_us(), from, data, size))
+        health_take(&service->cluster.health, from, data, size);
+    wake_service(service);
+}
+
+static bool is_arbiter(void *context, const char *name)
+{
+    return jobs_cluster_is_arbiter(&((struct service *)context)->cluster, name);
+}
+
 static void on_fatal(void *context, const char *why)
 {
     struct service *service = context;
@@ -189,14 +210,17 @@ static enum error_code open_group(struct service *service, const struct group_se
     static const struct group_callbacks callbacks = {.apply = apply_entry,
                                                      .changed = wake_service,
                                                      .message = on_message,
+                                                     .arbiter_message = on_arbiter_message,
+                                                     .is_arbiter = is_arbiter,
                                                      .fatal = on_fatal,
                                                      .write_state = write_state,
                                                      .state_bytes = state_bytes,
                                                      .restore_state = restore_state};
     struct group_config config = {.cluster = group->cluster,
                                   .name = group->node,
-                                  .key = group->keyring.keys[0],
-                                  .next_key = keyring_next(&group->keyring),
+                                  .keyring = &group->keyring,
+                                  .host_of =
+                                      service->settings->on_arbiter ? NULL : service->settings->cluster,
                                   .data_dir = service->settings->data_dir,
                                   .heartbeat_us = group->heartbeat_us,
                                   .election_us = group->election_us,
@@ -266,6 +290,20 @@ static void note_state(struct service *service, const struct raft_status *raft)
         log_warning("not connected to %s", trouble);
 }
 
+static void follow_rights(struct service *service)
+{
+    bool only_votes = group_only_votes(service->group);
+
+    member_set_only_votes(service->member, only_votes);
+    if (!only_votes || !service->port)
+        return;
+    log_warning("an arbiter only votes, so the port for applications is closed; remove `beanstalk` from %s",
+                service->settings->path);
+    port_close(service->port);
+    service->port = NULL;
+    service->cluster.health.own.port_open = false;
+}
+
 static void follow_room(struct service *service, const struct raft_status *raft)
 {
     struct group_room room = group_room(service->group);
@@ -314,6 +352,7 @@ static void on_work(evutil_socket_t fd, short what, void *context)
         group_end_lease(service->group);
         group_released(service->group);
     }
+    follow_rights(service);
     follow_room(service, &raft);
     if (service->port)
         port_step(service->port);

@@ -1,6 +1,6 @@
 # The test bed on network namespaces, and what runs on it: cluster, demo.
 
-BED_PROGRAMS := $(addprefix $(BUILD)/tests/cluster/,hostd hostctl powercut.so clockjump.so stretches.so drivers/writes drivers/writes-libpq joiner partners)
+BED_PROGRAMS := $(addprefix $(BUILD)/tests/cluster/,hostd hostctl powercut.so clockjump.so stretches.so drivers/writes drivers/writes-libpq joiner partners frames)
 # The distribution's own: its modules are what `make test-deps` installs.
 PYTHON := /usr/bin/python3
 PYTEST := env PYTHONPATH=tests PYTHONDONTWRITEBYTECODE=1 $(PYTHON) -m pytest -p no:cacheprovider -p reporting
@@ -39,6 +39,9 @@ $(BUILD)/tests/%-libpq: tests/%.c tests/cluster/drivers/sql.h
 
 $(BUILD)/tests/cluster/joiner: $(BUILD)/tests/cluster/joiner.o $(CLIENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
+
+$(BUILD)/tests/cluster/frames: $(BUILD)/tests/cluster/frames.o $(COMMON_LIB)
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS)
 
 $(BUILD)/tests/cluster/partners: $(BUILD)/tests/cluster/partners.o $(ARBITER_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz

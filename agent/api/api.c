@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "agent/api/access/listeners.h"
+#include "agent/api/check/arbiter_reply.h"
 #include "agent/api/check/local_check.h"
 #include "agent/api/links/backups.h"
 #include "agent/api/parts.h"
@@ -315,6 +316,13 @@ static void on_agent_message(void *context, uint64_t from, const Mha__AgentMessa
         agent_probe_now(api->agent);
 }
 
+static void on_arbiter_reply(void *context, uint64_t from, const Mha__ForwardedReply *reply)
+{
+    struct api *api = context;
+
+    arbiter_reply_take(&api->parts.forwards, from, reply);
+}
+
 static void on_step(void *context)
 {
     struct api *api = context;
@@ -362,6 +370,7 @@ enum error_code api_start(struct agent *agent, struct api **out, struct error *e
     agent->stepped = on_step;
     agent->stepped_context = api;
     agent->request = on_agent_message;
+    agent->arbiter_reply = on_arbiter_reply;
     agent->read_done = on_read_done;
     agent->ask_donor = on_ask_donor;
     *out = api;

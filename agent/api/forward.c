@@ -42,6 +42,7 @@ bool forward_send(struct forwards *forwards, uint64_t to, Mha__ControlRequest *a
             continue;
         *forward = (struct forward){.id = next_id(forwards),
                                     .to = to,
+                                    .is_check = asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK,
                                     .deadline_us = clock_now_us() + timeout_us,
                                     .answered = answered,
                                     .context = context};
@@ -61,6 +62,14 @@ void forward_forget(struct forwards *forwards, const void *context)
     for (unsigned i = 0; i < FORWARDS_MAX; i++)
         if (forwards->list[i].id && forwards->list[i].context == context)
             forwards->list[i].id = 0;
+}
+
+bool forward_is_check(const struct forwards *forwards, uint64_t id)
+{
+    for (unsigned i = 0; i < FORWARDS_MAX; i++)
+        if (id && forwards->list[i].id == id)
+            return forwards->list[i].is_check;
+    return false;
 }
 
 void forward_take(struct forwards *forwards, uint64_t from, const Mha__ForwardedReply *reply)

@@ -17,6 +17,7 @@ typedef void (*forward_answered)(void *context, const Mha__ControlReply *reply);
 struct forward {
     uint64_t id; /* 0: free */
     uint64_t to;
+    bool is_check;
     uint64_t deadline_us;
     forward_answered answered;
     void *context;
@@ -32,6 +33,8 @@ struct forwards {
 /* false: too many are under way, or no memory; `answered` does not come then. */
 bool forward_send(struct forwards *forwards, uint64_t to, Mha__ControlRequest *asked, uint64_t timeout_us,
                   forward_answered answered, void *context);
+/* The only question that an arbiter may answer. */
+bool forward_is_check(const struct forwards *forwards, uint64_t id);
 /* Cancels the waits that have this `context`. */
 void forward_forget(struct forwards *forwards, const void *context);
 void forward_take(struct forwards *forwards, uint64_t from, const Mha__ForwardedReply *reply);

@@ -35,6 +35,7 @@ void api_parts_step(struct api_parts *parts)
     leaving_step(&parts->leaving, parts->agent);
     forward_step(&parts->forwards);
     address_tries_step(parts->agent->address_tries);
+    donor_step(parts->donor);
     checks_step(parts->checks);
     vip_set_step(&parts->vip_set);
     backups_step(parts->agent->backups);

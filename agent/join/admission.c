@@ -30,6 +30,21 @@ static const struct group_member *find_name(const struct admission_cluster *clus
     return NULL;
 }
 
+static bool has_older_host(const struct admission_cluster *cluster)
+{
+    for (unsigned i = 0; i < cluster->count; i++)
+        if (!cluster->members[i].arbiter && cluster->members[i].takes_no_arbiter_key)
+            return true;
+    return false;
+}
+
+bool admission_gives_full_key(const struct admission *admission, const struct admission_cluster *cluster,
+                              const Mha__JoinRequest *asked)
+{
+    return !admission->arbiter || has_older_host(cluster) ||
+           (admission->full_key && !asked->knows_arbiter_key);
+}
+
 /* Is the code good for who comes with it? */
 static bool judge_code(const struct admission *admission, const struct admission_cluster *cluster,
                        const Mha__JoinRequest *asked, const char *host, uint64_t now_us, char *error)
@@ -62,6 +77,11 @@ static bool judge_code(const struct admission *admission, const struct admission
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "mhactl %.20s cannot replace a member; install the version that %s runs",
                  asked->program_version, cluster->self);
+    else if (!asked->knows_arbiter_key && !admission_gives_full_key(admission, cluster, asked))
+        snprintf(error, ADMISSION_TEXT_BYTES,
+                 "mha4rdb %.20s is too old for an arbiter's key; install the version that %s runs. Or make "
+                 "this host an admin of the cluster, with a code from: mhactl invite%s --full-key",
+                 asked->program_version, cluster->self, options);
     return error[0] == '\0';
 }
 
@@ -73,7 +93,8 @@ static bool is_too_old(const struct admission_cluster *cluster, const Mha__JoinR
 
     for (unsigned i = 0; i < cluster->count; i++)
         data += !cluster->members[i].arbiter;
-    if (cluster->galera && !asked->knows_galera)
+    if ((cluster->galera && !asked->knows_galera) ||
+        (cluster->arbiter_key && !asked->arbiter && !asked->knows_arbiter_key))
         return true;
     return !asked->arbiter && !asked->takes_over && (cluster->level > LEVEL_SETTINGS || data == 1);
 }

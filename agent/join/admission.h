@@ -26,7 +26,8 @@
 #define ADMISSION_TEXT_BYTES 512
 
 struct admission {
-    bool arbiter; /* else a database host */
+    bool arbiter;  /* else a database host */
+    bool full_key; /* an arbiter that is too old for the arbiter's key may have the cluster's */
     uint64_t begun_us;
     char host[GROUP_ADDRESS_BYTES];  /* its address, without the port; "": nobody has come yet */
     char name[GROUP_NAME_BYTES];     /* as it calls itself */
@@ -43,6 +44,7 @@ struct admission_cluster {
     bool galera;
     bool new_vips; /* several virtual IPs, or one of IPv6 */
     bool accounts_per_node;
+    bool arbiter_key; /* an arbiter connects with no more than its own */
     unsigned data_max;
     unsigned level;   /* the feature level in force */
     uint64_t primary; /* the present one, or the last; 0: none yet */
@@ -72,6 +74,10 @@ bool admission_may_displace(const struct admission_cluster *cluster, const struc
 bool admission_judge(struct admission *admission, const struct admission_cluster *cluster,
                      const Mha__JoinRequest *asked, const char *from, uint64_t now_us,
                      char error[ADMISSION_TEXT_BYTES]);
+/* For a host that admission_judge has accepted. An arbiter gets the cluster's key only where an older program
+ * needs that, and never on its own word alone. */
+bool admission_gives_full_key(const struct admission *admission, const struct admission_cluster *cluster,
+                              const Mha__JoinRequest *asked);
 /* The code is forgotten then, unless its host asks again: a copy of the data may take hours. */
 uint64_t admission_end_us(const struct admission *admission);
 

@@ -152,7 +152,8 @@ static void leave_out_node(Mha__JoinReply *reply, const char *name)
     reply->n_nodes = kept;
 }
 
-static void give_settings(const struct invited *invited, struct net_conn *conn, struct admission_place place)
+static void give_settings(const struct invited *invited, struct net_conn *conn, struct admission_place place,
+                          bool full_key)
 {
     const struct admission *admission = &invited->admission;
     Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
@@ -165,7 +166,7 @@ static void give_settings(const struct invited *invited, struct net_conn *conn, 
                     false);
         return;
     }
-    settings = join_settings_new(invited->join->agent, admission->arbiter, &reply);
+    settings = join_settings_new(invited->join->agent, admission->arbiter, full_key, &reply);
     if (!settings) {
         answer_text(conn, "the agent is out of memory", true);
         return;
@@ -173,8 +174,8 @@ static void give_settings(const struct invited *invited, struct net_conn *conn, 
     if (reply.error[0]) {
         answer_text(conn, reply.error, reply.again);
     } else {
-        log_notice("%s (%s) gets the cluster's key%s, by a code for %s", admission->name, admission->host,
-                   admission->arbiter ? "" : " and passwords",
+        log_notice("%s (%s) gets the %s key%s, by a code for %s", admission->name, admission->host,
+                   full_key ? "cluster's" : "arbiter's", admission->arbiter ? "" : " and passwords",
                    admission->arbiter ? "an arbiter" : "a database host");
         reply.replaces = (char *)admission->replaces;
         char host[GROUP_ADDRESS_BYTES];
@@ -268,7 +269,8 @@ static void admit_host(const struct invited *invited, struct net_conn *conn,
     bool presented = false;
 
     for (unsigned i = 0; i < count; i++)
-        presented |= strcmp(seen[i].name, asked->name) == 0 && strcmp(seen[i].address, asked->address) == 0;
+        presented |= strcmp(seen[i].name, asked->name) == 0 && strcmp(seen[i].address, asked->address) == 0 &&
+                     seen[i].arbiter == asked->arbiter;
     join_next_to_enter(&invited->admission, cluster, asked, presented, clock_now_us(), &next);
     carry_out_step(invited, conn, &next);
 }
@@ -350,22 +352,25 @@ static struct admission_cluster describe_cluster(struct agent *agent,
 {
     const struct db_kind *kind = agent->settings->database.kind;
     const struct vip_settings *vips = &agent->settings->vips;
-    const struct admission_cluster cluster = {.self = agent->settings->group.node,
-                                              .server_kind = kind->mariadb ? "mariadb" : kind->name,
-                                              .galera = kind->galera,
-                                              .new_vips = vips->additional.count || vips->readers.count ||
-                                                          strchr(agent->settings->vip_address, ':'),
-                                              .accounts_per_node =
-                                                  db_distinguishes_nodes(&agent->settings->database),
-                                              .data_max = AGENT_DATA_NODES_MAX,
-                                              .level = agent->state.level,
-                                              .primary = agent->state.primary.node,
-                                              .count = group_member_count(agent->group),
-                                              .members = members};
+    struct admission_cluster cluster = {.self = agent->settings->group.node,
+                                        .server_kind = kind->mariadb ? "mariadb" : kind->name,
+                                        .galera = kind->galera,
+                                        .new_vips = vips->additional.count || vips->readers.count ||
+                                                    strchr(agent->settings->vip_address, ':'),
+                                        .accounts_per_node =
+                                            db_distinguishes_nodes(&agent->settings->database),
+                                        .data_max = AGENT_DATA_NODES_MAX,
+                                        .level = agent->state.level,
+                                        .primary = agent->state.primary.node,
+                                        .count = group_member_count(agent->group),
+                                        .members = members};
 
     agent_gather(agent);
-    for (unsigned i = 0; i < cluster.count; i++)
+    for (unsigned i = 0; i < cluster.count; i++) {
         group_member_at(agent->group, i, &members[i]);
+        cluster.arbiter_key |= members[i].arbiter && members[i].calls &&
+                               !group_member_has_full_key(agent->group, members[i].name);
+    }
     return cluster;
 }
 
@@ -386,7 +391,8 @@ static void take_question(struct invited *invited, struct net_conn *conn, const 
                         agent_member_named(invited->join->agent, asked->name, &namesake) && !namesake.self &&
                         strcmp(namesake.address, asked->address) != 0);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_SETTINGS) {
-        give_settings(invited, conn, admission_find_place(admission, &cluster, asked));
+        give_settings(invited, conn, admission_find_place(admission, &cluster, asked),
+                      admission_gives_full_key(admission, &cluster, asked));
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_ENTER) {
         admit_host(invited, conn, &cluster, asked);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER) {
@@ -473,7 +479,8 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     Mha__Invitation invitation = MHA__INVITATION__INIT;
     char text[INVITATION_TEXT_BYTES], address[GROUP_ADDRESS_BYTES] = "";
-    struct admission admission = {.arbiter = asked->arbiter, .begun_us = clock_now_us()};
+    struct admission admission = {
+        .arbiter = asked->arbiter, .full_key = asked->full_key, .begun_us = clock_now_us()};
     struct group_member members[GROUP_TOLD_MAX];
     const struct admission_cluster cluster = describe_cluster(agent, members);
     char error[ADMISSION_TEXT_BYTES];

@@ -29,7 +29,8 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
 
 /* What a new host is to be set up with. In memory of its own, with secrets: join_settings_free. */
 struct join_settings;
-struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__JoinReply *reply);
+struct join_settings *join_settings_new(struct agent *agent, bool arbiter, bool full_key,
+                                        Mha__JoinReply *reply);
 void join_settings_free(struct join_settings *settings);
 
 #endif

@@ -17,7 +17,7 @@
 #define VALUE_BYTES 300
 
 struct join_settings {
-    char key[2 * NET_KEY_BYTES + 1];
+    char key[KEY_LINE_BYTES];
     unsigned vip_count;
     char vip_texts[VIP_ADDRESSES_MAX][VIP_ADDRESS_BYTES + 8];
     Mha__JoinVip vips[VIP_ADDRESSES_MAX];
@@ -198,7 +198,22 @@ static void add_galera(struct join_settings *all, const struct agent *agent, Mha
     reply->galera = &all->galera;
 }
 
-struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__JoinReply *reply)
+static void add_key(struct join_settings *all, const struct agent *agent, bool full_key)
+{
+    const uint8_t *key = group_keyring(agent->group)->keys[0];
+    struct key_line line = {0};
+
+    if (full_key)
+        memcpy(line.key, key, NET_KEY_BYTES);
+    else
+        key_derive_for_arbiter(key, agent->settings->group.cluster, &line);
+    key_line_write(&line, all->key);
+    all->key[strcspn(all->key, "\n")] = '\0';
+    OPENSSL_cleanse(&line, sizeof line);
+}
+
+struct join_settings *join_settings_new(struct agent *agent, bool arbiter, bool full_key,
+                                        Mha__JoinReply *reply)
 {
     const struct agent_settings *settings = agent->settings;
     struct join_settings *all = calloc(1, sizeof *all);
@@ -206,7 +221,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, Mha__
 
     if (!all)
         return NULL;
-    text_to_hex(all->key, group_keyring(agent->group)->keys[0], NET_KEY_BYTES);
+    add_key(all, agent, full_key);
     reply->cluster = (char *)settings->group.cluster;
     reply->key = all->key;
     reply->uses_jobs = agent->jobs && jobs_link_summary(agent->jobs);

@@ -156,7 +156,8 @@ static enum error_code check_file(struct error *err)
     return error_set(err, ERR_REFUSED, "%s", said ? said : whole.text);
 }
 
-/* ERR_REFUSED: the reply's error. *too_old: it came without a version. */
+/* ERR_REFUSED: the reply's error. *too_old: it came without a version, or refused in another one: this one's
+ * program has accepted the file, and an older one cannot read an arbiter's key. */
 static enum error_code ask_arbiter(const ProtobufCMessage *body, bool *too_old, struct error *err)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
@@ -170,7 +171,8 @@ static enum error_code ask_arbiter(const ProtobufCMessage *body, bool *too_old, 
     if (code == ERR_OK && reply->error[0])
         code = error_set(err, ERR_REFUSED, "%s", reply->error);
     if (too_old)
-        *too_old = reply && !reply->version[0];
+        *too_old =
+            reply && (!reply->version[0] || (code != ERR_OK && strcmp(reply->version, MHA_VERSION) != 0));
     control_client_reply_free(reply);
     control_client_close(connection);
     return code;
@@ -223,14 +225,16 @@ static bool put_back_file(const struct change *change)
 
 /* ---- one more ---- */
 
-static enum error_code compare_key(const char *path, const char *text, bool *same, struct error *err)
+static enum error_code compare_key(const char *path, const struct setup_spec *spec, bool *same,
+                                   struct error *err)
 {
-    uint8_t key[NET_KEY_BYTES];
+    struct key_line line;
     struct keyring keyring;
 
-    keyring_read(path, &keyring, err);
-    *same = key_parse(text, strlen(text), key) && keyring_find(&keyring, key_fingerprint(key)) >= 0;
-    explicit_bzero(key, sizeof key);
+    keyring_read(path, spec->cluster, &keyring, err);
+    *same = key_line_parse(spec->key, strlen(spec->key), &line) &&
+            keyring_find(&keyring, key_line_fingerprint(&line)) >= 0;
+    explicit_bzero(&line, sizeof line);
     explicit_bzero(keyring.keys, sizeof keyring.keys);
     return keyring.count ? ERR_OK : error_prefix(err, "this host has a cluster of that name already");
 }
@@ -246,7 +250,7 @@ static enum error_code check_name(const struct change *change, const struct setu
         return error_set(err, ERR_REFUSED,
                          "this is a database host of a cluster named \"%s\"; its arbiter needs another host",
                          spec->cluster);
-    if ((change->listed || path_exists(key_file)) && compare_key(key_file, spec->key, &same, err) != ERR_OK)
+    if ((change->listed || path_exists(key_file)) && compare_key(key_file, spec, &same, err) != ERR_OK)
         return err->code = ERR_REFUSED;
     if (!same && !known)
         return error_set(err, ERR_REFUSED,
@@ -300,11 +304,11 @@ static enum error_code render_file(struct change *change, const struct setup_spe
 
 static enum error_code write_key(const struct change *change, const char *key, struct error *err)
 {
-    char line[SETUP_SECRET_BYTES + 1];
+    char line[KEY_LINE_BYTES + 1];
     enum error_code code = ERR_OK;
 
     snprintf(line, sizeof line, "%s\n", key);
-    if (announce_step(change, change->key_file, "write the cluster's key"))
+    if (announce_step(change, change->key_file, "write the key"))
         code = file_write(change->key_file, line, FILE_SECRET, err);
     explicit_bzero(line, sizeof line);
     return code;

@@ -8,7 +8,7 @@
 
 /* Asks for a code for one new host. `command`: what is to be typed there, with the code in it. The reply is
  * the caller's, as with ctl_ask. */
-static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, const char *replace,
+static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, bool full_key, const char *replace,
                                     char command[INVITE_COMMAND_BYTES], Mha__ControlReply **reply)
 {
     Mha__InviteRequest invite = MHA__INVITE_REQUEST__INIT;
@@ -16,6 +16,7 @@ static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, const char *r
     enum ctl_exit result;
 
     invite.arbiter = arbiter;
+    invite.full_key = full_key;
     invite.replace = (char *)replace;
     result = ctl_ask(ctl, &invite.base, CTL_TIMEOUT_MS, reply);
     if (result != CTL_OK)
@@ -39,7 +40,7 @@ static enum ctl_exit print_missing(struct ctl *ctl, bool arbiter, const char *wh
 {
     char command[INVITE_COMMAND_BYTES];
     Mha__ControlReply *reply;
-    enum ctl_exit result = invitation_ask(ctl, arbiter, "", command, &reply);
+    enum ctl_exit result = invitation_ask(ctl, arbiter, false, "", command, &reply);
 
     if (result != CTL_OK)
         return result;
@@ -109,7 +110,8 @@ static enum ctl_exit invite_host(struct ctl *ctl, const struct command_line *lin
     if (replace && !replace[0])
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl invite: --replace needs a member's name; see mhactl member list\n");
-    result = invitation_ask(ctl, arbiter, replace ? replace : "", command, &reply);
+    result = invitation_ask(ctl, arbiter, option_is_given(line, "full-key"), replace ? replace : "", command,
+                            &reply);
     if (result != CTL_OK)
         return result;
     if (ctl->json)
@@ -133,6 +135,7 @@ static enum ctl_exit invite_host(struct ctl *ctl, const struct command_line *lin
 
 static const struct usage_option options[] = {
     {"arbiter", .help = "the new host is an arbiter, which votes but holds no data"},
+    {"full-key", .help = "an arbiter of release 0.3.0 or older gets the cluster's key, and so is an admin"},
     {"replace", "NODE", .help = "the new host takes the place of this member", .offers = OFFER_NODES},
     {0}};
 

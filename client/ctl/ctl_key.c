@@ -101,9 +101,10 @@ static enum ctl_exit generate_key(struct ctl *ctl, const struct command_line *li
         return ctl_fail(ctl, CTL_USAGE, "mhactl: %s\n", err.text);
     if (path)
         fprintf(ctl->err,
-                "%s: written, mode 0640. Copy it to every %s of the cluster; group %s must be able to read "
+                "%s: written, mode 0640. Copy it to every database host of the cluster; group %s must be "
+                "able to read "
                 "it, but no one else.\n",
-                path, client ? "database host" : "member", group);
+                path, group);
     else
         fputs(text, ctl->out);
     explicit_bzero(text, sizeof text);
@@ -199,9 +200,9 @@ static const struct usage derive_usage = {
 };
 static const struct ctl_verb derive_command = {&derive_usage, VERB_LOCAL, .run = derive_key};
 
-static const struct ctl_verb *const commands[] = {
-    &generate_command, &derive_command, &ctl_key_status, &ctl_key_rotate,
-    &ctl_key_add,      &ctl_key_finish, &ctl_key_cancel, NULL};
+static const struct ctl_verb *const commands[] = {&generate_command, &derive_command, &ctl_key_arbiter,
+                                                  &ctl_key_status,   &ctl_key_rotate, &ctl_key_add,
+                                                  &ctl_key_finish,   &ctl_key_cancel, NULL};
 static const struct usage usage = {
-    .name = "key", .purpose = "create a cluster key or a personal key; rotate the cluster key"};
+    .name = "key", .purpose = "create a cluster's, an arbiter's or a personal key; rotate the cluster key"};
 const struct ctl_verb ctl_key = {&usage, VERB_LOCAL, .commands = commands};

@@ -45,6 +45,14 @@ static enum ctl_exit ask_for_keys(const struct rotation *rotation, bool reload, 
     return CTL_UNREACHABLE;
 }
 
+/* For keyring_read. */
+static const char *arbiter_of(const struct rotation *rotation)
+{
+    const Mha__KeyState *state = rotation->before->keys;
+
+    return key_state_self(state)->arbiter ? state->cluster : NULL;
+}
+
 /* The program that names the file has fewer rights than we do: so it must hold that program's key. */
 static enum error_code read_files(struct rotation *rotation)
 {
@@ -58,11 +66,11 @@ static enum error_code read_files(struct rotation *rotation)
                          "each cluster its own copy in arbiter.conf, and restart the arbiter",
                          state->key_file, state->shared_with);
     snprintf(rotation->next_file, sizeof rotation->next_file, "%s" KEYRING_NEXT_SUFFIX, state->key_file);
-    code = keyring_read(state->key_file, &rotation->files, &rotation->err);
+    code = keyring_read(state->key_file, arbiter_of(rotation), &rotation->files, &rotation->err);
     if (rotation->files.count == 0)
         return code;
     rotation->next_unreadable = code != ERR_OK;
-    if (!key_state_member_has(key_state_self(state), key_fingerprint(rotation->files.keys[0])))
+    if (!key_state_member_has(key_state_self(state), keyring_fingerprint(&rotation->files, 0)))
         return error_set(&rotation->err, ERR_REFUSED,
                          "%s does not contain the key that the running program uses; restore the old file, "
                          "or restart the program if the file is right",
@@ -73,15 +81,15 @@ static enum error_code read_files(struct rotation *rotation)
 /* ---- the files ---- */
 
 /* With the owner, group and mode of the key file, and whole or not at all. */
-static enum error_code write_next_key(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
+static enum error_code write_next_key(struct rotation *rotation, const struct key_line *key)
 {
-    char text[KEY_TEXT_BYTES];
+    char text[KEY_LINE_BYTES];
     struct stat model;
     enum error_code code;
 
     if (stat(rotation->key_file, &model) != 0)
         return error_set(&rotation->err, ERR_IO, "%s: %s", rotation->key_file, strerror(errno));
-    key_to_text(key, text);
+    key_line_write(key, text);
     code = file_replace(rotation->next_file,
                         &(struct file_order){.data = text,
                                              .size = strlen(text),
@@ -112,17 +120,18 @@ static enum error_code cuts_nobody_off(struct rotation *rotation, const struct k
                            : key_state_allows(state, kept, drop, &rotation->err);
 }
 
-static enum error_code accept_next_key(struct rotation *rotation, const uint8_t key[NET_KEY_BYTES])
+static enum error_code accept_next_key(struct rotation *rotation, const struct key_line *key)
 {
     struct keyring *files = &rotation->files;
 
-    if (keyring_find(files, key_fingerprint(key)) == 0)
+    if (keyring_find(files, key_line_fingerprint(key)) == 0)
         return error_set(
             &rotation->err, ERR_REFUSED,
             "that key is already in use here; the new one is in the file ending in " KEYRING_NEXT_SUFFIX
             ", on the host where `mhactl key rotate` created it");
-    files->count = 2;
-    memcpy(files->keys[1], key, NET_KEY_BYTES);
+    if (key->derived_from)
+        TRY(key_state_allows_arbiter_key(rotation->before->keys, &rotation->err));
+    keyring_put(files, 1, key);
     TRY(cuts_nobody_off(rotation, files));
     return write_next_key(rotation, key);
 }
@@ -132,48 +141,54 @@ static enum error_code make_next_key(struct rotation *rotation, const char *argu
 {
     const Mha__MemberKeys *ahead = key_state_ahead(rotation->before->keys, &rotation->files);
     const Mha__MemberKeys *behind = key_state_behind(rotation->before->keys);
-    uint8_t key[NET_KEY_BYTES];
+    struct key_line key = {0};
     enum error_code code;
 
     (void)argument;
+    if (arbiter_of(rotation))
+        return error_set(&rotation->err, ERR_REFUSED,
+                         "an arbiter must not know the cluster's key; run this on a database host");
     if (rotation->files.count == 2)
         return ERR_OK;
-    if (behind)
+    /* An arbiter that has been taken over must not be able to keep its key. */
+    if (behind && !(behind->arbiter && rotation->force))
         return error_set(&rotation->err, ERR_REFUSED,
                          "%s still accepts the previous key; run `mhactl key finish` there first",
                          behind->name);
-    if (ahead)
+    if (ahead && !(ahead->arbiter && rotation->force))
         return error_set(&rotation->err, ERR_REFUSED,
                          "%s already has a new key; install that one with `mhactl key add`, or drop it there "
                          "with `mhactl key cancel`",
                          ahead->name);
-    code = key_random(key, &rotation->err);
+    code = key_random(key.key, &rotation->err);
     if (code == ERR_OK)
-        code = accept_next_key(rotation, key);
-    explicit_bzero(key, sizeof key);
+        code = accept_next_key(rotation, &key);
+    explicit_bzero(&key, sizeof key);
     return code;
 }
 
-static enum error_code read_key(struct rotation *rotation, const char *path, uint8_t key[NET_KEY_BYTES])
+static enum error_code read_key(struct rotation *rotation, const char *path, struct key_line *key)
 {
     bool piped = !path || strcmp(path, "-") == 0;
     FILE *file = piped ? rotation->ctl->in : fopen(path, "re");
-    char line[2 * KEY_TEXT_BYTES] = "";
+    char line[2 * KEY_LINE_BYTES] = "";
     bool sound;
 
-    if (!file && !piped && key_parse(path, strlen(path), key))
+    if (!file && !piped && key_line_parse(path, strlen(path), key))
         return error_set(&rotation->err, ERR_INVALID,
                          "give the key in a file or on standard input: every user can read a command line");
     if (!file)
         return error_set(&rotation->err, ERR_IO, "%s: %s", path, strerror(errno));
     if (piped && rotation->ctl->terminal)
-        fprintf(rotation->ctl->err, "The new key, 64 hexadecimal digits: ");
-    sound = fgets(line, sizeof line, file) && key_parse(line, strlen(line), key);
+        fputs(arbiter_of(rotation) ? "The line from `mhactl key arbiter`: "
+                                   : "The new key, 64 hexadecimal digits: ",
+              rotation->ctl->err);
+    sound = fgets(line, sizeof line, file) && key_line_parse(line, strlen(line), key);
     explicit_bzero(line, sizeof line);
     if (!piped)
         fclose(file);
     return sound
-               ? ERR_OK
+               ? key_line_check(key, arbiter_of(rotation), piped ? "the input" : path, &rotation->err)
                : error_set(
                      &rotation->err, ERR_INVALID,
                      "%s contains no key of 64 hexadecimal digits; use the file named by `mhactl key rotate`",
@@ -182,12 +197,12 @@ static enum error_code read_key(struct rotation *rotation, const char *path, uin
 
 static enum error_code import_next_key(struct rotation *rotation, const char *path)
 {
-    uint8_t key[NET_KEY_BYTES];
-    enum error_code code = read_key(rotation, path, key);
+    struct key_line key;
+    enum error_code code = read_key(rotation, path, &key);
 
     if (code == ERR_OK)
-        code = accept_next_key(rotation, key);
-    explicit_bzero(key, sizeof key);
+        code = accept_next_key(rotation, &key);
+    explicit_bzero(&key, sizeof key);
     return code;
 }
 
@@ -198,7 +213,7 @@ static enum error_code check_next_file(struct rotation *rotation)
     const Mha__MemberKeys *self = key_state_self(rotation->before->keys);
     const struct keyring *files = &rotation->files;
 
-    if (files->count == 2 && !key_state_member_has(self, key_fingerprint(files->keys[1])))
+    if (files->count == 2 && !key_state_member_has(self, keyring_fingerprint(files, 1)))
         return error_set(&rotation->err, ERR_REFUSED,
                          "the program here has not loaded the new key; run `mhactl key add %s` first",
                          rotation->next_file);
@@ -219,13 +234,14 @@ static enum error_code retire_old_key(struct rotation *rotation, const char *arg
     if (rotation->next_unreadable)
         return ERR_INVALID;
     TRY(check_next_file(rotation));
-    if (rotation->files.count == 1 && ahead)
+    if (rotation->files.count == 1 && ahead && !ahead->arbiter)
         return error_set(&rotation->err, ERR_REFUSED,
                          "this host lacks the new key, which %s has; install it with `mhactl key add` first",
                          ahead->name);
     if (rotation->files.count == 1)
         return ERR_OK;
     memcpy(kept.keys[0], rotation->files.keys[1], NET_KEY_BYTES);
+    kept.derived_from[0] = rotation->files.derived_from[1];
     code = cuts_nobody_off(rotation, &kept);
     explicit_bzero(&kept, sizeof kept);
     if (code == ERR_OK && !file_rename(rotation->next_file, rotation->key_file))

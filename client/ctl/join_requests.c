@@ -30,6 +30,7 @@ static enum error_code request_step(const struct joining *joining, Mha__JoinStep
     request.takes_over = true;
     request.knows_galera = true;
     request.knows_vips = true;
+    request.knows_arbiter_key = true;
     request.name = (char *)joining->spec.node;
     request.address = (char *)joining->own_address;
     request.arbiter = joining->arbiter;

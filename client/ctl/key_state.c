@@ -137,6 +137,33 @@ enum error_code key_state_keeps_quorum(const Mha__KeyState *state, const struct 
                      why.text);
 }
 
+static bool is_for_arbiter(const Mha__MemberKeys *member, size_t which)
+{
+    return which < member->n_for_arbiter && member->for_arbiter[which];
+}
+
+/* A member that cannot work with an arbiter's key; NULL: none is known. */
+static const Mha__MemberKeys *find_older(const Mha__KeyState *state)
+{
+    for (size_t i = 0; i < state->n_members; i++) {
+        const Mha__MemberKeys *member = state->members[i];
+        if (member->takes_no_arbiter_key || (member->self && member->n_for_arbiter == 0))
+            return member;
+    }
+    return NULL;
+}
+
+enum error_code key_state_allows_arbiter_key(const Mha__KeyState *state, struct error *err)
+{
+    const Mha__MemberKeys *older = find_older(state);
+
+    if (!older)
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "%s runs a version that is too old for an arbiter's key; upgrade and restart it first",
+                     older->name);
+}
+
 bool key_state_reconnected(const Mha__KeyState *before, const Mha__KeyState *now)
 {
     for (size_t i = 0; i < before->n_members; i++)
@@ -152,13 +179,26 @@ bool key_state_reconnected(const Mha__KeyState *before, const Mha__KeyState *now
 static void print_command(const struct ctl *ctl, const Mha__KeyState *state, const Mha__MemberKeys *member,
                           const char *verb)
 {
-    if (member->self)
-        fprintf(ctl->out, "  mhactl key %s", verb);
-    else
-        fprintf(ctl->out, "  ssh %s mhactl key %s", member->name, verb);
+    bool adds = strcmp(verb, "add") == 0;
+    struct error why_not;
+
+    if (adds && key_state_self(state)->arbiter) { /* its key is of no use to them */
+        fprintf(ctl->out,
+                "  # %s: `mhactl key status` on a database host with the new key prints the command\n",
+                member->name);
+        return;
+    }
+    if (adds && member->arbiter && key_state_allows_arbiter_key(state, &why_not) != ERR_OK)
+        fprintf(ctl->out, "  # %s\n", why_not.text);
+    fputs("  ", ctl->out);
+    if (adds && member->arbiter)
+        fprintf(ctl->out, "mhactl key arbiter %s" KEYRING_NEXT_SUFFIX " | ", state->key_file);
+    if (!member->self)
+        fprintf(ctl->out, "ssh %s ", member->name);
+    fprintf(ctl->out, "mhactl key %s", verb);
     if (member->arbiter) /* it may serve several */
         fprintf(ctl->out, " --cluster %s", state->cluster);
-    if (strcmp(verb, "add") == 0)
+    if (adds && !member->arbiter)
         fprintf(ctl->out, " <%s" KEYRING_NEXT_SUFFIX, state->key_file);
     fputc('\n', ctl->out);
 }
@@ -217,7 +257,8 @@ void key_state_print(const struct ctl *ctl, const Mha__KeyState *state)
             char text[KEY_FINGERPRINT_TEXT_BYTES] = "-";
             if (k < member->n_fingerprints)
                 key_fingerprint_text(member->fingerprints[k], text);
-            table_set(&table, 1 + k, CTL_PLAIN, "%s", text);
+            table_set(&table, 1 + k, CTL_PLAIN, "%s%s", text,
+                      is_for_arbiter(member, k) ? " (arbiter's)" : "");
         }
         if (member->n_fingerprints == 0)
             table_set(&table, 1, CTL_YELLOW, "%s", member->connected ? "an older version" : "not connected");
@@ -242,10 +283,12 @@ json_t *key_state_to_json(const Mha__KeyState *state)
 
     for (size_t i = 0; i < state->n_members; i++) {
         const Mha__MemberKeys *member = state->members[i];
-        json_array_append_new(members, json_pack("{s:o s:b s:b s:o s:o}", "name", text_to_json(member->name),
-                                                 "self", member->self, "connected", member->connected, "key",
-                                                 fingerprint_json(member, 0), "next_key",
-                                                 fingerprint_json(member, 1)));
+        json_array_append_new(members,
+                              json_pack("{s:o s:b s:b s:o s:o s:b s:b}", "name", text_to_json(member->name),
+                                        "self", member->self, "connected", member->connected, "key",
+                                        fingerprint_json(member, 0), "next_key", fingerprint_json(member, 1),
+                                        "key_only_votes", is_for_arbiter(member, 0), "next_key_only_votes",
+                                        is_for_arbiter(member, 1)));
     }
     return json_pack("{s:o s:o s:o}", "cluster", text_to_json(state->cluster), "key_file",
                      text_to_json(state->key_file), "members", members);

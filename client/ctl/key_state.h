@@ -25,6 +25,8 @@ enum error_code key_state_allows(const Mha__KeyState *state, const struct keyrin
 /* key_state_allows for --force: ERR_REFUSED only where it reaches most members now, and would not then. */
 enum error_code key_state_keeps_quorum(const Mha__KeyState *state, const struct keyring *kept,
                                        enum key_drop drop, struct error *err);
+/* May this member, an arbiter, take an arbiter's key? ERR_REFUSED where a program is too old for that. */
+enum error_code key_state_allows_arbiter_key(const Mha__KeyState *state, struct error *err);
 /* All that were connected `before` are so `now`. */
 bool key_state_reconnected(const Mha__KeyState *before, const Mha__KeyState *now);
 

@@ -120,7 +120,7 @@ static enum error_code read_vips(const char *conf, struct setup_spec *spec, stru
 
 static enum error_code read_own_configuration(struct setup_spec *spec, struct error *err)
 {
-    char theirs[SETUP_SECRET_BYTES]; /* the key of the cluster that this host is to join; "": none */
+    char theirs[sizeof spec->key]; /* the key of the cluster that this host is to join; "": none */
     struct text conf = {0};
     enum error_code code = file_read(FILES_AGENT, &conf, err);
 

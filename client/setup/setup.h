@@ -29,6 +29,7 @@
 #include <sys/types.h>
 
 #include "common/base/error.h"
+#include "common/net/keyring.h"
 #include "db/galera_handover.h"
 #include "db/profile.h"
 
@@ -101,7 +102,7 @@ struct setup_spec {
     struct setup_vip vips[SETUP_VIPS_MAX]; /* the first is vip.address */
     bool ipv6;                             /* this host talks to the members by IPv6; from setup_complete */
     const struct db_profile *server;       /* NULL: what is there */
-    char key[SETUP_SECRET_BYTES];          /* 64 hexadecimal digits; "": a new one (SETUP_FIRST only) */
+    char key[KEY_LINE_BYTES];              /* the line of its file; "": a new one (SETUP_FIRST only) */
     /* The passwords of "mha4rdb" and "mha4rdb_%n", the same on all database hosts. "": new ones (SETUP_FIRST
      * only), of 32 characters. */
     char agent_password[SETUP_SECRET_BYTES];

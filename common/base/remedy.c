@@ -8,6 +8,11 @@
 static const char *const kubectl_verbs[] = {
     [REMEDY_READ_LOG] = "logs", [REMEDY_RESTART_SERVICE] = "delete pod"};
 
+bool remedy_is_for_pod(void)
+{
+    return getenv("MHA4RDB_POD") && getenv("MHA4RDB_NAMESPACE");
+}
+
 const char *remedy_render(const struct remedy *remedy, char text[REMEDY_BYTES])
 {
     const char *pod = getenv("MHA4RDB_POD"), *namespace = getenv("MHA4RDB_NAMESPACE");

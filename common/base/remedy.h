@@ -6,6 +6,8 @@
 #ifndef MHA_BASE_REMEDY_H
 #define MHA_BASE_REMEDY_H
 
+#include <stdbool.h>
+
 #define REMEDY_BYTES 1024
 
 enum remedy_kind {
@@ -20,6 +22,7 @@ struct remedy {
     const char *condition; /* holds everywhere, and follows the command in brackets; NULL: none */
 };
 
+bool remedy_is_for_pod(void);
 /* Returns `text`, which is cut to fit. */
 const char *remedy_render(const struct remedy *remedy, char text[REMEDY_BYTES]);
 

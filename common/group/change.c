@@ -7,7 +7,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "common/group/internal.h"
+#include "common/group/rights.h"
 
 /* An output of its own: what this turn has brought before counts for the change, and the new membership does
  * from here on. */
@@ -93,6 +93,22 @@ static bool next_step(const struct group_membership *now, struct group_membershi
     return false;
 }
 
+/* A data member with an arbiter's key could lead, but nobody would take its entries or its snapshots. */
+static bool find_new_arbiter(struct raft_group *group, struct group_membership *next)
+{
+    for (unsigned i = 0; group->callbacks.is_arbiter && i < group->membership.count; i++) {
+        const struct group_membership_member *member = &group->membership.members[i];
+        const struct peer *peer = peers_by_id(group, member->id);
+
+        if (!member->arbiter && peer && peer->has_arbiter_key && rights_is_arbiter(group, peer)) {
+            *next = group->membership;
+            next->members[i].arbiter = true;
+            return true;
+        }
+    }
+    return false;
+}
+
 void change_step(struct raft_group *group, uint64_t now_us)
 {
     struct group_membership next;
@@ -101,7 +117,8 @@ void change_step(struct raft_group *group, uint64_t now_us)
     uint64_t index;
     enum error_code code;
 
-    if (now_us < group->change_again_us || !next_step(&group->membership, &next))
+    if (now_us < group->change_again_us ||
+        !(find_new_arbiter(group, &next) || next_step(&group->membership, &next)) || group_only_votes(group))
         return;
     group->change_again_us = now_us + group->heartbeat_us;
     raft_trace_status(&group->tracer, group->raft, now_us, &status);
@@ -147,7 +164,7 @@ static enum error_code check_leads(struct raft_group *group, struct raft_status 
     if (!group->raft)
         return error_set(err, ERR_NOT_LEADER, "%s", group_forming(group));
     raft_trace_status(&group->tracer, group->raft, clock_now_us(), status);
-    if (status->role != RAFT_LEADER)
+    if (status->role != RAFT_LEADER || keyring_has_arbiter_key(&group->keyring))
         return error_set(err, ERR_NOT_LEADER, "%s is not the leader of the group", group->name);
     if (!status->ready)
         return error_set(err, ERR_BUSY, "%s has only just become the leader; try again", group->name);
@@ -228,7 +245,7 @@ static enum error_code make_change(const struct raft_group *group, enum group_ch
     if (change == GROUP_REPLACE && old->id == member.id)
         return error_set(err, ERR_REFUSED, "%s is connected with the identity that it has in the group",
                          name);
-    if (change == GROUP_REPLACE && old->arbiter != member.arbiter)
+    if (change == GROUP_REPLACE && old->arbiter != member.arbiter && !group->callbacks.is_arbiter)
         return error_set(err, ERR_REFUSED, "%s was %s and would be %s; remove the one and add the other",
                          name, old->arbiter ? "an arbiter" : "a data node",
                          member.arbiter ? "an arbiter" : "a data node");

@@ -1,6 +1,7 @@
 /* A large group's snapshots, of which no copy is ever in memory. Writing one's own can take longer than an
  * election, so a forked child does it; the leader's is written as its chunks come. The loop only gives the file its
  * name, and reads it from a mapping. */
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -8,7 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/loop.h"
-#include "common/group/internal.h"
+#include "common/group/rights.h"
 #include "common/store/codec.h"
 
 #define WRITER "the process that writes it"
@@ -21,6 +22,7 @@ struct writer {
     ProtobufCBuffer buffer;
     const struct store *store;
     struct store_filling filling;
+    EVP_MD_CTX *digest;
     enum error_code code;
     struct error err;
     size_t used;
@@ -31,6 +33,14 @@ static void count_bytes(ProtobufCBuffer *buffer, size_t size, const uint8_t *dat
 {
     (void)data;
     ((struct writer *)buffer)->filling.size += size;
+}
+
+static void hash_bytes(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
+{
+    struct writer *writer = (struct writer *)buffer;
+
+    if (!writer->code && EVP_DigestUpdate(writer->digest, data, size) != 1)
+        writer->code = error_set(&writer->err, ERR_INTERNAL, "the snapshot cannot be sealed");
 }
 
 static void append_bytes(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
@@ -52,6 +62,37 @@ static void append_bytes(ProtobufCBuffer *buffer, size_t size, const uint8_t *da
     }
 }
 
+/* All that follows the seal, to writer->buffer. */
+static void pass_snapshot(struct raft_group *group, struct writer *writer, const struct wire_bytes *head,
+                          size_t state_size)
+{
+    uint8_t prefix[CODEC_STATE_PREFIX_BYTES];
+
+    writer->buffer.append(&writer->buffer, head->size, head->data);
+    writer->buffer.append(&writer->buffer, codec_snapshot_state_prefix(state_size, prefix), prefix);
+    group->callbacks.write_state(group->context, &writer->buffer);
+}
+
+static void write_sealed(struct raft_group *group, struct writer *writer, const struct wire_bytes *head)
+{
+    uint8_t prefix[CODEC_STATE_PREFIX_BYTES], digest[SHA256_DIGEST_LENGTH] = {0}, seal[GROUP_SEAL_BYTES];
+    size_t state_size = writer->filling.size;
+
+    writer->digest = EVP_MD_CTX_new();
+    if (!writer->digest || EVP_DigestInit_ex(writer->digest, EVP_sha256(), NULL) != 1)
+        writer->code = error_set(&writer->err, ERR_NO_MEMORY, "no memory to seal the snapshot");
+    writer->buffer.append = hash_bytes;
+    pass_snapshot(group, writer, head, state_size);
+    if (!writer->code)
+        EVP_DigestFinal_ex(writer->digest, digest, NULL);
+    EVP_MD_CTX_free(writer->digest);
+    seal_snapshot(rights_sealer(group), group->draft.index, group->draft.term, digest, seal);
+    writer->filling.size += sizeof seal + head->size + codec_snapshot_state_prefix(state_size, prefix);
+    writer->buffer.append = append_bytes;
+    append_bytes(&writer->buffer, sizeof seal, seal);
+    pass_snapshot(group, writer, head, state_size);
+}
+
 static bool write_in_child(void *context)
 {
     static struct writer writer;
@@ -59,7 +100,6 @@ static bool write_in_child(void *context)
     struct wire_snapshot head = {.last_index = group->draft.index,
                                  .last_term = group->draft.term,
                                  .membership = group->draft.membership};
-    uint8_t prefix[CODEC_STATE_PREFIX_BYTES];
     struct wire_bytes bytes;
 
     writer.store = group->store;
@@ -67,13 +107,7 @@ static bool write_in_child(void *context)
     group->callbacks.write_state(group->context, &writer.buffer);
     writer.code = wire_pack_snapshot(&head, &bytes, &writer.err);
     if (!writer.code) {
-        size_t prefix_size = codec_snapshot_state_prefix(writer.filling.size, prefix);
-
-        writer.filling.size += bytes.size + prefix_size;
-        writer.buffer.append = append_bytes;
-        append_bytes(&writer.buffer, bytes.size, bytes.data);
-        append_bytes(&writer.buffer, prefix_size, prefix);
-        group->callbacks.write_state(group->context, &writer.buffer);
+        write_sealed(group, &writer, &bytes);
         free(bytes.data);
     }
     if (writer.code)

@@ -10,7 +10,7 @@
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/timer.h"
-#include "common/group/internal.h"
+#include "common/group/rights.h"
 
 #define FULL_LOG_INTERVAL_US MS_TO_US(60000)
 #define GATHER_TURNS_MAX 32 /* of a large group, before it syncs */
@@ -102,6 +102,18 @@ static void send_or_hold(struct raft_group *group, const struct raft_send *send)
     } while (packed > 0 && message.entry_count > 0);
 }
 
+static void send_message(struct raft_group *group, struct raft_send send)
+{
+    const struct peer *peer = peers_by_id(group, send.message.to);
+    void *sealed = NULL;
+
+    if (send.message.entry_count > 0 && group->on_database_host && peer && peer->has_arbiter_key &&
+        !(sealed = seal_entries(rights_sealer(group), &send.message)))
+        return; /* a lost message: raft sends again */
+    send_or_hold(group, &send);
+    free(sealed);
+}
+
 static void release_held(struct raft_group *group)
 {
     struct held_message *held;
@@ -163,7 +175,7 @@ static bool carry_out_output(struct raft_group *group)
     struct error err;
 
     for (unsigned i = 0; i < output->message_count; i++)
-        send_or_hold(group, &output->messages[i]);
+        send_message(group, output->messages[i]);
     group->commit_index = output->commit_index;
     for (unsigned i = 0; i < output->read_count; i++) /* no more than are open */
         group->reads[group->read_count++] = output->reads[i];
@@ -234,6 +246,7 @@ static void sync_writes(struct raft_group *group)
 static bool apply_command(struct raft_group *group, const struct raft_entry *entry)
 {
     struct raft_entry applied = *entry;
+    size_t seal = group->on_database_host ? 0 : seal_size(entry->data, entry->size);
     void *copy = malloc(applied.size ? applied.size : 1);
     struct error err;
     enum error_code failed;
@@ -242,8 +255,9 @@ static bool apply_command(struct raft_group *group, const struct raft_entry *ent
         engine_fail(group, "no memory to apply an entry");
         return false;
     }
+    applied.size -= seal;
     if (applied.size)
-        memcpy(copy, applied.data, applied.size);
+        memcpy(copy, (const uint8_t *)applied.data + seal, applied.size);
     failed = group->callbacks.apply(group->context, applied.index, applied.term, copy, applied.size, &err);
     free(copy);
     if (failed != ERR_OK)
@@ -495,7 +509,8 @@ enum error_code engine_start(struct raft_group *group, struct error *err)
                                  .decode_membership = snapshots_decode_membership,
                                  .decode_snapshot = snapshots_decode,
                                  .spool = group->large ? draft_spool : NULL,
-                                 .spool_context = group};
+                                 .trust_snapshot = rights_trust_snapshot,
+                                 .context = group};
     struct raft_restored restored = {.hard_state = recovered->hard_state,
                                      .entries = recovered->entries,
                                      .entry_count = recovered->entry_count,

@@ -165,7 +165,7 @@ static enum error_code check_configuration(const struct raft_group *group, struc
         const struct group_membership_member *member =
             group_membership_by_name(&group->membership, node->name);
         /* Another host may have taken over the name since the file was written. */
-        if (member && member->arbiter != node->arbiter &&
+        if (member && member->arbiter != node->arbiter && !group->callbacks.is_arbiter &&
             (member->id == group->id || group->membership_index == 0))
             return error_set(
                 err, ERR_REFUSED,

@@ -6,7 +6,7 @@
 
 #include "common/base/clock.h"
 #include "common/group/formation.h"
-#include "common/group/internal.h"
+#include "common/group/rights.h"
 
 #define NON_MEMBER_SEEN_US MS_TO_US(10000) /* whoever is there dials more often, in any profile */
 
@@ -20,6 +20,7 @@ bool greeting_pack(const struct raft_group *group, const char *to, const char *r
     if (!hello)
         return false;
     hello->version = WIRE_VERSION;
+    hello->knows_arbiter_key = true;
     memcpy(hello->cluster, group->cluster, sizeof hello->cluster);
     memcpy(hello->name, group->name, sizeof hello->name);
     hello->id = group->id;
@@ -64,14 +65,15 @@ void greeting_forget(struct raft_group *group, uint64_t id)
 }
 
 /* One for each name, the newest that was seen; the one that was silent for longest gives way. */
-static void remember_non_member(struct raft_group *group, const struct wire_hello *hello)
+static void remember_non_member(struct raft_group *group, const struct wire_hello *hello, bool limited)
 {
     struct non_member *slot = &group->non_members[0];
     const struct non_member *known = greeting_non_member(group, hello->name, clock_now_us());
     const struct peer *peer;
 
     /* A former member must not be admitted in place of the new host that has its name. */
-    if (hello->id == 0 || (hello->formed && known && !known->formed))
+    if (hello->id == 0 || (hello->formed && known && !known->formed) ||
+        (limited && !rights_may_present(group, hello->name)))
         return;
     for (unsigned i = 0; i < NON_MEMBERS_MAX; i++) {
         struct non_member *non_member = &group->non_members[i];
@@ -92,6 +94,7 @@ static void remember_non_member(struct raft_group *group, const struct wire_hell
         memcpy(slot->address, peer->address, sizeof slot->address);
         slot->arbiter = peer->arbiter;
     }
+    slot->arbiter |= limited;
     slot->seen_us = clock_now_us();
     engine_note_change(group);
 }
@@ -167,7 +170,7 @@ static void judge_unformed(const struct raft_group *group, const struct wire_hel
 
 /* We have a membership: is that one in it? What its own says of us is for the other side to judge, as that
  * may come to nothing. */
-static void judge_member(struct raft_group *group, const struct wire_hello *hello,
+static void judge_member(struct raft_group *group, const struct wire_hello *hello, bool limited,
                          char why[WIRE_REFUSED_BYTES])
 {
     const struct group_membership_member *member = members_find(group, hello->name);
@@ -196,7 +199,7 @@ static void judge_member(struct raft_group *group, const struct wire_hello *hell
         snprintf(why, WIRE_REFUSED_BYTES,
                  "%s is not a member of the group; add it with `mhactl member add %s`", hello->name,
                  hello->name);
-    remember_non_member(group, hello);
+    remember_non_member(group, hello, limited);
 }
 
 /* The member that vouches for itself may be one that is not configured here. */
@@ -218,18 +221,27 @@ static void adopt_vouched_peer(struct raft_group *group, const struct wire_hello
     peer->vouched_index = hello->membership_index;
 }
 
-void greeting_judge(struct raft_group *group, const struct wire_hello *hello, char why[WIRE_REFUSED_BYTES])
+void greeting_judge(struct raft_group *group, const struct wire_hello *hello, bool limited,
+                    char why[WIRE_REFUSED_BYTES])
 {
+    const struct peer *peer;
+
     why[0] = '\0';
     judge_program(group, hello, why);
     if (why[0] != '\0')
         return;
-    if (hello->membership_index > group->listed_index && formation_includes_us(group, &hello->membership))
+    if (!limited && hello->membership_index > group->listed_index &&
+        formation_includes_us(group, &hello->membership))
         group->listed_index = hello->membership_index;
-    if (vouches_for_itself(group, hello))
+    if (vouches_for_itself(group, hello) && (!limited || rights_may_vouch(group, hello)))
         adopt_vouched_peer(group, hello, why);
     else if (group->formed)
-        judge_member(group, hello, why);
+        judge_member(group, hello, limited, why);
     else
         judge_unformed(group, hello, why);
+    peer = peers_by_name(group, hello->name);
+    if (limited && why[0] == '\0' && !(peer && rights_is_arbiter(group, peer)))
+        snprintf(why, WIRE_REFUSED_BYTES,
+                 "%s has only the arbiter's key, and %s does not know it as the arbiter", hello->name,
+                 group->name);
 }

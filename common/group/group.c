@@ -50,15 +50,15 @@ static enum error_code open_store(struct raft_group *group, const struct group_c
 static enum error_code open_group(struct raft_group *group, const struct group_config *config,
                                   struct error *err)
 {
-    struct keyring *keyring = &group->keyring;
-    enum error_code failed =
-        net_group_new(group->net, group->cluster, config->key, &peers_callbacks, group, &group->group, err);
-
-    memcpy(keyring->keys[keyring->count++], config->key, NET_KEY_BYTES);
-    if (failed != ERR_OK || !config->next_key)
-        return failed;
-    memcpy(keyring->keys[keyring->count++], config->next_key, NET_KEY_BYTES);
-    return net_group_set_keys(group->group, keyring, err);
+    group->keyring = config->keyring ? *config->keyring : (struct keyring){.count = 1};
+    if (!config->keyring)
+        memcpy(group->keyring.keys[0], config->key, NET_KEY_BYTES);
+    TRY(net_group_new(group->net, group->cluster, group->keyring.keys[0], &peers_callbacks, group,
+                      &group->group, err));
+    group->on_database_host = config->host_of != NULL;
+    if (config->host_of)
+        net_group_admit_arbiter(group->group, config->host_of);
+    return net_group_set_keys(group->group, &group->keyring, err);
 }
 
 enum error_code group_open(struct event_base *base, struct net *net, const struct group_config *config,
@@ -245,21 +245,35 @@ void group_member_at(const struct raft_group *group, unsigned i, struct group_me
     out->heard_us = peer->heard_us;
     out->trouble = peers_trouble(peer);
     out->other_key = !peer->trouble[0] && net_link_other_key(peer->link);
+    out->takes_no_arbiter_key = peer->takes_no_arbiter_key;
 }
 
-bool group_member_keys(const struct raft_group *group, const char *name,
-                       uint64_t fingerprints[KEYRING_KEYS_MAX], size_t *count)
+bool group_member_keys(const struct raft_group *group, const char *name, struct net_keys *out)
 {
     const struct peer *peer = peers_by_name((struct raft_group *)group, name);
 
-    *count = 0;
-    if (peer && peer->conn)
-        *count = net_conn_keys(peer->conn, fingerprints);
+    *out = peer && peer->conn ? *net_conn_keys(peer->conn) : (struct net_keys){0};
     if (strcmp(name, group->name) != 0)
         return peer && peer->conn;
-    for (*count = 0; *count < group->keyring.count; ++*count)
-        fingerprints[*count] = key_fingerprint(group->keyring.keys[*count]);
+    for (out->count = 0; out->count < group->keyring.count; out->count++) {
+        out->fingerprints[out->count] = keyring_fingerprint(&group->keyring, out->count);
+        out->for_arbiter[out->count] = group->keyring.derived_from[out->count] != 0;
+    }
     return true;
+}
+
+bool group_member_has_full_key(const struct raft_group *group, const char *name)
+{
+    const struct peer *peer = peers_by_name((struct raft_group *)group, name);
+
+    return peer && peer->conn && !peer->has_arbiter_key;
+}
+
+bool group_only_votes(const struct raft_group *group)
+{
+    const struct group_membership_member *self = group_membership_by_id(&group->membership, group->id);
+
+    return keyring_has_arbiter_key(&group->keyring) || (self && self->arbiter);
 }
 
 /* ---- commanding ---- */
@@ -301,6 +315,10 @@ enum error_code group_propose(struct raft_group *group, const void *data, size_t
 
     err = err ? err : &ignored;
     failed = check_running(group, err);
+    if (failed == ERR_OK && size > RAFT_ENTRY_BYTES_MAX - GROUP_SEAL_BYTES)
+        failed = explain_raft_code(RAFT_INVALID, err);
+    if (failed == ERR_OK && keyring_has_arbiter_key(&group->keyring))
+        failed = explain_raft_code(RAFT_NOT_LEADER, err);
     if (failed == ERR_OK)
         failed = engine_reserve(group, 1, size, err);
     if (failed == ERR_OK) {

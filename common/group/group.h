@@ -35,9 +35,10 @@ struct group_node {
 
 struct group_config {
     const char *cluster;
-    const char *name;        /* one of nodes[] */
-    const uint8_t *key;      /* NET_KEY_BYTES, copied */
-    const uint8_t *next_key; /* likewise; NULL: none (keyring.h) */
+    const char *name;              /* one of nodes[] */
+    const struct keyring *keyring; /* copied */
+    const uint8_t *key;            /* in its place, a single one: NET_KEY_BYTES */
+    const char *host_of; /* a database host: the cluster whose arbiter's key it derives; else NULL */
     const char *data_dir;
     uint64_t heartbeat_us;
     uint64_t election_us;
@@ -61,15 +62,20 @@ struct group_callbacks {
                              struct error *err);
     /* Something in group_status or group_member changed. Batched: once per loop turn. */
     void (*changed)(void *context);
-    /* Bytes that another member's group_send carried. */
+    /* Bytes that a database host's group_send carried. */
     void (*message)(void *context, uint64_t from, const void *data, size_t size);
+    /* An arbiter's. It takes only what it lists (rights.h). NULL: nothing. */
+    void (*arbiter_message)(void *context, uint64_t from, const void *data, size_t size);
+    /* For a group whose nodes are all configured as data nodes: is that one on an arbiter's host? Once it has an
+     * arbiter's key, the leader makes it an arbiter. NULL: each node says what it is. */
+    bool (*is_arbiter)(void *context, const char *name);
     /* The store failed, or an invariant: the owner logs and exits with status 1. */
     void (*fatal)(void *context, const char *why);
     /* The owner's state as of what was applied last, packed, from malloc: for a snapshot. false: no memory,
      * ask again later. NULL: this owner has no state (an arbiter): its log gets shorter by the snapshots that
      * a leader sends. */
     bool (*pack_state)(void *context, uint8_t **state, size_t *size);
-    /* A `large` group's, in place of that. write_state is called in a forked process, twice. state_bytes is quick,
+    /* A `large` group's, in place of that. write_state is called in a forked process, three times. state_bytes is quick,
      * and no less than what write_state would append. */
     void (*write_state)(void *context, ProtobufCBuffer *out);
     size_t (*state_bytes)(void *context);
@@ -102,12 +108,13 @@ struct group_member {
     bool arbiter;
     bool voter; /* false: let in, and catching up, or the second one, which waits for a third */
     bool self;
-    bool outside;        /* this node, which the group has not let in, or has removed */
-    bool connected;      /* our connection to it is up */
-    bool calls;          /* its connection to us is up */
-    uint64_t heard_us;   /* the last frame from it; 0: never */
-    const char *trouble; /* why it is not connected, for a person; "" */
-    bool other_key;      /* `trouble` is that it has another key */
+    bool outside;              /* this node, which the group has not let in, or has removed */
+    bool connected;            /* our connection to it is up */
+    bool calls;                /* its connection to us is up */
+    uint64_t heard_us;         /* the last frame from it; 0: never */
+    const char *trouble;       /* why it is not connected, for a person; "" */
+    bool other_key;            /* `trouble` is that it has another key */
+    bool takes_no_arbiter_key; /* by its last greeting: an older program */
 };
 
 /* A non-member that connected recently; `replaces` says which command would admit it. */
@@ -129,10 +136,12 @@ void group_close(struct raft_group *group);
 /* The keys that count now; group_set_keys is net_group_set_keys. */
 const struct keyring *group_keyring(const struct raft_group *group);
 enum error_code group_set_keys(struct raft_group *group, const struct keyring *keyring, struct error *err);
-/* Those of a member, as its connection to us names them; *count 0: an older program. false: it has no such
- * connection. */
-bool group_member_keys(const struct raft_group *group, const char *name,
-                       uint64_t fingerprints[KEYRING_KEYS_MAX], size_t *count);
+/* Those of a member, as its connection to us names them. false: it has no such connection. */
+bool group_member_keys(const struct raft_group *group, const char *name, struct net_keys *out);
+/* That member connects with the cluster's key, and has no arbiter's. */
+bool group_member_has_full_key(const struct raft_group *group, const char *name);
+/* This member is an arbiter, or has an arbiter's key: it proposes nothing, and makes no snapshot. */
+bool group_only_votes(const struct raft_group *group);
 
 bool group_formed(const struct raft_group *group);
 /* Why it is not formed yet, for a person; "" when formed. */
@@ -158,6 +167,8 @@ struct group_room group_room(const struct raft_group *group);
 unsigned group_member_count(const struct raft_group *group);
 void group_member_at(const struct raft_group *group, unsigned i, struct group_member *out);
 
+/* What an entry must leave of RAFT_ENTRY_BYTES_MAX, for its way through an arbiter (seal.h). */
+#define GROUP_SEAL_BYTES 35
 /* ERR_NOT_LEADER, ERR_BUSY. Committed or not is seen by apply (or a change of term). */
 enum error_code group_propose(struct raft_group *group, const void *data, size_t size, uint64_t *index,
                               struct error *err);

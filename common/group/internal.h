@@ -8,6 +8,8 @@
  *   members.c    the membership that counts, its peers, and removed members
  *   change.c     the membership changed: by an operator, and what the leader does of itself
  *   greeting.c   admission: what a greeting says, and the peers that were refused
+ *   rights.c     what an arbiter's key is good for
+ *   seal.c       how entries and snapshots pass through an arbiter unchanged
  *   peers.c      the other members: links, greetings, frames
  *   addresses.c  where a member is dialled
  *   formation.c  from configured nodes to a group that is formed */
@@ -50,6 +52,8 @@ struct peer { /* a slot; its name is "" while it is free */
     bool welcomed;            /* both greetings on our link fit: frames may go */
     bool unformed;            /* so it said in its last greeting on our link */
     struct net_conn *conn;    /* its link to us, after a fitting greeting; NULL: none */
+    bool has_arbiter_key;     /* as it last said or proved: what it stores must be sealed */
+    bool takes_no_arbiter_key;
     uint64_t heard_us;
     char trouble[WIRE_REFUSED_BYTES]; /* why its greeting or ours did not fit; "" = nothing */
     uint64_t without_us_index; /* of its membership, which does not list us: we were removed, unless ours is
@@ -99,6 +103,8 @@ struct raft_group {
     struct net *net;
     struct net_group *group;
     struct keyring keyring;
+    bool on_database_host;
+    bool snapshot_needs_seal; /* that of the chunk which raft is being given */
     struct group_callbacks callbacks;
     void *context;
 
@@ -278,8 +284,9 @@ void change_step(struct raft_group *group, uint64_t now_us);
 bool greeting_pack(const struct raft_group *group, const char *to, const char *refused,
                    struct wire_bytes *out);
 /* Both sides ask this of the other's greeting. "" in `why`: it fits; then peers_by_name has it. What does not
- * fit and might be let in is remembered. */
-void greeting_judge(struct raft_group *group, const struct wire_hello *hello, char why[WIRE_REFUSED_BYTES]);
+ * fit and might be let in is remembered. `limited`: as rights_are_limited. */
+void greeting_judge(struct raft_group *group, const struct wire_hello *hello, bool limited,
+                    char why[WIRE_REFUSED_BYTES]);
 /* It refuses us, and its membership is newer than ours and does not list us: its index; otherwise 0. */
 uint64_t greeting_lacks_us(const struct raft_group *group, const struct wire_hello *hello);
 /* NULL: none of that name was seen lately. */

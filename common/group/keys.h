@@ -10,7 +10,8 @@
 struct group_keys {
     Mha__KeyState state;
     Mha__MemberKeys members[GROUP_TOLD_MAX], *pointers[GROUP_TOLD_MAX];
-    uint64_t fingerprints[GROUP_TOLD_MAX][KEYRING_KEYS_MAX];
+    struct net_keys keys[GROUP_TOLD_MAX];
+    protobuf_c_boolean for_arbiter[GROUP_TOLD_MAX][KEYRING_KEYS_MAX];
     struct error err;
 };
 

@@ -89,6 +89,9 @@ static void log_membership_change(const struct raft_group *group, const struct g
                        group->cluster, group->membership_index, old->members[i].name, old->members[i].id);
     for (unsigned i = 0; i < now->count; i++) {
         const struct group_membership_member *was = group_membership_by_id(old, now->members[i].id);
+        if (was && !was->arbiter && now->members[i].arbiter)
+            log_notice("cluster \"%s\": entry %" PRIu64 " makes %s an arbiter", group->cluster,
+                       group->membership_index, was->name);
         if (was && was->voter == now->members[i].voter)
             continue;
         log_notice("cluster \"%s\": entry %" PRIu64 " %s %s (%016" PRIx64 ")", group->cluster,

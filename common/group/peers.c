@@ -7,7 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/group/formation.h"
-#include "common/group/internal.h"
+#include "common/group/rights.h"
 
 struct peer *peers_by_name(struct raft_group *group, const char *name)
 {
@@ -46,6 +46,12 @@ bool peers_send(struct raft_group *group, uint64_t to, const struct wire_bytes *
     return peer && peers_connected(peer) && net_link_send(peer->link, bytes->data, bytes->size);
 }
 
+static void learn_membership(struct raft_group *group, const struct wire_hello *hello, bool limited)
+{
+    if (hello->formed && (!limited || rights_may_found(group, &hello->membership)))
+        formation_learn(group, hello->name, &hello->membership);
+}
+
 /* ---- our link ---- */
 
 static void set_trouble(struct peer *peer, const char *why)
@@ -82,10 +88,11 @@ static void refuse_answer(struct peer *peer, const char *why)
 static void on_answer(struct peer *peer, const struct wire_hello *hello)
 {
     struct raft_group *group = peer->group;
+    bool limited = rights_are_limited(group, net_link_by_arbiter_key(peer->link));
     char why[WIRE_REFUSED_BYTES];
 
-    greeting_judge(group, hello, why);
-    peer->without_us_index = greeting_lacks_us(group, hello);
+    greeting_judge(group, hello, limited, why);
+    peer->without_us_index = limited ? 0 : greeting_lacks_us(group, hello);
     if (why[0] == '\0' && strcmp(hello->name, peer->name) != 0)
         snprintf(why, sizeof why, "%s responds there; correct its address in `nodes`", hello->name);
     /* Our own judgement first: it names the remedy from this side. */
@@ -94,6 +101,8 @@ static void on_answer(struct peer *peer, const struct wire_hello *hello)
         return;
     }
     peer->welcomed = true;
+    peer->has_arbiter_key |= limited;
+    peer->takes_no_arbiter_key = !hello->knows_arbiter_key;
     addresses_confirm(peer);
     peer->unformed = !hello->formed;
     peer->heard_us = clock_now_us();
@@ -101,8 +110,7 @@ static void on_answer(struct peer *peer, const struct wire_hello *hello)
     if (!group->formed)
         peer->id = hello->id;
     log_info("cluster \"%s\": connected with %s (%s)", group->cluster, peer->name, peer->address);
-    if (hello->formed)
-        formation_learn(group, peer->name, &hello->membership);
+    learn_membership(group, hello, limited);
     formation_try(group);
     engine_note_change(group);
 }
@@ -153,15 +161,17 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
 {
     struct wire_bytes bytes;
     struct peer *peer;
+    const struct net_keys *keys = net_conn_keys(conn);
+    bool limited = rights_are_limited(group, net_conn_by_arbiter_key(conn));
     char why[WIRE_REFUSED_BYTES];
 
-    greeting_judge(group, hello, why);
+    greeting_judge(group, hello, limited, why);
     if (why[0] == '\0' && strcmp(hello->to, group->name) != 0)
         snprintf(why, sizeof why,
                  "%s expects \"%s\" at this address, but this is %s; correct the address there", hello->name,
                  hello->to, group->name);
-    if (why[0] == '\0' && hello->formed) /* before our answer, which then says that we are formed */
-        formation_learn(group, hello->name, &hello->membership);
+    if (why[0] == '\0') /* before our answer, which then says that we are formed */
+        learn_membership(group, hello, limited);
     peer = peers_by_name(group, hello->name);
     if (group->failed)
         return;
@@ -181,6 +191,10 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
         net_conn_close(peer->conn); /* an older one, from before it dialled again */
     }
     peer->conn = conn;
+    peer->has_arbiter_key = limited;
+    for (unsigned i = 0; i < keys->count; i++)
+        peer->has_arbiter_key |= keys->for_arbiter[i];
+    peer->takes_no_arbiter_key = !hello->knows_arbiter_key;
     peer->changed_us = clock_now_us();
     memcpy(peer->announced, hello->address, sizeof peer->announced);
     peer->heard_us = clock_now_us();
@@ -189,10 +203,26 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
     engine_note_change(group);
 }
 
-static void on_member_frame(struct peer *peer, const struct wire_frame *frame)
+static void pass_message(const struct peer *peer, bool limited, const uint8_t *data, size_t size)
+{
+    const struct raft_group *group = peer->group;
+    void (*take)(void *, uint64_t, const void *, size_t) =
+        limited || peer->arbiter ? group->callbacks.arbiter_message : group->callbacks.message;
+
+    if (group->formed && peer->id != 0 && take)
+        take(group->context, peer->id, data, size);
+}
+
+static void on_member_frame(struct peer *peer, const struct net_conn *conn, struct wire_frame *frame)
 {
     struct raft_group *group = peer->group;
+    bool limited = rights_are_limited(group, net_conn_by_arbiter_key(conn));
+    const char *why_not = rights_judge_frame(peer, limited, frame);
 
+    if (why_not) {
+        refusals_log(&group->refusals, clock_now_us(), net_conn_peer_address(conn), why_not);
+        return;
+    }
     peer->heard_us = clock_now_us();
     switch (frame->kind) {
     case WIRE_RAFT:
@@ -203,9 +233,7 @@ static void on_member_frame(struct peer *peer, const struct wire_frame *frame)
         formation_learn(group, peer->name, &frame->form);
         return;
     case WIRE_APPLICATION:
-        if (group->formed && peer->id != 0 && group->callbacks.message)
-            group->callbacks.message(group->context, peer->id, frame->application.data,
-                                     frame->application.size);
+        pass_message(peer, limited, frame->application.data, frame->application.size);
         return;
     case WIRE_HELLO:
         return; /* not reached: on_frame */
@@ -235,7 +263,7 @@ static void on_frame(void *context, struct net_conn *conn, const uint8_t *data, 
             peer->conn = NULL;
         net_conn_close(conn);
     } else if (peer) {
-        on_member_frame(peer, &frame);
+        on_member_frame(peer, conn, &frame);
     } else {
         on_greeting(group, conn, &frame.hello);
     }

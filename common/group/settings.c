@@ -148,6 +148,13 @@ const struct group_node *group_settings_self(const struct group_settings *settin
     return NULL;
 }
 
+const char *group_settings_arbiter_of(const struct group_settings *settings)
+{
+    const struct group_node *self = group_settings_self(settings);
+
+    return self && self->arbiter ? settings->cluster : NULL;
+}
+
 /* Without any it cannot form a second group, whatever the others' files say. */
 static bool has_founders(const void *record)
 {
@@ -188,7 +195,7 @@ static void read_keyring(const struct setting_reading *at)
     struct group_settings *out = at->record;
     struct error err;
 
-    if (keyring_read(out->key_file, &out->keyring, &err) == ERR_OK)
+    if (keyring_read(out->key_file, group_settings_arbiter_of(out), &out->keyring, &err) == ERR_OK)
         return;
     if (out->keyring.count == 0)
         setting_fail_at(at, "key_file", "%s", err.text);

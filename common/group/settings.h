@@ -38,6 +38,9 @@ void group_settings_read(struct config_file *file, const config_setting_t *group
 /* The element of `nodes` that `node` names; never NULL once they were read without a problem. */
 const struct group_node *group_settings_self(const struct group_settings *settings);
 
+/* For keyring_read. */
+const char *group_settings_arbiter_of(const struct group_settings *settings);
+
 /* The profile that has these times; NULL: none. */
 const char *group_profile_name(uint64_t heartbeat_us, uint64_t election_us);
 

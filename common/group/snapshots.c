@@ -8,7 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "common/group/internal.h"
+#include "common/group/rights.h"
 
 #define COMPACT_RETRY_US MS_TO_US(5000)
 
@@ -134,6 +134,8 @@ void snapshots_restore(struct raft_group *group)
         if (members_learn(group, &err) != ERR_OK)
             engine_fail(group, err.text);
         engine_note_change(group);
+    } else if (group->large) { /* an arbiter's log is compacted that way */
+        room_give_back(group);
     }
     snapshots_drop_restore(group);
 }
@@ -146,7 +148,8 @@ static bool is_due(const struct raft_group *group, uint64_t now_us)
     uint64_t bytes = store_log_bytes(group->store);
     bool quiet = now_us >= group->applied_us + GROUP_COMPACT_QUIET_US;
 
-    if (group->applied_index <= group->snapshot_index || now_us < group->compact_again_us)
+    if (group->applied_index <= group->snapshot_index || now_us < group->compact_again_us ||
+        group_only_votes(group))
         return false;
     if (group->large)
         return !draft_is_busy(group, now_us) && room_wants_snapshot(group, quiet);
@@ -155,6 +158,20 @@ static bool is_due(const struct raft_group *group, uint64_t now_us)
     if (entries >= 2 * GROUP_COMPACT_ENTRIES || bytes >= 2 * GROUP_COMPACT_BYTES)
         return true;
     return (entries >= GROUP_COMPACT_ENTRIES || bytes >= GROUP_COMPACT_BYTES) && quiet;
+}
+
+static enum error_code add_seal(const struct raft_group *group, struct wire_bytes *bytes, struct error *err)
+{
+    uint8_t digest[SHA256_DIGEST_LENGTH], *sealed = malloc(GROUP_SEAL_BYTES + bytes->size);
+
+    if (sealed) {
+        SHA256(bytes->data, bytes->size, digest);
+        seal_snapshot(rights_sealer(group), group->applied_index, group->applied_term, digest, sealed);
+        memcpy(sealed + GROUP_SEAL_BYTES, bytes->data, bytes->size);
+    }
+    free(bytes->data);
+    *bytes = (struct wire_bytes){sealed, GROUP_SEAL_BYTES + bytes->size};
+    return sealed ? ERR_OK : error_set(err, ERR_NO_MEMORY, "no memory for the state");
 }
 
 static enum error_code pack_snapshot(struct raft_group *group, struct wire_bytes *out, struct error *err)
@@ -170,7 +187,7 @@ static enum error_code pack_snapshot(struct raft_group *group, struct wire_bytes
     snapshot.state = state;
     code = wire_pack_snapshot(&snapshot, out, err);
     free(state);
-    return code;
+    return code == ERR_OK ? add_seal(group, out, err) : code;
 }
 
 /* If raft has no memory for it now, the disk's snapshot is ahead of raft's; what raft then has more of its log

@@ -39,6 +39,7 @@ enum error_code wire_pack_hello(const struct wire_hello *hello, struct wire_byte
     message.membership_index = hello->membership_index;
     message.address = (char *)hello->address;
     message.arbiter = hello->arbiter;
+    message.knows_arbiter_key = hello->knows_arbiter_key;
     if (hello->membership.count > 0) {
         wire_membership_to_proto(&hello->membership, &membership);
         message.membership = &membership.message;
@@ -134,6 +135,7 @@ static enum error_code hello_from_proto(const Mha__Hello *message, struct wire_h
     out->nodes_digest = message->nodes_digest;
     out->membership_index = message->membership_index;
     out->arbiter = message->arbiter;
+    out->knows_arbiter_key = message->knows_arbiter_key;
     TRY(wire_copy_text(message->cluster, out->cluster, sizeof out->cluster, "the cluster's name", err));
     TRY(wire_copy_text(message->name, out->name, sizeof out->name, "the sender's name", err));
     TRY(wire_copy_text(message->to, out->to, sizeof out->to, "the recipient's name", err));

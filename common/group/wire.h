@@ -42,6 +42,7 @@ struct wire_hello {
     uint64_t membership_index;          /* where it stands in the sender's log */
     char address[GROUP_ADDRESS_BYTES];  /* the sender's own; not checked: its user must check it */
     bool arbiter;
+    bool knows_arbiter_key;
 };
 
 enum wire_frame_kind { WIRE_HELLO, WIRE_RAFT, WIRE_FORM, WIRE_APPLICATION };

@@ -156,7 +156,8 @@ static bool key_is_gone(const struct net_conn *conn)
 {
     const struct net_group *group = conn->peer.group;
 
-    return !group->derive && tls_keys_find(&group->keys, conn->peer.fingerprint) < 0;
+    return !group->derive &&
+           tls_keys_find(&group->keys, conn->peer.fingerprint, conn->peer.by_arbiter_key) < 0;
 }
 
 void net_conn_check_key(struct net_conn *conn)
@@ -365,8 +366,12 @@ const char *net_conn_identity(const struct net_conn *conn)
     return conn->peer.identity;
 }
 
-unsigned net_conn_keys(const struct net_conn *conn, uint64_t fingerprints[KEYRING_KEYS_MAX])
+bool net_conn_by_arbiter_key(const struct net_conn *conn)
 {
-    memcpy(fingerprints, conn->peer.offered, sizeof conn->peer.offered);
-    return conn->peer.offered_count;
+    return conn->peer.by_arbiter_key;
+}
+
+const struct net_keys *net_conn_keys(const struct net_conn *conn)
+{
+    return &conn->peer.offered;
 }

@@ -46,9 +46,10 @@ struct net {
 struct net_group {
     LIST_ENTRY(net_group) entry;
     struct net *net;
-    char cluster[NET_IDENTITY_BYTES]; /* "": all whose keys are derived */
-    struct tls_keys keys;             /* none then */
-    net_derive derive;                /* NULL: keys of its own */
+    char cluster[NET_IDENTITY_BYTES];   /* "": all whose keys are derived */
+    struct tls_keys keys;               /* none then */
+    char arbiter_of[NET_CLUSTER_BYTES]; /* net_group_admit_arbiter; "": none is admitted */
+    net_derive derive;                  /* NULL: keys of its own */
     const struct net_callbacks *callbacks;
     void *context;
     struct net_conn_list conns; /* authenticated */

@@ -107,6 +107,20 @@ static void pause_in_a_crowd(struct net_link *link)
             link, add_jitter(link->backoff_us + (group->net->group_count - CROWD_GROUPS) * CROWD_PAUSE_US));
 }
 
+/* The peer may have dropped the old key already, or be the arbiter. A database host would take us for the
+ * arbiter by that one's key, so it is used only where the others were rejected. false: none is left. */
+static bool try_next_key(struct net_link *link, bool rejected)
+{
+    const struct tls_keys *keys = &link->group->keys;
+
+    if (link->state != LINK_HANDSHAKE || link->peer.key + 1 >= (rejected ? keys->count : keys->own.count))
+        return false;
+    link->peer.key++;
+    drop_connection(link);
+    wait_and_dial(link, 0);
+    return true;
+}
+
 static void fail_link(struct net_link *link, const char *why)
 {
     const struct net_group *group = link->group;
@@ -115,13 +129,6 @@ static void fail_link(struct net_link *link, const char *why)
 
     if (why != link->trouble)
         set_trouble(link, why);
-    if (link->state == LINK_HANDSHAKE && link->peer.key + 1 < group->keys.count) {
-        link->peer.key++; /* the peer may have dropped the old key already */
-        set_trouble(link, "the next key is being tried");
-        drop_connection(link);
-        wait_and_dial(link, 0);
-        return;
-    }
     link->peer.key = 0;
     if (silence) {
         /* The wait was long enough; whoever answers again shall be found at once. */
@@ -195,7 +202,13 @@ static void on_event(struct bufferevent *bev, short what, void *context)
     const struct net_group *group = link->group;
 
     if (!(what & BEV_EVENT_CONNECTED)) {
-        link->other_key = net_explain(bev, what, &link->peer, link->state == LINK_HANDSHAKE, link->trouble);
+        char why[TLS_WHY_BYTES];
+        bool rejected = net_explain(bev, what, &link->peer, link->state == LINK_HANDSHAKE, why);
+
+        if (try_next_key(link, rejected))
+            return;
+        set_trouble(link, why);
+        link->other_key = rejected;
         fail_link(link, link->trouble);
         return;
     }
@@ -459,6 +472,11 @@ void net_link_hurry(struct net_link *link)
 bool net_link_other_key(const struct net_link *link)
 {
     return link->other_key;
+}
+
+bool net_link_by_arbiter_key(const struct net_link *link)
+{
+    return link->state == LINK_UP && link->group->keys.all[link->peer.key].for_arbiter;
 }
 
 const char *net_link_trouble(const struct net_link *link)

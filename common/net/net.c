@@ -296,7 +296,7 @@ enum error_code net_group_set_keys(struct net_group *group, const struct keyring
     struct net_conn *conn;
     struct net_link *link;
 
-    if (!tls_keys_new(group->net->tls, keyring, &keys))
+    if (!tls_keys_new(group->net->tls, keyring, group->arbiter_of, &keys))
         return error_set(err, ERR_NO_MEMORY, "no memory for the keys of cluster \"%s\"", group->cluster);
     tls_keys_free(&group->keys);
     group->keys = keys;
@@ -323,6 +323,11 @@ enum error_code net_group_new_derived(struct net *net, net_derive derive,
     net->derived = group;
     *out = group;
     return ERR_OK;
+}
+
+void net_group_admit_arbiter(struct net_group *group, const char *cluster)
+{
+    snprintf(group->arbiter_of, sizeof group->arbiter_of, "%s", cluster);
 }
 
 void net_group_set_silence(struct net_group *group, uint64_t silence_ms)

@@ -11,6 +11,9 @@
  * its ClientHello, says which one it uses, and tries the second one at once where the first is refused. A
  * program that does not know the extension ignores it, and one that does not send it means the key in force.
  *
+ * A database host also has the arbiter's key of each of them (net_group_admit_arbiter), and dials with those
+ * once the others are refused. Each connection tells which kind its peer has proved.
+ *
  * A link is one dialled connection, kept up with backoff (20 ms first, doubled up to half the silence below,
  * with jitter), for sending to one peer; what the peer sends comes in on the peer's own link to us (an
  * accepted connection). A link whose peer acknowledges nothing for that silence is broken (TCP_USER_TIMEOUT)
@@ -43,7 +46,6 @@
 #define NET_UNAUTHENTICATED_MAX 64
 #define NET_CONNS_MAX 64                      /* accepted connections per group; the newest is refused */
 #define NET_QUEUE_BYTES_MAX (4 * 1024 * 1024) /* what may wait on one connection */
-#define NET_CLUSTER_BYTES 64                  /* a cluster's name with its NUL */
 #define NET_IDENTITY_BYTES 128 /* a name for the handshake: a cluster's, or another one (client_key.h) */
 
 struct net;       /* the TLS context, the listener, the clusters it serves */
@@ -92,6 +94,8 @@ enum error_code net_group_new_derived(struct net *net, net_derive derive,
 /* Other keys from now on. Connections that were accepted with a key that is gone are closed. Links dial again
  * at once, without a link_down, so that the peers learn of the change. ERR_NO_MEMORY: nothing has changed. */
 enum error_code net_group_set_keys(struct net_group *group, const struct keyring *keyring, struct error *err);
+/* From the next net_group_set_keys on, the keys of the arbiter of `cluster` are good, too. */
+void net_group_admit_arbiter(struct net_group *group, const char *cluster);
 /* For connections from now on, bounded to the limits above. A group with a short election timeout wants a
  * short one. */
 void net_group_set_silence(struct net_group *group, uint64_t silence_ms);
@@ -113,6 +117,8 @@ void net_link_reset(struct net_link *link);
 void net_link_hurry(struct net_link *link);
 /* The link is down because the peer has another key. */
 bool net_link_other_key(const struct net_link *link);
+/* It is up, and the peer has proved no more than an arbiter's key. */
+bool net_link_by_arbiter_key(const struct net_link *link);
 /* Why the link is not up, for a person; "" when it is. */
 const char *net_link_trouble(const struct net_link *link);
 
@@ -129,7 +135,14 @@ void *net_conn_user(const struct net_conn *conn);
 const char *net_conn_peer_address(const struct net_conn *conn);
 /* The name that it has proved to know the key of. */
 const char *net_conn_identity(const struct net_conn *conn);
-/* The fingerprints of the keys that it had when it dialled; returns how many. 0: an older program. */
-unsigned net_conn_keys(const struct net_conn *conn, uint64_t fingerprints[KEYRING_KEYS_MAX]);
+/* It has proved no more than an arbiter's key. */
+bool net_conn_by_arbiter_key(const struct net_conn *conn);
+/* The keys that it says it had when it dialled. */
+struct net_keys {
+    unsigned count; /* 0: an older program */
+    uint64_t fingerprints[KEYRING_KEYS_MAX];
+    bool for_arbiter[KEYRING_KEYS_MAX];
+};
+const struct net_keys *net_conn_keys(const struct net_conn *conn);
 
 #endif

@@ -15,8 +15,13 @@
 #define TLS_ALERT_REASON 1000      /* OpenSSL reports a received alert as this plus its number */
 #define KEYS_EXTENSION 0xff4d      /* of those for private use: RFC 8446, 11 */
 
-/* The client's side. The extension is one byte, which of its keys it uses, and then their fingerprints,
- * big-endian. */
+/* The extension is one byte, and then the fingerprints of the dialler's keys, big-endian. Release 0.3.0 ignores
+ * it if more than the first of these bits is set. */
+#define USES_SECOND 0x01
+#define USES_ARBITER_KEY 0x02            /* of the one that it uses */
+#define HAS_ARBITER_KEY(i) (0x10 << (i)) /* and no more, of that one */
+
+/* The client's side. */
 static int add_keys(SSL *ssl, unsigned type, unsigned context, const unsigned char **out, size_t *size,
                     X509 *certificate, size_t chain, int *alert, void *argument)
 {
@@ -26,11 +31,13 @@ static int add_keys(SSL *ssl, unsigned type, unsigned context, const unsigned ch
     (void)type, (void)context, (void)certificate, (void)chain, (void)alert, (void)argument;
     if (!keys)
         return 0;
-    peer->extension[0] = (uint8_t)peer->key;
+    peer->extension[0] =
+        (uint8_t)(peer->key % keys->own.count | (keys->all[peer->key].for_arbiter ? USES_ARBITER_KEY : 0));
     *out = peer->extension;
     *size = 1;
-    for (unsigned i = 0; i < keys->count; i++, *size += sizeof(uint64_t)) {
-        uint64_t fingerprint = htobe64(keys->fingerprints[i]);
+    for (unsigned i = 0; i < keys->own.count; i++, *size += sizeof(uint64_t)) {
+        uint64_t fingerprint = htobe64(keys->own.fingerprints[i]);
+        peer->extension[0] |= (uint8_t)(keys->own.for_arbiter[i] ? HAS_ARBITER_KEY(i) : 0);
         memcpy(peer->extension + *size, &fingerprint, sizeof fingerprint);
     }
     return 1;
@@ -44,30 +51,44 @@ static int read_keys(SSL *ssl, int *alert, void *argument)
     size_t size;
 
     (void)alert, (void)argument;
-    peer->offered_count = 0;
+    peer->offered.count = 0;
     if (!SSL_client_hello_get0_ext(ssl, KEYS_EXTENSION, &data, &size) || size == 0 ||
-        size > sizeof peer->extension || data[0] >= (size - 1) / sizeof(uint64_t))
+        size > sizeof peer->extension || (data[0] & USES_SECOND) >= (size - 1) / sizeof(uint64_t))
         return SSL_CLIENT_HELLO_SUCCESS;
-    peer->key = data[0];
+    peer->key = data[0] & USES_SECOND;
+    peer->names_arbiter_key = data[0] & USES_ARBITER_KEY;
     for (size_t at = 1; at + sizeof(uint64_t) <= size; at += sizeof(uint64_t)) {
         uint64_t fingerprint;
         memcpy(&fingerprint, data + at, sizeof fingerprint);
-        peer->offered[peer->offered_count++] = be64toh(fingerprint);
+        peer->offered.for_arbiter[peer->offered.count] = data[0] & HAS_ARBITER_KEY(peer->offered.count);
+        peer->offered.fingerprints[peer->offered.count++] = be64toh(fingerprint);
     }
     return SSL_CLIENT_HELLO_SUCCESS;
+}
+
+/* Among the peer's keys, or those that it can derive. */
+static bool shares_any_key(const struct net_keys *offered, const struct tls_keys *keys)
+{
+    for (unsigned i = 0; i < offered->count; i++)
+        if (tls_keys_find(keys, offered->fingerprints[i], true) >= 0 ||
+            tls_keys_find(keys, offered->fingerprints[i], offered->for_arbiter[i]) >= 0)
+            return true;
+    return false;
 }
 
 /* The key that the peer names, or else the one in force: with that the handshake fails as it should. */
 static SSL_SESSION *choose_key(struct tls_peer *peer)
 {
     const struct tls_keys *keys = net_group_keys(peer->group);
-    int named = peer->offered_count > 0 ? tls_keys_find(keys, peer->offered[peer->key]) : 0;
-    unsigned chosen = named < 0 ? 0 : (unsigned)named;
+    int named = peer->offered.count > 0
+                    ? tls_keys_find(keys, peer->offered.fingerprints[peer->key], peer->names_arbiter_key)
+                    : 0;
+    const struct tls_key *chosen = &keys->all[named < 0 ? 0 : named];
 
-    peer->tries_again = named < 0 && peer->key + 1 < peer->offered_count &&
-                        tls_keys_find(keys, peer->offered[peer->key + 1]) >= 0;
-    peer->fingerprint = keys->fingerprints[chosen];
-    return keys->sessions[chosen];
+    peer->tries_again = named < 0 && shares_any_key(&peer->offered, keys);
+    peer->fingerprint = chosen->fingerprint;
+    peer->by_arbiter_key = chosen->for_arbiter;
+    return chosen->session;
 }
 
 /* The server's side: which key belongs to this identity? */
@@ -104,7 +125,7 @@ static int use_session(SSL *ssl, const EVP_MD *digest, const unsigned char **ide
     cluster = net_group_cluster(peer->group);
     *identity = (const unsigned char *)cluster;
     *size = strlen(cluster);
-    *session = net_group_keys(peer->group)->sessions[peer->key];
+    *session = net_group_keys(peer->group)->all[peer->key].session;
     SSL_SESSION_up_ref(*session);
     return 1;
 }
@@ -161,30 +182,47 @@ SSL_SESSION *tls_psk_new(SSL_CTX *context, const uint8_t key[NET_KEY_BYTES])
     return NULL;
 }
 
-bool tls_keys_new(SSL_CTX *context, const struct keyring *keyring, struct tls_keys *out)
+static bool add_key(SSL_CTX *context, const uint8_t key[NET_KEY_BYTES], uint64_t fingerprint,
+                    bool for_arbiter, struct tls_keys *keys)
 {
-    *out = (struct tls_keys){0};
-    for (unsigned i = 0; i < keyring->count; i++) {
-        out->sessions[i] = tls_psk_new(context, keyring->keys[i]);
-        if (!out->sessions[i]) {
-            tls_keys_free(out);
-            return false;
-        }
-        out->fingerprints[out->count++] = key_fingerprint(keyring->keys[i]);
+    SSL_SESSION *session = tls_psk_new(context, key);
+
+    if (session)
+        keys->all[keys->count++] = (struct tls_key){session, fingerprint, for_arbiter};
+    return session != NULL;
+}
+
+bool tls_keys_new(SSL_CTX *context, const struct keyring *keyring, const char *cluster, struct tls_keys *out)
+{
+    struct key_line derived;
+    bool made = true;
+
+    *out = (struct tls_keys){.own.count = keyring->count};
+    for (unsigned i = 0; made && i < keyring->count; i++) {
+        out->own.fingerprints[i] = keyring_fingerprint(keyring, i);
+        out->own.for_arbiter[i] = keyring->derived_from[i] != 0;
+        made = add_key(context, keyring->keys[i], out->own.fingerprints[i], out->own.for_arbiter[i], out);
     }
-    return true;
+    for (unsigned i = 0; made && cluster[0] && i < keyring->count; i++) {
+        key_derive_for_arbiter(keyring->keys[i], cluster, &derived);
+        made = add_key(context, derived.key, derived.derived_from, true, out);
+    }
+    OPENSSL_cleanse(&derived, sizeof derived);
+    if (!made)
+        tls_keys_free(out);
+    return made;
 }
 
 void tls_keys_free(struct tls_keys *keys)
 {
     while (keys->count > 0)
-        SSL_SESSION_free(keys->sessions[--keys->count]);
+        SSL_SESSION_free(keys->all[--keys->count].session);
 }
 
-int tls_keys_find(const struct tls_keys *keys, uint64_t fingerprint)
+int tls_keys_find(const struct tls_keys *keys, uint64_t fingerprint, bool for_arbiter)
 {
     for (unsigned i = 0; i < keys->count; i++)
-        if (keys->fingerprints[i] == fingerprint)
+        if (keys->all[i].fingerprint == fingerprint && keys->all[i].for_arbiter == for_arbiter)
             return (int)i;
     return -1;
 }

@@ -16,11 +16,17 @@
 
 #define TLS_WHY_BYTES 256
 
+struct tls_key {
+    SSL_SESSION *session;
+    uint64_t fingerprint;
+    bool for_arbiter;
+};
+
 /* A keyring as OpenSSL wants it. */
 struct tls_keys {
+    struct net_keys own;
     unsigned count;
-    SSL_SESSION *sessions[KEYRING_KEYS_MAX];
-    uint64_t fingerprints[KEYRING_KEYS_MAX];
+    struct tls_key all[2 * KEYRING_KEYS_MAX]; /* its own, then any that it derives for an arbiter */
 };
 
 /* What the PSK callbacks need and find out about one connection: the SSL's app data. */
@@ -30,9 +36,10 @@ struct tls_peer {
     bool dialled;
     unsigned key;                                               /* which of the dialler's keys is tried */
     uint8_t extension[1 + KEYRING_KEYS_MAX * sizeof(uint64_t)]; /* dialled: what names them */
-    uint64_t fingerprint;               /* accepted: of the key that was used; 0: a derived one */
-    uint64_t offered[KEYRING_KEYS_MAX]; /* accepted: of the keys that it says it has */
-    unsigned offered_count;
+    uint64_t fingerprint;              /* accepted: of the key that was used; 0: a derived one */
+    bool by_arbiter_key;               /* accepted: that one was an arbiter's */
+    struct net_keys offered;           /* accepted: the keys that it says it has */
+    bool names_arbiter_key;            /* accepted: it says that it uses an arbiter's */
     bool tries_again;                  /* accepted: it uses a key that we lack, and has one of ours, too */
     bool unknown_identity;             /* accepted: it asked for a cluster that nobody here serves */
     char identity[NET_IDENTITY_BYTES]; /* accepted: what it asked for, made printable, cut to fit */
@@ -48,11 +55,11 @@ const char *net_group_cluster(const struct net_group *group);
 enum error_code tls_context_new(SSL_CTX **out, struct error *err);
 /* NULL: no memory. */
 SSL_SESSION *tls_psk_new(SSL_CTX *context, const uint8_t key[NET_KEY_BYTES]);
-/* false: no memory, and `out` is empty. */
-bool tls_keys_new(SSL_CTX *context, const struct keyring *keyring, struct tls_keys *out);
+/* With the keys of the arbiter of `cluster`, unless that is "". false: no memory, and `out` is empty. */
+bool tls_keys_new(SSL_CTX *context, const struct keyring *keyring, const char *cluster, struct tls_keys *out);
 void tls_keys_free(struct tls_keys *keys);
 /* Which of them that is; -1: none. */
-int tls_keys_find(const struct tls_keys *keys, uint64_t fingerprint);
+int tls_keys_find(const struct tls_keys *keys, uint64_t fingerprint, bool for_arbiter);
 /* An SSL with `peer` as its app data; `peer` outlives it. NULL: no memory. */
 SSL *tls_ssl_new(SSL_CTX *context, struct tls_peer *peer);
 /* After the handshake: the peer has proved that it knows the key of peer->group. */

@@ -209,6 +209,9 @@ enum raft_code raft_change_check(const struct raft *raft, const struct raft_memb
     if (!raft_membership_is_single_change(&raft->membership, membership) ||
         !raft_membership_is_usable(membership))
         return RAFT_INVALID;
+    unsigned self = raft_membership_find(membership, raft->config.id);
+    if (self < membership->count && membership->members[self].kind == RAFT_ARBITER)
+        return RAFT_INVALID; /* it would have a lease */
     if (!has_caught_up(raft, membership) || !is_quorum_alive(raft, membership))
         return RAFT_BUSY;
     return RAFT_OK;

@@ -71,7 +71,7 @@
  * A MEMBERSHIP entry holds the whole membership as the owner encodes it; `decode_membership` reads it. It
  * counts from the moment it stands in the log, until a truncation takes it away again. One change at a time,
  * by one member: add a learner, make a learner that has caught up a voter, remove a member, change a
- * member's particulars (same ids, kinds and votes). A leader that removed itself leads until that is
+ * member's particulars (same ids and votes), make another member an arbiter. A leader that removed itself leads until that is
  * committed, without counting itself, and then steps down.
  *
  * Learners do not campaign, nor do removed members once they know that their removal is committed; before
@@ -254,7 +254,9 @@ struct raft_config {
     /* NULL: a leader's snapshot is put together in memory. Otherwise its chunks go here, each once and in order,
      * and the last one sets `data` and `release` of `whole`. false: it must begin again. */
     bool (*spool)(void *context, const struct raft_message *chunk, struct raft_snapshot *whole);
-    void *spool_context;
+    /* Asked about a leader's snapshot once it is whole; false: it is dropped. NULL: any is taken. */
+    bool (*trust_snapshot)(void *context, const struct raft_snapshot *whole);
+    void *context; /* of those two */
 };
 
 /* What the disk held. `entries` (ascending, without gaps, the first follows snapshot_index) are copied. */

@@ -133,7 +133,8 @@ static bool is_needed(struct raft *raft, const struct raft_message *message)
 static bool install_snapshot(struct raft *raft, struct raft_snapshot snapshot)
 {
     struct raft_membership membership;
-    if (!raft->config.decode_snapshot(snapshot.data, snapshot.size, &membership) ||
+    if ((raft->config.trust_snapshot && !raft->config.trust_snapshot(raft->config.context, &snapshot)) ||
+        !raft->config.decode_snapshot(snapshot.data, snapshot.size, &membership) ||
         !raft_membership_valid(&membership)) {
         release_snapshot(&snapshot);
         return false;
@@ -186,7 +187,7 @@ static bool take_chunk(struct raft *raft, const struct raft_message *message, st
     if (message->offset == in->received) { /* else repeated, or one before it is missing */
         if (in->data != NULL && message->size > 0)
             memcpy(in->data + in->received, message->data, message->size);
-        if (in->data == NULL && !raft->config.spool(raft->config.spool_context, message, &whole)) {
+        if (in->data == NULL && !raft->config.spool(raft->config.context, message, &whole)) {
             raft_snapshot_forget_incoming(raft);
             return false;
         }

@@ -34,6 +34,7 @@
     FINDING(OWN_KEY, "own-key", "key", FATAL) \
     FINDING(OTHER_KEY, "other-key", "key", FATAL) \
     FINDING(KEY_ROTATION, "key-rotation", "key", WARNING) \
+    FINDING(ARBITER_KEY, "arbiter-key", "key", WARNING) \
     FINDING(MEMBER_SILENT, "member-silent", "agent", FATAL) \
     FINDING(MEMBER_NOT_CHECKED, "member-not-checked", "check", FATAL) \
     FINDING(MEMBERS_APART, "members-apart", "connection", VARIES) \

@@ -92,9 +92,9 @@ def failover(note, rounds):
     with host.Run("release", "bench") as run:
         cluster = Cluster(run)
         cluster.begin(pace_ms=2)
-        queue = Queue.on_cluster(cluster, nice=LOW_WEIGHT)
+        queue, hosts = Queue.on_cluster(cluster, nice=LOW_WEIGHT), [node.host for node in cluster.data]
         for name in ("quiet_ms", "flooded_ms") * rounds:
-            flood = run.spawn(["nice", "-n", str(LOW_WEIGHT), *load(queue, 600, PORT, queue.hosts)]) if name == "flooded_ms" else None
+            flood = run.spawn(["nice", "-n", str(LOW_WEIGHT), *load(queue, 600, PORT, hosts)]) if name == "flooded_ms" else None
             sleep_ms(3000)
             old, begun = cluster.wait_primary(), wire.now_ns()
             old.host.kill("database")

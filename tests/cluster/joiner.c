@@ -19,7 +19,7 @@ int main(int argc, char **argv)
         return 2;
     request.version = 1;
     request.takes_over = true;
-    request.knows_vips = argc <= 8;
+    request.knows_vips = request.knows_arbiter_key = argc <= 8;
     request.step =
         strcmp(argv[3], "enter") == 0 ? MHA__JOIN_STEP__JOIN_STEP_ENTER : MHA__JOIN_STEP__JOIN_STEP_SETTINGS;
     if (strcmp(argv[3], "configuration") == 0)

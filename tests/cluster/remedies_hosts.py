@@ -41,6 +41,16 @@ def finish_rotation(cluster, asked, finding):
         Operator(cluster, asked).run(node, command.replace(" <", " "))  # the hosts see each other's files
 
 
+def rotate_key(cluster, asked, finding):
+    finish_rotation(cluster, asked, dict(finding, node=asked.name))
+
+
+@harm("arbiter-key", kinds=(), mend=rotate_key)
+def full_key_on_the_arbiter(cluster, _primary, _replica):
+    give_key(cluster, cluster.arbiter, cluster.key)
+    return cluster.arbiter
+
+
 @harm("key-rotation", kinds=(), mend=finish_rotation)
 def new_key_on_one(cluster, _primary, replica):
     Operator(cluster, replica).run(replica, "mhactl key rotate")
@@ -48,7 +58,8 @@ def new_key_on_one(cluster, _primary, replica):
 
 def old_key_left_on_the_arbiter(cluster, primary, replica):
     new = os.path.join(replica.host.dir, "etc/cluster.key.next")
-    for node, words in ((replica, "rotate"), (primary, "add " + new), (cluster.arbiter, "add " + new), (primary, "finish"), (replica, "finish")):
+    for node, words in ((replica, "rotate"), (primary, "add " + new), (replica, "arbiter %s | ssh %s mhactl key add" % (new, cluster.arbiter.name)),
+                        (primary, "finish"), (replica, "finish")):
         Operator(cluster, node).run(node, "mhactl key " + words)
     return cluster.arbiter
 

@@ -58,7 +58,7 @@ def test_a_new_host_gets_every_address_unless_it_is_too_old(make_cluster):
     answer = ask(cluster, host, code)
     assert answer["other_vips"] == [["2001:db8:77::10/128", False], ["192.0.2.20/32", True]]
     assert (answer["settings"]["vip.reader_lag_most_ms"], answer["settings"]["vip.readers_fall_back"]) == ("2000", "false")
-    assert ask(cluster, host, invite(cluster, "--arbiter"), arbiter=True, old=True)["error"] == ""
+    assert ask(cluster, host, invite(cluster, "--arbiter", "--full-key"), arbiter=True, old=True)["error"] == ""
 
 
 @pytest.mark.full
@@ -112,11 +112,15 @@ def test_a_code_is_for_one_host_and_gives_what_its_kind_needs(cluster, hosts):
     refused = ask(cluster, other, code)
     assert "has been used by one" in refused["error"] and "mhactl invite" in refused["error"] and not refused["key"] and not refused["agent_password"]
 
-    # an arbiter's host gets no password, whatever it says it is
+    # an arbiter's host gets no password and only the arbiter's key, whatever it says it is
     code = invite(cluster, "--arbiter")
     assert "is for an arbiter" in ask(cluster, other, code)["error"]
+    refused = ask(cluster, other, code, arbiter=True, old=True)
+    assert "mhactl invite --arbiter --full-key" in refused["error"] and not refused["key"]
+    full = invite(cluster, "--arbiter", "--full-key")
+    assert [ask(cluster, other, full, arbiter=True, old=old)["key"] + "\n" for old in (True, False)] == [cluster.key, cluster.arbiter_key]
     answer = ask(cluster, other, code, arbiter=True)
-    assert answer["error"] == "" and answer["key"] == cluster.key.strip()
+    assert answer["error"] == "" and answer["key"] == cluster.arbiter_key.strip() and cluster.key.strip() not in json.dumps(answer)
     assert answer["agent_password"] == answer["replication_password"] == answer["vip"] == ""
 
     # the codes are the process's own

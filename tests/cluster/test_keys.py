@@ -23,6 +23,12 @@ def key_file(node, suffix=""):
     return os.path.join(node.host.dir, "etc/cluster.key" + suffix)
 
 
+def give_next_key(node, source):
+    """As the commands of `key rotate` on `source` do."""
+    path = key_file(source, ".next")
+    return key(node, "add", "--cluster", "shop", text=key(source, "arbiter", path) if node.arbiter else read(path))
+
+
 def read(path):
     with open(path) as f:
         return f.read()
@@ -44,15 +50,26 @@ def restart(cluster, node):
     wait_for("all are connected again", lambda: all_connected(cluster), 20)
 
 
-def test_the_key_is_replaced_while_clients_write(cluster):
+def test_the_key_is_replaced_while_clients_write(make_cluster):
+    """The arbiter begins with the cluster's key, as after an upgrade, and ends with its own."""
+    def warned():
+        found = json.loads(cluster.mhactl("-o", "json", "check", node=primary).stdout)["findings"]
+        return [(f["node"], f["fatal"], f["remedy"].partition("   ")[0]) for f in found if f["name"] == "arbiter-key"]
+
+    cluster = make_cluster(full_key=True)
     primary = cluster.begin()
     replica, arbiter = cluster.other(primary), cluster.arbiter
+    assert warned() == [(arbiter.name, False, "mhactl key rotate")]
+    assert "run this on a database host" in key(arbiter, "rotate", status=1)
     term, changes = cluster.known_status()["term"], len(history(cluster))
 
     steps = key(replica, "rotate")
     new = read(key_file(replica, ".next"))
     assert "ssh %s mhactl key add <%s\n" % (primary.name, key_file(replica, ".next")) in steps and new != cluster.key
-    assert new.strip() not in steps
+    assert [line for line in steps.splitlines() if "ssh arb mhactl key add" in line] == [
+        "  mhactl key arbiter %s | ssh arb mhactl key add --cluster shop" % key_file(replica, ".next")]
+    derived = key(replica, "arbiter", key_file(replica, ".next"))
+    assert new.strip() not in steps + derived
     kept, made = os.stat(key_file(replica)), os.stat(key_file(replica, ".next"))
     assert (made.st_uid, made.st_gid, made.st_mode) == (kept.st_uid, kept.st_gid, kept.st_mode)
 
@@ -63,6 +80,8 @@ def test_the_key_is_replaced_while_clients_write(cluster):
     assert "this host lacks the new key" in key(primary, "finish", status=1)
     assert "that key is already in use" in key(primary, "add", text=cluster.key, status=1)
     assert "contains no key" in key(primary, "add", text=new[:40], status=2)
+    assert "holds an arbiter's key" in key(primary, "add", text=derived, status=2)
+    assert 'of cluster "blog"' in key(arbiter, "add", text=key(replica, "arbiter", key_file(replica, ".next"), "--cluster", "blog"), status=2)
     typed = key(primary, "add", new.strip(), status=2)
     assert "on standard input" in typed and new.strip() not in typed
     assert "ssh %s mhactl key status\n" % replica.name in key(primary, "status")
@@ -70,8 +89,8 @@ def test_the_key_is_replaced_while_clients_write(cluster):
     assert not os.path.exists(key_file(primary, ".next"))
 
     key(primary, "add", text="\ufeff" + new.strip().upper() + "\r\n")
-    key(arbiter, "add", key_file(replica, ".next"), "--cluster", "shop")
-    key(arbiter, "add", "--cluster", "shop", key_file(replica, ".next"))
+    key(arbiter, "add", "-", "--cluster", "shop", text="\ufeff" + derived.strip() + " \r\n")
+    give_next_key(arbiter, replica)
     key(primary, "finish")
     assert "%s has already dropped the old key" % primary.name in key(replica, "cancel", status=1)
     assert "run `mhactl key finish` there first" in key(primary, "rotate", status=1)
@@ -80,10 +99,11 @@ def test_the_key_is_replaced_while_clients_write(cluster):
     assert "mhactl" not in key(replica, "finish")
 
     for node in cluster.nodes.values():
-        assert read(key_file(node)) == new and not os.path.exists(key_file(node, ".next"))
+        assert read(key_file(node)) == (derived if node.arbiter else new) and not os.path.exists(key_file(node, ".next"))
         assert len(set(keys_seen(node).values())) == 1
     cluster.wait_acknowledged(wire.now_ns())
     assert (cluster.known_status()["term"], len(history(cluster))) == (term, changes) and in_sync(cluster, replica)
+    assert warned() == [] and key(primary, "status").count("(arbiter's)") == 1
     logs = "".join(n.host.log("arbiter" if n.arbiter else "agent") for n in cluster.nodes.values())
     assert "another key" not in logs and new.strip() not in logs
 
@@ -108,7 +128,7 @@ def test_half_way_all_else_goes_on(cluster):
 
     key(primary, "rotate")
     key(replica, "add", key_file(primary, ".next"))
-    key(arbiter, "add", key_file(primary, ".next"))
+    give_next_key(arbiter, primary)
     arbiter.host.stop("arbiter")
     wait_for("it is missed", lambda: keys_seen(primary)[arbiter.name] == (None, None), 10)
     assert "%s is not connected" % arbiter.name in key(primary, "finish", status=1)
@@ -142,7 +162,7 @@ def test_a_member_that_is_away_is_not_forgotten(cluster):
 
     # It had dropped the old key before it went.
     key(replica, "add", key_file(primary, ".next"))
-    key(arbiter, "add", key_file(primary, ".next"))
+    give_next_key(arbiter, primary)
     key(arbiter, "finish")
     leave(arbiter)
     assert "may have dropped the old key" in key(primary, "cancel", status=1)
@@ -159,7 +179,7 @@ def test_files_that_were_moved_by_hand_cut_nobody_off(cluster):
     replica, arbiter = cluster.other(primary), cluster.arbiter
     key(primary, "rotate")
     new = read(key_file(primary, ".next"))
-    key(arbiter, "add", "--cluster", "shop", key_file(primary, ".next"))
+    give_next_key(arbiter, primary)
 
     # Copied with scp: the agent does not know of it, and may not be able to read it.
     shutil.copy(key_file(primary, ".next"), key_file(replica, ".next"))
@@ -179,8 +199,9 @@ def test_files_that_were_moved_by_hand_cut_nobody_off(cluster):
 
 
 @pytest.mark.full
-def test_a_key_file_of_two_clusters_is_not_replaced(cluster):
+def test_a_key_file_of_two_clusters_is_not_replaced(make_cluster):
     """Under whatever name the other one knows it."""
+    cluster = make_cluster(full_key=True)
     cluster.begin(writer=False)
     arbiter = cluster.arbiter
     os.symlink(key_file(arbiter), key_file(arbiter, ".link"))

@@ -160,10 +160,10 @@ def test_check_names_who_is_not_heard_and_why(cluster):
     with open(path, "w") as f:
         f.write("%064x\n" % 7)
     cluster.arbiter.host.start("arbiter")
-    found = wait_finding(cluster, primary, "arb", "key", ["another key", "scp ", "restart mha4rdb-arbiter"])
+    found = wait_finding(cluster, primary, "arb", "key", ["another key", "mhactl key arbiter | ", "restart mha4rdb-arbiter"])
     assert os.path.join(primary.host.dir, "etc/cluster.key") in found["remedy"]
     with open(path, "w") as f:
-        f.write(cluster.key)
+        f.write(cluster.arbiter_key)
     cluster.arbiter.host.stop("arbiter")
     cluster.arbiter.host.start("arbiter")
     wait_for("the arbiter is back", lambda: not [f for f in check(cluster, primary) if f["node"] == "arb"], 20)

@@ -58,8 +58,8 @@ def test_a_key_that_is_half_replaced(make_cluster):
     keys = {cluster.key}
     for act in (None, old_key_left_on_the_arbiter):
         cure(cluster, "key-rotation", act=act)
-        (key,) = {read(key_file(node)) for node in cluster.nodes.values()}
-        assert key not in keys
+        (key,) = {read(key_file(node)) for node in cluster.data}
+        assert key not in keys and read(key_file(cluster.arbiter)) == cluster.derive_key(key_file(cluster.data[0]))
         keys.add(key)
     assert cluster.judge() == []
 

@@ -4,6 +4,7 @@
  * same value. */
 #include <string.h>
 
+#include "common/group/seal.h"
 #include "common/group/wire.h"
 #include "peer.pb-c.h"
 #include "tests/fuzz/fuzz.h"
@@ -115,6 +116,16 @@ static void check_equal(const struct wire_frame *a, const struct wire_frame *b)
     }
 }
 
+/* As from an arbiter. It changes the entries. */
+static void check_seals(struct wire_frame *frame)
+{
+    static const struct keyring keyring = {1, {{9}}, {0}};
+
+    if (seal_open_entries((struct sealer){&keyring, "shop"}, &frame->raft, frame->entries, 0, true))
+        for (unsigned i = 0; i < frame->raft.entry_count; i++)
+            FUZZ_CHECK(frame->entries[i].kind == RAFT_ENTRY_NOOP, "no entry passes without the key");
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct wire_frame frame, again;
@@ -137,6 +148,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     } else {
         FUZZ_CHECK(frame.kind == WIRE_RAFT, "everything accepted can be packed");
     }
+    if (frame.kind == WIRE_RAFT)
+        check_seals(&frame);
     free(bytes.data);
     wire_free_frame(&frame);
     return 0;

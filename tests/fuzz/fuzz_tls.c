@@ -13,7 +13,7 @@
 
 static const char *const clusters[] = {"prod", "prod2", "p", "a.b-c_d"};
 #define CLUSTERS (sizeof clusters / sizeof clusters[0])
-#define KEY_FILE_READ_BYTES (2 * NET_KEY_BYTES + 16) /* net_key_read looks no further */
+#define KEY_FILE_READ_BYTES (KEY_LINE_BYTES + 16) /* net_key_read looks no further */
 
 static struct net *served(void)
 {
@@ -87,10 +87,23 @@ static void check_key(const uint8_t *data, size_t size)
     }
 }
 
+static void check_key_line(const uint8_t *data, size_t size)
+{
+    struct key_line line, again;
+    char text[KEY_LINE_BYTES];
+
+    if (!key_line_parse((const char *)data, size, &line))
+        return;
+    key_line_write(&line, text);
+    FUZZ_CHECK(key_line_parse(text, strlen(text), &again) && memcmp(&line, &again, sizeof line) == 0,
+               "a key of either kind is read as it was written");
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0)
         return 0;
+    check_key_line(data + 1, size - 1);
     if (data[0] == 'k')
         check_key(data + 1, size - 1);
     else

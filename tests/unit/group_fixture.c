@@ -107,6 +107,7 @@ static void on_read_done(void *context, uint64_t read, bool done)
 static const struct group_callbacks callbacks = {.apply = on_apply,
                                                  .changed = on_changed,
                                                  .message = on_message,
+                                                 .arbiter_message = on_message,
                                                  .fatal = on_fatal,
                                                  .pack_state = on_pack_state,
                                                  .restore_state = on_restore_state,
@@ -270,6 +271,13 @@ enum error_code try_open(struct node *node, struct error *err)
                                   .node_count = node->node_count,
                                   .nodes = node->nodes};
 
+    struct keyring keyring = {0};
+    struct key_line derived;
+
+    key_derive_for_arbiter(key, "shop", &derived);
+    keyring_put(&keyring, 0, &derived);
+    config.keyring = node->is_arbiter ? &keyring : NULL;
+    config.host_of = node->is_arbiter ? NULL : "shop";
     node->applied_count = 0;
     if (node->disk) {
         config.files = memory_files(node->disk);

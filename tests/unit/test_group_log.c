@@ -262,6 +262,14 @@ static void power_fails_while_it_makes_one(void)
     }
 }
 
+/* Within a term, a leader sends nothing again that a member has acknowledged. */
+static void forget_acknowledgements(struct node *lead)
+{
+    group_end_lease(lead->group);
+    group_released(lead->group);
+    CU_ASSERT_EQUAL(group_renew_term(lead->group, &(struct error){0}), ERR_OK);
+}
+
 /* While it stores the one that the leader sends. */
 static void power_fails_while_it_gets_one(void)
 {
@@ -283,6 +291,7 @@ static void power_fails_while_it_gets_one(void)
     struct memory_disk *before = away->disk;
     propose_many(nodes, 3, MANY);
     for (unsigned step = 0; !over; step++) {
+        forget_acknowledgements(leader(nodes, 3));
         away->disk = memory_copy(before);
         open_node(away);
         memory_stop_at(away->disk, memory_operations(away->disk) + step);

@@ -36,7 +36,7 @@ static struct admission begin(bool arbiter)
     request.address = (char *)"192.0.2.12:7420";
     request.server_kind = (char *)(arbiter ? "" : "mariadb");
     request.arbiter = arbiter;
-    request.takes_over = true;
+    request.takes_over = request.knows_arbiter_key = true;
     return (struct admission){.arbiter = arbiter, .begun_us = NOW_US};
 }
 

@@ -13,7 +13,9 @@ static void test_single_changes(void)
     CU_ASSERT_FALSE(SINGLE(without(without(three, B), X)));
     CU_ASSERT_FALSE(SINGLE(with(without(three, B), C, RAFT_DATA, false)));
     CU_ASSERT_FALSE(SINGLE(with(three, B, RAFT_DATA, false))); /* a vote is not taken away alone */
-    CU_ASSERT_FALSE(SINGLE(with(three, B, RAFT_ARBITER, true)));
+    CU_ASSERT_TRUE(SINGLE(with(three, B, RAFT_ARBITER, true)));
+    CU_ASSERT_FALSE(SINGLE(with(three, X, RAFT_DATA, true))); /* it may lack the state */
+    CU_ASSERT_FALSE(SINGLE(without(with(three, B, RAFT_ARBITER, true), X)));
     three = with(with(three, C, RAFT_DATA, false), D, RAFT_DATA, false);
     CU_ASSERT_TRUE(SINGLE(with(three, C, RAFT_DATA, true)));
     CU_ASSERT_FALSE(SINGLE(with(with(three, C, RAFT_DATA, true), D, RAFT_DATA, true)));

@@ -200,10 +200,9 @@ static void judge_tries(const struct gathering *gathering, struct findings *out)
 
 static bool has_two_keys(const struct agent *agent, const char *name)
 {
-    uint64_t fingerprints[KEYRING_KEYS_MAX];
-    size_t count;
+    struct net_keys keys;
 
-    return group_member_keys(agent->group, name, fingerprints, &count) && count > 1;
+    return group_member_keys(agent->group, name, &keys) && keys.count > 1;
 }
 
 static void compare_gathered_facts(const struct gathering *gathering, struct findings *out)
@@ -259,6 +258,8 @@ static void compare_gathered_facts(const struct gathering *gathering, struct fin
             nodes[i].only_answers = member.connected && !member.calls;
             nodes[i].connected = member.connected;
             nodes[i].voter = member.voter;
+            nodes[i].full_key = group_member_has_full_key(agent->group, part->name);
+            nodes[i].takes_no_arbiter_key = member.takes_no_arbiter_key;
             nodes[i].address = member.address;
         }
     }

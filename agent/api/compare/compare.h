@@ -23,7 +23,9 @@ struct compare_node {
     bool only_answers;              /* the other way round */
     bool voter;
     const char *address;
-    bool two_keys;                  /* it has a next key beside the one in force (common/net/keyring.h) */
+    bool two_keys; /* it has a next key beside the one in force (common/net/keyring.h) */
+    bool full_key; /* it has the cluster's key, and no arbiter's */
+    bool takes_no_arbiter_key;
     uint64_t asked_us, answered_us; /* CLOCK_REALTIME here when it was asked, and when the answer came */
 };
 

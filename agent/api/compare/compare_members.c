@@ -58,14 +58,19 @@ static void report_other_key(const struct compare_input *input, const struct key
     bool ours_is_right = keys->same * 2 > input->count;
     char remedy[REMEDY_BYTES];
 
-    if (ours_is_right)
+    if (ours_is_right && node->arbiter)
+        snprintf(remedy, sizeof remedy,
+                 "mhactl key arbiter | ssh %s dd status=none of=%s && ssh %s systemctl restart %s",
+                 node->name, input->key_file, node->name, program_of(node));
+    else if (ours_is_right)
         snprintf(remedy, sizeof remedy, "scp %s %s:%s && ssh %s systemctl restart %s", input->key_file,
                  node->name, input->key_file, node->name, program_of(node));
     else
-        snprintf(remedy, sizeof remedy,
-                 "sha256sum %s   (on every member: where it differs from the majority, copy their file and "
-                 "restart the agent or arbiter)",
-                 input->key_file);
+        snprintf(
+            remedy, sizeof remedy,
+            "sha256sum %s   (on every database host: where it differs from the majority, copy their file and "
+            "restart the agent; `mhactl key arbiter` prints the arbiter's)",
+            input->key_file);
     finding_add(out, FOUND(FINDING_OTHER_KEY, .node = node->name),
                 ours_is_right ? REMEDY(REMEDY_RESTART_SERVICE, remedy, node->name) : remedy,
                 "it does not respond and was not checked: %s", node->trouble);
@@ -179,6 +184,27 @@ static void check_rotation(const struct compare_input *input, struct findings *o
                 count, input->count);
 }
 
+/* In pods the operator gives the arbiter the cluster's key, and there is no other way. */
+static void check_arbiter_key(const struct compare_input *input, struct findings *out)
+{
+    const struct compare_node *arbiter = NULL;
+    bool older = false;
+
+    for (const struct compare_node *node = input->nodes; node < input->nodes + input->count; node++) {
+        older |= node->takes_no_arbiter_key;
+        if (node->arbiter && node->full_key)
+            arbiter = node;
+    }
+    if (arbiter && !remedy_is_for_pod())
+        finding_add(out, FOUND(FINDING_ARBITER_KEY, .node = arbiter->name),
+                    older
+                        ? "mhactl key rotate   (on a database host, once all members are upgraded; then run "
+                          "the commands that it prints)"
+                        : "mhactl key rotate   (on a database host; then run the commands that it prints)",
+                    "it has the cluster's key, which makes its host an admin of the cluster; it needs only "
+                    "the arbiter's key");
+}
+
 static void check_voters(const struct compare_input *input, struct findings *out)
 {
     bool arbiter = false;
@@ -197,6 +223,7 @@ void compare_members(const struct compare_input *input, struct findings *out)
 {
     compare_presence(input, out);
     compare_connections(input, out);
+    check_arbiter_key(input, out);
     check_voters(input, out);
     check_rotation(input, out);
 }

@@ -14,7 +14,9 @@ void donor_free(struct donor *donor); /* before the agent's rebuild_child */
 
 /* The own database wants one: for agent->ask_donor. */
 void donor_ask(struct donor *donor, const char *name, unsigned rate_mb);
-/* Another agent wants this one; it is answered, sooner or later. */
+/* Another agent wants this one; it is answered, sooner or later. It gets a copy only for a rebuild of its own
+ * that is in the log. */
 void donor_answer(struct donor *donor, const struct requester *requester, const Mha__DonateRequest *asked);
+void donor_step(struct donor *donor);
 
 #endif

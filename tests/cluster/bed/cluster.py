@@ -64,7 +64,8 @@ class Cluster:
     be filled, frozen and broken; with ONE_DISK the agent's, too. clocks: each data host has a wall clock of its own (node.clock).
     server_class: a variant of the kind's.
     network: a name of network.py. additional, readers: for those lists of the vip group; each is an address, with or without a prefix length,
-    on eth0, or (address, interface). vip_extra: further lines for that group. spare: addresses that only vipd.conf has."""
+    on eth0, or (address, interface). vip_extra: further lines for that group. spare: addresses that only vipd.conf has.
+    full_key: the arbiter has the cluster's key, as it always has with an earlier release."""
 
     def __new__(cls, run=None, kind="mariadb", *_arguments, **_options):
         from .galera_cluster import GaleraCluster  # it imports this file
@@ -73,7 +74,7 @@ class Cluster:
     def __init__(self, run, kind="mariadb", profile="lan", data=("db1", "db2"), arbiter="arb", log_level="info", database_extra="",
                  agent_extra="", rejoin="auto", server_extra="", disk_mb=0, disk_folders=("data",), clocks=False, powercut=False,
                  server_class=None, trace=bool(os.environ.get("MHA_TRACE")), network=None, additional=(), readers=(),
-                 vip_extra="", spare=()):
+                 vip_extra="", spare=(), full_key=False):
         if network:
             run.network = NETWORKS[network]
         self.places = {}  # address -> (address/length, interface), as in vipd.conf
@@ -89,6 +90,7 @@ class Cluster:
         self.database_extra, self.server_extra = database_extra, server_extra
         self.agent_extra = agent_extra + 'rejoin = "%s";\n' % rejoin
         self.data_names = tuple(data)
+        self.full_key = full_key or not os.path.exists(os.path.join(run.packages.tree, "client/ctl/ctl_key_arbiter.c"))
         # Where commits wait for nobody, the primary is alone in its sync set.
         self.sync_size = 1 if "available" in agent_extra else len(data[:EVERY_KIND[kind].SYNC_SET_MAX])
         if disk_mb:
@@ -117,9 +119,9 @@ class Cluster:
         self.places[address] = ("%s/%s" % (address, length or (128 if ":" in address else 32)), interface)
         return address
 
-    def mhactl(self, *arguments, node=None, timeout_s=60.0):
+    def mhactl(self, *arguments, node=None, timeout_s=60.0, piped=None):
         command = [node.host.program("mhactl"), "-s", node.control] if node else [self.run.program("mhactl")]
-        return subprocess.run(command + list(arguments), text=True, capture_output=True, timeout=timeout_s)
+        return subprocess.run(command + list(arguments), input=piped, text=True, capture_output=True, timeout=timeout_s)
 
     def configure(self):
         key = os.path.join(self.run.dir, "cluster.key")
@@ -128,8 +130,16 @@ class Cluster:
             raise BedError("mhactl key generate: " + result.stderr)
         with open(key) as f:
             self.key = f.read()
+        self.arbiter_key = self.key if self.full_key else self.derive_key(key)
         for node in self.nodes.values():
             settings.configure(self, node)
+
+    def derive_key(self, path):
+        """The arbiter's, of the cluster's key in that file."""
+        result = self.mhactl("key", "arbiter", path, "--cluster", "shop")
+        if result.returncode != 0:
+            raise BedError("mhactl key arbiter: " + result.stderr)
+        return result.stdout
 
     def trace_path(self, node):
         return os.path.join(node.host.dir, "trace", "trace")

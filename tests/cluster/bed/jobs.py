@@ -103,7 +103,8 @@ class Queue:
         uid = run.users.arbiter if on_arbiter else run.users.agent
         program = host.program("mha4rdb-jobs")
         env = {"ASAN_OPTIONS": "verify_asan_link_order=0", "UBSAN_OPTIONS": "print_stacktrace=1", **(clock.environment() if clock else {})}
-        text = 'data_dir = "%s";\nbeanstalk = { %s };\n%s\n' % (host.directory(SERVICE, uid, 0o700), self.port, self.extra)
+        port = "" if on_arbiter and not self.cluster.full_key else "beanstalk = { %s };" % self.port
+        text = 'data_dir = "%s";\n%s\n%s\n' % (host.directory(SERVICE, uid, 0o700), port, self.extra)
         text += 'cluster = "shop";\n' if on_arbiter else 'script_socket = "%s/script.sock";\n' % host.directory("script-run", run.users.client)
         spawner = run.copy(os.path.join(os.path.dirname(__file__), "spawner.py"))
         host.service(SCRIPTS, [sys.executable, spawner, host.dir + "/script-run/script.sock", program, "--run-script", host.directory("scripts", 0)],

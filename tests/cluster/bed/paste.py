@@ -21,7 +21,7 @@ class Operator:
 
     def __init__(self, cluster, asked, password=REPLICATION_PASSWORD):
         self.cluster, self.asked, self.password = cluster, asked, password
-        self.to_restart, self.taken = [], set()
+        self.to_restart, self.taken, self.piped = [], set(), None
 
     def carry_out(self, finding, restart=True):
         """What is to be pasted ends at three spaces; behind them stands where, and what else."""
@@ -125,6 +125,8 @@ class Operator:
 
     def run(self, node, text):
         for command in re.split(r" && |; ", text):
+            source, pipe, command = command.rpartition(" | ") if command.startswith("mhactl key arbiter") else ("", "", command)
+            self.piped = self.do_mhactl(node, *shlex.split(source)) if pipe else self.piped
             words = shlex.split(command)
             getattr(self, "do_" + words[0], self.do_other)(node, *words)
 
@@ -158,8 +160,15 @@ class Operator:
             node.clock.jump(0)
 
     def do_mhactl(self, node, _mhactl, *words):
-        result = self.cluster.mhactl(*words, node=node, timeout_s=120)
+        piped, self.piped = self.piped, None
+        result = self.cluster.mhactl(*words, node=node, timeout_s=120, piped=piped)
         assert result.returncode == 0, result.stdout + result.stderr
+        return result.stdout
+
+    def do_dd(self, node, _dd, _quiet, output):
+        with open(output.removeprefix("of=").replace(self.asked.host.dir, node.host.dir), "w") as f:
+            f.write(self.piped)
+        self.piped = None
 
     def do_other(self, node, *words):
         result = subprocess.run(node.host.enter(*words), text=True, capture_output=True)

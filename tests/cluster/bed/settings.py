@@ -186,7 +186,7 @@ def configure(cluster, node):
     """Writes a node's files and says how its programs are started."""
     host, users = node.host, cluster.run.users
     uid = users.arbiter if node.arbiter else users.agent
-    host.file("etc/cluster.key", cluster.key, uid, 0o600)
+    host.file("etc/cluster.key", cluster.arbiter_key if node.arbiter else cluster.key, uid, 0o600)
     env, member_env = environments(cluster, node, uid)
     if node.arbiter:
         host.directory("arbiter", uid, 0o700)

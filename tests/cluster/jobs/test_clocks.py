@@ -70,7 +70,7 @@ def test_times_schedules_and_retries(make_cluster, error_s):
         assert not queue.shared("runs") and cluster.primary() is primary
         assert {job["state"] for job in queue.json("job", "list", node=node)["jobs"]} == {"waiting"}
 
-    cluster = make_cluster(clocks=True)
+    cluster = make_cluster(clocks=True, full_key=True)  # or its host would never stamp an entry
     primary = cluster.begin(writer=False)
     queue = Queue.on_cluster(cluster)
     arbiter, arbiters_clock = cluster.arbiter.host, Clock(cluster.run, "arbiter")

@@ -10,7 +10,7 @@ from bed import faults
 from bed.host import wait_for
 from bed.jobs import SERVICE, Queue
 from members import listed, member
-from test_keys import key, key_file
+from test_keys import give_next_key, key
 
 pytestmark = [pytest.mark.full, pytest.mark.separate_users]
 
@@ -54,19 +54,40 @@ def test_a_member_is_replaced_added_and_removed(make_cluster):
     queue.stop()
 
 
-def test_the_key_is_replaced(make_cluster):
-    cluster = make_cluster()
+@pytest.mark.parametrize("full_key", [False, True])
+def test_the_key_is_replaced(make_cluster, full_key):
+    cluster = make_cluster(full_key=full_key)
     primary = cluster.begin(writer=False)
     queue = Queue.on_cluster(cluster)
     key(primary, "rotate")
     for node in (cluster.other(primary), cluster.arbiter):
-        key(node, "add", key_file(primary, ".next"))
+        give_next_key(node, primary)
     for node in cluster.nodes.values():
         key(node, "finish")
     for host in queue.hosts:  # one that restarts has only the new key
         host.kill(SERVICE)
         queue.start(host)
-        queue.client(host).put(b"x")
+        queue.client(primary.host if host is cluster.arbiter.host else host).put(b"x")
+    wait_for("the arbiter only votes", lambda: any("makes arb an arbiter" in host.log(SERVICE) for host in queue.hosts))
+    queue.stop()
+
+
+def test_the_arbiter_hands_on_what_only_it_has(make_cluster):
+    """A snapshot and the entries after it. Its own log gets shorter by that snapshot."""
+    cluster = make_cluster()
+    primary = cluster.begin(writer=False)
+    away, arbiter, queue = cluster.other(primary).host, cluster.arbiter.host, Queue.on_cluster(cluster)
+    away.stop(SERVICE)
+    client, bodies = queue.client(primary.host), [b"%d" % i * 15000 for i in range(1000, 1300)]
+    client.put_many(bodies)
+    wait_for("the arbiter has the leader's snapshot", lambda: "has come from the leader" in arbiter.log(SERVICE), 60)
+    client.put(b"last")
+    primary.host.kill(SERVICE)
+    arbiter.kill(SERVICE)
+    arbiter.start(SERVICE)
+    queue.start(away)
+    assert "has come from the leader" in away.log(SERVICE)
+    assert list(queue.client(away).bodies().values()) == bodies + [b"last"]
     queue.stop()
 
 
