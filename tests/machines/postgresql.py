@@ -9,6 +9,7 @@ db1 has a second server, which is none of the cluster's: nothing may happen to i
 import contextlib
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -104,6 +105,8 @@ class PostgreSQL(Day):
         copy = re.fullmatch(r"scp (\S+) (\w+):(\S+)", command)
         if copy:  # the machines have no ssh
             shutil.copy(machine.root + copy[1], next(m for m in self.machines if m.name == copy[2]).root + copy[3])
+        elif pipe := re.fullmatch(r"(.*) \| ssh (\w+) (.*)", command):
+            next(m for m in self.machines if m.name == pipe[2]).shell("printf %%s %s | %s" % (shlex.quote(machine.shell(pipe[1])), pipe[3]))
         else:
             machine.shell("cd /srv/deb0; " + command.replace("apt install", "apt-get install -q -y"))
 

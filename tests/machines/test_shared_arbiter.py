@@ -80,6 +80,8 @@ def test_beside_an_agent_and_from_an_old_arbiter(hosts):
     both, blog, wiki = (new_cluster(hosts, name, number) for name, number in (("shop", 20), ("blog", 21), ("wiki", 22)))
     both.shell("apt-get install -q -y mha4rdb-arbiter; mv /usr/sbin/mha4rdb-arbiter /root")
     shutil.copy(RELEASED, both.root + "/usr/sbin")
+    # It is too old for an arbiter's key, and a key file that is there already stays.
+    both.shell("echo %s | install -m 640 -g mha4rdb /dev/stdin /etc/mha4rdb/blog.key" % blog.shell("cat /etc/mha4rdb/blog.key").strip())
     both.shell(invitation(blog))
     both.shell("mv /root/mha4rdb-arbiter /usr/sbin")
     refused(both, "mha4rdb-arbiter -r", "too old")
