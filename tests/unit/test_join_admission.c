@@ -267,6 +267,25 @@ static void the_dead_go_first_and_the_living_last(void)
     enters_by(&admission, MHA__MEMBER_CHANGE__MEMBER_CHANGE_REMOVE, "arb");
 }
 
+static void an_arbiter_gets_the_clusters_key_only_for_an_older_program(void)
+{
+    struct admission admission = begin(true);
+
+    CU_ASSERT(comes(&admission, "192.0.2.12:1", 0) &&
+              !admission_gives_full_key(&admission, &cluster, &request));
+    request.knows_arbiter_key = false;
+    CU_ASSERT(!comes(&admission, "192.0.2.12:1", 0) && strstr(error, "--arbiter --full-key"));
+    add("db3", "192.0.2.13:7420", false);
+    members[1].takes_no_arbiter_key = true;
+    CU_ASSERT(comes(&admission, "192.0.2.12:1", 0) &&
+              admission_gives_full_key(&admission, &cluster, &request));
+
+    admission = begin(false);
+    cluster.arbiter_key = true;
+    request.knows_arbiter_key = false;
+    CU_ASSERT(!comes(&admission, "192.0.2.12:1", 0) && strstr(error, "too old"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -279,6 +298,7 @@ int main(void)
     CU_add_test(suite, "a place that is free", a_place_that_is_free);
     CU_ADD_TEST(suite, only_a_dead_namesake_is_displaced);
     CU_ADD_TEST(suite, an_older_version);
+    CU_ADD_TEST(suite, an_arbiter_gets_the_clusters_key_only_for_an_older_program);
     CU_ADD_TEST(suite, the_primary_stays);
     CU_ADD_TEST(suite, mistakes_in_replacing);
     CU_ADD_TEST(suite, the_dead_go_first_and_the_living_last);
