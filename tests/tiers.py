@@ -54,7 +54,8 @@ SUITES = {
     "agent": ("cluster/scenarios/test_programs.py", "cluster/scenarios/test_first_start.py", "cluster/scenarios/test_switchover.py",
               "cluster/upgrade/", "cluster/test_addresses.py", "cluster/test_ipv6.py"),
     "group": ("cluster/test_keys.py", "cluster/test_members.py", "cluster/test_trace.py", "cluster/scenarios/*::test_27_",
-              "cluster/scenarios/test_votes.py", "cluster/scenarios/test_replaced.py", "cluster/test_arbiter.py"),
+              "cluster/scenarios/test_votes.py", "cluster/scenarios/test_replaced.py", "cluster/test_arbiter.py",
+              "cluster/test_arbiter_key.py"),
     "bed": ("cluster/test_bed.py", "cluster/test_scenario_table.py"),
     # these are targets of make alone
     "sim": (),
