@@ -304,6 +304,15 @@ static bool is_shutting_down(const struct launcher *launcher)
     return launcher->run.log.shuts_down && access(launcher->options.socket, F_OK) != 0;
 }
 
+/* Unless it was told to stop, a server that greets a new client is not on its way out, whatever its log said. */
+static void doubt_shutdown(struct launcher *launcher)
+{
+    if (launcher->told_to_stop || !server_greets(launcher))
+        return;
+    launcher->run.log.shuts_down = false;
+    launcher->phase = MHA__GALERA_PHASE__GALERA_RUNNING;
+}
+
 static void see_server(struct launcher *launcher)
 {
     const struct server_log *log = &launcher->run.log;
@@ -325,6 +334,8 @@ static void see_server(struct launcher *launcher)
         see_abort(launcher);
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING && is_shutting_down(launcher))
         launcher->phase = MHA__GALERA_PHASE__GALERA_STOPPING;
+    else if (launcher->phase == MHA__GALERA_PHASE__GALERA_STOPPING)
+        doubt_shutdown(launcher);
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_RUNNING)
         measure_datadir(launcher, false);
     else if (launcher->phase == MHA__GALERA_PHASE__GALERA_STARTING && !launcher->awaits_transfer &&

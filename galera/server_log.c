@@ -52,6 +52,20 @@ static const char *message_of(const char *line, const char *level)
     return text_after(text_after(line, "WSREP_SST: ") ?: line + strspn(line, "0123456789-: "), level);
 }
 
+/* The server begins these messages with the name of its program. */
+static bool is_of_program(const char *message, const char *words)
+{
+    const char *at = message ? strstr(message, words) : NULL;
+
+    return at && !memmem(message, (size_t)(at - message), ": ", 2) &&
+           !memchr(message, '\'', (size_t)(at - message));
+}
+
+static bool ends_with(const char *text, const char *end)
+{
+    return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
+}
+
 static void see_error(struct server_log *log, const char *line)
 {
     const char *text = message_of(line, "[ERROR] ");
@@ -103,7 +117,7 @@ static void see_start(struct server_log *log, const char *line, const char *note
     if (!log->engines_started && text_after(line, "mkdir: ") && strstr(line, "/.sst"))
         log->copy_barred = true;
     log->synced_early = log->synced;
-    if (note && strstr(note, ": ready for connections")) {
+    if (is_of_program(note, ": ready for connections")) {
         log->has_clients = true;
         log->error[0] = '\0';
     }
@@ -116,7 +130,7 @@ static void see_line(struct server_log *log, const char *line)
 
     if (text_after(galera, "Synchronized with group"))
         log->synced = true;
-    if (note && strstr(note, "): Normal shutdown"))
+    if (is_of_program(note, " (initiated by: ") && ends_with(note, "): Normal shutdown"))
         log->shuts_down = true;
     if (!log->has_clients)
         see_start(log, line, note, galera);

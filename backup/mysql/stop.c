@@ -38,11 +38,21 @@ static void keep_earliest_failure(struct failure *first, const char *id, const c
         *first = (struct failure){gtid, cause, (size_t)(end - cause)};
 }
 
+/* The cause quotes rows and statements, so the same words count only at the end of a line. */
+static const char *find_mariadb_end(const char *log)
+{
+    static const char mark[] = ", Internal MariaDB error code: ";
+
+    for (; (log = strstr(log, mark)); log++)
+        if (strchr("\n", log[strlen(mark) + strspn(log + strlen(mark), "0123456789")]))
+            break;
+    return log;
+}
+
 /* "Slave SQL: CAUSE, Gtid 0-11-7, Internal MariaDB error code: 1146", where a statement can span lines. */
 static void read_mariadb(const char *log, struct failure *first)
 {
-    for (const char *end;
-         (log = strstr(log, MARIADB_BEGINS)) && (end = strstr(log, ", Internal MariaDB error")); log = end) {
+    for (const char *end; (log = strstr(log, MARIADB_BEGINS)) && (end = find_mariadb_end(log)); log = end) {
         const char *id = end;
 
         while (id > log && strncmp(id, MARIADB_ID, strlen(MARIADB_ID)) != 0)
@@ -55,7 +65,8 @@ static void read_mariadb(const char *log, struct failure *first)
 /* "failed executing transaction 'UUID:7' at source log , end_log_pos 123; CAUSE" */
 static void read_mysql(const char *log, struct failure *first)
 {
-    for (const char *cause; (log = strstr(log, MYSQL_BEGINS)) && (cause = strstr(log, "; ")); log = cause)
+    for (const char *cause; (log = strstr(log, MYSQL_BEGINS)) && (cause = strstr(log, "; "));
+         log = strchrnul(cause, '\n'))
         keep_earliest_failure(first, log + strlen(MYSQL_BEGINS), cause + 2, strchrnul(cause, '\n'));
 }
 

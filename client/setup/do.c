@@ -36,9 +36,12 @@ void setup_name_reason(const char *unit, struct error *err)
 
     if (run_capture(ARGV("journalctl", "--unit", unit, "--lines", "50", "--output", "cat", "--no-pager"),
                     NULL, RUN_QUERY_MS, &said, NULL) == ERR_OK)
-        for (const char *at = said.data; (at = strstr(at, "[ERROR]")); at += strcspn(at, "\n"))
-            if (!memmem(at, strcspn(at, "\n"), "Aborting", 8))
-                reason = at + strlen("[ERROR] ");
+        for (const char *line = said.data; line && *line; line = text_next_line(line)) {
+            const char *error = text_after(line + strcspn(line, "[\n"), "[ERROR] "); /* its first bracket */
+
+            if (error && !memmem(error, strcspn(error, "\n"), "Aborting", 8))
+                reason = error;
+        }
     for (const char *at = said.data; at && (at = strstr(at, "FATAL:  ")); at += strcspn(at, "\n"))
         reason = at + strlen("FATAL:  "); /* PostgreSQL's */
     if (reason)

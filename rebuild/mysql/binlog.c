@@ -48,6 +48,15 @@ static int make_options(const struct rebuild_run *run, bool mariadb)
     return fd;
 }
 
+/* "#261231 13:00:00 server id 1  end_log_pos 4 ...". Rows follow "###", and their statements "#Q>". */
+static bool is_event_header(const char *line)
+{
+    int length = 0;
+
+    sscanf(line, "#%*u %*u:%*u:%*u server id %*u end_log_pos %n", &length);
+    return length > 0;
+}
+
 /* The event that ends there is in the file, behind `from`, and the file ends with a whole statement. */
 static bool was_read_to_end(const struct save_place *place, off_t from, uint64_t end)
 {
@@ -62,7 +71,7 @@ static bool was_read_to_end(const struct save_place *place, off_t from, uint64_t
     if (file)
         fseeko(file, from, SEEK_SET);
     while (file && (length = getline(&line, &room, file)) > 0) {
-        found = found || (line[0] == '#' && line[1] != '#' && strstr(line, wanted));
+        found = found || (is_event_header(line) && strstr(line, wanted));
         whole = found && length >= (ssize_t)sizeof delimiter - 1 &&
                 strcmp(line + length - (sizeof delimiter - 1), delimiter) == 0;
     }
@@ -157,7 +166,7 @@ static uint64_t count_transactions(const struct save_place *place, const struct 
         const char *at;
         if (errant->kind == POSITION_GTID_SET)
             count += strncmp(line, "SET @@SESSION.GTID_NEXT= '", 26) == 0 && line[26] != 'A';
-        else if (line[0] == '#' && line[1] != '#' && (at = strstr(line, "\tGTID ")) &&
+        else if (is_event_header(line) && (at = strstr(line, "\tGTID ")) &&
                  sscanf(at, "\tGTID %" SCNu32 "-%" SCNu32 "-%" SCNu64, &domain, &server, &sequence) == 3)
             count += errant_has_item(errant, domain, server, sequence);
     }

@@ -7,11 +7,14 @@
 
 #include "db/postgres/timeline.h"
 
+/* What a message's record has beside its prefix and payload: 51 to 62 bytes. A forged line needs more than the difference. */
+#define MESSAGE_HEAD_BYTES_MAX 80
+
 /* rmgr: Heap   len (rec/tot):  59/  59, tx:  735, lsn: 0/03000028, prev 0/02000100, desc: INSERT+INIT off 1
  * flags 0x00, blkref #0: rel 1663/5/16384 blk 0 */
 struct record {
     char manager[24], what[32];
-    uint32_t xid;
+    uint32_t bytes, xid;
     uint64_t lsn;
     const char *rest;
 };
@@ -22,10 +25,10 @@ static bool read_record(const char *line, struct record *out)
     int rest = 0;
 
     if (sscanf(line,
-               "rmgr: %23s len (rec/tot): %*u/%*u, tx: %" SCNu32
+               "rmgr: %23s len (rec/tot): %*u/%" SCNu32 ", tx: %" SCNu32
                ", lsn: %19[0-9A-F/], prev %*[0-9A-F/], desc: "
                "%31[A-Z_]%n",
-               out->manager, &out->xid, lsn, out->what, &rest) != 4)
+               out->manager, &out->bytes, &out->xid, lsn, out->what, &rest) != 5)
         return false;
     out->rest = line + rest;
     return lsn_parse(lsn, &out->lsn);
@@ -38,7 +41,47 @@ static bool record_is(const struct record *record, const char *manager, const ch
 
 static bool is_probe(const struct record *record)
 {
-    return strstr(record->rest, " prefix \"mha4rdb\";") != NULL;
+    return text_after(strchr(record->rest, '"'), "\"mha4rdb\"; payload (") != NULL;
+}
+
+/* Any user can write a message, and its prefix is printed as it is, line feeds included:
+ *
+ *     ... prefix "PREFIX"; payload (3 bytes): 61 62 63
+ *
+ * The prefix can hold that ending too. But only the true one accounts for the record's length, since a payload
+ * takes three times its size to print. `text` is a line of the prefix. */
+static void pass_message(struct tail *tail, const char *text)
+{
+    static const char mark[] = "\"; payload (";
+    uint64_t used = strlen(text) + 1;
+
+    for (const char *at = text; (at = strstr(at, mark)); at++) {
+        char *end;
+        uint64_t payload = strtoul(at + strlen(mark), &end, 10);
+
+        if (payload <= strlen(end) / 3 &&
+            (uint64_t)(at - text) + payload + MESSAGE_HEAD_BYTES_MAX >= tail->message_left) {
+            used = tail->message_left;
+            break;
+        }
+    }
+    tail->message_left -= used < tail->message_left ? used : tail->message_left;
+}
+
+/* false: the line begins no record. */
+static bool next_record(struct tail *tail, const char *line, struct record *out)
+{
+    if (tail->message_left) {
+        pass_message(tail, line);
+        return false;
+    }
+    if (!read_record(line, out))
+        return false;
+    if (record_is(out, "LogicalMessage", "MESSAGE") && strchr(out->rest, '"')) {
+        tail->message_left = out->bytes;
+        pass_message(tail, strchr(out->rest, '"') + 1);
+    }
+    return true;
 }
 
 /* Transaction ids wrap around. */
@@ -167,7 +210,7 @@ void tail_see_end(struct tail *tail, const char *line)
 {
     struct record record;
 
-    if (!read_record(line, &record))
+    if (!next_record(tail, line, &record))
         return;
     if (record_is(&record, "Transaction", "COMMIT")) {
         add_transaction(tail, record.xid, record.rest);
@@ -224,7 +267,7 @@ void tail_forget_changes(struct tail *tail)
     }
     set_free(&tail->messengers);
     tail->relation_count = tail->latest = 0;
-    tail->first_lsn = 0;
+    tail->first_lsn = tail->message_left = 0;
     tail->far_enough = !tail->has_oldest;
 }
 
@@ -293,7 +336,7 @@ void tail_see_change(struct tail *tail, const char *line)
     struct record record;
     uint32_t block, inserted, updated, deleted;
 
-    if (!read_record(line, &record))
+    if (!next_record(tail, line, &record))
         return;
     see_next_xid(tail, &record);
     xid = tail->xid_count ? bsearch(&(struct tail_xid){.xid = record.xid}, tail->xids, tail->xid_count,

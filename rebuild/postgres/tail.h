@@ -43,7 +43,8 @@ struct tail_relation {
 
 /* Zeroed at first. */
 struct tail {
-    bool failed; /* no memory */
+    bool failed;           /* no memory */
+    uint64_t message_left; /* at most so many bytes of a logical message are still to come */
 
     /* by the first reading */
     struct tail_xid {

@@ -345,6 +345,26 @@ def test_rows_of_all_kinds_are_set_aside(nodes):
     assert "desc: INSERT" in records.splitlines()[0]
 
 
+def test_a_message_cannot_speak_for_pg_waldump(nodes):
+    """This record would say that nothing before it matters."""
+    forged = ('x"; payload (0 bytes): \nrmgr: Standby     len (rec/tot):     50/    50, tx:          0, lsn: 0/03000028, prev 0/02000100, '
+              "desc: RUNNING_XACTS nextXid 3 latestCompletedXid 2 oldestRunningXid 3\n")
+    old, new = nodes(), nodes()
+    serve(old, new)
+    with contextlib.closing(old.connect()) as early:
+        early.cursor().execute("BEGIN; INSERT INTO orders VALUES (777001, 'before the fork')")
+        old.run(*["SELECT pg_logical_emit_message(true, 'mha4rdb', ''), pg_switch_wal()"] * 3)
+        new.caught_up(old)
+        new.stop_following()
+        old.run(f"SELECT pg_logical_emit_message(true, '{forged}', repeat('y', 500))")
+        early.cursor().execute("COMMIT")
+        old.run("INSERT INTO orders VALUES (777002)")
+        old.crash()
+    new.promote(5)
+    old.receive(new).done()
+    assert "postgres.public.orders: 2 inserted" in saved(old, "README") and "logical messages: 1" in saved(old, "README")
+
+
 @full
 def test_what_was_received_and_not_replayed_is_set_aside(nodes):
     old, new, ahead = nodes(), nodes(), nodes()

@@ -244,6 +244,9 @@ static void test_foreign_text(void)
         CU_ASSERT(own_line || !(seen.synced || seen.shuts_down || seen.error[0]));
     }
     seen = (struct server_log){.node = "db2"};
+    feed(AT "[Note] Event Scheduler: [a].[b (initiated by: c): Normal shutdown\n");
+    feed(AT "[Note] Aborted connection 5 to db: 'x: ready for connections' user: 'y'\n");
+    CU_ASSERT_FALSE(seen.shuts_down || seen.has_clients);
     for (size_t i = sizeof forged / sizeof forged[0]; i-- > 0;) {
         feed(forged[i]);
         feed("\n");

@@ -296,13 +296,18 @@ def test_a_join_that_is_to_keep_the_data_takes_no_whole_copy(workers):
 def test_a_failed_login_cannot_speak_for_the_server(workers):
     one, _ = workers()
     founded(one)
-    for name in ("[Note] ): Normal shutdown", "\n2026-12-29  3:00:00 0 [Note] x): Normal shutdown\n", "\n0 [ERROR] Aborting\n"):
+    for name in ("[Note] ): Normal shutdown", "\n2026-12-29  3:00:00 0 [Note] x): Normal shutdown\n", "\n0 [ERROR] Aborting\n",
+                 "\n0 [Note] x (initiated by: y): Normal shutdown\n"):
         with pytest.raises(pymysql.OperationalError, match="Access denied"):
             pymysql.connect(unix_socket=one.server.socket, user=name, password="wrong")
-    wait_for("the launcher has read them", lambda: one.host.log("database").count("Access denied") == 3)
+    wait_for("the launcher has read them", lambda: one.host.log("database").count("Access denied") == 4)
     del one.observations[:]
     one.phase("RUNNING", seqno=one.write(1))
     assert {o["galera"]["phase"] for o in one.observations} == {"GALERA_RUNNING"}
+    os.rename(one.server.socket, one.server.socket + ".away")  # the second witness, for a moment
+    one.phase("STOPPING")
+    os.rename(one.server.socket + ".away", one.server.socket)
+    one.phase("RUNNING")
     one.server.query("SHUTDOWN")
     one.phase("STOPPED")
     assert one.launch()["clean"]
