@@ -25,6 +25,27 @@ const Mha__StatusReply *jobs_cluster_status(const struct jobs_cluster *cluster)
                : NULL;
 }
 
+static bool is_address_of(const char *endpoint, const struct ip_address *address)
+{
+    char host[GROUP_ADDRESS_BYTES];
+    struct ip_address parsed;
+    unsigned port;
+
+    return config_parse_address(endpoint, host, sizeof host, &port) && ip_address_parse(host, &parsed) &&
+           ip_address_equal(&parsed, address);
+}
+
+bool jobs_cluster_has_address(const struct jobs_cluster *cluster, const struct ip_address *address)
+{
+    const struct group_settings *group = &cluster->settings->group;
+    const Mha__StatusReply *status = jobs_cluster_status(cluster);
+
+    for (size_t i = 0; i < (status ? status->n_nodes : group->node_count); i++)
+        if (is_address_of(status ? status->nodes[i]->address : group->nodes[i].address, address))
+            return true;
+    return ip_address_is_loopback(address) || health_knows_address(&cluster->health, address);
+}
+
 static const char *serving_primary(const struct status_view *view)
 {
     const Mha__NodeStatus *primary =

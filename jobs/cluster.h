@@ -35,6 +35,8 @@ void jobs_cluster_facts(struct jobs_cluster *cluster, struct runner_facts *out);
 const Mha__StatusReply *jobs_cluster_status(const struct jobs_cluster *cluster);
 /* By the agent's last word, or else by the configuration. */
 bool jobs_cluster_is_arbiter(const struct jobs_cluster *cluster, const char *name);
+/* Whether that is an address of a member's host, as far as the files and the members' own reports tell. */
+bool jobs_cluster_has_address(const struct jobs_cluster *cluster, const struct ip_address *address);
 /* The nodes to open the group with: who founds it, if it is new. Returns how many there are. */
 unsigned jobs_cluster_founders(const struct jobs_cluster *cluster, const struct group_settings *settings,
                                struct group_node nodes[GROUP_NODES_MAX]);

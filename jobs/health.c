@@ -1,5 +1,6 @@
 #include "jobs/health.h"
 
+#include <ifaddrs.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -46,6 +47,42 @@ const char *health_why_stopped(const struct health *health)
     return is_overdue(health) ? "this host has no leader of the queue, or has not caught up with it" : "";
 }
 
+static void find_own_addresses(struct health_report *own)
+{
+    struct ifaddrs *all;
+
+    if (getifaddrs(&all) != 0)
+        return;
+    own->address_count = 0;
+    for (const struct ifaddrs *one = all; one && own->address_count < HEALTH_ADDRESSES_MAX;
+         one = one->ifa_next) {
+        own->addresses[own->address_count] = ip_address_from_socket(one->ifa_addr);
+        own->address_count += ip_address_is_unicast(&own->addresses[own->address_count]);
+    }
+    freeifaddrs(all);
+}
+
+static void take_addresses(struct health_report *report, const Mha__JobHealth *message)
+{
+    report->address_count = 0;
+    for (size_t i = 0; i < message->n_addresses && i < HEALTH_ADDRESSES_MAX; i++)
+        if (message->addresses[i].len == 4 || message->addresses[i].len == 16)
+            report->addresses[report->address_count++] = ip_address_from_bytes(
+                message->addresses[i].len == 4 ? AF_INET : AF_INET6, message->addresses[i].data);
+}
+
+bool health_knows_address(const struct health *health, const struct ip_address *address)
+{
+    for (unsigned i = 0; i <= GROUP_TOLD_MAX; i++) {
+        const struct health_report *report = i < GROUP_TOLD_MAX ? &health->others[i] : &health->own;
+
+        for (unsigned k = 0; k < report->address_count; k++)
+            if (ip_address_equal(&report->addresses[k], address))
+                return true;
+    }
+    return false;
+}
+
 void health_tell(struct health *health, bool knows_cluster)
 {
     const struct raft_group *group = health->group;
@@ -57,7 +94,9 @@ void health_tell(struct health *health, bool knows_cluster)
     Mha__JobHealth message = MHA__JOB_HEALTH__INIT;
     struct access *access = &health->own.access;
     char networks[JOBS_NETWORKS_MAX][ACCESS_TEXT_BYTES], *allow[JOBS_NETWORKS_MAX];
-    uint8_t bytes[HEALTH_TROUBLE_BYTES + sizeof networks + 2 * ACCESS_TEXT_BYTES] = {0};
+    ProtobufCBinaryData addresses[HEALTH_ADDRESSES_MAX];
+    uint8_t bytes[HEALTH_TROUBLE_BYTES + sizeof networks + 2 * ACCESS_TEXT_BYTES +
+                  sizeof health->own.addresses] = {0};
 
     health->own.trouble[0] = '\0';
     for (size_t i = 0; i < sizeof troubles / sizeof troubles[0] && !health->own.trouble[0]; i++)
@@ -73,6 +112,11 @@ void health_tell(struct health *health, bool knows_cluster)
     for (; message.n_allow < access->network_count; message.n_allow++)
         allow[message.n_allow] =
             access_print_network(&access->networks[message.n_allow], networks[message.n_allow]);
+    find_own_addresses(&health->own);
+    message.addresses = addresses;
+    for (struct ip_address *own = health->own.addresses; message.n_addresses < health->own.address_count;
+         own++)
+        addresses[message.n_addresses++] = (ProtobufCBinaryData){ip_address_size(own), own->bytes};
     health->own.heard_us = clock_now_us();
     if (group_formed(group))
         group_send(health->group, 0, bytes, 1 + mha__job_health__pack(&message, bytes + 1));
@@ -110,6 +154,7 @@ bool health_take(struct health *health, uint64_t from, const void *data, size_t 
                                      .knows_cluster = message->knows_cluster,
                                      .port_open = message->port_open};
     take_access(&report->access, message);
+    take_addresses(report, message);
     snprintf(report->trouble, sizeof report->trouble, "%s", message->trouble);
     mha__job_health__free_unpacked(message, NULL);
     return older;

@@ -7,12 +7,15 @@
 #include "jobs/try/access.h"
 
 #define HEALTH_TROUBLE_BYTES 400
+#define HEALTH_ADDRESSES_MAX 32
 
 struct health_report {
     uint64_t id, heard_us;
     bool knows_cluster, port_open;
     char trouble[HEALTH_TROUBLE_BYTES];
     struct access access;
+    struct ip_address addresses[HEALTH_ADDRESSES_MAX]; /* of its host */
+    unsigned address_count;
 };
 
 /* Others set `group`, `own.port_open` and `own.access`, and only read the rest. */
@@ -37,6 +40,8 @@ void health_tell(struct health *health, bool knows_cluster);
 bool health_take(struct health *health, uint64_t from, const void *data, size_t size);
 /* Words that can follow the member's name; "": none, or it has said nothing lately. */
 const char *health_trouble_of(const struct health *health, const struct group_member *member);
+/* Whether a member has reported that address as its host's, however long ago. */
+bool health_knows_address(const struct health *health, const struct ip_address *address);
 /* Zeroed if it has said nothing lately. */
 const struct health_report *health_report_of(const struct health *health, const struct group_member *member);
 const struct health_report *health_report_named(const struct health *health, const char *name); /* likewise */

@@ -467,8 +467,7 @@ static enum error_code start_service(struct service *service, struct error *err)
     if (!settings->on_arbiter)
         TRY(start_for_operators(service, err));
     if (settings->beanstalk.listen[0])
-        TRY(port_open(service->base, &settings->beanstalk, service->member, service->work, &service->port,
-                      err));
+        TRY(port_open(service->base, &service->cluster, service->member, service->work, &service->port, err));
     if (!settings->on_arbiter)
         service->trials = trials_new(&service->cluster, service->member, service->port, service->work);
     return ERR_OK;

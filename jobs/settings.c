@@ -65,6 +65,7 @@ static const struct setting port_rows[] = {
     {"max_connections", SETTING_NUMBER, PORT(connections_max), .fallback = 1000, .min = 1,
      .max = QUEUE_CLIENTS_MAX},
     {"allow", SETTING_STRINGS, .each = read_network},
+    {"ranges_cover_members", SETTING_BOOL, PORT(ranges_cover_members), .fallback = true},
     {.check = check_port_access},
 };
 

@@ -20,7 +20,8 @@ struct port_settings {
     char host[GROUP_ADDRESS_BYTES];   /* of `listen`: an address, or SOCKETS_ANY */
     unsigned port;
     struct network networks[JOBS_NETWORKS_MAX];
-    unsigned network_count; /* 0: any, since clients need a certificate */
+    unsigned network_count;    /* 0: any, since clients need a certificate */
+    bool ranges_cover_members; /* else `networks` must name a member's address singly */
     struct certificate_files tls;
     unsigned connections_max;
 };

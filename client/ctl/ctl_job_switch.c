@@ -37,8 +37,17 @@ static void say_what_is_next(const struct jobs_host *host, const struct request 
     text_add(said, "Jobs of \"%s\" are on here; their settings are in %s.", host->cluster, host->file);
     if (host->arbiter && request->allow)
         text_add(said, "\nAn arbiter serves no applications, so --allow has no effect here.");
-    if (!host->arbiter && jobs_host_get(host, "beanstalk.allow", value, sizeof value))
+    if (!host->arbiter && jobs_host_get(host, "beanstalk.allow", value, sizeof value)) {
         text_add(said, "\nApplications may connect from %s.", value);
+        jobs_host_get(host, "beanstalk.ranges_cover_members", value, sizeof value);
+        if (strcasecmp(value, "false") == 0)
+            text_add(said,
+                     "\nA range does not cover the members' own hosts: name such an address by itself.");
+        else
+            text_add(said,
+                     "\nA range covers the members' own hosts too, and so all their users. To end that, "
+                     "set ranges_cover_members = false in its group beanstalk.");
+    }
     if (!host->others[0])
         return;
     text_add(said, "\nThe queue forms once all members have jobs on. If you have not yet, run this on %s:\n",

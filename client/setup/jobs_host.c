@@ -111,7 +111,7 @@ static enum error_code render_file(const struct jobs_host *host, const char *all
     if (port)
         conf_set(text, "port", value);
     if (allow && !conf_get(text->data, "beanstalk", value, sizeof value))
-        conf_set(text, "beanstalk", "{\n    listen = \"*:11300\";\n}");
+        conf_set(text, "beanstalk", "{\n    listen = \"*:11300\";\n    ranges_cover_members = false;\n}");
     /* As an earlier version wrote it. */
     if (allow && strchr(allow, ':') && conf_get(text->data, "beanstalk.listen", value, sizeof value) &&
         strcmp(value, "0.0.0.0:11300") == 0)

@@ -33,8 +33,10 @@ TAILQ_HEAD(connection_list, connection);
 
 struct port {
     const struct port_settings *settings;
+    const struct jobs_cluster *cluster;
     struct member *member;
     struct event *work, *refresh;
+    struct event *overheard; /* the last connection from a member's host that only a range has; NULL: none */
     struct evconnlistener *listener;
     struct certificate *certificate; /* NULL: no TLS */
     struct connection **connections; /* by number */
@@ -47,7 +49,7 @@ struct port {
     struct connection *on_trial; /* NULL: none */
     uint16_t trial_count;        /* so that a late command is not taken for the next trial's */
     uint64_t opened_us, id;
-    struct repeat turned_away, full, limit, handshake; /* as last logged */
+    struct repeat turned_away, from_member, full, limit, handshake; /* as last logged */
 };
 
 /* Not if they are to be refused anyway. */

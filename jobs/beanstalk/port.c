@@ -10,23 +10,67 @@
 #include "common/base/loop.h"
 #include "common/net/sockets.h"
 #include "jobs/beanstalk/internal.h"
+#include "jobs/cluster.h"
 #include "jobs/queue/aside.h"
 #include "jobs/queue/memory.h"
 
 #define OTHER_DESCRIPTORS 256 /* for members, their handshakes, and files */
 #define SILENCE_MS 30000      /* then a client's host counts as dead, and its jobs are released */
 #define REFRESH_US 5000000
+#define OVERHEAR_US 1000000
 
-static bool is_allowed(const struct port_settings *settings, const struct sockaddr *address)
+/* ---- clients on the members' hosts ---- */
+
+static void stop_overhearing(struct port *port)
 {
-    struct ip_address client = ip_address_from_socket(address);
-
-    for (unsigned i = 0; i < settings->network_count; i++)
-        if (ip_address_in_network(&client, &settings->networks[i].address,
-                                  settings->networks[i].prefix_length))
-            return true;
-    return settings->network_count == 0;
+    if (!port->overheard)
+        return;
+    close(event_get_fd(port->overheard));
+    event_free(port->overheard);
+    port->overheard = NULL;
 }
+
+/* A replica's try connects and says nothing, and is not worth a warning. */
+static void on_overheard(evutil_socket_t fd, short what, void *context)
+{
+    struct port *port = context;
+    struct sockaddr_storage peer = {0};
+    char byte, text[IP_ADDRESS_TEXT_BYTES];
+
+    (void)what;
+    if (getpeername(fd, (struct sockaddr *)&peer, &(socklen_t){sizeof peer}) == 0 &&
+        recv(fd, &byte, 1, MSG_DONTWAIT) == 1 &&
+        repeat_is_due(&port->from_member, clock_now_us(), "member")) {
+        struct ip_address client = ip_address_from_socket((struct sockaddr *)&peer);
+
+        log_warning(
+            "a client at %s was refused: that is a member's host, which no range in \"allow\" covers; "
+            "add the address by itself, if all users of that host may read and delete jobs",
+            ip_address_print(&client, text));
+    }
+    stop_overhearing(port);
+}
+
+static void refuse_member(struct port *port, int fd)
+{
+    stop_overhearing(port);
+    port->overheard =
+        memory_or_exit(event_new(evconnlistener_get_base(port->listener), fd, EV_READ, on_overheard, port));
+    loop_add_after(port->overheard, OVERHEAR_US);
+}
+
+/* A connection within this host comes from the address that it goes to, even one that has only just arrived. */
+static bool is_from_member(const struct port *port, int fd, const struct ip_address *client)
+{
+    struct sockaddr_storage socket = {0};
+    struct ip_address own;
+
+    getsockname(fd, (struct sockaddr *)&socket, &(socklen_t){sizeof socket});
+    own = ip_address_from_socket((struct sockaddr *)&socket);
+    return ip_address_equal(&own, client) || jobs_cluster_has_address(port->cluster, client);
+}
+
+/* ---- accepting ---- */
 
 /* Whether `near` has that address which `far` is connected to. */
 static bool is_end_of(int near, int far)
@@ -64,13 +108,18 @@ static void on_accept(struct evconnlistener *listener, evutil_socket_t fd, struc
     struct port *port = context;
     /* By both of its ends, which no other connection has: an application's jobs would be lost in a trial. */
     bool is_trial = port->trial_fd >= 0 && is_end_of(port->trial_fd, fd) && is_end_of(fd, port->trial_fd);
+    struct ip_address client = ip_address_from_socket(address);
     char from[SOCKETS_ADDRESS_BYTES];
 
     (void)listener;
-    if (!is_trial && !is_allowed(port->settings, address)) {
+    if (!is_trial && !access_admits(port->settings, &client, false)) {
         sockets_address_text(address, (socklen_t)size, from);
         if (repeat_is_due(&port->turned_away, clock_now_us(), "network"))
             log_warning("a client at %s was refused: its network is not in \"allow\"", from);
+    } else if (!is_trial && !port->settings->ranges_cover_members &&
+               !access_admits(port->settings, &client, is_from_member(port, fd, &client))) {
+        refuse_member(port, fd);
+        return;
     } else if (port->free_count == 0) {
         port_note_refusal(port, is_trial, PORT_REFUSED_CONNECTION);
         if (!is_trial && repeat_is_due(&port->full, clock_now_us(), "full"))
@@ -127,13 +176,15 @@ static enum error_code start_listening(struct port *port, struct event_base *bas
     return ERR_OK;
 }
 
-enum error_code port_open(struct event_base *base, const struct port_settings *settings,
-                          struct member *member, struct event *work, struct port **out, struct error *err)
+enum error_code port_open(struct event_base *base, const struct jobs_cluster *cluster, struct member *member,
+                          struct event *work, struct port **out, struct error *err)
 {
+    const struct port_settings *settings = &cluster->settings->beanstalk;
     struct port *port = memory_or_exit(malloc(sizeof *port));
     enum error_code code;
 
     *port = (struct port){.settings = settings, .member = member, .work = work, .opened_us = clock_now_us()};
+    port->cluster = cluster;
     port->trial_fd = -1;
     TAILQ_INIT(&port->due);
     TAILQ_INIT(&port->held);
@@ -159,6 +210,7 @@ void port_close(struct port *port)
         if (port->connections[number])
             connection_free(port->connections[number]);
     port_expect_trial(port, -1);
+    stop_overhearing(port);
     if (port->listener)
         evconnlistener_free(port->listener);
     loop_free_event(&port->refresh);

@@ -8,12 +8,13 @@
 #include "jobs/member.h"
 #include "jobs/settings.h"
 
+struct jobs_cluster;
 struct port;
 
 /* Activates `work` whenever port_step has something to do. All arguments outlive it. ERR_IO, ERR_INVALID,
  * ERR_NO_MEMORY. */
-enum error_code port_open(struct event_base *base, const struct port_settings *settings,
-                          struct member *member, struct event *work, struct port **out, struct error *err);
+enum error_code port_open(struct event_base *base, const struct jobs_cluster *cluster, struct member *member,
+                          struct event *work, struct port **out, struct error *err);
 void port_close(struct port *port); /* NULL is allowed */
 
 /* Writes replies and submits commands. Call member_step after it. */

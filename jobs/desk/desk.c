@@ -83,8 +83,7 @@ static void read_state(struct desk *desk, const struct runner_facts *facts, cons
     if (!health->leader[0])
         owned_set(&answer->warning,
                   "this host is not in touch with a leader of the queue, so this may be out of date");
-    if (strcmp(request->role, "observer") == 0)
-        view_hide_secrets(answer);
+    view_hide_secrets(request->role, answer);
     queue_free(preview);
 }
 

@@ -178,7 +178,13 @@ void view_schedules(const struct queue *queue, const Mha__JobsRequest *request, 
                     request->name);
 }
 
-/* ---- observers ---- */
+/* ---- roles ---- */
+
+/* Whoever may order a job may read it. An observer may order none. */
+static bool may_read(const char *role, const Mha__JobOrder *order)
+{
+    return strcmp(role, "observer") != 0 && queue_role_may(role, order);
+}
 
 static void hide_in_order(Mha__JobOrder *order)
 {
@@ -187,19 +193,21 @@ static void hide_in_order(Mha__JobOrder *order)
         free(OWNED_REMOVE(order, args, 1));
 }
 
-static void hide_in_jobs(Mha__JobInfo **jobs, size_t count)
+static void hide_in_jobs(const char *role, Mha__JobInfo **jobs, size_t count)
 {
-    for (size_t i = 0; i < count; i++) {
-        hide_in_order(jobs[i]->order);
-        owned_set(&jobs[i]->output, "");
-    }
+    for (size_t i = 0; i < count; i++)
+        if (!may_read(role, jobs[i]->order)) {
+            hide_in_order(jobs[i]->order);
+            owned_set(&jobs[i]->output, "");
+        }
 }
 
-void view_hide_secrets(Mha__JobsReply *answer)
+void view_hide_secrets(const char *role, Mha__JobsReply *answer)
 {
-    hide_in_jobs(answer->jobs, answer->n_jobs);
+    hide_in_jobs(role, answer->jobs, answer->n_jobs);
     for (size_t i = 0; i < answer->n_schedules; i++) {
-        hide_in_order(answer->schedules[i]->order);
-        hide_in_jobs(answer->schedules[i]->results, answer->schedules[i]->n_results);
+        if (!may_read(role, answer->schedules[i]->order))
+            hide_in_order(answer->schedules[i]->order);
+        hide_in_jobs(role, answer->schedules[i]->results, answer->schedules[i]->n_results);
     }
 }

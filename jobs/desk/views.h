@@ -9,7 +9,7 @@ void view_jobs(const struct queue *queue, const struct runner_facts *facts, cons
                Mha__JobsReply *answer);
 /* For JOBS_SCHEDULES. Their `trouble` is left to the caller. */
 void view_schedules(const struct queue *queue, const Mha__JobsRequest *request, Mha__JobsReply *answer);
-/* Removes what an observer may not see. */
-void view_hide_secrets(Mha__JobsReply *answer);
+/* Removes the payloads, arguments and output that `role` may not see. */
+void view_hide_secrets(const char *role, Mha__JobsReply *answer);
 
 #endif

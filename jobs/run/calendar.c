@@ -94,7 +94,8 @@ enum error_code calendar_next(const char *text, const char *zone, uint64_t after
     if (!use_zone(zone))
         return error_set(
             err, ERR_INVALID,
-            "this host has no time zone \"%.100s\"; give a name such as Europe/Berlin, or install tzdata",
+            "this host has no time zone \"%.100s\"; give a name such as Europe/Berlin, or install tzdata "
+            "(for an older name such as US/Eastern, tzdata-legacy where there is one)",
             zone);
     *next_ms = 1000 * (uint64_t)(cron.values[CRON_HOUR] == ALL_HOURS ? next_by_real_time(&cron, after)
                                                                      : next_by_the_clock(&cron, after));

@@ -10,12 +10,26 @@ void access_describe(const struct port_settings *settings, struct access *out)
     *out = (struct access){.network_count = settings->network_count};
     if (!settings->listen[0])
         return;
-    snprintf(out->way, sizeof out->way, "port %u %s", settings->port,
+    snprintf(out->way, sizeof out->way, "port %u %s%s", settings->port,
              settings->tls.client_ca[0]     ? "with TLS and client certificates"
              : settings->tls.certificate[0] ? "with TLS"
-                                            : "without TLS");
+                                            : "without TLS",
+             settings->ranges_cover_members ? "" : " (not for members)");
     out->on_all_addresses = !ip_address_parse(settings->host, &address) || ip_address_is_any(&address);
     memcpy(out->networks, settings->networks, sizeof out->networks);
+}
+
+bool access_admits(const struct port_settings *settings, const struct ip_address *client, bool of_member)
+{
+    for (const struct network *one = settings->networks; one < settings->networks + settings->network_count;
+         one++) {
+        bool is_meant = one->prefix_length == 8 * ip_address_size(client) ||
+                        (ip_address_is_loopback(&one->address) && one->prefix_length >= 8);
+
+        if (ip_address_in_network(client, &one->address, one->prefix_length) && (is_meant || !of_member))
+            return true;
+    }
+    return settings->network_count == 0;
 }
 
 bool access_names(const struct access *access, const struct ip_address *address)

@@ -15,6 +15,8 @@ struct access {
 };
 
 void access_describe(const struct port_settings *settings, struct access *out);
+/* `of_member`: the client's address is one of a member's host, all of whose users could take the payloads. */
+bool access_admits(const struct port_settings *settings, const struct ip_address *client, bool of_member);
 /* One of its networks has that address. */
 bool access_names(const struct access *access, const struct ip_address *address);
 /* "192.0.2.0/24". Returns `out`. */

@@ -60,6 +60,7 @@ many clusters.
 %package client
 Group: Applications/Databases
 Summary: Shows and moves the primary of a cluster of mha4rdb
+Requires: tzdata
 # Which had these files.
 Conflicts: mha4rdb < 0.2.0
 

@@ -64,6 +64,37 @@ def restart(queue, host, port=None):
     queue.start(host)
 
 
+def test_a_range_does_not_cover_the_members_hosts(make_cluster):
+    def peek(host, address):
+        with contextlib.closing(Client(host, address)) as client:
+            try:
+                return client.ask("peek %d" % number)[1]
+            except ConnectionError:
+                return None
+
+    strict = "ranges_cover_members = false;"
+    cluster, queue, primary, replica = begin(make_cluster, port='allow = ["0.0.0.0/0"];' + strict)
+    with contextlib.closing(Client(queue.app, VIP)) as application:
+        number = application.put(b"private")
+    expect_kept(cluster)
+    assert "was refused" not in primary.host.log(SERVICE), "the replica's try is no client"
+    assert [peek(primary.host, address) for address in (VIP, primary.host.address, "127.0.0.1")] == [None] * 3
+    assert [peek(node.host, VIP) for node in cluster.nodes.values()] == [None] * 3
+    assert "a member's host" in primary.host.log(SERVICE)
+
+    # An address that no file names.
+    replica.host.run_command("ip", "address", "add", "192.0.2.77/32", "dev", "lo")
+    replica.host.run_command("ip", "route", "add", VIP + "/32", "dev", "eth0", "src", "192.0.2.77")
+    assert "src 192.0.2.77" in replica.host.run_command("ip", "route", "get", VIP).stdout
+    wait_for("the replica has reported it", lambda: peek(replica.host, VIP) is None)
+
+    restart(queue, primary.host, 'allow = ["0.0.0.0/0", "192.0.2.77"];' + strict)
+    assert peek(replica.host, VIP) == b"private" and peek(primary.host, VIP) is None
+    restart(queue, primary.host, 'allow = ["0.0.0.0/0"];')  # as earlier releases wrote it
+    assert peek(primary.host, VIP) == b"private"
+    expect_broken(cluster, replica, "(not for members)")
+
+
 def nft(host, script):
     host.run_command("nft", script, check=True)
 

@@ -47,9 +47,10 @@ def test_scripts(run, make_cluster, tmp_path):
     assert not primary.host.processes("sleep") + replica.host.processes("sleep"), "a daemon has outlived its job"
 
     # Roles, and applications.
-    assert "secret" in ask_as("operate", "job", "show", "1").stdout
-    seen = ask_as("observe", "-o", "json", "job", "show", "1").stdout
-    assert "note" in seen and "secret" not in seen and "hidden" not in seen
+    assert all(word in queue.mhactl("job", "show", "1") for word in ("secret", "hidden"))
+    for role in "observe", "operate":
+        seen = ask_as(role, "-o", "json", "job", "show", "1").stdout
+        assert "note" in seen and "secret" not in seen and "hidden" not in seen
     assert "needs the operator role" in ask_as("observe", "job", "run", "switchover").stderr
     assert all("needs the admin role" in ask_as(role, "job", "run", "script", "note").stderr for role in ("observe", "operate"))
     later = queue.run_job("script", "note", "--at", "+1h", "--key", "once")
