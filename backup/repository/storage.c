@@ -76,6 +76,16 @@ static enum error_code list_folder(const void *context, int file, struct error *
     return request->storage->kind->list(request->storage, request->path, request->depth, file, err);
 }
 
+const char *storage_read_row(char *row, uint64_t *bytes)
+{
+    char *end;
+    long long size = strtoll(row, &end, 10);
+
+    end[strcspn(end, "\n")] = '\0';
+    *bytes = size < 0 ? 0 : (uint64_t)size;
+    return end[0] == ';' && end[1] && !strstr(end, "../") ? end + 1 : NULL;
+}
+
 enum error_code storage_list(const struct storage *storage, const char *folder, unsigned depth,
                              storage_visit *visit, void *context, struct error *err)
 {
@@ -92,12 +102,11 @@ enum error_code storage_list(const struct storage *storage, const char *folder, 
         return code;
     }
     for (rewind(listing); fgets(row, sizeof row, listing);) {
-        char *end;
-        long long bytes = strtoll(row, &end, 10);
+        uint64_t bytes;
+        const char *name = storage_read_row(row, &bytes);
 
-        end[strcspn(end, "\n")] = '\0';
-        if (end[0] == ';' && end[1] && !strstr(end, "../"))
-            visit(context, end + 1, bytes < 0 ? 0 : (uint64_t)bytes);
+        if (name)
+            visit(context, name, bytes);
     }
     fclose(listing);
     return ERR_OK;

@@ -49,6 +49,8 @@ enum error_code storage_run(const struct storage *storage, const char *path, str
                             struct error *err);
 enum error_code storage_prepare(const struct storage *storage, bool create, struct error *err);
 
+/* The name in one row of a kind's list, which is changed. NULL: it has none. Pure. */
+const char *storage_read_row(char *row, uint64_t *bytes);
 /* `name` is relative to the listed folder; that of a folder ends with a slash. */
 typedef void storage_visit(void *context, const char *name, uint64_t bytes);
 /* In any order. A `depth` of 1 leaves out what is in its folders. */

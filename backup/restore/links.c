@@ -149,7 +149,7 @@ static bool take_pointer(struct walk *walk, const struct entry *entry)
     if (!note_write_public(entry->to.text, linked.text) || !file_make_folders(folder.text, 0700))
         return fail_walk(walk, "make room for", linked.text);
     if (walk->purpose == WALK_STAGE)
-        linked = joined_path(linked.text, "", LINKS_STAGED + 1);
+        linked = joined_path(linked.text, "", &LINKS_STAGED[1]);
     return link_file(walk, file.text, linked.text) &&
            (file_sync_folder_of(linked.text) || fail_walk(walk, "sync", linked.text));
 }

@@ -43,6 +43,11 @@ uint64_t fuzz_u64(struct fuzz_input *input)
     return take_number(input, 8);
 }
 
+char *fuzz_string(const uint8_t *data, size_t size)
+{
+    return strndup((const char *)data, size);
+}
+
 bool fuzz_next_step(struct fuzz_input *input, struct fuzz_step *out)
 {
     if (input->left == 0)

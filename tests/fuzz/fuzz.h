@@ -40,6 +40,9 @@ uint64_t fuzz_u64(struct fuzz_input *input);
 /* Up to `size` bytes, in place; `*got` says how many. */
 const uint8_t *fuzz_take(struct fuzz_input *input, size_t size, size_t *got);
 
+/* A copy that ends at its first NUL, with no room to spare. The caller frees it. */
+char *fuzz_string(const uint8_t *data, size_t size);
+
 /* ---- inputs that are steps: a control byte, a u16 length, that many bytes ---- */
 
 struct fuzz_step {
