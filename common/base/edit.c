@@ -110,6 +110,7 @@ static bool find_element(const char *text, unsigned long number, struct span *va
 static bool find_setting(const char *text, const char *path, struct found *out)
 {
     struct token name = token_at(text + text_mark_size(text));
+    bool in_group = false;
 
     *out = (struct found){0};
     while (name.kind != TOKEN_END && !token_is_mark(&name, "}")) {
@@ -137,9 +138,10 @@ static bool find_setting(const char *text, const char *path, struct found *out)
         if (text[value.begin] != '{')
             return false;
         path++;
+        in_group = true;
         name = token_at(text + value.begin + 1);
     }
-    out->read = true;
+    out->read = in_group == token_is_mark(&name, "}"); /* else a brace is missing, or is one too many */
     if (!strchr(path, '.'))
         out->group_end = (size_t)(name.start - text);
     return false;
