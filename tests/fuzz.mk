@@ -26,7 +26,7 @@ $(BUILD)/tests/fuzz/fuzz_%: $(BUILD)/tests/fuzz/fuzz_%.o $(BUILD)/tests/fuzz/fuz
 $(BUILD)/tests/fuzz/fuzz_galera: $(patsubst %,$(BUILD)/galera/%.o,options position server_log)
 $(BUILD)/tests/fuzz/fuzz_kube: $(BUILD)/kube/api/object.o $(BUILD)/kube/pod/output.o
 $(BUILD)/tests/fuzz/fuzz_waldump: $(BUILD)/rebuild/postgres/tail.o $(BUILD)/backup/postgres/history.o $(POSTGRES_VALUES_O)
-$(BUILD)/tests/fuzz/fuzz_postgres: $(WAL_READER_O)
+$(BUILD)/tests/fuzz/fuzz_postgres: $(WAL_READER_O) $(BUILD)/backup/postgres/secrets.o
 
 fuzz-check: ## replay the fuzzers' corpus, then a fixed number of runs of each target
 	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=fuzz fuzz-programs

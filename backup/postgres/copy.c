@@ -6,6 +6,7 @@
 #include "backup/postgres/history.h"
 #include "backup/postgres/omitted.h"
 #include "backup/postgres/parts.h"
+#include "backup/postgres/secrets.h"
 #include "backup/postgres/server.h"
 #include "db/postgres/timeline.h"
 
@@ -20,6 +21,7 @@ struct copy {
     struct stream_writer *writer;
     struct text detail;
     struct pg_omitted omitted;
+    struct pg_secrets secrets;
 };
 
 static enum error_code unexpected_answer(struct error *err)
@@ -100,6 +102,7 @@ static enum error_code begin_stream(struct copy *copy, const char *file, const c
     char name[sizeof copy->manifest->streams[0].name] = PG_STREAM_BASE;
 
     TRY(finish_stream(copy, err));
+    copy->secrets = (struct pg_secrets){0};
     if (location[0]) {
         snprintf(name, sizeof name, PG_STREAM_TABLESPACE "%lu", strtoul(file, NULL, 10));
         add_word(copy, name, location);
@@ -107,12 +110,17 @@ static enum error_code begin_stream(struct copy *copy, const char *file, const c
     return stream_writer_open(copy->repository, copy->line, copy->manifest, name, &copy->writer, err);
 }
 
+static enum error_code store_bytes(void *writer, const void *data, size_t size, struct error *err)
+{
+    return stream_writer_add(writer, data, size, err);
+}
+
 /* libpq puts a NUL after each message. */
 static enum error_code take_message(struct copy *copy, const char *data, size_t size, struct error *err)
 {
     if (data[0] == 'd' && copy->writer) {
         pg_omitted_see(&copy->omitted, data + 1, size - 1);
-        return stream_writer_add(copy->writer, data + 1, size - 1, err);
+        return pg_secrets_filter(&copy->secrets, data + 1, size - 1, store_bytes, copy->writer, err);
     }
     if (data[0] == 'n' && strlen(data) < size)
         return begin_stream(copy, data + 1, data + strlen(data) + 1, err);

@@ -1,4 +1,4 @@
-/* PostgreSQL's WAL, as a backup reads it (backup/postgres/wal.h, entries.h, names.h).
+/* PostgreSQL's WAL, as a backup reads it (backup/postgres/wal.h, entries.h, names.h), and its copies (secrets.h).
  * fuzz: runs=4000 max_len=600
  *
  * The input describes records, which get valid checksums and tiny pages. All of them are found, however the
@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "backup/postgres/names.h"
+#include "backup/postgres/secrets.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/wal_stream.h"
 
@@ -52,6 +53,43 @@ static bool read_all(const struct wal_stream *stream, size_t portion, bool damag
     return code == ERR_OK && found == written && walk.whole == ends[written - 1];
 }
 
+static enum error_code collect(void *text, const void *data, size_t size, struct error *err)
+{
+    (void)err;
+    text_add_bytes(text, data, size);
+    return ERR_OK;
+}
+
+/* The input is a file's content, on either side of a password file, and then a header of its own. */
+static void check_secrets(const uint8_t *data, size_t size, size_t portion)
+{
+    static const char *const names[] = {"first", "kept/mha4rdb.pgpass", "last"};
+    static const char padding[PG_TAR_BLOCK_BYTES];
+    struct text archive = {0}, expected = {0}, out = {0};
+    struct pg_secrets secrets = {0};
+
+    for (unsigned i = 0; i < 3; i++) {
+        char header[PG_TAR_BLOCK_BYTES] = "";
+        size_t before = archive.size;
+
+        strcpy(header, names[i]);
+        sprintf(header + 124, "%011zo", size);
+        text_add_bytes(&archive, header, sizeof header);
+        text_add_bytes(&archive, (const char *)data, size);
+        text_add_bytes(&archive, padding, -size % sizeof padding);
+        if (i != 1)
+            text_add_bytes(&expected, archive.data + before, archive.size - before);
+    }
+    for (size_t at = 0; at < archive.size; at += portion)
+        pg_secrets_filter(&secrets, archive.data + at, MIN(portion, archive.size - at), collect, &out, NULL);
+    FUZZ_CHECK(out.size == expected.size && memcmp(out.data, expected.data, out.size) == 0,
+               "only the password file is left out");
+    pg_secrets_filter(&secrets, (const char *)data, size, collect, &out, NULL);
+    text_free(&archive);
+    text_free(&expected);
+    text_free(&out);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const unsigned types[] = {
@@ -62,6 +100,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
              change = fuzz_u8(&input);
     struct wal_stream stream = {.format = {15 + shape % 4, 64u << shape / 4 % 2, 256}};
 
+    check_secrets(data, size, portion);
     for (written = 0; input.left > 0 && written < RECORDS_MAX; written++) {
         unsigned control = fuzz_u8(&input);
         size_t length;

@@ -1,0 +1,27 @@
+/* secrets.h - takes our password file out of a tar archive as it streams by. Pure, but for `emit`. */
+#ifndef MHA_BACKUP_POSTGRES_SECRETS_H
+#define MHA_BACKUP_POSTGRES_SECRETS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/error.h"
+
+#define PG_TAR_BLOCK_BYTES 512
+
+/* Zeroed at the beginning of each archive. */
+struct pg_secrets {
+    char header[PG_TAR_BLOCK_BYTES];
+    size_t header_bytes; /* so far */
+    uint64_t left_bytes; /* of the entry's content and padding */
+    bool drops;          /* this entry */
+};
+
+typedef enum error_code pg_secrets_emit(void *context, const void *data, size_t size, struct error *err);
+/* Passes on all whole headers and all content, except those of a file whose name begins with mha4rdb.pgpass. Errors
+ * are those of `emit`. */
+enum error_code pg_secrets_filter(struct pg_secrets *secrets, const char *data, size_t size,
+                                  pg_secrets_emit *emit, void *context, struct error *err);
+
+#endif
