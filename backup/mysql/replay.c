@@ -182,7 +182,8 @@ static enum error_code check_applier(struct replay *replay, struct error *err)
     if (strcmp(
             column_value(result, row, replay->scratch->mariadb ? "Slave_SQL_Running" : "Replica_SQL_Running"),
             "Yes") != 0)
-        code = stop_explain(replay->scratch, column_value(result, row, "Last_SQL_Error"), err);
+        code = stop_explain(replay->scratch, column_value(result, row, "Last_SQL_Errno"),
+                            column_value(result, row, "Last_SQL_Error"), err);
     show_progress(replay, column_value(result, row, "Relay_Log_File"),
                   column_value(result, row, "Relay_Log_Pos"));
     mysql_free_result(result);

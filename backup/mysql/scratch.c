@@ -316,6 +316,13 @@ enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error
     task_advance(0);
     if (code != ERR_OK)
         return code == ERR_TIMEOUT ? check_room(scratch, err) : code;
+    if (scratch->order->trial && scratch->sql.mysql) { /* by now its log can quote rows (stop.h) */
+        run_finish(&scratch->server);
+        run_stop(&scratch->server);
+        TRY(check_room(scratch, err));
+        return error_set(err, ERR_IO, "the restoring server %s; `mhactl restore --into` shows its last words",
+                         scratch->server.result.how);
+    }
     TRY(scratch_finish_tool(scratch, &scratch->server, err));
     return error_set(err, ERR_IO, "the restoring server was shut down");
 }

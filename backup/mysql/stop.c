@@ -12,6 +12,7 @@
 #define MARIADB_BEGINS "Slave SQL: "
 #define MARIADB_ID ", Gtid "
 #define MYSQL_BEGINS "failed executing transaction '"
+#define WITHHELD "error %s, whose text `mhactl restore --into` shows"
 
 struct failure {
     struct position gtid; /* empty: none was found */
@@ -71,12 +72,15 @@ static void read_mysql(const char *log, struct failure *first)
 }
 
 static enum error_code blame_transaction(const struct restore_order *order, const struct failure *failure,
-                                         struct error *err)
+                                         const char *number, struct error *err)
 {
     struct gtid_text id = gtid_format(&failure->gtid);
     char cause[256];
 
-    snprintf(cause, sizeof cause, "%.*s", (int)failure->length, failure->cause);
+    if (order->trial)
+        snprintf(cause, sizeof cause, WITHHELD, number);
+    else
+        snprintf(cause, sizeof cause, "%.*s", (int)failure->length, failure->cause);
     printable_make(cause);
     if (position_contains(&order->manifest->to, &failure->gtid)) /* no target lies inside a copy */
         return error_set(err, ERR_CORRUPT, "the replay stopped at %s, which ran during the copy %s: %s",
@@ -87,7 +91,8 @@ static enum error_code blame_transaction(const struct restore_order *order, cons
                      cause, id.text, order->skip ? "extend --skip by ," : "add --skip ", id.text);
 }
 
-enum error_code stop_explain(struct scratch *scratch, const char *status, struct error *err)
+enum error_code stop_explain(struct scratch *scratch, const char *number, const char *status,
+                             struct error *err)
 {
     char *log = calloc(1, LOG_BYTES + 1);
     struct failure first = {0};
@@ -95,9 +100,12 @@ enum error_code stop_explain(struct scratch *scratch, const char *status, struct
 
     if (code == ERR_OK && log && pread(scratch->server.kept, log, LOG_BYTES, 0) > 0)
         (scratch->mariadb ? read_mariadb : read_mysql)(log, &first);
-    if (code == ERR_OK)
-        code = first.gtid.count ? blame_transaction(scratch->order, &first, err)
-                                : error_set(err, ERR_IO, "the replay stopped: %s", status);
+    if (code == ERR_OK && first.gtid.count)
+        code = blame_transaction(scratch->order, &first, number, err);
+    else if (code == ERR_OK && scratch->order->trial)
+        code = error_set(err, ERR_IO, "the replay stopped: " WITHHELD, number);
+    else if (code == ERR_OK)
+        code = error_set(err, ERR_IO, "the replay stopped: %s", status);
     free(log);
     return code;
 }
