@@ -84,7 +84,7 @@ all: programs library ## build the programs and the library (VARIANT=release or 
 
 MARIADB_GUARD := $(BUILD)/mha4rdb_guard.so
 
-programs: $(BINARIES) $(MARIADB_GUARD)
+programs: $(BINARIES) $(MARIADB_GUARD) $(BUILD)/restore-by-hand.sh
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  \1\t\2/' | expand -t 12
@@ -127,13 +127,15 @@ $(BUILD)/gate/page_text.h: $(addprefix gate/page/page.,html css js)
 	$(Q)sed -e '/<style>/r gate/page/page.css' -e '/<script>/r gate/page/page.js' $< | \
 		sed -e 's/[\\"]/\\&/g' -e 's/.*/"&\\n"/' -e '1s/^/static const char page_text[] = /' -e '$$s/$$/;/' >$@
 
-# Each backup repository gets a README, and a script that ends with its server's part.
+# Each backup repository gets a README, and the package's script, which ends with the part for its server.
 c_string = echo 'static const char $(1)[] ='; sed -e 's/[\\"?]/\\&/g' -e 's/.*/"&\\n"/' $(2); echo ';'
-$(BUILD)/backup/repository/owner.o: $(BUILD)/backup/repository/texts.h
-$(BUILD)/backup/repository/texts.h: backup/repository/README.in $(wildcard backup/*/by-hand.sh)
+$(BUILD)/restore-by-hand.sh: $(patsubst %,backup/%/by-hand.sh,repository postgres mysql)
 	@mkdir -p $(@D)
-	$(Q){ $(call c_string,readme_text,$<); $(foreach server,mysql postgres, \
-		$(call c_string,$(server)_text,backup/repository/by-hand.sh $(wildcard backup/$(server)/by-hand.sh));) } >$@
+	$(Q){ cat $<; echo 'if [[ $$kind == postgresql ]]; then'; cat $(word 2,$^); echo else; cat $(word 3,$^); echo fi; } >$@
+$(BUILD)/backup/repository/texts.o: $(BUILD)/backup/repository/texts.h
+$(BUILD)/backup/repository/texts.h: backup/repository/README.in $(BUILD)/restore-by-hand.sh
+	@mkdir -p $(@D)
+	$(Q){ $(call c_string,readme_text,$<); $(call c_string,script_text,$(word 2,$^)); } >$@
 
 $(BUILD)/kube/operator/render.o: $(BUILD)/kube/operator/objects.h
 $(BUILD)/kube/operator/objects.h: kube/operator/objects.json
@@ -177,9 +179,9 @@ $(BUILD)/mariadb-trim-binlog: $(call objects,db/mysql/trim) $(patsubst %,$(BUILD
 $(BUILD)/mha4rdb-rebuild: $(BUILD)/rebuild/mysql/main.o $(REBUILD_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lz -pthread
 $(BUILD)/mha4rdb-backup: $(BUILD)/backup/mysql/main.o $(BACKUP_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -ljansson -lz -lzstd -pthread
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lcrypto -ljansson -lz -lzstd -pthread
 $(BUILD)/mha4rdb-backup-postgresql: $(BUILD)/backup/postgres/main.o $(POSTGRES_LIB) $(BACKUP_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -ljansson -lz -pthread
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -lcrypto -ljansson -lz -pthread
 $(BUILD)/mha4rdb-vipd: $(BUILD)/vipd/main.o $(VIPD_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(CONFINE_LIBS)
 $(BUILD)/mha4rdb-arbiter: $(BUILD)/arbiter/main.o $(ARBITER_LIB) $(COMMON_LIB)

@@ -14,6 +14,8 @@
 #include "backup/base/tool.h"
 #include "backup/host.h"
 #include "backup/kind.h"
+#include "backup/repository/codec.h"
+#include "backup/signing.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
@@ -76,6 +78,9 @@ static enum error_code stage_secret(const struct init *init, struct secret *secr
     snprintf(secret->in_use, BACKUP_PATH_BYTES, "%s.staged", secret->place);
     unlink(secret->in_use);
     fd = open(secret->in_use, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    /* A host that has only the key then knows better than a repository that has been replaced. */
+    if (fd >= 0 && !source && signing_is_general(init->reply->status))
+        code = task_write(fd, KEY_SIGNED_ONLY "\n", strlen(KEY_SIGNED_ONLY "\n"), err);
     if (code == ERR_OK && fd >= 0)
         code = source ? task_write(fd, content.data, content.size, err)
                       : tool_run(&(struct run_order){.argv = (const char *[]){"age-keygen", NULL}, .out = fd},
@@ -197,7 +202,7 @@ static enum error_code claim_repository(void *context, struct error *err)
 {
     const struct init *init = context;
     struct repository *repository = NULL;
-    struct repository_owner owner;
+    struct repository_owner owner = {.signed_only = signing_is_general(init->reply->status)};
     enum error_code code = repository_open(init->settings, &repository, err);
 
     snprintf(owner.identity, sizeof owner.identity, "%s", init->settings->identity);

@@ -37,14 +37,15 @@ static json_t *describe_copy(struct repository *repository, const struct listed_
         failure =
             repository_read_failure(repository, copy->line->name, entry, cause, &error) ? error.text : cause;
     return json_pack(
-        "{ss ss so so sI sI so so so? ss? ss? ss? so?}", "name", entry->name, "state", states[copy->state],
+        "{ss ss so so sI sI so so so? ss? ss? ss? so? sb}", "name", entry->name, "state", states[copy->state],
         "began", moment_json(entry->began_us), "ended", moment_json(entry->whole ? copy->ended_us : 0),
         "bytes", (json_int_t)copy->bytes, "stored_bytes", (json_int_t)copy->stored_bytes, "verified",
         moment_json(entry->verified_us), "failed", moment_json(entry->failed_us), "failure",
         json_string(failure), "server_version", manifest->server_version[0] ? manifest->server_version : NULL,
         "uncovered", manifest->uncovered[0] ? manifest->uncovered : NULL, "outcome",
         entry->verified_us ? backup_outcome(outcome.restored) : NULL, "why_only_read",
-        json_string(outcome.why_only_read[0] ? outcome.why_only_read : NULL));
+        json_string(outcome.why_only_read[0] ? outcome.why_only_read : NULL), "unsigned",
+        manifest->is_unsigned);
 }
 
 /* What one usable copy can restore, or several that overlap. */
@@ -159,6 +160,8 @@ static void print_copy(const json_t *copy)
     if (number_of(copy, "bytes"))
         printf(", %.0f MB (%.1f MB stored)", number_of(copy, "bytes") / 1e6,
                number_of(copy, "stored_bytes") / 1e6);
+    if (json_is_true(json_object_get(copy, "unsigned")))
+        printf(", unsigned");
     if (*text_of(copy, "failed"))
         printf("\n              verification failed %s: %s", text_of(copy, "failed"),
                text_of(copy, "failure"));
@@ -198,8 +201,9 @@ static enum error_code print_inventory(const struct command *command, struct rep
 {
     const struct backup_settings *settings = &command->settings;
     json_t *lines = json_array();
-    json_t *all = json_pack("{so? so? so}", "cluster", json_string(settings->cluster), "repository",
-                            json_string(settings->repository), "lines", lines);
+    json_t *all = json_pack("{so? so? so sb}", "cluster", json_string(settings->cluster), "repository",
+                            json_string(settings->repository), "lines", lines, "signed_only",
+                            repository_is_signed_only(repository));
 
     if (!all)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
@@ -219,6 +223,9 @@ static enum error_code print_inventory(const struct command *command, struct rep
                settings->repository);
         for (size_t i = 0; i < json_array_size(lines); i++)
             print_line(json_array_get(lines, i));
+        if (!repository_is_signed_only(repository))
+            printf("\nThe repository still takes unsigned files, which release 0.3.0 writes and anybody can "
+                   "forge.\n");
     }
     json_decref(all);
     return ERR_OK;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "backup/kind.h"
+#include "backup/signing.h"
 #include "common/base/program_path.h"
 
 #define PROGRAMS "/mha4rdb"
@@ -37,6 +38,7 @@ enum error_code pod_claim(struct command *command, struct error *err)
         return error_set(err, ERR_INVALID, "this command is only for mha4rdb-kube");
     snprintf(owner.identity, sizeof owner.identity, "%s", command->options.argument);
     snprintf(owner.kind, sizeof owner.kind, "%s", command->kind->name);
+    owner.signed_only = signing_ask_agent(command);
     strcpy(settings->identity, owner.identity);
     code = repository_open(settings, &repository, err);
     if (code == ERR_OK)

@@ -149,6 +149,7 @@ static enum error_code read_options(const struct verb *verb, int argc, char **ar
         .yes = value_if_taken(&line, "yes") != NULL,
         .check = value_if_taken(&line, "check") != NULL,
         .take_over = value_if_taken(&line, "take-over") != NULL,
+        .allow_unsigned = value_if_taken(&line, "allow-unsigned") != NULL,
         .json = output && strcmp(output, "json") == 0,
     };
     if (output && !out->json && strcmp(output, "table") != 0)
@@ -163,8 +164,10 @@ static enum error_code apply_options(struct command *command, struct error *err)
 
     if (options->argument && !options->from) /* init copies these files instead */
         return ERR_OK;
-    if (options->cluster)
-        snprintf(settings->cluster, sizeof settings->cluster, "%s", options->cluster);
+    settings->allows_unsigned = options->allow_unsigned;
+    if (options->cluster) /* it is signed without the slash that a shell's completion adds */
+        snprintf(settings->cluster, sizeof settings->cluster, "%.*s", (int)strcspn(options->cluster, "/"),
+                 options->cluster);
     if (options->from)
         TRY(backup_settings_set_repository(settings, options->from, err));
     if (options->key)

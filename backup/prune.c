@@ -5,6 +5,7 @@
 #include "backup/archive/rival.h"
 #include "backup/repository/gaps.h"
 #include "backup/repository/keep.h"
+#include "backup/signing.h"
 #include "common/base/clock.h"
 
 struct pruning {
@@ -96,8 +97,12 @@ enum error_code backup_prune(struct command *command, struct error *err)
         code = repository_open(settings, &pruning.repository, err);
     if (code == ERR_OK)
         code = check_right(settings, pruning.repository, err);
-    if (code == ERR_OK)
+    if (code == ERR_OK && !pruning.check)
+        code = signing_conclude(command, pruning.repository, err);
+    if (code == ERR_OK) {
+        repository_sift_chains(pruning.repository);
         code = inventory_read(pruning.repository, &inventory, err);
+    }
     if (code == ERR_OK && !keep_decide(&inventory, clock_wall_us(), settings->keep_days,
                                        settings->keep_monthly, &pruning.retention))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");

@@ -31,6 +31,7 @@ struct verification {
     struct outcome outcome;
     struct error cause;
     bool on_record; /* the failure is known already */
+    bool log_unsigned;
 };
 
 static enum error_code choose_copy(struct verification *work, struct error *err)
@@ -100,6 +101,7 @@ static enum error_code read_pieces(struct verification *work, size_t first, stru
         code = piece_reader_next(reader, &head, &plain, err);
         if (code == ERR_OK && work->command->kind->log->scan(&head, plain, false, skip_entry, NULL, err))
             code = error_prefix(err, "%s", path_of_piece(line->name, &line->pieces[i]).text);
+        work->log_unsigned |= code == ERR_OK && head.is_unsigned;
         io_close(&plain);
         task_advance(line->pieces[i].stored_bytes);
     }
@@ -144,11 +146,20 @@ static enum error_code try_restore(struct verification *work, struct error *err)
     struct restore_plan plan = {0};
     const struct trial trial = {work->command, work->repository, &plan, work->directory, work->demanded};
     struct error why_not = {0};
-    enum error_code code = restore_make_plan(work->repository, work->command->kind->log, "latest",
-                                             path_format("%u", work->line.name.number).text, &plan, err);
+    bool by_hand = work->command->options.into;
+    enum error_code code;
 
+    if (!by_hand && (work->manifest.is_unsigned || work->log_unsigned)) {
+        strcpy(work->outcome.why_only_read, "the copy or its log is unsigned, so no server is started on it");
+        return ERR_OK;
+    }
+    code = restore_make_plan(work->repository, work->command->kind->log, "latest",
+                             path_format("%u", work->line.name.number).text, &plan, err);
+    plan.signed_only = !by_hand;
     while (code == ERR_OK && strcmp(plan.manifest.name, work->copy->name) != 0)
         code = target_use_earlier_copy(work->repository, &plan, err);
+    if (code == ERR_OK && plan.signed_only && plan.manifest.is_unsigned)
+        code = error_set(err, ERR_BUSY, "the copy %s has just lost its signature", plan.manifest.name);
     if (code == ERR_OK)
         code = trial_run(&trial, &why_not, err);
     restore_free_plan(&plan);

@@ -108,6 +108,7 @@ host_files() {
 		/usr/share/mha4rdb/samples/agent-galera.conf
 		/usr/share/mha4rdb/samples/agent.conf
 		/usr/share/mha4rdb/samples/backup.conf
+		/usr/share/mha4rdb/restore-by-hand.sh
 		/usr/share/mha4rdb/samples/bird.conf
 		/usr/share/mha4rdb/samples/galera.cnf
 		/usr/share/mha4rdb/samples/gate.conf

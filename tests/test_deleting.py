@@ -6,7 +6,7 @@ import re
 from tiers import ROOT
 
 # Our own functions are listed where they delete whatever their caller names.
-CALLS = re.compile(r"""\b(?:unlink(?:at)?|remove|rmdir|rename(?:at2?)?|f?truncate|creat|fallocate|storage_remove|repository_remove_\w+
+CALLS = re.compile(r"""\b(?:unlink(?:at)?|remove|rmdir|rename(?:at2?)?|f?truncate|creat|fallocate|(?:storage|trust)_remove|repository_remove_\w+
                             |file_(?:remove\w*|empty_folder|rename|replace)|foreign_(?:remove|replace)|restore_remove\w*
                             |save_remove|pg_drop_slots|jobs_host_leave)\(
                        | \bO_TRUNC\b | fopen\((?!"/dev/null")[^()]*,\ "w | ->(?:remove|rename|truncate)\(

@@ -44,6 +44,7 @@ struct archiver {
     char why_new[ERROR_TEXT_BYTES]; /* "": it goes on */
     uint64_t stored_us;
     bool ownerless; /* the owner's record is lost */
+    bool texts_compared;
 
     /* The last piece that this process has tried to store; token 0: none. */
     struct {
@@ -250,6 +251,21 @@ static void release_log(struct archiver *archiver)
         log_warning("cannot tell the server how much log to keep: %s", err.text);
 }
 
+/* Once for each process; the daily renewal writes them in any case. A locked bucket may refuse. */
+static void correct_texts(struct archiver *archiver)
+{
+    struct error err;
+    bool differed;
+
+    if (archiver->texts_compared)
+        return;
+    archiver->texts_compared = true;
+    if (repository_correct_texts(archiver->repository, &differed, &err) != ERR_OK)
+        log_warning("cannot bring the repository's README and script up to date: %s", err.text);
+    else if (differed)
+        log_notice("the repository's README or script was not this release's, and has been replaced");
+}
+
 static enum error_code store_piece(struct archiver *archiver, struct piece_head *head, int plain,
                                    struct error *err)
 {
@@ -296,6 +312,7 @@ static enum error_code store_piece(struct archiver *archiver, struct piece_head 
     archiver->stored_us = clock_now_us();
     release_log(archiver);
     task_phase("renewing the repository's records", 0);
+    correct_texts(archiver);
     return repository_renew(archiver->repository, err);
 }
 

@@ -7,6 +7,7 @@
 
 #include "backup/base/version.h"
 #include "backup/repository/chain.h"
+#include "backup/signing.h"
 #include "common/base/digest.h"
 #include "common/status/status.h"
 
@@ -383,6 +384,10 @@ void next_observe(struct next *next, const struct status_view *view)
         forget_failures(&duties[DUTY_PRUNE]);
         duties[DUTY_ARCHIVE].prompted = duties[DUTY_PRUNE].prompted = true;
         duties[DUTY_COPY].wanted_us = duties[DUTY_VERIFY].wanted_us = 0;
+    }
+    if (!next->all_sign && signing_is_general(view->status)) { /* pruning also ends unsigned files */
+        next->all_sign = true;
+        duties[DUTY_PRUNE].prompted = true;
     }
     if (reports != next->reports) {
         next->reports = reports;

@@ -22,7 +22,7 @@ struct newest_copy {
     unsigned long version;      /* of its server (base/version.h) */
     char gap[ERROR_TEXT_BYTES]; /* why it cannot reach the end of the log; "": it can */
     char uncovered[ERROR_TEXT_BYTES];
-    bool incomplete;
+    bool incomplete, is_unsigned;
 };
 
 /* The whole copies of the newest line. Times are wall clock; 0: never. */
@@ -37,6 +37,7 @@ struct survey {
     uint64_t damaged_us;            /* when the newest of those began */
     bool log_damaged;               /* after the newest copy */
     bool contested;                 /* a second writer has just been refused (rival.h) */
+    bool signed_only;               /* the repository is (trust.h) */
     uint64_t counted_us;            /* when missing files were last looked for; not wall clock */
     char failure[ERROR_TEXT_BYTES]; /* why the last verification failed; "": it did not */
 };
@@ -60,6 +61,7 @@ struct next {
     uint64_t reports;     /* a digest of what the hosts say about the repository */
     uint64_t copy_at_us;  /* the caller's: the last scheduled time, wall clock */
     uint64_t overdue_us;  /* the caller's: the one before that */
+    bool all_sign;        /* no member can be of a release that does not */
     bool copying_by_hand; /* the caller's: on this host */
     uint64_t stop_us;     /* set by the caller when the stop signal arrives; 0 until then */
 };

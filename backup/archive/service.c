@@ -219,7 +219,9 @@ static void tell_agent(struct service *service, uint64_t now_us)
         state.gap = next->survey.newest.gap;
         state.uncovered = next->survey.newest.uncovered;
         state.incomplete = next->survey.newest.incomplete;
+        state.copy_unsigned = next->survey.newest.is_unsigned;
     }
+    state.signed_only = next->survey.signed_only;
     state.archive_error = (char *)next_archive_error(next);
     state.copy_error = next->duties[DUTY_COPY].error;
     state.verify_error = next->duties[DUTY_VERIFY].error;

@@ -97,7 +97,7 @@ enum error_code spool_fill(const struct backup_settings *settings, struct reposi
     packed = open(PATH_OF(settings, SPOOL_PIECE), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (packed < 0)
         return state_file_error(settings, SPOOL_PIECE, err);
-    code = repository_pack_piece(repository, head, plain, packed, err);
+    code = repository_pack_piece(repository, line, name, head, plain, packed, err);
     close(packed);
     memcpy(label.identity, settings->identity, sizeof label.identity);
     fields_write(&text, "", label_fields, &label);

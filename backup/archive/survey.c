@@ -34,7 +34,8 @@ static enum error_code check_packing(const struct backup_settings *settings, str
     if (code == ERR_OK)
         code = state_dir_scratch(settings, &packed, err);
     if (code == ERR_OK)
-        code = repository_pack_piece(repository, &head, plain, packed, err);
+        code = repository_pack_piece(repository, (struct line_name){0}, &(struct piece_name){0}, &head, plain,
+                                     packed, err);
     io_close(&plain);
     io_close(&packed);
     return code;
@@ -75,6 +76,7 @@ static void examine_copy(struct repository *repository, struct line_name line, c
         return;
     out->version = version_number(manifest.server_version);
     out->incomplete = manifest.incomplete;
+    out->is_unsigned = manifest.is_unsigned;
     uncovered_shorten(&manifest, out->uncovered, sizeof out->uncovered);
     code = gaps_check_end(repository, line, &manifest, &err);
     if (code == ERR_OK || code == ERR_REFUSED)
@@ -152,8 +154,11 @@ enum error_code survey_repository(const struct backup_settings *settings, struct
     if (code == ERR_OK) {
         summarise_line(settings, repository, &line, out);
         out->contested = rival_is_alive(settings, repository_claims(repository), clock_wall_us());
+        out->signed_only = repository_is_signed_only(repository);
         code = check_packing(settings, repository, err);
     }
+    if (code == ERR_OK)
+        code = repository_remember(repository, err);
     line_free(&line);
     repository_close(repository);
     return code;

@@ -15,7 +15,7 @@ struct command_options {
     const char *argument, *datadir;
     const char *to, *skip, *into, *line, *from, *key, *cluster, *rclone_config;
     const char *since, *table, *reason;
-    bool over, no_undo, old_primary_is_off, yes, check, take_over, json;
+    bool over, no_undo, old_primary_is_off, yes, check, take_over, json, allow_unsigned;
 };
 
 struct command {

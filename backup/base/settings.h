@@ -17,6 +17,7 @@ struct backup_settings {
     char agent_path[BACKUP_PATH_BYTES]; /* of agent.conf, which lies beside it */
     bool configured;                    /* backup.conf names a repository */
     bool member;                        /* agent.conf exists */
+    bool allows_unsigned;               /* --allow-unsigned */
 
     /* backup.conf */
     char repository[BACKUP_PATH_BYTES];    /* "/directory" or "rclone:REMOTE:PATH", without the cluster */

@@ -17,13 +17,16 @@ enum error_code tool_start(struct run *tool, const struct run_order *order, stru
 {
     const char *folders = getenv("PATH");
     char path[PATH_MAX];
+    const char *env[TOOL_VARIABLES_MAX + 3] = {path, "LC_ALL=C"};
     struct run_order whole = *order;
 
     *tool = (struct run){.child = CHILD_NONE, .kept = -1};
     if (!program_path_find(NULL, order->argv[0], NULL))
         return error_set(err, ERR_IO, "%s is not installed", order->argv[0]);
     snprintf(path, sizeof path, "PATH=%s", folders ? folders : PROGRAM_PATH_SERVICES);
-    whole.env = ARGV(path, "LC_ALL=C");
+    for (unsigned i = 0; order->env && i < TOOL_VARIABLES_MAX && order->env[i]; i++)
+        env[2 + i] = order->env[i];
+    whole.env = env;
     whole.in = order->in > 0 ? order->in : RUN_NULL;
     whole.out = order->out > 0 ? order->out : RUN_KEPT;
     whole.err = RUN_KEPT;

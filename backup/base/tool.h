@@ -1,11 +1,14 @@
 /* tool.h - how a backup runs a program (common/base/run.h): zstd, age, rclone, tar, a server or one of its tools.
  *
- * Its environment has only PATH and LC_ALL=C. It dies with this process. Its standard error is kept, and becomes
+ * Its environment has only PATH, LC_ALL=C and up to TOOL_VARIABLES_MAX from `env`.
+ * It dies with this process. Its standard error is kept, and becomes
  * part of the error if it fails. Waiting for it can be cancelled (task.h). */
 #ifndef MHA_BACKUP_BASE_TOOL_H
 #define MHA_BACKUP_BASE_TOOL_H
 
 #include "common/base/run.h"
+
+#define TOOL_VARIABLES_MAX 8
 
 /* Without `in` its input is empty, and without `out` its output is kept too. ERR_IO: it is not installed, or
  * cannot be started. */

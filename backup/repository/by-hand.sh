@@ -1,10 +1,17 @@
 #!/bin/bash
-# Restores the backups in this folder without mha4rdb. Run it as the database server's user:
+# Restores mha4rdb's backups without its programs. Run it as the database server's user:
 #
-#     bash restore-by-hand.sh KEY DIRECTORY [STOP]
+#     bash restore-by-hand.sh [--from FOLDER] KEY DIRECTORY [STOP]
 #
-# It takes the newest copy, or the one named by COPY=line-.../copy/NAME in the environment.
-# The first half of this script reads the repository. The second is the server's, and describes STOP.
+# FOLDER is the cluster's folder in the repository; by default the one that holds this script. Whoever can write there
+# can change that copy of the script, so run the package's: /usr/share/mha4rdb/restore-by-hand.sh.
+#
+# In the environment:
+#     COPY=line-.../copy/NAME   starts from that copy instead of the newest
+#     CLUSTER=NAME              the cluster's name, if the folder has another
+#     ALLOW_UNSIGNED=yes        also uses unsigned files that the repository has no record of
+#
+# The first part of this script reads the repository. One for each server follows, and describes STOP.
 # shellcheck disable=SC2034,SC2317
 set -euo pipefail
 shopt -s nullglob
@@ -14,35 +21,107 @@ umask 077
 fail() { echo "restore-by-hand.sh: $*" >&2; exit 1; }
 clean_up() { :; }
 
-[[ $# == [23] ]] || fail "usage: bash restore-by-hand.sh KEY DIRECTORY [STOP]"
-type age zstd >/dev/null || fail "install age and zstd"
 repository=$(dirname "$(realpath "$0")")
+if [[ ${1:-} == --from && $# -gt 1 ]]; then
+    repository=$(realpath "$2")
+    shift 2
+fi
+[[ $# == [23] ]] || fail "usage: bash restore-by-hand.sh [--from FOLDER] KEY DIRECTORY [STOP]"
+type age zstd >/dev/null || fail "install age and zstd"
+cluster=${CLUSTER:-${repository##*/}}
 into=$(realpath -m "$2")
 stop=${3:-}
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'clean_up || :; rm -rf "$work"' EXIT
-tr -cd '!-~\n' <"$1" | grep '^AGE-SECRET-KEY-' >"$work/key" || fail "$1 holds no key"
+tr '\r' '\n' <"$1" | tr -cd '!-~\n' >"$work/key-file"
+grep -m 1 '^AGE-SECRET-KEY-' "$work/key-file" >"$work/key" || fail "$1 holds no key"
+signed_only=false
+! grep -qx '#signed-only' "$work/key-file" || signed_only=true
 cd "$repository"
 odd=$(find owner line-* ! -type f ! -type d -print -quit) || :
 [[ -z $odd ]] || fail "$repository/$odd is not a regular file; remove it"
 
-# field FILE KEY: a value at the top level of a JSON file
-field() { sed -n "s/^  \"$2\": //p" "$repository/$1" | sed -e 's/,$//' -e 's/^"\(.*\)"$/\1/' -e 's/\\\(.\)/\1/g'; }
-manifest() { field "$copy/manifest.json" "$1"; }
-decrypt() { age -d -i "$work/key" "$@"; }
-streams() { sed -n 's/^      "name": "\(.*\)",$/\1/p' "$repository/$copy/manifest.json"; }
-stream() { cat "$repository/$copy/$1".{????,?????} </dev/null | decrypt | zstd -qcd; }
-pieces() { cat "$work/needed-pieces"; }
-piece() { decrypt "$repository/$1" | zstd -qcd; }
+# ---- signatures, as the README describes them. What is checked is a private copy, which is then used. ----
 
-# piece_head PIECE KEY
-piece_head() {
-    decrypt "$repository/$1" | {
-        size=$(head -c 8 | od -An -j4 -tu4 --endian=little)
-        head -c $((size)) | sed -n "s/^$2 //p"
-        cat >/dev/null
-    }
+# HMAC-SHA256 (RFC 2104) of the input, with the key that set_key was given. No other program sees that key.
+set_key() {
+    local i byte
+    inner='' outer=''
+    for ((i = 0; i < 64; i++)); do
+        printf -v byte %d "'${1:i:1}"
+        printf -v inner '%s\\x%02x' "$inner" $((byte ^ 0x36))
+        printf -v outer '%s\\x%02x' "$outer" $((byte ^ 0x5c))
+    done
 }
+sum() { sha256sum | cut -c 1-64; }
+hmac() { printf %b "$outer$({ printf %b "$inner" && cat; } | sum | sed 's/../\\x&/g')" | sum; }
+set_key 'mha4rdb backup signature 1'
+set_key "$(tr -d '\n' <"$work/key" | hmac)"
+
+# signature PLACE: the line that signs the input
+signature() { echo "  \"signature\": \"$({ printf '%s\n' "$cluster" "$1" && cat; } | hmac)\","; }
+# is_ours PLACE FILE
+is_ours() { [[ $(sed -n 2p "$2") == "$(sed 2d "$2" | signature "$1")" ]]; }
+forged() { fail "$1 is damaged or forged: its signature is wrong, or the cluster is not named $cluster (set CLUSTER)"; }
+
+# check PLACE FILE: false if it has no signature
+check() {
+    [[ $(sed -n 2p "$2") == '  "signature": "'* ]] || return 1
+    is_ours "$@" || forged "$1"
+}
+
+# admit PLACE FILE: for an unsigned record, or the opening of an unsigned encrypted file
+admit() {
+    local list=$work/list.$BASHPID place=${1%/*}/unsigned.txt
+    if $signed_only && [[ ${ALLOW_UNSIGNED:-} != yes ]]; then
+        if ! { cp "$repository/$place" "$list" 2>/dev/null && is_ours "$place" "$list" &&
+            grep -qxF -e "${1##*/}" "$list" && grep -qxF "$(sum <"$2")" "$list"; }; then
+            fail "$1 is damaged or forged: it is not signed, and was not there like this when signing began"
+        fi
+        : >"$list"
+    fi
+    [[ -e $work/warned ]] || echo "Warning: this backup is unsigned, wholly or in part, like those of release 0.3.0." \
+        "Whoever could write to the repository may have forged it." | tee "$work/warned" >&2
+}
+
+# ---- the repository's files ----
+
+# field FILE KEY: a value at the top level of a JSON file
+field() { sed -n "s/^  \"$2\": //p" "$1" | sed -e 's/,$//' -e 's/^"\(.*\)"$/\1/' -e 's/\\\(.\)/\1/g'; }
+manifest() { field "$work/manifest" "$1"; }
+decrypt() { age -d -i "$work/key"; }
+streams() { sed -n 's/^      "name": "\(.*\)",$/\1/p' "$work/manifest"; }
+pieces() { cat "$work/needed-pieces"; }
+
+stream() {
+    local opening=$work/opening.$BASHPID
+    cat "$repository/$copy/$1".{????,?????} </dev/null | if $copy_signed; then
+        decrypt | {
+            [[ $(head -c 98 | tail -c 83) == "$(echo stream | signature "$copy/$1")" ]] || forged "$copy/$1"
+            zstd -qcd
+        }
+    else
+        head -c 200 >"$opening"
+        admit "$copy/$1.0000" "$opening"
+        cat "$opening" - | decrypt | zstd -qcd
+    fi
+}
+
+# with_piece PIECE COMMAND...: checks it, and runs the command with its head in the file $own and its log as input
+with_piece() {
+    local own=$work/piece.$BASHPID size
+    { head -c 200 >"$own.opening" && cat "$own.opening" -; } <"$repository/$1" | decrypt >"$own.plain" ||
+        fail "$1 is damaged"
+    size=$(od -An -j4 -N4 -tu4 --endian=little "$own.plain")
+    head -c $((8 + size)) "$own.plain" | tail -c +9 >"$own"
+    check "$1" "$own" || admit "$1" "$own.opening"
+    "${@:2}" <"$own.plain" || fail "$1 cannot be unpacked"
+    rm "$own" "$own".*
+}
+head_value() { sed -n "s/^$1 //p" "$own"; }
+piece() { with_piece "$1" zstd -qcd; }
+# piece_head PIECE KEY
+piece_head() { with_piece "$1" head_value "$2"; }
 
 # word KEY 'key=value other="with spaces"'
 word() {
@@ -55,7 +134,8 @@ word() {
 
 # chain LINE: "EPOCH NUMBER PREVIOUS TIME PATH" for each piece on its chain, newest first
 chain() {
-    find "$1" -name '[0-9]*.zst.age' | awk -F '[/.]e?' '{ print $5, $4 + 0, $6, $7, $0 }' | sort -k1,1nr -k2,2nr -k4,4r |
+    find "$1" -regextype posix-extended -regex 'line-[-0-9oe]+/log/[0-9]+/[0-9]+(\.e[0-9]+){2}\.[0-9T]+Z\.zst\.age' |
+        awk -F '[/.]e?' '{ print $5, $4 + 0, $6, $7, $0 }' | sort -k1,1nr -k2,2nr -k4,4r |
         awk 'NR == 1 || ($2 == n - 1 && $1 == e) || ($2 < n - 1 && $1 <= e) { print; n = $2; e = $3 }'
 }
 
@@ -81,13 +161,22 @@ holds() {
         } }'
 }
 
+# The last record counts, or the last signed one if any says so.
 owners=(owner/*.json)
 ((${#owners[@]})) || fail "$repository is not a repository"
-[[ $(field "${owners[-1]}" format) == 1 ]] || fail "the repository is newer than this script"
-[[ $(field "${owners[-1]}" public_key) == $(age-keygen -y "$work/key") ]] || fail "$1 is the wrong key"
-kind=$(field "${owners[-1]}" kind)
+for file in "${owners[@]}"; do
+    cp "$file" "$work/owner"
+    is_ours "$file" "$work/owner" || continue
+    cp "$work/owner" "$work/signed-owner"
+    [[ $(field "$work/owner" signed_only) != true ]] || signed_only=true
+done
+if $signed_only && [[ -e $work/signed-owner ]]; then cp "$work/signed-owner" "$work/owner"; fi
+[[ $(field "$work/owner" format) == 1 ]] || fail "the repository is newer than this script"
+[[ $(field "$work/owner" public_key) == "$(age-keygen -y "$work/key")" ]] || fail "$1 is the wrong key"
+kind=$(field "$work/owner" kind)
 
 copy=${COPY:-}
+copy=${copy%/}
 if [[ -z $copy ]]; then
     line=$(for line in line-*; do
         echo "${line#*-o} $(chain "$line" | awk 'NR == 1 { e = $1 } END { print e + 0 }') $line"
@@ -95,6 +184,12 @@ if [[ -z $copy ]]; then
     for file in "$line"/copy/*/manifest.json; do copy=${file%/*}; done
 fi
 [[ -f $copy/manifest.json ]] || fail "${copy:-the current line} holds no complete copy; set COPY to one of:" line-*/copy/*
+cp "$copy/manifest.json" "$work/manifest"
+copy_signed=true
+if ! check "$copy/manifest.json" "$work/manifest"; then
+    copy_signed=false
+    admit "$copy/manifest.json" "$work/manifest"
+fi
 
 # Go back to the piece in which the copy begins, and forget whatever lies beyond a gap.
 copy_from=$(manifest from) later=0

@@ -22,13 +22,18 @@ static bool may_precede(const struct piece_name *piece, const struct piece_name 
     return piece->number < next->number && piece->epoch <= next->previous_epoch;
 }
 
+void chain_sort(struct piece_name *pieces, size_t count)
+{
+    qsort(pieces, count, sizeof *pieces, by_epoch);
+}
+
 size_t chain_select(struct piece_name *pieces, size_t count)
 {
     size_t first = count - 1;
 
     if (count == 0)
         return 0;
-    qsort(pieces, count, sizeof *pieces, by_epoch);
+    chain_sort(pieces, count);
     for (size_t i = first; i-- > 0;)
         if (may_precede(&pieces[i], &pieces[first]))
             pieces[--first] = pieces[i];

@@ -4,6 +4,8 @@
 
 #include "backup/repository/records.h"
 
+/* Into the order of a chain, in which chain_find searches. `count` is not 0. */
+void chain_sort(struct piece_name *pieces, size_t count);
 /* Reduces `pieces` to the chain, ascending, and returns its length. The chain runs backwards from the last piece of
  * the highest epoch. Two neighbours have consecutive numbers only if the second follows the first. */
 size_t chain_select(struct piece_name *pieces, size_t count);

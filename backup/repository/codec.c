@@ -226,8 +226,9 @@ enum error_code codec_parse_gap(const char *text, struct gap *out, struct error 
 
 char *codec_format_owner(const struct repository_owner *owner, const char *public_key)
 {
-    return dump_json(json_pack("{si ss ss ss}", "format", REPOSITORY_FORMAT, "identity", owner->identity,
-                               "kind", owner->kind, "public_key", public_key));
+    return dump_json(json_pack("{si ss ss ss sb}", "format", REPOSITORY_FORMAT, "identity", owner->identity,
+                               "kind", owner->kind, "public_key", public_key, "signed_only",
+                               owner->signed_only));
 }
 
 enum error_code codec_parse_owner(const char *text, struct repository_owner *out, char public_key[KEY_BYTES],
@@ -240,11 +241,13 @@ enum error_code codec_parse_owner(const char *text, struct repository_owner *out
                             out->identity[0] && get_text(object, "kind", out->kind, sizeof out->kind) &&
                             get_text(object, "public_key", public_key, KEY_BYTES)))
         code = damage_error(err);
+    out->signed_only = json_is_true(json_object_get(object, "signed_only"));
     json_decref(object);
     return code;
 }
 
-enum error_code codec_parse_key(char *file, size_t size, char key[KEY_BYTES], struct error *err)
+enum error_code codec_parse_key(char *file, size_t size, char key[KEY_BYTES], bool *signed_only,
+                                struct error *err)
 {
     size_t kept = 0;
     const char *line;
@@ -254,7 +257,9 @@ enum error_code codec_parse_key(char *file, size_t size, char key[KEY_BYTES], st
         if (file[i] == '\n' || file[i] == '\r' || (file[i] > ' ' && file[i] <= '~'))
             file[kept++] = file[i];
     file[kept] = key[0] = '\0';
+    *signed_only = false;
     while ((line = strsep(&file, "\r\n"))) {
+        *signed_only |= line[0] == '#' && strcmp(line + 1, strchr(KEY_SIGNED_ONLY, ' ') + 1) == 0;
         if (strncmp(line, KEY_PREFIX, strlen(KEY_PREFIX)) != 0)
             continue;
         if (strlen(line) != KEY_LENGTH)

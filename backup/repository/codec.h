@@ -8,6 +8,7 @@
 #define REPOSITORY_FORMAT 1
 #define HEAD_BYTES_MAX (128 << 10)
 #define KEY_BYTES 80
+#define KEY_SIGNED_ONLY "# signed-only"
 
 /* A line "key value" for each field. */
 char *codec_format_head(const struct piece_head *head);
@@ -26,7 +27,8 @@ enum error_code codec_parse_owner(const char *text, struct repository_owner *out
                                   struct error *err);
 
 /* Finds the age identity in a file as an editor may have saved it. Overwrites `file`, which has room for one more
- * byte. ERR_INVALID. */
-enum error_code codec_parse_key(char *file, size_t size, char key[KEY_BYTES], struct error *err);
+ * byte. *signed_only: it has the line KEY_SIGNED_ONLY. ERR_INVALID. */
+enum error_code codec_parse_key(char *file, size_t size, char key[KEY_BYTES], bool *signed_only,
+                                struct error *err);
 
 #endif

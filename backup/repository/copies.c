@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/repository/internal.h"
+#include "backup/repository/trust.h"
 #include "common/base/clock.h"
 #include "common/base/text.h"
 
@@ -19,10 +19,11 @@ static void see_part(void *context, const char *name, uint64_t bytes)
 {
     struct tally *tally = context;
     const char *dot = strchr(name, '.');
+    unsigned part = dot ? (unsigned)strtoul(dot + 1, NULL, 10) : 0;
 
     for (unsigned i = 0; dot && i < tally->manifest->stream_count; i++)
-        if (strcmp(name, name_of_part(tally->manifest->streams[i].name, (unsigned)strtoul(dot + 1, NULL, 10))
-                             .text) == 0)
+        if (part < tally->manifest->streams[i].parts &&
+            strcmp(name, name_of_part(tally->manifest->streams[i].name, part).text) == 0)
             tally->bytes[i] += bytes;
 }
 
@@ -44,8 +45,8 @@ enum error_code repository_put_manifest(struct repository *repository, struct li
                                         const struct manifest *manifest, struct error *err)
 {
     TRY(repository_check_parts(repository, line, manifest, err));
-    return repository_put_record(repository, path_in_copy(line, manifest->name, MANIFEST_FILE).text,
-                                 codec_format_manifest(manifest), err);
+    return trust_put_record(repository, path_in_copy(line, manifest->name, MANIFEST_FILE).text,
+                            codec_format_manifest(manifest), err);
 }
 
 enum error_code repository_read_manifest(struct repository *repository, struct line_name line,
@@ -53,11 +54,13 @@ enum error_code repository_read_manifest(struct repository *repository, struct l
 {
     struct path name = path_format("%s", copy), path = path_in_copy(line, copy, MANIFEST_FILE);
     char *text;
-    enum error_code code = storage_get_text(&repository->storage, path.text, &text, err);
+    bool is_unsigned = true;
+    enum error_code code = trust_get_record(repository, path.text, &text, &is_unsigned, err);
 
     if (code == ERR_OK)
         code = repository_blame(repository, path.text, codec_parse_manifest(text, out, err), err);
     snprintf(out->name, sizeof out->name, "%s", name.text);
+    out->is_unsigned = is_unsigned;
     free(text);
     return code;
 }
@@ -81,41 +84,42 @@ enum error_code repository_remove_copy(struct repository *repository, struct lin
     return storage_remove(&repository->storage, folder.text, NULL, NULL, err);
 }
 
-struct last_verdict {
+/* ---- verdicts ---- */
+
+struct newest_verdict {
+    struct repository *repository;
+    struct path folder;
     uint64_t time_us;
-    struct path failure; /* the newest record that is not a success */
-    uint64_t failed_us;
 };
 
+/* One that cannot be read now may be ours. */
 static void see_verdict(void *context, const char *name, uint64_t bytes)
 {
-    struct last_verdict *last = context;
+    struct newest_verdict *newest = context;
     enum verdict verdict;
+    struct error ignored;
     uint64_t time_us;
+    char *text;
 
     (void)bytes;
-    if (!name_parse_verdict(name, &verdict, &time_us))
+    if (!name_parse_verdict(name, &verdict, &time_us) || time_us <= newest->time_us)
         return;
-    if (time_us > last->time_us)
-        last->time_us = time_us;
-    if (verdict != VERDICT_VERIFIED && time_us > last->failed_us) {
-        last->failed_us = time_us;
-        last->failure = path_format("%s", name);
-    }
+    if (trust_get_record(newest->repository, path_join(newest->folder.text, name).text, &text, NULL,
+                         &ignored) != ERR_CORRUPT)
+        newest->time_us = time_us;
+    free(text);
 }
 
 enum error_code repository_put_verdict(struct repository *repository, struct line_name line, const char *copy,
                                        enum verdict verdict, const char *cause, struct error *err)
 {
     /* It must be the newest, even if another host's clock is ahead. */
-    struct last_verdict last = {.time_us = clock_wall_us()};
-    enum error_code code =
-        storage_list(&repository->storage, path_in_copy(line, copy, "").text, 1, see_verdict, &last, err);
-    struct path path = path_in_copy(line, copy, name_of_verdict(verdict, last.time_us + 1).text);
+    struct newest_verdict newest = {repository, path_in_copy(line, copy, ""), clock_wall_us()};
 
-    if (code == ERR_OK)
-        code = storage_put_text(&repository->storage, path.text, path_format("%s\n", cause).text, err);
-    return code;
+    TRY(storage_list(&repository->storage, newest.folder.text, 1, see_verdict, &newest, err));
+    return trust_put_record(repository,
+                            path_in_copy(line, copy, name_of_verdict(verdict, newest.time_us + 1).text).text,
+                            strdup(path_format("%s\n", cause).text), err);
 }
 
 /* It is inside the record, whose name older programs know. */
@@ -133,7 +137,7 @@ enum error_code repository_read_outcome(struct repository *repository, struct li
     struct path path =
         path_in_copy(line, copy->name, name_of_verdict(VERDICT_VERIFIED, copy->verified_us).text);
     char *text = NULL;
-    enum error_code code = storage_get_text(&repository->storage, path.text, &text, err);
+    enum error_code code = trust_get_record(repository, path.text, &text, NULL, err);
 
     *out = (struct outcome){0};
     if (code == ERR_OK) {
@@ -149,15 +153,11 @@ enum error_code repository_read_failure(struct repository *repository, struct li
                                         const struct copy_entry *copy, char cause[ERROR_TEXT_BYTES],
                                         struct error *err)
 {
-    struct last_verdict last = {0};
-    enum error_code code = storage_list(&repository->storage, path_in_copy(line, copy->name, "").text, 1,
-                                        see_verdict, &last, err);
-    char *text = NULL;
+    struct path path = path_in_copy(line, copy->name, name_of_verdict(copy->failure, copy->failed_us).text);
+    char *text;
+    enum error_code code = trust_get_record(repository, path.text, &text, NULL, err);
 
-    if (code == ERR_OK && last.failed_us)
-        code = storage_get_text(&repository->storage, path_in_copy(line, copy->name, last.failure.text).text,
-                                &text, err);
-    snprintf(cause, ERROR_TEXT_BYTES, "%s", text ? text : "");
+    snprintf(cause, ERROR_TEXT_BYTES, "%s", code == ERR_OK ? text : "");
     cause[strcspn(cause, "\n")] = '\0';
     free(text);
     return code;

@@ -266,7 +266,8 @@ static int open_file(int folder, const char *name)
     return -1;
 }
 
-static enum error_code get_file(const struct storage *storage, const char *path, int out, struct error *err)
+static enum error_code get_beginning(const struct storage *storage, const char *path, int out, uint64_t limit,
+                                     struct error *err)
 {
     int folder = open_folder(storage, folder_of(path), false);
     int file = folder < 0 ? -1 : open_file(folder, basename(path));
@@ -276,8 +277,30 @@ static enum error_code get_file(const struct storage *storage, const char *path,
     if (file < 0) /* a share that has gone is not damage */
         return errno == ENOENT && access(storage->root.text, F_OK) == 0 ? ERR_OK
                                                                         : directory_error("read it", err);
-    code = job_copy(file, out, JOB_ALL, err);
+    code = job_copy(file, out, limit, err);
     close(file);
+    return code;
+}
+
+static enum error_code get_file(const struct storage *storage, const char *path, int out, struct error *err)
+{
+    return get_beginning(storage, path, out, JOB_ALL, err);
+}
+
+static enum error_code get_openings(const struct storage *storage, const char *folder, int names, int out,
+                                    struct error *err)
+{
+    FILE *file = fdopen(names, "r");
+    enum error_code code = ERR_OK;
+    struct path name;
+
+    if (!file)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    while (code == ERR_OK && fgets(name.text, sizeof name.text, file)) {
+        name.text[strcspn(name.text, "\n")] = '\0';
+        code = get_beginning(storage, path_join(folder, name.text).text, out, JOB_OPENING_BYTES, err);
+    }
+    fclose(file);
     return code;
 }
 
@@ -300,5 +323,9 @@ static enum error_code remove_files(const struct storage *storage, const char *f
     return code;
 }
 
-const struct storage_kind storage_directory = {
-    .prepare = prepare_root, .list = list_folder, .put = put_file, .get = get_file, .remove = remove_files};
+const struct storage_kind storage_directory = {.prepare = prepare_root,
+                                               .list = list_folder,
+                                               .put = put_file,
+                                               .get = get_file,
+                                               .get_openings = get_openings,
+                                               .remove = remove_files};

@@ -6,7 +6,7 @@
 
 #include "backup/base/printable.h"
 #include "backup/base/version.h"
-#include "backup/repository/internal.h"
+#include "backup/repository/trust.h"
 #include "common/base/clock.h"
 
 #define FOLDER "gap"
@@ -36,9 +36,8 @@ static bool parse_name(const char *text, struct gap_name *out)
 enum error_code gaps_put(struct repository *repository, struct line_name line, uint64_t piece,
                          const struct gap *gap, struct error *err)
 {
-    return repository_put_record(repository,
-                                 path_of_gap(line, (struct gap_name){piece, clock_wall_us()}).text,
-                                 codec_format_gap(gap), err);
+    return trust_put_record(repository, path_of_gap(line, (struct gap_name){piece, clock_wall_us()}).text,
+                            codec_format_gap(gap), err);
 }
 
 struct names {
@@ -69,7 +68,7 @@ static enum error_code read_gap(struct repository *repository, struct path path,
 {
     struct gap *gap = &out->list[out->count];
     char *text;
-    enum error_code code = storage_get_text(&repository->storage, path.text, &text, err);
+    enum error_code code = trust_get_record(repository, path.text, &text, NULL, err);
 
     if (code == ERR_OK)
         code = repository_blame(repository, path.text, codec_parse_gap(text, gap, err), err);
@@ -89,15 +88,16 @@ enum error_code gaps_read(struct repository *repository, struct line_name line, 
     enum error_code code =
         storage_list(&repository->storage, path_in_line(line, FOLDER).text, 1, see_gap, &names, err);
     struct gap_name *list = (void *)names.bytes.data;
-    size_t count = names.bytes.size / sizeof *list, at = first == GAPS_LAST && count ? count - 1 : 0;
+    size_t count = names.bytes.size / sizeof *list, wanted = first == GAPS_LAST ? 1 : count;
 
-    *out = (struct gaps){.list = calloc(count - at + 1, sizeof *out->list)};
+    *out = (struct gaps){.list = calloc(wanted + 1, sizeof *out->list)};
     if (code == ERR_OK && (names.bytes.failed || !out->list))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
     if (count)
         qsort(list, count, sizeof *list, by_piece);
-    for (; code == ERR_OK && at < count; at++)
-        code = read_gap(repository, path_of_gap(line, list[at]), out, err);
+    for (size_t i = 0; code == ERR_OK && i < count && out->count < wanted; i++)
+        code =
+            read_gap(repository, path_of_gap(line, list[first == GAPS_LAST ? count - 1 - i : i]), out, err);
     text_free(&names.bytes);
     return code;
 }
@@ -119,8 +119,8 @@ static bool pick_gap(void *context, const char *file, uint64_t bytes)
 enum error_code gaps_remove(struct repository *repository, struct line_name line, gap_pick *picks,
                             void *context, struct error *err)
 {
-    return storage_remove(&repository->storage, path_in_line(line, FOLDER).text, pick_gap,
-                          &(struct choice){picks, context}, err);
+    return trust_remove(repository, path_in_line(line, FOLDER).text, pick_gap,
+                        &(struct choice){picks, context}, err);
 }
 
 enum error_code gaps_check_end(struct repository *repository, struct line_name line,

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -17,6 +18,8 @@
 struct job_shared {
     struct storage_job_order order;
     _Atomic uint64_t steps, bytes;
+    _Atomic bool winds_up;
+    uint8_t opening[JOB_OPENING_BYTES];
     char subject[ERROR_TEXT_BYTES];
     struct error error;
 };
@@ -108,10 +111,17 @@ enum error_code job_finish(struct storage_job *job, uint64_t *bytes, struct erro
     return code;
 }
 
+const uint8_t *job_opening(const struct storage_job *job)
+{
+    return (job ? job->shared : own)->opening;
+}
+
 void job_stop(struct storage_job *job)
 {
     if (!job->shared)
         return;
+    if (job->shared->winds_up && kill(job->child.pid, SIGTERM) == 0)
+        poll(&(struct pollfd){.fd = job->child.pidfd, .events = POLLIN}, 1, JOB_WIND_UP_MS);
     child_kill(&job->child);
     poll(&(struct pollfd){.fd = job->child.pidfd, .events = POLLIN}, 1, LOOK_MS);
     waitpid(job->child.pid, NULL, WNOHANG);
@@ -134,19 +144,28 @@ void job_set_subject(const char *subject)
     snprintf(own->subject, sizeof own->subject, "%s", subject);
 }
 
+void job_ask_to_wind_up(void)
+{
+    own->winds_up = true;
+}
+
 enum error_code job_copy(int in, int out, uint64_t limit, struct error *err)
 {
     static char buffer[256 << 10];
 
     while (limit > 0) {
-        ssize_t got = read(in, buffer, MIN(limit, sizeof buffer));
+        ssize_t got;
 
+        TRY(task_check(err));
+        got = read(in, buffer, MIN(limit, sizeof buffer));
         if (got == 0)
             break;
         if (got < 0) {
             TRY(task_check(err));
             return error_set(err, ERR_IO, "%s", strerror(errno));
         }
+        if (own->bytes < JOB_OPENING_BYTES)
+            memcpy(own->opening + own->bytes, buffer, MIN((size_t)got, JOB_OPENING_BYTES - own->bytes));
         TRY(task_write(out, buffer, (size_t)got, err));
         job_advance((uint64_t)got);
         limit -= (uint64_t)got;

@@ -10,6 +10,9 @@
 #include "common/base/child.h"
 
 #define JOB_ALL UINT64_MAX
+/* A job's opening is the first so many bytes that it copies. No age file is shorter, and they hold its header. */
+#define JOB_OPENING_BYTES 200
+#define JOB_WIND_UP_MS 2000
 
 /* Sees a copy of its parent's memory, and no descriptor but `file`. */
 typedef enum error_code job_work(const void *context, int file, struct error *err);
@@ -34,6 +37,8 @@ enum error_code job_start(struct storage_job *job, const struct storage_job_orde
 enum error_code job_wait(struct storage_job *job, int fd, short events, struct error *err);
 /* Returns its result; it is gone afterwards in every case. `bytes` (may be NULL) is the sum of its progress. */
 enum error_code job_finish(struct storage_job *job, uint64_t *bytes, struct error *err);
+/* Complete by the time that its last byte is passed on. `job` NULL: from inside. */
+const uint8_t *job_opening(const struct storage_job *job);
 /* Allowed for one that is gone. */
 void job_stop(struct storage_job *job);
 
@@ -43,6 +48,8 @@ void job_advance(uint64_t bytes);
 /* The sum so far. */
 uint64_t job_bytes(void);
 void job_set_subject(const char *subject);
+/* From now on job_stop cancels it (task.h), and kills it only after JOB_WIND_UP_MS. */
+void job_ask_to_wind_up(void);
 /* Copies up to `limit` bytes, as progress. */
 enum error_code job_copy(int in, int out, uint64_t limit, struct error *err);
 

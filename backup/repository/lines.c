@@ -5,7 +5,8 @@
 #include <sys/param.h>
 
 #include "backup/repository/chain.h"
-#include "backup/repository/internal.h"
+#include "backup/repository/sift.h"
+#include "backup/repository/trust.h"
 
 struct array {
     void *items;
@@ -95,73 +96,103 @@ static enum error_code read_chain(struct repository *repository, struct line *li
 {
     struct array pieces = {.size = sizeof *line->pieces, .prefix = ""};
     struct path log = path_in_line(line->name, "log");
-    enum error_code code = end_only ? collect_end(repository, log.text, &pieces, err)
-                                    : collect_items(repository, log.text, 2, see_piece, &pieces, err);
+    enum error_code code = end_only && !repository->sifts
+                               ? collect_end(repository, log.text, &pieces, err)
+                               : collect_items(repository, log.text, 2, see_piece, &pieces, err);
 
     line->pieces = pieces.items;
+    line->piece_count = pieces.count;
+    if (code == ERR_OK && repository->sifts)
+        return sift_chain(repository, line, err);
     line->piece_count = chain_select(pieces.items, pieces.count);
     return code;
 }
 
-struct seen_copy {
-    struct copy_entry entry;
-    uint64_t last_us[VERDICT_DAMAGED + 1];
+struct copy_file {
+    char copy[COPY_NAME_BYTES];
+    uint64_t began_us;
+    bool is_manifest;
+    enum verdict verdict;
+    uint64_t verdict_us; /* 0: it is none */
 };
 
 static void see_copy_file(void *context, const char *name, uint64_t bytes)
 {
-    struct array *copies = context;
     const char *slash = strchrnul(name, '/');
     struct path folder = path_format("%.*s", (int)(slash - name), name);
-    struct seen_copy fresh = {0}, *copy = copies->items;
-    enum verdict verdict;
-    uint64_t time_us;
-    size_t i = 0;
+    struct copy_file file = {0};
 
     (void)bytes;
-    if (!*slash || path_is_folder(name) || !name_parse_copy(folder.text, &fresh.entry.began_us))
+    if (!*slash || path_is_folder(name) || !name_parse_copy(folder.text, &file.began_us))
         return;
-    snprintf(fresh.entry.name, sizeof fresh.entry.name, "%s", folder.text);
-    while (i < copies->count && strcmp(copy[i].entry.name, folder.text) != 0)
-        i++;
-    copy = i < copies->count ? &copy[i] : &fresh;
-    copy->entry.whole |= strcmp(slash + 1, MANIFEST_FILE) == 0;
-    if (name_parse_verdict(slash + 1, &verdict, &time_us))
-        copy->last_us[verdict] = MAX(copy->last_us[verdict], time_us);
-    if (copy == &fresh)
-        add_item(copies, &fresh);
+    snprintf(file.copy, sizeof file.copy, "%s", folder.text);
+    file.is_manifest = strcmp(slash + 1, MANIFEST_FILE) == 0;
+    if (!name_parse_verdict(slash + 1, &file.verdict, &file.verdict_us))
+        file.verdict_us = 0;
+    add_item(context, &file);
 }
 
-static int by_name(const void *left, const void *right)
+/* Each copy's newest verdict comes first. */
+static int by_copy(const void *left, const void *right)
 {
-    const struct seen_copy *a = left, *b = right;
+    const struct copy_file *a = left, *b = right;
 
-    return strcmp(a->entry.name, b->entry.name);
+    return strcmp(a->copy, b->copy) ?: COMPARE(b->verdict_us, a->verdict_us) ?: COMPARE(a->verdict, b->verdict);
+}
+
+/* Only those that would change something are read, to see that they are ours. */
+static enum error_code take_verdict(struct repository *repository, struct line_name line,
+                                    const struct copy_file *file, struct copy_entry *copy, struct error *err)
+{
+    bool damaged = file->verdict == VERDICT_DAMAGED, log_damaged = file->verdict == VERDICT_LOG_DAMAGED;
+    enum error_code code;
+    char *text;
+
+    if (copy->verified_us || (copy->failed_us && file->verdict == VERDICT_FAILED) ||
+        (damaged && copy->damaged) || (log_damaged && copy->log_damaged))
+        return ERR_OK;
+    code = trust_get_record(
+        repository,
+        path_in_copy(line, copy->name, name_of_verdict(file->verdict, file->verdict_us).text).text, &text,
+        NULL, err);
+    free(text);
+    if (code != ERR_OK)
+        return code == ERR_CORRUPT ? ERR_OK : code;
+    copy->damaged |= damaged;
+    copy->log_damaged |= log_damaged;
+    if (file->verdict == VERDICT_VERIFIED) {
+        copy->verified_us = file->verdict_us;
+    } else if (!copy->failed_us) {
+        copy->failed_us = file->verdict_us;
+        copy->failure = file->verdict;
+    }
+    return ERR_OK;
 }
 
 static enum error_code read_copies(struct repository *repository, struct line *line, struct error *err)
 {
-    struct array copies = {.size = sizeof(struct seen_copy)};
+    struct array files = {.size = sizeof(struct copy_file)}, copies = {.size = sizeof *line->copies};
     enum error_code code =
-        collect_items(repository, path_in_line(line->name, "copy").text, 2, see_copy_file, &copies, err);
-    const struct seen_copy *seen = copies.items;
+        collect_items(repository, path_in_line(line->name, "copy").text, 2, see_copy_file, &files, err);
+    const struct copy_file *file = files.items;
+    struct copy_entry copy = {0};
 
-    sort_items(&copies, by_name);
-    if (code == ERR_OK && !(line->copies = calloc(copies.count + 1, sizeof *line->copies)))
-        code = error_set(err, ERR_NO_MEMORY, "out of memory");
-    for (; code == ERR_OK && line->copy_count < copies.count; seen++) {
-        struct copy_entry *copy = &line->copies[line->copy_count++];
-
-        *copy = seen->entry;
-        copy->verified_us = seen->last_us[VERDICT_VERIFIED];
-        copy->damaged = seen->last_us[VERDICT_DAMAGED] > copy->verified_us;
-        copy->log_damaged = seen->last_us[VERDICT_LOG_DAMAGED] > copy->verified_us;
-        for (enum verdict verdict = VERDICT_FAILED; verdict <= VERDICT_DAMAGED; verdict++)
-            if (seen->last_us[verdict] > MAX(copy->verified_us, copy->failed_us))
-                copy->failed_us = seen->last_us[verdict];
+    sort_items(&files, by_copy);
+    for (size_t i = 0; code == ERR_OK && i < files.count; i++) {
+        strcpy(copy.name, file[i].copy);
+        copy.began_us = file[i].began_us;
+        copy.whole |= file[i].is_manifest;
+        if (file[i].verdict_us)
+            code = take_verdict(repository, line->name, &file[i], &copy, err);
+        if (i + 1 == files.count || strcmp(file[i + 1].copy, copy.name) != 0) {
+            add_item(&copies, &copy);
+            copy = (struct copy_entry){0};
+        }
     }
-    free(copies.items);
-    return code;
+    free(files.items);
+    line->copies = copies.items;
+    line->copy_count = copies.count;
+    return copies.failed ? error_set(err, ERR_NO_MEMORY, "out of memory") : code;
 }
 
 enum error_code repository_read_line(struct repository *repository, struct line_name name, bool end_only,
@@ -287,6 +318,6 @@ static bool pick_piece(void *context, const char *name, uint64_t bytes)
 enum error_code repository_remove_pieces(struct repository *repository, struct line_name line,
                                          piece_pick *picks, void *context, struct error *err)
 {
-    return storage_remove(&repository->storage, path_in_line(line, "log").text, pick_piece,
-                          &(struct choice){picks, context}, err);
+    return trust_remove(repository, path_in_line(line, "log").text, pick_piece,
+                        &(struct choice){picks, context}, err);
 }

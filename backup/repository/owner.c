@@ -4,8 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "backup/repository/internal.h"
-#include "backup/repository/texts.h"
+#include "backup/repository/trust.h"
 #include "common/base/clock.h"
 
 #define OWNER_FOLDER "owner"
@@ -15,7 +14,8 @@
 /* ---- reading ---- */
 
 struct listing {
-    struct path record;  /* "": there is none */
+    struct path record;  /* the last; "": there is none */
+    struct text *names;  /* gets those of all records, each with its NUL; may be NULL */
     uint64_t renewed_us; /* of the latest renewal that is not in the future */
     struct claims claims;
     struct line_name line; /* without a record: the last owner's last; number 0: there is none */
@@ -56,6 +56,8 @@ static void see_owner(void *context, const char *name, uint64_t bytes)
         add_claim(&listing->claims, &claim);
     if (!name_parse_owner(name, &time_us))
         return;
+    if (listing->names)
+        text_add_bytes(listing->names, name, strlen(name) + 1);
     if (strcmp(name, listing->record.text) > 0)
         listing->record = path_format("%s", name);
     if (time_us <= clock_wall_us() + DAY_US)
@@ -72,9 +74,10 @@ static void see_line(void *context, const char *name, uint64_t bytes)
         *last = line;
 }
 
-static enum error_code find_owner(const struct storage *storage, struct listing *out, struct error *err)
+static enum error_code find_owner(const struct storage *storage, struct text *names, struct listing *out,
+                                  struct error *err)
 {
-    *out = (struct listing){0};
+    *out = (struct listing){.names = names};
     TRY(storage_list(storage, OWNER_FOLDER, 1, see_owner, out, err));
     return out->record.text[0] ? ERR_OK : storage_list(storage, "", 1, see_line, &out->line, err);
 }
@@ -99,7 +102,7 @@ static void see_cluster(void *context, const char *name, uint64_t bytes)
     if (!path_is_folder(name) || strlen(name) > DB_NODE_BYTES || *name == '.' ||
         strcmp(name, "lost+found/") == 0 || clusters->unreadable.code)
         return;
-    if (find_owner(&storage, &listing, &error))
+    if (find_owner(&storage, NULL, &listing, &error))
         clusters->unreadable = error;
     else if (listing.record.text[0] || listing.line.number)
         text_append(clusters->names, sizeof clusters->names, "%s%.*s", clusters->count++ ? ", " : "",
@@ -130,25 +133,76 @@ enum error_code repository_find_cluster(struct backup_settings *settings, struct
     return ERR_OK;
 }
 
-static enum error_code load_owner(struct repository *repository, const struct path *file, struct error *err)
-{
-    struct path path = path_join(OWNER_FOLDER, file->text);
-    char public_key[KEY_BYTES], *text;
+struct record {
+    struct path file; /* "": none */
     struct repository_owner owner;
+    enum signature signature;
+};
+
+static enum error_code read_record(struct repository *repository, struct record *record, struct error *err)
+{
+    struct path path = path_join(OWNER_FOLDER, record->file.text);
+    char public_key[KEY_BYTES], *text;
     enum error_code code = storage_get_text(&repository->storage, path.text, &text, err);
 
+    record->signature = code ? SIGNATURE_MISSING : signature_take(&repository->signer, path.text, text);
     if (code == ERR_OK)
-        code = repository_blame(repository, path.text, codec_parse_owner(text, &owner, public_key, err), err);
+        code = repository_blame(repository, path.text,
+                                codec_parse_owner(text, &record->owner, public_key, err), err);
     free(text);
     if (code != ERR_OK)
         return code;
     if (strcmp(public_key, repository->key.public) != 0)
         return error_set(err, ERR_REFUSED, "%s is the wrong key for %s; the right one has the public key %s",
                          repository->storage.settings->key_file, repository->storage.root.text, public_key);
+    record->owner.signed_only &= record->signature == SIGNATURE_GOOD;
+    return repository_blame(repository, path.text, trust_check_signature(record->signature, err), err);
+}
+
+/* "": there is none. */
+static struct path name_before(const struct text *names, const char *later)
+{
+    const char *found = "";
+
+    for (size_t at = 0; at < names->size; at += strlen(names->data + at) + 1)
+        if (strcmp(names->data + at, later) < 0 && strcmp(names->data + at, found) > 0)
+            found = names->data + at;
+    return path_format("%s", found);
+}
+
+/* The last record counts, or the last signed one if any says so: an added record must not hide that. */
+static enum error_code load_owner(struct repository *repository, const struct listing *listing,
+                                  struct error *err)
+{
+    struct record record = {.file = listing->record}, last = {0}, ours = {0}, *chosen;
+    struct error of_last = {0};
+
+    if (listing->names->failed)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    for (bool is_last = true; record.file.text[0] && !(ours.file.text[0] && repository->signed_only);
+         is_last = false, record.file = name_before(listing->names, record.file.text)) {
+        enum error_code code = read_record(repository, &record, err);
+        bool good = record.signature == SIGNATURE_GOOD;
+
+        if (code != ERR_OK && (good || (code != ERR_CORRUPT && code != ERR_REFUSED && code != ERR_NEWER)))
+            return code;
+        if (is_last && code != ERR_OK)
+            of_last = *err;
+        else if (is_last)
+            last = record;
+        if (good && !ours.file.text[0])
+            ours = record;
+        repository->signed_only |= good && record.owner.signed_only;
+    }
+    chosen = repository->signed_only && (ours.file.text[0] || !repository->storage.settings->allows_unsigned)
+                 ? &ours
+                 : &last;
+    repository->owner_file = chosen->file;
+    if (!chosen->file.text[0])
+        return of_last.code ? error_set(err, of_last.code, "%s", of_last.text) : ERR_OK;
     repository->key.proven = true;
-    repository->owner = owner;
-    repository->owner_file = *file;
-    repository->owner_number = (unsigned)strtoul(file->text, NULL, 10);
+    repository->owner = chosen->owner;
+    repository->owner_number = (unsigned)strtoul(chosen->file.text, NULL, 10);
     return ERR_OK;
 }
 
@@ -199,10 +253,10 @@ static enum error_code infer_owner(struct repository *repository, unsigned numbe
 {
     struct witness witness = {.repository = repository};
 
+    repository->owner_file.text[0] = '\0';
     if (repository->owner_number == number && repository_owner_is_lost(&repository->owner))
         return ERR_OK;
     repository->owner = (struct repository_owner){0};
-    repository->owner_file.text[0] = '\0';
     TRY(storage_list(&repository->storage, "", 1, try_line, &witness, err));
     if (witness.error.code == ERR_REFUSED)
         return error_set(err, ERR_REFUSED, "%s is the wrong key for %s",
@@ -218,20 +272,37 @@ static enum error_code infer_owner(struct repository *repository, unsigned numbe
     return ERR_OK;
 }
 
+/* *found: there are records or lines. */
+static enum error_code choose_owner(struct repository *repository, struct listing *listing, bool *found,
+                                    struct error *err)
+{
+    bool has_records = listing->record.text[0];
+
+    if (has_records && strcmp(listing->record.text, repository->owner_file.text) != 0)
+        TRY(load_owner(repository, listing, err));
+    repository->owner_read = true;
+    repository->owner_unsigned = has_records && !repository->owner_file.text[0];
+    if (repository->owner_unsigned)
+        TRY(storage_list(&repository->storage, "", 1, see_line, &listing->line, err));
+    *found = listing->line.number || (has_records && !repository->owner_unsigned);
+    return listing->line.number ? infer_owner(repository, listing->line.owner, err) : ERR_OK;
+}
+
 enum error_code repository_read_owner(struct repository *repository, struct repository_owner *out,
                                       struct error *err)
 {
     struct listing listing;
-    enum error_code code = find_owner(&repository->storage, &listing, err);
+    struct text names = {0};
+    enum error_code code = find_owner(&repository->storage, &names, &listing, err);
+    bool found = false;
 
     *out = (struct repository_owner){0};
-    if (code != ERR_OK || (!listing.record.text[0] && !listing.line.number))
+    if (code == ERR_OK)
+        code = choose_owner(repository, &listing, &found, err);
+    text_free(&names);
+    if (code != ERR_OK || !found)
         return code;
-    if (!listing.record.text[0])
-        TRY(infer_owner(repository, listing.line.owner, err));
-    else if (strcmp(listing.record.text, repository->owner_file.text) != 0)
-        TRY(load_owner(repository, &listing.record, err));
-    if (!name_parse_owner(listing.record.text, &repository->renewed_us))
+    if (!name_parse_owner(repository->owner_file.text, &repository->renewed_us))
         repository->renewed_us = 0;
     repository->renewed_us = MIN(repository->renewed_us, listing.renewed_us);
     repository->claims.count = 0;
@@ -254,6 +325,12 @@ enum error_code repository_check_present(struct repository *repository, struct e
     TRY(repository_read_owner(repository, &owner, err));
     if (owner.identity[0])
         return ERR_OK;
+    if (repository->owner_unsigned)
+        return error_set(
+            err, ERR_REFUSED,
+            "%s holds only unsigned backups, but those of this key are signed, so they may be forged; "
+            "if you know where they come from, restore with --allow-unsigned",
+            repository->storage.root.text);
     return error_set(err, ERR_REFUSED, "there is no repository in %s%s", repository->storage.root.text,
                      repository->storage.kind == &storage_directory
                          ? "; if it is on a share, check that the share is mounted"
@@ -301,37 +378,12 @@ const struct claims *repository_claims(const struct repository *repository)
 static enum error_code put_owner(struct repository *repository, unsigned number,
                                  const struct repository_owner *owner, uint64_t renewed_us, struct error *err)
 {
-    return repository_put_record(
+    struct repository_owner record = *owner;
+
+    record.signed_only = repository->signed_only;
+    return trust_put_record(
         repository, path_join(OWNER_FOLDER, name_of_owner(number, owner->identity, renewed_us).text).text,
-        codec_format_owner(owner, repository->key.public), err);
-}
-
-static enum error_code put_readme(const struct storage *storage, struct error *err)
-{
-    return storage_put_text(storage, "README", readme_text, err);
-}
-
-static enum error_code put_script(const struct storage *storage, const char *kind, struct error *err)
-{
-    return storage_put_text(storage, "restore-by-hand.sh",
-                            strcmp(kind, "postgresql") == 0 ? postgres_text : mysql_text, err);
-}
-
-struct contents {
-    bool readme, script;
-    unsigned last_owner;
-};
-
-static void see_content(void *context, const char *name, uint64_t bytes)
-{
-    struct contents *contents = context;
-    struct line_name line;
-
-    (void)bytes;
-    contents->readme |= strcmp(name, "README") == 0;
-    contents->script |= strcmp(name, "restore-by-hand.sh") == 0;
-    if (name_parse_line(name, &line) && line.owner > contents->last_owner) /* its record is lost */
-        contents->last_owner = line.owner;
+        codec_format_owner(&record, repository->key.public), err);
 }
 
 enum error_code repository_claim(struct repository *repository, const struct repository_owner *owner,
@@ -339,22 +391,23 @@ enum error_code repository_claim(struct repository *repository, const struct rep
 {
     const struct storage *storage = &repository->storage;
     struct repository_owner present;
-    struct contents contents = {0};
+    struct line_name last = {0};
+    bool differed;
 
     TRY(repository_read_owner(repository, &present, err));
-    contents.last_owner = repository->owner_number;
     if (present.identity[0] && strcmp(present.kind, owner->kind) != 0)
         return error_set(err, ERR_REFUSED, "%s holds backups of %s, not of %s; choose another repository",
                          storage->root.text, present.kind, owner->kind);
     TRY(storage_prepare(storage, true, err));
-    TRY(storage_list(storage, "", 1, see_content, &contents, err));
-    if (!contents.readme)
-        TRY(put_readme(storage, err));
-    if (!contents.script)
-        TRY(put_script(storage, owner->kind, err));
+    TRY(storage_list(storage, "", 1, see_line, &last, err)); /* its owner's record may be lost */
+    repository->signed_only |= owner->signed_only && !present.identity[0] && !last.number;
+    if (present.identity[0]) /* a locked bucket may refuse */
+        repository_correct_texts(repository, &differed, &(struct error){0});
+    else
+        TRY(repository_put_texts(repository, err));
     if (strcmp(present.identity, owner->identity) == 0)
         return ERR_OK;
-    TRY(put_owner(repository, contents.last_owner + 1, owner, 0, err));
+    TRY(put_owner(repository, MAX(repository->owner_number, last.owner) + 1, owner, 0, err));
     return repository_check_present(repository, err);
 }
 
@@ -382,11 +435,21 @@ enum error_code repository_renew(struct repository *repository, struct error *er
 
     if (wall_us < repository->renewed_us + DAY_US)
         return ERR_OK;
-    put_readme(storage, &ignored);
-    put_script(storage, owner.kind, &ignored);
+    repository_put_texts(repository, &ignored);
     strcpy(owner.identity, storage->settings->identity);
     TRY(put_owner(repository, repository->owner_number, &owner, wall_us, err));
     storage_remove(storage, OWNER_FOLDER, is_superseded, repository, &ignored);
+    return repository_check_present(repository, err);
+}
+
+enum error_code repository_mark_signed_only(struct repository *repository, struct error *err)
+{
+    TRY(repository_check_owner(repository, err));
+    repository->signed_only = true;
+    if (repository->owner.signed_only)
+        return ERR_OK;
+    TRY(put_owner(repository, repository->owner_number, &repository->owner,
+                  MAX(clock_wall_us(), repository->renewed_us + SECOND_US), err));
     return repository_check_present(repository, err);
 }
 

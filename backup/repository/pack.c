@@ -1,5 +1,6 @@
 #include "backup/repository/pack.h"
 
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -10,6 +11,8 @@
 #include "backup/repository/names.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+
+#define SKIPPABLE_FRAME 0x184d2a50u
 
 static enum error_code derive_public(struct pack_key *key, struct error *err)
 {
@@ -42,7 +45,7 @@ enum error_code pack_read_key(const char *path, struct pack_key *out, struct err
         return error_set(err, ERR_IO, "cannot read the key %s: %s", path, strerror(errno));
     code = task_read(file, text, sizeof text - 1, &size, err);
     if (code == ERR_OK)
-        code = codec_parse_key(text, size, out->secret, err);
+        code = codec_parse_key(text, size, out->secret, &out->signed_only, err);
     if (code == ERR_OK)
         code = derive_public(out, err);
     explicit_bzero(text, sizeof text);
@@ -100,6 +103,26 @@ enum error_code pack_finish(struct run *tool, const struct pack_key *key, struct
         if (strstr(said, signs[i]))
             return error_set(err, ERR_CORRUPT, "damaged (%s)", said);
     return error_set(err, ERR_IO, "%s", said);
+}
+
+struct pack_frame pack_frame_of(size_t bytes)
+{
+    return (struct pack_frame){htole32(SKIPPABLE_FRAME), htole32((uint32_t)bytes)};
+}
+
+enum error_code pack_write_frame(int out, char *text, struct error *err)
+{
+    struct pack_frame frame;
+    enum error_code code;
+
+    if (!text)
+        return error_set(err, ERR_INTERNAL, "cannot encode the head");
+    frame = pack_frame_of(strlen(text));
+    code = task_write(out, &frame, sizeof frame, err);
+    if (code == ERR_OK)
+        code = task_write(out, text, strlen(text), err);
+    free(text);
+    return code;
 }
 
 const char *pack_scratch_folder(const struct backup_settings *settings)

@@ -1,4 +1,4 @@
-/* A piece is age(a skippable zstd frame with the head, then zstd(the log)); see RFC 8878, section 3.1.2. */
+/* A piece is age(a skippable zstd frame with the signed head, then zstd(the log)). */
 #include "backup/repository/piece.h"
 
 #include <endian.h>
@@ -9,29 +9,30 @@
 
 #include "backup/base/task.h"
 #include "backup/repository/room.h"
+#include "backup/repository/trust.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 
-#define SKIPPABLE_FRAME 0x184d2a50u
 #define LOOK_MS 250
 
-static enum error_code write_head(const struct piece_head *head, int out, struct error *err)
+struct unpacked {
+    struct piece_head head;
+    bool needs_list; /* it is unsigned, and the job could not tell whether it counts */
+};
+
+static enum error_code write_head(const struct repository *repository, const char *path,
+                                  const struct piece_head *head, int out, struct error *err)
 {
     char *text = codec_format_head(head);
-    uint32_t frame[2] = {htole32(SKIPPABLE_FRAME)};
-    enum error_code code;
+    enum error_code code =
+        pack_write_frame(out, text ? signature_add(&repository->signer, path, text) : NULL, err);
 
-    if (!text)
-        return error_set(err, ERR_INTERNAL, "cannot encode the head");
-    frame[1] = htole32((uint32_t)strlen(text));
-    code = task_write(out, frame, sizeof frame, err);
-    if (code == ERR_OK)
-        code = task_write(out, text, strlen(text), err);
     free(text);
     return code;
 }
 
-enum error_code repository_pack_piece(struct repository *repository, const struct piece_head *head, int plain,
+enum error_code repository_pack_piece(struct repository *repository, struct line_name line,
+                                      const struct piece_name *name, const struct piece_head *head, int plain,
                                       int packed, struct error *err)
 {
     const struct pack_key *key = &repository->key;
@@ -46,7 +47,7 @@ enum error_code repository_pack_piece(struct repository *repository, const struc
         code = pack_start(&age, PACK_ENCRYPT, key, ends[0], packed, err);
     io_close(&ends[0]);
     if (code == ERR_OK)
-        code = write_head(head, ends[1], err);
+        code = write_head(repository, path_of_piece(line, name).text, head, ends[1], err);
     if (code == ERR_OK && !empty)
         code = pack_start(&zstd, PACK_COMPRESS, key, plain, ends[1], err);
     io_close(&ends[1]);
@@ -90,60 +91,62 @@ enum error_code repository_put_piece(struct repository *repository, struct line_
 
 /* ---- inside the job, whose end frees everything ---- */
 
-struct order {
-    const struct pack_key *key;
-    const struct storage *source;
-    const char *path;
-    bool head_only;
-    struct piece_head *head;
-};
-
-static enum error_code decrypt_piece(const struct order *order, int out, struct error *err)
+static enum error_code decrypt_piece(const struct unpacking *order, int out, struct error *err)
 {
     struct run age = {0};
     enum error_code code;
     int ends[2];
 
     TRY(tool_pipe(ends, err));
-    TRY(pack_start(&age, PACK_DECRYPT, order->key, ends[0], out, err));
+    TRY(pack_start(&age, PACK_DECRYPT, &order->repository->key, ends[0], out, err));
     close(ends[0]);
-    code = storage_get(order->source, order->path, ends[1], err);
+    code = storage_get(order->source, order->path.text, ends[1], err);
     if (code != ERR_OK &&
         poll(&(struct pollfd){.fd = ends[1]}, 1, 0) == 0) { /* age still reads, so it is not the cause */
         run_stop(&age);
         return code;
     }
     close(ends[1]);
-    TRY(pack_finish(&age, order->key, err));
+    TRY(pack_finish(&age, &order->repository->key, err));
     return code;
 }
 
-static enum error_code read_head(int in, struct piece_head *head, struct error *err)
+static enum error_code read_head(const struct unpacking *order, int in, struct error *err)
 {
     static char text[HEAD_BYTES_MAX + 1];
-    uint32_t frame[2];
+    struct pack_frame frame;
+    enum signature signature;
 
-    if (read(in, frame, sizeof frame) != sizeof frame || le32toh(frame[0]) != SKIPPABLE_FRAME ||
-        le32toh(frame[1]) > HEAD_BYTES_MAX || read(in, text, le32toh(frame[1])) != (ssize_t)le32toh(frame[1]))
+    if (read(in, &frame, sizeof frame) != sizeof frame || frame.magic != pack_frame_of(0).magic ||
+        le32toh(frame.bytes) > HEAD_BYTES_MAX ||
+        read(in, text, le32toh(frame.bytes)) != (ssize_t)le32toh(frame.bytes))
         return error_set(err, ERR_CORRUPT, "damaged: it has no head");
-    return codec_parse_head(text, head, err);
+    signature = signature_take(&order->repository->signer, order->path.text, text);
+    TRY(trust_check_signature(signature, err));
+    order->result->head.is_unsigned = signature == SIGNATURE_MISSING;
+    if (signature == SIGNATURE_MISSING) {
+        order->result->needs_list = !trust_is_prepared(order->repository, order->path.text);
+        TRY(trust_admit(order->repository, order->path.text,
+                        signature_hash(job_opening(NULL), JOB_OPENING_BYTES), err));
+    }
+    return codec_parse_head(text, &order->result->head, err);
 }
 
-static enum error_code expand_piece(const struct order *order, int in, int plain, struct error *err)
+static enum error_code expand_piece(const struct unpacking *order, int in, int plain, struct error *err)
 {
     struct run zstd = {0};
     off_t written = 0;
 
-    TRY(room_check(order->source->settings, pack_scratch_folder(order->source->settings), order->head->bytes,
-                   err));
-    TRY(pack_start(&zstd, PACK_EXPAND, order->key, in, plain, err));
+    TRY(room_check(order->source->settings, pack_scratch_folder(order->source->settings),
+                   order->result->head.bytes, err));
+    TRY(pack_start(&zstd, PACK_EXPAND, &order->repository->key, in, plain, err));
     while (task_wait(zstd.child.pidfd, POLLIN, clock_now_us() + MS_TO_US(LOOK_MS), err) == ERR_TIMEOUT) {
         off_t before = written;
 
         if ((written = lseek(plain, 0, SEEK_CUR)) != before)
             job_advance(0);
     }
-    if (pack_finish(&zstd, order->key, err))
+    if (pack_finish(&zstd, &order->repository->key, err))
         return error_prefix(err, "cannot unpack it in %s", pack_scratch_folder(order->source->settings));
     return ERR_OK;
 }
@@ -151,7 +154,7 @@ static enum error_code expand_piece(const struct order *order, int in, int plain
 /* All of it is decrypted even for the head, so that nobody continues the chain after a truncated piece. */
 static enum error_code unpack_piece(const void *context, int plain, struct error *err)
 {
-    const struct order *order = context;
+    const struct unpacking *order = context;
     int frames;
     off_t size;
 
@@ -159,35 +162,48 @@ static enum error_code unpack_piece(const void *context, int plain, struct error
     TRY(decrypt_piece(order, frames, err));
     size = lseek(frames, 0, SEEK_END);
     lseek(frames, 0, SEEK_SET);
-    TRY(read_head(frames, order->head, err));
+    TRY(read_head(order, frames, err));
     return order->head_only || lseek(frames, 0, SEEK_CUR) == size ? ERR_OK
                                                                   : expand_piece(order, frames, plain, err);
 }
 
 /* ---- outside ---- */
 
-enum error_code unpacking_start(struct unpacking *unpacking, const struct repository *repository,
+static enum error_code start_job(struct unpacking *unpacking, struct error *err)
+{
+    return storage_start(&unpacking->repository->storage, unpacking->path.text,
+                         (struct storage_job_order){.work = unpack_piece,
+                                                    .context = unpacking,
+                                                    .file = unpacking->head_only ? 0 : unpacking->plain},
+                         &unpacking->job, err);
+}
+
+enum error_code unpacking_start(struct unpacking *unpacking, struct repository *repository,
                                 const struct storage *source, const char *path, bool head_only,
                                 struct error *err)
 {
-    struct piece_head *head =
-        mmap(NULL, sizeof *head, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    struct order order = {&repository->key, source, path, head_only, head};
+    struct unpacked *result =
+        mmap(NULL, sizeof *result, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     enum error_code code;
 
-    if (head == MAP_FAILED)
+    if (result == MAP_FAILED)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    *unpacking = (struct unpacking){.head = head, .plain = -1};
+    *unpacking = (struct unpacking){repository, source,           path_format("%s", path),
+                                    head_only,  .result = result, .plain = -1};
     code = head_only ? ERR_OK : pack_scratch_file(source->settings, &unpacking->plain, err);
     if (code == ERR_OK)
-        code = storage_start(&repository->storage, path,
-                             (struct storage_job_order){.work = unpack_piece,
-                                                        .context = &order,
-                                                        .file = head_only ? 0 : unpacking->plain},
-                             &unpacking->job, err);
+        code = start_job(unpacking, err);
     if (code != ERR_OK)
         unpacking_stop(unpacking);
     return code;
+}
+
+/* Later jobs inherit the list, so this happens only a few times in each folder. */
+static enum error_code repeat_with_list(struct unpacking *unpacking, struct error *err)
+{
+    TRY(trust_prepare(unpacking->repository, unpacking->path.text, err));
+    TRY(start_job(unpacking, err));
+    return job_finish(&unpacking->job, NULL, err);
 }
 
 enum error_code unpacking_finish(struct unpacking *unpacking, struct piece_head *head, int *plain,
@@ -195,8 +211,10 @@ enum error_code unpacking_finish(struct unpacking *unpacking, struct piece_head 
 {
     enum error_code code = job_finish(&unpacking->job, NULL, err);
 
+    if (code == ERR_CORRUPT && unpacking->result->needs_list)
+        code = repeat_with_list(unpacking, err);
     if (code == ERR_OK)
-        *head = *unpacking->head;
+        *head = unpacking->result->head;
     if (code == ERR_OK && plain) {
         lseek(unpacking->plain, 0, SEEK_SET);
         *plain = unpacking->plain;
@@ -208,12 +226,12 @@ enum error_code unpacking_finish(struct unpacking *unpacking, struct piece_head 
 
 void unpacking_stop(struct unpacking *unpacking)
 {
-    if (!unpacking->head)
+    if (!unpacking->result)
         return;
     job_stop(&unpacking->job);
     io_close(&unpacking->plain);
-    munmap(unpacking->head, sizeof *unpacking->head);
-    unpacking->head = NULL;
+    munmap(unpacking->result, sizeof *unpacking->result);
+    unpacking->result = NULL;
 }
 
 enum error_code repository_read_head(struct repository *repository, struct line_name line,

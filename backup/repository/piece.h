@@ -6,13 +6,17 @@
 
 /* Zeroed: none. */
 struct unpacking {
+    struct repository *repository;
+    const struct storage *source;
+    struct path path;
+    bool head_only;
     struct storage_job job;
-    struct piece_head *head; /* shared with the job */
+    struct unpacked *result; /* shared with the job */
     int plain;
 };
 
 /* `source` is the repository's storage, or a local copy of some of its files. */
-enum error_code unpacking_start(struct unpacking *unpacking, const struct repository *repository,
+enum error_code unpacking_start(struct unpacking *unpacking, struct repository *repository,
                                 const struct storage *source, const char *path, bool head_only,
                                 struct error *err);
 /* It is gone afterwards. `plain` is NULL for a head alone. */

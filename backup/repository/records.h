@@ -32,6 +32,7 @@ struct piece_head {
     uint64_t bytes;          /* unpacked */
     uint64_t transactions;
     char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words (text.h) */
+    bool is_unsigned;                 /* as it was read (trust.h) */
 };
 
 struct copy_stream {
@@ -54,6 +55,7 @@ struct manifest {
     char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words; not encrypted */
     char uncovered[4096];             /* the data that it does not cover, for people (uncovered.h) */
     bool incomplete;                  /* some of that is ordinary data, which the server itself would keep */
+    bool is_unsigned;                 /* as it was read (trust.h) */
 };
 
 /* A place where the log is whole, but not every copy can replay it (gaps.h). */

@@ -1,10 +1,37 @@
 /* Opening a repository, and what its records share. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "backup/repository/internal.h"
+#include "common/base/file.h"
 
 #define PART_BYTES (256u << 20)
+
+/* This host's note that it is signed only, which nobody who writes to the repository can remove. There is one for each
+ * key, cluster and repository. */
+static struct path note_of(const struct repository *repository)
+{
+    const struct backup_settings *settings = repository->storage.settings;
+
+    return path_format("%s/signed-only.%.16s", settings->state_dir,
+                       signature_of(&repository->signer, "", settings->repository).text);
+}
+
+static bool is_remembered(const struct repository *repository)
+{
+    return access(note_of(repository).text, F_OK) == 0;
+}
+
+enum error_code repository_remember(const struct repository *repository, struct error *err)
+{
+    static const char text[] = "A repository is known to take only signed backups. See mha4rdb-backup(8).\n";
+
+    if (!repository->signed_only || is_remembered(repository))
+        return ERR_OK;
+    return file_replace(note_of(repository).text, &(struct file_order){text, strlen(text), .mode = 0600},
+                        err);
+}
 
 enum error_code repository_open(const struct backup_settings *settings, struct repository **out,
                                 struct error *err)
@@ -22,18 +49,23 @@ enum error_code repository_open(const struct backup_settings *settings, struct r
     repository->storage = storage_of(settings, settings->cluster);
     repository->part_bytes = PART_BYTES;
     code = pack_read_key(settings->key_file, &repository->key, err);
+    if (code == ERR_OK && !signature_derive(repository->key.secret, settings->cluster, &repository->signer))
+        code = error_set(err, ERR_IO, "OpenSSL cannot compute HMAC-SHA256");
     if (code != ERR_OK) {
         repository_close(repository);
         return code;
     }
+    repository->signed_only = repository->key.signed_only || is_remembered(repository);
     *out = repository;
     return ERR_OK;
 }
 
 void repository_close(struct repository *repository)
 {
-    if (repository)
-        explicit_bzero(&repository->key, sizeof repository->key);
+    if (!repository)
+        return;
+    free(repository->list);
+    explicit_bzero(repository, sizeof *repository);
     free(repository);
 }
 
@@ -45,12 +77,12 @@ enum error_code repository_blame(const struct repository *repository, const char
     return code;
 }
 
-enum error_code repository_put_record(struct repository *repository, const char *path, char *text,
-                                      struct error *err)
+void repository_sift_chains(struct repository *repository)
 {
-    enum error_code code = text ? storage_put_text(&repository->storage, path, text, err)
-                                : error_set(err, ERR_INTERNAL, "cannot encode %s", path);
+    repository->sifts = true;
+}
 
-    free(text);
-    return code;
+bool repository_is_signed_only(const struct repository *repository)
+{
+    return repository->signed_only;
 }

@@ -1,8 +1,8 @@
 /* repository.h - one cluster's backups, in a directory or behind rclone. mha4rdb-backup(8) has the layout.
  *
  * Calls block, and can be cancelled (task.h). ERR_IO: the storage or a tool failed. ERR_TIMEOUT: no progress
- * for timeout_s. ERR_CORRUPT: a file is damaged or missing. ERR_REFUSED: the wrong key. ERR_NEWER: a later
- * format. Each error names the file. Descriptors stay the caller's, and `err` is never NULL. */
+ * for timeout_s. ERR_CORRUPT: a file is damaged, missing or not ours (trust.h). ERR_REFUSED: the wrong key.
+ * ERR_NEWER: a later format. Each error names the file. Descriptors stay the caller's, and `err` is never NULL. */
 #ifndef MHA_BACKUP_REPOSITORY_REPOSITORY_H
 #define MHA_BACKUP_REPOSITORY_REPOSITORY_H
 
@@ -21,6 +21,7 @@ enum error_code repository_find_cluster(struct backup_settings *settings, struct
 struct repository_owner {
     char identity[BACKUP_IDENTITY_BYTES]; /* "": there is no repository */
     char kind[16];
+    bool signed_only; /* trust.h; a claim can ask for it only in an empty repository */
 };
 
 /* Also checks that the key is the repository's. */
@@ -41,6 +42,17 @@ enum error_code repository_check_owner(struct repository *repository, struct err
 /* Once a day, writes the owner's record, the README and the script again, so that no rule by age removes them.
  * A lost owner becomes settings->identity. Read the owner first. */
 enum error_code repository_renew(struct repository *repository, struct error *err);
+/* Rewrites the README and the script if they are not this release's. *differed: one was there, but was another. */
+enum error_code repository_correct_texts(struct repository *repository, bool *differed, struct error *err);
+
+/* ---- the end of unsigned files (trust.h). Read the owner first. ---- */
+
+bool repository_is_signed_only(const struct repository *repository);
+/* Makes it so, unless it is. Those that are there now go on counting if `lists_present`, which can take long. */
+enum error_code repository_demand_signatures(struct repository *repository, bool lists_present,
+                                             struct error *err);
+/* If it is so, notes that in the state directory. */
+enum error_code repository_remember(const struct repository *repository, struct error *err);
 
 /* ---- claims: which of the owner's clones may write (archive/writer.h) ---- */
 
@@ -65,6 +77,7 @@ struct copy_entry {
     bool whole;           /* it has a manifest */
     uint64_t verified_us; /* 0: never */
     uint64_t failed_us;   /* its last verification failed then, perhaps because of the log; 0: it did not */
+    enum verdict failure; /* of that */
     bool damaged;         /* a verification found the copy itself unusable, and none has passed since */
     bool log_damaged;     /* likewise the log after it */
 };
@@ -80,7 +93,9 @@ struct line {
 /* Oldest first: by owner, then by the epoch of the last piece, then by number. The caller frees *names. */
 enum error_code repository_list_lines(struct repository *repository, struct line_name **names, size_t *count,
                                       struct error *err);
-/* From names alone. `end_only`: the chain may lack all but its last piece, which is quick. */
+/* From now on, false names do not change a chain or the order of the lines (sift.h). That is slower. */
+void repository_sift_chains(struct repository *repository);
+/* From names and verdicts alone. `end_only`: the chain may lack all but its last piece, which is quick. */
 enum error_code repository_read_line(struct repository *repository, struct line_name name, bool end_only,
                                      struct line *out, struct error *err);
 /* The same of the newest line; its number is 0 if there is none. Free it in every case. */
@@ -95,8 +110,9 @@ bool repository_owns_line(const struct repository *repository, struct line_name 
 
 /* ---- pieces ---- */
 
-/* Compresses and encrypts the whole file `plain` into the empty file `packed`. */
-enum error_code repository_pack_piece(struct repository *repository, const struct piece_head *head, int plain,
+/* Compresses, signs and encrypts the whole file `plain` into the empty file `packed`. */
+enum error_code repository_pack_piece(struct repository *repository, struct line_name line,
+                                      const struct piece_name *name, const struct piece_head *head, int plain,
                                       int packed, struct error *err);
 /* Stores the whole file `packed`. May be repeated with the same content. */
 enum error_code repository_put_piece(struct repository *repository, struct line_name line,
@@ -137,7 +153,8 @@ enum error_code stream_writer_add(struct stream_writer *writer, const void *data
 enum error_code stream_writer_finish(struct stream_writer *writer, struct error *err);
 void stream_writer_free(struct stream_writer *writer); /* NULL is allowed */
 
-/* Writes the unpacked stream to the pipe or file `out`, as progress; ERR_OK only if it was whole. */
+/* Writes the unpacked stream to the pipe or file `out`, as progress; ERR_OK only if it was whole. Every byte
+ * that it writes is ours, even before an error. */
 enum error_code repository_get_stream(struct repository *repository, struct line_name line,
                                       const struct manifest *manifest, unsigned stream, int out,
                                       struct error *err);

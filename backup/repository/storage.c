@@ -17,12 +17,15 @@ struct request {
     const char *path;
     unsigned depth;
     bool create;
+    const char *names;
 };
 
 struct storage storage_of(const struct backup_settings *settings, const char *cluster)
 {
     bool remote = strncmp(settings->repository, STORAGE_RCLONE, strlen(STORAGE_RCLONE)) == 0;
 
+    if (remote)
+        storage_rclone_begin();
     return (struct storage){remote ? &storage_rclone : &storage_directory, settings,
                             path_join(settings->repository, cluster), strlen(settings->repository)};
 }
@@ -164,9 +167,28 @@ enum error_code storage_get_text(const struct storage *storage, const char *path
         *text = calloc(1, (size_t)size + 1);
         if (!*text || pread(file, *text, (size_t)size, 0) != size)
             code = error_set(err, ERR_NO_MEMORY, "out of memory");
+        else if (strlen(*text) != (size_t)size)
+            code = error_set(err, ERR_CORRUPT, "%s: damaged: it is not text",
+                             path_join(storage->root.text, path).text);
     }
     io_close(&file);
     return code;
+}
+
+static enum error_code get_openings(const void *context, int file, struct error *err)
+{
+    const struct request *request = context;
+    int names = io_memory_file("names", request->names);
+
+    if (names < 0)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    return request->storage->kind->get_openings(request->storage, request->path, names, file, err);
+}
+
+enum error_code storage_get_openings(const struct storage *storage, const char *folder, const char *names,
+                                     int out, struct error *err)
+{
+    return run_request(get_openings, (struct request){storage, folder, .names = names}, out, err);
 }
 
 struct removal {

@@ -21,6 +21,9 @@ struct storage_kind {
                            struct error *err);
     /* A file that is missing, or is not a regular one, is empty. */
     enum error_code (*get)(const struct storage *storage, const char *path, int out, struct error *err);
+    /* Writes the opening (job.h) of each, in any order. */
+    enum error_code (*get_openings)(const struct storage *storage, const char *folder, int names, int out,
+                                    struct error *err);
     /* Optional. Copies those that exist to the same paths under the local `directory`. */
     enum error_code (*get_many)(const struct storage *storage, int names, const char *directory,
                                 struct error *err);
@@ -39,6 +42,9 @@ struct storage {
     struct path root;    /* as people name it */
     size_t named_length; /* of the part of it that the operator has chosen; no link is followed below that */
 };
+
+/* Lets the jobs share what they learn about a remote. Without it each asks again. */
+void storage_rclone_begin(void);
 
 /* With an empty `cluster` its root is the folder of all clusters. */
 struct storage storage_of(const struct backup_settings *settings, const char *cluster);
@@ -60,11 +66,14 @@ enum error_code storage_put_file(const struct storage *storage, const char *path
                                  struct error *err);
 enum error_code storage_put_text(const struct storage *storage, const char *path, const char *text,
                                  struct error *err);
-/* The caller frees *text. ERR_CORRUPT: it is missing, or far too large. */
+/* The caller frees *text. ERR_CORRUPT: it is missing, far too large, or not text. */
 enum error_code storage_get_text(const struct storage *storage, const char *path, char **text,
                                  struct error *err);
 /* Inside a job. ERR_CORRUPT: it is missing. */
 enum error_code storage_get(const struct storage *storage, const char *path, int out, struct error *err);
+/* As a kind's get_openings, into the file `out`. `names` has one on each line. */
+enum error_code storage_get_openings(const struct storage *storage, const char *folder, const char *names,
+                                     int out, struct error *err);
 
 /* Removes the files under `folder` for which `picks` is true; NULL picks all. */
 typedef bool storage_pick(void *context, const char *name, uint64_t bytes);

@@ -1,13 +1,15 @@
-/* A copy's streams: this process | zstd | age | a job that stores the parts, and the same way back. */
+/* A copy's streams: this process | zstd | age | a job that stores the parts, and the same way back.
+ * A skippable frame with the signature comes before what zstd writes. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <openssl/crypto.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
-#include "backup/repository/internal.h"
+#include "backup/repository/trust.h"
 #include "common/base/io.h"
 
 #define BUFFER_BYTES (256 << 10)
@@ -16,6 +18,7 @@ struct pipeline {
     struct repository *repository;
     struct path folder;
     struct copy_stream stream;
+    bool is_unsigned;
     int plain; /* our end, which does not block */
     struct run zstd, age;
     struct storage_job job;
@@ -63,43 +66,6 @@ static enum error_code get_parts(const void *context, int out, struct error *err
     return poll(&(struct pollfd){.fd = out}, 1, 0) > 0 ? ERR_OK : code;
 }
 
-static enum error_code start_pipeline(struct pipeline *pipeline, bool writes, struct error *err)
-{
-    const struct pack_key *key = &pipeline->repository->key;
-    int plain[2] = {-1, -1}, between[2] = {-1, -1}, packed[2] = {-1, -1};
-    struct storage_job_order order = {.work = writes ? put_parts : get_parts, .context = pipeline};
-    enum error_code code = tool_pipe(plain, err);
-
-    if (code == ERR_OK)
-        code = tool_pipe(between, err);
-    if (code == ERR_OK)
-        code = tool_pipe(packed, err);
-    order.file = packed[!writes];
-    pipeline->zstd = pipeline->age = (struct run){0};
-    if (writes) {
-        if (code == ERR_OK)
-            code = pack_start(&pipeline->zstd, PACK_COMPRESS_IN_PARALLEL, key, plain[0], between[1], err);
-        if (code == ERR_OK)
-            code = pack_start(&pipeline->age, PACK_ENCRYPT, key, between[0], packed[1], err);
-    } else {
-        if (code == ERR_OK)
-            code = pack_start(&pipeline->age, PACK_DECRYPT, key, packed[0], between[1], err);
-        if (code == ERR_OK)
-            code = pack_start(&pipeline->zstd, PACK_EXPAND, key, between[0], plain[1], err);
-    }
-    if (code == ERR_OK)
-        code =
-            storage_start(&pipeline->repository->storage, pipeline->folder.text, order, &pipeline->job, err);
-    pipeline->plain = plain[writes];
-    fcntl(pipeline->plain, F_SETFL, O_NONBLOCK);
-    io_close(&plain[!writes]);
-    for (int i = 0; i < 2; i++) {
-        io_close(&between[i]);
-        io_close(&packed[i]);
-    }
-    return code;
-}
-
 static void stop_pipeline(struct pipeline *pipeline)
 {
     job_stop(&pipeline->job);
@@ -124,7 +90,101 @@ static enum error_code finish_pipeline(struct pipeline *pipeline, struct error *
     io_close(&pipeline->plain);
     TRY(job_finish(&pipeline->job, &pipeline->stream.stored_bytes, err));
     TRY(blame_parts(pipeline, pack_finish(&pipeline->age, key, err), err));
-    return blame_parts(pipeline, pack_finish(&pipeline->zstd, key, err), err);
+    return pipeline->zstd.child.pid ? blame_parts(pipeline, pack_finish(&pipeline->zstd, key, err), err)
+                                    : ERR_OK;
+}
+
+/* ---- the signature ---- */
+
+/* As signature_add. */
+static char *sign_stream(const struct pipeline *pipeline)
+{
+    return signature_add(&pipeline->repository->signer,
+                         path_join(pipeline->folder.text, pipeline->stream.name).text, "stream\n");
+}
+
+/* `in` comes from age, and is left at zstd's first frame. */
+static enum error_code check_signed(struct pipeline *pipeline, int in, struct error *err)
+{
+    struct {
+        struct pack_frame frame;
+        char text[128];
+    } given;
+    char *text = sign_stream(pipeline);
+    size_t size = text ? strlen(text) : 0, got = 0;
+    struct pack_frame frame = pack_frame_of(size);
+    enum error_code code = text ? task_read(in, &given, sizeof frame + size, &got, err)
+                                : error_set(err, ERR_NO_MEMORY, "out of memory");
+
+    if (code == ERR_OK && (got != sizeof frame + size || memcmp(&given.frame, &frame, sizeof frame) != 0 ||
+                           CRYPTO_memcmp(given.text, text, size) != 0))
+        code = trust_check_signature(SIGNATURE_WRONG, err);
+    free(text);
+    return blame_parts(pipeline, code, err);
+}
+
+static enum error_code check_listed(struct pipeline *pipeline, struct error *err)
+{
+    struct path first = path_join(pipeline->folder.text, name_of_part(pipeline->stream.name, 0).text);
+    struct hash_text hash = signature_hash(job_opening(&pipeline->job), JOB_OPENING_BYTES);
+
+    TRY(trust_prepare(pipeline->repository, first.text, err));
+    return blame_parts(pipeline, trust_admit(pipeline->repository, first.text, hash, err), err);
+}
+
+/* Age writes whole chunks, so once there is anything to read, there is enough. */
+static enum error_code check_origin(struct pipeline *pipeline, int in, struct error *err)
+{
+    struct pollfd output = {.fd = in, .events = POLLIN};
+
+    TRY(job_wait(&pipeline->job, in, POLLIN, err));
+    TRY(task_poll(&output, 1, TASK_FOR_EVER, err));
+    if (output.revents & POLLIN)
+        return pipeline->is_unsigned ? check_listed(pipeline, err) : check_signed(pipeline, in, err);
+    TRY(finish_pipeline(pipeline, err));
+    return blame_parts(pipeline, error_set(err, ERR_CORRUPT, "damaged: it holds nothing"), err);
+}
+
+/* ---- both ways ---- */
+
+static enum error_code start_pipeline(struct pipeline *pipeline, bool writes, struct error *err)
+{
+    const struct pack_key *key = &pipeline->repository->key;
+    int plain[2] = {-1, -1}, between[2] = {-1, -1}, packed[2] = {-1, -1};
+    struct storage_job_order order = {.work = writes ? put_parts : get_parts, .context = pipeline};
+    enum error_code code = tool_pipe(plain, err);
+
+    if (code == ERR_OK)
+        code = tool_pipe(between, err);
+    if (code == ERR_OK)
+        code = tool_pipe(packed, err);
+    order.file = packed[!writes];
+    pipeline->zstd = pipeline->age = (struct run){0};
+    pipeline->plain = plain[writes];
+    fcntl(pipeline->plain, F_SETFL, O_NONBLOCK);
+    if (writes) {
+        if (code == ERR_OK)
+            code = pack_write_frame(between[1], sign_stream(pipeline), err);
+        if (code == ERR_OK)
+            code = pack_start(&pipeline->zstd, PACK_COMPRESS_IN_PARALLEL, key, plain[0], between[1], err);
+        if (code == ERR_OK)
+            code = pack_start(&pipeline->age, PACK_ENCRYPT, key, between[0], packed[1], err);
+    } else if (code == ERR_OK) {
+        code = pack_start(&pipeline->age, PACK_DECRYPT, key, packed[0], between[1], err);
+    }
+    if (code == ERR_OK)
+        code =
+            storage_start(&pipeline->repository->storage, pipeline->folder.text, order, &pipeline->job, err);
+    io_close(&packed[0]);
+    io_close(&packed[1]);
+    io_close(&between[1]);
+    if (code == ERR_OK && !writes)
+        code = check_origin(pipeline, between[0], err);
+    if (code == ERR_OK && !writes)
+        code = pack_start(&pipeline->zstd, PACK_EXPAND, key, between[0], plain[1], err);
+    io_close(&between[0]);
+    io_close(&plain[!writes]);
+    return code;
 }
 
 enum error_code stream_writer_open(struct repository *repository, struct line_name line,
@@ -240,7 +300,8 @@ enum error_code repository_get_stream(struct repository *repository, struct line
 {
     struct pipeline pipeline = {.repository = repository,
                                 .folder = path_in_copy(line, manifest->name, ""),
-                                .stream = manifest->streams[stream]};
+                                .stream = manifest->streams[stream],
+                                .is_unsigned = manifest->is_unsigned};
     enum error_code code = start_pipeline(&pipeline, false, err);
     uint64_t bytes = 0;
     ssize_t moved;

@@ -115,6 +115,16 @@ static void pass_progress(uint64_t bytes)
     keep_pace(bytes);
 }
 
+/* ERR_BUSY, since it says nothing about the backup. */
+static enum error_code check_signed(const struct restore_plan *plan, bool is_unsigned, struct error *err)
+{
+    if (is_unsigned && plan->signed_only)
+        return error_set(err, ERR_BUSY, "an unsigned file has appeared in the repository");
+    if (is_unsigned)
+        restore_warn_unsigned();
+    return ERR_OK;
+}
+
 void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan, int paced,
                 struct feed_damage *damage)
 {
@@ -131,11 +141,15 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
         int plain = -1;
 
         if ((unsigned)request < plan->manifest.stream_count) {
-            result->code = repository_get_stream(repository, plan->line.name, &plan->manifest,
-                                                 (unsigned)request, out, result);
+            result->code = check_signed(plan, plan->manifest.is_unsigned, result);
+            if (result->code == ERR_OK)
+                result->code = repository_get_stream(repository, plan->line.name, &plan->manifest,
+                                                     (unsigned)request, out, result);
             damage->in_copy |= result->code == ERR_CORRUPT;
         } else {
             result->code = piece_reader_next(reader, &answer.head, &plain, result);
+            if (plain >= 0 && (result->code = check_signed(plan, answer.head.is_unsigned, result)))
+                io_close(&plain);
             keep_pace(plain >= 0 ? answer.head.bytes : 0);
             damage->in_log |= result->code == ERR_CORRUPT;
             if (plain >= 0 && position_contains(&answer.head.to, &plan->manifest.to))

@@ -222,6 +222,17 @@ uint64_t restore_copy_bytes(const struct restore_plan *plan)
     return bytes;
 }
 
+void restore_warn_unsigned(void)
+{
+    static bool warned;
+
+    if (!warned)
+        printf(
+            "Warning: this backup is unsigned, wholly or in part, like those of release 0.3.0. Whoever could "
+            "write to the repository may have forged it.\n");
+    warned = true;
+}
+
 void restore_print_plan(const struct restore_plan *plan)
 {
     char position[RECORD_DETAIL_BYTES] = "";
@@ -240,4 +251,6 @@ void restore_print_plan(const struct restore_plan *plan)
         printf("The first one removed is %s\n", plan->removed);
     if (plan->manifest.uncovered[0])
         printf("The backup does not cover %s\n", plan->manifest.uncovered);
+    if (plan->manifest.is_unsigned || plan->log_unsigned)
+        restore_warn_unsigned();
 }

@@ -18,6 +18,8 @@ struct restore_plan {
     char instead[128]; /* after a refusal, a target that may be the nearest; "": none */
     uint64_t instead_us;
     uint64_t log_bytes;
+    bool log_unsigned;     /* a piece is known to be; only some have been read */
+    bool signed_only;      /* the caller's: nobody is there to be warned */
     struct position *ends; /* of all lines */
     size_t end_count;
 };
@@ -37,6 +39,8 @@ void restore_free_plan(struct restore_plan *plan);
 uint64_t restore_copy_bytes(const struct restore_plan *plan);
 /* The copy, the log, the position and what is not covered, for people. */
 void restore_print_plan(const struct restore_plan *plan);
+/* Once for each process. */
+void restore_warn_unsigned(void);
 
 /* As in struct restore_order. */
 struct restore_place {

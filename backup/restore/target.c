@@ -264,6 +264,7 @@ static enum error_code estimate_log(struct search *search, struct error *err)
     size_t end = plan->first_piece + plan->piece_count, step = plan->piece_count / SIZE_SAMPLES + 1;
 
     plan->log_bytes = 0;
+    plan->log_unsigned = false;
     for (size_t first = plan->first_piece; first < end; first += step) {
         size_t largest = first;
         uint64_t stored = 0;
@@ -273,6 +274,7 @@ static enum error_code estimate_log(struct search *search, struct error *err)
             largest = pieces[i].stored_bytes > pieces[largest].stored_bytes ? i : largest;
         }
         TRY(read_head(search, largest, err));
+        plan->log_unsigned |= search->head.is_unsigned;
         if (stored)
             plan->log_bytes += (uint64_t)((double)stored / pieces[largest].stored_bytes * search->head.bytes);
     }

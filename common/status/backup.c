@@ -121,7 +121,8 @@ void backup_describe_ages(const struct backup_summary *summary, char text[BACKUP
 {
     text[0] = '\0';
     add_age(text, "log", summary->archived, "reported");
-    add_age(text, "full copy", summary->copied, summary->line ? "yet" : "reported");
+    add_age(text, summary->reference->backup->copy_unsigned ? "unsigned full copy" : "full copy",
+            summary->copied, summary->line ? "yet" : "reported");
     if (summary->verified.at_us)
         add_age(text, summary->restored ? "restored" : "only read", summary->verified, "");
     else if (summary->reference->backup->verify_days)

@@ -70,9 +70,10 @@ json_t *backup_to_json(const Mha__StatusReply *status)
     faults = faults_to_json(&found);
     findings_free(&found);
     backup_describe_ages(&summary, ages);
-    return json_pack("{s:b s:s s:o s:o s:o s:o s:o s:o s:o s:o s:o}", "ok", ok, "summary", ages, "repository",
-                     text_or_null(repository), "line", number_or_null(summary.line), "position",
+    return json_pack("{s:b s:s s:o s:o s:o s:o s:o s:o s:o s:o s:o s:b}", "ok", ok, "summary", ages,
+                     "repository", text_or_null(repository), "line", number_or_null(summary.line), "position",
                      text_or_null(summary.position), "archived", moment_to_json(summary.archived), "copied",
                      moment_to_json(summary.copied), "verified", verification_to_json(&summary), "running",
-                     tasks_to_json(status), "faults", faults, "uncovered", text_or_null(uncovered));
+                     tasks_to_json(status), "faults", faults, "uncovered", text_or_null(uncovered),
+                     "unsigned", summary.reference->backup->copy_unsigned);
 }

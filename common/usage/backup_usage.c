@@ -119,6 +119,7 @@ static const struct usage_option restore_options[] = {
     {"datadir", "DIRECTORY", .help = "with --over: the server's data directory, if it is down",
      .offers = OFFER_FILES},
     {"old-primary-is-off", .help = "with --over: you have powered off the unreachable primary"},
+    {"allow-unsigned", .help = "also use unsigned files that the repository has no record of"},
     {0}};
 
 const struct usage backup_restore_usage = {

@@ -208,6 +208,7 @@ fi
 %{_datadir}/mha4rdb/samples/gate.conf
 %{_datadir}/mha4rdb/samples/hooks.conf
 %{_datadir}/mha4rdb/samples/backup.conf
+%{_datadir}/mha4rdb/restore-by-hand.sh
 %{_datadir}/mha4rdb/samples/bird.conf
 %{_datadir}/mha4rdb/samples/mariadb.cnf
 %{_datadir}/mha4rdb/samples/mysql.cnf

@@ -3,6 +3,7 @@
  *
  * The input describes records, which get valid checksums and tiny pages. All of them are found, however the
  * stream is divided. After a byte is changed, none is found that was not written. */
+#include <string.h>
 #include <sys/param.h>
 
 #include "backup/postgres/names.h"

@@ -1,4 +1,4 @@
-/* The names and records of a backup repository (backup/repository/names.h, codec.h, chain.h).
+/* The names and records of a backup repository (backup/repository/names.h, codec.h, chain.h, signature.h).
  * fuzz: runs=20000 max_len=1200
  *
  * Every parser gets the input. A record survives being written again, and no name leads out of its folder. */
@@ -7,6 +7,7 @@
 #include "backup/repository/chain.h"
 #include "backup/repository/codec.h"
 #include "backup/repository/names.h"
+#include "backup/repository/signature.h"
 #include "tests/fuzz/fuzz.h"
 
 static void check_names(const char *text)
@@ -53,6 +54,23 @@ static void check_manifest(const char *text)
     free(written);
 }
 
+static void check_signature(const char *text)
+{
+    static const struct signer signer = {{"key"}, "shop"};
+    char *given = strdup(text), *ours = signature_add(&signer, "here", text),
+         *moved = ours ? strdup(ours) : NULL;
+
+    FUZZ_CHECK(signature_take(&signer, "here", given) != SIGNATURE_GOOD, "a signature cannot be guessed");
+    if (ours) {
+        FUZZ_CHECK(signature_take(&signer, "here", ours) == SIGNATURE_GOOD && strcmp(ours, text) == 0,
+                   "a signed text comes back as it was");
+        FUZZ_CHECK(signature_take(&signer, "there", moved) == SIGNATURE_WRONG, "it is bound to its place");
+    }
+    free(given);
+    free(ours);
+    free(moved);
+}
+
 static void check_chain(const uint8_t *data, size_t size)
 {
     struct piece_name pieces[16];
@@ -78,9 +96,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_chain(data, size);
     check_names(text);
     check_manifest(text);
+    check_signature(text);
     codec_parse_owner(text, &owner, key, NULL);
     check_head(text);
-    codec_parse_key(memcpy(text, data, size), size, key, NULL);
+    codec_parse_key(memcpy(text, data, size), size, key, &owner.signed_only, NULL);
     free(text);
     return 0;
 }

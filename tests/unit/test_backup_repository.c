@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "backup/base/task.h"
-#include "backup/repository/internal.h"
 #include "backup/repository/inventory.h"
+#include "backup/repository/trust.h"
 #include "backup/restore/target.h"
 #include "common/base/io.h"
 
@@ -18,6 +18,7 @@ static struct backup_settings settings = {.key_file = "key", .timeout_s = 60};
 static struct repository *repository;
 static struct line_name first;
 static struct error err;
+static uint64_t shift; /* of the next pieces' positions */
 static uint64_t token; /* of the writer of the next pieces; all write the same first one */
 
 static bool is(enum error_code code, enum error_code expected, const char *words)
@@ -34,7 +35,7 @@ static void begin(const char *cluster)
     strcpy(settings.cluster, cluster);
     strcpy(settings.identity, "aa");
     OK(repository_open(&settings, &repository, &err));
-    OK(repository_claim(repository, &(struct repository_owner){"aa", "mariadb"}, &err));
+    OK(repository_claim(repository, &(struct repository_owner){"aa", "mariadb", false}, &err));
     OK(repository_next_line(repository, 5, &first, &err));
 }
 
@@ -47,15 +48,15 @@ static struct position at(uint64_t sequence)
 static enum error_code put_at(uint64_t second, struct line_name line, uint64_t number, uint64_t epoch,
                               const char *content)
 {
-    struct piece_head head = {at(number), at(number + 1), second * SECOND_US, .mark = UINT64_MAX,
-                              .detail = "a=\"b c\""};
+    struct piece_head head = {at(number + shift), at(number + shift + 1), second * SECOND_US,
+                              .mark = UINT64_MAX, .detail = "a=\"b c\""};
     struct piece_name name = {number, epoch, 5, head.time_us, 0};
     int plain = io_memory_file("plain", content), packed = io_memory_file("packed", "");
     enum error_code code;
 
     head.token = token * 100 * number;
     head.follows = number == 2 && token ? 100 : token * 100 * (number - 1);
-    code = repository_pack_piece(repository, &head, plain, packed, &err);
+    code = repository_pack_piece(repository, line, &name, &head, plain, packed, &err);
     code = code ?: repository_put_piece(repository, line, &name, packed, &err);
     close(plain);
     close(packed);
@@ -101,7 +102,9 @@ static void test_pieces(void)
     SHELL("set -e; for p in pieces/*/log/*/*; do age -d -i key $p | zstd -d; done >out; grep -qx acdef out");
     SHELL("truncate -s -1 pieces/*/log/*/*06.e*");
     FAILS(read_log("acde"), ERR_CORRUPT, "000000006.e5.e5.19700101T000100Z.zst.age: damaged");
-    SHELL("cp pieces/*/log/*/*01.e* pieces/*/log/*/*05.e*");
+    shift = 1;
+    OK(put(first, 5, 5, "e"));
+    shift = 0;
     FAILS(read_log("acd"), ERR_CORRUPT, "does not begin where");
     SHELL("rm pieces/*/log/*/*04.e*");
     FAILS(read_log("ac"), ERR_CORRUPT, "piece 4 is missing");
@@ -155,7 +158,8 @@ static void test_copies(void)
     SHELL("cd copies/*/copy/* && rm base.0000 && mkfifo base.0000");
     FAILS(get(&again, "out"), ERR_CORRUPT, "base.0000: the file is missing");
     SHELL("rm copies/*/copy/*/base.0000");
-    SHELL("sed -i 's/\"format\": 1/\"format\": 2/' copies/*/copy/*/manifest.json");
+    OK(trust_put_record(repository, path_in_copy(first, manifest.name, MANIFEST_FILE).text,
+                        strdup("{\n  \"format\": 2\n}\n"), &err));
     FAILS(repository_read_manifest(repository, first, manifest.name, &again, &err), ERR_NEWER, "upgrade");
     FAILS(repository_remove_copy(repository, first, "", &err), ERR_INVALID, "");
     OK(repository_remove_copy(repository, first, manifest.name, &err));
@@ -173,7 +177,7 @@ static void test_no_link_is_followed(void)
     static const char *const folders[] = {"links/line-*/copy/*", "links/line-*/copy", "links/line-*",
                                           "links"};
     const char *copy = "20260101T020000Z-db2";
-    struct copy_entry entry = {0};
+    struct copy_entry entry = {.failed_us = SECOND_US, .failure = VERDICT_FAILED};
     char cause[ERROR_TEXT_BYTES];
     struct path verdict;
     char *text = NULL;
@@ -183,7 +187,7 @@ static void test_no_link_is_followed(void)
     verdict = path_in_copy(first, copy, name_of_verdict(VERDICT_FAILED, SECOND_US).text);
     OK(storage_put_text(&repository->storage, verdict.text, "cause\n", &err));
     SHELL("echo private >secret && ln -sf $PWD/secret links/%s", verdict.text);
-    OK(repository_read_failure(repository, first, &entry, cause, &err));
+    FAILS(repository_read_failure(repository, first, &entry, cause, &err), ERR_CORRUPT, "missing");
     CU_ASSERT_STRING_EQUAL(cause, "");
     FAILS(storage_get_text(&repository->storage, verdict.text, &text, &err), ERR_CORRUPT, "missing");
     OK(storage_put_text(&repository->storage, verdict.text, "cause\n", &err));
@@ -297,9 +301,9 @@ static void test_lines_and_owners(void)
     OK(put(late, 1, 6, ""));
     CU_ASSERT(late.number == 2 && current_line() == 1);
 
-    FAILS(repository_claim(repository, &(struct repository_owner){"00", "mysql"}, &err), ERR_REFUSED,
+    FAILS(repository_claim(repository, &(struct repository_owner){"00", "mysql", false}, &err), ERR_REFUSED,
           "mariadb");
-    OK(repository_claim(repository, &(struct repository_owner){"00", "mariadb"}, &err));
+    OK(repository_claim(repository, &(struct repository_owner){"00", "mariadb", false}, &err));
     FAILS(repository_next_line(repository, 8, &taken, &err), ERR_REFUSED, "another cluster");
     strcpy(settings.identity, "00");
     OK(repository_next_line(repository, 1, &taken, &err));
@@ -347,7 +351,9 @@ static void test_a_lost_owner(void)
     SHELL("test ! -e lost/README");
 
     /* A renewal with a wrong date neither ends the renewals nor causes one for each piece. */
-    SHELL("mv lost/owner/*.json lost/owner/0001-aa_20990101T000000Z.json");
+    SHELL("rm lost/owner/*.json");
+    OK(trust_put_record(repository, "owner/0001-aa_20990101T000000Z.json",
+                        codec_format_owner(&repository->owner, repository->key.public), &err));
     OK(repository_check_owner(repository, &err));
     OK(repository_renew(repository, &err));
     SHELL("rm lost/README");

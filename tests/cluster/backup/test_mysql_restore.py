@@ -2,7 +2,6 @@
 
 import contextlib
 import copy
-import json
 import os
 import pathlib
 import re
@@ -242,8 +241,7 @@ def test_failures_name_their_cause_and_no_password_is_needed(make_cluster, kind)
         assert len(restored.query("SELECT * FROM d.item")) == 1
     result = backups.by_hand()[1]
     assert result.returncode != 0 and "d.unlogged" in result.stderr
-    manifest = pathlib.Path(backups.copies()[-1], "manifest.json")
-    manifest.write_text(manifest.read_text().replace(json.loads(manifest.read_text())["server_version"], "5.5.1"))
+    backups.rewrite(backups.copies()[-1] + "/manifest.json", server_version="5.5.1")
     assert "install %s 5.5," % server.NAME in refused()
 
 

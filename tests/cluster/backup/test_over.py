@@ -1,7 +1,6 @@
 """mhactl restore --over, as a writer and the servers see it."""
 
 import contextlib
-import json
 import os
 import pathlib
 import re
@@ -252,9 +251,9 @@ def test_without_a_primary(make_cluster, kind):
     story.wait("it leads", lambda: node.server.answers() and "no node may be promoted" in steps.words(story.cluster))
     assert "--old-primary-is-off" in story.refused(node, "--yes")
 
-    ours = pathlib.Path(*story.files("owner/*.json"))
+    ours = pathlib.Path(story.files("owner/*.json")[-1])
     theirs = ours.with_name("0002-%s.json" % ("f" * 32))  # as another cluster's --take-over leaves it
-    theirs.write_text(json.dumps({**json.loads(ours.read_text()), "identity": "f" * 32}))
+    story.rewrite(ours, theirs, identity="f" * 32)
     assert "belong to another cluster" in story.refused(node, "--yes", "--old-primary-is-off")
     theirs.unlink()
 

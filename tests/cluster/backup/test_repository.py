@@ -195,6 +195,7 @@ def test_a_rule_that_removes_old_files(make_cluster, kind):
     cluster = make_cluster(kind=kind, clocks=True, profile="wan", data=("db1",), arbiter=None)
     backups = Backups(cluster, verify_days=0)
     node = begin(cluster)
+    backups.wait_all_sign()
     backups.begin()
 
     def small_files():

@@ -1,6 +1,5 @@
 """The promise that a backup restores: it is tried by restoring, without harm to the host, and the status goes by the outcome."""
 
-import json
 import os
 import pathlib
 import signal
@@ -215,6 +214,5 @@ def test_it_never_reaches_other_servers(make_cluster):
     dialled = (programs / "dialled").read_text()
     assert "Permission denied" in dialled and "connected" not in dialled
 
-    manifest = pathlib.Path(site.copies()[0], "manifest.json")
-    manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "uncovered": "the rows of shop.far (FEDERATED)"}))
+    site.rewrite(site.copies()[0] + "/manifest.json", uncovered="the rows of shop.far (FEDERATED)")
     assert "not restored: a replay would write to other servers through the FEDERATED tables" in site.mhactl("backup", "verify").stdout

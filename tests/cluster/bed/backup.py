@@ -13,19 +13,22 @@ import contextlib
 import copy
 import datetime
 import glob
+import hmac
 import itertools
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
 import time
 
 from . import mysql, postgresql, settings
-from .host import BedError, wait_for
+from .host import REPOSITORY, BedError, wait_for
 from .server import as_user
 
 SERVICE = "backup"
+SCRIPT = os.path.join(REPOSITORY, "build", os.environ.get("MHA_VARIANT", "san"), "restore-by-hand.sh")
 
 
 class Backups:
@@ -119,6 +122,16 @@ class Backups:
     def copies(self):
         return [os.path.dirname(path) for path in self.files("line-*/copy/*/manifest.json")]
 
+    def rewrite(self, path, to=None, **changes):
+        """Changes a record in JSON as a host with the key could, by the repository's README."""
+        record = {**json.loads(pathlib.Path(path).read_text()), **changes}
+        del record["signature"]
+        text, to = json.dumps(record, indent=2) + "\n", to or path
+        identity, = (word for word in pathlib.Path(self.key).read_bytes().split() if word.startswith(b"AGE-SECRET-KEY-"))
+        key = hmac.new(b"mha4rdb backup signature 1", identity, "sha256").hexdigest()
+        signature = hmac.new(key.encode(), ("shop\n%s\n%s" % (os.path.relpath(to, self.folder), text)).encode(), "sha256").hexdigest()
+        pathlib.Path(to).write_text(text.replace("\n", '\n  "signature": "%s",\n' % signature, 1))
+
     def state(self):
         """The product's own word, for waiting."""
         return (self.cluster.data_status() or {}).get("backup") or {}
@@ -134,6 +147,10 @@ class Backups:
         except BedError as e:
             logs = "".join("\n-- %s\n%s" % (n.name, n.host.log(SERVICE)[-3000:]) for n in self.cluster.data)
             raise BedError("%s\n%s%s" % (e, self.state(), logs)) from None
+
+    def wait_all_sign(self):
+        """A repository that is begun after this takes only signed files from the start."""
+        self.wait("the feature level is raised", lambda: (self.cluster.known_status().get("feature_level") or 1) >= 6)
 
     def wait_copied(self, timeout_s=120):
         """The current line has a full copy."""
@@ -158,17 +175,17 @@ class Backups:
     def environment(self):
         return {"PATH": (mysql.prefix() + "/bin:") * (self.cluster.kind == "mysql") + os.environ["PATH"]}
 
-    def by_hand(self, *stop):
-        """Not for PostgreSQL. Returns the directory and the script's result."""
+    def by_hand(self, *stop, stopped=False):
+        """Not for PostgreSQL. `stopped`: no service runs. Returns the directory and the script's result."""
         folder = self.new_directory()
         os.mkdir(folder)
         with contextlib.ExitStack() as stack:
-            for node in (n for n in self.cluster.data if n.host.pid):
+            for node in (n for n in self.cluster.data if n.host.pid and not stopped):
                 node.host.stop(SERVICE)
                 stack.callback(node.host.start, SERVICE)
-            subprocess.run(["cp", "-r", self.folder, self.key, folder], check=True)
+            subprocess.run(["cp", "-r", self.folder, self.key, SCRIPT, folder], check=True)
         subprocess.run(["chown", "-R", str(self.run.users.database), folder], check=True)
-        return folder + "/data", subprocess.run([*as_user(self.run), "bash", "shop/restore-by-hand.sh", "backup.key", "data", *stop],
+        return folder + "/data", subprocess.run([*as_user(self.run), "bash", "restore-by-hand.sh", "--from", "shop", "backup.key", "data", *stop],
                                                 cwd=folder, env=self.environment(), text=True, capture_output=True)
 
     @contextlib.contextmanager

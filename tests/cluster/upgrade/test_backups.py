@@ -2,12 +2,15 @@
 
 import contextlib
 import itertools
+import json
+import pathlib
+import shutil
 import threading
 
 import pytest
 
 from bed import rows
-from bed.backup import SERVICE, Backups
+from bed.backup import SCRIPT, SERVICE, Backups
 from bed.server import ERRORS
 from releases import SINCE_0_3_0, TODAY, Running, wait_level
 
@@ -17,8 +20,8 @@ pytestmark = [pytest.mark.full, pytest.mark.separate_users, pytest.mark.timeout(
 class Story(Backups):
     """The table `item` gets the numbers from 1 on. `after` has a time after each, and before the next."""
 
-    def __init__(self, cluster):
-        super().__init__(cluster)
+    def __init__(self, cluster, **keys):
+        super().__init__(cluster, **keys)
         self.primary = cluster.begin(writer=False)
         cluster.end_writing()
         self.primary.server.query("CREATE TABLE shop.item (i INT PRIMARY KEY)")
@@ -58,6 +61,9 @@ class Story(Backups):
         self.primary = node
         self.cluster.wait_in_sync(60)
 
+    def listed(self):
+        return json.loads(self.mhactl("backup", "list", "-o", "json").stdout)
+
     def assert_restores(self, number, node):
         with self.restored(self.after[number], node=node) as server:
             assert [row["i"] for row in server.query("SELECT i FROM shop.item ORDER BY i")] == list(range(1, number + 1))
@@ -89,6 +95,7 @@ def test_backups_go_on(cluster_of, release, kind):
     story.done.set()
     story.writer.join()
     story.wait_archived()
+    story.wait("the repository takes no more unsigned files", lambda: story.listed()["signed_only"], 150)
 
     for number in (before, during, after):
         story.assert_restores(number, last)
@@ -97,3 +104,56 @@ def test_backups_go_on(cluster_of, release, kind):
     story.mhactl("backup", "verify", node=last)
     story.wait("the backups are in order", lambda: story.state().get("ok"))
     assert len(story.files("line-*")) == 1 and stored <= {*story.pieces(), *story.copies()}
+
+
+@pytest.mark.parametrize("release", SINCE_0_3_0[:1])
+def test_unsigned_backups(cluster_of, release):
+    """They are restored with a warning, never started unasked, and joined by no others once all hosts sign."""
+    cluster = cluster_of(release, "mariadb", profile="wan")
+    story = Story(cluster, verify_days=0)
+    story.add_item()
+    story.done.set()
+    story.writer.join()
+
+    def restore():
+        return story.mhactl("restore", "--to", "latest", "--into", story.new_directory(), check=False)
+
+    def assert_only_read():
+        assert "not restored: the copy or its log is unsigned" in story.mhactl("backup", "verify").stdout
+
+    # Only 0.3.0 has written here so far.
+    for each in cluster.data:
+        each.host.stop(SERVICE)
+    for each in cluster.nodes.values():
+        each.host.install(TODAY)
+    listed = story.listed()
+    assert not listed["signed_only"] and listed["lines"][0]["copies"][0]["unsigned"]
+    result = restore()
+    assert result.returncode == 0 and "this backup is unsigned" in result.stdout
+    assert_only_read()
+
+    for each in cluster.data:
+        each.host.start(SERVICE)
+    for each in cluster.nodes.values():
+        story.running.restart(each)
+    wait_level(cluster, TODAY)
+    story.add_item()
+    story.mhactl("backup", "prune")
+    assert story.listed()["signed_only"] and story.state()["unsigned"] and "unsigned full copy" in story.state()["summary"]
+    assert pathlib.Path(story.folder, "restore-by-hand.sh").read_text() == pathlib.Path(SCRIPT).read_text()
+    with story.restored() as server:
+        assert len(server.query("SELECT i FROM shop.item")) == 2
+    assert_only_read()
+    directory, result = story.by_hand()
+    assert result.returncode == 0 and "this backup is unsigned" in result.stderr, result.stderr
+    with story.serving(directory) as server:
+        assert len(server.query("SELECT i FROM shop.item")) == 2
+
+    old, = story.copies()
+    added = shutil.copytree(old, old + "x")
+    assert old.split("/")[-1] + " of line 1" in restore().stdout
+    shutil.rmtree(added)
+
+    story.mhactl("backup", "now", node=cluster.other(cluster.primary()))
+    story.wait("the status knows the new copy", lambda: not story.state()["unsigned"])
+    assert "Restored the copy" in story.mhactl("backup", "verify").stdout

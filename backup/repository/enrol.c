@@ -1,0 +1,149 @@
+/* Puts the unsigned files on record (trust.h). A folder keeps the list that it has, so this can be resumed. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "backup/repository/trust.h"
+#include "common/base/io.h"
+
+#define LIST_HEADING "The names and hashes of files that count without a signature. See README.\n"
+
+static bool ends_with(const char *name, const char *end)
+{
+    return strlen(name) >= strlen(end) && strcmp(name + strlen(name) - strlen(end), end) == 0;
+}
+
+/* One folder, or one line's folders. */
+struct enrolment {
+    struct repository *repository;
+    const char *folder;
+    struct text rows;      /* of the list */
+    struct text encrypted; /* names, one on each line */
+    struct error error;
+};
+
+static enum error_code enrol_record(struct enrolment *enrolment, const char *name, struct error *err)
+{
+    struct path path = path_join(enrolment->folder, name);
+    char *text;
+    enum error_code code = storage_get_text(&enrolment->repository->storage, path.text, &text, err);
+
+    if (code == ERR_OK &&
+        signature_take(&enrolment->repository->signer, path.text, text) == SIGNATURE_MISSING) {
+        struct hash_text hash = signature_hash(text, strlen(text));
+
+        enrolment->rows.failed |= !hash.text[0];
+        text_add(&enrolment->rows, "%s\n%s\n", name, hash.text);
+    }
+    free(text);
+    return code == ERR_CORRUPT ? ERR_OK : code;
+}
+
+static void see_file(void *context, const char *name, uint64_t bytes)
+{
+    struct enrolment *enrolment = context;
+    struct error error;
+
+    if (enrolment->error.code || strcmp(name, TRUST_LIST_FILE) == 0)
+        return;
+    if ((ends_with(name, ".age") || ends_with(name, ".0000")) && bytes >= JOB_OPENING_BYTES)
+        text_add(&enrolment->encrypted, "%s\n", name);
+    else if ((ends_with(name, ".json") || ends_with(name, ".txt")) && enrol_record(enrolment, name, &error))
+        enrolment->error = error;
+}
+
+/* Signed pieces among them do no harm, and telling them apart would mean fetching all the log. */
+static enum error_code enrol_encrypted(struct enrolment *enrolment, struct error *err)
+{
+    int openings = io_memory_file("openings", "");
+    enum error_code code = storage_get_openings(&enrolment->repository->storage, enrolment->folder,
+                                                enrolment->encrypted.data, openings, err);
+    uint8_t opening[JOB_OPENING_BYTES];
+    size_t missing = 0;
+
+    for (const char *row = enrolment->encrypted.data; (row = strchr(row, '\n')); row++)
+        missing++;
+    text_add(&enrolment->rows, "%s", enrolment->encrypted.data);
+    for (off_t at = 0; code == ERR_OK && pread(openings, opening, sizeof opening, at) == sizeof opening;
+         at += sizeof opening, missing--) {
+        struct hash_text hash = signature_hash(opening, sizeof opening);
+
+        enrolment->rows.failed |= !hash.text[0];
+        text_add(&enrolment->rows, "%s\n", hash.text);
+    }
+    io_close(&openings);
+    if (code == ERR_OK && missing)
+        code = repository_blame(enrolment->repository, enrolment->folder,
+                                error_set(err, ERR_IO, "its files changed while they were being read"), err);
+    return code;
+}
+
+static enum error_code fill_list(struct enrolment *enrolment, bool is_log, struct error *err)
+{
+    struct repository *repository = enrolment->repository;
+    struct path path = path_join(enrolment->folder, TRUST_LIST_FILE);
+
+    TRY(trust_load_list(repository, path, err));
+    if (repository->list)
+        return ERR_OK;
+    repository->list_path.text[0] = '\0';
+    TRY(storage_list(&repository->storage, enrolment->folder, 1, see_file, enrolment, err));
+    if (enrolment->error.code)
+        return error_set(err, enrolment->error.code, "%s", enrolment->error.text);
+    /* A copy's streams are signed if its manifest is. */
+    if (enrolment->encrypted.size && (is_log || enrolment->rows.size))
+        TRY(enrol_encrypted(enrolment, err));
+    if (enrolment->rows.failed || enrolment->encrypted.failed)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    if (enrolment->rows.size) {
+        char *text;
+
+        if (asprintf(&text, LIST_HEADING "%s", enrolment->rows.data) < 0)
+            text = NULL;
+        TRY(trust_put_record(repository, path.text, text, err));
+    }
+    return ERR_OK;
+}
+
+static void see_folder(void *context, const char *name, uint64_t bytes)
+{
+    struct enrolment *line = context;
+    struct path folder = path_join(line->folder, name);
+    struct enrolment enrolment = {.repository = line->repository, .folder = folder.text};
+    struct error error;
+
+    (void)bytes;
+    if (line->error.code || !path_is_folder(name) || strcmp(name, "log/") == 0 || strcmp(name, "copy/") == 0)
+        return;
+    folder.text[strlen(folder.text) - 1] = '\0';
+    if (fill_list(&enrolment, text_after(name, "log/"), &error))
+        line->error = error;
+    text_free(&enrolment.rows);
+    text_free(&enrolment.encrypted);
+}
+
+static enum error_code write_lists(struct repository *repository, struct error *err)
+{
+    struct line_name *names;
+    size_t count;
+    enum error_code code = repository_list_lines(repository, &names, &count, err);
+
+    for (size_t i = 0; code == ERR_OK && i < count; i++) {
+        struct path folder = path_in_line(names[i], "");
+        struct enrolment line = {.repository = repository, .folder = folder.text};
+
+        code = storage_list(&repository->storage, folder.text, 2, see_folder, &line, err);
+        if (line.error.code)
+            code = error_set(err, line.error.code, "%s", line.error.text);
+    }
+    free(names);
+    return code;
+}
+
+enum error_code repository_demand_signatures(struct repository *repository, bool lists_present,
+                                             struct error *err)
+{
+    if (!repository->signed_only && lists_present)
+        TRY(write_lists(repository, err));
+    return repository_mark_signed_only(repository, err);
+}
