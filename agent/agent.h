@@ -155,6 +155,8 @@ void agent_gather(struct agent *agent); /* step.input, as of now */
 void agent_take_report(struct agent *agent, uint64_t from,
                        Mha__AgentMessage *message); /* takes the message */
 void agent_send_report(struct agent *agent);
+/* A packed AgentMessage, which it may change; `to` as for group_send. */
+void agent_send(struct agent *agent, uint64_t to, uint8_t *bytes, size_t size);
 /* The member of that name; false: there is none. */
 bool agent_member_named(const struct agent *agent, const char *name, struct group_member *out);
 /* As of the last step. */

@@ -4,6 +4,8 @@
 #include "agent/agent.h"
 #include "common/base/clock.h"
 #include "common/base/message.h"
+#include "common/base/message_texts.h"
+#include "common/base/private.h"
 #include "common/base/text.h"
 
 static const char *name_of(const struct agent *agent, uint64_t id)
@@ -203,6 +205,11 @@ enum error_code agent_propose(struct agent *agent, const struct cluster_command 
     if (size == 0)
         return error_set(err, ERR_INTERNAL, "a command does not fit into %d bytes",
                          CLUSTER_COMMAND_BYTES_MAX);
+    /* The log is the arbiter's too, and lasts. */
+    if (private_is_in(dated.text, strlen(dated.text)))
+        log_notice("in full, which the history will not have: %s", dated.text);
+    if (!(size = message_hide_private(&mha__command__descriptor, bytes, size)))
+        return error_set(err, ERR_NO_MEMORY, "no memory for a command");
     TRY(group_propose(agent->group, bytes, size, &index, err));
     step_proposed(&agent->step, index);
     return ERR_OK;

@@ -14,6 +14,7 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/note.h"
+#include "common/base/private.h"
 #include "db/orphans.h"
 
 #define WAITING_PREFIX 48
@@ -129,11 +130,8 @@ static void pass_errors_on(int kept, char *how, size_t size)
         return;
     fprintf(stderr, "%.*s\n", (int)length, text);
     text[length] = '\0';
-    for (ssize_t i = 0; i < length; i++)
-        if ((unsigned char)text[i] < ' ')
-            text[i] = ' ';
     text_append(how, size, ": %s%s", length > QUOTED_BYTES ? "..." : "",
-                text + MAX(0, length - QUOTED_BYTES));
+                PRIVATE_LOG(text + MAX(0, length - QUOTED_BYTES)));
 }
 
 static void on_server_command(void *context)

@@ -5,6 +5,8 @@
 #include "agent/agent.h"
 #include "agent/rebuild/restore_files.h"
 #include "common/base/clock.h"
+#include "common/base/message_texts.h"
+#include "common/base/private.h"
 
 static struct agent_node *find_node(struct agent *agent, uint64_t id) /* made when new; NULL: too many */
 {
@@ -142,6 +144,30 @@ void agent_gather(struct agent *agent)
     complete_report(agent);
 }
 
+/* An older release would show private text to everybody. */
+static bool all_know_private_text(struct agent *agent)
+{
+    for (unsigned i = 0; agent->state.level < LEVEL_DOUBT && i < group_member_count(agent->group); i++) {
+        struct group_member member;
+        bool knows = false;
+
+        group_member_at(agent->group, i, &member);
+        for (unsigned k = 0; k < agent->node_count; k++)
+            knows |= agent->nodes[k].id == member.id && agent->nodes[k].message &&
+                     agent->nodes[k].message->report->feature_level >= LEVEL_DOUBT;
+        if (!knows && !member.arbiter && member.id != group_id(agent->group))
+            return false;
+    }
+    return true;
+}
+
+void agent_send(struct agent *agent, uint64_t to, uint8_t *bytes, size_t size)
+{
+    if (private_is_in(bytes, size) && !all_know_private_text(agent))
+        size = message_hide_private(&mha__agent_message__descriptor, bytes, size);
+    group_send(agent->group, to, bytes, size);
+}
+
 void agent_send_report(struct agent *agent)
 {
     Mha__AgentMessage message = MHA__AGENT_MESSAGE__INIT;
@@ -160,7 +186,7 @@ void agent_send_report(struct agent *agent)
     if (size > sizeof stack && !(bytes = malloc(size)))
         return;
     mha__agent_message__pack(&message, bytes);
-    group_send(agent->group, 0, bytes, size);
+    agent_send(agent, 0, bytes, size);
     agent->report_term = agent->raft.term;
     agent->report_due = false;
     if (bytes != stack)

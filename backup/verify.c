@@ -16,6 +16,7 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
+#include "common/base/private.h"
 
 #define RESTORE_FAILED "the backup does not restore"
 
@@ -209,13 +210,15 @@ static enum error_code judge_copy(struct verification *work, struct error *err)
 static enum error_code record_verdict(void *context, struct error *err)
 {
     const struct verification *work = context;
+    struct error shown = work->cause;
 
+    private_hide(shown.text); /* a verdict is not encrypted */
     TRY(repository_check_owner(work->repository, err));
     if (!work->cause.code)
         return repository_put_outcome(work->repository, work->line.name, work->copy->name, &work->outcome,
                                       err);
     return repository_put_verdict(work->repository, work->line.name, work->copy->name, work->verdict,
-                                  work->cause.text, err);
+                                  shown.text, err);
 }
 
 static enum error_code verify_copy(struct verification *work, struct error *err)

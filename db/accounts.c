@@ -2,20 +2,11 @@
 
 #include <string.h>
 
+#include "common/base/quote.h"
+
 #define FIRST_NODE "'mha4rdb_db1'"
 #define SECOND_NODE "'mha4rdb_db2'"
 #define CREATE_ROLE "CREATE ROLE "
-
-void db_add_quoted(struct text *out, const struct db_quoting *quoting, const char *value)
-{
-    text_add(out, "%s", quoting->open);
-    for (; *value; value++) {
-        if (strchr(quoting->doubled, *value))
-            text_add_bytes(out, value, 1);
-        text_add(out, "%s%c", strchr(quoting->escaped, *value) ? "\\" : "", *value);
-    }
-    text_add(out, "%s", strchr(quoting->open, '\0') - 1);
-}
 
 /* In one pass, so that no value is taken for a hole. */
 static void fill_holes(const struct db_accounts *accounts, const char *node_account, const char *at,
@@ -35,7 +26,7 @@ static void fill_holes(const struct db_accounts *accounts, const char *node_acco
         for (hole = holes; hole->example && !(hole->value && text_after(at, hole->example));)
             hole++;
         if (hole->example)
-            db_add_quoted(out, accounts->quoting, hole->value);
+            quote_add(out, accounts->quoting, hole->value);
         else
             text_add_bytes(out, at, 1);
         at += hole->example ? strlen(hole->example) : 1;

@@ -5,21 +5,13 @@
 #ifndef MHA_DB_ACCOUNTS_H
 #define MHA_DB_ACCOUNTS_H
 
-#include "common/base/text.h"
+#include "common/base/quote.h"
 
 #define ACCOUNTS_SYSTEM_USER "'mysql'" /* the hole for system_user */
 
-struct db_quoting {
-    const char *open;    /* its last character also closes: "E'" */
-    const char *doubled; /* the characters that are written twice */
-    const char *escaped; /* ... and those that get a backslash */
-};
-
-void db_add_quoted(struct text *out, const struct db_quoting *quoting, const char *value);
-
 /* A hole without a value keeps its example. */
 struct db_accounts {
-    const struct db_quoting *quoting;
+    enum quoting quoting; /* of strings */
     const char *agent_password, *replication_password;
     const char *hosts;        /* where replicas may come from: "192.0.2.%" */
     const char *system_user;  /* the server's, as which Galera's donor logs in */

@@ -4,9 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/quote.h"
 #include "common/base/secret.h"
 
-#define FIELD_BYTES 400
+#define FIELD_BYTES 400 /* of a state or a trouble */
 #define WANTED 'w'
 #define BARS_SWITCHOVER 'b'
 
@@ -21,15 +22,26 @@ static void add_field(struct text *list, const char *value, bool may_have_secret
     text_add(list, "%s\t", field);
 }
 
+/* Cut, two names could be the same, and a remedy another statement. */
+static void add_whole(struct text *list, const char *value)
+{
+    size_t start = list->size;
+
+    text_add(list, "%s", value ? value : "");
+    if (!list->failed)
+        text_make_printable(list->data + start, '?');
+    text_add(list, "\t");
+}
+
 void needs_add(struct text *list, const struct need *need)
 {
     if (list->size >= NEEDS_BYTES_MAX)
         return;
     add_field(list, need->kind, false);
-    add_field(list, need->name, false);
+    add_whole(list, need->name);
     add_field(list, need->state, false);
     add_field(list, need->trouble, true);
-    add_field(list, need->remedy, false);
+    add_whole(list, quote_can_be_pasted(need->remedy ?: "") ? need->remedy : QUOTE_UNPRINTABLE ")");
     text_add(list, "%c%c\n", need->wanted ? WANTED : '-', need->bars_switchover ? BARS_SWITCHOVER : '-');
 }
 

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/quote.h"
 #include "common/base/secret.h"
 #include "common/base/text.h"
 
@@ -22,9 +23,10 @@ static enum error_code read_line(int fd, const char *path, char *out, size_t siz
     if (fstat(fd, &st) != 0)
         return error_set(err, ERR_IO, "%s cannot be read: %s", path, strerror(errno));
     if (!S_ISREG(st.st_mode) || (st.st_mode & (S_IRWXO | S_IWGRP)) != 0)
-        return error_set(
-            err, ERR_INVALID, "%s is %s; run: chmod 0640 %s", path,
-            S_ISREG(st.st_mode) ? "accessible to users other than its owner and group" : "not a file", path);
+        return error_set(err, ERR_INVALID, "%s is %s; run: chmod 0640 %s", path,
+                         S_ISREG(st.st_mode) ? "accessible to users other than its owner and group"
+                                             : "not a file",
+                         PASTED(SHELL, path));
     n = read(fd, text, sizeof text - 1);
     if (n < 0)
         return error_set(err, ERR_IO, "%s cannot be read: %s", path, strerror(errno));

@@ -10,6 +10,7 @@
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/private.h"
 #include "galera/datadir.h"
 
 #define BUSY_TURN_MS 20
@@ -278,7 +279,7 @@ static void server_ended(struct launcher *launcher, const char *how, bool well)
     if (!launcher->told_to_stop && !launcher->synced && !(well && log->shuts_down && !log->error[0])) {
         launcher->copy_refused = log->copy_barred;
         start_failed(launcher, log->copy_barred ? "the donor could not send what it lacks incrementally"
-                               : log->error[0]  ? log->error
+                               : log->error[0]  ? PRIVATE_LOG(log->error)
                                                 : text);
         return;
     }

@@ -5,6 +5,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/private.h"
 #include "galera/datadir.h"
 #include "galera/launcher.h"
 
@@ -128,7 +129,7 @@ static void see_recovery(struct launcher *launcher)
         return;
     }
     error_set(&err, ERR_IO, "cannot recover the position: %s%s", log->error[0] ? "" : "--wsrep-recover ",
-              log->error[0] ? log->error : result->how);
+              log->error[0] ? PRIVATE_LOG(log->error) : result->how);
     note_failed_recovery(launcher, &err);
 }
 

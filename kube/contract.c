@@ -7,6 +7,7 @@
 
 #include "common/base/log.h"
 #include "common/base/note.h"
+#include "common/base/private.h"
 #include "common/base/text.h"
 #include "common/status/json.h"
 
@@ -18,15 +19,16 @@ static const char *const note_names[KUBE_NOTES] = {"start", "application", "back
 
 void kube_note_write(enum kube_note note, const char *text)
 {
-    char path[64], old[NOTE_BYTES];
+    char path[64], old[NOTE_BYTES], *shown = SPRINTF("%s", text);
 
+    private_hide(shown); /* it goes into the status and the events */
     snprintf(path, sizeof path, NOTE_PATH, note_names[note]);
     note_read(path, old, sizeof old);
-    if (strncmp(old, text, sizeof old - 1) == 0)
+    if (strncmp(old, shown, sizeof old - 1) == 0)
         return;
     if (text[0])
         log_notice("%s", text);
-    if (!note_write(path, text))
+    if (!note_write(path, shown))
         log_error("cannot write %s: %s", path, strerror(errno));
 }
 

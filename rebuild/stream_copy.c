@@ -11,6 +11,7 @@
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/private.h"
 #include "rebuild/chunks.h"
 #include "rebuild/server.h"
 
@@ -153,7 +154,7 @@ static enum error_code explain_failure(const struct stream_taker *taker, struct 
     if (taker->why[0])
         return error_set(err, ERR_IO, "the copy cannot be put in place: %s", taker->why);
     return error_set(err, ERR_IO, "the copy cannot be put in place: rebuild.receive %s: %s",
-                     result->status != 0 ? result->how : "reported no position", result->cause);
+                     result->status != 0 ? result->how : "reported no position", PRIVATE(result->cause));
 }
 
 static enum error_code take_copy(struct receive *receive, struct net_stream *stream, uint64_t total_bytes,

@@ -152,6 +152,28 @@ def retired_words() -> list[str]:
     return found
 
 
+# The files that put quotes around a %s, and why common/base/quote.h does not serve them.
+QUOTERS = {
+    **dict.fromkeys(("backup/mysql/replay.c", "rebuild/mysql/copy_mariadb.c", "rebuild/mysql/from_backup.c", "rebuild/mysql/save_log.c"),
+                    "positions that position_format has written, which can be longer than QUOTED takes"),
+    **dict.fromkeys(("client/setup/carry/settings.c", "db/opengauss/gauss_check.c", "db/postgres/check_settings.c"), "prose"),
+    "backup/mysql/needs.c": "it looks a word up in a list",
+    "client/ctl/ctl_completion.c": "our own verbs and options",
+    "client/setup/from_backup.c": "it compares with what an earlier attempt has noted",
+    "db/opengauss/gauss_rule.c": "the server's own time",
+    "rebuild/mysql/reader.c": "hexadecimal digits",
+}
+
+
+def hand_made_quotes() -> list[str]:
+    """Double quotes and backticks are also prose, so those count only after a keyword, or as part of a longer name."""
+    value = r"%[.*\d]*s"
+    quoted = re.compile(rf"""'{value}'|(?:\b[A-Z]{{2,}} |[@.])(?:`{value}`|\\"{value}\\")|`{value}`[@.][`'%a-z]""")
+    quoting = {str(path) for path in sources("*.[ch]") if quoted.search(re.sub(r'"\s*\n\s*"', "", path.read_text()))}
+    return ([f"{path} puts quotes around a %s; use common/base/quote.h" for path in sorted(quoting - set(QUOTERS))] +
+            [f"{path} no longer quotes; remove it from QUOTERS in tests/layout.py" for path in sorted(set(QUOTERS) - quoting)])
+
+
 def unknown_folders() -> list[str]:
     folders = {path.parts[0] for pattern in ("*/*.c", "*/*/*.c") for path in pathlib.Path().glob(pattern)}
     return [f"{folder}/ is not in USES of tests/layout.py" for folder in sorted(folders - {*USES, "tests", "build"})]
@@ -167,7 +189,7 @@ def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
     problems += private_renames() + health_comparisons() + risen_counts() + one_word_functions()
-    problems += retired_error_forms() + retired_words()
+    problems += retired_error_forms() + retired_words() + hand_made_quotes()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 

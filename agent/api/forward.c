@@ -13,7 +13,7 @@ bool forward_message(struct agent *agent, uint64_t to, const Mha__AgentMessage *
     if (!bytes)
         return false;
     mha__agent_message__pack(message, bytes);
-    group_send(agent->group, to, bytes, size);
+    agent_send(agent, to, bytes, size);
     free(bytes);
     return true;
 }

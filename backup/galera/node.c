@@ -7,6 +7,7 @@
 
 #include "backup/mysql/dump.h"
 #include "common/base/digest.h"
+#include "common/base/quote.h"
 #include "common/base/text.h"
 
 #define READ_S 60
@@ -19,7 +20,7 @@ static enum error_code read_status(struct query *sql, const char *name, char out
     MYSQL_RES *result;
     MYSQL_ROW row;
 
-    TRY(query_ask(sql, false, &result, err, "SHOW GLOBAL STATUS LIKE '%s'", name));
+    TRY(query_ask(sql, false, &result, err, "SHOW GLOBAL STATUS LIKE %s", QUOTED(MYSQL_STRING, name)));
     row = mysql_fetch_row(result);
     snprintf(out, VALUE_BYTES, "%s", row && row[1] ? row[1] : "");
     mysql_free_result(result);

@@ -8,6 +8,7 @@
 
 #include "backup/base/task.h"
 #include "common/base/clock.h"
+#include "common/base/quote.h"
 #include "db/mysql/connection.h"
 
 #define CONNECT_S 5
@@ -91,8 +92,8 @@ enum error_code dump_lacks_privilege(const char *user, struct error *err)
 {
     return error_set(err, ERR_IO,
                      "the agent's account may not read the binary log; run on the primary: GRANT REPLICATION "
-                     "SLAVE ON *.* TO '%s'@'localhost'",
-                     user);
+                     "SLAVE ON *.* TO %s@'localhost'",
+                     PASTED(MYSQL_ACCOUNT, user));
 }
 
 static enum error_code dump_refusal(const struct dump *dump, const char *user, const char *file,

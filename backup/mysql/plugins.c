@@ -1,5 +1,7 @@
 #include "backup/mysql/plugins.h"
 
+#include "common/base/quote.h"
+
 #define WORD " plugin="
 
 enum error_code plugins_note(struct query *own, struct piece_head *head, struct error *err)
@@ -33,7 +35,8 @@ enum error_code plugins_install(struct query *sql, const struct text *list, stru
         char name[65], library[129];
 
         if (sscanf(at, WORD "%64[A-Za-z0-9_]:%128[A-Za-z0-9_.-]", name, library) == 2 &&
-            query_run(sql, err, "INSTALL PLUGIN `%s` SONAME '%s'", name, library) == ERR_IO)
+            query_run(sql, err, "INSTALL PLUGIN %s SONAME %s", QUOTED(MYSQL_NAME, name),
+                      QUOTED(MYSQL_STRING, library)) == ERR_IO)
             return ERR_IO;
     }
     return ERR_OK;

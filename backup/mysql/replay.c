@@ -18,6 +18,8 @@
 #include "backup/mysql/stop.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/quote.h"
+#include "db/mysql/connection.h"
 
 #define CHANNEL "mha4rdb_restore"
 #define RELAY "./" SCRATCH_RELAY "-" CHANNEL
@@ -261,7 +263,7 @@ static enum error_code adopt_outside_tables(struct scratch *scratch, struct erro
         code = scratch_pause(scratch, 0, err);
     if (code == ERR_OK && (!sent || mysql_read_query_result(mysql)))
         return error_set(err, ERR_IO, "cannot rebuild the tables that had a DATA DIRECTORY: %s",
-                         mysql_error(mysql));
+                         CONNECTION_ERROR(mysql));
     return code;
 }
 
@@ -276,7 +278,7 @@ static enum error_code settle_skipped(struct replay *replay, struct error *err)
             return error_set(err, ERR_REFUSED, "the log between the copy and the target has no %s to skip",
                              id);
         if (!scratch->mariadb) {
-            TRY(query_run(&scratch->sql, err, "SET gtid_next = '%s'", id));
+            TRY(query_run(&scratch->sql, err, "SET gtid_next = %s", QUOTED(MYSQL_STRING, id)));
             TRY(query_run(&scratch->sql, err, "COMMIT"));
             TRY(query_run(&scratch->sql, err, "SET gtid_next = AUTOMATIC"));
         }

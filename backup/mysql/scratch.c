@@ -18,7 +18,9 @@
 #include "backup/mysql/numbers.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/private.h"
 #include "common/base/program_path.h"
+#include "common/base/quote.h"
 #include "db/mysql/connection.h"
 #include "db/space.h"
 
@@ -206,7 +208,7 @@ enum error_code scratch_finish_tool(const struct scratch *scratch, struct run *t
     scratch_find_messages(tool, "[ERROR]", errors, sizeof errors);
     code = tool_finish(tool, TASK_FOR_EVER, err);
     if (code == ERR_IO && check_room(scratch, err) == ERR_OK && errors[0])
-        error_set(err, code, "%s failed:%s", tool->name, errors);
+        error_set(err, code, "%s failed: %s", tool->name, PRIVATE_LOG(errors + 1));
     return code;
 }
 
@@ -248,9 +250,9 @@ static enum error_code write_account(struct scratch *scratch, struct error *err)
              random[1]);
     text_add(&text,
              "DROP USER IF EXISTS '" USER "'@localhost;\n"
-             "CREATE USER '" USER "'@localhost IDENTIFIED BY '%s';\n"
+             "CREATE USER '" USER "'@localhost IDENTIFIED BY %s;\n"
              "GRANT ALL ON *.* TO '" USER "'@localhost WITH GRANT OPTION;\n",
-             scratch->password);
+             QUOTED(MYSQL_STRING, scratch->password));
     code = scratch_write(scratch, INIT, &text, err);
     text_free(&text);
     return code;
@@ -340,7 +342,7 @@ static enum error_code try_to_connect(struct scratch *scratch, struct error *err
         return ERR_OK;
     }
     if (mysql_errno(mysql) != CR_CONNECTION_ERROR && mysql_errno(mysql) != CR_SERVER_LOST)
-        code = error_set(err, ERR_IO, "%s: %s", scratch->sql.who, mysql_error(mysql));
+        code = error_set(err, ERR_IO, "%s: %s", scratch->sql.who, CONNECTION_ERROR(mysql));
     mysql_close(mysql);
     return code;
 }

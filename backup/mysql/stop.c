@@ -7,6 +7,7 @@
 
 #include "backup/base/printable.h"
 #include "backup/mysql/gtid.h"
+#include "common/base/private.h"
 
 #define LOG_BYTES (1u << 20)
 #define MARIADB_BEGINS "Slave SQL: "
@@ -75,7 +76,7 @@ static enum error_code blame_transaction(const struct restore_order *order, cons
                                          const char *number, struct error *err)
 {
     struct gtid_text id = gtid_format(&failure->gtid);
-    char cause[256];
+    char cause[220];
 
     if (order->trial)
         snprintf(cause, sizeof cause, WITHHELD, number);
@@ -84,11 +85,13 @@ static enum error_code blame_transaction(const struct restore_order *order, cons
     printable_make(cause);
     if (position_contains(&order->manifest->to, &failure->gtid)) /* no target lies inside a copy */
         return error_set(err, ERR_CORRUPT, "the replay stopped at %s, which ran during the copy %s: %s",
-                         id.text, order->manifest->name, cause);
-    return error_set(err, ERR_CORRUPT,
-                     "the replay stopped: %s; the last target that works is --to before:%s; to go on without "
-                     "that transaction, %s%s",
-                     cause, id.text, order->skip ? "extend --skip by ," : "add --skip ", id.text);
+                         id.text, order->manifest->name, order->trial ? cause : PRIVATE(cause));
+    return error_set(
+        err, ERR_CORRUPT,
+        "the replay stopped at %s: %s; the last target that works is --to before:%s; to go on without "
+        "that transaction, %s%s",
+        id.text, order->trial ? cause : PRIVATE(cause), id.text,
+        order->skip ? "extend --skip by ," : "add --skip ", id.text);
 }
 
 enum error_code stop_explain(struct scratch *scratch, const char *number, const char *status,
@@ -103,9 +106,9 @@ enum error_code stop_explain(struct scratch *scratch, const char *number, const 
     if (code == ERR_OK && first.gtid.count)
         code = blame_transaction(scratch->order, &first, number, err);
     else if (code == ERR_OK && scratch->order->trial)
-        code = error_set(err, ERR_IO, "the replay stopped: " WITHHELD, number);
+        code = error_set(err, ERR_IO, "the replay stopped with " WITHHELD, number);
     else if (code == ERR_OK)
-        code = error_set(err, ERR_IO, "the replay stopped: %s", status);
+        code = error_set(err, ERR_IO, "the replay stopped with error %s: %s", number, PRIVATE(status));
     free(log);
     return code;
 }

@@ -17,7 +17,9 @@
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
+#include "common/base/private.h"
 #include "common/base/program_path.h"
+#include "common/base/quote.h"
 #include "db/postgres/timeline.h"
 #include "db/space.h"
 
@@ -179,8 +181,8 @@ static void add_overrides(const struct pg_restore *restore, struct text *text)
     if (restore->order->in_place) /* the other nodes are rewound to a checkpoint before the target */
         text_add(text, "wal_keep_size = 1GB\n");
     if (restore->order->as_replica)
-        text_add(text, "recovery_target_lsn = '%s'\nrecovery_target_action = shutdown\n",
-                 lsn_text(restore->last_record).text);
+        text_add(text, "recovery_target_lsn = %s\nrecovery_target_action = shutdown\n",
+                 QUOTED(PG_STRING, lsn_text(restore->last_record).text));
 }
 
 static enum error_code write_configuration(const struct pg_restore *restore, struct error *err)
@@ -298,10 +300,10 @@ static int open_statements(const struct pg_restore *restore)
 
     if (restore->kept == PG_KEPT_PROVE)
         text_add(&text,
-                 "DO $$ BEGIN IF pg_current_wal_insert_lsn() < '%s' THEN RAISE 'its WAL ends at %%, before "
+                 "DO $$ BEGIN IF pg_current_wal_insert_lsn() < %s THEN RAISE 'its WAL ends at %%, before "
                  "what its "
                  "server had', pg_current_wal_insert_lsn(); END IF; END $$\n",
-                 lsn_text(restore->until.lsn).text);
+                 QUOTED(PG_STRING, lsn_text(restore->until.lsn).text));
     else
         text_add(&text, "%s", statements);
     if (restore->kept != PG_KEPT_PROVE && restore_sets_passwords(order)) {
@@ -367,7 +369,8 @@ static enum error_code run_server(struct pg_restore *restore, struct error *err)
     }
     if ((code = tool_finish(&server, TASK_FOR_EVER, err)) != ERR_OK) {
         if (watch.cause[0])
-            error_set(err, code, "the restored server failed: %s", watch.cause);
+            error_set(err, code, "the restored server has failed: %s",
+                      PRIVATE(SPRINTF("%.310s", watch.cause)));
         return restore->kept ? code : name_last_target(restore, watch.failed, err);
     }
     if (watch.reached || restore->kept)

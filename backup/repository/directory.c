@@ -15,6 +15,7 @@
 #include "backup/repository/room.h"
 #include "backup/repository/storage.h"
 #include "common/base/io.h"
+#include "common/base/quote.h"
 
 #define STEP_BYTES (8 << 20)
 
@@ -152,8 +153,8 @@ static enum error_code prepare_root(const struct storage *storage, bool create, 
     if (denied && stat(root, &about) == 0 && about.st_uid != geteuid())
         text_append(err->text, sizeof err->text,
                     "; it belongs to uid %u. Add the user to a group that has the same id on all hosts, then "
-                    "run: chgrp -R GROUP '%s' && chmod -R g+rwX '%s'",
-                    about.st_uid, root, root);
+                    "run: chgrp -R GROUP %s && chmod -R g+rwX %s",
+                    about.st_uid, PASTED(SHELL, root), PASTED(SHELL, root));
     return ERR_IO;
 }
 

@@ -6,6 +6,7 @@
 #include "backup/restore/edges.h"
 #include "backup/restore/target.h"
 #include "common/base/moment.h"
+#include "common/base/quote.h"
 
 /* Every suggestion is planned first, so it is known to be within reach. */
 struct nearest {
@@ -31,7 +32,7 @@ static bool suggest_target(struct nearest *nearest, const char *text, uint64_t t
         target_reach(nearest->repository, nearest->log, &target, &nearest->trial, &ignored) != ERR_OK)
         return false;
     nearest->distance_us = distance_us;
-    snprintf(nearest->options, sizeof nearest->options, strchr(text, ' ') ? "--to '%s'" : "--to %s", text);
+    snprintf(nearest->options, sizeof nearest->options, "--to %s", PASTED(SHELL, text));
     if (nearest->names_line)
         text_append(nearest->options, sizeof nearest->options, " --line %u", nearest->trial.line.name.number);
     return true;

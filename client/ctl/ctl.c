@@ -10,6 +10,7 @@
 #include "client/ctl/endpoints.h"
 #include "client/setup/setup.h"
 #include "common/base/message.h"
+#include "common/base/message_texts.h"
 #include "common/base/text.h"
 
 enum ctl_exit ctl_fail(const struct ctl *ctl, enum ctl_exit status, const char *format, ...)
@@ -41,20 +42,7 @@ static void make_text_printable(char *text)
 
 void ctl_make_printable(ProtobufCMessage *message)
 {
-    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
-        bool repeated = field->label == PROTOBUF_C_LABEL_REPEATED;
-        uint8_t *at = (uint8_t *)message + field->offset;
-        size_t count = repeated ? *(size_t *)((uint8_t *)message + field->quantifier_offset) : 1;
-        void **values = repeated ? *(void ***)at : (void **)at;
-        for (size_t j = 0; j < count; j++) {
-            if (field->type == PROTOBUF_C_TYPE_STRING && values[j] != field->default_value &&
-                *(const char *)values[j])
-                make_text_printable(values[j]);
-            else if (field->type == PROTOBUF_C_TYPE_MESSAGE && values[j])
-                ctl_make_printable(values[j]);
-        }
-    }
+    message_change_texts(message, make_text_printable);
 }
 
 /* The agent has a socket for each role; the widest that this user may open. On an arbiter's host the arbiter

@@ -4,6 +4,7 @@
 
 #include "client/ctl/verbs.h"
 #include "client/setup/jobs_host.h"
+#include "common/base/quote.h"
 #include "common/base/text.h"
 
 struct request {
@@ -56,7 +57,7 @@ static void say_what_is_next(const struct jobs_host *host, const struct request 
     if (jobs_host_get(host, "port", value, sizeof value))
         text_add(said, " --port %s", value);
     if (request->allow)
-        text_add(said, strchr(request->allow, ' ') ? " --allow '%s'" : " --allow %s", request->allow);
+        text_add(said, " --allow %s", PASTED(SHELL, request->allow));
 }
 
 static enum error_code enable_jobs(const struct request *request, struct text *said, struct error *err)

@@ -8,6 +8,7 @@
 #include "client/ctl/verbs.h"
 #include "client/ctl/verify_nodes.h"
 #include "common/base/clock.h"
+#include "common/base/private.h"
 #include "common/status/span.h"
 #include "db/tuple.h"
 
@@ -91,7 +92,7 @@ static void leave_out_rows(void *context, const char *what, const char *why)
 static void report_failure(struct run *run, struct verify_node *node, const char *what, const char *where)
 {
     report_line(run, &run->failures,
-                SPRINTF("on %s, %s%s%s", node->name, what, where[0] ? BOUNDS : "", where));
+                SPRINTF("on %s, %s%s%s", node->name, what, where[0] ? BOUNDS : "", PRIVATE(where)));
     node->excused = true;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/quote.h"
 #include "common/base/run.h"
 
 #define ASK_MS 60000
@@ -119,6 +120,30 @@ static const char questions[] =
     "'mha4rdb', "
     "'information_schema', 'performance_schema', '#mysql50#lost+found')"
     " AND SCHEMA_NAME NOT LIKE '#mysql50#.%';\n";
+
+/* The client prints a tab, a newline and a backslash in a value with a backslash. Returns the next value. */
+static const char *add_account_part(struct text *out, const char *at)
+{
+    char part[1024];
+    size_t used = 0;
+
+    for (; !strchr("\t\n", *at) && used + 1 < sizeof part; at++) {
+        bool escaped = *at == '\\' && at[1];
+
+        at += escaped;
+        part[used++] = escaped && *at == 'n' ? '\n' : escaped && *at == 't' ? '\t' : *at;
+    }
+    part[used] = '\0';
+    quote_add(out, QUOTE_MYSQL_ACCOUNT, part);
+    return at + (*at == '\t');
+}
+
+void server_add_account(struct text *out, const char *line)
+{
+    line = add_account_part(out, line);
+    text_add(out, "@");
+    add_account_part(out, line);
+}
 
 static void note_fact(struct server_facts *facts, const char *line, size_t length)
 {

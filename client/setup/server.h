@@ -54,4 +54,7 @@ bool server_has_account(const struct server_facts *facts, const char *user);
 /* ERR_REFUSED: it uses a thread pool. */
 enum error_code server_check_threads(const struct server_facts *facts, struct error *err);
 
+/* A line of server_facts.accounts, as a statement names it. */
+void server_add_account(struct text *out, const char *line);
+
 #endif

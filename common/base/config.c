@@ -9,6 +9,7 @@
 
 #include "common/base/config_text.h"
 #include "common/base/io.h"
+#include "common/base/quote.h"
 #include "common/base/text.h"
 
 #define MB (1024 * 1024)
@@ -120,7 +121,7 @@ enum error_code config_file_open_large(struct config_file *file, const char *pat
         if (errno == EACCES)
             return error_set(err, ERR_IO,
                              "%s: cannot be read: %s; let the user of this program read it: chmod 0644 %s",
-                             path, strerror(errno), path);
+                             path, strerror(errno), PASTED(SHELL, path));
         return error_set(
             err, ERR_IO,
             "%s: cannot be read: %s; create it (see the samples in /usr/share/mha4rdb/samples) or "

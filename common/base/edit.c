@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/config_token.h"
+#include "common/base/quote.h"
 
 /* ---- both ---- */
 
@@ -216,10 +217,7 @@ void conf_set_string(struct text *text, const char *name, const char *value)
 {
     struct text quoted = {0};
 
-    text_add(&quoted, "\"");
-    for (; *value; value++)
-        text_add(&quoted, *value == '"' || *value == '\\' ? "\\%c" : "%c", *value);
-    text_add(&quoted, "\"");
+    quote_add(&quoted, QUOTE_CONFIG, value);
     if (!quoted.failed)
         conf_set(text, name, quoted.data);
     text->failed = text->failed || quoted.failed;

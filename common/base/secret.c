@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#define SECRETS_MAX 16 /* the newest: passwords are renewed */
+#define SECRETS_MAX 24 /* the newest: passwords are renewed */
 #define SECRET_BYTES 512
 #define MASK "***"
 /* What is shorter is a word of any text. */
@@ -29,19 +29,28 @@ static void keep_secret(const char *text)
     pthread_rwlock_unlock(&lock);
 }
 
-void secret_keep(const char *text)
+/* With a backslash before each of `escaped`, and each of `doubled` twice. */
+static void keep_spelling(const char *text, const char *escaped, const char *doubled)
 {
-    char quoted[SECRET_BYTES];
+    char spelt[SECRET_BYTES];
     size_t used = 0;
 
-    keep_secret(text);
-    for (; *text && used + 3 < sizeof quoted; text++) {
-        if (*text == '\'' || *text == '"' || *text == '\\')
-            quoted[used++] = '\\';
-        quoted[used++] = *text;
+    for (; *text && used + 3 < sizeof spelt; text++) {
+        if (strchr(escaped, *text))
+            spelt[used++] = '\\';
+        else if (strchr(doubled, *text))
+            spelt[used++] = *text;
+        spelt[used++] = *text;
     }
-    quoted[used] = '\0';
-    keep_secret(quoted);
+    spelt[used] = '\0';
+    keep_secret(spelt);
+}
+
+void secret_keep(const char *text)
+{
+    keep_secret(text);
+    keep_spelling(text, "'\"\\", ""); /* as MySQL's library quotes it */
+    keep_spelling(text, "", "'\\");   /* as libpq and quote.h do */
 }
 
 static bool is_of_word(char c)

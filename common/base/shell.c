@@ -1,15 +1,9 @@
 #include "common/base/shell.h"
 
-#include <string.h>
-
-#define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+:=,@"
+#include "common/base/quote.h"
 
 void shell_add_word(struct text *text, const char *before, const char *word)
 {
-    const char *quote = word[0] && !word[strspn(word, PLAIN)] ? "" : "'";
-
-    text_add(text, "%s%s", before, quote);
-    for (; *word; word++)
-        text_add(text, "%c%s", *word, *word == '\'' ? "\\''" : "");
-    text_add(text, "%s", quote);
+    text_add(text, "%s", before);
+    quote_add_pasted(text, QUOTE_SHELL, word);
 }

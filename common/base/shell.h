@@ -4,7 +4,7 @@
 
 #include "common/base/text.h"
 
-/* Adds `before` as it is, and then `word`, in quotes if a shell would change it. */
+/* Adds `before` as it is, and then `word`, as quote_add_pasted spells it. */
 void shell_add_word(struct text *text, const char *before, const char *word);
 
 #endif

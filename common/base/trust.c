@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/quote.h"
 #include "common/base/text.h"
 
 #define LINKS_MAX 40 /* as the kernel */
@@ -23,17 +24,16 @@ static enum error_code check_component(const char *path, struct stat *facts, boo
                              ? "; move the program to a folder that the user of mha4rdb-hooks can access"
                              : "");
     if (facts->st_uid != 0)
-        return error_set(
-            err, ERR_REFUSED,
-            "%s is not owned by root, so others could change what is run; run: chown -h root '%s'", path,
-            path);
+        return error_set(err, ERR_REFUSED,
+                         "%s is not owned by root, so others could change what is run; run: chown -h root %s",
+                         path, PASTED(SHELL, path));
     if (S_ISLNK(facts->st_mode))
         return ERR_OK;
     if ((facts->st_mode & (S_IWGRP | S_IWOTH)) && !(S_ISDIR(facts->st_mode) && (facts->st_mode & S_ISVTX)))
         return error_set(
             err, ERR_REFUSED,
-            "%s is writable by users other than root, who could change what is run; run: chmod go-w '%s'",
-            path, path);
+            "%s is writable by users other than root, who could change what is run; run: chmod go-w %s", path,
+            PASTED(SHELL, path));
     needed = S_ISDIR(facts->st_mode) ? S_IXOTH : S_IXOTH | S_IROTH;
     *for_all = *for_all && (facts->st_mode & needed) == needed;
     return ERR_OK;
@@ -80,12 +80,12 @@ static enum error_code check_first_line(const char *path, char *line, struct err
     if (strncmp(line + mark, "#!", 2) != 0)
         return ERR_OK;
     if (mark)
-        return error_set(err, ERR_REFUSED, "%s begins with a byte-order mark; run: sed -i '1s/^[^#]*//' '%s'",
-                         path, path);
+        return error_set(err, ERR_REFUSED, "%s begins with a byte-order mark; run: sed -i '1s/^[^#]*//' %s",
+                         path, PASTED(SHELL, path));
     line[strcspn(line, "\n")] = '\0';
     if (strchr(line, '\r'))
-        return error_set(err, ERR_REFUSED, "%s has Windows line endings; run: sed -i 's/\\r$//' '%s'", path,
-                         path);
+        return error_set(err, ERR_REFUSED, "%s has Windows line endings; run: sed -i 's/\\r$//' %s", path,
+                         PASTED(SHELL, path));
     interpreter += strspn(interpreter, " \t");
     interpreter[strcspn(interpreter, " \t")] = '\0';
     if (interpreter[0] && access(interpreter, X_OK) != 0)
@@ -108,9 +108,9 @@ enum error_code trust_program(const char *path, bool *for_all, struct error *err
     if (stat(path, &facts) != 0 || !S_ISREG(facts.st_mode) || access(path, X_OK) != 0 ||
         (fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
         return error_set(err, ERR_REFUSED,
-                         "%s cannot be executed by this user; run: chmod 755 '%s', or give the group of "
+                         "%s cannot be executed by this user; run: chmod 755 %s, or give the group of "
                          "mha4rdb-hooks permission to read and execute it",
-                         path, path);
+                         path, PASTED(SHELL, path));
     size = read(fd, line, sizeof line - 1);
     close(fd);
     line[size > 0 ? size : 0] = '\0';

@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/quote.h"
+
 #define SALT "mha4rdb client key"
 #define INFO_BYTES_MAX 512
 
@@ -52,7 +54,7 @@ enum error_code client_key_read_secret(const char *path, uint8_t client_key[NET_
             err, ERR_IO,
             "client key %s cannot be read: %s; only root and mha4rdb-remote should read it: chown "
             "root:mha4rdb-remote %s; chmod 0640 %s",
-            path, strerror(errno), path, path);
+            path, strerror(errno), PASTED(SHELL, path), PASTED(SHELL, path));
     return error_set(
         err, ERR_IO,
         "client key %s cannot be read: %s; copy it from the database host that has it, or make the "
@@ -77,7 +79,7 @@ enum error_code client_key_read(const char *path, char identity[NET_IDENTITY_BYT
         close(fd);
         return error_set(err, ERR_INVALID,
                          "key %s is accessible to every user of this machine; run: chmod 0600 %s", path,
-                         path);
+                         PASTED(SHELL, path));
     }
     got = read(fd, line, sizeof line - 1);
     close(fd);

@@ -19,6 +19,8 @@
 #include "common/base/log.h"
 #include "common/base/loop.h"
 #include "common/base/message.h"
+#include "common/base/message_texts.h"
+#include "common/base/private.h"
 #include "common/base/repeat.h"
 #include "common/net/frames.h"
 
@@ -39,6 +41,7 @@ struct control_client {
 struct control_request {
     struct control_client *client; /* NULL: gone */
     char *note;                    /* NULL: none */
+    bool revealed;
 };
 
 LIST_HEAD(control_client_list, control_client);
@@ -158,12 +161,31 @@ void control_reply(struct control_request *request, const void *data, size_t siz
     }
 }
 
+void control_reply_packed(struct control_request *request, const ProtobufCMessageDescriptor *type,
+                          const uint8_t *bytes, size_t size)
+{
+    uint8_t *copy;
+
+    if (request->revealed || !private_is_in(bytes, size)) {
+        control_reply(request, bytes, size);
+        return;
+    }
+    copy = malloc(size);
+    control_reply(request, copy, copy ? message_hide_private(type, memcpy(copy, bytes, size), size) : 0);
+    free(copy);
+}
+
+void control_request_reveal(struct control_request *request)
+{
+    request->revealed = true;
+}
+
 void control_reply_message(struct control_request *request, const ProtobufCMessage *message)
 {
     size_t size;
     uint8_t *bytes = message_pack(message, &size);
 
-    control_reply(request, bytes, size);
+    control_reply_packed(request, message->descriptor, bytes, size);
     free(bytes);
 }
 

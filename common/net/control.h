@@ -50,8 +50,13 @@ enum error_code control_new_shared(struct event_base *base, const char *path, co
 /* Ends `request`, also when its client has gone or the server was freed meanwhile. A reply above
  * CONTROL_REPLY_BYTES_MAX is a bug of the caller: the client is closed, and it is logged. */
 void control_reply(struct control_request *request, const void *data, size_t size);
-/* Without memory to pack it the reply is empty, and the client sees its connection end. */
+/* The same for a message, which loses its private text (private.h) unless control_request_reveal was called.
+ * Without memory the reply is empty, and the client sees its connection end. */
 void control_reply_message(struct control_request *request, const ProtobufCMessage *message);
+void control_reply_packed(struct control_request *request, const ProtobufCMessageDescriptor *type,
+                          const uint8_t *bytes, size_t size);
+/* Whoever asks is an admin. */
+void control_request_reveal(struct control_request *request);
 /* The user id of the process that asks, according to the kernel; (uid_t)-1: it has gone. */
 uid_t control_request_uid(const struct control_request *request);
 /* A text of the owner's about a request, copied and kept until the reply. false: no memory. */

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/quote.h"
 #include "common/base/text.h"
 #include "common/net/client_key.h"
 
@@ -160,7 +161,7 @@ static enum error_code read_key_file(const char *path, struct key_line *out, str
         return error_set(
             err, ERR_INVALID,
             "key file %s has mode %04o: users other than its owner and group have access; run: chmod 0640 %s",
-            path, (unsigned)facts.st_mode & 07777u, path);
+            path, (unsigned)facts.st_mode & 07777u, PASTED(SHELL, path));
     }
     got = read(fd, text, sizeof text);
     close(fd);

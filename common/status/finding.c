@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/quote.h"
 #include "common/base/secret.h"
 
+#define REMEDY_UNPRINTABLE "(not shown, as a name in it cannot be printed: rename that first)"
 #define PROBLEM_BYTES 1280
 #define FRAME_BYTES 4    /* a finding's tag and length in a message */
 #define NOTICE_BYTES 160 /* the finding that ends a shortened list, packed */
@@ -79,6 +81,13 @@ static Mha__Finding *copy_finding(Mha__Finding finding)
     return copy;
 }
 
+static const char *remedy_to_show(const char *remedy)
+{
+    return strlen(remedy) >= REMEDY_BYTES - 1 ? REMEDY_TOO_LONG
+           : quote_can_be_pasted(remedy)      ? remedy
+                                              : REMEDY_UNPRINTABLE;
+}
+
 void findings_take(struct findings *list, const char *node, const Mha__Finding *finding)
 {
     Mha__Finding shown = MHA__FINDING__INIT, *copy = NULL;
@@ -87,14 +96,18 @@ void findings_take(struct findings *list, const char *node, const Mha__Finding *
     shown.node = finding->node[0] ? finding->node : (char *)node;
     shown.subject = finding->subject;
     shown.problem = finding->problem;
-    shown.remedy = strlen(finding->remedy) < REMEDY_BYTES - 1 ? finding->remedy : (char *)REMEDY_TOO_LONG;
+    shown.remedy = (char *)remedy_to_show(finding->remedy);
     shown.fatal = finding->fatal;
     if (list->count < list->room || grow_list(list))
         copy = copy_finding(shown);
-    if (copy)
-        list->items[list->count++] = copy;
-    else
+    if (!copy) {
         list->incomplete = true;
+        return;
+    }
+    /* A newline in a name would begin what looks like a remedy. */
+    text_make_printable(copy->subject, '?');
+    text_make_printable(copy->problem, ' ');
+    list->items[list->count++] = copy;
 }
 
 void finding_add(struct findings *list, const struct finding *found, const char *remedy, const char *problem,

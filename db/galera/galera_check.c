@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "db/galera/galera.h"
+#include "db/mysql/names.h"
 
 static const struct sql_privilege rights[] = {
     {{"SUPER"}, "to watch the server without waiting for the other nodes", FOR_ALL},
@@ -66,14 +67,14 @@ static enum error_code check_cluster(struct adapter *adapter, struct session *se
 
 static void name_kept_table(void *context, MYSQL_ROW row)
 {
-    char schema[SQL_TABLE_BYTES], kept[SQL_TABLE_BYTES], name[SQL_TABLE_BYTES];
+    const char *schema, *kept, *name;
     char remedy[REMEDY_BYTES];
 
     if (!row[0] || !row[1] || strlen(row[0]) < strlen(DIALECT_KEPT))
         return;
-    snprintf(schema, sizeof schema, "%.*s", (int)(strlen(row[0]) - strlen(DIALECT_KEPT)), row[0]);
-    sql_name_table(kept, row[0], "", row[1]);
-    sql_name_table(name, schema, "", row[1]);
+    schema = SPRINTF("%.*s", (int)(strlen(row[0]) - strlen(DIALECT_KEPT)), row[0]);
+    kept = PASTED_TABLE(row[0], row[1]);
+    name = PASTED_TABLE(schema, row[1]);
     snprintf(
         remedy, sizeof remedy,
         "SELECT * FROM %s EXCEPT SELECT * FROM %s;   (on that server; insert the rows that you want on the "

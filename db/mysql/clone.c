@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/quote.h"
+#include "db/mysql/names.h"
 
 /* On a server that may be closed, and without a transaction that only it has. */
 #define UNLOGGED "SET GLOBAL super_read_only = 0; SET sql_log_bin = 0; "
@@ -56,12 +58,11 @@ static enum error_code check_unseen_tables(struct query *donor, const char *user
     if (strcmp(writes, "0") != 0)
         return error_set(err, ERR_REFUSED,
                          "%s writes to MyISAM tables, whose rows CLONE does not copy, and %s cannot "
-                         "see which; run there: " UNLOGGED
-                         "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
-                         donor->who, user, user);
+                         "see which; run there: " UNLOGGED "GRANT SHOW VIEW ON *.* TO %s@'...'" LOGGED_AGAIN,
+                         donor->who, user, PASTED(MYSQL_ACCOUNT, user));
     log_warning("%s cannot see whether %s has tables that are not InnoDB, whose rows CLONE does not "
-                "copy; run there: " UNLOGGED "GRANT SHOW VIEW ON *.* TO '%s'@'...'" LOGGED_AGAIN,
-                user, donor->who, user);
+                "copy; run there: " UNLOGGED "GRANT SHOW VIEW ON *.* TO %s@'...'" LOGGED_AGAIN,
+                user, donor->who, PASTED(MYSQL_ACCOUNT, user));
     return ERR_OK;
 }
 
@@ -69,21 +70,24 @@ static enum error_code check_unseen_tables(struct query *donor, const char *user
  * that the server keeps of its tables may be a day old; of CSV it always says that there are rows. */
 static enum error_code check_tables(struct query *donor, const char *user, struct error *err)
 {
-    char table[2 * 4 * 64 + 8];
+    enum error_code code = ERR_OK;
+    MYSQL_RES *result;
+    MYSQL_ROW row;
 
     TRY(query_run(donor, err, "SET SESSION information_schema_stats_expiry = 0"));
-    TRY(query_text(
-        donor, table, sizeof table, err,
-        "SELECT CONCAT('`', TABLE_SCHEMA, '`.`', TABLE_NAME, '`') FROM "
+    TRY(query_ask(
+        donor, false, &result, err,
+        "SELECT TABLE_SCHEMA, TABLE_NAME FROM "
         "information_schema.TABLES WHERE ENGINE NOT IN ('InnoDB', 'MEMORY', 'BLACKHOLE', "
         "'FEDERATED', 'MRG_MYISAM', 'PERFORMANCE_SCHEMA') AND TABLE_SCHEMA NOT IN ('mysql', "
         "'sys', 'information_schema', 'performance_schema') AND COALESCE(TABLE_ROWS, 1) > 0 LIMIT 1"));
-    if (table[0])
-        return error_set(err, ERR_REFUSED,
+    if (result && (row = mysql_fetch_row(result)))
+        code = error_set(err, ERR_REFUSED,
                          "%s has tables that are not InnoDB, whose rows CLONE does not copy; on the "
                          "primary, for each of them: ALTER TABLE %s ENGINE = InnoDB",
-                         donor->who, table);
-    return check_unseen_tables(donor, user, err);
+                         donor->who, PASTED_TABLE(row[0], row[1]));
+    mysql_free_result(result);
+    return code == ERR_OK ? check_unseen_tables(donor, user, err) : code;
 }
 
 enum error_code clone_check_donor(struct query *donor, const char *user, struct error *err)
@@ -92,8 +96,8 @@ enum error_code clone_check_donor(struct query *donor, const char *user, struct 
     if (!has_grant(donor, "BACKUP_ADMIN"))
         return error_set(err, ERR_REFUSED,
                          "on %s, %s lacks the privilege to clone; run there: " UNLOGGED
-                         "GRANT BACKUP_ADMIN ON *.* TO '%s'@'...'" LOGGED_AGAIN,
-                         donor->who, user, user);
+                         "GRANT BACKUP_ADMIN ON *.* TO %s@'...'" LOGGED_AGAIN,
+                         donor->who, user, PASTED(MYSQL_ACCOUNT, user));
     return check_tables(donor, user, err);
 }
 
@@ -103,8 +107,8 @@ enum error_code clone_check_recipient(struct query *own, const char *user, struc
         return ERR_OK;
     return error_set(err, ERR_REFUSED,
                      "this server's account %s lacks the privilege to clone; run here: " UNLOGGED
-                     "GRANT CLONE_ADMIN ON *.* TO '%s'@'localhost'" LOGGED_AGAIN,
-                     user, user);
+                     "GRANT CLONE_ADMIN ON *.* TO %s@'localhost'" LOGGED_AGAIN,
+                     user, PASTED(MYSQL_ACCOUNT, user));
 }
 
 enum error_code clone_end_local(struct query *donor, struct error *err)

@@ -9,6 +9,7 @@
 #endif
 
 #include "common/base/ip_address.h"
+#include "common/base/text.h"
 #include "db/password.h"
 
 /* Error numbers that only the one or the other client library has in its header. */
@@ -185,4 +186,17 @@ struct dialect connection_server(MYSQL *mysql)
     }
     server.version = parts[0] * 10000 + parts[1] * 100 + parts[2];
     return server;
+}
+
+/* By SQLSTATE: bad data, a broken constraint, and what a trigger or function signals. */
+const char *connection_error(char out[PRIVATE_BYTES], MYSQL *mysql)
+{
+    const char *state = mysql_sqlstate(mysql);
+    unsigned number = mysql_errno(mysql);
+    bool quotes = text_after(state, "22") || text_after(state, "23") || text_after(state, "45") ||
+                  number == ER_PARSE_ERROR || number == ER_SIGNAL_EXCEPTION ||
+                  number == ER_INVALID_CHARACTER_STRING || number == ER_TRUNCATED_WRONG_VALUE_FOR_FIELD ||
+                  number == ER_WRONG_VALUE;
+
+    return quotes ? private_mark(out, mysql_error(mysql)) : mysql_error(mysql);
 }

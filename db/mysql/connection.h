@@ -9,6 +9,7 @@
 #include <mysql.h>
 #include <stdbool.h>
 
+#include "common/base/private.h"
 #include "db/mysql/dialect.h"
 #include "db/settings.h"
 
@@ -39,5 +40,9 @@ bool connection_needs_tls(const struct db_settings *settings, const char *host, 
 int connection_fd(MYSQL *mysql);
 /* Which server it is, by its own words. */
 struct dialect connection_server(MYSQL *mysql);
+
+/* The text of the last error; private (private.h) if it is of a kind that quotes a value or the statement. */
+#define CONNECTION_ERROR(mysql) connection_error((char[PRIVATE_BYTES]){0}, mysql)
+const char *connection_error(char out[PRIVATE_BYTES], MYSQL *mysql);
 
 #endif

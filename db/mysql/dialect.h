@@ -203,7 +203,7 @@ enum statement {
     STATEMENT_NEEDS_ACCOUNTS, /* those that can log in from other hosts */
     STATEMENT_ENGINES_IN_USE, /* each between commas */
     STATEMENT_EVENT_SCHEDULER,
-    STATEMENT_EVENTS, /* no column is NULL, and the name and the definer are quoted */
+    STATEMENT_EVENTS, /* no column is NULL */
     STATEMENT_EVENT_CHARACTERS,
     STATEMENT_EVENT_RESUME, /* definer, name, state */
     STATEMENT_COUNT,

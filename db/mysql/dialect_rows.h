@@ -53,14 +53,10 @@ extern const struct dialect_row mariadb_statements[], mysqld_statements[];
     "information_schema.USER_PRIVILEGES WHERE GRANTEE = CONCAT('\\'', REPLACE(CURRENT_USER(), '@', " \
     "'\\'@\\''), '\\''))"
 
-#define QUOTED(name) "CONCAT('`', REPLACE(" name ", '`', '``'), '`')"
-/* From user@host. A role has no host. */
+/* From user@host, as in information_schema.USER_PRIVILEGES. */
 #define DEFINER_HOST "SUBSTRING_INDEX(definer, '@', -1)"
 #define DEFINER_USER "LEFT(definer, CHAR_LENGTH(definer) - CHAR_LENGTH(" DEFINER_HOST ") - 1)"
-#define AT_DEFINER_HOST "IF(definer LIKE '%@', '', CONCAT('@', " QUOTED(DEFINER_HOST) "))"
-#define QUOTED_DEFINER "CONCAT(" QUOTED(DEFINER_USER) ", " AT_DEFINER_HOST ")"
-
-#define EVENT_AND_DEFINER(db, name) "CONCAT(" QUOTED(db) ", '.', " QUOTED(name) "), " QUOTED_DEFINER
+#define DEFINER_GRANTEE "CONCAT('''', " DEFINER_USER ", '''@''', " DEFINER_HOST ", '''')"
 
 #define EVENT_CHARACTERS "SET SESSION character_set_client = ?1, collation_connection = ?2"
 #define EVENT_RESUME "ALTER DEFINER = $1 EVENT $2 $3"

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/quote.h"
+
 #define FILES_MAX 100000u
 
 enum error_code log_files_list(struct query *own, char (**out)[LOG_FILE_BYTES], unsigned *count,
@@ -39,8 +41,8 @@ enum error_code log_files_read_history(struct query *own, const char *file, char
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    enum error_code code = query_ask(own, true, &result, err, "SHOW BINLOG EVENTS IN '%s' LIMIT 4",
-                                     file); /* names are harmless */
+    enum error_code code =
+        query_ask(own, true, &result, err, "SHOW BINLOG EVENTS IN %s LIMIT 4", QUOTED(MYSQL_STRING, file));
 
     out[0] = '\0';
     *told = false;

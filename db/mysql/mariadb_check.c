@@ -6,7 +6,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/quote.h"
 #include "db/mysql/mariadb.h"
+#include "db/mysql/names.h"
 
 #define GUARD_FILE "mha4rdb_guard.so"
 
@@ -105,7 +107,7 @@ enum error_code mariadb_check_folder(struct session *session, struct findings *o
     if (code != ERR_OK || stat(data, &folder) != 0 || stat(lost, &found) != 0 ||
         folder.st_uid == found.st_uid || (found.st_mode & S_IROTH))
         return code;
-    snprintf(remedy, sizeof remedy, "chown --reference=%s %s", data, lost);
+    snprintf(remedy, sizeof remedy, "chown --reference=%s %s", PASTED(SHELL, data), PASTED(SHELL, lost));
     finding_add(out, FOUND(FINDING_LOST_AND_FOUND), remedy,
                 "mariabackup cannot read %s and fails there: this node cannot be the donor for a rebuild",
                 lost);
@@ -118,16 +120,16 @@ static void name_event(void *context, MYSQL_ROW row)
 {
     char remedy[REMEDY_BYTES];
 
-    if (!row[0] || !row[1])
+    if (!row[0] || !row[1] || !row[2])
         return;
     snprintf(remedy, sizeof remedy,
              "ALTER DEFINER = ... EVENT %s ENABLE;   (on the primary; replace ... with an account "
              "that cannot bypass read_only)",
-             row[0]);
+             PASTED_TABLE(row[0], row[1]));
     finding_add(context, FOUND(FINDING_EVENT_WRITES, .fatal = true), remedy,
                 "the event %.200s also runs and writes on a read-only server, with the privileges of "
                 "%.100s: after a switchover the old primary cannot replicate",
-                row[0], row[1]);
+                PASTED_TABLE(row[0], row[1]), PASTED_ACCOUNT(names_read_definer(row[2])));
 }
 
 /* Written with each transaction that a replica applies, and committed with it only by the same engine. */
@@ -212,8 +214,8 @@ static enum error_code check_guard(struct session *session, struct findings *out
     if (!dialect_takes_guard(session->dialect))
         strcpy(remedy, "upgrade to 10.6.18, 10.11.8, 11.4.2 or later   (earlier versions cannot load it)");
     else if (absent && find_packaged_guard())
-        snprintf(remedy, sizeof remedy, "mkdir -p '%s' && ln -sf %s '%s'   (then run mhactl check again)",
-                 folder, find_packaged_guard(), folder);
+        snprintf(remedy, sizeof remedy, "mkdir -p %s && ln -sf %s %s   (then run mhactl check again)",
+                 PASTED(SHELL, folder), PASTED(SHELL, find_packaged_guard()), PASTED(SHELL, folder));
     else if (absent)
         snprintf(remedy, sizeof remedy,
                  "copy " GUARD_FILE " from the package mha4rdb to %s   (then run mhactl check again)",

@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/ip_address.h"
 #include "common/base/log.h"
+#include "common/base/quote.h"
 #include "db/mysql/connection.h"
 #include "db/mysql/mariadb.h"
 #include "db/password.h"
@@ -92,9 +93,8 @@ static enum error_code stop_others(struct session *session, struct adapter_call 
 {
     for (int i = 0; status->other_runs; i++) {
         if (i == OTHERS_MAX)
-            return error_set(err, ERR_TIMEOUT,
-                             "the receiver of '%s' does not stop (STOP SLAVE '%s' IO_THREAD)", status->other,
-                             status->other);
+            return error_set(err, ERR_TIMEOUT, "the receiver of %s does not stop (STOP SLAVE %s IO_THREAD)",
+                             PASTED(MYSQL_STRING, status->other), PASTED(MYSQL_STRING, status->other));
         TRY(sql_stopped(call, err));
         TRY(session_run(session, STATEMENT_OTHER_RECEIVER_STOP, ARGUMENTS(status->other), err));
         TRY(sql_replica_status(session, status, err));

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common/base/ip_address.h"
+#include "common/base/quote.h"
 #include "db/mysql/connection.h"
 #include "db/mysql/mariadb.h"
 
@@ -85,15 +86,14 @@ static void leave_out_what_is_in_no_log(struct position *received, const struct 
 static enum error_code place_is_held(MYSQL *mysql, const struct replica_status *status,
                                      const struct position *held, struct error *err)
 {
-    char file[2 * sizeof status->log_file + 1], query[sizeof file + 128];
+    char query[QUOTE_BYTES + 128];
     struct position before, received, log;
     MYSQL_RES *result;
     MYSQL_ROW row;
     enum error_code code = ERR_OK;
 
-    mysql_real_escape_string(mysql, file, status->log_file, strlen(status->log_file));
-    snprintf(query, sizeof query, "SELECT BINLOG_GTID_POS('%s', %llu), @@gtid_binlog_pos", file,
-             (unsigned long long)status->log_position);
+    snprintf(query, sizeof query, "SELECT BINLOG_GTID_POS(%s, %llu), @@gtid_binlog_pos",
+             QUOTED(MYSQL_STRING, status->log_file), (unsigned long long)status->log_position);
     if (mysql_query(mysql, query) != 0 || !(result = mysql_store_result(mysql)))
         return error_set(err, ERR_IO, "%s", mysql_error(mysql));
     row = mysql_fetch_row(result);

@@ -16,8 +16,6 @@
 /* Statements about accounts do not heed lock_wait_timeout (tried on 10.11). */
 #define MARIADB_ON_ACCOUNTS "SET STATEMENT sql_log_bin = 0, max_statement_time = 1 FOR "
 
-#define EVENT_NAMES EVENT_AND_DEFINER("db", "name")
-
 const struct dialect_row mariadb_statements[] = {
     /* Our own sessions: no limits of a global default (sql_select_limit cuts SHOW's answers too), no
        reconnect after a night, nothing that waits for a metadata lock for ever. */
@@ -295,11 +293,10 @@ const struct dialect_row mariadb_statements[] = {
     {STATEMENT_CHECK_VARIABLES, ANY, "SHOW GLOBAL VARIABLES WHERE FIND_IN_SET(Variable_name, ?1)"},
     /* Those that read_only does not hold. */
     {STATEMENT_CHECK_EVENTS, ANY,
-     "SELECT name, definer FROM (SELECT CONCAT('`', db, '`.`', name, '`') AS name, CONCAT('''', "
-     "REPLACE(definer, '@', '''@'''), '''') AS definer FROM mysql.event WHERE status = 'ENABLED') e WHERE "
+     "SELECT db, name, definer FROM mysql.event WHERE status = 'ENABLED' AND "
      "@@global.event_scheduler = 'ON' AND EXISTS (SELECT 1 FROM information_schema.USER_PRIVILEGES g WHERE "
-     "g.PRIVILEGE_TYPE IN ('SUPER', 'READ_ONLY ADMIN', 'READ ONLY ADMIN') AND g.GRANTEE = e.definer) "
-     "LIMIT 5"},
+     "g.PRIVILEGE_TYPE IN ('SUPER', 'READ_ONLY ADMIN', 'READ ONLY ADMIN') AND g.GRANTEE = " DEFINER_GRANTEE
+     ") LIMIT 5"},
     {STATEMENT_NEEDS_PLUGINS, ANY,
      NEEDS_PLUGINS("PLUGIN_NAME = CONCAT('provider_', @@global.innodb_compression_algorithm)")},
     {STATEMENT_NEEDS_FUNCTIONS, ANY, NEEDS_FUNCTIONS},
@@ -310,10 +307,10 @@ const struct dialect_row mariadb_statements[] = {
     {STATEMENT_EVENT_SCHEDULER, ANY,
      "SELECT @@global.event_scheduler = 'ON', " MAY_RESUME_EVENTS ", 0, 'EVENT, SET USER'"},
     {STATEMENT_EVENTS, ANY,
-     "SELECT " EVENT_NAMES ", status, COALESCE(UNIX_TIMESTAMP(modified), 0), "
+     "SELECT db, name, definer, status, COALESCE(UNIX_TIMESTAMP(modified), 0), "
      "COALESCE(execute_at <= UTC_TIMESTAMP(), 0), COALESCE(character_set_client, 'utf8mb4'), "
      "COALESCE(collation_connection, 'utf8mb4_general_ci') FROM mysql.event "
-     "WHERE definer LIKE '%@%' ORDER BY 1"},
+     "WHERE definer LIKE '%@%' ORDER BY 1, 2"},
     {STATEMENT_EVENT_CHARACTERS, ANY, EVENT_CHARACTERS},
     {STATEMENT_EVENT_RESUME, ANY, EVENT_RESUME},
     /* Nothing but names and engines is asked for: so it opens no table, and reads a small file of each. */

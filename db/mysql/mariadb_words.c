@@ -14,7 +14,7 @@ const struct sql_status_names mariadb_status_names = {
 
 const struct sql_words mariadb_words = {
     .start_applier = "START SLAVE SQL_THREAD",
-    .stop_other = {"SLAVE '", "'"},
-    .reset_other = {"SLAVE '", "' ALL"},
+    .stop_other = "SLAVE ",
+    .reset_other = {"SLAVE ", " ALL"},
     .end_delay = "STOP SLAVE; CHANGE MASTER TO MASTER_DELAY = 0; START SLAVE;",
 };

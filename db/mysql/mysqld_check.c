@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/quote.h"
 #include "db/mysql/mysqld.h"
 #include "db/profile.h"
 
@@ -122,10 +123,10 @@ static bool report_old_plugin(struct session *session, const struct plugin *plug
         !seen)
         return false;
     snprintf(remedy, sizeof remedy,
-             "%s DELETE FROM mysql.plugin WHERE name = '%s';" SQL_LOGGED_AGAIN
+             "%s DELETE FROM mysql.plugin WHERE name = %s;" SQL_LOGGED_AGAIN
              "   (then remove that plugin and its options from the option files, "
              "add plugin_load_add = %s and restart)",
-             mysqld_check.for_accounts, plugin->old, plugin->library);
+             mysqld_check.for_accounts, PASTED(MYSQL_STRING, plugin->old), plugin->library);
     finding_add(out, FOUND(FINDING_PLUGIN, .fatal = true), remedy,
                 "the old plugin %s is installed, and keeps %s from loading: %s", plugin->old, plugin->name,
                 plugin->problem);

@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/quote.h"
 #include "db/mysql/connection.h"
 #include "db/mysql/mysqld.h"
 
@@ -65,7 +66,7 @@ static bool numbering_went_back(const struct files *files)
 static bool is_gone(const struct db_settings *settings, const char *file)
 {
     MYSQL *mysql = file[0] ? connection_new(TIMEOUT_S, TIMEOUT_S) : NULL;
-    char user[DB_TEXT_BYTES], name[2 * FILE_BYTES + 1];
+    char user[DB_TEXT_BYTES];
     struct error ignored;
     bool gone = false;
 
@@ -73,8 +74,7 @@ static bool is_gone(const struct db_settings *settings, const char *file)
         return false;
     db_replication_user(settings, DB_STANDBY_NAME, user, sizeof user);
     if (connection_as_replica(mysql, settings, settings->host, settings->port, user, &ignored) == ERR_OK) {
-        mysql_real_escape_string(mysql, name, file, strlen(file));
-        if (mysql_query(mysql, SPRINTF("SHOW BINLOG EVENTS IN '%s' LIMIT 1", name)) == 0)
+        if (mysql_query(mysql, SPRINTF("SHOW BINLOG EVENTS IN %s LIMIT 1", QUOTED(MYSQL_STRING, file))) == 0)
             mysql_free_result(mysql_store_result(mysql)); /* the error comes after the columns' names */
         gone = sql_file_is_gone(mysql);
     }

@@ -14,8 +14,8 @@ const struct sql_status_names mysqld_status_names = {
 
 const struct sql_words mysqld_words = {
     .start_applier = "START REPLICA SQL_THREAD",
-    .stop_other = {"REPLICA FOR CHANNEL '", "'"},
-    .reset_other = {"REPLICA ALL FOR CHANNEL '", "'"},
+    .stop_other = "REPLICA FOR CHANNEL ",
+    .reset_other = {"REPLICA ALL FOR CHANNEL ", ""},
     .end_delay = "STOP REPLICA SQL_THREAD; CHANGE REPLICATION SOURCE TO SOURCE_DELAY = 0; START REPLICA "
                  "SQL_THREAD;",
 };

@@ -162,7 +162,7 @@ static enum error_code query_error(struct query *sql, struct error *err)
                 number == ER_SERVER_SHUTDOWN || number == CONNECTION_KILLED;
 
     sql->last_errno = number;
-    return error_set(err, lost ? ERR_IO : ERR_REFUSED, "%s: %s (%u)", sql->who, mysql_error(sql->mysql),
+    return error_set(err, lost ? ERR_IO : ERR_REFUSED, "%s: %s (%u)", sql->who, CONNECTION_ERROR(sql->mysql),
                      number);
 }
 

@@ -323,7 +323,7 @@ static enum error_code statement_error(struct session *session, enum statement s
         session_close(session);
         return code;
     }
-    return error_set(err, ERR_REFUSED, "%.60s: %s (%u)%s", text, mysql_error(session->mysql), number,
+    return error_set(err, ERR_REFUSED, "%.60s: %s (%u)%s", text, CONNECTION_ERROR(session->mysql), number,
                      session_lacks_privilege(session) ? "; `mhactl check` shows the GRANT that is needed"
                                                       : "");
 }

@@ -273,9 +273,9 @@ struct replica_status {
     uint64_t applied_log; /* on either server, as sql_received_log; for estimates only */
     char receiver_state[64], applier_state[64]; /* what they are at, as the process list has it */
     char receiver_error[256];
-    char applier_error[256];
-    uint64_t delay_s; /* the applier stays behind on purpose */
-    bool skips;       /* the applier is to skip the next transactions */
+    char applier_error[512]; /* its number and place, and its private text */
+    uint64_t delay_s;        /* the applier stays behind on purpose */
+    bool skips;              /* the applier is to skip the next transactions */
     char filter[128]; /* a filter by which it drops what it acknowledges, as "Replicate_Ignore_DB: shop" */
     char other[128];  /* another connection than the agent's, by its name; one that receives, if any does */
     bool other_runs;  /* its receiver, that is */
@@ -422,8 +422,8 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
 uint64_t sql_received_log(const struct replica_status *replica);
 /* How a kind of server says it, for statements to paste: before and behind the other connection's name. */
 struct sql_words {
-    const char *start_applier, *stop_other[2], *reset_other[2];
-    const char *end_delay; /* of the applier */
+    const char *start_applier, *stop_other, *reset_other[2]; /* around the connection's name */
+    const char *end_delay;                                   /* of the applier */
 };
 extern const struct sql_words mariadb_words, mysqld_words;
 /* What is wrong with a replica, into the view. */
@@ -517,9 +517,6 @@ enum error_code sql_find_room(struct adapter *adapter, struct error *err);
  * `regular`: only the former, and by the last scan unless another is due. */
 enum error_code sql_check_tables(struct adapter *adapter, struct session *session, bool regular,
                                  struct findings *out, struct error *err);
-#define SQL_TABLE_BYTES 416
-/* Quoted for a statement; `suffix` is added to the database's name. `table` NULL: only that. */
-void sql_name_table(char out[SQL_TABLE_BYTES], const char *schema, const char *suffix, const char *table);
 
 /* sql_check_accounts.c */
 

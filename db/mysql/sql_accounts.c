@@ -19,6 +19,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/quote.h"
 #include "db/mysql/sql.h"
 #include "db/password.h"
 
@@ -321,9 +322,9 @@ static enum error_code make_account(struct adapter *adapter, struct session *ses
         return error_set(
             err, ERR_REFUSED,
             "there is no account %.60s here, and the agent may not create it; run on this server: %s GRANT "
-            "%s ON *.* TO `%.60s`@localhost WITH GRANT OPTION;" SQL_LOGGED_AGAIN,
+            "%s ON *.* TO %s@localhost WITH GRANT OPTION;" SQL_LOGGED_AGAIN,
             user, adapter->sql->check->for_accounts, adapter->sql->check->replica_grants,
-            adapter->settings->user);
+            PASTED(MYSQL_NAME, adapter->settings->user));
     /* All host parts before any grant: wherever this is cut off, one of them shows that it is half made. */
     if (code == ERR_OK)
         code = copy_parts(adapter, session, &model, user, false, err);

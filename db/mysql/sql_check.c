@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/private.h"
+#include "common/base/quote.h"
 #include "db/mysql/option_files.h"
 #include "db/mysql/sql.h"
 #include "db/mysql/sql_check_alike.h"
@@ -194,15 +196,16 @@ static enum error_code check_replication(struct adapter *adapter, struct session
 
     TRY(sql_replica_status(session, &status, err));
     if (status.other[0]) {
+        const char *name = PASTED(MYSQL_STRING, status.other);
+
         snprintf(remedy, sizeof remedy,
-                 "STOP %s%s%s; RESET %s%s%s;   (once it has applied all that it received, and while a "
+                 "STOP %s%s; RESET %s%s%s;   (once it has applied all that it received, and while a "
                  "primary serves: the rest is discarded)",
-                 words->stop_other[0], status.other, words->stop_other[1], words->reset_other[0],
-                 status.other, words->reset_other[1]);
+                 words->stop_other, name, words->reset_other[0], name, words->reset_other[1]);
         finding_add(out, FOUND(FINDING_OTHER_CONNECTION), remedy,
-                    "it replicates through another connection, '%.60s': its data would change even while its "
+                    "it replicates through another connection, %.100s: its data would change even while its "
                     "receiver is stopped",
-                    status.other);
+                    name);
     }
     if (status.delay_s) {
         snprintf(remedy, sizeof remedy,
@@ -237,14 +240,14 @@ static void name_transaction(void *context, MYSQL_ROW row)
     if (sql_truth(row[6])) {
         finding_add(context, FOUND(FINDING_TRANSACTION_ENDLESS), remedy,
                     "connection %s of %.60s@%.60s has a transaction open for %s s, and runs a statement that "
-                    "would block all writes until it ends: %.100s",
-                    row[0], row[1], row[2], row[3], row[5]);
+                    "would block all writes until it ends (%s)",
+                    row[0], row[1], row[2], row[3], PRIVATE(row[5]));
         return;
     }
     finding_add(context, FOUND(FINDING_TRANSACTION_OPEN), remedy,
                 "connection %s of %.60s@%.60s has a transaction open for %s s with %s rows changed, which a "
-                "switchover ends: %.100s",
-                row[0], row[1], row[2], row[3], row[4], row[5][0] ? row[5] : "(idle)");
+                "switchover ends (%s)",
+                row[0], row[1], row[2], row[3], row[4], row[5][0] ? PRIVATE(row[5]) : "idle");
 }
 
 /* Those that a switchover would end; or wait for, in vain most likely. */
@@ -269,8 +272,8 @@ static enum error_code check_target(struct session *session, struct findings *ou
                     status.receiver_runs ? "START REPLICA SQL_THREAD;   (while its receiver runs)"
                                          : "mhactl status   (leave it to the agent: its receiver is stopped, "
                                            "and starting it by hand may discard unapplied transactions)",
-                    "its applier is stopped: %.150s (%u)",
-                    status.applier_errno ? status.applier_error : "without an error", status.applier_errno);
+                    "its applier is stopped, %s%s", status.applier_errno ? "with " : "without an error",
+                    status.applier_errno ? status.applier_error : "");
     if (!status.receiving)
         finding_add(
             out, FOUND(FINDING_RECEIVER_STOPPED), "see its error log", "it is not receiving: %.150s (%u)",
@@ -306,8 +309,8 @@ enum error_code sql_if_allowed(struct adapter *adapter, struct session *session,
     if (names_grants(out) || sql_check_grants(adapter, session, false, out, &err) != ERR_OK ||
         names_grants(out))
         return ERR_OK;
-    snprintf(remedy, sizeof remedy, "%s GRANT SELECT ON mysql.* TO `%s`@localhost;" SQL_LOGGED_AGAIN,
-             adapter->sql->check->for_accounts, adapter->settings->user);
+    snprintf(remedy, sizeof remedy, "%s GRANT SELECT ON mysql.* TO %s@localhost;" SQL_LOGGED_AGAIN,
+             adapter->sql->check->for_accounts, PASTED(MYSQL_NAME, adapter->settings->user));
     finding_add(out, FOUND(FINDING_RIGHT_TO_CHECK), remedy,
                 "the agent's account lacks the privileges to check everything: %s", refusal);
     return ERR_OK;
@@ -420,7 +423,7 @@ enum error_code sql_check(struct adapter *adapter, struct adapter_call *call,
         snprintf(remedy, sizeof remedy,
                  "chown root:mha4rdb %s; chmod 0640 %s   (with the password of the agent's account in it; "
                  "without that file the agent does not start again)",
-                 file, file);
+                 PASTED(SHELL, file), PASTED(SHELL, file));
         finding_add(out, FOUND(FINDING_PASSWORD_FILE), remedy, "%s", err->text);
     }
     code = sql_fresh_login(adapter, session, code == ERR_OK ? password : NULL, out, err);

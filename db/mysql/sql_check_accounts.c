@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "common/base/ip_address.h"
+#include "common/base/quote.h"
 #include "db/mysql/connection.h"
+#include "db/mysql/names.h"
 #include "db/mysql/sql.h"
 
 /* ---- the agent's own ---- */
@@ -51,24 +53,24 @@ static void note_grant(void *context, MYSQL_ROW row)
 void sql_check_refused(struct adapter *adapter, const struct session *session, struct findings *out)
 {
     const struct db_settings *settings = adapter->settings;
-    const char *user = settings->user, *file = settings->password_file;
+    const char *user = PASTED(MYSQL_NAME, settings->user), *file = settings->password_file;
     char remedy[REMEDY_BYTES];
 
     if (session->last_errno == ER_USER_LIMIT_REACHED)
         snprintf(remedy, sizeof remedy,
-                 "%s ALTER USER `%s`@localhost WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 "
+                 "%s ALTER USER %s@localhost WITH MAX_USER_CONNECTIONS 0 MAX_CONNECTIONS_PER_HOUR 0 "
                  "MAX_QUERIES_PER_HOUR 0 MAX_UPDATES_PER_HOUR 0;" SQL_LOGGED_AGAIN,
                  adapter->sql->check->for_accounts, user);
     else
         snprintf(remedy, sizeof remedy,
-                 "%s CREATE USER IF NOT EXISTS `%s`@localhost IDENTIFIED BY ...; ALTER USER `%s`@localhost "
+                 "%s CREATE USER IF NOT EXISTS %s@localhost IDENTIFIED BY ...; ALTER USER %s@localhost "
                  "IDENTIFIED BY ... "
                  "REQUIRE NONE PASSWORD EXPIRE NEVER ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN
                  "   (the password in %s; or put the account's password there)",
                  adapter->sql->check->for_accounts, user, user,
                  file[0] ? file : "password_file of agent.conf");
     finding_add(out, FOUND(FINDING_ACCOUNT_REFUSED), remedy,
-                "the server refuses the agent's account %.60s@localhost (error %u): %s", user,
+                "the server refuses the agent's account %.60s@localhost (error %u): %s", settings->user,
                 session->last_errno, session->refusal);
 }
 
@@ -81,7 +83,7 @@ static bool is_needed(const struct sql_privilege *privilege, const struct db_set
 enum error_code sql_check_grants(struct adapter *adapter, struct session *session, bool all,
                                  struct findings *out, struct error *err)
 {
-    const char *user = adapter->settings->user;
+    const char *user = PASTED(MYSQL_NAME, adapter->settings->user);
     const struct sql_check *kind = adapter->sql->check;
     struct grants grants = {.rights = kind->rights};
     char remedy[REMEDY_BYTES];
@@ -93,13 +95,13 @@ enum error_code sql_check_grants(struct adapter *adapter, struct session *sessio
         const struct sql_privilege *privilege = &grants.rights[i];
         if (grants.held[i] || !is_needed(privilege, adapter->settings, all))
             continue;
-        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%s`@localhost;" SQL_LOGGED_AGAIN,
+        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO %s@localhost;" SQL_LOGGED_AGAIN,
                  kind->for_accounts, privilege->names[0], user);
         finding_add(out, FOUND(FINDING_RIGHT_MISSING, .fatal = privilege->needed != FOR_REBUILDS), remedy,
                     "the agent's account lacks %s, needed %s", privilege->names[0], privilege->what_for);
     }
     if (!grants.own_schema) {
-        snprintf(remedy, sizeof remedy, "%s GRANT ALL ON mha4rdb.* TO `%s`@localhost;" SQL_LOGGED_AGAIN,
+        snprintf(remedy, sizeof remedy, "%s GRANT ALL ON mha4rdb.* TO %s@localhost;" SQL_LOGGED_AGAIN,
                  kind->for_accounts, user);
         finding_add(out, FOUND(FINDING_SCHEMA_MISSING, .fatal = true), remedy,
                     "the agent's account has no schema mha4rdb to write its epoch records in");
@@ -109,13 +111,9 @@ enum error_code sql_check_grants(struct adapter *adapter, struct session *sessio
 
 /* ---- those of others ---- */
 
-/* "'user'@'host'" is of `user`. */
 static bool grantee_is(const char *grantee, const char *user)
 {
-    size_t length = strlen(user);
-
-    return grantee[0] == '\'' && strncmp(grantee + 1, user, length) == 0 &&
-           strncmp(grantee + 1 + length, "'@", 2) == 0;
+    return strcmp(names_read_grantee(grantee).user, user) == 0;
 }
 
 struct namesake {
@@ -169,13 +167,15 @@ static enum error_code require_account(struct session *session, const struct db_
     if (code != ERR_OK)
         return code;
     if (namesake.host[0])
-        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO `%s`@`%s`;" SQL_LOGGED_AGAIN "   (%s)",
-                 kind->for_accounts, kind->replica_grants, user, namesake.host, kind->replica_remedy);
+        snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO %s@%s;" SQL_LOGGED_AGAIN "   (%s)",
+                 kind->for_accounts, kind->replica_grants, PASTED(MYSQL_NAME, user),
+                 PASTED(MYSQL_NAME, namesake.host), kind->replica_remedy);
     else
         snprintf(remedy, sizeof remedy,
-                 "%s CREATE USER IF NOT EXISTS `%s`@'%s' IDENTIFIED BY ...; GRANT %s ON *.* TO "
-                 "`%s`@'%s';" SQL_LOGGED_AGAIN "   (%s)",
-                 kind->for_accounts, user, sibling.host, kind->replica_grants, user, sibling.host,
+                 "%s CREATE USER IF NOT EXISTS %s@%s IDENTIFIED BY ...; GRANT %s ON *.* TO "
+                 "%s@%s;" SQL_LOGGED_AGAIN "   (%s)",
+                 kind->for_accounts, PASTED(MYSQL_NAME, user), PASTED(MYSQL_ACCOUNT, sibling.host),
+                 kind->replica_grants, PASTED(MYSQL_NAME, user), PASTED(MYSQL_ACCOUNT, sibling.host),
                  kind->replica_remedy);
     finding_add(out, FOUND(FINDING_REPLICATION_ACCOUNT_MISSING), remedy, "found no account %.80s with %s: %s",
                 user, kind->replica_privilege, what_for);
@@ -189,9 +189,9 @@ static void require_donor_privilege(const struct sql_check *kind, const struct s
     char remedy[REMEDY_BYTES];
 
     snprintf(remedy, sizeof remedy, "%s GRANT %s ON *.* TO %s;" SQL_LOGGED_AGAIN "   (on every server)",
-             kind->for_accounts, privilege->name, grantee);
-    finding_add(out, FOUND(FINDING_DONOR_RIGHT_MISSING), remedy, "%.120s lacks %s: %s", grantee,
-                privilege->name, privilege->problem);
+             kind->for_accounts, privilege->name, PASTED_GRANTEE(grantee));
+    finding_add(out, FOUND(FINDING_DONOR_RIGHT_MISSING), remedy, "%.120s lacks %s: %s",
+                PASTED_GRANTEE(grantee), privilege->name, privilege->problem);
 }
 
 #define DONOR_PRIVILEGES_MAX 2
@@ -203,8 +203,9 @@ struct accounts {
     char own[DB_TEXT_BYTES], standby[DB_TEXT_BYTES];
     bool own_seen, standby_seen;
     bool donor_held[DONOR_PRIVILEGES_MAX];
-    char standby_grantee[256]; /* as the server writes it */
-    char administrator[256];   /* likewise: the first that can give back what is revoked from others; "" */
+    char standby_grantee[NAMES_BYTES]; /* as the server writes it */
+    char administrator
+        [NAMES_BYTES]; /* likewise: the first that can give back what is revoked from others; "" */
     struct findings *out;
 };
 
@@ -228,9 +229,10 @@ static void check_writer(struct accounts *accounts, const char *grantee, const c
         snprintf(remedy, sizeof remedy,
                  "%s REVOKE %s ON *.* FROM %s;" SQL_LOGGED_AGAIN
                  "   (on every server; %s can give them back); or use it for administration only",
-                 kind->for_accounts, kind->writers_revoked, grantee, accounts->administrator);
+                 kind->for_accounts, kind->writers_revoked, PASTED_GRANTEE(grantee),
+                 PASTED_GRANTEE(accounts->administrator));
     finding_add(accounts->out, FOUND(FINDING_ACCOUNT_WRITES, .fatal = replicates), remedy,
-                "%.120s (%.80s) %s", grantee, held, kind->writers_problem);
+                "%.120s (%.80s) %s", PASTED_GRANTEE(grantee), held, kind->writers_problem);
 }
 
 static void visit_account(void *context, MYSQL_ROW row)
@@ -276,9 +278,9 @@ static void visit_lock(void *context, MYSQL_ROW row)
 
     if (!row[0] || strcmp(row[0], lock->user) != 0 || !sql_truth(row[2]))
         return;
-    snprintf(remedy, sizeof remedy,
-             "%s ALTER USER `%s`@`%s` ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN "   (on every server)",
-             lock->kind->for_accounts, lock->user, row[1] ? row[1] : "%");
+    snprintf(
+        remedy, sizeof remedy, "%s ALTER USER %s@%s ACCOUNT UNLOCK;" SQL_LOGGED_AGAIN "   (on every server)",
+        lock->kind->for_accounts, PASTED(MYSQL_NAME, lock->user), PASTED(MYSQL_NAME, row[1] ? row[1] : "%"));
     finding_add(lock->out, FOUND(FINDING_STANDBY_LOCKED), remedy,
                 "the account %.80s is locked: standby replicas cannot replicate from here", lock->user);
 }
@@ -292,14 +294,14 @@ static void add_expiring(void *context, MYSQL_ROW row)
 {
     struct expiring *expiring = context;
     const struct db_settings *settings = expiring->settings;
-    char node[DB_NODE_BYTES], account[160];
+    char node[DB_NODE_BYTES], account[SPRINTF_BYTES];
     size_t used = strlen(expiring->accounts);
 
     if (!row[0] || !row[1] ||
         (strcmp(row[0], settings->user) != 0 && strcmp(row[0], settings->replication_user) != 0 &&
          !db_replication_node(settings, row[0], node, sizeof node)))
         return;
-    snprintf(account, sizeof account, "%s`%.60s`@`%.80s`", used ? ", " : "", row[0], row[1]);
+    text_print(account, "%s%s@%s", used ? ", " : "", PASTED(MYSQL_NAME, row[0]), PASTED(MYSQL_NAME, row[1]));
     if (used + strlen(account) < sizeof expiring->accounts)
         strcpy(expiring->accounts + used, account);
 }

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/quote.h"
 #include "common/base/text.h"
+#include "db/mysql/names.h"
 #include "db/mysql/sql.h"
 
 /* ---- what does not outlive a crash ---- */
@@ -13,32 +15,17 @@
 #define NAMED_TABLES 3
 #define BY_COPYING "\"Tables that are not InnoDB\" in limits.md"
 
-void sql_name_table(char out[SQL_TABLE_BYTES], const char *schema, const char *suffix, const char *table)
-{
-    const char *const parts[] = {schema, table};
-
-    out[0] = '\0';
-    for (unsigned i = 0; i < 2 && parts[i]; i++) {
-        text_append(out, SQL_TABLE_BYTES, i ? ".`" : "`");
-        for (const char *c = parts[i]; *c; c++)
-            text_append(out, SQL_TABLE_BYTES, *c == '`' ? "`%c" : "%c", *c);
-        text_append(out, SQL_TABLE_BYTES, "%s`", i ? "" : suffix);
-    }
-}
-
 /* An ALTER TABLE is repeated by each server, on whatever rows that has; an INSERT into InnoDB sends the primary's.
  * The old table is moved away first, so that a client gets an error rather than write to it meanwhile. Moving it to
  * another database fails if it has triggers, which the new one would lack. */
 static void convert_by_copying(struct other_tables *tables, const char *schema, const char *table)
 {
-    char name[SQL_TABLE_BYTES], folder[SQL_TABLE_BYTES], kept[SQL_TABLE_BYTES], copy[SQL_TABLE_BYTES];
+    const char *aside = SPRINTF("%s" DIALECT_KEPT, schema), *folder = PASTED(MYSQL_NAME, aside);
+    const char *name = PASTED_TABLE(schema, table), *kept = PASTED_TABLE(aside, table);
+    const char *copy = PASTED_TABLE(aside, "mha4rdb_new");
     char *remedy = tables->remedy;
     const size_t size = sizeof tables->remedy;
 
-    sql_name_table(name, schema, "", table);
-    sql_name_table(folder, schema, DIALECT_KEPT, NULL);
-    sql_name_table(kept, schema, DIALECT_KEPT, table);
-    sql_name_table(copy, schema, DIALECT_KEPT, "mha4rdb_new");
     text_append(remedy, size, "CREATE DATABASE IF NOT EXISTS %s; DROP TABLE IF EXISTS %s; ", folder, copy);
     if (tables->kind->only_innodb_replicates)
         text_append(remedy, size, "CREATE TABLE %s LIKE %s; ALTER TABLE %s ENGINE=InnoDB; ", copy, name,
@@ -62,11 +49,11 @@ static void convert_by_copying(struct other_tables *tables, const char *schema, 
 static void see_table(void *context, MYSQL_ROW row)
 {
     struct other_tables *tables = context;
-    char name[SQL_TABLE_BYTES];
+    const char *name;
 
     if (!row[0] || !row[1] || !row[2] || ++tables->count > NAMED_TABLES)
         return;
-    sql_name_table(name, row[0], "", row[1]);
+    name = PASTED_TABLE(row[0], row[1]);
     text_append(tables->names, sizeof tables->names, "%s%s", tables->count > 1 ? ", " : "", name);
     if (tables->count > 1)
         return;
@@ -122,16 +109,21 @@ static enum error_code check_engines(struct adapter *adapter, struct session *se
 
 /* ---- what holds a replica up ---- */
 
-/* "shop/orders", as InnoDB calls it, and "shop/orders#P#p0" for a part of it. */
-static bool split_name(const char *name, char schema[200], char table[200])
+/* From "shop/orders", as InnoDB calls it. */
+static void word_key_remedy(const char *name, char remedy[REMEDY_BYTES])
 {
-    size_t length = strcspn(name, "/");
+    char *schema = SPRINTF("%s", name), *table = strchrnul(schema, '/');
 
-    if (!name[length] || length >= 200)
-        return false;
-    snprintf(schema, 200, "%.*s", (int)length, name);
-    snprintf(table, 200, "%s", name + length + 1);
-    return true;
+    if (*table)
+        *table++ = '\0';
+    if (names_decode_innodb(schema) && names_decode_innodb(table))
+        snprintf(remedy, REMEDY_BYTES, "ALTER TABLE %s ADD PRIMARY KEY (...);", PASTED_TABLE(schema, table));
+    else
+        snprintf(remedy, REMEDY_BYTES,
+                 "add a primary key to the first, in whose name @ begins a letter's code");
+    text_append(remedy, REMEDY_BYTES,
+                "   (on the primary, with columns that identify a row, and likewise for each table; a new "
+                "AUTO_INCREMENT column would number the rows differently on each server)");
 }
 
 /* Rows are looked for one by one in the whole table, where no key names them. A new AUTO_INCREMENT column is
@@ -139,22 +131,20 @@ static bool split_name(const char *name, char schema[200], char table[200])
 static void name_keyless(void *context, MYSQL_ROW row)
 {
     unsigned long count = row[0] ? strtoul(row[0], NULL, 10) : 0;
-    char schema[200], table[200], remedy[REMEDY_BYTES], more[32] = "";
+    char remedy[REMEDY_BYTES], names[NAMES_BYTES], more[32] = "";
 
-    if (!count || !row[1] || !row[2] || !split_name(row[1], schema, table))
+    if (!count || !row[1] || !row[2])
         return;
     if (count > 3)
         snprintf(more, sizeof more, " and %lu more", count - 3);
-    snprintf(remedy, sizeof remedy,
-             "ALTER TABLE `%s`.`%s` ADD PRIMARY KEY (...);   (on the primary, with columns that "
-             "identify a row, and likewise for each table; a new AUTO_INCREMENT column would number the rows "
-             "differently on each server)",
-             schema, table);
+    word_key_remedy(row[1], remedy);
+    snprintf(names, sizeof names, "%s", row[2]);
+    names_decode_innodb(names);
     finding_add(
         context, FOUND(FINDING_TABLES_WITHOUT_KEY), remedy,
         "without a primary key: %.80s%s; a replica takes minutes for a large DELETE or UPDATE there, and a "
         "failover waits for it",
-        row[2], more);
+        names, more);
 }
 
 /* Named once, by the primary. */

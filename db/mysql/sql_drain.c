@@ -50,9 +50,9 @@ enum error_code sql_drain_until(struct adapter *adapter, struct session *session
             return ERR_OK;
         TRY(sql_stopped(call, err));
         if (!status.applying)
-            return error_set(err, ERR_REFUSED, "received transactions cannot be applied: %s (%u)",
-                             status.applier_errno ? status.applier_error : "the applier is stopped",
-                             status.applier_errno);
+            return error_set(err, ERR_REFUSED, "received transactions cannot be applied, as the applier %s%s",
+                             status.applier_errno ? "stopped with " : "is stopped",
+                             status.applier_errno ? status.applier_error : "");
         if (clock_now_us() >= deadline_us)
             return error_set(err, ERR_TIMEOUT, "received transactions are not applied yet (received %.200s)",
                              status.received);

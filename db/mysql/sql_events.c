@@ -7,13 +7,17 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/quote.h"
+#include "db/mysql/names.h"
 #include "db/mysql/sql.h"
 #include "db/needs.h"
 
 #define EVENT "event"
 #define NAMED_MAX 5
 
-enum event_column { NAME, DEFINER, STATUS, ALTERED, IS_PAST, CHARACTER_SET, COLLATION };
+enum event_column { SCHEMA, NAME, DEFINER, STATUS, ALTERED, IS_PAST, CHARACTER_SET, COLLATION };
+
+#define SHOWN(row) PASTED_TABLE(row[SCHEMA], row[NAME])
 
 static bool is_replicated(MYSQL_ROW row)
 {
@@ -36,14 +40,14 @@ static void name_idle_event(struct events *events, MYSQL_ROW row)
 
     /* Without its definer it would become that of whoever runs this. */
     snprintf(remedy, sizeof remedy, "ALTER DEFINER = %s EVENT %s ENABLE;   (or DISABLE, if it is not to run)",
-             row[DEFINER], row[NAME]);
+             PASTED_ACCOUNT(names_read_definer(row[DEFINER])), SHOWN(row));
     if (events->named++ < NAMED_MAX)
         finding_add(events->out,
                     FOUND(FINDING_EVENT_OFF, .fatal = events->may_resume && !events->request->switchover),
                     remedy,
                     "the event %.200s does not run: it was created on another server, and replicated events "
                     "are disabled",
-                    row[NAME]);
+                    SHOWN(row));
 }
 
 static void list_event(void *context, MYSQL_ROW row)
@@ -55,7 +59,7 @@ static void list_event(void *context, MYSQL_ROW row)
     if (events->open && events->scheduled && is_replicated(row))
         name_idle_event(events, row);
     if (events->may_resume && events->scheduled)
-        needs_add(events->request->needs, NEED(EVENT, .name = row[NAME], .wanted = runs,
+        needs_add(events->request->needs, NEED(EVENT, .name = SHOWN(row), .wanted = runs,
                                                .state = SPRINTF("%s %s", row[STATUS], row[ALTERED])));
 }
 
@@ -68,8 +72,9 @@ static void list_scheduler(const struct adapter *adapter, const struct events *e
         .kind = "events", .name = "scheduler", .wanted = events->any_runs && events->may_resume};
     char grant[REMEDY_BYTES];
 
-    snprintf(grant, sizeof grant, "%s GRANT %s ON *.* TO `%s`@localhost;" SQL_LOGGED_AGAIN,
-             adapter->sql->check->for_accounts, scheduler[PRIVILEGES], adapter->settings->user);
+    snprintf(grant, sizeof grant, "%s GRANT %s ON *.* TO %s@localhost;" SQL_LOGGED_AGAIN,
+             adapter->sql->check->for_accounts, scheduler[PRIVILEGES],
+             PASTED(MYSQL_NAME, adapter->settings->user));
     if (!events->scheduled) {
         need.trouble = "it is off here, so the primary's events would stop at a change of the primary";
         need.remedy = "SET GLOBAL event_scheduler = ON;   and in my.cnf: event_scheduler = ON";
@@ -118,7 +123,7 @@ enum error_code sql_list_events(struct adapter *adapter, const struct check_requ
 /* "ENABLE", "DISABLE", or NULL: not known. An event for a single moment that has passed may have run already. */
 static const char *former_state(const struct needs *former, MYSQL_ROW row)
 {
-    const struct need *listed = needs_find(former, EVENT, row[NAME]);
+    const struct need *listed = needs_find(former, EVENT, SHOWN(row));
 
     if (!listed || !is_replicated(row))
         return NULL;
@@ -141,8 +146,11 @@ static enum error_code resume_event(struct session *session, MYSQL_ROW row, cons
     if (closed)
         return error_set(err, ERR_BUSY, "the server has been made read-only");
     TRY(session_run(session, STATEMENT_EVENT_CHARACTERS, ARGUMENTS(row[CHARACTER_SET], row[COLLATION]), err));
-    TRY(session_run(session, STATEMENT_EVENT_RESUME, ARGUMENTS(row[DEFINER], row[NAME], state), err));
-    log_notice("the event %s is %s, as on the former primary", row[NAME],
+    TRY(session_run(session, STATEMENT_EVENT_RESUME,
+                    ARGUMENTS(QUOTED_ACCOUNT(names_read_definer(row[DEFINER])),
+                              QUOTED_TABLE(row[SCHEMA], row[NAME]), state),
+                    err));
+    log_notice("the event %s is %s, as on the former primary", SHOWN(row),
                state[0] == 'E' ? "enabled" : "disabled");
     return ERR_OK;
 }
@@ -162,7 +170,7 @@ static enum error_code resume_events(struct session *session, const struct needs
         struct error why;
 
         if (state && resume_event(session, row, state, &why) != ERR_OK)
-            code = error_set(err, why.code, "the event %.200s is not resumed: %.250s", row[NAME], why.text);
+            code = error_set(err, why.code, "the event %.200s is not resumed: %.250s", SHOWN(row), why.text);
     }
     mysql_free_result(rows);
     return code;

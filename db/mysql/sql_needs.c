@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/quote.h"
 #include "db/mysql/sql.h"
 #include "db/needs.h"
 
@@ -112,7 +113,9 @@ static void list_account(void *context, MYSQL_ROW row)
 
     if (row[0] && row[1] && !sql_is_replication_user(listing->adapter->settings, row[0]))
         needs_add(listing->request->needs,
-                  NEED("account", .name = SPRINTF("'%s'@'%s'", row[0], row[1]), .wanted = true));
+                  NEED("account",
+                       .name = SPRINTF("%s@%s", PASTED(MYSQL_ACCOUNT, row[0]), PASTED(MYSQL_ACCOUNT, row[1])),
+                       .wanted = true));
 }
 
 static enum error_code list_accounts(const struct listing *listing)

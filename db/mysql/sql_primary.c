@@ -5,6 +5,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/private.h"
 #include "db/mysql/sql.h"
 
 #define SWEEP_US 3000000
@@ -300,6 +301,12 @@ enum error_code sql_open(struct adapter *adapter, struct adapter_call *call, str
     return adapter->sql->writable(session, err);
 }
 
+/* The word that a statement begins with quotes nothing. */
+static int keyword_length(const char *statement)
+{
+    return (int)strspn(statement, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
+}
+
 /* ---- close ---- */
 
 /* Finds what keeps read_only from being switched on: asked on the session that gave up. Meanwhile writes go on, and
@@ -331,8 +338,9 @@ static void describe_blocker(struct adapter *adapter, struct session *session, s
     else
         error_set(err, ERR_TIMEOUT,
                   "the longest running statement belongs to %.80s@%.80s (connection %s, %s s, %.60s), KILL "
-                  "%s or allow more time: %.100s; nothing was changed",
-                  row[1], row[2], row[0], row[3], row[4], row[0], row[5]);
+                  "%s or allow more time (%.*s%s); nothing was changed",
+                  row[1], row[2], row[0], row[3], row[4], row[0], keyword_length(row[5]), row[5],
+                  PRIVATE(row[5] + keyword_length(row[5])));
     mysql_free_result(result);
 }
 

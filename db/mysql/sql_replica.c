@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/private.h"
+#include "common/base/quote.h"
 #include "db/mysql/connection.h"
 #include "db/mysql/sql.h"
 
@@ -107,6 +109,23 @@ static void find_reason(struct session *session, struct replica_status *out)
         session_ask_rows(session, STATEMENT_APPLIER_REASON, NO_ARGUMENTS, note_reason, out, &err);
 }
 
+/* The table is a place too. In "Could not execute Write_rows_v1 event on table shop.orders; Duplicate entry ..."
+ * nothing of a row comes before the first semicolon. */
+static void word_applier_error(struct replica_status *out, const char *file, uint64_t position)
+{
+    const char *said = SPRINTF("%.255s", out->applier_error), *event = text_after(said, "Could not execute ");
+    const char *table = event ? text_after(strchrnul(event, ' '), " event on table ") : NULL;
+    const char *end = table ? strstr(table, "; ") : NULL;
+    char *text = out->applier_error;
+
+    snprintf(text, sizeof out->applier_error, "error %u after %.80s:%llu", out->applier_errno, file,
+             (unsigned long long)position);
+    if (end)
+        text_append(text, sizeof out->applier_error, ", in %.*s", (int)(end - table), table);
+    text_append(text, sizeof out->applier_error, ": %s", PRIVATE(end ? end + 2 : said));
+    text_make_printable(text, '?');
+}
+
 static uint64_t place_in_log(const char *file, uint64_t position)
 {
     const char *number = strrchr(file, '.');
@@ -114,19 +133,12 @@ static uint64_t place_in_log(const char *file, uint64_t position)
     return (number ? strtoull(number + 1, NULL, 10) << PROBE_LOG_FILE_SHIFT : 0) + position;
 }
 
-static uint64_t applied_place(MYSQL_RES *result, MYSQL_ROW row)
-{
-    char file[512];
-
-    copy_column(result, row, "Relay_Master_Log_File", "Relay_Source_Log_File", file, sizeof file);
-    return place_in_log(file, number_column(result, row, "Exec_Master_Log_Pos", "Exec_Source_Log_Pos"));
-}
-
 enum error_code sql_replica_status(struct session *session, struct replica_status *out, struct error *err)
 {
     MYSQL_RES *result;
     MYSQL_ROW row;
-    char text[64];
+    char text[64], applied_file[512] = "";
+    uint64_t applied = 0;
     enum error_code code = session_ask(session, STATEMENT_REPLICA_STATUS, NO_ARGUMENTS, &result, err);
 
     memset(out, 0, sizeof *out);
@@ -165,7 +177,10 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
         copy_column(result, row, "Relay_Source_Log_File", NULL, out->applied_log_file,
                     sizeof out->applied_log_file);
         out->applied_log_position = number_column(result, row, "Exec_Source_Log_Pos", NULL);
-        out->applied_log = applied_place(result, row);
+        copy_column(result, row, "Relay_Master_Log_File", "Relay_Source_Log_File", applied_file,
+                    sizeof applied_file);
+        applied = number_column(result, row, "Exec_Master_Log_Pos", "Exec_Source_Log_Pos");
+        out->applied_log = place_in_log(applied_file, applied);
         copy_column(result, row, "Slave_IO_State", "Replica_IO_State", out->receiver_state,
                     sizeof out->receiver_state);
         copy_column(result, row, "Slave_SQL_Running_State", "Replica_SQL_Running_State", out->applier_state,
@@ -175,6 +190,8 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
     }
     mysql_free_result(result);
     find_reason(session, out);
+    if (out->applier_errno)
+        word_applier_error(out, applied_file, applied);
     return ERR_OK;
 }
 
@@ -193,11 +210,12 @@ static bool waits_for_space(const char *state)
 enum error_code sql_refuse_other(const struct replica_status *replica, const struct sql_words *words,
                                  struct error *err)
 {
+    const char *name = PASTED(MYSQL_STRING, replica->other);
+
     return error_set(err, ERR_REFUSED,
-                     "it replicates through another connection, '%.60s', which is not the agent's; once it "
-                     "has applied all that it received, run: STOP %s%.60s%s; RESET %s%.60s%s",
-                     replica->other, words->stop_other[0], replica->other, words->stop_other[1],
-                     words->reset_other[0], replica->other, words->reset_other[1]);
+                     "it replicates through another connection, %.100s, which is not the agent's; once it "
+                     "has applied all that it received, run: STOP %s%s; RESET %s%s%s",
+                     name, words->stop_other, name, words->reset_other[0], name, words->reset_other[1]);
 }
 
 /* What it stopped over may be over by now: half of an event, of a full disk, that is whole once there is room
@@ -263,8 +281,8 @@ void sql_judge_replica(const struct replica_status *replica, const struct sql_wo
     probed->applier_may_go_on = !replica->applying && is_transient_error(replica->applier_errno);
     if (replica->applier_errno) {
         probed->trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_APPLIER_STOPPED;
-        snprintf(probed->trouble, sizeof probed->trouble, "the applier stopped: %s (%u)",
-                 replica->applier_error, replica->applier_errno);
+        snprintf(probed->trouble, sizeof probed->trouble, "the applier stopped with %.*s",
+                 (int)sizeof probed->trouble - 32, replica->applier_error);
     } else if (replica->receiver_errno && !replica->receiving) {
         /* Whichever account is configured: the error outlasts a change to the standby account. */
         probed->withdrawn = connection_is_locked_out(replica->receiver_errno);

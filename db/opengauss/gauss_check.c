@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/ip_address.h"
+#include "common/base/quote.h"
 #include "db/opengauss/gauss.h"
 #include "db/postgres/check_parts.h"
 
@@ -80,8 +81,8 @@ static enum error_code find_settings(struct pg_check *check, bool all)
         if ((present ? strcmp(present, value) == 0 : it->need != NEED_ALWAYS) ||
             (!all && it->need >= NEED_MANAGED))
             continue;
-        snprintf(remedy, sizeof remedy, "%s = '%s'   (in postgresql.conf; then restart the server)", it->name,
-                 value);
+        snprintf(remedy, sizeof remedy, "%s = %s   (in postgresql.conf; then restart the server)", it->name,
+                 PASTED(PG_SETTING, value));
         finding_add(check->out,
                     FOUND(FINDING_SETTING, .subject = it->name, .fatal = it->need != NEED_ADVISED), remedy,
                     "it is '%s', not '%s': %s", present ? present : "unknown", value, it->otherwise);

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "common/base/clock.h"
+#include "common/base/quote.h"
 #include "db/opengauss/gauss.h"
 
 #define IS_STANDBY \
@@ -107,9 +108,9 @@ static enum error_code write_record(struct adapter *adapter, struct adapter_call
     if (probe->history.timeline != order->epoch) {
         begins = fork > begins ? fork : probe->end;
         lsn_format(begins, lsn, sizeof lsn);
-        snprintf(statement, sizeof statement, /* no node's name has a quote in it */
-                 "INSERT INTO mha4rdb.epoch (epoch, node, begins) VALUES (%" PRIu64 ", '%s', '%s')",
-                 order->epoch, order->node, lsn);
+        snprintf(statement, sizeof statement,
+                 "INSERT INTO mha4rdb.epoch (epoch, node, begins) VALUES (%" PRIu64 ", %s, %s)", order->epoch,
+                 QUOTED(PG_STRING, order->node), QUOTED(PG_STRING, lsn));
         code = pg_run(&adapter->conns[CONN_OPS], statement, NULL, err);
     }
     /* A position names an epoch only once its record has been replayed. */

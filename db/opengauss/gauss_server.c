@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/quote.h"
 #include "common/base/run.h"
 #include "db/opengauss/gauss.h"
 #include "db/server_process.h"
@@ -82,7 +83,7 @@ enum error_code gauss_set(struct pg_session *session, const char *name, const ch
 
     if (strpbrk(value, "'\\"))
         return error_set(err, ERR_INVALID, "%s cannot be set to a value with a quote in it", name);
-    snprintf(statement, sizeof statement, "ALTER SYSTEM SET %s = '%s'", name, value);
+    snprintf(statement, sizeof statement, "ALTER SYSTEM SET %s = %s", name, QUOTED(PG_STRING, value));
     code = pg_run(session, statement, NULL, err);
     snprintf(statement, sizeof statement, "SHOW %s", name);
     while (code == ERR_OK &&

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/ip_address.h"
+#include "common/base/quote.h"
 #include "db/opengauss/gauss.h"
 
 #define CONNECT_TO_NONE "SELECT disable_conn('prohibit_connection', '', 0)"
@@ -93,6 +94,7 @@ enum error_code gauss_follow(struct adapter *adapter, struct adapter_call *call,
     TRY(gauss_find_channel(session, host, &port, err));
     if (!pg_rule_is_closed(probe.rule))
         code = gauss_set(session, "synchronous_standby_names", RULE_CLOSED, err);
-    snprintf(statement, sizeof statement, "SELECT disable_conn('specify_connection', '%s', %u)", host, port);
+    snprintf(statement, sizeof statement, "SELECT disable_conn('specify_connection', %s, %u)",
+             QUOTED(PG_STRING, host), port);
     return code == ERR_OK ? pg_run(session, statement, NULL, err) : code;
 }

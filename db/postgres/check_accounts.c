@@ -6,6 +6,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/ip_address.h"
+#include "common/base/quote.h"
 #include "db/password.h"
 #include "db/postgres/check_parts.h"
 
@@ -23,9 +24,8 @@ static bool lacks_hba_line(const struct error *err)
 
 static void grant_connect(const struct db_settings *settings, char remedy[REMEDY_BYTES])
 {
-    snprintf(remedy, REMEDY_BYTES,
-             "GRANT CONNECT ON DATABASE " PG_DATABASE " TO \"%s\", \"%s\";" PG_ON_PRIMARY, settings->user,
-             settings->replication_user);
+    snprintf(remedy, REMEDY_BYTES, "GRANT CONNECT ON DATABASE " PG_DATABASE " TO %s, %s;" PG_ON_PRIMARY,
+             PASTED(PG_NAME, settings->user), PASTED(PG_NAME, settings->replication_user));
 }
 
 static void report_refused(struct pg_check *check)
@@ -36,15 +36,16 @@ static void report_refused(struct pg_check *check)
     /* Debian's and Red Hat's pg_hba.conf begin with `local all all peer`, which asks for no password. */
     if (lacks_hba_line(check->err) || (settings->password_file[0] && !check->session->password_asked &&
                                        strcmp(check->session->state, STATE_NOT_AUTHORISED) == 0))
-        snprintf(remedy, sizeof remedy, "in pg_hba.conf: local all \"%s\" scram-sha-256" IN_HBA,
-                 settings->user);
+        snprintf(remedy, sizeof remedy, "in pg_hba.conf: local all %s scram-sha-256" IN_HBA,
+                 PASTED(PG_HBA, settings->user));
     else if (pg_lacks_privilege(check->session))
         grant_connect(settings, remedy);
     else
         snprintf(remedy, sizeof remedy,
-                 "ALTER ROLE \"%s\" LOGIN PASSWORD '...' VALID UNTIL 'infinity';   (on the primary, with "
+                 "ALTER ROLE %s LOGIN PASSWORD '...' VALID UNTIL 'infinity';   (on the primary, with "
                  "the password in %s; accounts-postgresql.sql creates the role if it is missing)",
-                 settings->user, settings->password_file[0] ? settings->password_file : "password_file");
+                 PASTED(PG_NAME, settings->user),
+                 settings->password_file[0] ? settings->password_file : "password_file");
     finding_add(check->out, FOUND(FINDING_ACCOUNT_REFUSED), remedy, "%s", check->err->text);
 }
 
@@ -58,7 +59,7 @@ enum error_code pg_check_own_login(struct pg_check *check)
         snprintf(remedy, sizeof remedy,
                  "chown root:mha4rdb %s; chmod 0640 %s   (with the password of the agent's role in it; "
                  "without that file the agent does not start again)",
-                 file, file);
+                 PASTED(SHELL, file), PASTED(SHELL, file));
         finding_add(check->out, FOUND(FINDING_PASSWORD_FILE), remedy, "%s", check->err->text);
     }
     pg_session_close(check->session);
@@ -99,8 +100,8 @@ static void report_replication_login(struct pg_check *check, const char *host, u
     if (lacks_hba_line(err)) {
         seen_address(check, err, address);
         snprintf(remedy, sizeof remedy,
-                 "in pg_hba.conf of %s: host%s replication," PG_DATABASE " \"%s\" %s scram-sha-256" IN_HBA,
-                 host, settings->replication_tls ? "ssl" : "", settings->replication_user, address);
+                 "in pg_hba.conf of %s: host%s replication," PG_DATABASE " %s %s scram-sha-256" IN_HBA, host,
+                 settings->replication_tls ? "ssl" : "", PASTED(PG_HBA, settings->replication_user), address);
     } else if (settings->replication_tls && strstr(err->text, "SSL")) {
         what = FINDING_REPLICATION_TLS;
         snprintf(remedy, sizeof remedy,
@@ -111,9 +112,9 @@ static void report_replication_login(struct pg_check *check, const char *host, u
         grant_connect(settings, remedy);
     } else if (code == ERR_REFUSED) {
         snprintf(remedy, sizeof remedy,
-                 "ALTER ROLE \"%s\" LOGIN REPLICATION PASSWORD '...' VALID UNTIL 'infinity';   (on the "
+                 "ALTER ROLE %s LOGIN REPLICATION PASSWORD '...' VALID UNTIL 'infinity';   (on the "
                  "primary, with the password in %s, which is the same on all nodes)",
-                 settings->replication_user, settings->replication_password_file);
+                 PASTED(PG_NAME, settings->replication_user), settings->replication_password_file);
     } else if (strstr(err->text, strerror(ECONNREFUSED))) {
         snprintf(remedy, sizeof remedy,
                  "ALTER SYSTEM SET listen_addresses = '*';   (on %s, and a restart of that server; if it "

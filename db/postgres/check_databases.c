@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/quote.h"
 #include "db/needs.h"
 #include "db/postgres/check_parts.h"
 
@@ -242,14 +243,14 @@ static void name_unseen(struct pg_check *check)
     if (first->may_connect)
         snprintf(
             remedy, sizeof remedy,
-            "in pg_hba.conf: local all \"%s\" scram-sha-256   (above the lines that refuse it; and a reload)",
-            user);
+            "in pg_hba.conf: local all %s scram-sha-256   (above the lines that refuse it; and a reload)",
+            PASTED(PG_HBA, user));
     else
         snprintf(
             remedy, sizeof remedy,
-            "SELECT format('GRANT CONNECT ON DATABASE %%I TO \"%s\"', datname) FROM pg_database WHERE NOT "
-            "has_database_privilege('%s', oid, 'CONNECT') \\gexec" PG_ON_PRIMARY,
-            user, user);
+            "SELECT format('GRANT CONNECT ON DATABASE %%I TO %%I', datname, %s) FROM pg_database WHERE NOT "
+            "has_database_privilege(%s, oid, 'CONNECT') \\gexec" PG_ON_PRIMARY,
+            PASTED(PG_STRING, user), PASTED(PG_STRING, user));
     finding_add(
         check->out, FOUND(FINDING_DATABASES_NOT_SEEN), remedy,
         "the agent may not log in to %s%s, so it cannot try whether this server has the libraries and "

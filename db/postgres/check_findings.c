@@ -1,6 +1,7 @@
 /* Findings that a statement words. */
 #include <string.h>
 
+#include "common/base/quote.h"
 #include "db/postgres/check_parts.h"
 
 #define ROWS_MAX 6 /* of one question: the others' findings need room as well */
@@ -17,8 +18,13 @@ enum error_code pg_find(struct pg_check *check, const struct finding *found, con
         return ERR_OK;
     if (code != ERR_OK)
         return code;
-    for (int i = 0; i < PQntuples(rows) && i < ROWS_MAX; i++)
-        finding_add(check->out, found, PQgetvalue(rows, i, 1), "%s", PQgetvalue(rows, i, 0));
+    for (int i = 0; i < PQntuples(rows) && i < ROWS_MAX; i++) {
+        struct text remedy = {0};
+
+        quote_respell_pg_names(&remedy, PQgetvalue(rows, i, 1));
+        finding_add(check->out, found, remedy.failed ? NO_REMEDY : remedy.data, "%s", PQgetvalue(rows, i, 0));
+        text_free(&remedy);
+    }
     PQclear(rows);
     return ERR_OK;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/quote.h"
 #include "common/base/text.h"
 #include "db/postgres/check_leftovers.h"
 #include "db/postgres/check_parts.h"
@@ -101,10 +102,10 @@ static void word_remedy(const PGresult *rows, int row, const char *value, char r
     if (column_is(rows, row, SOURCE, "command line"))
         snprintf(remedy, REMEDY_BYTES, "take %s out of the server's command line" RESTART, name);
     else if (column_is(rows, row_of(rows, "allow_alter_system"), VALUE, "off"))
-        snprintf(remedy, REMEDY_BYTES, "in postgresql.conf: %s = '%s'%s", name, value,
+        snprintf(remedy, REMEDY_BYTES, "in postgresql.conf: %s = %s%s", name, PASTED(PG_SETTING, value),
                  column_is(rows, row, CONTEXT, "postmaster") ? RESTART : "   (and a reload)");
     else
-        snprintf(remedy, REMEDY_BYTES, "ALTER SYSTEM SET %s = '%s';%s", name, value,
+        snprintf(remedy, REMEDY_BYTES, "ALTER SYSTEM SET %s = %s;%s", name, PASTED(PG_STRING, value),
                  column_is(rows, row, CONTEXT, "postmaster") ? RESTART : RELOAD);
 }
 

@@ -8,6 +8,7 @@
 #include "common/base/clock.h"
 #include "common/base/ip_address.h"
 #include "common/base/log.h"
+#include "common/base/quote.h"
 #include "common/base/text.h"
 #include "db/postgres/check.h"
 #include "db/server_process.h"
@@ -319,8 +320,9 @@ static enum error_code try_login(struct adapter *adapter, const char *password, 
     code = pg_connect(session, password, err);
     if (code == ERR_REFUSED && pg_lacks_privilege(session)) {
         text_append(err->text, sizeof err->text,
-                    "; on the primary, run: GRANT CONNECT ON DATABASE " PG_DATABASE " TO \"%s\", \"%s\"",
-                    adapter->settings->user, adapter->settings->replication_user);
+                    "; on the primary, run: GRANT CONNECT ON DATABASE " PG_DATABASE " TO %s, %s",
+                    PASTED(PG_NAME, adapter->settings->user),
+                    PASTED(PG_NAME, adapter->settings->replication_user));
     } else if (code == ERR_REFUSED && !blame_full_disk(session, &adapter->known[CONN_LOGIN], err)) {
         text_append(
             err->text, sizeof err->text,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/clock.h"
+#include "common/base/quote.h"
 #include "db/postgres/postgres.h"
 #include "db/server_process.h"
 
@@ -111,7 +112,7 @@ static enum error_code wait_until_all_are_signalled(struct pg_session *session, 
 /* No row while the setting lacks that value; else whether this session has read the configuration since then.
  * Without parameters: a reload between their protocol messages runs inside the transaction, where checking
  * default_text_search_config waits for a locked catalogue. */
-#define HAS_RELOADED "SELECT extract(epoch FROM pg_conf_load_time()) <> '%s' WHERE current_setting('%s') = %s"
+#define HAS_RELOADED "SELECT extract(epoch FROM pg_conf_load_time()) <> %s WHERE current_setting(%s) = %s"
 
 /* From pg_file_settings, which only a superuser may read. */
 #define FILE_ERROR \
@@ -153,7 +154,8 @@ enum error_code pg_reload(struct pg_session *session, const char *name, const ch
     if (code == ERR_OK && !(literal = pg_quote(session, value)))
         return error_set(err, ERR_IO, "the connection is lost");
     if (code == ERR_OK) {
-        snprintf(question, sizeof question, HAS_RELOADED, before, name, literal);
+        snprintf(question, sizeof question, HAS_RELOADED, QUOTED(PG_STRING, before), QUOTED(PG_STRING, name),
+                 literal);
         PQfreemem(literal);
         code = wait_for_reload(session, question, RELOAD_LATE_US, reloaded, err);
     }
@@ -167,8 +169,8 @@ enum error_code pg_reload(struct pg_session *session, const char *name, const ch
         return error_set(
             err, ERR_REFUSED,
             "%s has not changed after a reload; to see why, run as a superuser: SELECT * FROM "
-            "pg_file_settings WHERE error IS NOT NULL; SELECT source FROM pg_settings WHERE name = '%s';",
-            name, name);
+            "pg_file_settings WHERE error IS NOT NULL; SELECT source FROM pg_settings WHERE name = %s;",
+            name, PASTED(PG_STRING, name));
     if (code != ERR_OK)
         return code;
     /* Where the value is what it was, the postmaster may not have begun yet. */

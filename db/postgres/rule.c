@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/quote.h"
 #include "common/base/text.h"
 
 #define BLANKS " \t\r\n"
@@ -59,8 +60,8 @@ void pg_rule_format(const struct pg_rule *rule, char *text, size_t size)
     if (rule->acks == 0)
         return;
     snprintf(text, size, "ANY %u (%s", rule->acks, rule->count ? "" : RULE_NOBODY);
-    for (unsigned i = 0; i < rule->count; i++) /* no node's name has a quote in it */
-        text_append(text, size, "%s\"%s\"", i ? ", " : "", rule->names[i]);
+    for (unsigned i = 0; i < rule->count; i++)
+        text_append(text, size, "%s%s", i ? ", " : "", QUOTED(PG_NAME, rule->names[i]));
     text_append(text, size, ")");
 }
 

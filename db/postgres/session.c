@@ -12,6 +12,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/private.h"
 #include "db/password.h"
 
 /* Whatever the server, its database or the role have set for people is not meant for us. SQL_ASCII is
@@ -343,6 +344,12 @@ static enum error_code next_result(struct pg_session *session, PGresult **result
     return ERR_OK;
 }
 
+/* Bad data, a broken constraint, what a user's function raises, and a syntax error. */
+static bool may_quote_values(const char *state)
+{
+    return strstr("22 23 2F 38 39 P0", (char[3]){state[0], state[1]}) || strcmp(state, "42601") == 0;
+}
+
 /* Class 57 is a session that somebody ends, and 40 one that stands in the way of replay: nothing is wrong
  * with the statement. */
 static enum error_code explain_result(struct pg_session *session, const PGresult *result, struct error *err)
@@ -354,7 +361,8 @@ static enum error_code explain_result(struct pg_session *session, const PGresult
         return lose_connection(session, err);
     snprintf(session->state, sizeof session->state, "%s", state);
     if (strncmp(state, "57", 2) != 0 && strncmp(state, "40", 2) != 0)
-        return error_set(err, ERR_REFUSED, "%s", message);
+        return may_quote_values(state) ? error_set(err, ERR_REFUSED, "error %s: %s", state, PRIVATE(message))
+                                       : error_set(err, ERR_REFUSED, "%s", message);
     pg_session_close(session);
     return error_set(err, ERR_IO, "%s", message);
 }

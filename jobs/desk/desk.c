@@ -257,6 +257,7 @@ static void on_request(void *context, struct control_request *asker, const uint8
 {
     struct desk *desk = context;
 
+    control_request_reveal(asker); /* to the agent, which knows who asks */
     desk->parked[desk->parked_count].asker = asker;
     desk->parked[desk->parked_count++].request = mha__jobs_request__unpack(NULL, size, data);
     member_read_clock(desk->member, (struct member_time){clock_now_us(), clock_wall_us()});

@@ -9,6 +9,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/message.h"
+#include "common/base/private.h"
 #include "common/base/run.h"
 #include "common/net/control_client.h"
 #include "common/status/drained.h"
@@ -312,8 +313,8 @@ static bool stop_server(struct restart *restart)
     run_poll(&run, -1); /* until its end, or SIGTERM */
     run_stop(&run);
     return run.result.status == 0 ||
-           print_line(restart, "the server cannot be stopped: database.stop %s%s%.255s", run.result.how,
-                      run.result.cause[0] ? ": " : "", run.result.cause);
+           print_line(restart, "the server cannot be stopped: database.stop %s%s%s", run.result.how,
+                      run.result.cause[0] ? ": " : "", PRIVATE(run.result.cause));
 }
 
 /* ---- the two ways ---- */

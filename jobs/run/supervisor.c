@@ -16,8 +16,11 @@
 #include "common/base/child.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/log.h"
 #include "common/base/message.h"
+#include "common/base/private.h"
 #include "common/base/program.h"
+#include "common/base/text.h"
 #include "common/base/timer.h"
 #include "common/base/trust.h"
 #include "common/net/frames.h"
@@ -72,6 +75,15 @@ static void on_output(evutil_socket_t fd, short what, void *context)
     (void)fd;
     (void)what;
     read_output(context);
+}
+
+/* A job's result goes to all members, the arbiter included. */
+static void keep_private_output(struct supervisor *supervisor)
+{
+    for (const char *line = supervisor->tail; *line; line = text_next_line(line))
+        if (private_is_in(line, strcspn(line, "\n")))
+            log_notice("in full, which the job's output will not have: %.*s", (int)strcspn(line, "\n"), line);
+    private_hide(supervisor->tail);
 }
 
 /* ---- its end ---- */
@@ -140,6 +152,8 @@ static void on_gone(evutil_socket_t fd, short what, void *context)
     kill_descendants();
     while (read_output(supervisor))
         continue;
+    if (!supervisor->scripts)
+        keep_private_output(supervisor);
     ending.done = well && !supervisor->kill_us; /* one that handles SIGTERM may exit with 0 half-way */
     ending.lost = supervisor->lost;
     ending.output = supervisor->tail;

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/quote.h"
 #include "db/accounts.h"
 #include "kube/api/object.h"
 #include "kube/pod/configure.h"
@@ -13,10 +14,10 @@
 static const char forms[] = "?^~";
 
 /* By the place in `forms`. */
-static const struct db_quoting *quotings_of(const struct db_profile *engine)
+static const enum quoting *quotings_of(const struct db_profile *engine)
 {
-    static const struct db_quoting mysql[] = {{"'", "'\\", ""}, {"`", "`", ""}, {"`", "`", "_%"}};
-    static const struct db_quoting postgresql[] = {{"E'", "'\\", ""}, {"\"", "\"", ""}};
+    static const enum quoting mysql[] = {QUOTE_MYSQL_STRING, QUOTE_MYSQL_NAME, QUOTE_MYSQL_GRANTED};
+    static const enum quoting postgresql[] = {QUOTE_PG_STRING, QUOTE_PG_NAME};
 
     return engine == &db_postgresql ? postgresql : mysql;
 }
@@ -31,7 +32,7 @@ static void add_sql(struct text *out, const struct db_profile *engine, const cha
         if (!form || sql[1] < '1' || sql[1] > '3')
             text_add_bytes(out, sql, 1);
         else
-            db_add_quoted(out, &quotings_of(engine)[form - forms], values[*++sql - '1']);
+            quote_add(out, quotings_of(engine)[form - forms], values[*++sql - '1']);
     }
 }
 
@@ -41,7 +42,7 @@ static void add_sample(struct text *out, const char *cluster, const struct pod_s
 {
     char names[KUBE_PODS_MAX][2 * KUBE_NAME_BYTES];
     const char *nodes[KUBE_PODS_MAX + 1] = {0};
-    const struct db_accounts accounts = {.quoting = quotings_of(server->engine),
+    const struct db_accounts accounts = {.quoting = quotings_of(server->engine)[0],
                                          .agent_password = server->passwords.agent,
                                          .replication_password = server->passwords.replication,
                                          .hosts = "%",

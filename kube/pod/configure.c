@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "common/base/edit.h"
+#include "common/base/quote.h"
 #include "kube/api/object.h"
 #include "kube/pod/galera.h"
 
@@ -303,7 +304,8 @@ static void add_settings(const json_t *spec, const struct pod_server *server, st
             text_append(text, sizeof text, "%s%s", text[strspn(text, " ")] ? ", " : "", server->guard);
         if (is_listed("wsrep?provider?options", key, false))
             snprintf(text, sizeof text, GALERA_DEFAULT_OPTIONS ";%s", json_string_value(value));
-        configure_quoted(key, text, server->engine == &db_postgresql ? '\'' : '"', out);
+        configure_quoted(key, text, server->engine == &db_postgresql ? QUOTE_PG_SETTING : QUOTE_MYSQL_OPTION,
+                         out);
     }
 }
 
@@ -319,7 +321,7 @@ static void add_postgresql(const json_t *spec, const struct pod_server *server, 
                   "dynamic_shared_memory_type = sysv\n"
                   "timezone = 'UTC'\nlog_timezone = 'UTC'\n"
                   "default_text_search_config = 'pg_catalog.english'\n");
-    configure_quoted(LIBRARIES, server->guard, '\'', out);
+    configure_quoted(LIBRARIES, server->guard, QUOTE_PG_SETTING, out);
     if (server->version >= 160000 && (connections == 0 || connections >= 50))
         text_add(out, "reserved_connections = 10\n");
     if (election_ms(spec) > 3000)

@@ -2,10 +2,9 @@
 #ifndef MHA_KUBE_POD_OPTION_LINE_H
 #define MHA_KUBE_POD_OPTION_LINE_H
 
-#include "common/base/text.h"
+#include "common/base/quote.h"
 
-/* MySQL's and PostgreSQL's files have the same escapes. */
-void configure_quoted(const char *name, const char *value, char quote, struct text *out);
+void configure_quoted(const char *name, const char *value, enum quoting language, struct text *out);
 /* A line of a MySQL option file. */
 void configure_option(const char *name, const char *value, struct text *out);
 

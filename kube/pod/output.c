@@ -12,6 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/note.h"
+#include "common/base/private.h"
 #include "common/base/text.h"
 
 #define RECENT_US MS_TO_US(10000)
@@ -143,7 +144,8 @@ enum error_code pod_job_finish(struct pod_job *job, struct error *err)
     if ((job->run.result.status < 0 || starved) && cause == job->output.last)
         cause = "";
     return error_set(err, ERR_REFUSED, "%s %s%s%s%s", job->name, job->run.result.how,
-                     starved ? OUT_OF_MEMORY : "", cause[0] ? ": " : "", cause);
+                     starved ? OUT_OF_MEMORY : "", cause[0] ? ": " : "",
+                     job->serves ? PRIVATE_LOG(cause) : cause);
 }
 
 enum error_code pod_job_run(struct pod_job *job, const char *const *argv, struct error *err)

@@ -35,6 +35,7 @@ struct pod_job {
     struct run run; /* its result is there after pod_job_finish */
     int pipe[2];
     bool lent_pipe; /* the caller has opened it, and closes it */
+    bool serves;    /* it is the server, whose errors can quote rows */
     const char *name;
     unsigned long oom_kills; /* the container's, when the job started */
 };

@@ -99,6 +99,7 @@ static enum error_code run_server(const struct db_profile *engine, bool follow, 
     unsetenv("MYSQL_HOME");
     snprintf(user, sizeof user, "%u", geteuid());
     TRY(pod_job_start(&job, engine->galera ? launcher : argv, err));
+    job.serves = true;
     setpriority(PRIO_PROCESS, (id_t)job.run.child.pid, KUBE_SERVER_NICE);
     while (!pod_job_has_ended(&job, 10000))
         reap_orphans(job.run.child.pid);

@@ -12,7 +12,9 @@
 #include "common/base/file.h"
 #include "common/base/log.h"
 #include "common/base/note.h"
+#include "common/base/private.h"
 #include "common/base/program.h"
+#include "common/base/text.h"
 #include "kube/api/object.h"
 
 #define FORMATION_FILE KUBE_DATA "/formation"
@@ -50,10 +52,12 @@ enum error_code volume_read_sample(const char *name, char *out, size_t size, str
 int volume_report_fatal(const char *text)
 {
     FILE *file = fopen(POD_TERMINATION_LOG, "r+e");
+    char *shown = SPRINTF("%s", text);
 
     log_error("%s", text);
+    private_hide(shown); /* it goes into the pod's status */
     if (file) {
-        fputs(text, file);
+        fputs(shown, file);
         fclose(file);
     }
     return PROGRAM_EXIT_FATAL;

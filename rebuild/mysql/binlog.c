@@ -10,6 +10,8 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/private.h"
+#include "common/base/quote.h"
 #include "rebuild/mysql/rebuild.h"
 
 #define POLL_US 500000u
@@ -18,23 +20,17 @@
 static int make_options(const struct rebuild_run *run, bool mariadb)
 {
     const struct db_settings *settings = &run->settings->database;
-    char user[DB_TEXT_BYTES], password[2 * DB_TEXT_BYTES];
-    size_t used = 0;
+    char user[DB_TEXT_BYTES], password[QUOTE_BYTES];
     int fd = memfd_create("options", MFD_CLOEXEC);
 
     if (fd < 0)
         return -1;
-    for (const char *at = settings->replication_password; *at && used + 3 < sizeof password; at++) {
-        if (*at == '"' || *at == '\\')
-            password[used++] = '\\';
-        password[used++] = *at;
-    }
-    password[used] = '\0';
+    quote_print(password, quote_add, QUOTE_MYSQL_OPTION, settings->replication_password);
     query_other_user(settings, user, sizeof user);
     /* one that all may write is not read */
     if (fchmod(fd, 0600) != 0 ||
-        dprintf(fd, "[client]\nprotocol=tcp\nhost=%s\nport=%u\nuser=\"%s\"\npassword=\"%s\"\n%s%s",
-                settings->host, settings->port, user, password,
+        dprintf(fd, "[client]\nprotocol=tcp\nhost=%s\nport=%u\nuser=%s\npassword=%s\n%s%s", settings->host,
+                settings->port, QUOTED(MYSQL_OPTION, user), password,
                 /* a replica's log may have a number twice (db/mysql/mariadb_own.c) */
                 mariadb ? "loose-skip-gtid-strict-mode\n" : "",
                 mariadb ? settings->replication_tls ? "ssl\nloose-disable-ssl-verify-server-cert\n"
@@ -119,7 +115,7 @@ static enum error_code run_binlog(struct rebuild_run *run, struct save_place *pl
                          "or name it in rebuild.mysqlbinlog",
                          argv[0]);
     return error_set(err, ERR_IO, "cannot save this node's errant transactions: %s %s: %s", argv[0],
-                     result->how, result->cause);
+                     result->how, PRIVATE(result->cause));
 }
 
 static enum error_code copy_parts(struct rebuild_run *run, const struct save_parts *parts,

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/quote.h"
 #include "db/mysql/mariadb.h"
 #include "rebuild/mysql/rebuild.h"
 #include "rebuild/save.h"
@@ -188,8 +189,8 @@ enum error_code compare_databases(struct receive *receive, struct error *err)
         query_other_user(&receive->run->settings->database, user, sizeof user);
         log_warning(
             "%s cannot see the donor's databases, so one that only this node has would be lost; run on "
-            "each node: SET sql_log_bin = 0; GRANT SHOW DATABASES ON *.* TO '%s'@'...'",
-            user, user);
+            "each node: SET sql_log_bin = 0; GRANT SHOW DATABASES ON *.* TO %s@'...'",
+            user, PASTED(MYSQL_ACCOUNT, user));
     } else {
         while (code == ERR_OK && (row = mysql_fetch_row(mine)))
             if (row[0] && !includes_name(theirs, row[0]) && strncmp(row[0], "#mysql50#.", 10) != 0)

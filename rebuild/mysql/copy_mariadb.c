@@ -3,6 +3,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/quote.h"
 #include "db/mysql/census.h"
 #include "rebuild/mysql/rebuild.h"
 #include "rebuild/stream_copy.h"
@@ -74,8 +75,8 @@ static enum error_code read_logged(struct query *donor, const struct stream_take
 
     if (!taker->log_file[0])
         return ERR_OK;
-    code = query_text(donor, text, sizeof text, err, "SELECT BINLOG_GTID_POS('%s', %llu)", taker->log_file,
-                      taker->log_offset);
+    code = query_text(donor, text, sizeof text, err, "SELECT BINLOG_GTID_POS(%s, %llu)",
+                      QUOTED(MYSQL_STRING, taker->log_file), taker->log_offset);
     if (code != ERR_OK)
         return error_prefix(err, "the copy's position in the donor's binary log");
     if (!position_parse(text, &logged) || !errant_take_newer(at, &logged))

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "common/base/crc32c.h"
+#include "common/base/private.h"
+#include "common/base/quote.h"
 #include "db/mysql/query.h"
 
 #define KEY_PARTS_MAX 32
@@ -66,8 +68,8 @@ static enum error_code set_up_reading(const struct db_settings *settings, struct
     return granted[0] ? ERR_OK
                       : error_set(err, ERR_REFUSED,
                                   "the agent's account may not read the tables; run on the primary: GRANT "
-                                  "SELECT ON *.* TO `%s`@localhost;",
-                                  settings->user);
+                                  "SELECT ON *.* TO %s@localhost;",
+                                  PASTED(MYSQL_NAME, settings->user));
 }
 
 static enum error_code connect_reader(struct reader *reader, struct error *err)
@@ -168,14 +170,6 @@ static enum error_code list_tables(struct reader *reader, struct text *out, stru
     return ERR_OK;
 }
 
-static void add_name(struct text *out, const char *name)
-{
-    text_add(out, "`");
-    for (; *name; name++)
-        text_add(out, "%s%c", *name == '`' ? "`" : "", *name);
-    text_add(out, "`");
-}
-
 static bool is_among(const char *types, const char *type)
 {
     return strstr(types, SPRINTF(" %s ", type)) != NULL;
@@ -188,7 +182,7 @@ static enum error_code name_table(const char *tuple, struct table *table, struct
 
     for (; count < 2 && tuple_take(&tuple, &part); count++) {
         text_add(&table->name, "%s", count ? "." : "");
-        add_name(&table->name, part.data);
+        quote_add(&table->name, QUOTE_MYSQL_NAME, part.data);
         text_add(&table->where, "%s = _utf8mb4 X'", count ? " AND TABLE_NAME" : "TABLE_SCHEMA");
         text_add_hex(&table->where, part.data, part.size);
         text_add(&table->where, "'");
@@ -210,7 +204,7 @@ static bool add_key_part(struct table *table, MYSQL_RES *columns, const char *na
         ;
     if (!row || table->part_count == KEY_PARTS_MAX || !is_among(NUMBERS STRINGS, row[1]))
         return false;
-    add_name(&part->name, name);
+    quote_add(&part->name, QUOTE_MYSQL_NAME, name);
     if (is_among(STRINGS, row[1]))
         text_append(part->charset, sizeof part->charset, "%s",
                     row[2]
@@ -235,7 +229,7 @@ static enum error_code describe_columns(struct table *table, struct error *err)
                   table->where.data));
     while ((row = mysql_fetch_row(columns))) {
         text_add(&table->values, "%s", table->values.size ? ", " : "");
-        add_name(&table->values, row[0]);
+        quote_add(&table->values, QUOTE_MYSQL_NAME, row[0]);
         text_add(&table->values, "%s", is_among(" float double ", row[1]) ? " + 0e0" : "");
         table->key_columns += row[3][0] == '1';
     }
@@ -365,7 +359,7 @@ static enum error_code end_rows(MYSQL_RES *result, struct error *err)
 {
     sql.last_errno = result ? mysql_errno(sql.mysql) : 0;
     if (sql.last_errno)
-        error_set(err, ERR_REFUSED, "%s: %s (%u)", sql.who, mysql_error(sql.mysql), sql.last_errno);
+        error_set(err, ERR_REFUSED, "%s: %s (%u)", sql.who, PRIVATE(mysql_error(sql.mysql)), sql.last_errno);
     mysql_free_result(result);
     return !sql.last_errno ? ERR_OK : mysql_ping(sql.mysql) == 0 ? ERR_REFUSED : ERR_IO;
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/quote.h"
 #include "db/mysql/log_files.h"
 #include "rebuild/mysql/rebuild.h"
 
@@ -172,7 +173,7 @@ static enum error_code scan_file(struct rebuild_run *run, struct query *own, str
     unsigned rows = 0;
     enum error_code code = ERR_OK;
 
-    TRY(query_ask(own, true, &result, err, "SHOW BINLOG EVENTS IN '%s'", scan->file));
+    TRY(query_ask(own, true, &result, err, "SHOW BINLOG EVENTS IN %s", QUOTED(MYSQL_STRING, scan->file)));
     scan->part = NULL;
     scan->transaction.count = 0;
     while (code == ERR_OK && (row = mysql_fetch_row(result))) {

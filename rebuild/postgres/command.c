@@ -9,6 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/private.h"
 
 #define TICK_US 100000u
 
@@ -92,7 +93,7 @@ static enum error_code await_end(struct pg_command *command, struct error *err)
         return ERR_OK;
     if (command->why[0])
         return error_set(err, ERR_IO, "%s", command->why);
-    return error_set(err, ERR_IO, "rebuild.receive %s: %s", result->how, result->cause);
+    return error_set(err, ERR_IO, "rebuild.receive %s: %s", result->how, PRIVATE(result->cause));
 }
 
 enum error_code pg_command_run(struct rebuild_run *run, struct text *request, const char *verb,

@@ -8,6 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/private.h"
 #include "rebuild/postgres/command.h"
 #include "rebuild/postgres/rebuild.h"
 #include "rebuild/relay.h"
@@ -266,7 +267,7 @@ static enum error_code hear_cause(void *context, const char *line, struct error 
 {
     (void)err;
     if (line[0] == '>')
-        error_set(context, ERR_IO, "%s", line + 1);
+        error_set(context, ERR_IO, "%s", PRIVATE_LOG(line + 1));
     return ERR_OK;
 }
 

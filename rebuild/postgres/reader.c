@@ -8,6 +8,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/crc32c.h"
+#include "common/base/quote.h"
 #include "db/postgres/session.h"
 
 #define ROWS_PER_PAGE 32
@@ -58,8 +59,8 @@ static enum error_code set_up_reading(struct reader *reader, struct error *err)
                : error_set(
                      err, ERR_REFUSED,
                      "the agent's role may not read the tables; run on the primary: GRANT pg_read_all_data "
-                     "TO \"%s\"; ALTER ROLE \"%s\" BYPASSRLS;",
-                     user, user);
+                     "TO %s; ALTER ROLE %s BYPASSRLS;",
+                     PASTED(PG_NAME, user), PASTED(PG_NAME, user));
 }
 
 static enum error_code enter_database(struct reader *reader, const char *name, struct error *err)
@@ -335,8 +336,8 @@ static enum error_code run_amcheck(struct reader *reader, const PGresult *table,
     if (!schema[0])
         return error_set(err, ERR_INVALID,
                          "amcheck cannot be used in database %s; run there: CREATE EXTENSION amcheck; GRANT "
-                         "EXECUTE ON FUNCTION bt_index_check(regclass, boolean) TO \"%s\";",
-                         database, reader->settings->user);
+                         "EXECUTE ON FUNCTION bt_index_check(regclass, boolean) TO %s;",
+                         database, PASTED(PG_NAME, reader->settings->user));
     TRY(pg_number(
         &sql,
         SPRINTF("SELECT count(*) - count(CASE WHEN amname = 'btree' THEN %s.bt_index_check("

@@ -11,6 +11,7 @@
 
 #include "common/base/io.h"
 #include "common/base/log.h"
+#include "common/base/quote.h"
 #include "rebuild/postgres/command.h"
 #include "rebuild/postgres/rebuild.h"
 
@@ -224,8 +225,8 @@ static enum error_code copy_chunk(struct query *own, const char *name, uint64_t 
     unsigned char *bytes;
     size_t size = 0;
 
-    snprintf(statement, sizeof statement, "SELECT mha4rdb.read_wal('%s', %" PRIu64 ", %u)", name, offset,
-             CHUNK_BYTES);
+    snprintf(statement, sizeof statement, "SELECT mha4rdb.read_wal(%s, %" PRIu64 ", %u)",
+             QUOTED(PG_STRING, name), offset, CHUNK_BYTES);
     TRY(pg_query(pg_query_session(own), statement, NULL, &result, err));
     bytes = PQunescapeBytea((const unsigned char *)PQgetvalue(result, 0, 0), &size);
     PQclear(result);

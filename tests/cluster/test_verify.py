@@ -180,7 +180,7 @@ def test_each_difference_is_named(make_cluster, kind):
     expected = ["rows of shop.a `b'.%s é differ", "rows of shop.big differ", "rows of shop.keyless differ",
                 "shop.listed is missing", "shop.more exists"]
     assert len(failures) == len(expected) and all("on %s, %s" % (replica.name, e) in f for e, f in zip(expected, failures)), failures
-    assert failures[1].endswith("; in the range `k` after 3839 up to 7935")
+    assert failures[1].endswith("; in the range <private>`k` after 3839 up to 7935</private>")
     wait_doubt(cluster, replica, expected[0])
     wait_for("the try has failed", lambda: any(t["name"] == "verify" and t["failure"] for t in cluster.status(primary)["tries"]), 30)
     assert "in the range" not in json.dumps(cluster.status(primary))
@@ -198,7 +198,7 @@ def test_damage_on_a_postgresql_standby(make_cluster):
                     lambda data: data.replace(b"note-105001", b"note-905001"))
     failures = verify(cluster, primary, False)["failures"]
     assert len(failures) == 2 and "shop.big is damaged" in failures[0] and "rows of postgres.shop.t differ" in failures[1], failures
-    assert "in the range page after" in failures[1]
+    assert "in the range <private>page after" in failures[1]
     wait_doubt(cluster, standby, "by_note")
     rebuild(cluster, standby)
     verify(cluster, standby, True)

@@ -326,7 +326,7 @@ def test_what_a_broken_applier_cannot_apply_still_counts(pair):
     want = break_applier(first, second)
 
     def stopped(o):  # what the worker met, and not that one has met something
-        return o["trouble_kind"] == "DB_TROUBLE_APPLIER_STOPPED" and "Duplicate entry" in o["trouble"] and "(1062)" in o["trouble"]
+        return o["trouble_kind"] == "DB_TROUBLE_APPLIER_STOPPED" and "Duplicate entry" in o["trouble"] and "error 1062" in o["trouble"]
 
     second.wait(lambda o: o["received"] == want and not o["applying"] and stopped(o))
     for term in (5, 6):
@@ -573,7 +573,7 @@ def test_a_diverged_server_says_so(pair):
     with first.server.root() as c:
         c.execute("CREATE DATABASE other")
     second.ask("follow", host="127.0.0.1", port=first.server.port, epoch=5)
-    seen = second.wait(lambda o: "(1950)" in o["trouble"])  # both have a transaction of that number
+    seen = second.wait(lambda o: "error 1950" in o["trouble"])  # both have a transaction of that number
     assert seen["applier_failed"] and not seen["applying"]
 
 

@@ -311,8 +311,8 @@ static void test_accounts(void)
     text = sample("accounts.sql");
     render_accounts(&rendering, &text);
     CU_ASSERT_PTR_NOT_NULL(
-        strstr(text.data, "CREATE USER IF NOT EXISTS 'mha4rdb'@'localhost' IDENTIFIED BY 'it\\'s'"));
-    CU_ASSERT_PTR_NOT_NULL(strstr(text.data, "ALTER USER 'mha4rdb'@'localhost' IDENTIFIED BY 'it\\'s';"));
+        strstr(text.data, "CREATE USER IF NOT EXISTS 'mha4rdb'@'localhost' IDENTIFIED BY 'it''s'"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(text.data, "ALTER USER 'mha4rdb'@'localhost' IDENTIFIED BY 'it''s';"));
     text_free(&text);
     snprintf(wanted.agent_password, sizeof wanted.agent_password, "password two"); /* a value is no hole */
     text = sample("accounts.sql");

@@ -98,7 +98,7 @@ static void test_text_stays_text(void)
 
     CU_ASSERT_EQUAL_FATAL(file_read("packaging/samples/accounts-postgresql.sql", &text, NULL), ERR_OK);
     postgresql_render_accounts(&spec, &text);
-    HAS(text, "\nALTER ROLE mha4rdb LOGIN REPLICATION PASSWORD 'it''s\\';");
+    HAS(text, "\nALTER ROLE mha4rdb LOGIN REPLICATION PASSWORD E'it''s\\\\';");
     HAS(text, "\nALTER ROLE mha4rdb_replication LOGIN REPLICATION PASSWORD 'second';");
     postgresql_render_receive(&host, "/w al\n", &text);
     HAS(text, "Environment=\"PGDATA=/srv/100%% \\\"a\\\"\"\nReadWritePaths=\"-/w al\"\n");

@@ -125,6 +125,8 @@ static void on_request(void *context, struct control_request *request, const uin
         return;
     }
     met = determine_role(listener, asked, &requester.role, why);
+    if (met && requester.role == ROLE_ADMIN)
+        control_request_reveal(request);
     is_report = request_kind_of(asked)->report_refusal != NULL;
     allowed = met && requester.role >= role_needed(asked) && !(is_report && listener->remote);
     if (met && !allowed)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/vip/settings.h"
+#include "common/base/quote.h"
 #include "db/profile.h"
 
 #define NAME_BYTES 64
@@ -61,11 +62,12 @@ static void word_remedy(enum catalogue_server server, const struct server_settin
         snprintf(out, REMEDY_BYTES, "give %s the same value on all members", wanted->name);
     else if (server == CATALOGUE_POSTGRESQL)
         snprintf(out, REMEDY_BYTES,
-                 "ALTER SYSTEM SET %s = '%s'; SELECT pg_reload_conf();   (and a restart, if pg_settings then "
+                 "ALTER SYSTEM SET %s = %s; SELECT pg_reload_conf();   (and a restart, if pg_settings then "
                  "shows pending_restart for it)",
-                 wanted->name, wanted->value);
+                 wanted->name, PASTED(PG_STRING, wanted->value));
     else
-        snprintf(out, REMEDY_BYTES, "[mysqld] %s = \"%s\"   (and a restart%s)", wanted->name, wanted->value,
+        snprintf(out, REMEDY_BYTES, "[mysqld] %s = %s   (and a restart%s)", wanted->name,
+                 PASTED(MYSQL_OPTION, wanted->value),
                  server == CATALOGUE_MYSQL ? "; a value from SET PERSIST needs RESET PERSIST first" : "");
 }
 

@@ -106,7 +106,7 @@ static void tell_members(const struct backups *backups)
     message.body_case = MHA__AGENT_MESSAGE__BODY_BACKUP;
     message.backup = &state;
     if (mha__agent_message__get_packed_size(&message) <= sizeof bytes)
-        group_send(agent->group, 0, bytes, mha__agent_message__pack(&message, bytes));
+        agent_send(agent, 0, bytes, mha__agent_message__pack(&message, bytes));
 }
 
 void backups_step(struct backups *backups)

@@ -83,7 +83,7 @@ static bool make_snapshot(struct watch *watch)
 void watch_answer(struct watch *watch, struct control_request *request)
 {
     if (make_snapshot(watch))
-        control_reply(request, watch->snapshot, watch->size);
+        control_reply_packed(request, &mha__control_reply__descriptor, watch->snapshot, watch->size);
     else
         requester_reply_text(watch->agent, &(struct requester){.request = request},
                              "the agent is out of memory", "");

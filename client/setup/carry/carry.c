@@ -11,6 +11,7 @@
 #include "client/setup/notice.h"
 #include "client/setup/postgres/postgresql.h"
 #include "common/base/edit.h"
+#include "common/base/quote.h"
 #include "common/base/run.h"
 #include "db/access_rules.h"
 
@@ -126,7 +127,7 @@ static enum error_code plan_time_zone(struct setup_plan *plan, const struct carr
                          "the primary's time zone, %s, can be loaded only into a running server: run "
                          "`systemctl start %s`" AGAIN,
                          zone, plan->host.unit);
-    snprintf(question, sizeof question, "SET time_zone = '%s';", zone);
+    snprintf(question, sizeof question, "SET time_zone = %s;", QUOTED(MYSQL_STRING, zone));
     if (server_ask(&plan->host, question, NULL, &(struct error){0}) == ERR_OK)
         return ERR_OK;
     snprintf(file, sizeof file, "/usr/share/zoneinfo/%s", zone);
@@ -175,7 +176,7 @@ static enum error_code plan_include(struct setup_plan *plan, const char *path, s
     struct text text = {0};
 
     TRY(plan_read(plan, config_file, &text, err));
-    snprintf(line, sizeof line, "\ninclude_if_exists = '%s'\n", strrchr(path, '/') + 1);
+    snprintf(line, sizeof line, "\ninclude_if_exists = %s\n", QUOTED(PG_SETTING, strrchr(path, '/') + 1));
     if (!text.failed && !strstr(text.data, line))
         text_add(&text, "%s", line);
     plan_write(plan, "include the primary's settings", config_file, &text);

@@ -6,6 +6,7 @@
 #include "client/setup/carry/carry.h"
 #include "client/setup/postgres/postgresql.h"
 #include "common/base/edit.h"
+#include "common/base/quote.h"
 
 #define VALUE_BYTES 4096
 #define SHOWN_MAX 60
@@ -72,21 +73,17 @@ static void write_setting(const struct carry_host *host, const struct setting *s
 {
     bool postgresql = host->server == CATALOGUE_POSTGRESQL;
     const char *name = setting->name;
-    char quote = postgresql ? '\'' : '"', ignored[1];
+    char ignored[1];
     bool secret = catalogue_may_be_secret(host->server, name, value);
     struct text *file = secret && !postgresql ? &out->hidden : &out->file;
 
-    text_add(file, "%s%s = %c", postgresql ? "" : "loose_", catalogue_option(host->server, name), quote);
-    for (const char *at = value; *at; at++)
-        if (*at == '\n' || *at == '\r')
-            text_add(file, "\\%c", *at == '\n' ? 'n' : 'r');
-        else
-            text_add(file, "%s%c", *at == quote || *at == '\\' ? "\\" : "", *at);
-    text_add(file, "%c\n", quote);
+    text_add(file, "%s%s = ", postgresql ? "" : "loose_", catalogue_option(host->server, name));
+    quote_add(file, postgresql ? QUOTE_PG_SETTING : QUOTE_MYSQL_OPTION, value);
+    text_add(file, "\n");
     text_add(&out->variables, "%s\t%.*s\n", name, (int)strcspn(value, "\n"), value);
     if (find_own_value(host, "auto ", name, ignored, sizeof ignored))
-        text_add(&out->resets,
-                 postgresql ? "ALTER SYSTEM RESET \"%s\";\n" : "RESET PERSIST IF EXISTS `%s`;\n", name);
+        text_add(&out->resets, postgresql ? "ALTER SYSTEM RESET %s;\n" : "RESET PERSIST IF EXISTS %s;\n",
+                 postgresql ? QUOTED(PG_NAME, name) : QUOTED(MYSQL_NAME, name));
     out->secret |= secret && postgresql;
     announce_setting(host, name, value, out);
 }

@@ -8,6 +8,7 @@
 #include "client/setup/find.h"
 #include "client/setup/galera/galera.h"
 #include "common/base/clock.h"
+#include "common/base/quote.h"
 #include "common/base/run.h"
 
 #define FILE_FORMAT FILES_CONFIGURATION "/%s.garbd"
@@ -55,10 +56,9 @@ void garbd_render(const struct setup_spec *spec, unsigned port, struct text *out
 {
     const struct names names = names_of(spec->cluster);
 
-    text_add(out, "# For %s; see mha4rdb-arbiter(8).\nGROUP=\"", names.unit);
-    for (const char *at = spec->galera.name; *at; at++)
-        text_add(out, "%s%c", strchr("\"\\`$", *at) ? "\\" : "", *at);
-    text_add(out, "\"\nSERVER_PORT=%u\nLISTEN_PORT=%u\nOPTIONS=\"", spec->galera.port, port);
+    text_add(out, "# For %s; see mha4rdb-arbiter(8).\nGROUP=", names.unit);
+    quote_add(out, QUOTE_ENVIRONMENT, spec->galera.name);
+    text_add(out, "\nSERVER_PORT=%u\nLISTEN_PORT=%u\nOPTIONS=\"", spec->galera.port, port);
     if (spec->galera.encrypted)
         text_add(out, "socket.ssl=yes;socket.ssl_cert=%s;socket.ssl_key=%s;socket.ssl_ca=%s", names.key,
                  names.key, names.key);

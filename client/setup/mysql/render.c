@@ -4,9 +4,11 @@
 
 #include "client/setup/carry/carry.h"
 #include "client/setup/mysql/mysql.h"
+#include "client/setup/server.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/config.h"
 #include "common/base/edit.h"
+#include "common/base/quote.h"
 #include "db/accounts.h"
 
 #define SERVER_ID_MAX 131071u /* MariaDB's limit for a node that may stand by */
@@ -177,23 +179,25 @@ static void add_new_passwords(const struct server_facts *facts, const struct db_
                               struct text *out)
 {
     for (const char *line = facts->accounts.data; line && *line; line += strcspn(line, "\n") + 1) {
-        size_t user = strcspn(line, "\t"), host = strcspn(line, "\n") - user - 1;
+        size_t user = strcspn(line, "\t");
 
-        text_add(out, "ALTER USER '%.*s'@'%.*s' IDENTIFIED BY ", (int)user, line, (int)host, line + user + 1);
-        db_add_quoted(out, accounts->quoting,
-                      user == strlen("mha4rdb") ? accounts->agent_password : accounts->replication_password);
+        text_add(out, "ALTER USER ");
+        server_add_account(out, line);
+        text_add(out, " IDENTIFIED BY ");
+        quote_add(out, accounts->quoting,
+                  user == strlen("mha4rdb") ? accounts->agent_password : accounts->replication_password);
         text_add(out, ";\n");
     }
 }
 
 void render_accounts(const struct rendering *rendering, struct text *text)
 {
-    static const struct db_quoting quoting = {"'", "", "'\"\\"}; /* as secret_hide expects it */
     const struct setup_spec *spec = rendering->spec;
     const char *nodes[SETUP_NODES_MAX + 1] = {0}, **node = nodes;
     char hosts[2 * IP_ADDRESS_TEXT_BYTES];
-    const struct db_accounts accounts = {&quoting, spec->agent_password,      spec->replication_password,
-                                         hosts,    rendering->host->tls.user, nodes};
+    const struct db_accounts accounts = {QUOTE_MYSQL_STRING,         spec->agent_password,
+                                         spec->replication_password, hosts,
+                                         rendering->host->tls.user,  nodes};
     const char *sample = text->data ?: "",
                *logged = strstr(sample, "SET SESSION sql_log_bin = 1;") ?: strchr(sample, '\0');
     struct text out = {.failed = text->failed};
@@ -202,6 +206,8 @@ void render_accounts(const struct rendering *rendering, struct text *text)
     for (unsigned i = 0; i < spec->node_count; i++)
         if (!spec->nodes[i].arbiter)
             *node++ = spec->nodes[i].name;
+    if (strchr(spec->agent_password, '\\') || strchr(spec->replication_password, '\\'))
+        text_add(&out, "SET SESSION sql_mode = '';\n"); /* the server's may have NO_BACKSLASH_ESCAPES */
     db_accounts_render(&accounts, sample, (size_t)(logged - sample), &out);
     add_new_passwords(rendering->facts, &accounts, &out);
     db_accounts_render(&accounts, logged, strlen(logged), &out);

@@ -5,6 +5,7 @@
 
 #include "client/setup/vip/vips.h"
 #include "common/base/edit.h"
+#include "common/base/quote.h"
 
 static const struct known {
     const char *name;
@@ -134,7 +135,8 @@ static void compare_plugins(const struct server_facts *facts, struct text *now, 
 
     for (unsigned i = 0; i < sizeof plugins / sizeof plugins[0]; i++)
         if (!server_has_value(facts, plugins[i].variable))
-            text_add(&missing, "INSTALL PLUGIN %s SONAME '%s';\n", plugins[i].name, plugins[i].library);
+            text_add(&missing, "INSTALL PLUGIN %s SONAME %s;\n", plugins[i].name,
+                     QUOTED(MYSQL_STRING, plugins[i].library));
     if (missing.size && !facts->databases)
         need_restart(restart, "it has not loaded the plugins for semi-synchronous replication and cloning");
     else if (missing.size)
@@ -204,7 +206,7 @@ void settings_compare(const char *options, const struct db_profile *server, cons
             text_add(now, "SET GLOBAL %s = %llu;\n", setting->name,
                      parse_number(switch_as_number(wanted), &is_number));
         else
-            text_add(now, "SET GLOBAL %s = '%s';\n", setting->name, wanted);
+            text_add(now, "SET GLOBAL %s = %s;\n", setting->name, QUOTED(MYSQL_STRING, wanted));
     }
     compare_address(facts, restart);
     if (server == &db_mysql)

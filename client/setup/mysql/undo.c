@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "client/setup/mysql/mysql.h"
+#include "client/setup/server.h"
 
 /* For a server that was stopped when the plan was made, and could not list them. */
 static const char drop_accounts[] =
@@ -31,8 +32,9 @@ void setup_mysql_plan_standalone(struct setup_plan *plan, const struct server_fa
         text_add(&text, "SET SESSION wsrep_on = OFF;\n");
     text_add(&text, "SET SESSION sql_log_bin = 0;\n%s", facts->asked ? "" : drop_accounts);
     for (const char *line = facts->accounts.data; line && *line; line += strcspn(line, "\n") + 1) {
-        size_t user = strcspn(line, "\t"), host = strcspn(line, "\n") - user - 1;
-        text_add(&text, "DROP USER IF EXISTS '%.*s'@'%.*s';\n", (int)user, line, (int)host, line + user + 1);
+        text_add(&text, "DROP USER IF EXISTS ");
+        server_add_account(&text, line);
+        text_add(&text, ";\n");
     }
     text_add(&text, "SET SESSION sql_log_bin = 1;\nSET GLOBAL read_only = 0;\n");
     plan_add(plan, STEP_STATEMENTS, "make the server standalone and writable; its data is kept", "", &text);

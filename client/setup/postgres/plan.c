@@ -15,6 +15,7 @@
 #include "client/setup/host/units.h"
 #include "client/setup/notice.h"
 #include "client/setup/postgres/postgresql.h"
+#include "common/base/quote.h"
 #include "db/postgres/objects.h"
 
 #define RECEIVE_DROP_IN "/etc/systemd/system/mha4rdb-postgresql-receive@.service.d/50-setup.conf"
@@ -366,8 +367,8 @@ void postgresql_plan_drop_slot(struct setup_plan *plan, const char *slot)
 {
     plan_add_command(plan, STEP_AT_PRIMARY, "drop this server's slot on the primary",
                      "SELECT 'DROP_REPLICATION_SLOT \"' || slot_name || '\" WAIT' FROM pg_replication_slots "
-                     "WHERE slot_name = '%s' \\gexec\n",
-                     slot);
+                     "WHERE slot_name = %s \\gexec\n",
+                     QUOTED(PG_STRING, slot));
 }
 
 static void plan_boot(struct setup_plan *plan)

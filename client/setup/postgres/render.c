@@ -6,14 +6,13 @@
 #include "client/setup/postgres/postgresql.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/edit.h"
+#include "common/base/quote.h"
 #include "common/base/secret.h"
 #include "db/accounts.h"
 
 #define VALUE_BYTES 4096
 #define LIBRARIES "shared_preload_libraries"
 #define SENDERS_MIN 8 /* `mhactl check` warns below this, and likewise for slots */
-
-static const struct db_quoting literal = {"'", "'", ""}; /* with standard_conforming_strings on */
 
 static const char *next_line(const char *line)
 {
@@ -56,7 +55,7 @@ static bool read_setting(const char *line, char name[SETUP_NAME_BYTES], char val
 static void add_setting(struct text *text, const char *name, const char *value)
 {
     text_add(text, "%s = ", name);
-    db_add_quoted(text, &(struct db_quoting){"'", "'\\", ""}, value);
+    quote_add(text, QUOTE_PG_SETTING, value);
     text_add(text, "\n");
 }
 
@@ -155,7 +154,7 @@ static void add_list(struct text *text, char *list)
         element += strspn(element, " \t\"");
         for (char *end = strchr(element, '\0'); end > element && strchr(" \t\"", end[-1]);)
             *--end = '\0';
-        db_add_quoted(text, &literal, element);
+        quote_add(text, QUOTE_PG_STRING, element);
         text_add(text, "%s", list ? ", " : "");
     }
 }
@@ -176,7 +175,7 @@ void postgresql_compare(const char *settings, const struct server_facts *facts, 
         if (strcmp(name, LIBRARIES) == 0)
             add_list(statements, value);
         else
-            db_add_quoted(statements, &literal, value);
+            quote_add(statements, QUOTE_PG_STRING, value);
         text_add(statements, ";\n");
     }
 }
@@ -246,27 +245,12 @@ void postgresql_render_start(const char *mode, struct text *text)
 
 /* ---- the roles, and the unit of rebuilds ---- */
 
-/* secret_hide knows only how MySQL quotes it. */
-static bool keep_quoted_secret(const char *password)
-{
-    struct text quoted = {0};
-    bool kept;
-
-    db_add_quoted(&quoted, &literal, password);
-    kept = !quoted.failed;
-    if (kept && strchr(password, '\''))
-        secret_keep(quoted.data);
-    text_free(&quoted);
-    return kept;
-}
-
 void postgresql_render_accounts(const struct setup_spec *spec, struct text *text)
 {
-    const struct db_accounts accounts = {.quoting = &literal,
+    const struct db_accounts accounts = {.quoting = QUOTE_PG_STRING,
                                          .agent_password = spec->agent_password,
                                          .replication_password = spec->replication_password};
-    struct text out = {.failed = !keep_quoted_secret(spec->agent_password) ||
-                                 !keep_quoted_secret(spec->replication_password)};
+    struct text out = {0};
 
     text_add(&out, "BEGIN;\n"
                    "SET synchronous_commit = local;\n"
@@ -281,13 +265,9 @@ void postgresql_render_accounts(const struct setup_spec *spec, struct text *text
 
 static void add_unit_path(struct text *text, const char *key, const char *prefix, const char *path)
 {
-    text_add(text, "%s=\"%s", key, prefix);
-    for (; *path && *path != '\n'; path++)
-        if (*path == '\r') /* for systemd it ends a line too */
-            text_add(text, "?");
-        else
-            text_add(text, "%s%c", *path == '%' ? "%" : strchr("\"\\", *path) ? "\\" : "", *path);
-    text_add(text, "\"\n");
+    text_add(text, "%s=", key);
+    quote_add(text, QUOTE_UNIT, SPRINTF("%s%.*s", prefix, (int)strcspn(path, "\n"), path));
+    text_add(text, "\n");
 }
 
 void postgresql_render_receive(const struct setup_host *host, const char *folders, struct text *text)
