@@ -7,7 +7,8 @@
 #define GALERA_DESCRIPTION_FILE "/etc/mha4rdb/galera.cluster"
 #define GALERA_DESCRIPTION_BYTES 1024
 
-/* A key and its self-signed certificate, the same on all members: Galera admits only peers that have it. */
+/* All that Galera's group trusts, the same on all members: a self-signed certificate and its key, then the cluster's
+ * CAs. garbd presents the former, and so do the servers of a cluster that has no CA. */
 #define GALERA_CERTIFICATE_FILE "/etc/mha4rdb/galera.pem"
 #define GALERA_CERTIFICATE_BYTES 16384
 

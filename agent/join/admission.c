@@ -94,6 +94,7 @@ static bool is_too_old(const struct admission_cluster *cluster, const Mha__JoinR
     for (unsigned i = 0; i < cluster->count; i++)
         data += !cluster->members[i].arbiter;
     if ((cluster->galera && !asked->knows_galera) ||
+        (cluster->verifies && !asked->arbiter && !asked->knows_ca) ||
         (cluster->arbiter_key && !asked->arbiter && !asked->knows_arbiter_key))
         return true;
     return !asked->arbiter && !asked->takes_over && (cluster->level > LEVEL_SETTINGS || data == 1);

@@ -43,6 +43,7 @@ struct admission_cluster {
     const char *server_kind; /* mariadb, mysql */
     bool galera;
     bool new_vips; /* several virtual IPs, or one of IPv6 */
+    bool verifies; /* it has replication_ca_file */
     bool accounts_per_node;
     bool arbiter_key; /* an arbiter connects with no more than its own */
     unsigned data_max;

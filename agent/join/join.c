@@ -357,6 +357,7 @@ static struct admission_cluster describe_cluster(struct agent *agent,
                                         .galera = kind->galera,
                                         .new_vips = vips->additional.count || vips->readers.count ||
                                                     strchr(agent->settings->vip_address, ':'),
+                                        .verifies = agent->settings->database.replication_ca_file[0],
                                         .accounts_per_node =
                                             db_distinguishes_nodes(&agent->settings->database),
                                         .data_max = AGENT_DATA_NODES_MAX,

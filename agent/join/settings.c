@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "agent/api/links/backups.h"
 #include "agent/api/links/jobs.h"
@@ -11,6 +12,7 @@
 #include "common/base/note.h"
 #include "db/galera_handover.h"
 #include "db/password.h"
+#include "db/tls_handover.h"
 
 #define INHERITED_MAX 24 /* as many as a host that joins takes */
 #define NAME_BYTES 64
@@ -30,6 +32,8 @@ struct join_settings {
     Mha__JoinGalera galera;
     char description[GALERA_DESCRIPTION_BYTES];
     char certificate[GALERA_CERTIFICATE_BYTES];
+    char ca[TLS_PEM_BYTES + 1], ca_key[TLS_PEM_BYTES + 1],
+        tls_names[TLS_NAMES_BYTES + 1]; /* more: too large */
     unsigned count;
     char why[ERROR_TEXT_BYTES];
     char names[INHERITED_MAX][NAME_BYTES], values[INHERITED_MAX][VALUE_BYTES];
@@ -179,6 +183,20 @@ static ProtobufCBinaryData read_file(const char *path, char *buffer, size_t size
     return (ProtobufCBinaryData){strlen(buffer), (uint8_t *)buffer};
 }
 
+static void add_ca(struct join_settings *all, const char *ca_file, Mha__JoinReply *reply)
+{
+    if (!ca_file[0])
+        return;
+    reply->ca = read_file(ca_file, all->ca, sizeof all->ca);
+    reply->ca_key = read_file(TLS_CA_KEY_FILE, all->ca_key, sizeof all->ca_key);
+    reply->tls_names = read_file(TLS_NAMES_FILE, all->tls_names, sizeof all->tls_names);
+    if (reply->ca.len && (reply->ca_key.len || access(TLS_CA_KEY_FILE, F_OK) != 0))
+        return;
+    snprintf(all->why, sizeof all->why, "its agent cannot read %.300s; let the group mha4rdb read it there",
+             reply->ca.len ? TLS_CA_KEY_FILE : ca_file);
+    reply->error = all->why;
+}
+
 static void add_galera(struct join_settings *all, const struct agent *agent, Mha__JoinReply *reply)
 {
     const Mha__DbObservation *seen = agent->worker ? dbworker_observation(agent->worker) : NULL;
@@ -238,6 +256,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, bool 
         reply->gives_configuration = true;
         add_inherited(all, settings, reply);
         add_passwords(all, &settings->database, reply);
+        add_ca(all, settings->database.replication_ca_file, reply);
     }
     reply->n_settings = all->count;
     reply->settings = all->setting_pointers;

@@ -73,6 +73,8 @@ static enum ctl_exit set_up_host(struct joining *joining)
 
     if (failed == ERR_OK && joining->arbiter)
         return set_up_arbiter(joining, &err) ? join_fail(joining, &err) : CTL_OK;
+    if (failed == ERR_OK)
+        failed = tls_choose(&joining->spec, &joining->here, &joining->tls, &err);
     if (failed == ERR_OK && joining->source.from)
         failed = source_check(&joining->source, &joining->spec, &joining->here,
                               joining->dry_run ? ctl->out : NULL, &err);
@@ -168,10 +170,14 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
                         "whole command\n",
                         joining.arbiter ? " --arbiter" : "", joining.host);
     take_code(&joining, code);
-    if (source_check_options(&joining.source, &err) != ERR_OK)
+    if (source_check_options(&joining.source, &err) != ERR_OK ||
+        tls_read_options(line, &joining.tls, &err) != ERR_OK)
         return ctl_fail(ctl, CTL_USAGE, "mhactl join: %s\n", err.text);
     if (joining.source.from && joining.arbiter)
         return ctl_fail(ctl, CTL_USAGE, "mhactl join: an arbiter holds no data; leave out --from\n");
+    if (joining.tls.certificate && joining.arbiter)
+        return ctl_fail(ctl, CTL_USAGE,
+                        "mhactl join: an arbiter needs no certificate; leave out --tls-cert\n");
     result = gather_local(&joining);
     if (result == CTL_OK)
         result = join_get_settings(&joining);
@@ -215,6 +221,7 @@ static const struct usage_option options[] = {
      .repeats = true, .offers = OFFER_INTERFACES},
     {"server", "UNIT", .help = "the database server's systemd unit, if this host has several"},
     {"keep-settings", .help = "keep this server's settings instead of taking over the primary's"},
+    TLS_HOST_OPTIONS,
     {"dry-run", .help = "print every step, and change nothing"},
     {"from", "REPOSITORY", .help = "take the first copy from these backups, not from another node",
      .offers = OFFER_FILES},

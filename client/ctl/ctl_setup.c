@@ -8,6 +8,7 @@
 #include "client/setup/galera/galera.h"
 #include "client/setup/notice.h"
 #include "client/setup/setup.h"
+#include "client/setup/tls/tls.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
 #include "common/base/shell.h"
@@ -22,6 +23,7 @@ struct choices {
     const char *server;
     const char *address; /* this host's own; "": it is found */
     struct backup_source source;
+    struct tls_options tls;
 };
 
 static enum ctl_exit fail_setup(struct ctl *ctl, const struct error *err)
@@ -131,6 +133,8 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
     if (code == ERR_OK && !spec->galera.on)
         code = encryption_choose(spec, &host, choices->no_tls, &err);
     if (code == ERR_OK)
+        code = tls_choose(spec, &host, &choices->tls, &err);
+    if (code == ERR_OK)
         code = source_restore(&choices->source, spec, &host, choices->dry_run, ctl->out, &err);
     if (code == ERR_OK)
         code = setup_plan(spec, &host, &plan, &err);
@@ -180,7 +184,7 @@ static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *l
     const struct option_values *vips = option_values(line, "vip"),
                                *readers = option_values(line, "reader-vip");
     const struct option_values *interfaces = option_values(line, "interface");
-    const struct choices choices = {
+    struct choices choices = {
         .dry_run = option_is_given(line, "dry-run"),
         .no_tls = option_is_given(line, "no-tls"),
         .yes = option_is_given(line, "yes"),
@@ -202,8 +206,8 @@ static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *l
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
                         "mhactl setup --cluster shop --vip 192.0.2.10\n");
-    if (source_check_options(&choices.source, &err) || take_vips(&spec, vips, false, &err) ||
-        take_vips(&spec, readers, true, &err) ||
+    if (source_check_options(&choices.source, &err) || tls_read_options(line, &choices.tls, &err) ||
+        take_vips(&spec, vips, false, &err) || take_vips(&spec, readers, true, &err) ||
         vips_name_interfaces(&spec, interfaces->values, interfaces->count, &err))
         return fail_setup(ctl, &err);
     snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
@@ -236,6 +240,10 @@ static const struct usage_option options[] = {
      .repeats = true, .offers = OFFER_INTERFACES},
     {"server", "UNIT", .help = "the database server's systemd unit, if this host has several"},
     {"no-tls", .help = "do not require encrypted replication, and create no certificate"},
+    {"no-verify", .help = "encrypt replication, but create no CA and verify no certificate"},
+    TLS_CA_OPTIONS,
+    TLS_HOST_OPTIONS,
+    TLS_NAME_OPTION,
     {"yes", .help = "do not ask before changing a server that may hold data", .letter = 'y'},
     {"galera", .help = "make a new Galera cluster of the MariaDB here"},
     {"several-writers", .help = "with Galera: keep all nodes writable"},

@@ -31,6 +31,7 @@ static enum error_code request_step(const struct joining *joining, Mha__JoinStep
     request.knows_galera = true;
     request.knows_vips = true;
     request.knows_arbiter_key = true;
+    request.knows_ca = true;
     request.name = (char *)joining->spec.node;
     request.address = (char *)joining->own_address;
     request.arbiter = joining->arbiter;
@@ -110,6 +111,9 @@ static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
         take_text(spec->replication_password, sizeof spec->replication_password, reply->replication_password);
 
     fits = fits && (!reply->galera || take_galera(&spec->galera, reply->galera));
+    fits = fits && take_bytes(spec->tls.ca, sizeof spec->tls.ca, reply->ca) &&
+           take_bytes(spec->tls.ca_key, sizeof spec->tls.ca_key, reply->ca_key) &&
+           take_bytes(spec->tls.names, sizeof spec->tls.names, reply->tls_names);
     fits = fits && reply->n_settings <= SETUP_SETTINGS_MAX &&
            add_node(spec, spec->node, joining->own_address, joining->arbiter);
     for (size_t i = 0; i < reply->n_nodes && fits; i++)
@@ -119,6 +123,8 @@ static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
     spec->nodes[0].joins = spec->node_count % 2 == 0;
     setup_sort_nodes(spec->nodes, spec->node_count);
     for (size_t i = 0; i < reply->n_settings && fits; i++) {
+        if (strcmp(reply->settings[i]->name, TLS_CA_SETTING) == 0)
+            continue; /* tls_choose names the file that this host gets */
         struct setup_setting *setting = &spec->settings[spec->setting_count++];
         fits = take_text(setting->name, sizeof setting->name, reply->settings[i]->name) &&
                take_text(setting->value, sizeof setting->value, reply->settings[i]->value);

@@ -6,6 +6,7 @@
 #include "client/ctl/verbs.h"
 #include "client/setup/from_backup.h"
 #include "client/setup/setup.h"
+#include "client/setup/tls/tls.h"
 
 #define JOIN_POLL_US 200000
 
@@ -21,6 +22,7 @@ struct joining {
     Mha__JoinReply *configuration; /* NULL: none */
     struct join_listener listener;
     struct backup_source source;
+    struct tls_options tls;
     struct setup_host here;
     struct setup_spec spec;
     char own_address[SETUP_ADDRESS_BYTES];

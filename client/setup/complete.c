@@ -86,7 +86,7 @@ static enum error_code same_or_fill(const char *conf, const char *key, char *out
     return ERR_OK;
 }
 
-static void read_nodes(const char *conf, struct setup_spec *spec)
+void setup_read_nodes(const char *conf, struct setup_spec *spec)
 {
     char key[32], value[16];
 
@@ -143,7 +143,7 @@ static enum error_code read_own_configuration(struct setup_spec *spec, struct er
     if (code == ERR_OK && !spec->galera.on)
         code = read_secret(conf.data, "database.replication_password_file", spec->replication_password, err);
     if (code == ERR_OK && spec->node_count == 0)
-        read_nodes(conf.data, spec);
+        setup_read_nodes(conf.data, spec);
     explicit_bzero(theirs, sizeof theirs);
     text_free(&conf);
     return code;

@@ -151,6 +151,9 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
     case STEP_CERTIFICATE:
         TRY(undo_log_file(step->path, named_by, err));
         return certificate_create(step->path, step->text, plan->host.node, err);
+    case STEP_KEY:
+        TRY(undo_log_file(step->path, named_by, err));
+        return certificate_save(step->path, step->reader, step->text, err);
     case STEP_REMOVE:
         return foreign_remove(step->path, named_by, err);
     case STEP_STATEMENTS:

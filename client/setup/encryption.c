@@ -8,6 +8,7 @@
 #include "client/setup/host/certificate.h"
 #include "client/setup/mysql/mysql.h"
 #include "client/setup/notice.h"
+#include "client/setup/tls/tls.h"
 #include "common/base/edit.h"
 #include "common/base/text.h"
 
@@ -27,25 +28,26 @@ static bool option_is(const char *help, const char *name, const char *expected)
     return find_setting(help, name, value, sizeof value) && strcmp(value, expected) == 0;
 }
 
-static bool names_file(const char *help, const char *name)
+static bool read_path(const char *help, const char *name, char path[SETUP_PATH_BYTES])
 {
-    char value[16];
-
-    return find_setting(help, name, value, sizeof value) && value[0] && value[0] != '('; /* (No default) */
+    if (!find_setting(help, name, path, SETUP_PATH_BYTES) || path[0] == '(') /* (No default) */
+        path[0] = '\0';
+    return path[0];
 }
 
 void encryption_read_options(const char *help, struct setup_host *host)
 {
     const struct passwd *owner = NULL;
-    char folder[SETUP_PATH_BYTES];
     struct stat facts;
 
-    host->tls.configured = names_file(help, "ssl-cert") || names_file(help, "ssl-key");
+    host->tls.configured = read_path(help, "ssl-cert", host->tls.paths.certificate);
+    host->tls.configured |= read_path(help, "ssl-key", host->tls.paths.key);
+    read_path(help, "ssl-ca", host->tls.paths.ca);
     /* An older MariaDB says ssl = FALSE by default, until it is given a certificate. */
     host->tls.turned_off =
         (option_is(help, "ssl", "FALSE") && (host->tls.configured || generates_certificate(host))) ||
         (host->server == &db_mysql && option_is(help, "tls-version", ""));
-    if (find_setting(help, "datadir", folder, sizeof folder) && stat(folder, &facts) == 0 &&
+    if (read_path(help, "datadir", host->tls.datadir) && stat(host->tls.datadir, &facts) == 0 &&
         facts.st_uid != 0)
         owner = getpwuid(facts.st_uid);
     snprintf(host->tls.user, sizeof host->tls.user, "%s", owner ? owner->pw_name : "mysql");
@@ -123,6 +125,11 @@ bool encryption_is_wanted(const struct setup_spec *spec)
     return false;
 }
 
+const char *encryption_why_no_ca(const struct setup_spec *spec)
+{
+    return encryption_is_wanted(spec) ? NULL : "this cluster does not encrypt replication";
+}
+
 /* ---- the plan ---- */
 
 /* ENCRYPTION_OFFERED also where there is nothing to do: setup does not change a member's TLS. */
@@ -155,6 +162,8 @@ enum error_code encryption_plan(struct setup_plan *plan, const struct rendering 
         return error_set(err, ERR_REFUSED,
                          "the cluster encrypts replication, but this server offers no TLS: check skip_ssl, "
                          "tls_version and ssl_cert in its options, restart it, and run this again");
+    if (rendering->spec->tls.ca[0] || (tls_agent_verifies() && !rendering->spec->tls.declined))
+        return ERR_OK; /* a self-signed one would not do */
     if (state == ENCRYPTION_NO_CERTIFICATE || uses_ours(host))
         TRY(plan_certificate(plan, CERTIFICATE_FILE, host->tls.user, err));
     if (state == ENCRYPTION_NO_CERTIFICATE) /* before it is stopped: it would not start */
@@ -165,30 +174,43 @@ enum error_code encryption_plan(struct setup_plan *plan, const struct rendering 
 
 void encryption_render(const struct rendering *rendering, struct text *options)
 {
-    char path[SETUP_PATH_BYTES];
-
-    if (options->data && encryption_need(rendering) == ENCRYPTION_NO_CERTIFICATE &&
-        !option_get(options->data, "ssl_cert", path, sizeof path))
-        text_add(options, "\n# A self-signed certificate, to encrypt replication. To use your own, change "
-                          "these lines: they override earlier files.\n"
-                          "[mariadb]\nssl_cert = " CERTIFICATE_FILE "\nssl_key = " CERTIFICATE_FILE "\n");
+    if (rendering->spec->tls.server[0] || encryption_need(rendering) == ENCRYPTION_NO_CERTIFICATE)
+        tls_render_options(rendering->host, TLS_CA_FILE, options);
 }
 
-void encryption_compare(struct setup_plan *plan, const struct rendering *rendering, struct text *restart)
+/* MariaDB reads a file again, but takes another one only when it starts. */
+static bool loads_while_running(const struct rendering *rendering)
 {
+    return tls_kind_of(rendering->host)->changes_files ||
+           server_variable_is(rendering->facts, "ssl_cert", CERTIFICATE_FILE);
+}
+
+void encryption_compare(struct setup_plan *plan, const struct rendering *rendering, struct text *now,
+                        struct text *restart)
+{
+    const struct setup_tls *tls = &rendering->spec->tls;
     bool first = rendering->spec->role == SETUP_FIRST;
+    bool offered = encryption_need(rendering) == ENCRYPTION_OFFERED;
 
     if (first && !encryption_is_wanted(rendering->spec) &&
         encryption_state(rendering->host, rendering->facts) == ENCRYPTION_TURNED_OFF)
         plan_notice(plan, "Replication will NOT be encrypted, because this server has TLS turned off.");
-    if (encryption_need(rendering) == ENCRYPTION_OFFERED)
+    if (offered && !tls->server[0])
         return;
-    plan_notice(plan, "The server will offer TLS. Clients that prefer TLS will start using it; the others "
-                      "connect as before.");
-    if (first && rendering->facts->asked && !restart->size)
+    if (offered && loads_while_running(rendering)) {
+        const struct tls_paths paths = tls_with_ca(rendering->host, &tls->paths, TLS_CA_FILE);
+        tls_kind_of(rendering->host)->render_reload(rendering->host, &paths, now);
+        return;
+    }
+    if (!offered)
         plan_notice(plan,
-                    "Only TLS needs the restart. --no-tls avoids it, and leaves replication unencrypted.");
-    text_add(restart, "%sit has not loaded a TLS certificate", restart->size ? ", " : "");
+                    "The server will offer TLS. Clients that prefer TLS will start using it; the others "
+                    "connect as before.");
+    if (first && rendering->facts->asked && !restart->size)
+        plan_notice(plan, "Only TLS needs the restart. %s avoids it, and leaves replication %s.",
+                    offered ? "--no-verify" : "--no-tls", offered ? "unverified" : "unencrypted");
+    text_add(restart, "%sit has not loaded %s TLS certificate", restart->size ? ", " : "",
+             offered ? "its new" : "a");
 }
 
 void encryption_explain(const struct setup_host *host, struct error *err)

@@ -1,7 +1,7 @@
 /* encryption.h - encrypted replication: whether a new cluster gets it, and what MariaDB and MySQL need for it.
  *
- * MySQL, and MariaDB from 11.4, generate a certificate themselves. An older MariaDB that has none gets one
- * from certificate.h, and reads it only when it starts. */
+ * tls/tls.h supplies the certificates of a cluster that verifies them. Otherwise MySQL, and MariaDB from 11.4,
+ * generate one themselves, and an older MariaDB that has none gets one from certificate.h. */
 #ifndef MHA_CLIENT_SETUP_ENCRYPTION_H
 #define MHA_CLIENT_SETUP_ENCRYPTION_H
 
@@ -25,15 +25,17 @@ enum encryption_state encryption_state(const struct setup_host *host, const stru
 enum error_code encryption_choose(struct setup_spec *spec, const struct setup_host *host, bool declined,
                                   struct error *err);
 bool encryption_is_wanted(const struct setup_spec *spec);
+const char *encryption_why_no_ca(const struct setup_spec *spec); /* kind.h */
 
 /* The steps that come before the option file. ERR_REFUSED: the cluster requires TLS, and this server has it
  * turned off. */
 enum error_code encryption_plan(struct setup_plan *plan, const struct rendering *rendering,
                                 struct error *err);
-/* Adds the certificate to the option file, if encryption_plan supplies one. */
+/* Adds the certificate to the option file, if the server gets ours. */
 void encryption_render(const struct rendering *rendering, struct text *options);
-/* Adds to the reasons for a restart, and announces what TLS changes for applications. */
-void encryption_compare(struct setup_plan *plan, const struct rendering *rendering, struct text *restart);
+/* Adds to the statements that apply options, or to the reasons for a restart, and announces what TLS changes for applications. */
+void encryption_compare(struct setup_plan *plan, const struct rendering *rendering, struct text *now,
+                        struct text *restart);
 /* `err` says why the server did not start. Adds a remedy if it blames TLS and the certificate is ours. */
 void encryption_explain(const struct setup_host *host, struct error *err);
 

@@ -1,17 +1,18 @@
 #include "client/setup/kind.h"
 
+#include "client/setup/encryption.h"
 #include "client/setup/galera/galera.h"
 #include "client/setup/mysql/mysql.h"
 #include "client/setup/postgres/postgresql.h"
 
 const struct setup_kind *setup_kind_of(const struct db_profile *profile)
 {
-    static const struct setup_kind mysql = {setup_mysql_check, setup_mysql_plan, setup_mysql_close,
-                                            setup_mysql_release, setup_mysql_open};
-    static const struct setup_kind galera = {galera_check_host, galera_plan, galera_plan_close,
-                                             galera_plan_release, galera_plan_open};
-    static const struct setup_kind postgresql = {NULL, postgresql_plan, postgresql_plan_close,
-                                                 postgresql_plan_open, NULL};
+    static const struct setup_kind mysql = {setup_mysql_check,   setup_mysql_plan, setup_mysql_close,
+                                            setup_mysql_release, setup_mysql_open, encryption_why_no_ca};
+    static const struct setup_kind galera = {galera_check_host,   galera_plan,      galera_plan_close,
+                                             galera_plan_release, galera_plan_open, galera_why_no_ca};
+    static const struct setup_kind postgresql = {
+        NULL, postgresql_plan, postgresql_plan_close, postgresql_plan_open, NULL, encryption_why_no_ca};
 
     if (profile->galera)
         return &galera;

@@ -15,6 +15,8 @@ struct setup_kind {
     enum error_code (*close)(struct setup_plan *plan, struct server_facts *facts, struct error *err);
     enum error_code (*release)(struct setup_plan *plan, const char *agent_conf, struct error *err);
     void (*open)(struct setup_plan *plan, const struct server_facts *facts);
+    /* Why this cluster cannot verify certificates; NULL: it can. */
+    const char *(*why_no_ca)(const struct setup_spec *spec);
 };
 
 const struct setup_kind *setup_kind_of(const struct db_profile *profile);

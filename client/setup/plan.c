@@ -9,6 +9,7 @@
 #include "client/setup/kind.h"
 #include "client/setup/mysql/settings.h"
 #include "client/setup/render.h"
+#include "client/setup/tls/tls.h"
 #include "common/base/text.h"
 
 /* ---- files ---- */
@@ -116,6 +117,8 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
         code = kind->check(&rendering, err);
     if (code == ERR_OK)
         code = plan_secrets(plan, spec, err);
+    if (code == ERR_OK)
+        tls_plan(plan, spec);
     if (code == ERR_OK)
         code = plan_database(plan, &rendering, err);
     if (code == ERR_OK && plan->failed)

@@ -17,6 +17,7 @@ enum step_kind {
     STEP_RESTART,     /* likewise, for the server; if it does not start, its option file is put back first */
     STEP_DISABLE,     /* of the unit `path`: its start at boot, which is kept for setup_undo */
     STEP_CERTIFICATE, /* a new one in `path`, for the user `text` (certificate.h) */
+    STEP_KEY,         /* `text` into `path`, which then belongs to `reader` alone */
 };
 
 struct step {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "client/setup/carry/carry.h"
+#include "client/setup/tls/tls.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/edit.h"
 
@@ -130,6 +131,8 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
     }
     set_nodes(spec, "nodes", "", text);
     set_settings(spec, "", text);
+    if (spec->tls.declined)
+        conf_remove(text, TLS_CA_SETTING);
 }
 
 void render_arbiter(const struct rendering *rendering, bool sample, struct text *text)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/io.h"
 #include "common/base/quote.h"
 #include "common/base/run.h"
 
@@ -62,19 +63,26 @@ static enum error_code ask_postgresql(const struct setup_host *host, const char 
 enum error_code server_ask_primary(const struct setup_host *host, const struct server_login *login,
                                    const char *statements, struct text *rows, struct error *err)
 {
-    static const char connection[] =
-        "dbname=postgres replication=database connect_timeout=5 sslmode=prefer "
-        "sslrootcert=/nonexistent gssencmode=disable options=-csearch_path=pg_catalog";
+    /* In memory, since nothing is written before all has been checked. */
+    int ca = login->ca[0] ? io_memory_file("ca", login->ca) : -1;
+    const char *connection =
+        SPRINTF("dbname=postgres replication=database connect_timeout=5 gssencmode=disable "
+                "options=-csearch_path=pg_catalog hostaddr=%s %s",
+                login->address,
+                login->ca[0] ? SPRINTF("sslmode=verify-full sslrootcert=/proc/%d/fd/%d", (int)getpid(), ca)
+                             : "sslmode=prefer sslrootcert=/nonexistent");
     char psql[SETUP_PATH_BYTES + 8], port[16];
     enum error_code code;
 
     snprintf(psql, sizeof psql, "%s/psql", host->postgresql.programs);
     snprintf(port, sizeof port, "%u", login->port);
     setenv("PGPASSWORD", login->password, 1); /* other users can read arguments, but not this */
-    code = run_capture(ARGV(psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-h", login->address, "-p",
-                            port, "-U", login->user, "-d", connection),
+    code = run_capture(ARGV(psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-h",
+                            login->name[0] ? login->name : login->address, "-p", port, "-U", login->user,
+                            "-d", connection),
                        statements, ASK_MS, rows, err);
     unsetenv("PGPASSWORD");
+    io_close(&ca);
     return code;
 }
 

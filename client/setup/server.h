@@ -36,6 +36,8 @@ struct server_login {
     unsigned port;
     char user[SETUP_NAME_BYTES];
     char password[SETUP_SECRET_BYTES];
+    char ca[TLS_PEM_BYTES]; /* to verify the server with, before the password is sent; "": it is not */
+    char name[SETUP_ADDRESS_BYTES]; /* what its certificate must name; "": `address` */
 };
 /* As server_ask, and takes replication commands too. */
 enum error_code server_ask_primary(const struct setup_host *host, const struct server_login *login,

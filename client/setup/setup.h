@@ -32,6 +32,7 @@
 #include "common/net/keyring.h"
 #include "db/galera_handover.h"
 #include "db/profile.h"
+#include "db/tls_handover.h"
 
 #define SETUP_NAME_BYTES 64
 #define SETUP_ADDRESS_BYTES 280 /* host:port */
@@ -90,6 +91,22 @@ struct setup_galera {
     char certificate[GALERA_CERTIFICATE_BYTES];
 };
 
+struct tls_paths {
+    char certificate[SETUP_PATH_BYTES], key[SETUP_PATH_BYTES];
+    char ca[SETUP_PATH_BYTES]; /* ssl_ca of MariaDB and MySQL */
+};
+
+/* The certificates by which the members know each other's servers, in PEM (tls/tls.h). */
+struct setup_tls {
+    /* The contents of the files of db/tls_handover.h. */
+    char ca[TLS_PEM_BYTES]; /* "": nothing is verified, or this host is a member already */
+    char ca_key[TLS_PEM_BYTES];
+    char names[TLS_NAMES_BYTES];
+    char server[TLS_PEM_BYTES]; /* for CERTIFICATE_FILE; "": the server keeps the operator's */
+    struct tls_paths paths;     /* what the server is to use */
+    bool declined;              /* replication_ca_file goes, if an interrupted setup has left it */
+};
+
 /* What is to be. "" and 0 are filled in by setup_complete where the comment says so. */
 struct setup_spec {
     enum setup_role role;
@@ -111,6 +128,7 @@ struct setup_spec {
     struct setup_setting settings[SETUP_SETTINGS_MAX];
     const char *configuration; /* of the primary's server, for carry.h; NULL: nothing is carried */
     struct setup_galera galera;
+    struct setup_tls tls;
 };
 
 /* Where a PostgreSQL server has its files. Debian keeps the configuration outside the data directory, Red Hat
@@ -156,6 +174,8 @@ struct setup_host {
     struct {
         bool configured, turned_off;     /* in its option files: a certificate; skip_ssl or the like */
         char user[SETUP_NAME_BYTES];     /* who must be able to read its key */
+        struct tls_paths paths;          /* as its option files have them */
+        char datadir[SETUP_PATH_BYTES];  /* where relative ones begin */
     } tls;                               /* of MariaDB and MySQL */
     char socket[SETUP_PATH_BYTES];       /* of the server */
     char options_file[SETUP_PATH_BYTES]; /* where ours belongs: /etc/mysql/mariadb.conf.d/zz-mha4rdb.cnf */
@@ -202,6 +222,8 @@ void setup_print(const struct setup_plan *plan, FILE *out);
  * same command again goes on from there. */
 enum error_code setup_do(const struct setup_plan *plan, FILE *progress, struct error *err);
 
+/* Fills in spec->nodes from the text of agent.conf. */
+void setup_read_nodes(const char *conf, struct setup_spec *spec);
 /* By their names, the arbiter last: so the files of all hosts have them. */
 void setup_sort_nodes(struct setup_node *nodes, unsigned count);
 /* The members into `nodes` of this host's agent.conf, which is left as it is

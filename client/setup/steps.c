@@ -211,7 +211,9 @@ void setup_print(const struct setup_plan *plan, FILE *out)
             print_text(step->text, "    ", out);
             break;
         case STEP_CERTIFICATE:
-            fprintf(out, "%s, mode 0600, owner %s\n", step->path, step->text);
+        case STEP_KEY:
+            fprintf(out, "%s, mode 0600, owner %s\n", step->path,
+                    step->kind == STEP_KEY ? step->reader : step->text);
             break;
         case STEP_REMOVE:
             fprintf(out, "rm %s\n", step->path);

@@ -105,7 +105,8 @@ static enum error_code put_back_file(void *context, const char *path, const char
     snprintf(next_key, sizeof next_key, "%s" KEYRING_NEXT_SUFFIX, path);
     if (setup_arbiter_uses(path, "") || (!copy && access(path, F_OK) != 0 && access(next_key, F_OK) != 0))
         return ERR_OK; /* 0.2.0 also listed an arbiter's files, which go with their clusters */
-    if (strcmp(path, CERTIFICATE_FILE) == 0 && certificate_stays_in_use(plan, path))
+    if ((strcmp(path, CERTIFICATE_FILE) == 0 || strcmp(path, TLS_CA_FILE) == 0) &&
+        certificate_stays_in_use(plan, path))
         return ERR_OK;
     if (plan->host.server == &db_postgresql && !strstr(path, FILES_CONFIGURATION "/") &&
         !strstr(path, "/etc/systemd/"))

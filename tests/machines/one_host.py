@@ -140,8 +140,8 @@ def files(machine):
 
 
 def tls_needs_restart(machine):
-    """MariaDB before 11.4 starts without a certificate."""
-    return "DISABLED" in machine.do(machine.client, "-e", "SHOW VARIABLES LIKE 'have_ssl'")
+    """MariaDB takes a certificate from another file only when it starts."""
+    return "MariaDB" in machine.do(machine.client, "-e", "SELECT VERSION()")
 
 
 def test_fresh_server(bed):

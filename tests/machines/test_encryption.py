@@ -9,12 +9,12 @@ import sys
 
 import pytest
 
+from certificates import CA, OURS, assert_verified, presented
 from hosts import join_line
 from machines import HERE, VIP, wait_for
 from one_host import files
 
 SETUP = "mhactl setup --cluster shop --vip " + VIP
-OURS = "/etc/mha4rdb/server.pem"
 OWN_OPTIONS = "/etc/mysql/mariadb.conf.d/60-own.cnf"
 NEEDS_NO_RESTART = "[mysqld]\nlog_bin = own\nlog_slave_updates = 1\nbind_address = 0.0.0.0\n"
 QUESTION = "Continue? [y/N]"
@@ -47,10 +47,6 @@ def readable_on_the_wire(hosts, replica, marker):
     return any(marker.encode() in packet for packet in packets)
 
 
-def presented(hosts, host):
-    return hosts.on_client("sh", "-c", "openssl s_client -starttls mysql -connect %s:3306 </dev/null 2>/dev/null | openssl x509" % host.address)
-
-
 def configure(host, options):
     host.write(OWN_OPTIONS, options)
     host.do("systemctl", "restart", host.unit)
@@ -71,9 +67,11 @@ def test_replication_stays_encrypted(hosts, server):
     certificate = presented(hosts, db1)
     assert certificate != presented(hosts, db2)
     assert not readable_on_the_wire(hosts, db2, "after_the_join")
+    assert_verified(hosts, db1.outside(CA))
     db1.shell("mhactl switchover")
     assert hosts.wait_redundant() is db2
     assert not readable_on_the_wire(hosts, db1, "after_a_switchover")
+    assert_verified(hosts, db1.outside(CA))
 
     pid = db1.server_pid()
     print(db2.shell("mhactl rebuild --node db1 --watch"))
@@ -123,6 +121,7 @@ def test_own_certificate_stays(hosts):
     said = on_a_terminal(db1, SETUP)
     assert said.returncode == 0 and QUESTION not in said.stdout, "an empty server needs no confirmation"
     assert "restarted" not in said.stdout and db1.server_pid() == pid
+    assert "will NOT verify" in announced(said.stdout) and CA not in files(db1)
     assert presented(hosts, db1) == db1.read("/etc/mysql/own.crt")
     assert "replication_tls = true" in db1.read("/etc/mha4rdb/agent.conf") and OURS not in files(db1)
 
@@ -195,6 +194,7 @@ def test_certificate_hidden_from_the_server(hosts):
     db1.sql("INSERT INTO shop.writes VALUES (1)")
     db1.shell(SETUP + " --no-tls")
     assert "replication_tls = false" in db1.read("/etc/mha4rdb/agent.conf")
+    assert "replication_ca_file =" not in db1.read("/etc/mha4rdb/agent.conf")
 
 
 def test_joins_across_versions(hosts):

@@ -1,5 +1,6 @@
 """Galera by mhactl setup, join and leave, and what systemd and Debian's scripts do to its members."""
 
+from certificates import CA, assert_verified, presented, renew, spread_new_ca, start_verifying
 from hosts import join_line
 from machines import VIP, wait_for
 from test_from_backup import FROM, REPOSITORY, TOOLS, hand_backups, refused
@@ -144,6 +145,65 @@ def test_galera_with_garbd_and_hosts_that_leave(hosts):
     cut_power(db1)
     assert_standalone(db1)
     assert hosts.writes().keys <= {int(k) for k in db1.sql("SELECT k FROM shop.writes").split()}
+
+
+def copy_whole(hosts, servers):
+    """The one that does not write gets a whole copy, and then the virtual IP."""
+    other = next(host for host in servers if host is not hosts.primary())
+    print(other.shell("mhactl rebuild --node %s --watch" % other.name))
+    assert_whole(hosts, servers, 3)
+    other.shell("mhactl switchover")
+    assert hosts.wait_redundant() is other
+    assert_verified(hosts, other.outside(CA))
+
+
+def galera_with_garbd(hosts, options=""):
+    db1, db2, arb = hosts.add("db1", "mariadb"), hosts.add("db2", "mariadb"), hosts.add("arb")
+    db1.create_application()
+    arb.shell(GARBD)
+    hosts.set_up(db1, db2, arb, options="--galera --vip " + VIP + options)
+    hosts.start_application()
+    assert_whole(hosts, [db1, db2], 3)
+    return db1, db2, arb
+
+
+def test_galera_certificates_are_verified_and_replaced(hosts):
+    db1, db2, arb = galera_with_garbd(hosts)
+    assert_verified(hosts, db1.outside(CA))
+    assert presented(hosts, db1, galera=True) == presented(hosts, db1) != presented(hosts, db2)
+    assert "cafile=" + CA in db2.shell("journalctl -u mariadb").replace("'", "")
+    assert arb.shell("cat /etc/mha4rdb/*").count("BEGIN PRIVATE KEY") == 1
+    garbd = arb.outside("/etc/mha4rdb/shop.garbd.pem")
+    assert "self-signed" in hosts.on_client("sh", "-c", "! openssl verify -CAfile %s %s 2>&1" % (db1.outside(CA), garbd))
+
+    spread_new_ca(db1, db2, arb)
+    wait_component([db1, db2], 3)
+    for host in (db1, db2):
+        assert renew(hosts, host) == presented(hosts, host, galera=True)
+    for host in (db1, db2):
+        host.shell("mhactl certificate retire")
+    arb.write("/root/ca.pem", db1.read(CA))
+    arb.shell("mhactl certificate trust --tls-ca /root/ca.pem --cluster shop")
+    assert_whole(hosts, [db1, db2], 3)
+    copy_whole(hosts, [db1, db2])
+    hosts.assert_nothing_lost()
+
+
+def test_existing_galera_gets_certificates(hosts):
+    """The steps of docs/certificates.md. Such a cluster is what 0.3.0 sets up."""
+    db1, db2, arb = galera_with_garbd(hosts, " --no-verify")
+    spread_new_ca(db1, db2, arb)
+    wait_component([db1, db2], 3)
+    for host in (db1, db2):
+        assert "restart the servers" in host.shell("mhactl certificate renew")
+    for host in (db2, db1):
+        host.shell("systemctl restart mariadb")
+        assert_whole(hosts, [db1, db2], 3)
+        host.shell("mhactl certificate")
+        assert presented(hosts, host, galera=True) == presented(hosts, host)
+    start_verifying(hosts, db2, db1)
+    copy_whole(hosts, [db1, db2])
+    hosts.assert_nothing_lost()
 
 
 def test_galera_is_taken_over_while_a_client_writes(hosts):

@@ -65,9 +65,10 @@ class Three(Day):
             self.command(next(m for m in self.machines if m.name == name), self.lines[name])
 
     def write(self):
-        """One row through the virtual address, by an application's account."""
+        """One row through the virtual address, by an application that verifies the server."""
         self.db1.do(self.db1.client, "-e", SCHEMA)
-        sh("ip", "netns", "exec", machines.SWITCH, "mariadb", "-h", VIP, "-u", "app", "-papp", "-e", "INSERT INTO shop.writes VALUES (0, 0, 'first')")
+        sh("ip", "netns", "exec", machines.SWITCH, "mariadb", "-h", VIP, "-u", "app", "-papp", "--ssl-verify-server-cert",
+           "--ssl-ca", self.db1.root + "/etc/mha4rdb/ca.pem", "-e", "INSERT INTO shop.writes VALUES (0, 0, 'first')")
 
     def start_writer(self, address=VIP):
         program = os.path.join(machines.ROOT, "tests/cluster/bed/writer.py")

@@ -76,6 +76,13 @@ static void an_older_version(void)
     admission = begin(true);
     request.takes_over = false;
     cluster.level = LEVEL_NEWEST;
+    cluster.verifies = true; /* an arbiter needs no certificate */
+    CU_ASSERT(comes(&admission, "192.0.2.12:40000", 0));
+
+    admission = begin(false);
+    cluster.verifies = true;
+    is_refused(&admission, "too old");
+    request.knows_ca = true;
     CU_ASSERT(comes(&admission, "192.0.2.12:40000", 0));
 }
 

@@ -4,6 +4,7 @@
 #include <netinet/in.h>
 #include <sys/stat.h>
 
+#include "client/setup/host/certificate.h"
 #include "client/setup/plan.h"
 #include "golden.h"
 #include "mounts.h"
@@ -96,6 +97,11 @@ static void begin(enum setup_role role, const struct db_profile *server)
         .key = "the key",
         .agent_password = "it's \"a\\b\"",
         .replication_password = "$1 ?2 %s",
+        .tls = {"the CA\n",
+                "its key\n",
+                "db.example.com\n",
+                "the server's\n",
+                {CERTIFICATE_FILE, CERTIFICATE_FILE, ""}},
         .setting_count = 2,
         .settings = {{"database.replication_tls", "true"}, {"profile", "\"fast\""}}};
     static const struct setup_host hosts[] = {
@@ -138,7 +144,8 @@ static void compare_plan(const char *name)
     static const char *const kinds[] = {[STEP_FILE] = "file",       [STEP_REMOVE] = "remove",
                                         [STEP_STATEMENTS] = "sql",  [STEP_COMMAND] = "command",
                                         [STEP_RESTART] = "restart", [STEP_AT_PRIMARY] = "sql at the primary",
-                                        [STEP_DISABLE] = "disable", [STEP_CERTIFICATE] = "certificate"};
+                                        [STEP_DISABLE] = "disable", [STEP_CERTIFICATE] = "certificate",
+                                        [STEP_KEY] = "key"};
     struct setup_plan *plan;
     struct text out = {0};
     struct error err;

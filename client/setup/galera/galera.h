@@ -34,6 +34,14 @@ enum error_code galera_apply_choices(struct setup_spec *spec, const struct setup
 void galera_read_description(const char *line, struct setup_galera *galera);
 void galera_write_description(const struct setup_galera *galera, struct text *line);
 
+/* ---- certificates (tls.c; pure) ---- */
+
+#define GALERA_RELOAD_TLS "SET GLOBAL wsrep_provider_options = 'socket.ssl_reload=1';\n"
+
+const char *galera_why_no_ca(const struct setup_spec *spec); /* kind.h */
+/* Makes our options for an encrypted Galera use that certificate. */
+void galera_render_certificate(const struct tls_paths *paths, const char *ca_file, struct text *options);
+
 /* ---- the plan (plan.c) ---- */
 
 /* ERR_REFUSED: this server cannot become a node of that cluster. Pure. */

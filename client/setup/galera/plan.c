@@ -5,6 +5,7 @@
 #include "client/setup/galera/galera.h"
 #include "client/setup/mysql/mysql.h"
 #include "client/setup/notice.h"
+#include "client/setup/tls/tls.h"
 #include "common/base/config.h"
 #include "common/base/edit.h"
 #include "db/accounts.h"
@@ -139,8 +140,9 @@ static void render_encryption(struct text *options)
     text_append(value, sizeof value,
                 ";socket.ssl_cert=" PEM ";socket.ssl_key=" PEM ";socket.ssl_ca=" PEM "\"");
     option_set(options, "wsrep_provider_options", value);
-    text_add(options, "\n# Whole copies are encrypted too, and go only to a host that has the same key.\n"
-                      "[sst]\nencrypt = 4\ntca = " PEM "\ntcert = " PEM "\ntkey = " PEM "\n");
+    text_add(options,
+             "\n# Whole copies are encrypted too, and go only to a host whose certificate is from tca.\n"
+             "[sst]\nencrypt = 4\ntca = " PEM "\ntcert = " PEM "\ntkey = " PEM "\n");
 }
 
 static void render_our_options(const struct rendering *rendering, struct text *options)
@@ -157,6 +159,10 @@ static void render_our_options(const struct rendering *rendering, struct text *o
     render_addresses(spec, options);
     if (spec->galera.encrypted && !options->failed)
         render_encryption(options);
+    if (spec->tls.ca[0] && !options->failed)
+        galera_render_certificate(&spec->tls.paths, TLS_CA_FILE, options);
+    if (spec->tls.server[0])
+        tls_render_options(rendering->host, TLS_CA_FILE, options);
 }
 
 static void plan_options(struct setup_plan *plan, const struct rendering *rendering, const char *sample)
@@ -179,7 +185,7 @@ static void plan_options(struct setup_plan *plan, const struct rendering *render
 
 static void plan_handover(struct setup_plan *plan, const struct rendering *rendering)
 {
-    static const char why[] = "the key that encrypts Galera's traffic, the same on all members";
+    static const char why[] = "a key that Galera admits, the same on all members";
     const struct setup_galera *galera = &rendering->spec->galera;
     struct text text = {0};
 
@@ -187,7 +193,7 @@ static void plan_handover(struct setup_plan *plan, const struct rendering *rende
     plan_write(plan, "what joining hosts learn about Galera", GALERA_DESCRIPTION_FILE, &text);
     if (!galera->created || !galera->encrypted)
         return;
-    if (rendering->spec->role == SETUP_FIRST) {
+    if (!galera->certificate[0]) {
         text_add(&text, "%s", plan->host.tls.user);
         plan_add(plan, STEP_CERTIFICATE, why, PEM, &text);
     } else {

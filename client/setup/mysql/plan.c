@@ -96,7 +96,7 @@ static void plan_settings(struct setup_plan *plan, const struct rendering *rende
     setup_mysql_plan_units(plan, host);
     if (rendering->facts->asked)
         settings_compare(options, host->server, rendering->facts, &now, &restart);
-    encryption_compare(plan, rendering, &restart);
+    encryption_compare(plan, rendering, &now, &restart);
     if (plan->carries)
         text_add(&restart, "%sit gets the primary's settings", restart.size ? ", " : "");
     if (plan->holds_data || rendering->spec->role == SETUP_FIRST)

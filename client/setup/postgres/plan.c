@@ -15,6 +15,7 @@
 #include "client/setup/host/units.h"
 #include "client/setup/notice.h"
 #include "client/setup/postgres/postgresql.h"
+#include "client/setup/tls/tls.h"
 #include "common/base/quote.h"
 #include "db/postgres/objects.h"
 
@@ -242,6 +243,7 @@ static enum error_code compare_with_primary(struct setup_plan *plan, const struc
         (struct server_login){.port = carry_port(spec, &plan->host), .user = POSTGRESQL_REPLICATION_USER};
     snprintf(login->address, sizeof login->address, "%s", spec->vips[0].address);
     memcpy(login->password, spec->replication_password, sizeof login->password);
+    memcpy(login->ca, spec->tls.ca, sizeof login->ca);
     code = server_ask_primary(&plan->host, login, IDENTITY, &primary.variables, err);
     if (code == ERR_OK)
         code = server_ask_primary(&plan->host, login, TABLESPACES, folders, err);
@@ -296,19 +298,26 @@ static enum error_code plan_settings(struct setup_plan *plan, const struct rende
                                      struct text *settings, struct error *err)
 {
     const struct setup_host *host = rendering->host;
-    bool certificate =
-        encryption_is_wanted(rendering->spec) && !server_has_value(rendering->facts, "server tls");
+    const struct setup_tls *tls = &rendering->spec->tls;
+    bool self_signed = !tls->ca[0] && encryption_is_wanted(rendering->spec) &&
+                       !server_has_value(rendering->facts, "server tls");
+    bool certificate = self_signed || tls->server[0];
     struct text text = {0};
 
-    if (certificate)
+    if (self_signed)
         TRY(plan_certificate(plan, CERTIFICATE_FILE, host->postgresql.owner, err));
-    if (plan_read(plan, host->options_file, settings, NULL) == ERR_OK)
-        return strstr(settings->data, POSTGRESQL_GUARD)
-                   ? ERR_OK
-                   : error_set(err, ERR_REFUSED,
-                               "%s exists, and does not load the guard: move it away, so that setup can "
-                               "write its own",
-                               host->options_file);
+    if (plan_read(plan, host->options_file, settings, NULL) == ERR_OK) {
+        if (!strstr(settings->data, POSTGRESQL_GUARD))
+            return error_set(err, ERR_REFUSED,
+                             "%s exists, and does not load the guard: move it away, so that setup can "
+                             "write its own",
+                             host->options_file);
+        if (certificate)
+            tls_render_options(host, TLS_CA_FILE, settings);
+        text_add(&text, "%s", settings->data);
+        plan_write(plan, "the server's settings", host->options_file, &text);
+        return ERR_OK;
+    }
     TRY(file_read_sample(db_postgresql.settings_sample, &text, err));
     postgresql_render_settings(rendering, certificate ? CERTIFICATE_FILE : NULL, &text);
     text_add_bytes(settings, text.data, text.size);

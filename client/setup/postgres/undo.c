@@ -4,7 +4,10 @@
 
 #include "client/setup/host/certificate.h"
 #include "client/setup/postgres/postgresql.h"
+#include "client/setup/tls/tls.h"
+#include "common/base/config.h"
 #include "common/base/edit.h"
+#include "common/base/note.h"
 #include "common/base/secret.h"
 #include "db/own_address.h"
 
@@ -83,6 +86,20 @@ enum error_code postgresql_plan_close(struct setup_plan *plan, struct server_fac
     return ERR_OK;
 }
 
+/* After a change of the virtual IP, the primary's certificate may still name only its host. */
+static bool primary_answers(struct setup_plan *plan, const char *conf)
+{
+    struct server_login *login = &plan->primary;
+    char address[SETUP_ADDRESS_BYTES];
+    unsigned port;
+
+    for (unsigned i = 0; server_ask_primary(&plan->host, login, "", NULL, &(struct error){0}) != ERR_OK; i++)
+        if (!login->ca[0] || !conf_get(conf, SPRINTF("nodes.%u.address", i), address, sizeof address) ||
+            !config_parse_address(address, login->name, sizeof login->name, &port))
+            return false;
+    return true;
+}
+
 /* Does the cluster go on without this host? Its slot there is left to the agent, because a successor of the
  * same name may be using it. */
 static bool find_primary(struct setup_plan *plan, const char *conf)
@@ -95,10 +112,14 @@ static bool find_primary(struct setup_plan *plan, const char *conf)
         !conf_get(conf, "database.replication_password_file", path, sizeof path) ||
         file_read_line(path, login->password, sizeof login->password, NULL) != ERR_OK)
         return false;
+    if (conf_get(conf, TLS_CA_SETTING, path, sizeof path) && path[0]) {
+        note_read(path, login->ca, sizeof login->ca);
+        if (!login->ca[0])
+            return false;
+    }
     login->port = plan->host.port;
     secret_keep(login->password);
-    return !own_address(login->address) &&
-           server_ask_primary(&plan->host, login, "", NULL, &(struct error){0}) == ERR_OK;
+    return !own_address(login->address) && primary_answers(plan, conf);
 }
 
 static void plan_standalone(struct setup_plan *plan, const char *conf)

@@ -1,0 +1,178 @@
+/* Which CAs a member trusts. A replica reads the file for each connection, and Galera when it is told to. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/setup/galera/galera.h"
+#include "client/setup/tls/member.h"
+#include "client/setup/tls/x509.h"
+#include "common/base/config.h"
+#include "common/base/run.h"
+
+#define GARBD_MS 60000
+
+static enum error_code write_galera_key(const char *path, const char *ca, struct error *err)
+{
+    char bundle[GALERA_CERTIFICATE_BYTES];
+    struct text old = {0};
+    enum error_code code = file_read(path, &old, err);
+
+    if (code == ERR_OK)
+        code = tls_bundle_galera(old.data, ca, bundle, err);
+    if (code == ERR_OK)
+        code = file_write(path, bundle, FILE_SECRET, err);
+    x509_forget(&old);
+    explicit_bzero(bundle, sizeof bundle);
+    return code;
+}
+
+static enum error_code write_ca(struct tls_member *member, const struct text *ca, const struct text *keys,
+                                FILE *out, struct error *err)
+{
+    struct setup_tls *tls = &member->spec.tls;
+    struct setup_plan *plan;
+
+    TRY(tls_store(tls->ca, sizeof tls->ca, ca, member->ca_file, err));
+    TRY(tls_store(tls->ca_key, sizeof tls->ca_key, keys, TLS_CA_KEY_FILE, err));
+    if (member->spec.galera.encrypted)
+        TRY(write_galera_key(GALERA_CERTIFICATE_FILE, tls->ca, err));
+    if ((plan = tls_member_plan(member)))
+        tls_plan_ca(plan, tls, member->ca_file);
+    if (plan && member->spec.galera.encrypted && member->host.galera.runs)
+        plan_add_command(plan, STEP_STATEMENTS, "have Galera load them", GALERA_RELOAD_TLS);
+    return tls_member_do(plan, false, out, err);
+}
+
+static void print_next_steps(const struct tls_member *member, bool made, FILE *out)
+{
+    if (made)
+        fprintf(out,
+                "Copy %s and " TLS_CA_KEY_FILE " into root's folder on each other database host, and run "
+                "there:\n    mhactl certificate trust --tls-ca %s --tls-ca-key ca.key\n",
+                member->ca_file, strrchr(member->ca_file, '/') + 1);
+    if (made && member->spec.galera.encrypted)
+        fprintf(out,
+                "On the arbiter's host, if there is one, which must not get the key:\n"
+                "    mhactl certificate trust --tls-ca %s --cluster %s\n",
+                strrchr(member->ca_file, '/') + 1, member->spec.cluster);
+    fprintf(out, "Only once all members and applications trust this CA, run on each database host:\n"
+                 "    mhactl certificate renew\n");
+}
+
+enum error_code tls_trust(struct tls_member *member, const struct tls_options *options, FILE *out,
+                          struct error *err)
+{
+    const struct setup_tls *old = &member->spec.tls;
+    struct setup_tls added = {0};
+    struct text ca = {0}, keys = {0};
+    enum error_code code = options->ca ? tls_load_ca(options->ca, options->ca_key, &added, err)
+                                       : tls_make_ca(member->spec.cluster, &added, err);
+    const char *const order[] = {added.ca_key[0] ? added.ca : "", old->ca, added.ca};
+
+    if (code == ERR_OK && added.ca_key[0] && !old->ca_key[0] && access(TLS_CA_KEY_FILE, F_OK) == 0)
+        code = error_set(err, ERR_REFUSED,
+                         TLS_CA_KEY_FILE " is the key of none of the CAs in %s: move it away, after checking "
+                                         "that key_file does not name it",
+                         member->ca_file);
+    for (unsigned i = 0; i < sizeof order / sizeof order[0] && code == ERR_OK; i++)
+        if (order[i][0])
+            code = x509_add_certificates(order[i], X509_ALL, &ca, err);
+    if (code == ERR_OK && added.ca_key[0])
+        code = x509_add_keys(added.ca_key, ca.data, X509_ALL, &keys, err);
+    if (code == ERR_OK && old->ca_key[0])
+        code = x509_add_keys(old->ca_key, ca.data, X509_ALL, &keys, err);
+    if (code == ERR_OK)
+        code = write_ca(member, &ca, &keys, out, err);
+    if (code == ERR_OK)
+        print_next_steps(member, !options->ca, out);
+    explicit_bzero(&added, sizeof added);
+    text_free(&ca);
+    x509_forget(&keys);
+    return code;
+}
+
+enum error_code tls_trust_garbd(const char *cluster, const char *ca, FILE *out, struct error *err)
+{
+    const char *path = SPRINTF(FILES_CONFIGURATION "/%s.garbd.pem", cluster);
+    const char *unit = SPRINTF("mha4rdb-garbd@%s.service", cluster);
+    struct setup_tls tls = {0};
+
+    if (strchr(cluster, '/') || access(path, F_OK) != 0)
+        return error_set(err, ERR_REFUSED,
+                         "there is no %s: only an arbiter's host that runs garbd with TLS needs the CA",
+                         path);
+    TRY(tls_load_ca(ca, NULL, &tls, err));
+    TRY(write_galera_key(path, tls.ca, err));
+    TRY(run_capture(ARGV("systemctl", "try-restart", unit), NULL, GARBD_MS, NULL, err));
+    fprintf(out, "garbd trusts the CAs of %s, and has been restarted.\n", ca);
+    return ERR_OK;
+}
+
+/* ---- retiring ---- */
+
+static enum error_code check_node(const struct tls_member *member, const struct setup_node *node,
+                                  const char *ca, struct error *err)
+{
+    char address[SETUP_ADDRESS_BYTES] = "";
+    struct text pem = {0};
+    enum error_code code;
+    unsigned port;
+
+    config_parse_address(node->address, address, sizeof address, &port);
+    code = tls_member_fetch(member, address, &pem, err);
+    if (code == ERR_OK && (code = x509_check(pem.data, ca, "", false, time(NULL), err)) != ERR_OK)
+        error_set(err, code,
+                  "its certificate is not from the same CA as this host's; run `mhactl "
+                  "certificate renew` on the one that has the old");
+    text_free(&pem);
+    return code == ERR_OK ? ERR_OK : error_prefix(err, "%s may still need another CA", node->name);
+}
+
+/* Before this host has renewed, the CA that it does not need is the new one. */
+static enum error_code check_renewed(const struct tls_member *member, struct error *err)
+{
+    const struct setup_tls *tls = &member->spec.tls;
+    struct text newest = {0};
+    bool early = x509_is_signed_by(member->use.pem.data, tls->ca_key) &&
+                 x509_add_keys(tls->ca_key, tls->ca, 1, &newest, NULL) == ERR_OK &&
+                 !x509_is_signed_by(member->use.pem.data, newest.data);
+
+    x509_forget(&newest);
+    return early ? error_set(err, ERR_REFUSED,
+                             "this server's certificate is still from the old CA: first run `mhactl "
+                             "certificate renew` on each database host")
+                 : ERR_OK;
+}
+
+static enum error_code choose_remaining(const struct tls_member *member, struct text *ca, struct error *err)
+{
+    const struct setup_spec *spec = &member->spec;
+
+    if (x509_add_issuers(member->use.pem.data, spec->tls.ca, time(NULL), ca, err) != ERR_OK)
+        return error_prefix(
+            err, "first run `mhactl certificate renew`, as this server's certificate does not fit");
+    TRY(check_renewed(member, err));
+    for (unsigned i = 0; i < spec->node_count; i++)
+        if (!spec->nodes[i].arbiter)
+            TRY(check_node(member, &spec->nodes[i], ca->data, err));
+    return ERR_OK;
+}
+
+enum error_code tls_retire(struct tls_member *member, FILE *out, struct error *err)
+{
+    const char *old_keys = member->spec.tls.ca_key;
+    struct text ca = {0}, keys = {0};
+    enum error_code code = choose_remaining(member, &ca, err);
+    bool no_key_stays = code == ERR_OK && old_keys[0] &&
+                        x509_add_keys(old_keys, ca.data, X509_ALL, &keys, NULL) == ERR_REFUSED;
+
+    if (code == ERR_OK)
+        code = write_ca(member, &ca, &keys, out, err);
+    if (code == ERR_OK && no_key_stays && !file_remove(TLS_CA_KEY_FILE))
+        code = error_set(err, ERR_IO, TLS_CA_KEY_FILE " cannot be removed: %s", strerror(errno));
+    if (code == ERR_OK)
+        fprintf(out, "This host trusts only the CA of its own certificate.\n");
+    text_free(&ca);
+    x509_forget(&keys);
+    return code;
+}
