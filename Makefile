@@ -169,9 +169,9 @@ link = @echo "  LINK  $@"; $(if $(V),set -x;) $(CC) $(ALL_LDFLAGS) $(filter %.o,
 $(BUILD)/mha4rdb-agent: $(BUILD)/agent/main.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 $(BUILD)/mha4rdb-dbworker: $(BUILD)/dbworker/mysql/main.o $(DBWORKER_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lm -pthread
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lssl -lcrypto -lm -pthread
 $(BUILD)/mha4rdb-dbworker-postgresql: $(BUILD)/dbworker/postgres/main.o $(DBWORKER_LIB) $(POSTGRES_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -lm -pthread
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -lssl -lcrypto -lm -pthread
 $(BUILD)/mha4rdb-rebuild-postgresql: $(BUILD)/rebuild/postgres/main.o $(POSTGRES_LIB) $(REBUILD_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -lz -pthread
 $(BUILD)/mariadb-trim-binlog: $(call objects,db/mysql/trim) $(patsubst %,$(BUILD)/common/base/%.o,log error secret)

@@ -252,6 +252,8 @@ struct check_facts {
     uint64_t server_id;
     char limits[256];
     char settings[CATALOGUE_REPORT_BYTES];
+    /* The files with which Galera encrypts; "": none. */
+    char galera_certificate[DB_PATH_BYTES], galera_authorities[DB_PATH_BYTES];
 };
 
 /* What a preflight is to check. */

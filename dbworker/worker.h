@@ -296,6 +296,8 @@ void worker_refuse_fence(struct worker *worker, const char *why);
 void worker_report_lost_log(struct worker *worker, const char *lost_log);
 /* A check has shown whether its configuration would keep it from starting. */
 void worker_note_would_not_start(struct worker *worker, bool would_not_start);
+/* Of its certificates, as in DbObservation. */
+void worker_note_expiry(struct worker *worker, int64_t server_s, int64_t galera_s);
 
 /* ---- worker_visit.c: new connections through the cluster's addresses ---- */
 

@@ -8,6 +8,7 @@
 #include "common/base/log.h"
 #include "db/configuration.h"
 #include "db/server_program.h"
+#include "dbworker/certificate_watch.h"
 #include "dbworker/task.h"
 #include "dbworker/worker.h"
 
@@ -24,6 +25,7 @@ struct check_order {
     bool switchover, copies, regular, configuration;
     char host[DB_TEXT_BYTES]; /* "": no login there */
     unsigned port;
+    struct watch_order certificates;
 };
 
 struct worker_check {
@@ -37,6 +39,7 @@ struct worker_check {
     struct error error;
     struct findings findings; /* until they are sent */
     struct check_facts facts;
+    struct certificate_watch certificates;
     struct text text;         /* the access rules or the configuration, until they are sent */
     struct text needs;        /* likewise */
     struct text former_needs; /* of the newest request */
@@ -101,6 +104,9 @@ static void check_job(void *context)
         check->code = complete_configuration(worker);
     else if (check->code == ERR_OK && !order->regular)
         check_restart(check->request.server, &check->findings);
+    if (check->code == ERR_OK && !order->configuration && !order->switchover)
+        certificate_watch_check(&check->certificates, &worker->settings, &order->certificates,
+                                &check->request, &check->call, &check->findings);
     if (check->code == ERR_OK)
         check->code = findings_require_complete(&check->findings, &check->error);
 }
@@ -197,6 +203,7 @@ static void on_check_done(void *context)
     struct check_order next = check->pending;
 
     timer_set(check->timer, 0);
+    worker_note_expiry(worker, check->certificates.own.seen.expires_s, check->certificates.galera.expires_s);
     answer_check(worker);
     findings_free(&check->findings);
     text_free(&check->text);
@@ -217,6 +224,7 @@ void worker_check(struct worker *worker, uint64_t id, const Mha__DbCheck *asked)
                                 .port = asked->source_port};
 
     snprintf(order.host, sizeof order.host, "%s", asked->source_host);
+    watch_order_take(&order.certificates, asked);
     if (order.host[0] && (order.port == 0 || order.port > 65535)) {
         worker_answer_error(worker, id, "unknown or malformed request");
         return;

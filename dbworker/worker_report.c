@@ -14,6 +14,7 @@ struct worker_report {
     char *acknowledgers[ACKNOWLEDGERS_MAX]; /* into worker->probed, for an observation */
     char cannot_start[320];                 /* why, in words for an operator; "": no reason is known */
     bool would_not_start;                   /* by the last check that was completed */
+    int64_t certificate_expires_s, galera_expires_s;
     uint64_t fence_asked;                   /* the request that waits for the end of this fence; 0: none */
     uint64_t answering_id;                  /* of an operation that is done; 0: none */
     uint64_t answering_us;                  /* its answer waits for a probe that began after this */
@@ -97,6 +98,8 @@ void worker_fill_observation(struct worker *worker, uint64_t observed_us, Mha__D
     out->observed_us = observed_us;
     out->state = worker->state;
     out->makes_visits = true;
+    out->certificate_expires_s = worker->report->certificate_expires_s;
+    out->galera_certificate_expires_s = worker->report->galera_expires_s;
     out->incarnation = worker->server.incarnation;
     out->fence_cost_us = lease_fence_cost_us(&worker->permit.lease);
     out->trouble = worker->state_text;
@@ -237,6 +240,12 @@ void worker_report_lost_log(struct worker *worker, const char *lost_log)
         log_error("%s", report->cannot_start);
         worker_report(worker, clock_now_us());
     }
+}
+
+void worker_note_expiry(struct worker *worker, int64_t server_s, int64_t galera_s)
+{
+    worker->report->certificate_expires_s = server_s;
+    worker->report->galera_expires_s = galera_s;
 }
 
 void worker_note_would_not_start(struct worker *worker, bool would_not_start)

@@ -11,6 +11,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/ip_address.h"
+#include "db/peer_tls.h"
+#include "dbworker/certificate.h"
 #include "dbworker/knock.h"
 #include "dbworker/task.h"
 #include "dbworker/worker.h"
@@ -55,6 +57,20 @@ static enum error_code log_in_at(const struct visitor *visitor, const char *host
     return worker->kind->visit(worker->adapter, host, visitor->port, identity, IDENTITY_BYTES, err);
 }
 
+/* The right server, whose certificate does not name the address: that has a finding of its own, and clients that
+ * do not verify it get in. */
+static bool lacks_only_address(const struct visitor *visitor)
+{
+    const struct db_settings *settings = &visitor->worker->settings;
+    const struct certificate_wanted wanted = {visitor->host, (const char *const[]){visitor->address, NULL}};
+    struct certificate_seen seen;
+    struct error ignored;
+
+    return peer_tls_verifies(settings) &&
+           certificate_fetch(settings, visitor->address, visitor->port, &wanted, &seen, &ignored) == ERR_OK &&
+           !seen.trouble[0] && seen.lacks[0];
+}
+
 /* `code`, `err`: of the login through the address. The server that is meant is the one at its own address. */
 static enum error_code compare_servers(struct visitor *visitor, enum error_code code, struct error *err)
 {
@@ -63,6 +79,8 @@ static enum error_code compare_servers(struct visitor *visitor, enum error_code 
     bool comparable = !ip_host_equal(visitor->address, visitor->host) &&
                       log_in_at(visitor, visitor->host, meant, &ignored) == ERR_OK;
 
+    if (comparable && code == ERR_REFUSED && lacks_only_address(visitor))
+        comparable = false;
     visitor->refused = code == ERR_REFUSED && !comparable;
     if (!comparable || strcmp(meant, visitor->identity) == 0)
         return ERR_OK;

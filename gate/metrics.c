@@ -441,6 +441,19 @@ static void write_galera(struct writer *writer, const Mha__StatusReply *status, 
               "Starts in a row that failed before it was synced.");
 }
 
+static void write_certificates(struct writer *writer, const Mha__DbObservation *database)
+{
+    if (!database || (!database->certificate_expires_s && !database->galera_certificate_expires_s))
+        return;
+    begin_gauge(
+        writer, "certificate_expiry_timestamp_seconds",
+        "Unix time at which the certificate, or that of its CA, expires; absent if it is not watched.");
+    if (database->certificate_expires_s)
+        put_sample(writer, "certificate", "server", database->certificate_expires_s);
+    if (database->galera_certificate_expires_s)
+        put_sample(writer, "certificate", "galera", database->galera_certificate_expires_s);
+}
+
 static void write_host(struct writer *writer, const Mha__StatusReply *status)
 {
     begin_counter(
@@ -483,6 +496,7 @@ char *metrics_write(const struct status_view *view, size_t *size)
         write_node(&writer, view, self);
         write_galera(&writer, view->status, self);
         write_backups(&writer, view->status, self);
+        write_certificates(&writer, self->database);
     }
     if (view->status->jobs)
         write_jobs(&writer, view->status->jobs);

@@ -174,6 +174,17 @@ def hand_made_quotes() -> list[str]:
             [f"{path} no longer quotes; remove it from QUOTERS in tests/layout.py" for path in sorted(set(QUOTERS) - quoting)])
 
 
+# Where a connection to a server may be opened, or a client's TLS option named. Those of backup/ are to sockets of their own host.
+DIALLERS = {"db/peer_tls.c", "db/peer_tls.h", "db/mysql/connection.c", "db/postgres/session.c", "backup/mysql/dump.c", "backup/mysql/scratch.c"}
+
+
+def own_connections() -> list[str]:
+    words = re.compile(r"mysql_real_connect|PQconnect(?:db|Start)|MYSQL_OPT_SSL|(?:MASTER|SOURCE)_SSL|ssl-?mode|sslrootcert|ssl-ca|clone_ssl_ca =")
+    return [f"{path} has {match[0]}; connect by db/mysql/connection.h or db/postgres/session.h, and take TLS options from db/peer_tls.h"
+            for path in sources("*.[ch]") if path.parts[0] in ("db", "dbworker", "rebuild", "backup") and str(path) not in DIALLERS
+            for match in words.finditer(re.sub(r"(?s)/\*.*?\*/", "", path.read_text()))]
+
+
 def unknown_folders() -> list[str]:
     folders = {path.parts[0] for pattern in ("*/*.c", "*/*/*.c") for path in pathlib.Path().glob(pattern)}
     return [f"{folder}/ is not in USES of tests/layout.py" for folder in sorted(folders - {*USES, "tests", "build"})]
@@ -189,7 +200,7 @@ def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
     problems += private_renames() + health_comparisons() + risen_counts() + one_word_functions()
-    problems += retired_error_forms() + retired_words() + hand_made_quotes()
+    problems += retired_error_forms() + retired_words() + hand_made_quotes() + own_connections()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 

@@ -51,7 +51,7 @@ bool verdict_takes_part(const struct policy_input *input, const struct policy_no
 bool verdict_is_fault(const Mha__Finding *finding)
 {
     return finding->fatal || finding_is(finding->name, FINDING_REBUILD_PROGRAM) ||
-           finding_is(finding->name, FINDING_REBUILD_SOCKET);
+           finding_is(finding->name, FINDING_REBUILD_SOCKET) || finding_concerns_certificate(finding->name);
 }
 
 bool verdict_counts(const struct policy_input *input, const struct policy_node *node,
@@ -177,10 +177,13 @@ static void add_broken_promises(const struct policy_input *input, const struct v
         if (!verdict_counts(input, node, finding) || try_stake_of(finding->name) == TRY_STAKE_TAKEOVER)
             continue;
         append_on_one_line(text, sizeof text, "%.64s: %.400s", finding->subject, finding->problem);
-        append_on_one_line(all, size, "%s%s: %s", all[0] ? "; " : "", node->name, text);
+        if (finding->fatal)
+            append_on_one_line(all, size, "%s%s: %s", all[0] ? "; " : "", node->name, text);
         if (health->cause == HEALTH_OK)
             health->text[0] = '\0';
-        add_cause(health, HEALTH_PROMISE_BROKEN, text);
+        if (finding->fatal && health->cause == HEALTH_CERTIFICATE)
+            health->cause = HEALTH_PROMISE_BROKEN;
+        add_cause(health, finding->fatal ? HEALTH_PROMISE_BROKEN : HEALTH_CERTIFICATE, text);
     }
 }
 

@@ -39,6 +39,12 @@ bool finding_is(const char *name, enum finding_id what)
     return strcmp(name, rows[what].name) == 0;
 }
 
+bool finding_concerns_certificate(const char *name)
+{
+    return finding_is(name, FINDING_CERTIFICATE_EXPIRES) || finding_is(name, FINDING_CERTIFICATE_INVALID) ||
+           finding_is(name, FINDING_CERTIFICATE_LACKS_ADDRESS);
+}
+
 bool finding_looks_back(const char *name)
 {
     return finding_is(name, FINDING_STALLS_RECUR) || finding_is(name, FINDING_REBUILD_FUTILE);

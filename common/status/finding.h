@@ -160,6 +160,11 @@
     FINDING(REPLICATION_TLS, "replication-tls", "replication_tls", FATAL) \
     FINDING(REPLICATION_NEEDS_TLS, "replication-needs-tls", "replication_tls", FATAL) \
     FINDING(REPLICATION_PASSWORD_LONG, "replication-password-long", "replication_password_file", FATAL) \
+    /* certificates: dbworker/certificate_watch.h */ \
+    FINDING(CERTIFICATE_EXPIRES, "certificate-expires", NULL, VARIES) \
+    FINDING(CERTIFICATE_INVALID, "certificate-invalid", NULL, FATAL) \
+    FINDING(CERTIFICATE_LACKS_ADDRESS, "certificate-lacks-address", "certificate", WARNING) \
+    FINDING(CA_UNREADABLE, "ca-unreadable", "replication_ca_file", FATAL) \
     /* replication */ \
     FINDING(OTHER_CONNECTION, "other-connection", "replication", FATAL) \
     FINDING(APPLIER_DELAYED, "applier-delayed", "replication", FATAL) \
@@ -195,6 +200,8 @@ const char *finding_subject(enum finding_id what); /* NULL: each one has its own
 bool finding_is(const char *name, enum finding_id what);
 /* It sums up the last minutes: it has lasted already, and holds whatever state its member is in now. */
 bool finding_looks_back(const char *name);
+/* A renewal ends it. Even as a warning it is in the status, since it gets worse by itself or with a failover. */
+bool finding_concerns_certificate(const char *name);
 
 /* ---- what a check has found ---- */
 

@@ -39,6 +39,9 @@ enum try_stake try_stake_of(const char *finding_name)
     for (size_t i = 0; i < TRY_COUNT; i++)
         if (finding_is(finding_name, rows[i].finding))
             return rows[i].stake;
+    /* Its renewal may need a restart. A replica's login that fails for it has a finding of its own. */
+    if (finding_concerns_certificate(finding_name))
+        return TRY_STAKE_OTHER;
     /* No member would be a better successor after any wait. */
     return finding_looks_back(finding_name) || finding_is(finding_name, FINDING_TABLES_NOT_INNODB)
                ? TRY_STAKE_OTHER

@@ -64,8 +64,9 @@ enum error_code galera_write_closed(struct adapter *adapter, struct error *err);
 
 /* galera_check_settings.c */
 extern const struct sql_wanted galera_wanted[];
-enum error_code galera_check_settings(struct adapter *adapter, struct session *session, bool regular,
-                                      struct findings *out, struct error *err);
+enum error_code galera_check_settings(struct adapter *adapter, struct session *session,
+                                      const struct check_request *request, struct findings *out,
+                                      struct error *err);
 
 /* galera_check.c */
 extern const struct sql_check galera_preflight;

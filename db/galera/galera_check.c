@@ -98,8 +98,7 @@ static enum error_code check_node(struct adapter *adapter, struct session *sessi
                                   struct error *err)
 {
     TRY(sql_check_grants(adapter, session, true, out, err));
-    TRY(sql_if_allowed(adapter, session, galera_check_settings(adapter, session, request->regular, out, err),
-                       out));
+    TRY(sql_if_allowed(adapter, session, galera_check_settings(adapter, session, request, out, err), out));
     if (!adapter->settings->several_writers)
         TRY(mariadb_check_boot(session, request->booted_writable, out, err));
     return sql_if_allowed(adapter, session, sql_check_expiry(adapter, session, out, err), out);

@@ -50,6 +50,7 @@ const struct sql_wanted galera_wanted[] = {
 struct reading {
     const struct sql_check *kind;
     struct findings *out;
+    struct check_facts *facts;
     uint64_t cache_bytes; /* 0: not known */
     char method[64];
 };
@@ -57,13 +58,13 @@ struct reading {
 /* ---- the provider's options: "base_port = 4567; debug = no; " ---- */
 
 /* "": there is none. */
-static void find_option(const char *options, const char *name, char value[32])
+static void find_option(const char *options, const char *name, char value[DB_PATH_BYTES])
 {
     char key[64];
     int length = snprintf(key, sizeof key, "; %s = ", name);
     const char *at = strstr(options, key);
 
-    snprintf(value, 32, "%.*s", at ? (int)strcspn(at + length, ";") : 0, at ? at + length : "");
+    snprintf(value, DB_PATH_BYTES, "%.*s", at ? (int)strcspn(at + length, ";") : 0, at ? at + length : "");
 }
 
 static bool is_yes(const char *value)
@@ -84,7 +85,7 @@ static uint64_t bytes_of(const char *value)
 static void check_options(struct reading *reading, const char *options)
 {
     static const char *const splitting[] = {"pc.ignore_sb", "pc.ignore_quorum"};
-    char value[32], remedy[REMEDY_BYTES];
+    char value[DB_PATH_BYTES], remedy[REMEDY_BYTES];
 
     for (size_t i = 0; i < sizeof splitting / sizeof splitting[0]; i++) {
         find_option(options, splitting[i], value);
@@ -105,6 +106,11 @@ static void check_options(struct reading *reading, const char *options)
                     value);
     find_option(options, "gcache.size", value);
     reading->cache_bytes = bytes_of(value);
+    find_option(options, "socket.ssl", value);
+    if (!is_yes(value))
+        return;
+    find_option(options, "socket.ssl_cert", reading->facts->galera_certificate);
+    find_option(options, "socket.ssl_ca", reading->facts->galera_authorities);
 }
 
 /* Where the data are smaller than the cache, a whole copy costs no more than an incremental one. */
@@ -182,10 +188,11 @@ static void check_variable(void *context, MYSQL_ROW row)
         mariadb_check.variable(name, value, reading->out);
 }
 
-enum error_code galera_check_settings(struct adapter *adapter, struct session *session, bool regular,
-                                      struct findings *out, struct error *err)
+enum error_code galera_check_settings(struct adapter *adapter, struct session *session,
+                                      const struct check_request *request, struct findings *out,
+                                      struct error *err)
 {
-    struct reading reading = {.kind = adapter->sql->check, .out = out};
+    struct reading reading = {.kind = adapter->sql->check, .out = out, .facts = request->facts};
     uint64_t logs;
 
     TRY(session_ask_number(session, STATEMENT_LOG_CONFIGURED, NO_ARGUMENTS, &logs, err));
@@ -201,5 +208,5 @@ enum error_code galera_check_settings(struct adapter *adapter, struct session *s
             "in the samples galera.cnf and accounts-galera.sql; and a restart)",
             "it is %s: a donor takes no writes during a whole copy, so all writes stop if that is the writer",
             reading.method);
-    return !regular ? check_cache(session, &reading, err) : ERR_OK;
+    return !request->regular ? check_cache(session, &reading, err) : ERR_OK;
 }

@@ -11,6 +11,7 @@
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
 #include "db/password.h"
+#include "db/peer_tls.h"
 
 /* Error numbers that only the one or the other client library has in its header. */
 #define LOCKED_MYSQL 3118
@@ -79,15 +80,15 @@ static int only_by_tls(MYSQL_PLUGIN_VIO *vio, MYSQL *mysql)
     return CR_ERROR;
 }
 
-static void demand_tls(MYSQL *mysql, bool demanded)
+static void demand_tls(MYSQL *mysql, bool demanded, bool verified)
 {
     static struct login_plugin plugin = {.type = 2, /* for authentication */
                                          .interface_version = 0x0100,
                                          .name = "mha4rdb_only_by_tls",
                                          .authenticate = only_by_tls};
-    my_bool yes = 1, no = 0;
+    my_bool yes = 1, verify = verified;
 
-    mysql_options(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
+    mysql_options(mysql, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verify);
     if (!demanded)
         return;
     mysql_options(mysql, MYSQL_OPT_SSL_ENFORCE, &yes);
@@ -95,10 +96,10 @@ static void demand_tls(MYSQL *mysql, bool demanded)
     mysql_options(mysql, MYSQL_DEFAULT_AUTH, plugin.name);
 }
 #else
-static void demand_tls(MYSQL *mysql, bool demanded)
+static void demand_tls(MYSQL *mysql, bool demanded, bool verified)
 {
     /* preferred: connection_as_replica looks whether it came to that */
-    unsigned mode = demanded ? SSL_MODE_PREFERRED : SSL_MODE_DISABLED;
+    unsigned mode = verified ? SSL_MODE_VERIFY_IDENTITY : demanded ? SSL_MODE_PREFERRED : SSL_MODE_DISABLED;
     bool yes = true;
 
     mysql_options(mysql, MYSQL_OPT_SSL_MODE, &mode);
@@ -113,8 +114,15 @@ static bool dial_server(MYSQL *mysql, const struct db_settings *settings, const 
     char password[DB_TEXT_BYTES];
 
     password_get_replication(settings, password);
-    demand_tls(mysql, tls);
+    demand_tls(mysql, tls, peer_tls_verifies(settings));
+    if (peer_tls_verifies(settings))
+        mysql_options(mysql, MYSQL_OPT_SSL_CA, settings->replication_ca_file);
     return mysql_real_connect(mysql, host, user, password, NULL, port, NULL, 0) != NULL;
+}
+
+bool connection_is_unverified(MYSQL *mysql, const struct db_settings *settings)
+{
+    return peer_tls_verifies(settings) && mysql_errno(mysql) == CR_SSL_CONNECTION_ERROR;
 }
 
 bool connection_is_locked_out(unsigned number)

@@ -20,12 +20,14 @@ MYSQL *connection_new(unsigned connect_s, unsigned read_s);
 /* To the own server by its unix socket, as the agent's account, with `password` (NULL: that of the settings).
  * false: mysql_errno says why. */
 bool connection_to_own(MYSQL *mysql, const struct db_settings *settings, const char *password);
-/* As a replica comes: by TCP, by an account for replication, with TLS where replication_tls demands it (the
- * server's certificate is not verified, as in replication). ERR_IO: mysql_errno says why, too. ERR_REFUSED:
+/* As a replica comes: by TCP, by an account for replication, with TLS where replication_tls demands it,
+ * verified where there is a replication_ca_file (db/peer_tls.h). ERR_IO: mysql_errno says why, too. ERR_REFUSED:
  * the server has no TLS, and it is demanded; it was not sent the password. */
 enum error_code connection_as_replica(MYSQL *mysql, const struct db_settings *settings, const char *host,
                                       unsigned port, const char *user, struct error *err);
 
+/* After ERR_IO: the verified handshake failed, so that server was not sent the password. */
+bool connection_is_unverified(MYSQL *mysql, const struct db_settings *settings);
 /* Whether that error number means a locked account. A node's is locked on purpose while its
  * acknowledgements do not count. */
 bool connection_is_locked_out(unsigned number);

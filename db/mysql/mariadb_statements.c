@@ -1,5 +1,6 @@
 /* The statements of dialect.h for MariaDB. */
 #include "db/mysql/dialect_rows.h"
+#include "db/peer_tls.h"
 
 /* A number until 11.8, a word since 12.0: OFF, ON, and two that forbid more. */
 #define MARIADB_IS_READ_ONLY "(CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF'))"
@@ -256,8 +257,8 @@ const struct dialect_row mariadb_statements[] = {
     {STATEMENT_SET_APPLIED, ANY, "SET GLOBAL gtid_slave_pos = ?1"},
     {STATEMENT_FOLLOW, ANY,
      "CHANGE MASTER TO MASTER_HOST = ?1, MASTER_PORT = $2, MASTER_USER = ?3, MASTER_PASSWORD = ?4, "
-     "MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = $5, MASTER_SSL = $6, "
-     "MASTER_SSL_VERIFY_SERVER_CERT = 0"},
+     "MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = "
+     "$5, " RECEIVER_TLS_OPTIONS("MASTER")},
 
     {STATEMENT_PASSWORD_PAD, ANY, "SELECT NULL"},
     {STATEMENT_PASSWORD_PAD, 101000, "SELECT IF(@@global.general_log, HEX(@pad := RANDOM_BYTES(256)), NULL)"},

@@ -104,7 +104,8 @@ enum error_code mysqld_freeze(struct adapter *adapter, struct adapter_call *call
 struct target {
     const char *host;
     unsigned port;
-    bool standing_by, counted_on, unsynced, tls;
+    bool standing_by, counted_on, unsynced;
+    struct receiver_tls tls;
     char user[DB_TEXT_BYTES];
 };
 
@@ -123,7 +124,7 @@ static enum error_code receives_well(struct session *session, const struct repli
         code = session_ask_number(session, STATEMENT_SYNC_RECEIVED_ASK, NO_ARGUMENTS, &synced, err);
     *out = code == ERR_OK && status->receiving && ip_host_equal(status->host, target->host) &&
            status->port == target->port && strcmp(status->user, target->user) == 0 &&
-           status->tls == target->tls && semi_sync.replica_on == !target->standing_by &&
+           receiver_tls_equal(&status->tls, &target->tls) && semi_sync.replica_on == !target->standing_by &&
            enabled == !target->standing_by && ((synced == 1) != target->unsynced || target->standing_by);
     return code;
 }
@@ -148,9 +149,10 @@ static enum error_code change_source(struct adapter *adapter, struct session *se
     snprintf(port, sizeof port, "%u", target->port);
     password_get_replication(settings, password);
     if (code == ERR_OK)
-        code = session_run(
-            session, statement,
-            ARGUMENTS(target->host, port, target->user, password, HEARTBEAT_S, target->tls ? "1" : "0"), err);
+        code = session_run(session, statement,
+                           ARGUMENTS(target->host, port, target->user, password, HEARTBEAT_S,
+                                     RECEIVER_TLS_ARGUMENTS(&target->tls)),
+                           err);
     return code;
 }
 
@@ -160,7 +162,7 @@ static enum error_code change_receiver(struct adapter *adapter, struct session *
                                        const struct replica_status *status, const struct target *target,
                                        struct error *err)
 {
-    bool stays = target->counted_on && status->tls == target->tls &&
+    bool stays = target->counted_on && receiver_tls_equal(&status->tls, &target->tls) &&
                  ip_host_equal(status->host, target->host) && status->port == target->port &&
                  strcmp(status->user, target->user) == 0;
 
@@ -324,8 +326,7 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
                             .port = order->port,
                             .standing_by = order->standing_by,
                             .counted_on = order->counted_on,
-                            .unsynced = order->unsynced,
-                            .tls = adapter->settings->replication_tls};
+                            .unsynced = order->unsynced};
     struct session *session;
     struct replica_status status;
     bool well = false, renumbered = false;
@@ -338,8 +339,10 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
         code = mysqld_read_only(adapter, session, clock_now_us() + FOLLOW_READ_ONLY_US, err);
     if (code == ERR_OK)
         code = sql_replica_status(session, &status, err);
-    if (code == ERR_OK)
+    if (code == ERR_OK) {
+        target.tls = peer_tls_for_receiver(adapter->settings, &status.tls);
         code = receives_well(session, &status, &target, &well, err);
+    }
     /* CHANGE REPLICATION SOURCE asks for a channel's name then, and START REPLICA starts all of them. */
     if (code == ERR_OK && status.other[0])
         code = sql_refuse_other(&status, &mysqld_words, err);

@@ -1,5 +1,6 @@
 /* The statements of dialect.h for MySQL. */
 #include "db/mysql/dialect_rows.h"
+#include "db/peer_tls.h"
 
 /* A probe waits for nobody's lock on our own tables, and lock_wait_timeout is at least a second. */
 #define MYSQL_SELECT_NOWAIT "SELECT /*+ MAX_EXECUTION_TIME(50) */ "
@@ -8,10 +9,11 @@
     "User, Host, account_locked = 'Y', Repl_slave_priv = 'Y' FROM mysql.user " \
     "WHERE LEFT(User, CHAR_LENGTH(?1)) = ?1"
 
+/* The public key is asked for only on a connection without TLS. */
 #define MYSQL_FOLLOW                                                                      \
     "CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?1, SOURCE_PORT = $2, SOURCE_USER = ?3, " \
     "SOURCE_PASSWORD = ?4, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 4294967295, "   \
-    "SOURCE_HEARTBEAT_PERIOD = $5, SOURCE_SSL = $6, GET_SOURCE_PUBLIC_KEY = 1"
+    "SOURCE_HEARTBEAT_PERIOD = $5, GET_SOURCE_PUBLIC_KEY = 1, " RECEIVER_TLS_OPTIONS("SOURCE")
 
 const struct dialect_row mysqld_statements[] = {
     {STATEMENT_SESSION_SETUP, ANY,

@@ -9,6 +9,7 @@
 
 #include "common/base/ip_address.h"
 #include "db/mysql/connection.h"
+#include "db/peer_tls.h"
 
 #define CONNECT_TIMEOUT_S 5u
 #define OTHER_READ_S 30u
@@ -20,8 +21,12 @@
 
 /* An account with REQUIRE SSL is refused like one with a wrong password; and a server without TLS refuses a
  * password that it would have been told by TLS (tried on 9.7). */
-static const char *about_tls(unsigned number, bool demanded)
+static const char *about_tls(unsigned number, const struct db_settings *settings)
 {
+    bool demanded = settings->replication_tls;
+
+    if (number == CR_SSL_CONNECTION_ERROR && peer_tls_verifies(settings))
+        return "; mhactl check says what is wrong with its certificate";
     if (number == SECURE_TRANSPORT_REQUIRED)
         return "; set replication_tls = true in agent.conf";
     if (number == CR_SSL_CONNECTION_ERROR && demanded)
@@ -117,8 +122,7 @@ enum error_code query_connect_other(struct query *sql, const struct db_settings 
     }
     if (code != ERR_OK) {
         code = connect_failed(sql, mysql, user, where, err);
-        strncat(err->text, about_tls(sql->last_errno, settings->replication_tls),
-                sizeof err->text - strlen(err->text) - 1);
+        strncat(err->text, about_tls(sql->last_errno, settings), sizeof err->text - strlen(err->text) - 1);
         return code;
     }
     sql->mysql = mysql;

@@ -16,6 +16,7 @@
 #include "db/mysql/sql_brake.h"
 #include "db/mysql/sql_needs.h"
 #include "db/mysql/sql_rows.h"
+#include "db/peer_tls.h"
 #include "db/position/position.h"
 
 /* What a variable must be, and why. */
@@ -259,7 +260,7 @@ struct replica_status {
     unsigned receiver_errno, applier_errno;
     char host[DB_TEXT_BYTES];
     char user[DB_TEXT_BYTES];
-    bool tls;
+    struct receiver_tls tls;
     bool by_gtid;                            /* MySQL: SOURCE_AUTO_POSITION; MariaDB: Using_Gtid */
     char received[2 * PROBE_POSITION_BYTES]; /* Gtid_IO_Pos, Retrieved_Gtid_Set; a longer one has too many
                                                 items */

@@ -358,7 +358,7 @@ enum error_code sql_check_accounts(struct adapter *adapter, struct session *sess
 
 #define LOGIN_TIMEOUT_S 2u
 
-/* false: that server has no TLS, and it is demanded: any other account gets no further. */
+/* false: that server lacks the TLS that is demanded: any other account gets no further. */
 static bool check_login(const struct adapter *adapter, const char *host, unsigned port, const char *user,
                         const char *remedy, struct findings *out)
 {
@@ -366,12 +366,17 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
     MYSQL *mysql = connection_new(LOGIN_TIMEOUT_S, LOGIN_TIMEOUT_S);
     struct error err;
     enum error_code code;
+    bool unverified;
 
     if (!mysql)
         return true;
     code = connection_as_replica(mysql, settings, host, port, user, &err);
+    unverified = connection_is_unverified(mysql, settings);
     if (code == ERR_REFUSED)
         finding_add(out, FOUND(FINDING_REPLICATION_TLS), adapter->sql->check->offer_tls, "%s", err.text);
+    else if (code != ERR_OK && unverified)
+        finding_add(out, FOUND(FINDING_REPLICATION_TLS), SPRINTF(PEER_TLS_RENEW "   (as root on %s)", host),
+                    "replicas cannot verify %.66s: %.200s", IP_HOST_PORT(host, port), err.text);
     else if (code != ERR_OK && !connection_is_locked_out(mysql_errno(mysql)) &&
              connection_needs_tls(settings, host, port, user, LOGIN_TIMEOUT_S))
         finding_add(out, FOUND(FINDING_REPLICATION_NEEDS_TLS),
@@ -388,7 +393,7 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
                     err.text);
     }
     mysql_close(mysql);
-    return code != ERR_REFUSED;
+    return code != ERR_REFUSED && !unverified;
 }
 
 void sql_check_replication_login(struct adapter *adapter, const struct check_request *request,

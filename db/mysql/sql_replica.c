@@ -155,7 +155,12 @@ enum error_code sql_replica_status(struct session *session, struct replica_statu
         out->port = (unsigned)number_column(result, row, "Master_Port", "Source_Port");
         copy_column(result, row, "Master_User", "Source_User", out->user, sizeof out->user);
         copy_column(result, row, "Master_SSL_Allowed", "Source_SSL_Allowed", text, sizeof text);
-        out->tls = strcmp(text, "Yes") == 0;
+        out->tls.on = strcmp(text, "Yes") == 0;
+        copy_column(result, row, "Master_SSL_Verify_Server_Cert", "Source_SSL_Verify_Server_Cert", text,
+                    sizeof text);
+        out->tls.verifies = strcmp(text, "Yes") == 0;
+        copy_column(result, row, "Master_SSL_CA_File", "Source_SSL_CA_File", out->tls.ca_file,
+                    sizeof out->tls.ca_file);
         copy_column(result, row, "Auto_Position", "Using_Gtid", text, sizeof text);
         out->by_gtid = strcmp(text, "0") != 0 && strcmp(text, "No") != 0;
         copy_column(result, row, "Slave_IO_Running", "Replica_IO_Running", text, sizeof text);

@@ -48,6 +48,8 @@ enum error_code sql_visit(struct adapter *adapter, const char *host, unsigned po
     code = connection_as_replica(mysql, adapter->settings, host, port, user, err);
     if (code == ERR_OK)
         code = ask_identity(mysql, identity, size, err);
+    else if (code == ERR_IO && connection_is_unverified(mysql, adapter->settings))
+        code = err->code = ERR_REFUSED;
     else if (code == ERR_IO)
         code = explain_failure(mysql, err);
     mysql_close(mysql);

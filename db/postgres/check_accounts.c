@@ -8,6 +8,7 @@
 #include "common/base/ip_address.h"
 #include "common/base/quote.h"
 #include "db/password.h"
+#include "db/peer_tls.h"
 #include "db/postgres/check_parts.h"
 
 #define OTHER_HOST_US 3000000u
@@ -102,6 +103,9 @@ static void report_replication_login(struct pg_check *check, const char *host, u
         snprintf(remedy, sizeof remedy,
                  "in pg_hba.conf of %s: host%s replication," PG_DATABASE " %s %s scram-sha-256" IN_HBA, host,
                  settings->replication_tls ? "ssl" : "", PASTED(PG_HBA, settings->replication_user), address);
+    } else if (pg_is_unverified(check->session, err)) {
+        what = FINDING_REPLICATION_TLS;
+        snprintf(remedy, sizeof remedy, PEER_TLS_RENEW "   (as root on %s)", host);
     } else if (settings->replication_tls && strstr(err->text, "SSL")) {
         what = FINDING_REPLICATION_TLS;
         snprintf(remedy, sizeof remedy,

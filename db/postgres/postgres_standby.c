@@ -7,6 +7,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "db/password.h"
+#include "db/peer_tls.h"
 #include "db/postgres/postgres.h"
 #include "db/postgres/receiver.h"
 
@@ -131,15 +132,20 @@ static void add_option(char *conninfo, size_t size, const char *key, const char 
 static void make_conninfo(const struct db_settings *settings, const struct db_order *order,
                           int64_t sender_timeout_ms, char conninfo[PG_SETTING_BYTES])
 {
+    const struct peer_tls_libpq tls =
+        peer_tls_for_libpq(settings->replication_tls, settings->replication_ca_file);
     bool tuned = sender_timeout_ms > SILENCE_MIN_MS && sender_timeout_ms <= SILENCE_MAX_MS;
     int silence_ms = tuned ? (int)sender_timeout_ms : SILENCE_MIN_MS;
     char user[DB_TEXT_BYTES + DB_NODE_BYTES], options[96];
 
     db_replication_user(settings, settings->node, user, sizeof user);
+    /* The first is spelt as by earlier releases, or an upgrade would interrupt the receiver. */
     snprintf(conninfo, PG_SETTING_BYTES,
-             "port=%u dbname=" PG_DATABASE " passfile=" PASSWORD_FILE " sslmode=%s gssencmode=disable"
+             "port=%u dbname=" PG_DATABASE " passfile=" PASSWORD_FILE " %s=%s gssencmode=disable"
              " keepalives_idle=1 keepalives_interval=1 tcp_user_timeout=%d",
-             order->port, settings->replication_tls ? "require" : "prefer", silence_ms);
+             order->port, tls.keys[0], tls.values[0], silence_ms);
+    for (int i = 1; tls.keys[i]; i++)
+        add_option(conninfo, PG_SETTING_BYTES, tls.keys[i], tls.values[i]);
     snprintf(options, sizeof options, WALSENDER_OPTIONS " -c wal_sender_timeout=%d", silence_ms);
     add_option(conninfo, PG_SETTING_BYTES, "host", order->host);
     add_option(conninfo, PG_SETTING_BYTES, "user", user);

@@ -29,6 +29,8 @@ enum error_code pg_visit(struct adapter *adapter, const char *host, unsigned por
         code = pg_value(&session, ASK_IDENTITY, NULL, identity, size, err);
     if (session.not_ready || (code == ERR_REFUSED && !concerns_our_account(&session)))
         code = err->code = ERR_BUSY;
+    else if (code == ERR_IO && pg_is_unverified(&session, err))
+        code = err->code = ERR_REFUSED;
     pg_session_end(&session);
     return code;
 }

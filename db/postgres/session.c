@@ -14,6 +14,7 @@
 #include "common/base/io.h"
 #include "common/base/private.h"
 #include "db/password.h"
+#include "db/peer_tls.h"
 
 /* Whatever the server, its database or the role have set for people is not meant for us. SQL_ASCII is
  * no conversion. With less work_mem a piece of WAL spills into a file, and only a superuser can lift
@@ -259,10 +260,12 @@ enum error_code pg_connect(struct pg_session *session, const char *password, str
 enum error_code pg_connect_other(struct pg_session *session, const char *host, unsigned port, bool physical,
                                  struct error *err)
 {
-    static const char *const keys[] = {
-        "host",        "port",    "user",       "password", "dbname", "application_name",
-        "replication", "sslmode", "gssencmode", "options",  NULL};
     const struct db_settings *settings = session->settings;
+    const struct peer_tls_libpq tls =
+        peer_tls_for_libpq(settings->replication_tls, settings->replication_ca_file);
+    const char *const keys[] = {
+        "host",        "port",       "user",    "password",  "dbname",    "application_name",
+        "replication", "gssencmode", "options", tls.keys[0], tls.keys[1], NULL};
     char number[8], user[DB_TEXT_BYTES + DB_NODE_BYTES], password[DB_TEXT_BYTES];
     char options[sizeof SESSION_OPTIONS + DB_TEXT_BYTES];
     enum error_code code;
@@ -271,13 +274,19 @@ enum error_code pg_connect_other(struct pg_session *session, const char *host, u
     snprintf(number, sizeof number, "%u", port);
     db_replication_user(settings, settings->node, user, sizeof user);
     password_get_replication(settings, password);
-    code = open_connection(
-        session, keys,
-        PG_PARAMETERS(host, number, user, password, PG_DATABASE, session->name, physical ? "true" : "false",
-                      settings->replication_tls ? "require" : "prefer", "disable", options),
-        err);
+    code = open_connection(session, keys,
+                           PG_PARAMETERS(host, number, user, password, PG_DATABASE, session->name,
+                                         physical ? "true" : "false", "disable", options, tls.values[0],
+                                         tls.values[1]),
+                           err);
+    _Static_assert(PEER_TLS_LIBPQ_MAX == 2, "all of them are passed");
     explicit_bzero(password, sizeof password);
     return code == ERR_OK && !physical ? lift_transaction_timeout(session, err) : code;
+}
+
+bool pg_is_unverified(const struct pg_session *session, const struct error *err)
+{
+    return peer_tls_verifies(session->settings) && !session->state[0] && strstr(err->text, "certificate");
 }
 
 pid_t pg_session_postmaster(const struct pg_session *session)

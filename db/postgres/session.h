@@ -67,6 +67,8 @@ enum error_code pg_connect(struct pg_session *session, const char *password, str
 /* host:port by this node's replication account; `physical`: for replication commands, else for SQL. */
 enum error_code pg_connect_other(struct pg_session *session, const char *host, unsigned port, bool physical,
                                  struct error *err);
+/* Whether that ended with `err` because of a certificate, so that the server was not sent the password. */
+bool pg_is_unverified(const struct pg_session *session, const struct error *err);
 /* The postmaster behind the own server's socket; 0: not connected. */
 pid_t pg_session_postmaster(const struct pg_session *session);
 /* Returns once the own server's postmaster has begun to answer a new connection: it has then passed on every

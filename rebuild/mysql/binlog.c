@@ -10,8 +10,10 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/base/private.h"
 #include "common/base/quote.h"
+#include "db/peer_tls.h"
 #include "rebuild/mysql/rebuild.h"
 
 #define POLL_US 500000u
@@ -21,25 +23,22 @@ static int make_options(const struct rebuild_run *run, bool mariadb)
 {
     const struct db_settings *settings = &run->settings->database;
     char user[DB_TEXT_BYTES], password[QUOTE_BYTES];
+    struct text tls = {0};
     int fd = memfd_create("options", MFD_CLOEXEC);
 
     if (fd < 0)
         return -1;
     quote_print(password, quote_add, QUOTE_MYSQL_OPTION, settings->replication_password);
     query_other_user(settings, user, sizeof user);
+    peer_tls_for_program(settings, mariadb, &tls);
     /* one that all may write is not read */
-    if (fchmod(fd, 0600) != 0 ||
+    if (tls.failed || fchmod(fd, 0600) != 0 ||
         dprintf(fd, "[client]\nprotocol=tcp\nhost=%s\nport=%u\nuser=%s\npassword=%s\n%s%s", settings->host,
                 settings->port, QUOTED(MYSQL_OPTION, user), password,
                 /* a replica's log may have a number twice (db/mysql/mariadb_own.c) */
-                mariadb ? "loose-skip-gtid-strict-mode\n" : "",
-                mariadb ? settings->replication_tls ? "ssl\nloose-disable-ssl-verify-server-cert\n"
-                                                    : "loose-disable-ssl-verify-server-cert\n"
-                : settings->replication_tls ? "ssl-mode=REQUIRED\n"
-                                            : "ssl-mode=PREFERRED\nget-server-public-key\n") < 0) {
-        close(fd);
-        return -1;
-    }
+                mariadb ? "loose-skip-gtid-strict-mode\n" : "", tls.data) < 0)
+        io_close(&fd);
+    text_free(&tls);
     explicit_bzero(password, sizeof password);
     return fd;
 }

@@ -36,6 +36,7 @@
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "db/mysql/clone.h"
+#include "db/peer_tls.h"
 #include "rebuild/mysql/rebuild.h"
 #include "rebuild/relay.h"
 #include "rebuild/server.h"
@@ -52,6 +53,7 @@ struct clone {
     struct relay *relay; /* NULL: directly, without a limit */
     const char *host;    /* what the server dials: the donor, or the relay */
     unsigned port;
+    const char *tls; /* ends the statement */
     struct query sql;
     struct query monitor; /* asks how far it is; mysql NULL: not connected */
     const char *phase;    /* last reported to the agent */
@@ -95,6 +97,21 @@ static enum error_code choose_way(struct receive *receive, struct clone *clone, 
     clone->host = "127.0.0.1";
     clone->port = relay_port(clone->relay);
     return ERR_OK;
+}
+
+/* CLONE verifies no name, which is why it can come through the relay. The donor's session has verified that. */
+static enum error_code demand_tls(struct receive *receive, struct clone *clone, struct error *err)
+{
+    struct text before = {0};
+    enum error_code code = ERR_OK;
+
+    clone->tls = peer_tls_for_clone(&receive->run->settings->database, &before);
+    if (before.failed)
+        code = error_set(err, ERR_NO_MEMORY, "no memory");
+    else if (before.data)
+        code = query_run(receive->own, err, "%s", before.data);
+    text_free(&before);
+    return code;
 }
 
 static enum error_code prepare_clone(struct receive *receive, const struct clone *clone, struct error *err)
@@ -264,7 +281,7 @@ static enum error_code make_statement(struct receive *receive, struct clone *clo
         !query_quote(&clone->sql, settings->replication_password, parts[2], sizeof parts[2]))
         return error_set(err, ERR_INVALID, "an account's name or the donor's address is too long");
     snprintf(clone->statement, sizeof clone->statement, "CLONE INSTANCE FROM %s@%s:%u IDENTIFIED BY %s%s",
-             parts[0], parts[1], clone->port, parts[2], settings->replication_tls ? " REQUIRE SSL" : "");
+             parts[0], parts[1], clone->port, parts[2], clone->tls);
     return ERR_OK;
 }
 
@@ -337,6 +354,7 @@ enum error_code copy_mysql(struct receive *receive, struct error *err)
     enum error_code code;
 
     TRY(check_clone(receive, err));
+    TRY(demand_tls(receive, &clone, err));
     TRY(choose_way(receive, &clone, err));
     rebuild_run_phase(receive->run, clone.phase);
     code = server_watch(receive->run, &process, err);

@@ -11,7 +11,7 @@
  *                 each `database OID MOVED`; MOVED is 1 where rows may have moved to another file
  *   go check      whether a copy can be made: `version MAJOR` and each `space OID BYTES LOCATION` of the
  *                 donor (0 and "-": its data directory). Nothing is changed
- *   go copy       the same, and `host`, `port`, `user`, `password`, `sslmode`, `rate_kb`. With `rewind LSN
+ *   go copy       the same, and `host`, `port`, `user`, `password`, TLS (db/peer_tls.h), `rate_kb`. With `rewind LSN
  *                 FILE` pg_rewind is tried first: the donor is at LSN now, and FILE is its WAL at the
  *                 fork. `relay PORT`: pg_rewind reaches the donor there, on 127.0.0.1
  *   go failure    why a server that was started at `since SECONDS` (Unix time) has ended, in its own words;

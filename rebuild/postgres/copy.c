@@ -9,6 +9,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/private.h"
+#include "db/peer_tls.h"
 #include "rebuild/postgres/command.h"
 #include "rebuild/postgres/rebuild.h"
 #include "rebuild/relay.h"
@@ -241,12 +242,15 @@ static enum error_code check_copy(const struct copy *copy, struct error *err)
 static void name_donor(const struct rebuild_run *run, struct text *request)
 {
     const struct db_settings *settings = &run->settings->database;
+    const struct peer_tls_libpq tls =
+        peer_tls_for_libpq(settings->replication_tls, settings->replication_ca_file);
     char user[DB_TEXT_BYTES + DB_NODE_BYTES];
 
     db_replication_user(settings, settings->node, user, sizeof user);
-    text_add(request, "host %s\nport %u\nuser %s\npassword %s\nsslmode %s\n", run->order.host,
-             run->order.port, user, settings->replication_password,
-             settings->replication_tls ? "require" : "prefer");
+    text_add(request, "host %s\nport %u\nuser %s\npassword %s\n", run->order.host, run->order.port, user,
+             settings->replication_password);
+    for (int i = 0; tls.keys[i]; i++)
+        text_add(request, "%s %s\n", tls.keys[i], tls.values[i]);
 }
 
 static enum error_code replace_data(struct copy *copy, struct error *err)

@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 
 #include "agent/api/api.h"
+#include "agent/api/check/certificate_check.h"
 #include "agent/api/check/jobs_check.h"
 #include "agent/api/check/local_check.h"
 #include "agent/api/check/regular.h"
@@ -180,7 +181,8 @@ static void take_findings(const struct gathering *gathering, struct findings *ou
     for (unsigned i = 0; i < gathering->count; i++) {
         const struct part *part = &gathering->parts[i];
         for (size_t k = 0; part->reply && k < part->reply->n_findings; k++)
-            if (!jobs_check_merge(out, part->name, part->reply->findings[k]))
+            if (!jobs_check_merge(out, part->name, part->reply->findings[k]) &&
+                !certificate_check_repeats(out, part->reply->findings[k]))
                 findings_take(out, part->name, part->reply->findings[k]);
     }
 }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/api/check/address_check.h"
+#include "agent/api/check/certificate_check.h"
 #include "agent/api/check/hooks_check.h"
 #include "agent/api/check/jobs_check.h"
 #include "agent/api/check/rebuild_check.h"
@@ -197,6 +198,7 @@ static void ask_worker(struct local_check *check)
     struct agent *agent = check->agent;
     Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbCheck body = MHA__DB_CHECK__INIT;
+    struct certificate_check certificates;
     uint64_t now_us = clock_now_us();
     struct error err;
 
@@ -224,6 +226,7 @@ static void ask_worker(struct local_check *check)
     if (check->kept->former_needs && !check->switchover)
         body.former_needs = check->kept->former_needs;
     name_source(check, &body);
+    certificate_check_name(agent, &certificates, &body);
     request.body_case = MHA__DB_REQUEST__BODY_CHECK;
     request.check = &body;
     if (dbworker_request(agent->worker, &request, check->deadline_us, on_checked, check, &err) != ERR_OK)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/api/check/certificate_check.h"
 #include "agent/api/check/lasting.h"
 #include "agent/api/check/local_check.h"
 #include "common/base/clock.h"
@@ -113,9 +114,11 @@ static void ask_worker(struct server_check *check, uint64_t now_us)
     const Mha__NodeReport *source = source_of(agent);
     Mha__DbRequest request = MHA__DB_REQUEST__INIT;
     Mha__DbCheck body = MHA__DB_CHECK__INIT;
+    struct certificate_check certificates;
     struct error err;
 
     body.regular = true;
+    certificate_check_name(agent, &certificates, &body);
     body.copies = agent_settings_copies(agent->settings);
     if (check->former_needs && !source)
         body.former_needs = check->former_needs;

@@ -163,6 +163,10 @@ class BinlogServer(Server):
     def offer_tls(self):
         """Before its start. MySQL makes itself a certificate."""
 
+    def present(self, pem, authorities):
+        """Before its start: the files with its key and certificate, and with the CAs."""
+        self.configure("ssl_key = %s\nssl_cert = %s\nssl_ca = %s\n" % (pem, pem, authorities))
+
     def require_tls(self, servers):
         """Of all who replicate; at the primary."""
         for name in [s.host.name for s in servers] + ["standby"]:

@@ -65,7 +65,8 @@ class Cluster:
     server_class: a variant of the kind's.
     network: a name of network.py. additional, readers: for those lists of the vip group; each is an address, with or without a prefix length,
     on eth0, or (address, interface). vip_extra: further lines for that group. spare: addresses that only vipd.conf has.
-    full_key: the arbiter has the cluster's key, as it always has with an earlier release."""
+    full_key: the arbiter has the cluster's key, as it always has with an earlier release.
+    verified: the servers have certificates of .authority, which the members verify."""
 
     def __new__(cls, run=None, kind="mariadb", *_arguments, **_options):
         from .galera_cluster import GaleraCluster  # it imports this file
@@ -74,7 +75,7 @@ class Cluster:
     def __init__(self, run, kind="mariadb", profile="lan", data=("db1", "db2"), arbiter="arb", log_level="info", database_extra="",
                  agent_extra="", rejoin="auto", server_extra="", disk_mb=0, disk_folders=("data",), clocks=False, powercut=False,
                  server_class=None, trace=bool(os.environ.get("MHA_TRACE")), network=None, additional=(), readers=(),
-                 vip_extra="", spare=(), full_key=False):
+                 vip_extra="", spare=(), full_key=False, verified=False):
         if network:
             run.network = NETWORKS[network]
         self.places = {}  # address -> (address/length, interface), as in vipd.conf
@@ -82,6 +83,7 @@ class Cluster:
         self.readers, self.vip_extra = [self._place(given) for given in readers], vip_extra
         for given in spare:
             self._place(given)
+        self.authority = settings.new_authority() if verified else None
         self.server_class = server_class or EVERY_KIND[kind]
         self.pace_ms, self.port = EVERY_KIND[kind].PACE_MS, EVERY_KIND[kind].PORT
         self.kind, self.app_password = kind, EVERY_KIND[kind].APP_PASSWORD

@@ -73,6 +73,12 @@ class FreshGalera(MariaDB):
                "node_address": bracketed(self.host.address), "sst_auth": "root:"}  # the bed's users have no names, which unix_socket needs
         return super().configuration() + self.provider_options() + "".join("wsrep_%s=%s\n" % item for item in own.items())
 
+    def present(self, pem, authorities):
+        """To the group and for whole copies too."""
+        super().present(pem, authorities)
+        group = self.provider_options()[:-2] + ';socket.ssl_key=%s;socket.ssl_cert=%s;socket.ssl_ca=%s"\n' % (pem, pem, authorities)
+        self.configure(group + "[sst]\nencrypt = 4\ntkey = %s\ntcert = %s\ntca = %s\n[mysqld]\n" % (pem, pem, authorities))
+
     def set_up(self, extra, environment):
         host, users = self.host, self.run.users
         self.socket = os.path.join(host.directory("mysqld", users.database), "mysqld.sock")

@@ -356,6 +356,9 @@ max_connections = 400
     def offer_tls(self):
         self.configure("ssl = on\nssl_key_file = '%s'\nssl_cert_file = '%s'\n" % self.certificate())
 
+    def present(self, pem, _authorities):
+        self.configure("ssl = on\nssl_key_file = '%s'\nssl_cert_file = '%s'\n" % (pem, pem))
+
     @classmethod
     def require_tls(cls, servers):
         for server in servers:

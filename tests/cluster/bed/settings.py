@@ -40,7 +40,7 @@ vip = {{ address = "{vip}"; socket = "{dir}/vipd-run/vipd.sock"; {vip_more}}};
 
 REPLICATION = """    replication_user = "{user}";
     replication_password_file = "{dir}/etc/replication.password";
-    replication_tls = false;
+    replication_tls = {tls};
 """
 
 ARBITER_CONF = """listen = "{address}:%d";
@@ -135,11 +135,12 @@ def vipd_addresses(cluster):
 def values(cluster, node):
     host, users, server = node.host, cluster.run.users, cluster.data[0].server
     hostctl = cluster.run.program("tests/cluster/hostctl")
+    tls, verifying = ("true", '    replication_ca_file = "%s/etc/ca.pem";\n' % host.dir) if cluster.authority else ("false", "")
     return {"cluster": "shop", "node": node.name, "dir": host.dir, "log_level": cluster.log_level, "profile": cluster.profile,
             "nodes": node_list(cluster, node.lists), "vip": cluster.vip, "address": host.address, "user": AGENT_USER,
             "vip_more": vip_more(cluster), "vipd_addresses": vipd_addresses(cluster),
-            "replication": "" if cluster.kind == "galera" else REPLICATION.format(user=server.REPLICATION_USER, dir=host.dir),
-            "database_extra": cluster.database_extra, "agent_extra": cluster.agent_extra,
+            "replication": "" if cluster.kind == "galera" else REPLICATION.format(user=server.REPLICATION_USER, dir=host.dir, tls=tls),
+            "database_extra": verifying + cluster.database_extra, "agent_extra": cluster.agent_extra,
             "kind": cluster.kind, "database_socket": node.server.socket if node.server else "",
             "hostctl": hostctl, "agent": users.agent, "port": server.PORT,
             "start_to_follow": '    start_to_follow = "%s %s/ctl start-follow";\n' % (hostctl, host.dir) * (".follow" in server.MODES),
@@ -182,6 +183,17 @@ def configure_rebuild(cluster, node):
     return REBUILD.format(rebuild=host.program("mha4rdb-rebuild"), dir=host.dir)
 
 
+def new_authority():
+    from authority import Authority  # mysql.py has put its folder on the path; other users of the bed need no cryptography
+    return Authority()
+
+
+def certify(cluster, node, **options):
+    """Writes its server's key and certificate, for the next start or reload. `options`: those of Authority.issue."""
+    pem = cluster.authority.issue(node.host.address, node.name, *cluster.places, common_name=node.name, **options)
+    return node.host.file("etc/server.pem", pem, cluster.run.users.database, 0o600)
+
+
 def configure(cluster, node):
     """Writes a node's files and says how its programs are started."""
     host, users = node.host, cluster.run.users
@@ -195,6 +207,8 @@ def configure(cluster, node):
         path = host.file("etc/arbiter.conf", trace_setting(cluster, node, uid) + text)
         host.service("arbiter", [host.program("mha4rdb-arbiter"), "-c", path], uid, env=member_env, first=True)
         return
+    if cluster.authority:
+        node.server.present(certify(cluster, node), host.file("etc/ca.pem", cluster.authority.pem))
     host.directory("agent", uid, 0o700)
     host.directory("agent-run", uid)
     host.directory("vipd-run", users.vipd)

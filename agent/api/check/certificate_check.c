@@ -1,0 +1,38 @@
+#include "agent/api/check/certificate_check.h"
+
+#include <string.h>
+
+void certificate_check_name(const struct agent *agent, struct certificate_check *room, Mha__DbCheck *body)
+{
+    const struct policy_input *input = &agent->step.input;
+
+    body->servers = room->pointers;
+    for (unsigned i = 0; i < input->node_count; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        Mha__DbServer *server = &room->servers[body->n_servers];
+
+        if (node->self || !node->report || !node->report->database ||
+            node->report->database->state != MHA__DB_STATE__DB_UP || !policy_node_reachable(input, node))
+            continue;
+        mha__db_server__init(server);
+        server->node = (char *)node->name;
+        server->host = node->report->database_host;
+        server->port = node->report->database_port;
+        room->pointers[body->n_servers++] = server;
+    }
+    body->addresses = room->addresses;
+    for (unsigned i = 0; i < agent->address_count; i++)
+        room->addresses[body->n_addresses++] = (char *)agent->addresses[i].text;
+}
+
+bool certificate_check_repeats(const struct findings *list, const Mha__Finding *finding)
+{
+    for (size_t i = 0; i < list->count && finding_is(finding->name, FINDING_CERTIFICATE_INVALID); i++) {
+        const Mha__Finding *known = list->items[i];
+
+        if (strcmp(known->name, finding->name) == 0 && strcmp(known->node, finding->node) == 0 &&
+            strcmp(known->subject, finding->subject) == 0)
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,19 @@
+/* certificate_check.h - the agent's part in watching certificates (dbworker/certificate_watch.h): it says whose,
+ * and merges what several members find of one. */
+#ifndef MHA_API_CHECK_CERTIFICATE_CHECK_H
+#define MHA_API_CHECK_CERTIFICATE_CHECK_H
+
+#include "agent/agent.h"
+
+/* What a DbCheck points into. */
+struct certificate_check {
+    Mha__DbServer servers[POLICY_NODES_MAX], *pointers[POLICY_NODES_MAX];
+    char *addresses[VIP_ADDRESSES_MAX];
+};
+
+/* After agent_gather: names the other servers that are up, and the virtual IPs. */
+void certificate_check_name(const struct agent *agent, struct certificate_check *room, Mha__DbCheck *body);
+/* Whether the list has that certificate's refusal already, from another member. */
+bool certificate_check_repeats(const struct findings *list, const Mha__Finding *finding);
+
+#endif

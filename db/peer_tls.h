@@ -1,0 +1,55 @@
+/* peer_tls.h - what a client must demand of a member's server before it sends one of our passwords there, in
+ * the words of each client. Pure. Nothing else names a TLS option, apart from db/mysql/connection.c for the
+ * linked library; tests/layout.py checks that.
+ *
+ * With replication_ca_file all of them verify the chain, and the name or address that they dial: IPv4 and IPv6
+ * addresses by subjectAltName. The exception is MySQL's CLONE, which verifies only the chain. (Tried on MariaDB
+ * 10.11, MySQL 9.7 and PostgreSQL 15.) */
+#ifndef MHA_DB_PEER_TLS_H
+#define MHA_DB_PEER_TLS_H
+
+#include "common/base/text.h"
+#include "db/settings.h"
+
+#define PEER_TLS_RENEW "mhactl certificate renew"
+
+static inline bool peer_tls_verifies(const struct db_settings *settings)
+{
+    return settings->replication_ca_file[0] != '\0';
+}
+
+/* ---- libpq ---- */
+
+#define PEER_TLS_LIBPQ_MAX 2
+
+/* Both lists end with NULL. */
+struct peer_tls_libpq {
+    const char *keys[PEER_TLS_LIBPQ_MAX + 1], *values[PEER_TLS_LIBPQ_MAX + 1];
+};
+
+/* `ca_file` "": none; the result points to it. Channel binding is not demanded in its place, because that
+ * refuses each pg_hba.conf whose method is not SCRAM. */
+struct peer_tls_libpq peer_tls_for_libpq(bool tls, const char *ca_file);
+
+/* ---- MariaDB and MySQL ---- */
+
+/* A receiver's options, as they are or as they are to be. */
+struct receiver_tls {
+    bool on, verifies;
+    char ca_file[DB_PATH_BYTES];
+};
+
+/* A CA that an operator gave the receiver stays, unless we have one. */
+struct receiver_tls peer_tls_for_receiver(const struct db_settings *settings, const struct receiver_tls *now);
+bool receiver_tls_equal(const struct receiver_tls *one, const struct receiver_tls *other);
+/* For CHANGE MASTER and CHANGE REPLICATION SOURCE: the three arguments, and their places from the sixth on. */
+#define RECEIVER_TLS_ARGUMENTS(tls) (tls)->on ? "1" : "0", (tls)->verifies ? "1" : "0", (tls)->ca_file
+#define RECEIVER_TLS_OPTIONS(word) \
+    word "_SSL = $6, " word "_SSL_VERIFY_SERVER_CERT = $7, " word "_SSL_CA = ?8"
+
+/* Adds the lines of an option file for the server's own client programs. */
+void peer_tls_for_program(const struct db_settings *settings, bool mariadb, struct text *out);
+/* Adds the statement that must come before CLONE, if any. Returns what ends the CLONE statement. */
+const char *peer_tls_for_clone(const struct db_settings *settings, struct text *before);
+
+#endif

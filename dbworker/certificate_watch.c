@@ -1,0 +1,214 @@
+#include "dbworker/certificate_watch.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "common/base/clock.h"
+#include "common/base/ip_address.h"
+#include "db/peer_tls.h"
+
+#define DAY_S 86400
+#define WARN_S (30 * DAY_S)
+#define FATAL_S (7 * DAY_S)
+#define WELL_US 3600000000u
+#define WARNED_US 60000000u
+#define HANDSHAKES_US 4000000u
+
+enum urgency { URGENCY_NONE, URGENCY_WARNING, URGENCY_FATAL };
+
+/* One check. */
+struct round {
+    const struct db_settings *settings;
+    const struct adapter_call *call;
+    bool afresh;
+    uint64_t until_us;
+    struct findings *out;
+};
+
+void watch_order_take(struct watch_order *out, const Mha__DbCheck *asked)
+{
+    memset(out, 0, sizeof *out);
+    for (size_t i = 0; i < asked->n_servers && i < WATCHED_MAX; i++) {
+        struct watched_server *server = &out->servers[out->server_count++];
+
+        snprintf(server->node, sizeof server->node, "%s", asked->servers[i]->node);
+        snprintf(server->host, sizeof server->host, "%s", asked->servers[i]->host);
+        server->port = asked->servers[i]->port;
+    }
+    for (size_t i = 0; i < asked->n_addresses && i < WATCHED_MAX; i++)
+        snprintf(out->addresses[out->address_count++], sizeof out->addresses[0], "%s", asked->addresses[i]);
+}
+
+/* ---- findings ---- */
+
+/* A certificate with a short life is renewed later: commonly when a third of it is left. */
+static enum urgency urgency_of_expiry(const struct certificate_seen *seen)
+{
+    int64_t left_s = seen->expires_s - time(NULL), life_s = seen->expires_s - seen->begins_s;
+
+    if (!seen->expires_s)
+        return URGENCY_NONE;
+    if (left_s <= 0 || (left_s < FATAL_S && left_s < life_s / 16))
+        return URGENCY_FATAL;
+    return left_s < WARN_S && left_s < life_s / 4 ? URGENCY_WARNING : URGENCY_NONE;
+}
+
+static const char *describe_expiry(const struct certificate_seen *seen, char text[96])
+{
+    time_t when = (time_t)seen->expires_s;
+    struct tm parts;
+    char date[32];
+
+    strftime(date, sizeof date, "%F %R UTC", gmtime_r(&when, &parts));
+    snprintf(text, 96, "%s %s %s", seen->authority_expires ? "the certificate of its CA" : "it",
+             when <= time(NULL) ? "expired on" : "expires on", date);
+    return text;
+}
+
+static void report_invalid(const struct round *round, const char *node, const char *subject,
+                           const char *where, const struct certificate_seen *seen)
+{
+    char expiry[96];
+
+    finding_add(round->out, FOUND(FINDING_CERTIFICATE_INVALID, .node = node, .subject = subject),
+                SPRINTF(PEER_TLS_RENEW "   (as root on %s)", node), "%s does not accept the one %s: %s",
+                round->settings->node, where, seen->expired ? describe_expiry(seen, expiry) : seen->trouble);
+}
+
+static void report_own(const struct round *round, const char *subject, const char *where, const char *then,
+                       const struct certificate_seen *seen)
+{
+    const char *node = round->settings->node, *remedy = SPRINTF(PEER_TLS_RENEW "   (as root on %s)", node);
+    enum urgency urgency = urgency_of_expiry(seen);
+    char expiry[96];
+
+    if (seen->trouble[0]) {
+        report_invalid(round, node, subject, where, seen);
+        return;
+    }
+    if (urgency != URGENCY_NONE)
+        finding_add(round->out,
+                    FOUND(FINDING_CERTIFICATE_EXPIRES, .subject = subject, .fatal = urgency == URGENCY_FATAL),
+                    remedy, "%s; after that %s", describe_expiry(seen, expiry), then);
+    if (seen->lacks[0])
+        finding_add(
+            round->out, FOUND(FINDING_CERTIFICATE_LACKS_ADDRESS), remedy,
+            "it does not name the virtual IP %s: clients that verify it cannot connect through that address",
+            seen->lacks);
+}
+
+/* ---- handshakes ---- */
+
+static bool is_due(const struct round *round, const struct watched *watched, bool own)
+{
+    const struct certificate_seen *seen = &watched->seen;
+    enum urgency urgency = own ? urgency_of_expiry(seen) : URGENCY_NONE;
+    bool warned = urgency == URGENCY_WARNING || seen->lacks[0] || !seen->expires_s;
+
+    return round->afresh || !watched->asked_us || seen->trouble[0] || urgency == URGENCY_FATAL ||
+           clock_now_us() >= watched->asked_us + (warned ? WARNED_US : WELL_US);
+}
+
+/* A server that does not answer has other findings. */
+static void look_at_server(const struct round *round, struct watched *watched, const char *const *addresses)
+{
+    const struct certificate_wanted wanted = {.name = watched->server.host, .addresses = addresses};
+    struct error ignored;
+
+    if (!is_due(round, watched, addresses != NULL))
+        return;
+    watched->asked_us = 0;
+    if (atomic_load(&round->call->stop) != STOP_NONE || clock_now_us() >= round->until_us)
+        return;
+    certificate_fetch(round->settings, watched->server.host, watched->server.port, &wanted, &watched->seen,
+                      &ignored);
+    watched->asked_us = clock_now_us();
+}
+
+static void watch_own(const struct round *round, struct watched *own, const struct watch_order *order)
+{
+    const struct db_settings *settings = round->settings;
+    const char *addresses[WATCHED_MAX + 1] = {0};
+
+    for (unsigned i = 0; i < order->address_count; i++)
+        addresses[i] = order->addresses[i];
+    snprintf(own->server.host, sizeof own->server.host, "%s", settings->host);
+    own->server.port = settings->port;
+    look_at_server(round, own, addresses);
+    report_own(round, "certificate", SPRINTF("at %s", IP_HOST_PORT(settings->host, settings->port)),
+               "nobody who verifies it can connect to this server", &own->seen);
+}
+
+/* When it expires is for its own host to say. */
+static void watch_other(const struct round *round, struct watched *other, const struct watched_server *server)
+{
+    if (memcmp(&other->server, server, sizeof *server) != 0) {
+        memset(other, 0, sizeof *other);
+        memcpy(&other->server, server, sizeof *server);
+    }
+    look_at_server(round, other, NULL);
+    if (other->seen.trouble[0])
+        report_invalid(round, server->node, "certificate",
+                       SPRINTF("at %s", IP_HOST_PORT(server->host, server->port)), &other->seen);
+}
+
+/* Another start of the server, another CA file, or other virtual IPs. */
+static uint64_t digest_world(const struct db_settings *settings, const struct watch_order *order,
+                             pid_t server)
+{
+    struct stat status = {0};
+    uint64_t digest = (uint64_t)server;
+
+    (void)stat(settings->replication_ca_file, &status);
+    digest = (digest * 31 + (uint64_t)status.st_ctim.tv_sec) * 31 + (uint64_t)status.st_ctim.tv_nsec;
+    for (unsigned i = 0; i < order->address_count; i++)
+        for (const char *at = order->addresses[i]; *at; at++)
+            digest = digest * 31 + (uint8_t)*at;
+    return digest;
+}
+
+/* By its files: Galera's port is no place for strangers' handshakes. */
+static void watch_galera(const struct round *round, const struct check_facts *facts,
+                         struct certificate_seen *seen)
+{
+    const char *file = facts->galera_certificate;
+
+    if (file[0] &&
+        certificate_load(file, facts->galera_authorities[0] ? facts->galera_authorities : file, seen))
+        report_own(round, "Galera's certificate", SPRINTF("in %s", file),
+                   "this node cannot rejoin the others once it is cut off or restarted", seen);
+    else
+        *seen = (struct certificate_seen){0};
+}
+
+void certificate_watch_check(struct certificate_watch *watch, const struct db_settings *settings,
+                             const struct watch_order *order, const struct check_request *request,
+                             const struct adapter_call *call, struct findings *out)
+{
+    struct round round = {
+        .settings = settings, .call = call, .until_us = clock_now_us() + HANDSHAKES_US, .out = out};
+    struct error err;
+    uint64_t world;
+
+    watch_galera(&round, request->facts, &watch->galera);
+    if (!peer_tls_verifies(settings))
+        return;
+    if (certificate_check_authorities(settings->replication_ca_file, &err) != ERR_OK) {
+        finding_add(
+            out, FOUND(FINDING_CA_UNREADABLE),
+            SPRINTF("copy %s from another database host   (with mode 0644)", settings->replication_ca_file),
+            "this host can verify no server: %s", err.text);
+        return;
+    }
+    world = digest_world(settings, order, request->server);
+    round.afresh = !request->regular || world != watch->world || findings_have(out, FINDING_REPLICATION_TLS);
+    watch->world = world;
+    watch_own(&round, &watch->own, order);
+    for (unsigned i = 0; i < WATCHED_MAX; i++)
+        if (i < order->server_count)
+            watch_other(&round, &watch->others[i], &order->servers[i]);
+        else /* a server that comes back may have another certificate */
+            watch->others[i].asked_us = 0;
+}

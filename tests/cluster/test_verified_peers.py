@@ -1,0 +1,117 @@
+"""Clusters whose members verify each other's servers. tests/db/test_verified.py has each kind of wrong certificate."""
+
+import time
+
+import pytest
+
+from bed import wire
+from bed.cluster import KINDS
+from bed.galera_cluster import FORMS
+from bed.host import wait_for
+from bed.settings import certify
+from steps import errant, fail_over, hand_over, history, kill_database, rejoin, rewrite, set_aside, stop_agent
+from test_gate import cluster_with_gates
+from test_gate_answers import metrics
+from test_ipv6 import rebuild
+from test_operator import check
+
+pytestmark = pytest.mark.full
+on_each_server = pytest.mark.parametrize("kind", KINDS)
+SETTING = "    replication_ca_file"
+
+
+def verifies(server):
+    if server.KIND == "postgresql":
+        return any("sslmode=verify-full" in row["conninfo"] for row in server.query("SELECT conninfo FROM pg_stat_wal_receiver"))
+    return [value for name, value in server.query("SHOW REPLICA STATUS")[0].items() if name.endswith("_Verify_Server_Cert")] == ["Yes"]
+
+
+def about_tls(cluster):
+    return [f for f in check(cluster, cluster.primary()) if f["name"].startswith(("certificate-", "ca-", "replication-", "cannot-"))]
+
+
+@pytest.mark.parametrize("kind, network", [("mariadb", None), ("mysql", "ipv6"), ("postgresql", None)])
+def test_failover_rebuild_and_switchover(make_cluster, kind, network):
+    """The rebuild saves a transaction from the node's own log; with a rate, CLONE and pg_rewind come through the relay."""
+    cluster = make_cluster(kind=kind, network=network, verified=True)
+    for node in cluster.data:
+        rewrite(node, "rebuild = {", "rebuild = { rate_mb = 200;")
+    replica = cluster.other(cluster.begin())
+    errant(replica)
+    wait_for("it is rebuilt", lambda: set_aside(replica), 120, 0.5)
+    cluster.wait_in_sync(120)
+    if kind == "postgresql":  # a whole copy would hide that pg_rewind could not log in
+        assert "rewinding" in replica.host.log("agent") and "pg_rewind: error" not in replica.host.log("agent")
+    old, new, _ = fail_over(cluster, kill_database)
+    rejoin(cluster, old)
+    assert verifies(old.server)
+    hand_over(cluster, old, new)
+    cluster.wait_in_sync(60)
+    assert verifies(new.server) and about_tls(cluster) == []
+    assert cluster.judge() == []
+
+
+@on_each_server
+def test_verification_is_switched_on_under_load(make_cluster, kind):
+    cluster = make_cluster(kind=kind, verified=True)
+    for node in cluster.data:
+        rewrite(node, SETTING, "#" + SETTING)
+    primary = cluster.begin()
+    replica = cluster.other(primary)
+    assert not verifies(replica.server)
+    changes = history(cluster)
+    assert cluster.mhactl("pause", node=primary).returncode == 0
+    for node in (replica, primary):
+        rewrite(node, "#" + SETTING, SETTING)
+        stop_agent(node)
+        node.host.start("agent")
+        wait_for("it is back", lambda: (cluster.status(node) or {}).get("quorum"), 30)
+    assert cluster.mhactl("resume", node=primary).returncode == 0
+    wait_for("the replica verifies", lambda: verifies(replica.server), 30)
+    cluster.wait_in_sync(60)
+    cluster.wait_acknowledged(wire.now_ns())
+    assert cluster.primary() is primary and len(history(cluster)) == len(changes)
+    assert cluster.judge() == []
+
+
+def test_a_warning_an_expiry_and_the_renewal(make_cluster):
+    """The primary's certificate. Once it has expired, the replica cannot come back, and the primary goes on alone."""
+    cluster = cluster_with_gates(make_cluster, verified=True)
+    primary = cluster.begin()
+    replica = cluster.other(primary)
+
+    def renew(days):
+        certify(cluster, primary, days=days)
+        primary.server.query("FLUSH LOCAL SSL")
+        return about_tls(cluster)
+
+    def redundant():
+        return cluster.mhactl("status", "--redundant", node=replica)
+
+    assert [(f["name"], f["node"], f["fatal"]) for f in renew(9)] == [("certificate-expires", primary.name, False)]
+    wait_for("the status warns", lambda: "certificate: it expires on" in cluster.mhactl("status", node=replica).stdout, 60, 1)
+    assert redundant().returncode == 0
+    assert abs(metrics(primary)["certificate_expiry_timestamp_seconds", "server"] - time.time() - 9 * 86400) < 300
+
+    assert [f["node"] for f in renew(-1) if f["name"] == "certificate-invalid"] == [primary.name]
+    wait_for("the status names the cause", lambda: "it expired on" in redundant().stdout, 60, 1)
+    assert redundant().returncode == 1 and "cannot-write" not in [f["name"] for f in about_tls(cluster)]
+    kill_database(replica)
+    wait_for("it is refused", lambda: replica.server.answers() and replica.server.query("SHOW REPLICA STATUS")[0]["Last_IO_Errno"] == 2026, 30)
+    cluster.wait_acknowledged(wire.now_ns())
+    assert cluster.primary() is primary
+
+    renew(365)
+    cluster.wait_in_sync(60)
+    wait_for("all is well", lambda: about_tls(cluster) == [] and redundant().returncode == 0, 60, 1)
+    assert cluster.primary() is primary and cluster.judge() == []
+
+
+def test_galera_fails_over_and_copies(make_cluster):
+    cluster = make_cluster(**FORMS[3], verified=True)
+    cluster.begin()
+    old, _, _ = fail_over(cluster, kill_database)
+    cluster.wait_in_sync(120)
+    rebuild(cluster, old)
+    assert old.server.copies() and about_tls(cluster) == []
+    assert cluster.judge() == []
