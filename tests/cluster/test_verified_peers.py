@@ -59,18 +59,17 @@ def test_verification_is_switched_on_under_load(make_cluster, kind):
     primary = cluster.begin()
     replica = cluster.other(primary)
     assert not verifies(replica.server)
-    changes = history(cluster)
     assert cluster.mhactl("pause", node=primary).returncode == 0
     for node in (replica, primary):
         rewrite(node, "#" + SETTING, SETTING)
         stop_agent(node)
         node.host.start("agent")
         wait_for("it is back", lambda: (cluster.status(node) or {}).get("quorum"), 30)
-    assert cluster.mhactl("resume", node=primary).returncode == 0
+    wait_for("there is a leader to end the pause", lambda: cluster.mhactl("resume", node=primary).returncode == 0, 30, 0.2)
     wait_for("the replica verifies", lambda: verifies(replica.server), 30)
     cluster.wait_in_sync(60)
     cluster.wait_acknowledged(wire.now_ns())
-    assert cluster.primary() is primary and len(history(cluster)) == len(changes)
+    assert cluster.primary() is primary and {change["to"] for change in history(cluster)} == {primary.name}  # its own restart is one
     assert cluster.judge() == []
 
 
