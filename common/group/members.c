@@ -50,6 +50,13 @@ enum error_code members_learn(struct raft_group *group, struct error *err)
     for (unsigned i = 0; i < group->peer_count; i++) {
         struct peer *peer = &group->peers[i];
         const struct group_membership_member *member = members_find(group, peer->name);
+        const struct group_membership_member *owner =
+            group_membership_by_id(&group->membership, peer->vouched_id);
+
+        if (peer->vouched_id != 0 && owner && owner != member) { /* it would get that member's messages */
+            peer->vouched_id = peer->id = 0;
+            peers_reset(peer);
+        }
         if (peer->vouched_index <= group->membership_index)
             peer->vouched_id = 0; /* we have come as far as that greeting */
         if (peer->name[0] == '\0' || (peer->vouched_id != 0 && peer->vouched_id == peer->id))

@@ -47,6 +47,9 @@ bool rights_may_vouch(struct raft_group *group, const struct wire_hello *hello)
         return false;
     if (named)
         return rights_is_arbiter(group, named);
+    for (unsigned i = 0; i < group->peer_count; i++)
+        if (group->peers[i].arbiter && group->peers[i].vouched_id != 0) /* or it could fill the table */
+            return false;
     return group->callbacks.is_arbiter ? owner_knows_arbiter(group, hello->name)
                                        : group_membership_by_id(&hello->membership, hello->id)->arbiter;
 }
