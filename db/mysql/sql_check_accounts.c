@@ -387,6 +387,8 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
     else if (code != ERR_OK && !connection_is_locked_out(mysql_errno(mysql))) {
         char both[REMEDY_BYTES];
 
+        if (mysql_errno(mysql) == ER_CON_COUNT_ERROR)
+            remedy = "close idle connections on that server, or raise max_connections";
         snprintf(both, sizeof both, "%s%s", remedy, connection_tls_note(mysql));
         finding_add(out, FOUND(FINDING_REPLICATION_LOGIN), both,
                     "replicas cannot log in to %.66s as %.60s: %.100s", IP_HOST_PORT(host, port), user,

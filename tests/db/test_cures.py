@@ -1,5 +1,6 @@
 """Remedies of the preflight, carried out on servers with their workers."""
 
+import contextlib
 import os
 import re
 import subprocess
@@ -217,6 +218,18 @@ def test_another_password_at_the_source(make_server, make_worker):
     first.set_password("mha4rdb_n2@'%'", "another")
     assert "compare the account on that server, its password" in find(worker, "replication-login", **place(first))["remedy"]
     first.set_password("mha4rdb_n2@'%'", REPLICATION_PASSWORD)
+    gone(worker, "replication-login", **place(first))
+
+
+def test_a_source_that_is_full(make_server, make_worker):
+    first, second = make_server(1), make_server(2)
+    worker = make_worker(second)
+    worker.up()
+    with first.root() as root, contextlib.ExitStack() as idle:
+        root.execute("SET GLOBAL max_connections = 10")
+        for _ in range(9):
+            idle.callback(first.connect().close)
+        assert "raise max_connections" in find(worker, "replication-login", **place(first))["remedy"]
     gone(worker, "replication-login", **place(first))
 
 
