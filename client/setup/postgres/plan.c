@@ -250,8 +250,11 @@ static enum error_code compare_with_primary(struct setup_plan *plan, const struc
     if (code == ERR_OK)
         code = check_joiner(rendering, &primary, err);
     else
-        error_prefix(err, "cannot log in to the primary on port %u, which must be the same on all hosts",
-                     login->port);
+        error_prefix(err, "cannot log in to the primary on port %u, which must be the same on all hosts%s",
+                     login->port,
+                     login->ca[0]
+                         ? " (if the virtual IP has changed, first run mhactl certificate renew on them)"
+                         : "");
     if (code == ERR_OK && !rendering->facts->replicates)
         code = check_tablespaces(&plan->host, folders->data, err);
     server_facts_free(&primary);

@@ -1,6 +1,7 @@
 /* A member's certificates, as its files and its server have them. */
 #include "client/setup/tls/member.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -11,17 +12,31 @@
 #include "common/base/config.h"
 #include "common/base/edit.h"
 #include "common/base/note.h"
+#include "db/host_name.h"
+
+/* Where `database.host` is a name, the other members are told its address, and verify that. */
+static enum error_code resolve_host(char address[DB_TEXT_BYTES], struct error *err)
+{
+    struct config_file file;
+
+    if (config_file_open(&file, FILES_AGENT, err) == ERR_OK)
+        db_resolve_host(&file, config_lookup(&file.config, "database.host"), address);
+    return config_file_close(&file);
+}
 
 static enum error_code read_agent(const char *conf, struct tls_member *member, struct error *err)
 {
     struct setup_spec *spec = &member->spec;
-    char *address = member->host.address, vip[SETUP_NAME_BYTES];
+    char *address = member->host.address, vip[SETUP_NAME_BYTES], host[DB_TEXT_BYTES];
     unsigned port;
 
     conf_get(conf, "cluster", spec->cluster, sizeof spec->cluster);
     conf_get(conf, "node", spec->node, sizeof spec->node);
     setup_read_nodes(conf, spec);
-    conf_get(conf, "database.host", address, sizeof member->host.address);
+    if (conf_get(conf, "database.host", host, sizeof host) && host[0]) {
+        TRY(resolve_host(host, err));
+        snprintf(address, sizeof member->host.address, "%s", host);
+    }
     for (unsigned i = 0; i < spec->node_count && !address[0]; i++)
         if (strcmp(spec->nodes[i].name, spec->node) == 0)
             config_parse_address(spec->nodes[i].address, address, sizeof member->host.address, &port);
