@@ -218,6 +218,8 @@ static enum error_code ask_repository(struct backup_settings *settings, struct e
         code = repository_open(settings, &repository, err);
     if (code == ERR_OK)
         code = repository_read_owner(repository, &owner, err);
+    if (code == ERR_OK && repository_owner_is_unsigned(repository))
+        code = repository_check_present(repository, err);
     repository_close(repository);
     if (code != ERR_OK)
         return code;

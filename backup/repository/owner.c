@@ -318,6 +318,11 @@ bool repository_owner_is_lost(const struct repository_owner *owner)
     return strcmp(owner->identity, LOST_IDENTITY) == 0;
 }
 
+bool repository_owner_is_unsigned(const struct repository *repository)
+{
+    return repository->owner_unsigned;
+}
+
 enum error_code repository_check_present(struct repository *repository, struct error *err)
 {
     struct repository_owner owner;
@@ -400,6 +405,12 @@ enum error_code repository_claim(struct repository *repository, const struct rep
                          storage->root.text, present.kind, owner->kind);
     TRY(storage_prepare(storage, true, err));
     TRY(storage_list(storage, "", 1, see_line, &last, err)); /* its owner's record may be lost */
+    if (repository->owner_unsigned && !present.identity[0] &&
+        last.number) /* prune would take them for forged */
+        return error_set(err, ERR_REFUSED,
+                         "%s holds only unsigned backups, but those of this key are signed; choose another "
+                         "repository, or remove the line '# signed-only' from the key if they are yours",
+                         storage->root.text);
     repository->signed_only |= owner->signed_only && !present.identity[0] && !last.number;
     if (present.identity[0]) /* a locked bucket may refuse */
         repository_correct_texts(repository, &differed, &(struct error){0});

@@ -33,7 +33,9 @@ bool repository_owner_is_lost(const struct repository_owner *owner);
 enum error_code repository_check_present(struct repository *repository, struct error *err);
 /* Whether the owner that was last read is settings->identity, or is lost. */
 bool repository_is_ours(const struct repository *repository);
-/* Creates the repository, with its README and script, or takes it over. */
+/* Whether the last reading found owners' records, but none that counts. */
+bool repository_owner_is_unsigned(const struct repository *repository);
+/* Creates the repository, with its README and script, or takes it over. ERR_REFUSED if its backups would not count. */
 enum error_code repository_claim(struct repository *repository, const struct repository_owner *owner,
                                  struct error *err);
 /* ERR_REFUSED: it is missing (not mounted?), or its owner is not settings->identity. ERR_IO also for a

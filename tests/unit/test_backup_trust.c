@@ -339,6 +339,8 @@ static void test_a_repository_is_made_to_look_old(void)
     SHELL("{ printf '# signed-only \\r\\n'; cat key; } >marked");
     strcpy(settings.key_file, "marked");
     FAILS(reopen(), ERR_REFUSED, "--allow-unsigned");
+    FAILS(repository_claim(repository, &(struct repository_owner){"bb", "mariadb", true}, &err), ERR_REFUSED,
+          "only unsigned backups");
     settings.allows_unsigned = true;
     OK(reopen());
     OK(read_copy(1));
