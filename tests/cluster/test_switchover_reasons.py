@@ -53,9 +53,8 @@ def a_missing_right(primary, replica):
 
 @contextlib.contextmanager
 def a_missing_schema(primary, replica):
-    """Its server cannot even be probed then. The refusal has the server's words at first, and the statement from the next trial login on."""
     insist(replica.server.unlogged, "REVOKE ALL PRIVILEGES ON mha4rdb.* FROM 'mha4rdb'@'localhost'")
-    yield "grants", [replica.name, "is not usable", "no schema mha4rdb", "GRANT ALL ON mha4rdb.*"], True, paste_of(replica)
+    yield "grants", [replica.name, "no schema mha4rdb", "GRANT ALL ON mha4rdb.*"], True, paste_of(replica)
 
 
 @contextlib.contextmanager

@@ -8,7 +8,7 @@ import pytest
 
 from bed import faults
 from bed.host import wait_for
-from bed.jobs import SERVICE, Queue
+from bed.jobs import SERVICE, Queue, put
 from members import listed, member
 from test_keys import give_next_key, key
 
@@ -143,8 +143,9 @@ def test_a_members_disk_is_full(run, make_cluster, name):
     queue = Queue.on_cluster(cluster)
     lead(queue, cluster["db1"].host)
     disk.fill()
-    queue.client(cluster["db2"].host).put_many([b"x" * 60000] * 200)
-    wait_for("the status has the cause", lambda: re.search("mha4rdb-jobs on %s cannot store.*free some disk space" % name, said()))
+    client = queue.client(cluster["db2"].host)
+    wait_for("jobs are refused", lambda: client.ask(put(b"x" * 60000)) == "OUT_OF_MEMORY", 30, 0.2)
+    wait_for("the status has the cause", lambda: re.search("(?s)the disk of {0} has room for 0 MB.*free some disk space on {0}".format(name), said()))
     disk.make_room()
     wait_for("the fault has gone", lambda: cluster.status(cluster["db2"])["jobs"]["ok"], 60)
     queue.stop()
