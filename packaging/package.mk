@@ -112,7 +112,7 @@ install-mha4rdb: programs
 	$(call put_sample,mha4rdb,gate.conf)
 	$(call put_sample,mha4rdb,hooks.conf)
 	$(call put_sample,mha4rdb,backup.conf)
-	$(call put,644,$(BUILD)/restore-by-hand.sh,$(DATADIR)/restore-by-hand.sh)
+	$(call put,755,$(BUILD)/restore-by-hand.sh,$(DATADIR)/restore-by-hand.sh)
 	$(call put_sample,mha4rdb,mariadb.cnf)
 	$(call put_sample,mha4rdb,mysql.cnf)
 	$(call put_sample,mha4rdb,accounts-mysql.sql)
