@@ -38,6 +38,7 @@ static void *serve_status(void *listener)
     int fd = accept(*(int *)listener, NULL, NULL);
     uint32_t length;
 
+    shutdown(*(int *)listener, SHUT_RDWR); /* or a second request would wait for its timeout */
     reply.status = &it.status;
     if (recv(fd, &length, sizeof length, MSG_WAITALL) == sizeof length &&
         recv(fd, data, ntohl(length), MSG_WAITALL) >= 0) {
