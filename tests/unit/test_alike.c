@@ -70,7 +70,7 @@ static void test_what_is_never_carried(void)
 static void test_text_stays_text_and_secrets_are_not_shown(void)
 {
     decide(CATALOGUE_POSTGRESQL, "a.b=\"'\\x0afsync = \\\\\" archive_command=pw", "auto a.b\tx\n", "");
-    CU_ASSERT(is(&carry.file, "a.b = '\\'\\nfsync = \\\\'\narchive_command = 'pw'\n"));
+    CU_ASSERT(is(&carry.file, "a.b = '''\\nfsync = \\\\'\narchive_command = 'pw'\n"));
     CU_ASSERT(is(&carry.carried, "a.b, archive_command") && carry.secret);
     CU_ASSERT(is(&carry.resets, "ALTER SYSTEM RESET \"a.b\";\n"));
 }
