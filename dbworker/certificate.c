@@ -149,6 +149,7 @@ static bool shake_hands(const struct db_settings *settings, SSL *ssl, const stru
 {
     STACK_OF(X509) * chain;
     int result = SSL_connect(ssl);
+    bool judged;
 
     if (result != 1) {
         /* Only an alert is the server's answer: one that stops breaks handshakes off too. */
@@ -159,12 +160,14 @@ static bool shake_hands(const struct db_settings *settings, SSL *ssl, const stru
                  ERR_reason_error_string(ERR_peek_error()) ?: "an unknown alert");
         return true;
     }
-    chain = SSL_get_peer_cert_chain(ssl);
+    /* Reading on may bring a session ticket, which frees the session's own chain. */
+    chain = X509_chain_up_ref(SSL_get_peer_cert_chain(ssl));
     starttls_end(settings->kind, ssl);
-    if (!judge_chain(chain, settings->replication_ca_file, "ssl_server", out))
-        return false;
-    judge_names(sk_X509_value(chain, 0), wanted, out);
-    return true;
+    judged = judge_chain(chain, settings->replication_ca_file, "ssl_server", out);
+    if (judged)
+        judge_names(sk_X509_value(chain, 0), wanted, out);
+    sk_X509_pop_free(chain, X509_free);
+    return judged;
 }
 
 static bool ask_server(const struct db_settings *settings, int fd, const struct certificate_wanted *wanted,
