@@ -16,6 +16,7 @@ BOTH = ("mariadb", "mysql")
 def add_marker(config, otherwise):
     config.addinivalue_line("markers", f"kinds(*names): the kinds of servers that the test is for; otherwise {' and '.join(otherwise)}")
     config.addinivalue_line("markers", "full: too long for `make check`")
+    config.addinivalue_line("markers", "quick: `make check` may run it, though its file is marked full")
 
 
 def parametrize(metafunc, otherwise):
