@@ -63,6 +63,7 @@ bool task_start(struct task *task, const char *name, struct event_base *base, ta
     pthread_attr_setstacksize(&attributes, STACK_BYTES);
     /* signals are the main thread's */
     sigfillset(&all);
+    sigdelset(&all, SIGSEGV); /* blocked, it would kill without the sanitiser's report */
     pthread_sigmask(SIG_SETMASK, &all, &before);
     started = pthread_create(&task->thread, &attributes, task_main, task) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
