@@ -92,11 +92,13 @@ def test_the_arbiters_key_only_votes(cluster):
         assert NOT_THE_ARBITER in peer.greet(replica.name, ids[replica.name])[0]
         assert NOT_THE_ARBITER in peer.greet(replica.name, ids[replica.name], {5: 1, 6: members, 10: 1 << 40})[0]
         assert "not a member" in peer.greet("db9", 9, {5: 1, 6: members, 10: 1 << 40, 11: "192.0.2.1:1"})[0]
-        # As an arbiter that has joined meanwhile, it passes under one name only.
-        for name, identity, refusal in ("arb2", 20, "^$"), ("arb3", 21, "not a member"):
-            more = members + pack({1: {1: identity, 2: name, 3: "192.0.2.1:1", 4: 1, 5: 1}})
-            assert re.search(refusal, peer.greet(name, identity, {5: 1, 6: more, 10: 1 << 40, 11: "192.0.2.1:1"})[0])
     assert {s["name"]: s["kind"] for s in listed(cluster, primary)["strangers"]}["db9"] == "arbiter"
+
+    # As an arbiter that has joined meanwhile, it passes under one name only.
+    for name, identity, refusal in ("arb2", 20, "^$"), ("arb3", 21, "not a member"):
+        more = members + pack({1: {1: identity, 2: name, 3: "192.0.2.1:1", 4: 1, 5: 1}})
+        with Peer(arbiter, primary, key_file(arbiter)) as peer:
+            assert re.search(refusal, peer.greet(name, identity, {5: 1, 6: more, 10: 1 << 40, 11: "192.0.2.1:1"})[0])
     arbiter.host.start("arbiter")
     cluster.wait_acknowledged(wire.now_ns())
     assert cluster.primary() is primary and cluster.judge() == []
