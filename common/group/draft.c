@@ -103,6 +103,7 @@ static bool write_in_child(void *context)
     struct wire_bytes bytes;
 
     writer.store = group->store;
+    writer.filling.room_bytes = group->callbacks.state_bytes(group->context) + STORE_SLACK_BYTES;
     writer.buffer.append = count_bytes;
     group->callbacks.write_state(group->context, &writer.buffer);
     writer.code = wire_pack_snapshot(&head, &bytes, &writer.err);

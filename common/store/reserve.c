@@ -99,7 +99,9 @@ static int begin_filling(const struct folder *folder, int handle, struct store_f
 
     filling->padded = space.free_bytes < space.floor_bytes;
     filling->crc = sealed_begin(header, snapshot_magic(filling->padded), filling->size);
-    room = filling->padded ? bytes_held(files, handle) : MIN(room, bytes_held(files, handle));
+    if (filling->padded)
+        room = filling->room_bytes ? MAX(room, SEALED_HEADER_BYTES + filling->room_bytes) : UINT64_MAX;
+    room = MIN(room, bytes_held(files, handle));
     if (result == 0)
         result = cut_file(files, handle, filling->padded ? MAX(room, size) : size);
     if (result == 0)

@@ -137,11 +137,12 @@ void store_set_last_resort(struct store *store, bool on);
  *
  * Begins one of about `bytes`. `handle` stays the store's. ERR_BUSY, ERR_IO: neither is final. */
 enum error_code store_draft_begin(struct store *store, size_t bytes, int *handle, struct error *err);
-/* The caller sets `size`, of the packed Snapshot, and zeroes the rest. */
+/* The caller sets `size`, of the packed Snapshot, may set `room_bytes`, and zeroes the rest. */
 struct store_filling {
     size_t size, done;
     uint32_t crc;
     bool padded;
+    size_t room_bytes; /* what its file keeps on a tight disk, as for store_hold; 0: all that it has */
 };
 /* Writes the next part, and syncs after the last. Changes nothing in `store` and uses no other handle, so a forked
  * process can do it. ERR_INVALID: too large. ERR_BUSY, ERR_IO: neither is final. */
