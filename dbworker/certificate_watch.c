@@ -169,7 +169,7 @@ static uint64_t digest_world(const struct db_settings *settings, const struct wa
     return digest;
 }
 
-/* By its files: Galera's port is no place for strangers' handshakes. */
+/* Reads the files, since only Galera's members should connect to its port. */
 static void watch_galera(const struct round *round, const struct check_facts *facts,
                          struct certificate_seen *seen)
 {

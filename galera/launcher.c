@@ -305,7 +305,7 @@ static bool is_shutting_down(const struct launcher *launcher)
     return launcher->run.log.shuts_down && access(launcher->options.socket, F_OK) != 0;
 }
 
-/* Unless it was told to stop, a server that greets a new client is not on its way out, whatever its log said. */
+/* A server that greets a new client is not shutting down, whatever its log says, unless we stopped it. */
 static void doubt_shutdown(struct launcher *launcher)
 {
     if (launcher->told_to_stop || !server_greets(launcher))

@@ -14,7 +14,7 @@
 #include "common/base/note.h"
 #include "db/host_name.h"
 
-/* Where `database.host` is a name, the other members are told its address, and verify that. */
+/* If `database.host` is a name, the other members dial and verify the address that it resolves to. */
 static enum error_code resolve_host(char address[DB_TEXT_BYTES], struct error *err)
 {
     struct config_file file;

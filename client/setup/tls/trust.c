@@ -1,4 +1,4 @@
-/* Which CAs a member trusts. A replica reads the file for each connection, and Galera when it is told to. */
+/* Which CAs a member trusts. A replica reads the file for each connection, and Galera on a reload. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
