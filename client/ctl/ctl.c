@@ -1,6 +1,7 @@
 #include "client/ctl/ctl.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,8 @@
 #include "client/ctl/arbiter_host.h"
 #include "client/ctl/endpoints.h"
 #include "client/setup/setup.h"
+#include "common/base/foreign.h"
+#include "common/base/io.h"
 #include "common/base/message.h"
 #include "common/base/message_texts.h"
 #include "common/base/text.h"
@@ -186,6 +189,16 @@ enum ctl_exit ctl_command(struct ctl *ctl, const ProtobufCMessage *body, uint32_
         fprintf(ctl->out, "%s\n", reply->message[0] ? reply->message : "done");
     control_client_reply_free(reply);
     return result;
+}
+
+FILE *ctl_open_input(const char *path)
+{
+    int fd = foreign_open_typed(path, O_RDONLY);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
+
+    if (!file)
+        io_close(&fd);
+    return file;
 }
 
 enum ctl_exit ctl_print_json(struct ctl *ctl, json_t *json)

@@ -83,6 +83,8 @@ enum ctl_exit ctl_ask_status(struct ctl *ctl, const char *cluster, enum ctl_stat
 Mha__ControlReply *ctl_try_status(const struct ctl *ctl, const char *cluster);
 /* Asks, prints the reply's message ({"message": ...} as JSON), frees it. */
 enum ctl_exit ctl_command(struct ctl *ctl, const ProtobufCMessage *body, uint32_t default_ms);
+/* fopen, for a file that the command line names; root follows no link of another user's to its own files. */
+FILE *ctl_open_input(const char *path);
 /* Prints and drops `json`. CTL_REFUSED when memory or the stream failed. */
 enum ctl_exit ctl_print_json(struct ctl *ctl, json_t *json);
 

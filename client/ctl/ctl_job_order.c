@@ -31,7 +31,7 @@ bool job_read_time(const struct ctl *ctl, const char *command, const char *text,
 
 bool job_read_file(const struct ctl *ctl, const char *path, size_t most, struct text *out)
 {
-    FILE *file = strcmp(path, "-") == 0 ? ctl->in : fopen(path, "re");
+    FILE *file = strcmp(path, "-") == 0 ? ctl->in : ctl_open_input(path);
     const char *name = file == ctl->in ? "standard input" : path;
     char buffer[65536];
     int failure;

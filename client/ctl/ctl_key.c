@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/ctl/verbs.h"
+#include "common/base/foreign.h"
 #include "common/base/text.h"
 #include "common/net/client_key.h"
 
@@ -58,7 +59,7 @@ enum error_code key_write(const char *path, const char *text, unsigned mode, con
 {
     size_t size = strlen(text);
     int number;
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int fd = foreign_open_typed(path, O_WRONLY | O_CREAT | O_EXCL);
 
     if (fd < 0 && errno == EEXIST)
         return error_set(err, ERR_REFUSED,
@@ -78,7 +79,7 @@ enum error_code key_write(const char *path, const char *text, unsigned mode, con
     }
     number = errno ? errno : ENOSPC;
     close(fd);
-    unlink(path);
+    foreign_remove(path, 0, NULL);
     return error_set(err, ERR_IO,
                      "%s: cannot be written: %s; free some space there, or name a file on another disk", path,
                      strerror(number));

@@ -1,24 +1,39 @@
 /* `mhactl key arbiter`: the key that an arbiter gets in place of the cluster's (common/net/keyring.h). */
+#include <fcntl.h>
 #include <string.h>
 
+#include "client/ctl/key_state.h"
 #include "client/ctl/verbs.h"
+#include "common/base/foreign.h"
 #include "common/group/membership.h"
 
-static enum ctl_exit print_arbiter_key(struct ctl *ctl, const char *path, const char *cluster)
+/* `path` NULL: the file that `state` names. */
+static enum error_code read_cluster_key(const char *path, const Mha__KeyState *state, struct keyring *out,
+                                        struct error *err)
 {
-    uint8_t key[NET_KEY_BYTES];
+    if (path)
+        return keyring_read_open(foreign_open_typed(path, O_RDONLY | O_NONBLOCK), path, NULL, out, err);
+    TRY(key_state_read_file(state, out, &(struct stat){0}, err));
+    return key_line_check(&(struct key_line){.derived_from = out->derived_from[0]}, NULL, state->key_file,
+                          err);
+}
+
+static enum ctl_exit print_arbiter_key(struct ctl *ctl, const char *path, const Mha__KeyState *state,
+                                       const char *cluster)
+{
+    struct keyring read = {0};
     struct key_line derived;
     char text[KEY_LINE_BYTES];
     struct error err;
 
     if (strlen(cluster) >= NET_CLUSTER_BYTES || !group_name_valid(cluster))
         return ctl_fail(ctl, CTL_USAGE, "mhactl key arbiter: no cluster can have that name\n");
-    if (net_key_read(path, key, &err) != ERR_OK)
-        return ctl_fail(ctl, CTL_USAGE, "mhactl: %s\n", err.text);
-    key_derive_for_arbiter(key, cluster, &derived);
+    if (read_cluster_key(path, state, &read, &err) != ERR_OK)
+        return ctl_fail(ctl, err.code == ERR_REFUSED ? CTL_REFUSED : CTL_USAGE, "mhactl: %s\n", err.text);
+    key_derive_for_arbiter(read.keys[0], cluster, &derived);
     key_line_write(&derived, text);
     fputs(text, ctl->out);
-    explicit_bzero(key, sizeof key);
+    explicit_bzero(&read, sizeof read);
     explicit_bzero(&derived, sizeof derived);
     explicit_bzero(text, sizeof text);
     return CTL_OK;
@@ -32,14 +47,14 @@ static enum ctl_exit derive_arbiter_key(struct ctl *ctl, const struct command_li
     enum ctl_exit result;
 
     if (path && cluster)
-        return print_arbiter_key(ctl, path, cluster);
+        return print_arbiter_key(ctl, path, NULL, cluster);
     request.cluster = (char *)option_text(line, "cluster");
     result = ctl_ask(ctl, &request.base, CTL_TIMEOUT_MS, &reply);
     if (result == CTL_UNREACHABLE)
         fprintf(ctl->err, "Without an agent, name both: mhactl key arbiter FILE --cluster NAME\n");
     if (result != CTL_OK)
         return result;
-    result = reply->keys ? print_arbiter_key(ctl, path ?: reply->keys->key_file, reply->keys->cluster)
+    result = reply->keys ? print_arbiter_key(ctl, path, reply->keys, reply->keys->cluster)
                          : ctl_fail(ctl, CTL_UNREACHABLE,
                                     "mhactl: the response lists no keys; see `mhactl version`\n");
     control_client_reply_free(reply);

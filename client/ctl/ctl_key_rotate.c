@@ -4,6 +4,7 @@
  * key, which is replaced because somebody else may know it. Each verb changes the files of this host and has
  * the program here read them, and refuses what would leave a member without a key in common with this one. */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -12,7 +13,7 @@
 #include "client/ctl/key_state.h"
 #include "client/ctl/verbs.h"
 #include "common/base/clock.h"
-#include "common/base/file.h"
+#include "common/base/foreign.h"
 
 #define RECONNECT_US 5000000u
 #define RECHECK_US 20000u
@@ -25,6 +26,7 @@ struct rotation {
     const char *key_file;
     char next_file[PATH_MAX];
     struct keyring files; /* as they are */
+    struct stat model;    /* of the key file */
     bool next_unreadable; /* that file is there, and holds no key */
     struct error err;
 };
@@ -45,7 +47,7 @@ static enum ctl_exit ask_for_keys(const struct rotation *rotation, bool reload, 
     return CTL_UNREACHABLE;
 }
 
-/* For keyring_read. */
+/* For keyring_read_open. */
 static const char *arbiter_of(const struct rotation *rotation)
 {
     const Mha__KeyState *state = rotation->before->keys;
@@ -53,11 +55,19 @@ static const char *arbiter_of(const struct rotation *rotation)
     return key_state_self(state)->arbiter ? state->cluster : NULL;
 }
 
-/* The program that names the file has fewer rights than we do: so it must hold that program's key. */
+static enum error_code read_next_file(struct rotation *rotation)
+{
+    int fd;
+    enum error_code code = foreign_open(rotation->next_file, 0, O_RDONLY, &fd, &rotation->err);
+
+    if (code != ERR_OK)
+        return errno == ENOENT ? ERR_OK : code;
+    return keyring_read_open(fd, rotation->next_file, arbiter_of(rotation), &rotation->files, &rotation->err);
+}
+
 static enum error_code read_files(struct rotation *rotation)
 {
     const Mha__KeyState *state = rotation->before->keys;
-    enum error_code code;
 
     rotation->key_file = state->key_file;
     if (state->shared_with[0])
@@ -66,15 +76,8 @@ static enum error_code read_files(struct rotation *rotation)
                          "each cluster its own copy in arbiter.conf, and restart the arbiter",
                          state->key_file, state->shared_with);
     snprintf(rotation->next_file, sizeof rotation->next_file, "%s" KEYRING_NEXT_SUFFIX, state->key_file);
-    code = keyring_read(state->key_file, arbiter_of(rotation), &rotation->files, &rotation->err);
-    if (rotation->files.count == 0)
-        return code;
-    rotation->next_unreadable = code != ERR_OK;
-    if (!key_state_member_has(key_state_self(state), keyring_fingerprint(&rotation->files, 0)))
-        return error_set(&rotation->err, ERR_REFUSED,
-                         "%s does not contain the key that the running program uses; restore the old file, "
-                         "or restart the program if the file is right",
-                         state->key_file);
+    TRY(key_state_read_file(state, &rotation->files, &rotation->model, &rotation->err));
+    rotation->next_unreadable = read_next_file(rotation) != ERR_OK;
     return ERR_OK;
 }
 
@@ -83,23 +86,37 @@ static enum error_code read_files(struct rotation *rotation)
 /* With the owner, group and mode of the key file, and whole or not at all. */
 static enum error_code write_next_key(struct rotation *rotation, const struct key_line *key)
 {
+    const struct stat *model = &rotation->model;
     char text[KEY_LINE_BYTES];
-    struct stat model;
+    struct foreign_place place;
     enum error_code code;
 
-    if (stat(rotation->key_file, &model) != 0)
-        return error_set(&rotation->err, ERR_IO, "%s: %s", rotation->key_file, strerror(errno));
+    TRY(foreign_enter(rotation->next_file, 0, false, &place, &rotation->err));
     key_line_write(key, text);
-    code = file_replace(rotation->next_file,
-                        &(struct file_order){.data = text,
-                                             .size = strlen(text),
-                                             .mode = model.st_mode & 0770,
-                                             .owner = &(struct file_owner){model.st_uid, model.st_gid}},
-                        &rotation->err);
+    code = foreign_replace(&place,
+                           &(struct file_order){.data = text,
+                                                .size = strlen(text),
+                                                .mode = model->st_mode & 0770,
+                                                .owner = &(struct file_owner){model->st_uid, model->st_gid}},
+                           &rotation->err);
+    foreign_leave(&place);
     if (code != ERR_OK && errno == EPERM && geteuid() != 0)
         code = error_set(&rotation->err, ERR_IO, "%s cannot be given the owner of %s: %s; run this as root",
                          rotation->next_file, rotation->key_file, strerror(errno));
     explicit_bzero(text, sizeof text);
+    return code;
+}
+
+static enum error_code put_next_key_in_place(struct rotation *rotation)
+{
+    struct foreign_place place;
+    enum error_code code = ERR_OK;
+
+    TRY(foreign_enter(rotation->key_file, 0, false, &place, &rotation->err));
+    if (!file_rename(SPRINTF("%s" KEYRING_NEXT_SUFFIX, place.path), place.path))
+        code = error_set(&rotation->err, ERR_IO, "%s cannot be replaced: %s", rotation->key_file,
+                         strerror(errno));
+    foreign_leave(&place);
     return code;
 }
 
@@ -170,7 +187,7 @@ static enum error_code make_next_key(struct rotation *rotation, const char *argu
 static enum error_code read_key(struct rotation *rotation, const char *path, struct key_line *key)
 {
     bool piped = !path || strcmp(path, "-") == 0;
-    FILE *file = piped ? rotation->ctl->in : fopen(path, "re");
+    FILE *file = piped ? rotation->ctl->in : ctl_open_input(path);
     char line[2 * KEY_LINE_BYTES] = "";
     bool sound;
 
@@ -244,10 +261,7 @@ static enum error_code retire_old_key(struct rotation *rotation, const char *arg
     kept.derived_from[0] = rotation->files.derived_from[1];
     code = cuts_nobody_off(rotation, &kept);
     explicit_bzero(&kept, sizeof kept);
-    if (code == ERR_OK && !file_rename(rotation->next_file, rotation->key_file))
-        code = error_set(&rotation->err, ERR_IO, "%s cannot be replaced: %s", rotation->key_file,
-                         strerror(errno));
-    return code;
+    return code == ERR_OK ? put_next_key_in_place(rotation) : code;
 }
 
 static enum error_code discard_next_key(struct rotation *rotation, const char *argument)
@@ -255,10 +269,7 @@ static enum error_code discard_next_key(struct rotation *rotation, const char *a
     (void)argument;
     rotation->files.count = 1;
     TRY(cuts_nobody_off(rotation, &rotation->files));
-    if (!file_remove(rotation->next_file))
-        return error_set(&rotation->err, ERR_IO, "%s cannot be removed: %s", rotation->next_file,
-                         strerror(errno));
-    return ERR_OK;
+    return foreign_remove(rotation->next_file, 0, &rotation->err);
 }
 
 typedef enum error_code key_change(struct rotation *rotation, const char *argument);

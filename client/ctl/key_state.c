@@ -1,8 +1,11 @@
 #include "client/ctl/key_state.h"
 
+#include <fcntl.h>
 #include <string.h>
 
 #include "client/ctl/table.h"
+#include "common/base/foreign.h"
+#include "common/base/quote.h"
 
 const Mha__MemberKeys *key_state_self(const Mha__KeyState *state)
 {
@@ -112,6 +115,24 @@ enum error_code key_state_allows(const Mha__KeyState *state, const struct keyrin
     return ERR_OK;
 }
 
+enum error_code key_state_read_file(const Mha__KeyState *state, struct keyring *out, struct stat *facts,
+                                    struct error *err)
+{
+    const Mha__MemberKeys *self = key_state_self(state);
+    int fd;
+
+    *out = (struct keyring){0};
+    TRY(foreign_open(state->key_file, 0, O_RDONLY, &fd, err));
+    fstat(fd, facts);
+    TRY(keyring_read_open(fd, state->key_file, self && self->arbiter ? state->cluster : NULL, out, err));
+    if (!self || !key_state_member_has(self, keyring_fingerprint(out, 0)))
+        return error_set(err, ERR_REFUSED,
+                         "%s does not contain the key that the running program uses; restore the old file, "
+                         "or restart the program if the file is right",
+                         state->key_file);
+    return ERR_OK;
+}
+
 enum error_code key_state_keeps_quorum(const Mha__KeyState *state, const struct keyring *kept,
                                        enum key_drop drop, struct error *err)
 {
@@ -179,6 +200,8 @@ bool key_state_reconnected(const Mha__KeyState *before, const Mha__KeyState *now
 static void print_command(const struct ctl *ctl, const Mha__KeyState *state, const Mha__MemberKeys *member,
                           const char *verb)
 {
+    const char *next_file = PASTED(SHELL, SPRINTF("%s" KEYRING_NEXT_SUFFIX, state->key_file));
+    const char *cluster = PASTED(SHELL, state->cluster); /* once more for the shell behind ssh */
     bool adds = strcmp(verb, "add") == 0;
     struct error why_not;
 
@@ -192,14 +215,14 @@ static void print_command(const struct ctl *ctl, const Mha__KeyState *state, con
         fprintf(ctl->out, "  # %s\n", why_not.text);
     fputs("  ", ctl->out);
     if (adds && member->arbiter)
-        fprintf(ctl->out, "mhactl key arbiter %s" KEYRING_NEXT_SUFFIX " | ", state->key_file);
+        fprintf(ctl->out, "mhactl key arbiter %s | ", next_file);
     if (!member->self)
-        fprintf(ctl->out, "ssh %s ", member->name);
+        fprintf(ctl->out, "ssh %s ", PASTED(SHELL, member->name));
     fprintf(ctl->out, "mhactl key %s", verb);
     if (member->arbiter) /* it may serve several */
-        fprintf(ctl->out, " --cluster %s", state->cluster);
+        fprintf(ctl->out, " --cluster %s", member->self ? cluster : PASTED(SHELL, cluster));
     if (adds && !member->arbiter)
-        fprintf(ctl->out, " <%s" KEYRING_NEXT_SUFFIX, state->key_file);
+        fprintf(ctl->out, " <%s", next_file);
     fputc('\n', ctl->out);
 }
 

@@ -1,7 +1,9 @@
 /* key_state.h - what a KeyState (control.proto) means while the cluster's key is being replaced: who has
- * which key, what may be done without cutting a member off, and what comes next. No I/O but the printing. */
+ * which key, what may be done without cutting a member off, and what comes next. */
 #ifndef MHA_CLIENT_CTL_KEY_STATE_H
 #define MHA_CLIENT_CTL_KEY_STATE_H
+
+#include <sys/stat.h>
 
 #include "client/ctl/ctl.h"
 #include "common/net/keyring.h"
@@ -9,6 +11,11 @@
 /* The member that answered; NULL: it is missing, or names no key. The functions below need it. */
 const Mha__MemberKeys *key_state_self(const Mha__KeyState *state);
 bool key_state_member_has(const Mha__MemberKeys *member, uint64_t fingerprint);
+
+/* The key in force, from the file that the program names. That program has fewer rights than we do, so the file is
+ * read through foreign.h, and must hold the program's key: ERR_REFUSED otherwise. */
+enum error_code key_state_read_file(const Mha__KeyState *state, struct keyring *out, struct stat *facts,
+                                    struct error *err);
 
 /* Another member that has our key in force and a next one that `own` lacks; NULL: none. */
 const Mha__MemberKeys *key_state_ahead(const Mha__KeyState *state, const struct keyring *own);

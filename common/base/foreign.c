@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <grp.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -322,6 +323,25 @@ enum error_code foreign_open(const char *path, uid_t named_by, int flags, int *f
     code = (*fd = open_entry(&place, flags)) < 0 ? place_error(&place, "opened", err) : ERR_OK;
     foreign_leave(&place);
     return code;
+}
+
+int foreign_open_typed(const char *path, int flags)
+{
+    struct foreign_place place;
+    int fd;
+
+    flags |= O_NOCTTY | O_CLOEXEC;
+    /* The shell has opened these, and their links name no file. */
+    if (geteuid() != 0 || fnmatch("/dev/fd/*", path, FNM_PATHNAME) == 0 ||
+        fnmatch("/proc/self/fd/*", path, FNM_PATHNAME) == 0 || strcmp(path, "/dev/stdin") == 0)
+        return open(path, flags, 0600);
+    if (foreign_enter(path, 0, !(flags & O_EXCL), &place, NULL) != ERR_OK)
+        return -1;
+    if (!place.leader)
+        take_own_rights(&place);
+    fd = openat(place.folder, strrchr(place.path, '/') + 1, flags | O_NOFOLLOW, 0600);
+    foreign_leave(&place);
+    return fd;
 }
 
 enum error_code foreign_remove(const char *path, uid_t named_by, struct error *err)

@@ -50,6 +50,9 @@ enum error_code foreign_read(const char *path, uid_t named_by, struct text *out,
 enum error_code foreign_check(const char *path, uid_t named_by, struct error *err);
 /* As open(2), for a regular file or a folder. O_CREAT gives the mode 0600. */
 enum error_code foreign_open(const char *path, uid_t named_by, int flags, int *fd, struct error *err);
+/* As open(2), for a path on a command line: only a link's owner leads, so that root's file in somebody's folder
+ * stays root's. It may be a pipe. O_CREAT gives the mode 0600. */
+int foreign_open_typed(const char *path, int flags);
 /* A file, a link or an empty folder; it may be missing. Synced. */
 enum error_code foreign_remove(const char *path, uid_t named_by, struct error *err);
 /* Opens the folder, which is made if it is missing, and gives it to `owner` with the mode 0700 if it holds

@@ -136,13 +136,12 @@ enum error_code key_line_check(const struct key_line *line, const char *arbiter_
 
 /* ---- files ---- */
 
-static enum error_code read_key_file(const char *path, struct key_line *out, struct error *err)
+static enum error_code read_key_file(int fd, const char *path, struct key_line *out, struct error *err)
 {
     char text[KEY_LINE_BYTES + AROUND_BYTES];
     struct stat facts;
     ssize_t got;
     bool sound;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 
     if (fd < 0)
         return error_set(
@@ -177,11 +176,11 @@ static enum error_code read_key_file(const char *path, struct key_line *out, str
     return ERR_OK;
 }
 
-static enum error_code read_for_holder(const char *path, const char *arbiter_of, struct keyring *keyring,
-                                       struct error *err)
+enum error_code keyring_read_open(int fd, const char *path, const char *arbiter_of, struct keyring *keyring,
+                                  struct error *err)
 {
     struct key_line line;
-    enum error_code code = read_key_file(path, &line, err);
+    enum error_code code = read_key_file(fd, path, &line, err);
 
     if (code == ERR_OK)
         code = key_line_check(&line, arbiter_of, path, err);
@@ -189,6 +188,12 @@ static enum error_code read_for_holder(const char *path, const char *arbiter_of,
         keyring_put(keyring, keyring->count, &line);
     OPENSSL_cleanse(&line, sizeof line);
     return code;
+}
+
+static enum error_code read_for_holder(const char *path, const char *arbiter_of, struct keyring *keyring,
+                                       struct error *err)
+{
+    return keyring_read_open(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), path, arbiter_of, keyring, err);
 }
 
 enum error_code net_key_read(const char *path, uint8_t key[NET_KEY_BYTES], struct error *err)

@@ -66,6 +66,9 @@ enum error_code key_line_check(const struct key_line *line, const char *arbiter_
  * the next key is at fault, `out` holds the one in force, and otherwise its count is 0. */
 enum error_code keyring_read(const char *key_file, const char *arbiter_of, struct keyring *out,
                              struct error *err);
+/* Adds the key in `fd`, unless `keyring` has it, and closes `fd`. -1: errno says why `path` did not open. */
+enum error_code keyring_read_open(int fd, const char *path, const char *arbiter_of, struct keyring *keyring,
+                                  struct error *err);
 /* It then ends with that key. */
 void keyring_put(struct keyring *keyring, unsigned i, const struct key_line *line);
 uint64_t keyring_fingerprint(const struct keyring *keyring, unsigned i);

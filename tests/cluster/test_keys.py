@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import shutil
 import subprocess
 
@@ -213,3 +214,43 @@ def test_a_key_file_of_two_clusters_is_not_replaced(make_cluster):
     wait_for("it answers", lambda: os.path.exists(arbiter.control) and cluster.status(arbiter), 20)
     assert "name one with --cluster" in key(arbiter, "rotate", status=1)
     assert 'also the key file of cluster "blog"' in key(arbiter, "rotate", "--cluster", "shop", status=1)
+
+
+@pytest.mark.full
+@pytest.mark.separate_users
+def test_the_agents_user_cannot_lead_root_elsewhere(cluster):
+    """The agent names its key file, here in a folder of its own user's."""
+    primary = cluster.begin(writer=False)
+    replica, uid = cluster.other(primary), cluster.run.users.agent
+    host = replica.host
+    own, closed = host.directory("own $(x); y", uid), host.directory("of-root", 0)
+    path = host.file(own + "/cluster.key", cluster.key, uid, 0o600)
+    other = host.file("of-root/other.key", "ab" * 32 + "\n", 0, 0o600)
+    host.file("of-root/cluster.key", cluster.key, uid, 0o600)
+    rewrite(replica, key_file(replica), path)
+    restart(cluster, replica)
+
+    def plant(link, target):
+        os.symlink(target, link)
+        os.lchown(link, uid, uid)
+
+    assert " <%s\n" % shlex.quote(path + ".next") in key(replica, "rotate")
+    assert os.stat(path + ".next").st_uid == uid
+    key(replica, "cancel")
+    plant(path + ".next", other)
+    assert "Permission denied" in key(replica, "add", path + ".next", status=2)
+    assert "Permission denied" in key(replica, "arbiter", path + ".next", status=2)
+    assert "cannot be opened by the user" in key(replica, "finish", status=2)
+
+    os.rename(own, own + ".before")
+    plant(own, closed)
+    assert "cannot be written by the user" in key(replica, "rotate", status=1)
+    assert "Permission denied" in key(replica, "generate", "-o", own + "/new.key", status=2)
+    host.file("of-root/cluster.key.next", "root's", 0, 0o600)
+    assert "cannot be removed by the user" in key(replica, "cancel", status=1)
+    assert sorted(os.listdir(closed)) == ["cluster.key", "cluster.key.next", "other.key"]
+
+    os.remove(own)
+    host.directory(own, 0)
+    os.link(other, path)
+    assert "does not contain the key that the running program uses" in key(replica, "arbiter", status=1)

@@ -172,6 +172,35 @@ static void test_a_command_cannot_reach_the_terminal(void)
     io_close(&terminal);
 }
 
+static bool opens_typed(const char *path, int flags)
+{
+    int fd = foreign_open_typed(path, flags);
+    bool opened = fd >= 0;
+
+    io_close(&fd);
+    return opened;
+}
+
+static void test_a_typed_path_is_roots_until_a_link_leads(void)
+{
+    int ends[2];
+
+    lay_out("cp -p root/private server/; cd server; ln -s ../root folder; ln -s ../root/private file;"
+            "chown -h 64001 folder file");
+    CU_ASSERT_TRUE(opens_typed("server/private", O_RDONLY));
+    CU_ASSERT_TRUE(opens_typed("server/new", O_WRONLY | O_CREAT | O_EXCL));
+    CU_ASSERT_TRUE(has_access("server/new", 0, 0, 0600));
+    CU_ASSERT_FALSE(opens_typed("server/file", O_RDONLY));
+    CU_ASSERT_EQUAL(errno, EACCES);
+    CU_ASSERT_FALSE(opens_typed("server/file", O_WRONLY | O_CREAT | O_EXCL));
+    CU_ASSERT_EQUAL(errno, EEXIST);
+    CU_ASSERT_FALSE(opens_typed("server/folder/new", O_WRONLY | O_CREAT | O_EXCL));
+    CU_ASSERT_EQUAL_FATAL(pipe(ends), 0);
+    CU_ASSERT_TRUE(opens_typed(SPRINTF("/dev/fd/%d", ends[0]), O_RDONLY));
+    io_close(&ends[0]);
+    io_close(&ends[1]);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -190,6 +219,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_folder_exchanged_meanwhile_changes_nothing);
     CU_ADD_TEST(suite, test_a_user_gets_no_folder_of_roots);
     CU_ADD_TEST(suite, test_a_command_cannot_reach_the_terminal);
+    CU_ADD_TEST(suite, test_a_typed_path_is_roots_until_a_link_leads);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
     CU_cleanup_registry();
