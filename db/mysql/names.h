@@ -26,8 +26,8 @@ const char *names_print_account(char out[SPRINTF_BYTES],
 #define QUOTED_TABLE(schema, table) SPRINTF("%s.%s", QUOTED(MYSQL_NAME, schema), QUOTED(MYSQL_NAME, table))
 #define PASTED_TABLE(schema, table) SPRINTF("%s.%s", PASTED(MYSQL_NAME, schema), PASTED(MYSQL_NAME, table))
 
-/* In place, from InnoDB's spelling for files: "a@002db" becomes "a-b". false: a letter like é ("@0p") has stayed as
- * it was, since only the server has the table for those. */
+/* In place, from InnoDB's spelling for files: "@0p@002db" becomes "é-b". false: an @ that begins no code has stayed
+ * as it was. */
 bool names_decode_innodb(char *name);
 
 #endif

@@ -119,8 +119,7 @@ static void word_key_remedy(const char *name, char remedy[REMEDY_BYTES])
     if (names_decode_innodb(schema) && names_decode_innodb(table))
         snprintf(remedy, REMEDY_BYTES, "ALTER TABLE %s ADD PRIMARY KEY (...);", PASTED_TABLE(schema, table));
     else
-        snprintf(remedy, REMEDY_BYTES,
-                 "add a primary key to the first, in whose name @ begins a letter's code");
+        snprintf(remedy, REMEDY_BYTES, "add a primary key to the first, which is named as its file is");
     text_append(remedy, REMEDY_BYTES,
                 "   (on the primary, with columns that identify a row, and likewise for each table; a new "
                 "AUTO_INCREMENT column would number the rows differently on each server)");

@@ -67,7 +67,8 @@ static void test_names_that_postgresql_has_quoted(void)
 
 static void test_lists_of_mysql(void)
 {
-    char name[] = "a@0060b@00400060@20ac@00a7.con@@@", letter[] = "@0p@002d";
+    char name[] = "a@0060b@00400060@20ac@00a7.con@@@", letters[] = "@0p@002d@0P@7P@g0@@a@A@@@@",
+         none[] = "@5g@002d@0";
 
     SAME(PASTED_GRANTEE("'app'@'%'"), "'app'@'%'");
     SAME(PASTED_GRANTEE("'a'@'b; --'@'h'"), "'a''@''b; --'@'h'");
@@ -76,8 +77,10 @@ static void test_lists_of_mysql(void)
     SAME(QUOTED_ACCOUNT(names_read_definer("a@b\\@h")), "`a@b\\`@'h'");
     CU_ASSERT_TRUE(names_decode_innodb(name));
     SAME(name, "a`b@0060€§.con");
-    CU_ASSERT_FALSE(names_decode_innodb(letter));
-    SAME(letter, "@0p-");
+    CU_ASSERT_TRUE(names_decode_innodb(letters));
+    SAME(letters, "é-ÉΩаⓐＡ");
+    CU_ASSERT_FALSE(names_decode_innodb(none));
+    SAME(none, "@5g-@0");
 }
 
 static void test_findings(void)
