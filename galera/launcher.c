@@ -412,5 +412,5 @@ void launcher_state(struct launcher *launcher, Mha__GaleraState *out)
     out->data_bytes = launcher->data_bytes;
     out->failed_starts = launcher->failed_starts;
     out->error = launcher->trouble[0] ? launcher->trouble : launcher->start_error;
-    out->donor_error = launcher->run.log.donor_error;
+    out->donor_error = (char *)private_mark_log(launcher->donor_error, launcher->run.log.donor_error);
 }

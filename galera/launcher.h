@@ -10,6 +10,7 @@
 
 #include <time.h>
 
+#include "common/base/private.h"
 #include "galera/server_run.h"
 #include "launcher.pb-c.h"
 
@@ -43,7 +44,7 @@ struct launcher {
     bool synced, told_when_synced; /* the second: by the dbworker, unless that is of an older release */
     uint64_t transfer_bytes, data_bytes, measure_us;
     unsigned failed_starts;
-    char start_error[ERROR_TEXT_BYTES], donor[DB_NODE_BYTES];
+    char start_error[ERROR_TEXT_BYTES], donor_error[PRIVATE_BYTES], donor[DB_NODE_BYTES];
 };
 
 /* Reads the options and locks the datadir. */

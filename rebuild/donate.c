@@ -13,6 +13,7 @@
 #include "common/base/io.h"
 #include "common/base/ip_address.h"
 #include "common/base/log.h"
+#include "common/base/private.h"
 #include "rebuild/chunks.h"
 #include "rebuild/kind.h"
 
@@ -161,7 +162,8 @@ static enum error_code serve_copy(struct rebuild_run *run, struct net_stream *st
         code = rebuild_run_wait_for_child(run, &command, UINT64_MAX, err);
     run_stop(&command);
     if (code == ERR_OK && command.result.status != 0)
-        code = error_set(err, ERR_IO, "rebuild.donate %s: %s", command.result.how, command.result.cause);
+        code = error_set(err, ERR_IO, "rebuild.donate %s: %s", command.result.how,
+                         PRIVATE(command.result.cause));
     if (code == ERR_OK && census) /* the recipient replaces nothing before it hears of the end */
         code = run->kind->stream_check(census, database, &unchecked, err);
     if (census)

@@ -5,6 +5,7 @@
 
 #include "agent/cluster/restore.h"
 #include "agent/galera/galera.h"
+#include "common/base/private.h"
 #include "common/base/text.h"
 
 #define MB 1000000u
@@ -89,8 +90,8 @@ static void describe_failures(const struct policy_input *input, const Mha__Galer
     for (unsigned i = 0; i < input->node_count; i++) {
         const Mha__GaleraState *other = galera_state(input, &input->nodes[i]);
         if (other && other != state && other->donor_error[0])
-            text_append(text, size, "; the last copy from %s failed there: %.200s", input->nodes[i].name,
-                        other->donor_error);
+            text_append(text, size, "; the last copy from %s failed there: %s", input->nodes[i].name,
+                        PRIVATE_LOG(SPRINTF("%.200s", other->donor_error)));
     }
     if (state->error[0] && !state->unreadable)
         text_append(text, size, "; its server said: %s", state->error);

@@ -335,12 +335,12 @@ static void describe_blocker(struct adapter *adapter, struct session *session, s
         error_set(
             err, ERR_TIMEOUT,
             "no running statement explains it; an idle session may hold LOCK TABLES; nothing was changed");
-    else
+    else /* the statement comes last, since the message may be cut */
         error_set(err, ERR_TIMEOUT,
                   "the longest running statement belongs to %.80s@%.80s (connection %s, %s s, %.60s), KILL "
-                  "%s or allow more time (%.*s%s); nothing was changed",
+                  "%s or allow more time; nothing was changed; it runs %.*s %s",
                   row[1], row[2], row[0], row[3], row[4], row[0], keyword_length(row[5]), row[5],
-                  PRIVATE(row[5] + keyword_length(row[5])));
+                  PRIVATE(row[5] + keyword_length(row[5]) + (row[5][keyword_length(row[5])] == ' ')));
     mysql_free_result(result);
 }
 

@@ -12,6 +12,7 @@
 #include "common/base/private.h"
 
 #define TICK_US 100000u
+#define COMMAND_QUOTES "; it said: "
 
 struct pg_command {
     struct rebuild_run *run;
@@ -38,6 +39,18 @@ static enum error_code send_request(struct pg_command *command, const struct tex
     return ERR_OK;
 }
 
+/* A tool's words, or a server's, can quote rows. */
+static void keep_failure(struct pg_command *command, const char *why)
+{
+    const char *quoted = strstr(why, COMMAND_QUOTES);
+
+    if (quoted)
+        snprintf(command->why, sizeof command->why, "%.*s: %s", (int)(quoted - why), why,
+                 PRIVATE(quoted + strlen(COMMAND_QUOTES)));
+    else
+        snprintf(command->why, sizeof command->why, "%s", why);
+}
+
 static void hear_line(void *context, const char *line)
 {
     struct pg_command *command = context;
@@ -47,7 +60,7 @@ static void hear_line(void *context, const char *line)
     if (command->code != ERR_OK)
         return;
     if (strncmp(line, "failed ", 7) == 0)
-        snprintf(command->why, sizeof command->why, "%s", line + 7);
+        keep_failure(command, line + 7);
     else if (strncmp(line, "note ", 5) == 0)
         log_notice("%s", line + 5);
     else if (command->listener)

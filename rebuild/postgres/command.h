@@ -25,7 +25,7 @@
  *   note TEXT              for the log
  *   method rewind|copy, phase NAME, progress DONE TOTAL
  *   old STATE              at the end of a copy, the old data are `untouched`, `replaced` or `spoilt`
- *   failed WHY */
+ *   failed WHY             what follows "; it said: " in it is private (private.h) */
 #ifndef MHA_REBUILD_POSTGRES_COMMAND_H
 #define MHA_REBUILD_POSTGRES_COMMAND_H
 

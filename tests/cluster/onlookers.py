@@ -8,13 +8,18 @@ import re
 import subprocess
 
 from bed.backup import Backups
-from bed.host import REPOSITORY
+from bed.galera_cluster import FORMS
+from bed.host import REPOSITORY, wait_for
 from bed.jobs import Queue
 from test_gate import cluster_with_gates, dial
 from test_gate_answers import answer
 
 NOBODY = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"]
 VERBS = (["status"], ["history"], ["member", "list"], ["check"], ["config"], ["version"], ["job", "list"], ["schedule", "list"])
+
+EVENTS = ("before_switchover", "failover_begun", "promoted", "demoted", "fenced", "failover_failed")
+# Keeps all that a hook is given.
+HOOK = '#!/bin/sh\nto=$(mktemp -d %s/XXXXXX) && cd "$to" && cat >input && printf "%%s\\0" "$@" >arguments && env -0 >new && mv new environment\n'
 
 
 def routes():
@@ -33,18 +38,32 @@ def first_event(node):
         return seen
 
 
+def add_hooks(node, uid):
+    host = node.host
+    script = host.file("etc/keep-all", HOOK % host.directory("told", uid), mode=0o755)
+    hooks = ['{ on = "%s"; run = "%s"; }' % (event, script) for event in EVENTS] + ['{ on = "promoted"; run = "%s"; style = "mha-report"; }' % script]
+    conf = 'observe_socket = "{0}/agent-run/observe.sock"; hooks_socket = "{1}/hooks.sock"; hooks_state = "{1}/state"; hooks = ({2});\n'
+    conf = host.file("etc/hooks.conf", conf.format(host.dir, host.directory("hooks", uid), ", ".join(hooks)))
+    host.service("hooks", [host.program("mha4rdb-hooks"), "-c", conf], uid)
+
+
 class Onlookers:
-    """A cluster with gates, a job queue and backups. `repository`: the name of their folder."""
+    """A cluster with gates, hooks, a job queue and backups. `repository`: the name of their folder."""
 
     def __init__(self, make_cluster, kind, repository="backups", **options):
-        self.cluster = cluster = cluster_with_gates(make_cluster, kind=kind, profile="wan", rejoin="manual", **options)
+        options = {**(FORMS[2] if kind == "galera" else {"kind": kind}), "profile": "wan", "rejoin": "manual", **options}
+        self.cluster = cluster = cluster_with_gates(make_cluster, **options)
         for node in cluster.data:
             with open(os.path.join(node.host.dir, "etc/agent.conf"), "a") as f:
-                f.write('operate_socket = "%s/agent-run/operate.sock";\n' % node.host.dir)
+                f.write('operate_socket = "{0}/agent-run/operate.sock"; hooks_socket = "{0}/hooks/hooks.sock";\n'.format(node.host.dir))
+            add_hooks(node, cluster.run.users.client)
         os.mkdir(os.path.join(cluster.run.dir, repository))
         self.backups = Backups(cluster, os.path.join(cluster.run.dir, repository))
         self.primary = cluster.begin(writer=False)
-        self.replica = cluster.other(self.primary)
+        self.replica = next(node for node in cluster.data if node is not self.primary)
+        for node in cluster.data:
+            node.host.start("hooks")
+            wait_for("the hooks know how things are", lambda: os.path.exists(node.host.dir + "/hooks/state"), 30)
         self.queue = Queue.on_cluster(cluster)
 
     def ask(self, node, role, *arguments):
@@ -69,6 +88,18 @@ class Onlookers:
         for verb in VERBS[:4]:
             seen["arbiter: " + " ".join(verb)] = self.ask(self.cluster.arbiter, "admin", "-o", "json", *verb)
         return seen
+
+    def hooks_told(self):
+        """For each run of a hook: its environment, its arguments and its standard input."""
+        def words(path):
+            return path.read_text().split("\0")[:-1]
+
+        found = [path for node in self.cluster.data for path in pathlib.Path(node.host.dir, "told").glob("*/environment")]
+        return [(dict(word.split("=", 1) for word in words(path)), words(path.with_name("arguments")), path.with_name("input").read_text())
+                for path in found]
+
+    def wait_hook(self, event):
+        return wait_for("a hook is run for " + event, lambda: [run for run in self.hooks_told() if run[0]["MHA4RDB_EVENT"] == event], 60, 0.2)
 
     def files_with(self, word):
         """On the arbiter's host, in the repository, in the list of processes, and wherever any user may read. A service's log is the journal."""

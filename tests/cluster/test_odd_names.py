@@ -1,5 +1,5 @@
-"""Each name that a user can choose gets quotes, newlines and markup. It stays a name in the status, the page, the metrics, the remedies and
-the repository, or is refused."""
+"""Each name that a user can choose gets quotes, newlines and markup. It stays a name in the status, the page, the metrics, the remedies, the
+hooks and the repository, or is refused."""
 
 import json
 import os
@@ -18,6 +18,8 @@ from onlookers import Onlookers
 MARKUP = "<img src=x>"
 ODD = "`'\"; DO 1; %s é\\" % MARKUP.replace(" src=x", "")  # short enough for an account of MySQL's
 ODD_LINES = "a\nforged 1\x1b[2J   (" + MARKUP
+# One of each row of InnoDB's codes for letters (db/mysql/names.c), and two that it writes in hexadecimal.
+LETTERS = "éßĐńšΐβςϛϸⓐＡａАБВГДЕЖЗИЙКЛМНОПРСТУаǡțɠḉẫῖɷօⅸы表€"
 SAMPLE = re.compile(r'#.*|[a-z0-9_]+(\{([a-z_]+="([^"\\\n]|\\["\\n])*",?)*\})? \S+|')
 SELDOM = "ON SCHEDULE EVERY 1 YEAR STARTS '2037-01-01'"
 OTHER_MODE = "SET sql_mode = 'ANSI_QUOTES,NO_BACKSLASH_ESCAPES'; "
@@ -63,7 +65,7 @@ def name_objects_of_mysql(world):
         name = backticks("%d%s" % (number, ODD))
         server.query("CREATE TABLE %s.%s (k INT PRIMARY KEY) ENGINE = MyISAM" % (schema, name))
         cure_on_mysql(world, "tables-not-innodb", mode)
-        server.query("CREATE TABLE shop.%s (k INT NOT NULL)" % name.replace("é", "€"))
+        server.query("CREATE TABLE shop.%s (k INT NOT NULL)" % name)
         cure_on_mysql(world, "tables-without-key", mode)
         account = "%s@`%%`" % backticks("%d'@'%s" % (number, ODD))
         server.query("CREATE USER " + account, "GRANT SUPER ON *.* TO " + account)
@@ -71,13 +73,16 @@ def name_objects_of_mysql(world):
         server.query("CREATE DEFINER = %s EVENT %s.%s %s DISABLE ON SLAVE DO DO 0" % (account, schema, name, SELDOM))
         cure_on_mysql(world, "event-off", mode)
 
-    # No statement can name these on one line, and InnoDB has a code of its own for some letters.
+    server.query("CREATE TABLE %s.%s (k INT NOT NULL)" % (schema, backticks(LETTERS)))
+    cure_on_mysql(world, "tables-without-key")
+
+    # No statement can name these on one line.
     lines = "%s.%s" % (schema, backticks(ODD_LINES))
-    server.query("CREATE TABLE %s (k INT PRIMARY KEY) ENGINE = MyISAM" % lines, "CREATE TABLE shop.`é` (k INT)",
+    server.query("CREATE TABLE %s (k INT PRIMARY KEY) ENGINE = MyISAM" % lines, "CREATE TABLE shop.%s (k INT)" % backticks(ODD_LINES),
                  "CREATE DEFINER = %s EVENT %s %s DO DO 0" % (account, lines, SELDOM))
     finding = found(world, "tables-not-innodb")
     assert finding["remedy"].startswith("(not shown") and "(unprintable:a%0Aforged" in finding["problem"]
-    assert found(world, "tables-without-key")["remedy"].startswith("add a primary key")
+    assert found(world, "tables-without-key")["remedy"].startswith("(not shown")
 
 
 def name_objects_of_postgresql(world):
@@ -122,6 +127,9 @@ def test_names_stay_names(make_cluster, kind):
     world.cluster.wait_in_sync()
     done = world.cluster.mhactl("switchover", "--reason", ODD + ODD_LINES, node=world.primary)
     assert done.returncode == 0, done
+    assert any(MARKUP in environment["MHA4RDB_REASON"] for environment, _, _ in world.wait_hook("promoted"))
+    for environment, _, given in world.hooks_told():
+        assert json.loads(given) and not re.search(r"[\x00-\x1f]", "".join(environment.values())), environment
     if kind != "postgresql":
         wait_for("the events run on the new primary", lambda: [row["STATUS"] for row in world.replica.server.query(
             "SELECT STATUS FROM information_schema.EVENTS")] == ["ENABLED"] * 3, 30, 0.2)

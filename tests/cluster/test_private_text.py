@@ -29,7 +29,7 @@ def expect_hidden(world, mark, public, *more):
         return all(any(words in text for where, text in seen.items() if who in where) for words in public for who in ("observer", "operator"))
 
     wait_for("observers and operators are told %s" % (public,), told, 30, 0.2)
-    assert world.files_with(mark) == []
+    assert world.files_with(mark) == [] and mark not in repr(world.hooks_told())
 
 
 def expect_shown(world, mark, *verb):
@@ -58,6 +58,22 @@ def test_a_stopped_applier(make_cluster, kind, mark):
 
 
 @pytest.mark.full
+@pytest.mark.parametrize("kind", ["mariadb", "mysql"])
+def test_hooks_of_a_failover_that_an_applier_stops(make_cluster, kind, mark):
+    world = Onlookers(make_cluster, kind)
+    primary, replica = world.primary.server, world.replica.server
+    primary.query("CREATE TABLE shop.people (mail VARCHAR(60) PRIMARY KEY)")
+    wait_for("the replica has the table", lambda: replica.has_table("people"))
+    row = "INSERT INTO shop.people VALUES ('%s')" % mark
+    replica.unlogged(row)
+    primary.query(row, timeout_s=60)
+    expect_shown(world, mark, "status")
+    world.primary.power_off()
+    world.wait_hook("failover_failed")
+    assert mark in world.ask(world.replica, "admin", "status") and mark not in repr(world.hooks_told())
+
+
+@pytest.mark.full
 @pytest.mark.parametrize("kind", ALL_KINDS)
 def test_a_statement_that_holds_up_a_switchover(make_cluster, kind, mark):
     world = Onlookers(make_cluster, kind)
@@ -72,7 +88,9 @@ def test_a_statement_that_holds_up_a_switchover(make_cluster, kind, mark):
     threading.Thread(target=run, daemon=True).start()
     if kind != "postgresql":
         # Its switchover waits for the statement and fails, and that outcome goes through the replicated log.
-        assert mark not in world.ask(world.replica, "operator", "switchover")
+        told = world.ask(world.replica, "operator", "switchover")
+        assert mark not in told and told.count("(") == told.count(")"), told
+        assert "nothing was changed; it runs UPDATE (for admins only)" in told and world.wait_hook("before_switchover")
         expect_shown(world, mark, "switchover", "--check")
     wait_for("it is named", lambda: "a transaction open" in world.ask(world.replica, "operator", "switchover", "--check"), 30, 0.5)
     expect_hidden(world, mark, [], ["switchover", "--check"])
@@ -113,9 +131,10 @@ def test_a_replay_that_fails(make_cluster, kind, mark):
     for node in world.cluster.data:
         node.server.unlogged("DELETE FROM shop.people")
     world.primary.server.query(row)
+    target = world.backups.moment().isoformat()  # before the new copy that follows a failed verification
     world.backups.wait_archived()
     assert world.backups.mhactl("backup", "verify", node=world.replica, check=False).returncode
-    failed = world.backups.mhactl("restore", "--to", "latest", "--into", world.backups.new_directory(), node=world.replica, check=False)
+    failed = world.backups.mhactl("restore", "--to", target, "--into", world.backups.new_directory(), node=world.replica, check=False)
     assert failed.returncode and mark in failed.stdout + failed.stderr, failed
     for node in world.cluster.data:
         node.host.stop("backup")
@@ -136,3 +155,15 @@ def test_a_start_that_fails(make_cluster, kind, mark):
     host.start("agent")
     expect_shown(world, mark, "status")
     expect_hidden(world, mark, ["(No space left on device; more for admins)"])
+
+
+@pytest.mark.full
+def test_a_copy_that_fails_on_a_galera_donor(make_cluster, mark):
+    """The donor's tool names the account that it was refused with."""
+    world = Onlookers(make_cluster, "galera", rejoin="auto")
+    world.primary.server.query("SET GLOBAL wsrep_sst_auth = '%s:%s'" % (mark, mark))
+    world.replica.host.stop("database")
+    world.replica.server.renew()
+    world.replica.host.start("database")
+    wait_for("the copy has failed", lambda: mark in world.ask(world.primary, "admin", "status"), 120, 0.5)
+    expect_hidden(world, mark, ["failed there: (Access denied; more for admins)"])

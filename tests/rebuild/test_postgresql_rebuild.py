@@ -539,7 +539,7 @@ def test_a_copy_that_is_cancelled_leaves_the_old_data(nodes):
 def test_a_donor_that_dies_leaves_the_old_data(nodes):
     old, new, job, _ = slow(nodes, "copying")
     new.server.kill()
-    assert "pg_basebackup: error" in job.failed()
+    assert "the copy failed: <private>pg_basebackup: error" in job.failed()
     check_untouched(old)
 
 

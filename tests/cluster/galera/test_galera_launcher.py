@@ -212,7 +212,8 @@ def test_whole_copies_that_fail_or_are_interrupted(workers, log):
     two.order(JOIN, afresh=True)
     state = two.phase("WAITING", failed_starts=1, error=bool)
     assert (state["uuid"], state["has_data"], state["unreadable"], state["donor"]) == ("", False, False, "db1")
-    assert "stranger" in one.phase("RUNNING", donor_error=bool, cluster_size=1)["donor_error"]
+    said = one.phase("RUNNING", donor_error=bool, cluster_size=1)["donor_error"]
+    assert "stranger" in said and said.startswith("<private>") and said.endswith("</private>")
     one.server.query("SET GLOBAL wsrep_sst_auth = 'root:'")
     with one.server.donating("hold"):
         two.order(JOIN)
