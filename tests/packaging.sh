@@ -372,6 +372,7 @@ done
 
 # An upgrade by dpkg -i or rpm -U cannot fetch anything, so the tools for backups are only recommended.
 ! dpkg-deb -f build/deb/mha4rdb_[0-9]*.deb Depends | grep -wE 'zstd|age|rclone' || fail "mha4rdb: depends on a tool that only backups need"
+dpkg-deb -f build/deb/mha4rdb_[0-9]*.deb Depends | grep -qw tzdata || fail "mha4rdb: a leader could lack a schedule's time zone"
 dpkg-deb -f build/deb/mha4rdb_[0-9]*.deb Recommends | grep -q 'zstd, age' || fail "mha4rdb: does not recommend zstd and age"
 
 # ---- the version ----

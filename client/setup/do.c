@@ -27,6 +27,18 @@ static enum error_code run_words(const char *command, struct error *err)
     return run_capture(words, NULL, COMMAND_MS, NULL, err);
 }
 
+/* PostgreSQL's level follows a prefix of any form, and ends at the line's first ":  ". Brackets around a word are
+ * MySQL's level, and a tab continues a message. */
+static const char *find_fatal(const char *line)
+{
+    const char *end = memmem(line, strcspn(line, "\n"), ":  ", 3), *bracket = line + strcspn(line, "[\n");
+
+    if (!end || end - line < 5 || line[0] == '\t' || text_after(bracket, "[Warning] ") ||
+        text_after(bracket, "[Note] "))
+        return NULL;
+    return text_after(end - 5, "FATAL:  ");
+}
+
 /* systemctl names only the unit: the reason is what the server logged last, where that went to the journal.
  */
 void setup_name_reason(const char *unit, struct error *err)
@@ -42,8 +54,8 @@ void setup_name_reason(const char *unit, struct error *err)
             if (error && !memmem(error, strcspn(error, "\n"), "Aborting", 8))
                 reason = error;
         }
-    for (const char *at = said.data; at && (at = strstr(at, "FATAL:  ")); at += strcspn(at, "\n"))
-        reason = at + strlen("FATAL:  "); /* PostgreSQL's */
+    for (const char *line = said.data; line && *line; line = text_next_line(line))
+        reason = find_fatal(line) ?: reason;
     if (reason)
         error_set(err, err->code, "%.*s", (int)strcspn(reason, "\n"), reason);
     text_free(&said);

@@ -20,10 +20,12 @@
 
 MYSQL *connection_new(unsigned connect_s, unsigned read_s)
 {
+    const unsigned off = 0;
     MYSQL *mysql = mysql_init(NULL);
 
     if (!mysql)
         return NULL;
+    mysql_options(mysql, MYSQL_OPT_LOCAL_INFILE, &off); /* a server could ask for one of our files */
     mysql_options(mysql, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);
     mysql_options(mysql, MYSQL_OPT_WRITE_TIMEOUT, &connect_s);
     if (read_s)

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -124,3 +125,14 @@ def test_setup_refuses_what_postgres_names_but_may_not_write(place, case):
 def test_setup_accepts_ordinary_layouts(place, case):
     done = plan(ACCEPTED[case])
     assert done.returncode == 0 and "/main/pg_hba.conf:\n  + local" in done.stdout, done.stdout
+
+
+def test_setup_takes_no_unit_from_an_odd_folder(place):
+    done = plan("""postgres 'cp -r . "../a;b"'""")
+    assert done.returncode == 0 and "a;b" not in done.stdout, done.stdout
+
+
+def test_roots_scripts_let_no_server_ask_for_a_file():
+    scripts = (pathlib.Path(ROOT, "packaging/libexec", name).read_text() for name in ("galera-after-start", "leave-server", "mysqld-stop"))
+    calls = [line for script in scripts for line in script.splitlines() if re.search(r'(mariadb|mysql|"\$client") --', line)]
+    assert len(calls) == 4 and [call for call in calls if " --local-infile=0 " not in call] == []

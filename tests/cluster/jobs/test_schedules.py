@@ -55,6 +55,7 @@ def test_summer_time_a_clock_set_back_and_a_new_leader(make_cluster):
     assert [line.split()[1] for line in queue.shared("runs")] == ["2031-03-30T01:00", "2031-10-26T00:30"]
 
     for words, cause in ((["30 25 * * *"], "hour"), (["@daily", "--zone", "Europe/Berln"], "no time zone"),
+                         (["@daily", "--zone", "US/Eastrn"], "tzdata-legacy"),
                          (["@daily", "--missed", "all"], "once or skip"), (["0 4 1-7 * */7"], "ambiguous")):
         assert cause in cluster.mhactl("schedule", "set", "wrong", *words, "script", "note", node=cluster.data[0]).stderr
     assert [schedule["name"] for schedule in queue.json("schedule", "list")] == ["nightly"]
