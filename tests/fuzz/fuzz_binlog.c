@@ -1,4 +1,5 @@
-/* A binary log, as a piece from a repository and as the events that a server sends (backup/mysql/).
+/* A binary log, as a piece from a repository and as the events that a server sends (backup/mysql/),
+ * as mariadb-trim-binlog finds it, and as mysqlbinlog prints it.
  * fuzz: runs=5000 max_len=4096
  *
  * Whatever is gathered can be scanned and cut, and holds what its head says. */
@@ -11,6 +12,8 @@
 #include "backup/mysql/gather.h"
 #include "backup/mysql/scan.h"
 #include "backup/suspects.h"
+#include "db/mysql/trim/binlog_end.h"
+#include "rebuild/mysql/binlog.c"
 #include "tests/fuzz/fuzz.h"
 
 struct tally {
@@ -61,14 +64,27 @@ static void check_gathered(const uint8_t *data, size_t size, const struct positi
     close(relay);
 }
 
+static void read_printed(const uint8_t *data, size_t size)
+{
+    static const struct errant errant = {.kind = POSITION_GTID_LIST};
+    static struct save_place place;
+
+    snprintf(place.events, sizeof place.events, "%s", fuzz_file(data, size));
+    was_read_to_end(&place, 0, 4);
+    FUZZ_CHECK(count_transactions(&place, &errant) == 0, "only wanted transactions are counted");
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     FILE *file = fdopen(memfd_create("piece", 0), "w");
     struct tally tally = {0};
     struct error err;
+    uint64_t end;
 
     fwrite(data, 1, size, file);
     fflush(file);
+    FUZZ_CHECK(binlog_end_find(fileno(file), &end, &err) != ERR_OK || end <= size, "a log ends in its file");
+    read_printed(data, size);
     scan_binlog(&(struct piece_head){.bytes = size}, fileno(file), true, visit, &tally, &err);
     /* So that gathering goes on where the scan gave up. */
     for (unsigned i = 0; i < tally.end.count; i++)

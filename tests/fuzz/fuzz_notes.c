@@ -1,12 +1,17 @@
-/* Short texts that programs leave for each other: notes, needs, verify's tuples and answers, personal keys, and
- * the rows of a repository's listing. fuzz: runs=20000 max_len=700 */
+/* Short texts that programs leave for each other: notes, needs, verify's tuples and answers, personal keys, the
+ * details of backups, the rows of a repository's listing, addresses and settings. fuzz: runs=20000 max_len=700 */
 #include <string.h>
 
+#include "agent/cluster/dynamic.h"
 #include "agent/cluster/evidence.h"
+#include "backup/base/sightings.h"
+#include "backup/mysql/needs.h"
 #include "backup/repository/storage.h"
 #include "client/ctl/verify_tally.h"
+#include "common/base/ip_address.h"
 #include "common/net/client_key.h"
 #include "common/status/hook_state.h"
+#include "db/mysql/mysqld.h"
 #include "db/needs.h"
 #include "db/received_note.h"
 #include "db/tuple.h"
@@ -29,6 +34,25 @@ static void read_notes(const char *text)
     needs_read(&needs, text);
     needs_find(&needs, NEED_GUARD, NEED_GUARD_NAME);
     needs_free(&needs);
+}
+
+static void read_values(const char *text)
+{
+    static struct position owned;
+    struct text options = {0};
+    struct ip_address address;
+    unsigned length;
+    char error[200];
+
+    needs_write_options(text, &options, NULL);
+    text_free(&options);
+    sightings_committed_us(text, 7);
+    sightings_watched_us(text);
+    mysqld_parse_owned(text, &owned);
+    FUZZ_CHECK(!ip_address_parse_prefix(text, &address, &length) || length <= 128,
+               "a prefix fits its address");
+    for (enum dynamic_setting which = 0; which < DYNAMIC_COUNT; which++)
+        dynamic_parse(&(struct dynamic_change){0}, dynamic_name(which), text, error, sizeof error);
 }
 
 static void check_tuple(const uint8_t *data, size_t size, const char *text)
@@ -80,6 +104,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     FUZZ_CHECK(!name || (name[0] && !strstr(name, "../")), "a listed file is in its folder");
     read_notes(text);
+    read_values(text);
     check_tuple(data, size, text);
     check_answer(data, size);
     check_key(text);

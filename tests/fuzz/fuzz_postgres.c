@@ -91,6 +91,15 @@ static void check_secrets(const uint8_t *data, size_t size, size_t portion)
     text_free(&out);
 }
 
+static void load_open_transactions(const uint8_t *data, size_t size)
+{
+    char *text = fuzz_string(data, size);
+
+    entries = (struct wal_entries){0};
+    wal_entries_load(&entries, text);
+    free(text);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const unsigned types[] = {
@@ -102,6 +111,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct wal_stream stream = {.format = {15 + shape % 4, 64u << shape / 4 % 2, 256}};
 
     check_secrets(data, size, portion);
+    load_open_transactions(data, size);
     for (written = 0; input.left > 0 && written < RECORDS_MAX; written++) {
         unsigned control = fuzz_u8(&input);
         size_t length;

@@ -18,7 +18,8 @@ static void check_names(const char *text)
     uint64_t time_us;
 
     if (name_parse_line(text, &line) || name_parse_piece(text, &piece) || name_parse_copy(text, &time_us) ||
-        name_parse_verdict(text, &verdict, &time_us))
+        name_parse_verdict(text, &verdict, &time_us) || name_parse_owner(text, &time_us) ||
+        name_parse_claim(text, &(struct claim){0}))
         FUZZ_CHECK(!strstr(text, "../"), "a name stays in its folder");
 }
 
@@ -97,6 +98,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_names(text);
     check_manifest(text);
     check_signature(text);
+    codec_parse_gap(text, &(struct gap){0}, NULL);
     codec_parse_owner(text, &owner, key, NULL);
     check_head(text);
     codec_parse_key(memcpy(text, data, size), size, key, &owner.signed_only, NULL);

@@ -1,12 +1,15 @@
-/* Other people's text: names and errors from a server (common/base/quote.h, private.h, db/mysql/names.h).
+/* Other people's text: names and errors from a server (common/base/quote.h, private.h, db/mysql/names.h),
+ * and what an applier and a failed replay say.
  * fuzz: runs=60000 max_len=600
  *
  * A name that is spelt for a person can be printed, and does not end the command. Nothing of a private text is
  * left once it is hidden, and hiding never makes a text longer. */
 #include <string.h>
 
+#include "backup/mysql/stop.c"
 #include "common/base/private.h"
 #include "db/mysql/names.h"
+#include "db/mysql/sql_replica.c"
 #include "tests/fuzz/fuzz.h"
 
 static void check_spelling(const char *name, enum quoting language)
@@ -17,6 +20,20 @@ static void check_spelling(const char *name, enum quoting language)
     FUZZ_CHECK(quote_can_be_pasted(out.data) || strstr(out.data, QUOTE_UNPRINTABLE), "it can be printed");
     FUZZ_CHECK(!strstr(out.data, "   "), "it does not end the command");
     text_free(&out);
+}
+
+static void check_errors(const char *text)
+{
+    static struct replica_status status;
+    static struct failure first;
+
+    first = (struct failure){0};
+    read_mariadb(text, &first);
+    read_mysql(text, &first);
+    FUZZ_CHECK(!first.gtid.count || first.length <= strlen(first.cause), "a cause lies in the log");
+    snprintf(status.applier_error, sizeof status.applier_error, "%s", text);
+    word_applier_error(&status, "binlog.000001", 4);
+    FUZZ_CHECK(!strpbrk(status.applier_error, "\n\r\033"), "an applier's error is one line");
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -30,6 +47,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     quote_respell_pg_names(&remedy, text);
     text_free(&remedy);
     PASTED_GRANTEE(text);
+    names_read_definer(text);
+    check_errors(text);
     names_decode_innodb(SPRINTF("%s", text));
     private_hide(marked);
     FUZZ_CHECK(marked[0] == '(' && strchr(marked, ')') == strchr(marked, '\0') - 1 &&
