@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "backup/restore/swap.h"
 #include "client/setup/host/files.h"
 #include "common/base/io.h"
 #include "common/base/run.h"
@@ -201,6 +202,28 @@ static void test_a_typed_path_is_roots_until_a_link_leads(void)
     io_close(&ends[1]);
 }
 
+/* With a file that it trusts, it gets as far as the missing data directory. */
+static bool restore_distrusts(const char *agent_file)
+{
+    static struct command command = {.settings.member = true, .options.datadir = "missing"};
+    static struct swap swap;
+
+    snprintf(command.settings.agent_path, sizeof command.settings.agent_path, "%s", agent_file);
+    CU_ASSERT_NOT_EQUAL(swap_open(&command, &swap, &err), ERR_OK);
+    return text_after(err.text, "a user other than root can change ") != NULL;
+}
+
+static void test_a_restore_runs_only_roots_commands(void)
+{
+    lay_out("touch root/given root/open server/inside; chown 64001 root/given; chmod g+w root/open;"
+            "ln -s public root/link; chown -h 64001 root/link");
+    CU_ASSERT_FALSE(restore_distrusts("root/public"));
+    CU_ASSERT_TRUE(restore_distrusts("root/given"));
+    CU_ASSERT_TRUE(restore_distrusts("root/open"));
+    CU_ASSERT_TRUE(restore_distrusts("root/link"));
+    CU_ASSERT_TRUE(restore_distrusts("server/inside"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -220,6 +243,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_user_gets_no_folder_of_roots);
     CU_ADD_TEST(suite, test_a_command_cannot_reach_the_terminal);
     CU_ADD_TEST(suite, test_a_typed_path_is_roots_until_a_link_leads);
+    CU_ADD_TEST(suite, test_a_restore_runs_only_roots_commands);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
     CU_cleanup_registry();

@@ -132,12 +132,6 @@ def test_restored_and_undone(make_cluster, kind):
     story = Story(make_cluster, kind)
     cluster, node = story.cluster, story.replica()
     assert "add --yes" in story.refused(node)
-    conf = pathlib.Path(node.host.dir, "etc/agent.conf")
-    for owner, mode in (cluster.run.users.agent, 0o644), (0, 0o664):
-        os.chown(conf, owner, -1)
-        conf.chmod(mode)
-        assert "a user other than root can change %s" % conf in story.refused(node, "--yes")
-    conf.chmod(0o644)
     keyboard, terminal = os.openpty()
     os.write(keyboard, b"yes\n")
     result = subprocess.run(story.command(node, *story.target), stdin=terminal, text=True, capture_output=True)
