@@ -5,7 +5,6 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "common/base/private.h"
 #include "db/mysql/sql.h"
 
 #define SWEEP_US 3000000
@@ -335,12 +334,13 @@ static void describe_blocker(struct adapter *adapter, struct session *session, s
         error_set(
             err, ERR_TIMEOUT,
             "no running statement explains it; an idle session may hold LOCK TABLES; nothing was changed");
-    else /* the statement comes last, since the message may be cut */
-        error_set(err, ERR_TIMEOUT,
-                  "the longest running statement belongs to %.80s@%.80s (connection %s, %s s, %.60s), KILL "
-                  "%s or allow more time; nothing was changed; it runs %.*s %s",
-                  row[1], row[2], row[0], row[3], row[4], row[0], keyword_length(row[5]), row[5],
-                  PRIVATE(row[5] + keyword_length(row[5]) + (row[5][keyword_length(row[5])] == ' ')));
+    else /* An outcome has little room, and none for private text: `mhactl switchover --check` has that. */
+        error_set(
+            err, ERR_TIMEOUT,
+            "nothing was changed; KILL %s or allow more time for the %.9s of %.20s@%.20s (connection %s, "
+            "%s s): %.60s",
+            row[0], keyword_length(row[5]) ? SPRINTF("%.*s", keyword_length(row[5]), row[5]) : "statement",
+            row[1], row[2], row[0], row[3], row[4]);
     mysql_free_result(result);
 }
 

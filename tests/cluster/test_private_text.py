@@ -21,15 +21,15 @@ def mark():
     return "marked" + os.urandom(4).hex()
 
 
-def expect_hidden(world, mark, public, *more):
-    """`public`: what everybody must still be told."""
+def expect_hidden(world, mark, public, *more, spared=()):
+    """`public`: what everybody must still be told. `spared`: the ends of paths that may have it."""
     def told():
         seen = world.answers(*more)
         assert {where: text for where, text in seen.items() if mark in text} == {}
         return all(any(words in text for where, text in seen.items() if who in where) for words in public for who in ("observer", "operator"))
 
     wait_for("observers and operators are told %s" % (public,), told, 30, 0.2)
-    assert world.files_with(mark) == [] and mark not in repr(world.hooks_told())
+    assert [path for path in world.files_with(mark) if not path.endswith(spared)] == [] and mark not in repr(world.hooks_told())
 
 
 def expect_shown(world, mark, *verb):
@@ -90,7 +90,7 @@ def test_a_statement_that_holds_up_a_switchover(make_cluster, kind, mark):
         # Its switchover waits for the statement and fails, and that outcome goes through the replicated log.
         told = world.ask(world.replica, "operator", "switchover")
         assert mark not in told and told.count("(") == told.count(")"), told
-        assert "nothing was changed; it runs UPDATE (for admins only)" in told and world.wait_hook("before_switchover")
+        assert re.search(r"for the UPDATE of root@localhost \(connection .* s\): User sleep$", told) and world.wait_hook("before_switchover")
         expect_shown(world, mark, "switchover", "--check")
     wait_for("it is named", lambda: "a transaction open" in world.ask(world.replica, "operator", "switchover", "--check"), 30, 0.5)
     expect_hidden(world, mark, [], ["switchover", "--check"])
@@ -166,4 +166,5 @@ def test_a_copy_that_fails_on_a_galera_donor(make_cluster, mark):
     world.replica.server.renew()
     world.replica.host.start("database")
     wait_for("the copy has failed", lambda: mark in world.ask(world.primary, "admin", "status"), 120, 0.5)
-    expect_hidden(world, mark, ["failed there: (Access denied; more for admins)"])
+    # The server passes that account to its script, and the test bed records the script's calls.
+    expect_hidden(world, mark, ["failed there: (Access denied; more for admins)"], spared=("/cmdline", "/transfers/calls"))

@@ -128,8 +128,8 @@ def test_setup_accepts_ordinary_layouts(place, case):
 
 
 def test_setup_takes_no_unit_from_an_odd_folder(place):
-    done = plan("""postgres 'cp -r . "../a;b"'""")
-    assert done.returncode == 0 and "a;b" not in done.stdout, done.stdout
+    done = plan("""postgres 'cp -r . "../main;b"'""")
+    assert done.returncode == 0 and "main;b" not in done.stdout, done.stdout
 
 
 def test_roots_scripts_let_no_server_ask_for_a_file():
