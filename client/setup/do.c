@@ -55,7 +55,8 @@ void setup_name_reason(const char *unit, struct error *err)
                 reason = error;
         }
     for (const char *line = said.data; line && *line; line = text_next_line(line))
-        reason = find_fatal(line) ?: reason;
+        if (find_fatal(line))
+            reason = find_fatal(line);
     if (reason)
         error_set(err, err->code, "%.*s", (int)strcspn(reason, "\n"), reason);
     text_free(&said);
