@@ -18,6 +18,7 @@
 #define RANGE_ROWS_MAX 65536
 #define RESUME_MS (8 * 86400000u) /* older progress says too little about today */
 #define SAVE_US 5000000u
+#define MEMBERS_US 1000000u
 #define PATIENCE_US 60000000u /* with a node's trouble; it outlasts a failover */
 #define LINES_MAX 30          /* of each list */
 #define LINE_BYTES 512
@@ -40,7 +41,8 @@ struct run {
     char name[200]; /* of the table, for a person */
     uint32_t shape, size;
     uint64_t tables, bytes;
-    uint64_t members; /* that the tables so far were compared on; see verify_nodes.members */
+    uint64_t members;        /* that the tables so far were compared on; see verify_nodes.members */
+    uint64_t members_due_us; /* when they are next looked at, between two tables */
     struct lines failures, unchecked;
     bool partly;
 };
@@ -137,8 +139,8 @@ static Mha__VerifyQuestion question_for(const struct run *run, Mha__VerifyStep s
     return question;
 }
 
-/* Any node's counts, so a table that only a replica has is found too. */
-static Mha__VerifyOutcome find_next_table(struct run *run)
+/* Any node's counts, so a table that only a replica has is found too. It ends only if `members_are_fresh`. */
+static Mha__VerifyOutcome find_next_table(struct run *run, bool members_are_fresh)
 {
     const char *next = "";
     Mha__VerifyOutcome outcome;
@@ -151,6 +153,10 @@ static Mha__VerifyOutcome find_next_table(struct run *run)
         const char *table = run->nodes.list[i].answer->table;
         if (table[0] && (!next[0] || strcmp(table, next) < 0))
             next = table;
+    }
+    if (!next[0] && !members_are_fresh) {
+        run->members_due_us = 0;
+        return OUTCOME(DONE);
     }
     replace_text(&run->table, next);
     tuple_describe(next, true, run->name, sizeof run->name);
@@ -431,11 +437,12 @@ static void follow_members(struct run *run)
 
 static Mha__VerifyOutcome take_stage(struct run *run)
 {
-    /* A host that joins causes no trouble, so the members are looked at after each table, the last one too. */
-    Mha__VerifyOutcome outcome = run->nodes.count && run->stage != AT_NEXT_TABLE
-                                     ? OUTCOME(DONE)
-                                     : verify_find_nodes(&run->nodes, leave_out_rows, run);
+    /* A host that joins causes no trouble, so the members are looked at between tables, and after the last one. */
+    bool looks = !run->nodes.count || (run->stage == AT_NEXT_TABLE && clock_now_us() >= run->members_due_us);
+    Mha__VerifyOutcome outcome = looks ? verify_find_nodes(&run->nodes, leave_out_rows, run) : OUTCOME(DONE);
 
+    if (looks)
+        run->members_due_us = clock_now_us() + MEMBERS_US;
     if (outcome == OUTCOME(DONE) && !run->has_begun) { /* shows at once what an account lacks */
         choose_nodes(run);
         outcome = verify_ask(&run->nodes, question_for(run, STEP(NEXT_TABLE)));
@@ -446,7 +453,7 @@ static Mha__VerifyOutcome take_stage(struct run *run)
     follow_members(run);
     return run->stage == AT_ROWS      ? compare_range(run)
            : run->stage == AT_INDEXES ? check_indexes(run)
-                                      : find_next_table(run);
+                                      : find_next_table(run, looks);
 }
 
 /* `stopped` gets the reason if it does not reach the end. */
