@@ -99,7 +99,19 @@ static enum error_code choose_way(struct receive *receive, struct clone *clone, 
     return ERR_OK;
 }
 
-/* CLONE verifies no name, which is why it can come through the relay. The donor's session has verified that. */
+/* CLONE verifies no name, which is why it can come through the relay. So a new session does: the first one may
+ * be minutes old. */
+static enum error_code verify_donor(struct receive *receive, struct error *err)
+{
+    const struct rebuild_run *run = receive->run;
+
+    if (!peer_tls_verifies(&run->settings->database))
+        return ERR_OK;
+    query_close(receive->donor);
+    return query_connect_other(receive->donor, &run->settings->database, run->order.host, run->order.port,
+                               "the donor", err);
+}
+
 static enum error_code demand_tls(struct receive *receive, struct clone *clone, struct error *err)
 {
     struct text before = {0};
@@ -354,6 +366,7 @@ enum error_code copy_mysql(struct receive *receive, struct error *err)
     enum error_code code;
 
     TRY(check_clone(receive, err));
+    TRY(verify_donor(receive, err));
     TRY(demand_tls(receive, &clone, err));
     TRY(choose_way(receive, &clone, err));
     rebuild_run_phase(receive->run, clone.phase);

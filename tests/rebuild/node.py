@@ -74,7 +74,7 @@ class Node:
                     self.server.kill()
 
     def config(self, rate_mb=0, timeout_s=150, stop_s=0, start_s=0, command_ms=60000, receive=None, donate=None, mysqlbinlog=None, tls=False,
-               binlog_dir=None):
+               binlog_dir=None, ca_file=None):
         nodes = "".join(f'{{ name = "{n.name}"; address = "127.0.0.1:{n.cluster_port}"; }}, ' for n in self.others)
         fill = 3 - len(self.others)
         nodes += "".join(f'{{ name = "x{i}"; address = "127.0.0.1:{i + 1}"; }}, ' for i in range(fill))
@@ -90,6 +90,7 @@ class Node:
             rebuild += f' binlog_dir = "{binlog_dir}";'
         if mysqlbinlog:
             rebuild += f' mysqlbinlog = "{mysqlbinlog}";'
+        verifying = f' replication_ca_file = "{ca_file}";' if ca_file else ""
         return self._write("agent.conf", f'''cluster = "shop"; node = "{self.name}"; key_file = "{self.dir}/key";
 data_dir = "{self.dir}"; control_socket = "{self.dir}/sock"; log_level = "debug";
 nodes = ( {nodes.rstrip(", ")} );
@@ -97,7 +98,7 @@ database = {{
     kind = "{self.kind}"; socket = "{self.server.socket}"; host = "{self.server.host}"; port = {self.server.port};
     user = "{AGENT_USER}"; password_file = "{self.dir}/password";
     replication_user = "{self.user}"; replication_password_file = "{self.dir}/replication";
-    replication_tls = {str(tls).lower()};
+    replication_tls = {str(tls).lower()};{verifying}
     start = "sleep {start_s}; echo start >{self.fifo}"; start_to_follow = "echo start >{self.fifo}";
     stop = "sleep {stop_s}; echo stop >{self.fifo}"; kill = "echo kill >{self.fifo}"; command_timeout_ms = {command_ms};
 }};

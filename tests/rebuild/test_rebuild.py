@@ -10,9 +10,11 @@ import zlib
 
 import pytest
 
+from authority import Authority
 from cable import Cable
 from node import Load, diverge, fill, start_on_a_slow_disk, values
 from sql_server import SERVER_UID, give
+from test_verified import put
 
 
 def check_set_aside(node, job):
@@ -557,6 +559,33 @@ def test_tls_is_configured_and_the_donor_has_none(pair):
     assert "TLS" in why or "SSL" in why, why
     assert "replication_tls" in why, why
     assert values(replica) == before and not replica.unfinished()
+
+
+@pytest.mark.kinds("mysql")
+@pytest.mark.full
+def test_the_donors_name_is_verified_just_before_the_clone(make_node):
+    """CLONE itself would take any certificate of the CA."""
+    authority = Authority()
+    primary, replica, donor = make_node(1), make_node(2), make_node(3)
+    ca_file = put(donor.server, "ca.pem", authority.pem, 0o644)
+
+    def certify(name):
+        pem = put(donor.server, "server.pem", authority.issue(name))
+        donor.server.query("SET GLOBAL ssl_ca = %s, GLOBAL ssl_cert = %s, GLOBAL ssl_key = %s", ca_file, pem, pem)
+        donor.server.query("ALTER INSTANCE RELOAD TLS")
+
+    primary.open()
+    fill(primary, 2)
+    replica.follow(primary)
+    replica.caught_up(primary)
+    replica.stop_following()
+    certify(donor.server.host)
+    job = replica.receive(donor, known=primary.position(), tls=True, ca_file=ca_file)
+    job.wait_logged("waiting for the donor")
+    certify("192.0.2.1")
+    donor.follow(primary)
+    assert "certificate" in job.failed()
+    assert values(replica) == values(primary) and not replica.unfinished()
 
 
 def test_purged_logs_stop_it(pair):
