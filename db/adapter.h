@@ -254,6 +254,7 @@ struct check_facts {
     char settings[CATALOGUE_REPORT_BYTES];
     /* The files with which Galera encrypts; "": none. */
     char galera_certificate[DB_PATH_BYTES], galera_authorities[DB_PATH_BYTES];
+    bool galera_shares_certificate; /* the server presents the same file to its clients */
 };
 
 /* What a preflight is to check. */

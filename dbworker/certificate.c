@@ -113,20 +113,20 @@ static STACK_OF(X509) * read_certificates(const char *path)
     return all;
 }
 
-enum error_code certificate_check_authorities(const char *ca_file, struct error *err)
+enum error_code certificate_check_file(const char *file, struct error *err)
 {
     X509_STORE *store;
     bool loaded;
 
-    if (access(ca_file, R_OK) != 0)
-        return error_set(err, ERR_INVALID, "%s: %s", ca_file, strerror(errno));
+    if (access(file, R_OK) != 0)
+        return error_set(err, ERR_INVALID, "%s: %s", file, strerror(errno));
     store = X509_STORE_new();
-    loaded = store && X509_STORE_load_locations(store, ca_file, NULL);
+    loaded = store && X509_STORE_load_locations(store, file, NULL);
     X509_STORE_free(store);
     ERR_clear_error();
-    return loaded ? ERR_OK
-                  : error_set(err, ERR_INVALID, "%s has no certificate in PEM format, or a damaged one",
-                              ca_file);
+    return loaded
+               ? ERR_OK
+               : error_set(err, ERR_INVALID, "%s has no certificate in PEM format, or a damaged one", file);
 }
 
 bool certificate_load(const char *file, const char *ca_file, struct certificate_seen *out)

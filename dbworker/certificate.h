@@ -21,7 +21,7 @@ struct certificate_wanted {
 };
 
 /* ERR_INVALID: the file cannot be read, or has no certificate. */
-enum error_code certificate_check_authorities(const char *ca_file, struct error *err);
+enum error_code certificate_check_file(const char *file, struct error *err);
 /* By a handshake with the server at host:port, which gets no password, against replication_ca_file. MariaDB logs a
  * refused login for it. ERR_IO: no server answered in time, which says nothing of its certificate. */
 enum error_code certificate_fetch(const struct db_settings *settings, const char *host, unsigned port,

@@ -1,9 +1,11 @@
 #include "dbworker/certificate_watch.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "common/base/clock.h"
 #include "common/base/ip_address.h"
@@ -105,16 +107,17 @@ static bool is_due(const struct round *round, const struct watched *watched, boo
 {
     const struct certificate_seen *seen = &watched->seen;
     enum urgency urgency = own ? urgency_of_expiry(seen) : URGENCY_NONE;
-    bool warned = urgency == URGENCY_WARNING || seen->lacks[0] || !seen->expires_s;
+    bool warned = urgency == URGENCY_WARNING || seen->lacks[0] || watched->unanswered;
 
     return round->afresh || !watched->asked_us || seen->trouble[0] || urgency == URGENCY_FATAL ||
            clock_now_us() >= watched->asked_us + (warned ? WARNED_US : WELL_US);
 }
 
-/* A server that does not answer has other findings. */
+/* A server that does not answer has other findings, and what it showed last still holds. */
 static void look_at_server(const struct round *round, struct watched *watched, const char *const *addresses)
 {
     const struct certificate_wanted wanted = {.name = watched->server.host, .addresses = addresses};
+    struct certificate_seen seen;
     struct error ignored;
 
     if (!is_due(round, watched, addresses != NULL))
@@ -122,8 +125,10 @@ static void look_at_server(const struct round *round, struct watched *watched, c
     watched->asked_us = 0;
     if (atomic_load(&round->call->stop) != STOP_NONE || clock_now_us() >= round->until_us)
         return;
-    certificate_fetch(round->settings, watched->server.host, watched->server.port, &wanted, &watched->seen,
-                      &ignored);
+    watched->unanswered = certificate_fetch(round->settings, watched->server.host, watched->server.port,
+                                            &wanted, &seen, &ignored) != ERR_OK;
+    if (!watched->unanswered)
+        watched->seen = seen;
     watched->asked_us = clock_now_us();
 }
 
@@ -169,18 +174,56 @@ static uint64_t digest_world(const struct db_settings *settings, const struct wa
     return digest;
 }
 
+static bool is_forbidden(const char *file)
+{
+    return access(file, R_OK) != 0 && errno == EACCES;
+}
+
+/* A file that we may not read is most likely in order, and so is one that the server seeks in its own folder. */
+static bool can_read_galeras(const struct round *round, const char *option, const char *file)
+{
+    struct error err;
+
+    if (file[0] != '/')
+        finding_add(round->out, FOUND(FINDING_CERTIFICATE_UNREADABLE, .subject = option),
+                    SPRINTF("give %s an absolute path in wsrep_provider_options   (and a restart)", option),
+                    "nothing warns before Galera's certificate expires: %s is a relative path", file);
+    else if (is_forbidden(file))
+        finding_add(round->out, FOUND(FINDING_CERTIFICATE_UNREADABLE, .subject = option),
+                    "let the user mha4rdb read that file   (the key can be in one of its own); or, if it is "
+                    "the server's ssl_cert too, set replication_ca_file",
+                    "nothing warns before Galera's certificate expires: the agent may not read %s", file);
+    else if (certificate_check_file(file, &err) != ERR_OK)
+        finding_add(round->out, FOUND(FINDING_CERTIFICATE_UNREADABLE, .subject = option, .fatal = true),
+                    "put that file back, or correct the option", "the server would not start again: %s",
+                    err.text);
+    else
+        return true;
+    return false;
+}
+
 /* Reads the files, since only Galera's members should connect to its port. */
 static void watch_galera(const struct round *round, const struct check_facts *facts,
                          struct certificate_seen *seen)
 {
     const char *file = facts->galera_certificate;
+    const char *authorities = facts->galera_authorities[0] ? facts->galera_authorities : file;
 
-    if (file[0] &&
-        certificate_load(file, facts->galera_authorities[0] ? facts->galera_authorities : file, seen))
-        report_own(round, "Galera's certificate", SPRINTF("in %s", file),
-                   "this node cannot rejoin the others once it is cut off or restarted", seen);
-    else
-        *seen = (struct certificate_seen){0};
+    *seen = (struct certificate_seen){0};
+    if (!file[0])
+        return;
+    if (facts->galera_shares_certificate && is_forbidden(file) && peer_tls_verifies(round->settings)) {
+        if (strcmp(authorities, file) != 0) /* watch_own sees the certificate */
+            can_read_galeras(round, "socket.ssl_ca", authorities);
+        return;
+    }
+    if (!can_read_galeras(round, "socket.ssl_cert", file) ||
+        !can_read_galeras(round, "socket.ssl_ca", authorities))
+        return;
+    if (!certificate_load(file, authorities, seen))
+        snprintf(seen->trouble, sizeof seen->trouble, "it cannot be read");
+    report_own(round, "Galera's certificate", SPRINTF("in %s", file),
+               "this node cannot rejoin the others once it is cut off or restarted", seen);
 }
 
 void certificate_watch_check(struct certificate_watch *watch, const struct db_settings *settings,
@@ -195,7 +238,7 @@ void certificate_watch_check(struct certificate_watch *watch, const struct db_se
     watch_galera(&round, request->facts, &watch->galera);
     if (!peer_tls_verifies(settings))
         return;
-    if (certificate_check_authorities(settings->replication_ca_file, &err) != ERR_OK) {
+    if (certificate_check_file(settings->replication_ca_file, &err) != ERR_OK) {
         finding_add(
             out, FOUND(FINDING_CA_UNREADABLE),
             SPRINTF("copy %s from another database host   (with mode 0644)", settings->replication_ca_file),
@@ -210,5 +253,5 @@ void certificate_watch_check(struct certificate_watch *watch, const struct db_se
         if (i < order->server_count)
             watch_other(&round, &watch->others[i], &order->servers[i]);
         else /* a server that comes back may have another certificate */
-            watch->others[i].asked_us = 0;
+            memset(&watch->others[i], 0, sizeof watch->others[i]);
 }

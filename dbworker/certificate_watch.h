@@ -28,6 +28,7 @@ struct watch_order {
 struct watched {
     struct watched_server server;
     uint64_t asked_us; /* 0: never */
+    bool unanswered;   /* then: `seen` is older, or empty */
     struct certificate_seen seen;
 };
 

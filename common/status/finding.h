@@ -164,6 +164,7 @@
     FINDING(CERTIFICATE_EXPIRES, "certificate-expires", NULL, VARIES) \
     FINDING(CERTIFICATE_INVALID, "certificate-invalid", NULL, FATAL) \
     FINDING(CERTIFICATE_LACKS_ADDRESS, "certificate-lacks-address", "certificate", WARNING) \
+    FINDING(CERTIFICATE_UNREADABLE, "certificate-unreadable", NULL, VARIES) \
     FINDING(CA_UNREADABLE, "ca-unreadable", "replication_ca_file", FATAL) \
     /* replication */ \
     FINDING(OTHER_CONNECTION, "other-connection", "replication", FATAL) \

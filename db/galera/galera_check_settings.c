@@ -16,7 +16,7 @@
     "innodb_autoinc_lock_mode,innodb_flush_log_at_trx_commit,innodb_doublewrite,thread_handling,"           \
     "innodb_read_only,innodb_force_recovery,innodb_flush_method,sync_frm,skip_networking,tx_read_only,"     \
     "enforce_storage_engine,replicate_do_db,replicate_ignore_db,replicate_do_table,replicate_ignore_table," \
-    "replicate_wild_do_table,replicate_wild_ignore_table"
+    "replicate_wild_do_table,replicate_wild_ignore_table,ssl_cert"
 #define LOG_VARIABLES ",sync_binlog,log_slave_updates,wsrep_gtid_mode,binlog_expire_logs_seconds"
 
 #define LAZY "if all hosts lose power, acknowledged writes can vanish"
@@ -52,7 +52,7 @@ struct reading {
     struct findings *out;
     struct check_facts *facts;
     uint64_t cache_bytes; /* 0: not known */
-    char method[64];
+    char method[64], server_certificate[DB_PATH_BYTES];
 };
 
 /* ---- the provider's options: "base_port = 4567; debug = no; " ---- */
@@ -184,6 +184,8 @@ static void check_variable(void *context, MYSQL_ROW row)
         check_options(reading, value);
     else if (strcasecmp(name, "wsrep_sst_method") == 0)
         snprintf(reading->method, sizeof reading->method, "%s", value);
+    else if (strcasecmp(name, "ssl_cert") == 0)
+        snprintf(reading->server_certificate, sizeof reading->server_certificate, "%s", value);
     else if (strncasecmp(name, "replicate_", 10) == 0)
         mariadb_check.variable(name, value, reading->out);
 }
@@ -199,6 +201,8 @@ enum error_code galera_check_settings(struct adapter *adapter, struct session *s
     TRY(session_ask_rows(session, STATEMENT_CHECK_VARIABLES,
                          ARGUMENTS(logs ? VARIABLES LOG_VARIABLES : VARIABLES), check_variable, &reading,
                          err));
+    request->facts->galera_shares_certificate =
+        strcmp(reading.server_certificate, request->facts->galera_certificate) == 0;
     TRY(check_programs(session, &reading, err));
     if (galera_copy_blocks(reading.method))
         finding_add(
