@@ -56,6 +56,8 @@ void check_print(const struct ctl *ctl, const Mha__ControlReply *reply)
     else
         fprintf(ctl->out, "\n%zu finding%s, none fatal.\n", reply->n_findings,
                 reply->n_findings == 1 ? "" : "s");
+    for (size_t i = 0; i < reply->n_advice; i++)
+        fprintf(ctl->out, "\nAdvice: %s\n", reply->advice[i]);
 }
 
 static enum ctl_exit check_cluster(struct ctl *ctl, const struct command_line *line)

@@ -21,9 +21,11 @@ json_t *finding_to_json(const Mha__Finding *finding)
 
 json_t *check_to_json(const Mha__ControlReply *reply)
 {
-    json_t *array = json_array();
+    json_t *array = json_array(), *advice = json_array();
 
     for (size_t i = 0; i < reply->n_findings; i++)
         json_array_append_new(array, finding_to_json(reply->findings[i]));
-    return json_pack("{s:o s:b}", "findings", array, "fatal", check_is_fatal(reply));
+    for (size_t i = 0; i < reply->n_advice; i++)
+        json_array_append_new(advice, text_to_json(reply->advice[i]));
+    return json_pack("{s:o s:o s:b}", "findings", array, "advice", advice, "fatal", check_is_fatal(reply));
 }

@@ -70,6 +70,7 @@ def test_check_asks_all_nodes_and_compares_them(cluster):
     assert about(check(cluster, replica), primary.name, "sync_binlog") == []
     text = cluster.mhactl("check", node=primary)
     assert text.returncode == 1 and "\n%s\n" % replica.name in "\n" + text.stdout and "FATAL" in text.stdout
+    assert "\nAdvice: This cluster verifies no certificates" in text.stdout
     replica.server.query("SET GLOBAL sync_binlog=1")
     assert about(check(cluster, primary), replica.name, "sync_binlog") == []
 

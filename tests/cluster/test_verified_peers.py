@@ -30,7 +30,7 @@ def about_tls(cluster):
     return [f for f in check(cluster, cluster.primary()) if f["name"].startswith(("certificate-", "ca-", "replication-", "cannot-"))]
 
 
-@pytest.mark.parametrize("kind, network", [("mariadb", None), ("mysql", "ipv6"), ("postgresql", None)])
+@pytest.mark.parametrize("kind, network", [("mariadb", None), *((kind, "ipv6") for kind in KINDS), ("postgresql", None)])
 def test_failover_rebuild_and_switchover(make_cluster, kind, network):
     """The rebuild saves a transaction from the node's own log; with a rate, CLONE and pg_rewind come through the relay."""
     cluster = make_cluster(kind=kind, network=network, verified=True)
@@ -58,7 +58,7 @@ def test_verification_is_switched_on_under_load(make_cluster, kind):
         rewrite(node, SETTING, "#" + SETTING)
     primary = cluster.begin()
     replica = cluster.other(primary)
-    assert not verifies(replica.server)
+    assert not verifies(replica.server) and "mhactl certificate trust --new" in cluster.mhactl("check", node=replica).stdout
     assert cluster.mhactl("pause", node=primary).returncode == 0
     for node in (replica, primary):
         rewrite(node, "#" + SETTING, SETTING)
@@ -69,6 +69,7 @@ def test_verification_is_switched_on_under_load(make_cluster, kind):
     wait_for("the replica verifies", lambda: verifies(replica.server), 30)
     cluster.wait_in_sync(60)
     cluster.wait_acknowledged(wire.now_ns())
+    assert "Advice" not in cluster.mhactl("check", node=replica).stdout
     assert cluster.primary() is primary and {change["to"] for change in history(cluster)} == {primary.name}  # its own restart is one
     assert cluster.judge() == []
 

@@ -2,6 +2,9 @@
 
 #include <string.h>
 
+#include "common/base/remedy.h"
+#include "db/peer_tls.h"
+
 void certificate_check_name(const struct agent *agent, struct certificate_check *room, Mha__DbCheck *body)
 {
     const struct policy_input *input = &agent->step.input;
@@ -35,4 +38,15 @@ bool certificate_check_repeats(const struct findings *list, const Mha__Finding *
             return true;
     }
     return false;
+}
+
+const char *certificate_check_advice(const struct db_settings *settings)
+{
+    if (peer_tls_verifies(settings) || remedy_is_for_pod() ||
+        (settings->kind->replicates_without_account && !settings->kind->galera))
+        return NULL;
+    return "This cluster verifies no certificates, so a password goes to whoever answers at a member's "
+           "address. "
+           "To change that, begin with: mhactl certificate trust --new   (as root on one database host; "
+           "docs/certificates.md has the steps)";
 }

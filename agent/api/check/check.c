@@ -329,6 +329,7 @@ static void finish_full_check(struct gathering *gathering)
 {
     Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
     struct findings findings = {0};
+    char *advice = (char *)certificate_check_advice(&gathering->checks->agent->settings->database);
 
     warn_in_an_outage(gathering->checks->agent, &findings);
     judge_tries(gathering, &findings);
@@ -338,6 +339,8 @@ static void finish_full_check(struct gathering *gathering)
     check_backups(gathering->checks->agent, &findings);
     reply.n_findings = findings.count;
     reply.findings = findings.items;
+    reply.n_advice = advice != NULL;
+    reply.advice = &advice;
     if (findings.incomplete)
         reply.error = (char *)CHECK_INCOMPLETE;
     else if (findings.count == 0)
