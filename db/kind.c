@@ -48,6 +48,7 @@ static const struct db_kind kinds[] = {
     {.name = "mysql",
      .waits = DB_WAITS_COUNT,
      .syncs_each_event = true,
+     .forgets_password = true,
      .port = 3306,
      .user_bytes_max = 32,
      .replication_password_bytes_max = 32,

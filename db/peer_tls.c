@@ -12,19 +12,40 @@ struct peer_tls_libpq peer_tls_for_libpq(bool tls, const char *ca_file)
     return (struct peer_tls_libpq){{"sslmode"}, {tls ? "require" : "prefer"}};
 }
 
-struct receiver_tls peer_tls_for_receiver(const struct db_settings *settings, const struct receiver_tls *now)
-{
-    struct receiver_tls wanted = {.on = settings->replication_tls, .verifies = peer_tls_verifies(settings)};
+/* In front of an absolute path it changes nothing, but tells our CA from an operator's. */
+#define OURS "/."
 
-    snprintf(wanted.ca_file, sizeof wanted.ca_file, "%s",
-             wanted.verifies || now->verifies ? settings->replication_ca_file : now->ca_file);
-    return wanted;
+static bool has_our_ca(const struct receiver_tls *now)
+{
+    return text_after(now->ca_file, OURS "/") != NULL;
 }
 
-bool receiver_tls_equal(const struct receiver_tls *one, const struct receiver_tls *other)
+bool receiver_tls_fits(const struct db_settings *settings, const struct receiver_tls *now)
 {
-    return one->on == other->on && one->verifies == other->verifies &&
-           strcmp(one->ca_file, other->ca_file) == 0;
+    if (now->on != settings->replication_tls)
+        return false;
+    if (!peer_tls_verifies(settings))
+        return !has_our_ca(now);
+    return now->verifies && has_our_ca(now) &&
+           strcmp(now->ca_file + strlen(OURS), settings->replication_ca_file) == 0;
+}
+
+/* What is not named stays as it is, even if a server without a source does not show it. */
+const char *peer_tls_for_receiver(const struct db_settings *settings, const struct receiver_tls *now,
+                                  char out[RECEIVER_TLS_BYTES])
+{
+    const bool mariadb = settings->kind->mariadb;
+    const char *word = mariadb ? "MASTER" : "SOURCE";
+    bool verifies = peer_tls_verifies(settings), sets_ca = verifies || has_our_ca(now);
+    char ca_file[sizeof now->ca_file];
+
+    snprintf(ca_file, sizeof ca_file, "%s%s", verifies ? OURS : "", settings->replication_ca_file);
+    snprintf(out, RECEIVER_TLS_BYTES, "%s_SSL = %d", word, settings->replication_tls);
+    if (sets_ca || mariadb) /* which verifies by default from 11.4 on */
+        text_append(out, RECEIVER_TLS_BYTES, ", %s_SSL_VERIFY_SERVER_CERT = %d", word, verifies);
+    if (sets_ca)
+        text_append(out, RECEIVER_TLS_BYTES, ", %s_SSL_CA = %s", word, QUOTED(MYSQL_STRING, ca_file));
+    return out;
 }
 
 void peer_tls_for_program(const struct db_settings *settings, bool mariadb, struct text *out)

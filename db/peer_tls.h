@@ -33,19 +33,20 @@ struct peer_tls_libpq peer_tls_for_libpq(bool tls, const char *ca_file);
 
 /* ---- MariaDB and MySQL ---- */
 
-/* A receiver's options, as they are or as they are to be. */
+/* A receiver's options, as its server shows them. */
 struct receiver_tls {
     bool on, verifies;
-    char ca_file[DB_PATH_BYTES];
+    char ca_file[DB_PATH_BYTES + 2];
 };
 
-/* A CA that an operator gave the receiver stays, unless we have one. */
-struct receiver_tls peer_tls_for_receiver(const struct db_settings *settings, const struct receiver_tls *now);
-bool receiver_tls_equal(const struct receiver_tls *one, const struct receiver_tls *other);
-/* For CHANGE MASTER and CHANGE REPLICATION SOURCE: the three arguments, and their places from the sixth on. */
-#define RECEIVER_TLS_ARGUMENTS(tls) (tls)->on ? "1" : "0", (tls)->verifies ? "1" : "0", (tls)->ca_file
-#define RECEIVER_TLS_OPTIONS(word) \
-    word "_SSL = $6, " word "_SSL_VERIFY_SERVER_CERT = $7, " word "_SSL_CA = ?8"
+#define RECEIVER_TLS_BYTES (DB_PATH_BYTES + 128)
+
+/* Without replication_ca_file, a CA that we gave the receiver goes. An operator's stays, and on MySQL so does
+ * the verification that they turned on. */
+bool receiver_tls_fits(const struct db_settings *settings, const struct receiver_tls *now);
+/* The options of CHANGE MASTER or CHANGE REPLICATION SOURCE that make it fit. Returns `out`. */
+const char *peer_tls_for_receiver(const struct db_settings *settings, const struct receiver_tls *now,
+                                  char out[RECEIVER_TLS_BYTES]);
 
 /* Adds the lines of an option file for the server's own client programs. */
 void peer_tls_for_program(const struct db_settings *settings, bool mariadb, struct text *out);

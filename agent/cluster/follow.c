@@ -138,12 +138,16 @@ static bool would_be_counted(const struct policy_input *input, const Mha__DbObse
 /* It was told to follow, and its receiver has given up: a password that was wrong or had expired, a limit of
  * tries, a log that was not there. The server does not try again by itself. With a stopped applier it is left
  * alone, for a start with both stopped may throw away what was received; and one that a person stopped shows
- * no error. */
-static bool receiver_has_failed(const Mha__DbObservation *db)
+ * no error. One that a person started may lack the password, and would try in vain for ever. */
+static bool receiver_has_failed(const struct policy_input *input)
 {
-    return db->receiver_stopped && !db->receiving && db->applying &&
-           (db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED ||
-            db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS || policy_cannot_go_on(db));
+    const Mha__DbObservation *db = input->db;
+    bool refused = db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED;
+
+    return (db->receiver_stopped || (refused && input->settings.kind->forgets_password)) && !db->receiving &&
+           db->applying &&
+           (refused || db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS ||
+            policy_cannot_go_on(db));
 }
 
 /* Somebody has switched its acknowledgements off, say: it could never join the sync set. */
@@ -186,7 +190,7 @@ static bool should_repeat_follow(struct policy_tracker *tracker, const struct po
         return is_due_again(tracker, input, output);
     if (input->db->receiving && !input->db->applier_may_go_on && !policy_cannot_go_on(input->db))
         tracker->follow_again_us = tracker->follow_pause_us = 0;
-    if (!receiver_has_failed(input->db) && !input->db->applier_may_go_on)
+    if (!receiver_has_failed(input) && !input->db->applier_may_go_on)
         return false;
     return is_due_again(tracker, input, output);
 }
@@ -261,7 +265,8 @@ static void adjust_following(struct policy_tracker *tracker, const struct policy
         policy_set_reason(output, "restarting replication from %s: %s", primary->name,
                           is_mute(input)          ? "it sent no acknowledgements"
                           : db->applier_may_go_on ? "the applier had stopped"
-                                                  : "the receiver had stopped");
+                          : db->receiver_stopped  ? "the receiver had stopped"
+                                                  : "its login was refused");
         return;
     }
     policy_set_reason(output, "%s",

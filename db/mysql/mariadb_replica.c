@@ -231,9 +231,10 @@ static enum error_code change_source(struct adapter *adapter, struct session *se
     if (code == ERR_OK)
         code = mariadb_mask_password(session, password, masked, sizeof masked, err);
     if (code == ERR_OK) {
-        const struct receiver_tls tls = peer_tls_for_receiver(settings, &before->tls);
-        const char *const *arguments = ARGUMENTS(host, port_text, user, masked[0] ? "" : password,
-                                                 HEARTBEAT_S, RECEIVER_TLS_ARGUMENTS(&tls));
+        char tls[RECEIVER_TLS_BYTES];
+        const char *const *arguments =
+            ARGUMENTS(host, port_text, user, masked[0] ? "" : password, HEARTBEAT_S,
+                      peer_tls_for_receiver(settings, &before->tls, tls));
         code = session_run(session, STATEMENT_FOLLOW, arguments, err);
         /* A server does not sync its notes on its source and its relay log (master.info, relay-log.info): a
          * power cut leaves them empty, and from then on every CHANGE MASTER fails with 1201 until they are
@@ -292,7 +293,6 @@ static enum error_code receives_well(struct adapter *adapter, struct session *se
                                      const struct replica_status *status, const char *host, unsigned port,
                                      bool standing_by, bool *out, struct error *err)
 {
-    const struct receiver_tls tls = peer_tls_for_receiver(adapter->settings, &status->tls);
     char user[DB_TEXT_BYTES];
     struct semi_sync_status semi_sync;
     uint64_t enabled;
@@ -301,7 +301,7 @@ static enum error_code receives_well(struct adapter *adapter, struct session *se
     *out = false;
     own_account(adapter->settings, standing_by, user, sizeof user);
     if (!status->receiving || !ip_host_equal(status->host, host) || status->port != port ||
-        strcmp(status->user, user) != 0 || !receiver_tls_equal(&status->tls, &tls))
+        strcmp(status->user, user) != 0 || !receiver_tls_fits(adapter->settings, &status->tls))
         return ERR_OK;
     /* The receiver asks for acknowledgements only when it starts. */
     code = sql_semi_sync_status(adapter->sql->status, session, &semi_sync, err);

@@ -1,6 +1,5 @@
 /* The statements of dialect.h for MariaDB. */
 #include "db/mysql/dialect_rows.h"
-#include "db/peer_tls.h"
 
 /* A number until 11.8, a word since 12.0: OFF, ON, and two that forbid more. */
 #define MARIADB_IS_READ_ONLY "(CAST(@@global.read_only AS CHAR) NOT IN ('0', 'OFF'))"
@@ -258,7 +257,7 @@ const struct dialect_row mariadb_statements[] = {
     {STATEMENT_FOLLOW, ANY,
      "CHANGE MASTER TO MASTER_HOST = ?1, MASTER_PORT = $2, MASTER_USER = ?3, MASTER_PASSWORD = ?4, "
      "MASTER_USE_GTID = slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = "
-     "$5, " RECEIVER_TLS_OPTIONS("MASTER")},
+     "$5, $6"},
 
     {STATEMENT_PASSWORD_PAD, ANY, "SELECT NULL"},
     {STATEMENT_PASSWORD_PAD, 101000, "SELECT IF(@@global.general_log, HEX(@pad := RANDOM_BYTES(256)), NULL)"},

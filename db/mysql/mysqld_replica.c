@@ -11,6 +11,8 @@
  *   source dies while it sends one. Killed, the applier's threads end at once, and roll that part back; but
  *   not once they have been asked to stop (sql_slave_killed of sql/rpl_replica.cc): so all of them are
  *   killed, whatever they wait for, and STOP REPLICA comes when they have ended.
+ * - A password in CHANGE REPLICATION SOURCE is stored in a table, and so in each copy. One in START REPLICA
+ *   lasts, through lost connections, until the receiver stops. No log shows either.
  * - Whether a receiver acknowledges is settled when it starts.
  * - With sync_relay_log = 1 each *event* is synced, five for a transaction of one row: a disk with 500 of
  *   that a second receives 100 transactions, and never catches up with a primary that does not wait for it.
@@ -105,8 +107,8 @@ struct target {
     const char *host;
     unsigned port;
     bool standing_by, counted_on, unsynced;
-    struct receiver_tls tls;
-    char user[DB_TEXT_BYTES];
+    bool tls_fits;
+    char tls[RECEIVER_TLS_BYTES], user[DB_TEXT_BYTES];
 };
 
 /* It receives as it is to; whether it applies is another matter. */
@@ -123,9 +125,9 @@ static enum error_code receives_well(struct session *session, const struct repli
     if (code == ERR_OK)
         code = session_ask_number(session, STATEMENT_SYNC_RECEIVED_ASK, NO_ARGUMENTS, &synced, err);
     *out = code == ERR_OK && status->receiving && ip_host_equal(status->host, target->host) &&
-           status->port == target->port && strcmp(status->user, target->user) == 0 &&
-           receiver_tls_equal(&status->tls, &target->tls) && semi_sync.replica_on == !target->standing_by &&
-           enabled == !target->standing_by && ((synced == 1) != target->unsynced || target->standing_by);
+           status->port == target->port && strcmp(status->user, target->user) == 0 && target->tls_fits &&
+           semi_sync.replica_on == !target->standing_by && enabled == !target->standing_by &&
+           ((synced == 1) != target->unsynced || target->standing_by);
     return code;
 }
 
@@ -139,20 +141,31 @@ static enum error_code set_receiving(struct session *session, const struct targe
     return session_run(session, STATEMENT_SYNC_RECEIVED, ARGUMENTS(every), err);
 }
 
-static enum error_code change_source(struct adapter *adapter, struct session *session,
-                                     enum statement statement, const struct target *target, struct error *err)
+static enum error_code change_source(struct session *session, enum statement statement,
+                                     const struct target *target, struct error *err)
 {
-    const struct db_settings *settings = adapter->settings;
-    char port[16], password[DB_TEXT_BYTES];
-    enum error_code code = set_receiving(session, target, err);
+    TRY(set_receiving(session, target, err));
+    return session_run(
+        session, statement,
+        ARGUMENTS(target->host, SPRINTF("%u", target->port), target->user, HEARTBEAT_S, target->tls), err);
+}
 
-    snprintf(port, sizeof port, "%u", target->port);
-    password_get_replication(settings, password);
-    if (code == ERR_OK)
-        code = session_run(session, statement,
-                           ARGUMENTS(target->host, port, target->user, password, HEARTBEAT_S,
-                                     RECEIVER_TLS_ARGUMENTS(&target->tls)),
-                           err);
+static enum error_code start_receiver(struct adapter *adapter, struct session *session,
+                                      enum statement statement, const struct target *target,
+                                      struct error *err)
+{
+    unsigned bytes_max = adapter->settings->kind->replication_password_bytes_max;
+    char password[DB_TEXT_BYTES];
+    enum error_code code;
+
+    password_get_replication(adapter->settings, password);
+    if (strlen(password) > bytes_max) /* the server would cut it without a word */
+        code = error_set(err, ERR_REFUSED,
+                         "the replication password is too long: a replica accepts at most %u characters",
+                         bytes_max);
+    else
+        code = session_run(session, statement, ARGUMENTS(target->user, password), err);
+    explicit_bzero(password, sizeof password);
     return code;
 }
 
@@ -162,15 +175,14 @@ static enum error_code change_receiver(struct adapter *adapter, struct session *
                                        const struct replica_status *status, const struct target *target,
                                        struct error *err)
 {
-    bool stays = target->counted_on && receiver_tls_equal(&status->tls, &target->tls) &&
-                 ip_host_equal(status->host, target->host) && status->port == target->port &&
-                 strcmp(status->user, target->user) == 0;
+    bool stays = target->counted_on && target->tls_fits && ip_host_equal(status->host, target->host) &&
+                 status->port == target->port && strcmp(status->user, target->user) == 0;
 
     if (stays)
         TRY(set_receiving(session, target, err));
     else
-        TRY(change_source(adapter, session, STATEMENT_FOLLOW, target, err));
-    return session_run(session, STATEMENT_RECEIVER_START, NO_ARGUMENTS, err);
+        TRY(change_source(session, STATEMENT_FOLLOW, target, err));
+    return start_receiver(adapter, session, STATEMENT_RECEIVER_START, target, err);
 }
 
 struct threads {
@@ -240,8 +252,8 @@ static enum error_code begin_to_follow(struct adapter *adapter, struct session *
                                        const struct target *target, struct error *err)
 {
     TRY(stop_replica(session, err));
-    TRY(change_source(adapter, session, STATEMENT_FOLLOW_FIRST, target, err));
-    return session_run(session, STATEMENT_REPLICA_START, NO_ARGUMENTS, err);
+    TRY(change_source(session, STATEMENT_FOLLOW_FIRST, target, err));
+    return start_receiver(adapter, session, STATEMENT_REPLICA_START, target, err);
 }
 
 static void note_writer(void *context, MYSQL_ROW row)
@@ -340,7 +352,8 @@ enum error_code mysqld_follow(struct adapter *adapter, struct adapter_call *call
     if (code == ERR_OK)
         code = sql_replica_status(session, &status, err);
     if (code == ERR_OK) {
-        target.tls = peer_tls_for_receiver(adapter->settings, &status.tls);
+        target.tls_fits = receiver_tls_fits(adapter->settings, &status.tls);
+        peer_tls_for_receiver(adapter->settings, &status.tls, target.tls);
         code = receives_well(session, &status, &target, &well, err);
     }
     /* CHANGE REPLICATION SOURCE asks for a channel's name then, and START REPLICA starts all of them. */

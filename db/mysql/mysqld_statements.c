@@ -1,6 +1,5 @@
 /* The statements of dialect.h for MySQL. */
 #include "db/mysql/dialect_rows.h"
-#include "db/peer_tls.h"
 
 /* A probe waits for nobody's lock on our own tables, and lock_wait_timeout is at least a second. */
 #define MYSQL_SELECT_NOWAIT "SELECT /*+ MAX_EXECUTION_TIME(50) */ "
@@ -9,11 +8,11 @@
     "User, Host, account_locked = 'Y', Repl_slave_priv = 'Y' FROM mysql.user " \
     "WHERE LEFT(User, CHAR_LENGTH(?1)) = ?1"
 
-/* The public key is asked for only on a connection without TLS. */
+/* The public key is asked for only on a connection without TLS. The empty password replaces a stored one. */
 #define MYSQL_FOLLOW                                                                      \
     "CHANGE REPLICATION SOURCE TO SOURCE_HOST = ?1, SOURCE_PORT = $2, SOURCE_USER = ?3, " \
-    "SOURCE_PASSWORD = ?4, SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 4294967295, "   \
-    "SOURCE_HEARTBEAT_PERIOD = $5, GET_SOURCE_PUBLIC_KEY = 1, " RECEIVER_TLS_OPTIONS("SOURCE")
+    "SOURCE_PASSWORD = '', SOURCE_CONNECT_RETRY = 1, SOURCE_RETRY_COUNT = 4294967295, "   \
+    "SOURCE_HEARTBEAT_PERIOD = $4, GET_SOURCE_PUBLIC_KEY = 1, $5"
 
 const struct dialect_row mysqld_statements[] = {
     {STATEMENT_SESSION_SETUP, ANY,
@@ -171,7 +170,7 @@ const struct dialect_row mysqld_statements[] = {
     {STATEMENT_ACCOUNT_GRANT, ANY, "GRANT REPLICATION SLAVE, BACKUP_ADMIN, SHOW VIEW ON *.* TO ?1@?2"},
 
     {STATEMENT_RECEIVER_STOP, ANY, "STOP REPLICA IO_THREAD"},
-    {STATEMENT_RECEIVER_START, ANY, "START REPLICA IO_THREAD"},
+    {STATEMENT_RECEIVER_START, ANY, "START REPLICA IO_THREAD USER = ?1 PASSWORD = ?2"},
     {STATEMENT_APPLIER_START, ANY, "START REPLICA SQL_THREAD"},
     {STATEMENT_APPLIER_STOP, ANY, "STOP REPLICA SQL_THREAD"},
     {STATEMENT_APPLY_RELAY_LOG, ANY,
@@ -183,7 +182,7 @@ const struct dialect_row mysqld_statements[] = {
      "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND IN ('Binlog Dump', 'Binlog Dump GTID') "
      "AND LEFT(USER, CHAR_LENGTH(?1)) = ?1"},
     {STATEMENT_REPLICA_STOP, ANY, "STOP REPLICA"},
-    {STATEMENT_REPLICA_START, ANY, "START REPLICA"},
+    {STATEMENT_REPLICA_START, ANY, "START REPLICA USER = ?1 PASSWORD = ?2"},
     {STATEMENT_REPLICA_FORGET, ANY, "RESET REPLICA ALL"},
     {STATEMENT_ONLINE, ANY, "SET GLOBAL offline_mode = 0"},
     {STATEMENT_SYNC_RECEIVED_ASK, ANY, "SELECT @@global.sync_relay_log"},

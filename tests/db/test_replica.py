@@ -10,7 +10,7 @@ import pytest
 from cable import Cable
 from clients import Load, Writer, create_orders, end_receivers, stalls, values, wait_for
 from dbworker import Refused, cures
-from sql_server import SERVER_UID, give
+from sql_server import REPLICATION_PASSWORD, SERVER_UID, give
 
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
@@ -164,7 +164,7 @@ def test_a_receiver_that_does_not_acknowledge_is_started_anew(pair):
     with second.server.root() as c:
         c.execute(f"SET GLOBAL rpl_semi_sync_{second.server.WORDS[1]}_enabled = 0")
         c.execute("STOP REPLICA IO_THREAD")
-        c.execute("START REPLICA IO_THREAD")
+        c.execute("START REPLICA IO_THREAD" + f" USER = 'mha4rdb_n2' PASSWORD = '{REPLICATION_PASSWORD}'" * (second.server.kind == "mysql"))
     second.wait(lambda o: o["receiving"] and not o["acknowledging"])
     second.ask("follow", host="127.0.0.1", port=first.server.port, epoch=4)
     second.wait(lambda o: o["receiving"] and o["acknowledging"])

@@ -5,9 +5,10 @@ import subprocess
 
 import pytest
 
+from clients import wait_for
 from dbworker import Refused
 from mysql_server import MYSQL
-from sql_server import ROOT
+from sql_server import REPLICATION_PASSWORD, ROOT
 from test_check import subjects
 
 pytestmark = pytest.mark.kinds("mariadb", "mysql")
@@ -31,6 +32,35 @@ def test_a_password_that_no_replica_takes_is_named_and_not_shown(make_server, ma
     told = str(refused.value) + worker.tail() + str(found)
     assert any(word in str(refused.value) for word in ("too long", "exceeds"))
     assert LONG[:8] not in told, told
+
+
+@pytest.mark.kinds("mysql")
+@pytest.mark.full
+def test_mysql_stores_no_password(make_server, make_worker):
+    """Its table would be in each copy."""
+    first, second = (make_worker(make_server(n)) for n in (1, 2))
+    first.open(3)
+    second.up()
+    server = second.server
+
+    def stored():
+        return server.value("(SELECT User_password FROM mysql.slave_master_info)")
+
+    def senders():
+        return [row["Id"] for row in first.server.query("SHOW PROCESSLIST") if row["Command"].startswith("Binlog Dump")]
+
+    second.follow(first.server, 3)
+    assert stored() == ""
+    assert not server.query("SELECT SQL_TEXT FROM performance_schema.events_statements_history WHERE INSTR(SQL_TEXT, UNHEX(%s))",
+                            REPLICATION_PASSWORD.encode().hex())
+    sender, = senders()
+    first.server.query(f"KILL {sender}")
+    wait_for(lambda: senders() not in ([], [sender]), 20)  # it dials again by itself
+
+    server.query("STOP REPLICA IO_THREAD")
+    server.query("CHANGE REPLICATION SOURCE TO SOURCE_PASSWORD = %s", REPLICATION_PASSWORD)  # as 0.3.0 did
+    second.follow(first.server, 3)
+    assert stored() == ""
 
 
 @pytest.mark.full

@@ -162,6 +162,24 @@ def test_a_receiver_follows_the_setting_both_ways(certified, attach, kind):
             renew(source.server, THEIRS.issue(HOST))
 
 
+@pytest.mark.kinds("mariadb", "mysql")
+@pytest.mark.full
+@pytest.mark.parametrize("beforehand", [False, True])
+def test_what_an_operator_gave_the_receiver_stays(certified, attach, kind, beforehand):
+    """As in 0.3.0, where only MariaDB's verification was turned off. A server shows nothing of it until it has a source."""
+    source, worker = attach(certified(1), None), attach(certified(2), None)
+    source.open(3)
+    if not beforehand:
+        worker.follow(source.server, 3)
+    path = put(worker.server, "own.pem", OURS.pem)
+    change, word = ("REPLICATION SOURCE", "SOURCE") if kind == "mysql" else ("MASTER", "MASTER")
+    worker.server.query("STOP REPLICA")
+    worker.server.query(f"CHANGE {change} TO {word}_SSL_VERIFY_SERVER_CERT = 1, {word}_SSL_CA = %s", path)
+    worker.follow(source.server, 3)
+    assert worker.server.query("SHOW REPLICA STATUS")[0][word.title() + "_SSL_CA_File"] == path
+    assert receiver_verifies(worker.server) == (kind == "mysql")
+
+
 @pytest.mark.kinds("postgresql")
 @pytest.mark.full
 def test_tls_without_a_ca_works_with_any_method(certified, attach):
@@ -229,6 +247,20 @@ def test_each_member_is_verified_and_seldom_disturbed(certified, attach, kind):
         assert "mha4rdb-reads-certificate" not in log.read()
 
 
+@pytest.mark.kinds("mariadb")
+@pytest.mark.full
+def test_a_handshake_without_an_answer_clears_nothing(certified, attach):
+    worker, other = attach(certified(1)), certified(2, OURS.issue(HOST, days=-1))
+    asked = {"regular": True, "servers": [{"node": "n2", "host": other.host, "port": other.port}]}
+    before = found(worker, **asked)
+    assert "expired on" in before["certificate-invalid"]["problem"]
+    other.kill()
+    assert found(worker, **asked) == before
+    put(other, "server.pem", OURS.issue(HOST))
+    other.start()
+    assert found(worker, **asked) == {}
+
+
 @every_kind
 @pytest.mark.full
 def test_a_visit_tells_an_impostor_from_a_missing_address(certified, attach, impostor, kind):
@@ -258,6 +290,26 @@ def test_galeras_certificate_is_watched(make_node, make_worker):
     assert "expired on" in found(worker)["certificate-invalid"]["problem"]
     put(node, "galera.pem", Authority("galera").with_key)
     assert found(worker) == {}
+
+
+@pytest.mark.full
+@cures("certificate-unreadable")
+def test_galeras_files_cannot_be_read(make_node, make_worker):
+    node = make_node()
+    texts = {"galera.pem": OURS.issue(HOST), "galera-ca.pem": OURS.pem}
+    pem, authorities = (put(node, name, text) for name, text in texts.items())
+    node.provider.update({"socket.ssl_cert": pem, "socket.ssl_key": pem, "socket.ssl_ca": authorities})
+    worker = make_worker(node.found())
+    worker.open(3)
+    for name, text in texts.items():
+        for cause in ("has no certificate", "No such file"):
+            path = put(node, name, "nothing")
+            if cause == "No such file":
+                os.unlink(path)
+            finding = found(worker)["certificate-unreadable"]
+            assert finding["fatal"] and path in finding["problem"] and cause in finding["problem"], finding
+            put(node, name, text)
+            assert found(worker) == {}
 
 
 @pytest.mark.full

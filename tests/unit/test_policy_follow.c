@@ -433,6 +433,24 @@ static void test_receiver_that_gave_up_follows_again(void)
     CU_ASSERT_NOT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
 }
 
+/* Somebody ran START REPLICA: it goes on trying, but on MySQL without the password. */
+static void test_refused_receiver_gets_the_password(void)
+{
+    for (int mysql = 0; mysql < 2; mysql++) {
+        all_well();
+        seen_from_b();
+        w.raft.role = RAFT_FOLLOWER;
+        w.input.settings.kind = db_kind_find(mysql ? "mysql" : "mariadb");
+        w.db[B].receiving = w.db[B].acknowledging = false;
+        w.db[B].trouble_kind = MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED;
+        decide();
+        CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
+        later(2100000);
+        decide();
+        CU_ASSERT_EQUAL(w.out.order.op, mysql ? DB_OP_FOLLOW : DB_OP_NONE);
+    }
+}
+
 /* Its applier met half of an event, where the disk was full: it is told again, and starts it. A stopped one
  * that met anything else is left to a person. */
 static void test_applier_that_gave_up_goes_on(void)
@@ -602,6 +620,7 @@ int main(void)
         {"a newcomer does not acknowledge yet", test_newcomer_does_not_acknowledge_yet},
         {"a replica changes over as the primary says", test_changes_over},
         {"a receiver that gave up follows again", test_receiver_that_gave_up_follows_again},
+        {"a refused receiver gets the password", test_refused_receiver_gets_the_password},
         {"an applier that gave up goes on", test_applier_that_gave_up_goes_on},
         {"a member whose agent restarts goes on", test_a_member_whose_agent_restarts_goes_on},
         {"a start takes its time", test_a_start_takes_its_time},

@@ -162,6 +162,14 @@ def test_restored_and_undone(make_cluster, kind):
     assert not cluster.sights().two_writers()
 
 
+def test_in_a_cluster_that_verifies_its_servers(make_cluster, kind):
+    story = Story(make_cluster, kind, verified=True)
+    assert "Restored the copy" in story.mhactl("backup", "verify").stdout
+    story.over(story.replica(), story.target, story.kept)
+    story.wait("the new line has a copy", lambda: story.files("line-0002-*/copy/*/manifest.json"), 120)
+    story.judge()
+
+
 def test_without_an_undo_writes_stop_only_briefly(make_cluster, kind):
     story = Story(make_cluster, kind, "--no-undo")
     node = story.replica()

@@ -119,14 +119,6 @@ def test_copies_hold_none_of_our_passwords(make_cluster, kind):
         return {name for name, password in passwords.items() if password in data}
 
     assert not any(found(unpack(backups, path)) for path in backups.pieces())
-    copy = unpack(backups, *backups.files("line-*/copy/*/base.*"))
-    if kind == "mysql":  # a clone has the table mysql.slave_master_info
-        assert found(copy) == {"replication.password"}
-        directory = backups.cluster.client.directory("unpacked", 0)
-        subprocess.run(["tar", "-xi", "-C", directory], input=copy, check=True)
-        assert {path.relative_to(directory).parts[0] for path in pathlib.Path(directory).rglob("*")
-                if path.is_file() and found(path.read_bytes())} <= {"mysql.ibd", "#innodb_redo", "undo_001", "undo_002"}
-    else:
-        assert not found(copy)
+    assert not found(unpack(backups, *backups.files("line-*/copy/*/base.*")))
     with backups.restored() as server:
         assert not server.query("SELECT * FROM shop.item")
