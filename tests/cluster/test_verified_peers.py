@@ -36,7 +36,7 @@ def test_failover_rebuild_and_switchover(make_cluster, kind, network):
     cluster = make_cluster(kind=kind, network=network, verified=True)
     for node in cluster.data:
         rewrite(node, "rebuild = {", "rebuild = { rate_mb = 200;")
-    replica = cluster.other(cluster.begin())
+    replica = cluster.other(cluster.begin(pace_ms=50))  # with a backlog, the old primary would be back first
     errant(replica)
     wait_for("it is rebuilt", lambda: set_aside(replica), 120, 0.5)
     cluster.wait_in_sync(120)
