@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/digest.h"
 #include "common/base/ip_address.h"
 #include "db/peer_tls.h"
 
@@ -164,13 +165,12 @@ static uint64_t digest_world(const struct db_settings *settings, const struct wa
                              pid_t server)
 {
     struct stat status = {0};
-    uint64_t digest = (uint64_t)server;
+    uint64_t digest = digest_number(DIGEST_BEGIN, (uint64_t)server);
 
     (void)stat(settings->replication_ca_file, &status);
-    digest = (digest * 31 + (uint64_t)status.st_ctim.tv_sec) * 31 + (uint64_t)status.st_ctim.tv_nsec;
+    digest = digest_bytes(digest, &status.st_ctim, sizeof status.st_ctim);
     for (unsigned i = 0; i < order->address_count; i++)
-        for (const char *at = order->addresses[i]; *at; at++)
-            digest = digest * 31 + (uint8_t)*at;
+        digest = digest_text(digest, order->addresses[i]);
     return digest;
 }
 

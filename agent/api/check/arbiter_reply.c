@@ -9,13 +9,12 @@
 
 static void take_finding(const char *node, const Mha__Finding *said, struct findings *out)
 {
-    const struct findings one = {.items = (Mha__Finding **)&said, .count = 1};
     bool unlisted = strcmp(said->remedy, ARBITER_REMEDY_LIST) == 0;
 
-    if (findings_have(&one, FINDING_ARBITER_FILE))
+    if (finding_is(said->name, FINDING_ARBITER_FILE))
         finding_add(out, FOUND(FINDING_ARBITER_FILE, .node = node),
                     unlisted ? ARBITER_REMEDY_LIST : ARBITER_REMEDY_CORRECT(node), "%s", said->problem);
-    else if (findings_have(&one, FINDING_ARBITER_LIMIT))
+    else if (finding_is(said->name, FINDING_ARBITER_LIMIT))
         finding_add(out, FOUND(FINDING_ARBITER_LIMIT, .node = node), ARBITER_REMEDY_LIMIT(node), "%s",
                     said->problem);
 }
