@@ -2,7 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/ctl/verbs.h"
+#include "client/ctl/jobs.h"
 #include "client/setup/jobs_host.h"
 #include "common/base/quote.h"
 #include "common/base/text.h"
@@ -31,12 +31,12 @@ static bool list_networks(const char *networks, struct text *list)
     }
 }
 
-static void say_what_is_next(const struct jobs_host *host, const struct request *request, struct text *said)
+void job_say_what_is_next(const struct jobs_host *host, const char *allow, struct text *said)
 {
     char value[4096];
 
     text_add(said, "Jobs of \"%s\" are on here; their settings are in %s.", host->cluster, host->file);
-    if (host->arbiter && request->allow)
+    if (host->arbiter && allow)
         text_add(said, "\nAn arbiter serves no applications, so --allow has no effect here.");
     if (!host->arbiter && jobs_host_get(host, "beanstalk.allow", value, sizeof value)) {
         text_add(said, "\nApplications may connect from %s.", value);
@@ -56,8 +56,8 @@ static void say_what_is_next(const struct jobs_host *host, const struct request 
     text_add(said, "    mhactl job on --cluster %s", host->cluster);
     if (jobs_host_get(host, "port", value, sizeof value))
         text_add(said, " --port %s", value);
-    if (request->allow)
-        text_add(said, " --allow %s", PASTED(SHELL, request->allow));
+    if (allow)
+        text_add(said, " --allow %s", PASTED(SHELL, allow));
 }
 
 static enum error_code enable_jobs(const struct request *request, struct text *said, struct error *err)
@@ -74,7 +74,7 @@ static enum error_code enable_jobs(const struct request *request, struct text *s
                          "--allow takes networks, separated by commas: 192.0.2.0/24,198.51.100.7");
     else if ((code = jobs_host_find(request->cluster, &host, err)) == ERR_OK &&
              (code = jobs_host_switch_on(&host, host.arbiter ? NULL : allow.data, port, err)) == ERR_OK)
-        say_what_is_next(&host, request, said);
+        job_say_what_is_next(&host, request->allow, said);
     text_free(&allow);
     return code;
 }

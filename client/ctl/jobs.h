@@ -76,6 +76,12 @@ void job_print(const struct ctl *ctl, const Mha__JobInfo *job);
 void job_print_list(const struct ctl *ctl, Mha__JobInfo *const *jobs, size_t count);
 void job_print_added(const struct ctl *ctl, const Mha__JobsReply *reply);
 
+/* ---- ctl_job_switch.c ---- */
+
+struct jobs_host;
+/* What `job on` prints once it has succeeded. `allow`: its option; NULL: none. */
+void job_say_what_is_next(const struct jobs_host *host, const char *allow, struct text *said);
+
 /* ---- JSON (job_json.c); new references ---- */
 
 json_t *job_to_json(const Mha__JobInfo *job);

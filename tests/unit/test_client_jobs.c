@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "client/ctl/jobs.h"
+#include "client/setup/jobs_host.h"
 #include "common/base/message.h"
 #include "tests/unit/client_situation.h"
 
@@ -283,6 +284,35 @@ static void test_a_schedule_has_this_hosts_zone(void)
     }
 }
 
+static bool job_on_says(bool arbiter, const char *port, const char *words)
+{
+    struct jobs_host host = {.cluster = "shop", .arbiter = arbiter, .file = "/tmp/mha-jobs-conf-XXXXXX"};
+    struct text said = {0};
+    int fd = mkstemp(host.file);
+    bool found;
+
+    CU_ASSERT_FATAL(fd >= 0 && dprintf(fd, "beanstalk = { %s };\n", port) > 0);
+    close(fd);
+    job_say_what_is_next(&host, NULL, &said);
+    found = strstr(said.data, words) != NULL;
+    text_free(&said);
+    unlink(host.file);
+    return found;
+}
+
+#define ALLOW "allow = [\"192.0.2.0/24\"];"
+
+static void test_job_on_says_what_a_range_covers(void)
+{
+    CU_ASSERT(
+        job_on_says(false, ALLOW "ranges_cover_members = false;", "A range does not cover the members'"));
+    CU_ASSERT(
+        job_on_says(false, ALLOW "\r\nranges_cover_members = FALSE;", "A range does not cover the members'"));
+    CU_ASSERT(job_on_says(false, ALLOW "ranges_cover_members = true;", "set ranges_cover_members = false"));
+    CU_ASSERT(job_on_says(false, ALLOW, "A range covers the members' own hosts too"));
+    CU_ASSERT(!job_on_says(false, "", "A range") && !job_on_says(true, ALLOW, "A range"));
+}
+
 int main(void)
 {
     char folder[] = "/tmp/mha-jobs-XXXXXX";
@@ -294,6 +324,7 @@ int main(void)
         !CU_ADD_TEST(suite, test_options_stand_anywhere_before_the_dashes) ||
         !CU_ADD_TEST(suite, test_mistakes_are_not_sent) || !CU_ADD_TEST(suite, test_users_text_stays_text) ||
         !CU_ADD_TEST(suite, test_a_watch_outlasts_a_silence) ||
+        !CU_ADD_TEST(suite, test_job_on_says_what_a_range_covers) ||
         !CU_ADD_TEST(suite, test_when_a_restart_is_refused) ||
         !CU_ADD_TEST(suite, test_a_schedule_has_this_hosts_zone))
         return 2;
