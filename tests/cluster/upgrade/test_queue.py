@@ -1,15 +1,19 @@
 """A job queue that an earlier release made keeps its jobs and schedules, and serves while its members run different versions."""
 
+import concurrent.futures
 import contextlib
 import json
 import os
+import threading
 
 import pytest
 
+from bed import wire
 from bed.host import wait_for
 from bed.jobs import SERVICE, Queue
 from cures import look
-from releases import SINCE_0_3_0, TODAY, Running, packages, wait_level
+from releases import SINCE_0_3_0, TODAY, Running, hand_over, packages, wait_level
+from test_keys import give_next_key, key, key_file, read
 
 DAY_S = 86400
 KEPT = ("tube", "state", "pri", "delay", "ttr", "reserves", "releases", "buries", "kicks")
@@ -28,7 +32,7 @@ def fill(queue):
 
 def seen(queue, host, jobs):
     with contextlib.closing(queue.client(host)) as client:
-        return {name: (client.ask("peek %d" % job), [client.stats("stats-job %d" % job)[key] for key in KEPT]) for name, job in jobs.items()}
+        return {name: (client.ask("peek %d" % job), [client.stats("stats-job %d" % job)[stat] for stat in KEPT]) for name, job in jobs.items()}
 
 
 def work_once(queue, host):
@@ -162,3 +166,73 @@ def test_schedules_and_operators_jobs(cluster_of, release):
         assert int(orders[-1]) in [json.loads(line)["job"] for line in f]
     empty(queue, jobs)
     queue.stop()
+
+
+@contextlib.contextmanager
+def producing(queue, host):
+    """{id: body} of what was acknowledged. A lost connection fails the test."""
+    def produce():
+        with contextlib.closing(queue.client(host)) as client:
+            while not over.wait(0.01):
+                body = b"job %d" % len(made)
+                made[client.put(body, priority=100)] = body
+
+    made, over = {}, threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        producer = pool.submit(produce)
+        try:
+            yield made
+        finally:
+            over.set()
+        producer.result()
+
+
+@pytest.mark.full
+@pytest.mark.separate_users
+@pytest.mark.parametrize("release", SINCE_0_3_0)
+def test_the_arbiter_gets_its_own_key_after_the_upgrade(cluster_of, release):
+    cluster = cluster_of(release, profile="wan")
+    primary = cluster.begin()
+    replica, arbiter, running, queue = cluster.other(primary), cluster.arbiter, Running(cluster), Queue.on_cluster(cluster)
+    jobs = fill(queue)
+    before = seen(queue, primary.host, jobs)
+    for node in (replica, arbiter, primary):
+        node.host.install(TODAY)
+        restart(queue, node.host)
+        if node is cluster.primary():
+            hand_over(cluster)
+        running.restart(node)
+    wait_level(cluster, TODAY)
+    primary, replica = replica, primary
+    assert read(key_file(arbiter)) == cluster.key and "arbiter-key" in [found[0] for found in look(cluster, primary)]
+
+    term = cluster.known_status()["term"]
+    with producing(queue, primary.host) as made:
+        key(primary, "rotate")
+        for node in (replica, arbiter):
+            give_next_key(node, primary)
+        for node in (arbiter, primary, replica):
+            key(node, "finish")
+        wait_for("the arbiter only votes", lambda: "makes arb an arbiter" in primary.host.log(SERVICE))
+        count = len(made)
+        wait_for("jobs are still taken", lambda: len(made) > count + 200, 30)
+    cluster.wait_acknowledged(wire.now_ns())
+    running.check()
+    assert cluster.known_status()["term"] == term and cluster.primary() is primary
+    assert read(key_file(arbiter)) == cluster.derive_key(key_file(primary)) and not os.path.exists(key_file(arbiter, ".next"))
+    assert read(key_file(primary)) == read(key_file(replica)) != cluster.key
+    assert "arbiter-key" not in [found[0] for found in look(cluster, primary)]
+
+    # The last job reaches the replica's host only through the arbiter.
+    replica.host.stop(SERVICE)
+    with contextlib.closing(queue.client(primary.host)) as client:
+        made[client.put(b"last")] = b"last"
+    primary.host.kill(SERVICE)
+    queue.start(replica.host)
+    queue.start(primary.host)
+    for node in cluster.data:
+        with contextlib.closing(queue.client(node.host)) as client:
+            assert client.bodies() == {**made, **{job: before[name][0][1] for name, job in jobs.items()}}
+        assert seen(queue, node.host, jobs) == before
+    queue.stop()
+    assert cluster.judge() == []
