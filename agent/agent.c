@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/links/jobs.h"
 #include "agent/cluster/stalls.h"
 #include "common/base/clock.h"
 #include "common/base/log.h"
@@ -89,6 +90,18 @@ static void on_arbiter_message(void *context, uint64_t from, const void *data, s
     if (message && message->body_case == MHA__AGENT_MESSAGE__BODY_REPLY && agent->arbiter_reply)
         agent->arbiter_reply(agent->stepped_context, from, message->reply);
     mha__agent_message__free_unpacked(message, NULL);
+}
+
+static void ask_jobs_about_keys(void *context, uint64_t key, char *why, size_t size)
+{
+    const struct agent *agent = context;
+    const Mha__JobsSummary *jobs = agent->jobs ? jobs_link_summary(agent->jobs) : NULL;
+
+    if (jobs && jobs->newest_key != key)
+        snprintf(why, size, "mha4rdb-jobs on %s %s", agent->settings->group.node,
+                 jobs->silent[0] ? "does not respond" : "has not loaded the new key");
+    else if (jobs && jobs->needs_old_key[0])
+        snprintf(why, size, "in the job queue, %s", jobs->needs_old_key);
 }
 
 static void on_fatal(void *context, const char *why)
@@ -229,6 +242,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
                                                      .changed = on_changed,
                                                      .message = on_message,
                                                      .arbiter_message = on_arbiter_message,
+                                                     .needs_old_key = ask_jobs_about_keys,
                                                      .fatal = on_fatal,
                                                      .pack_state = agent_pack_state,
                                                      .restore_state = agent_restore_state,

@@ -27,12 +27,9 @@ const Mha__StatusReply *jobs_cluster_status(const struct jobs_cluster *cluster)
 
 static bool is_address_of(const char *endpoint, const struct ip_address *address)
 {
-    char host[GROUP_ADDRESS_BYTES];
     struct ip_address parsed;
-    unsigned port;
 
-    return config_parse_address(endpoint, host, sizeof host, &port) && ip_address_parse(host, &parsed) &&
-           ip_address_equal(&parsed, address);
+    return health_parse_endpoint(endpoint, &parsed) && ip_address_equal(&parsed, address);
 }
 
 bool jobs_cluster_has_address(const struct jobs_cluster *cluster, const struct ip_address *address)

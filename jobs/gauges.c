@@ -47,6 +47,7 @@ size_t gauges_pack(const struct gauges *gauges, const struct gauge *to, const st
     message.floor_bytes = own->room.floor_bytes;
     message.crowded = own->room.crowded;
     message.stuck = own->room.stuck;
+    message.wanted_index = own->room.wanted_index;
     memcpy(out, prefix, sizeof prefix);
     return sizeof prefix + mha__job_gauge__pack(&message, out + sizeof prefix);
 }
@@ -64,7 +65,8 @@ static void note_reading(const struct gauges *gauges, struct gauge *gauge, const
     gauge->heard_us = now_us;
     gauge->sent_us = message->sent_us;
     gauge->room = (struct gauge_room){message->bytes_max,   message->reserved_bytes, message->free_bytes,
-                                      message->floor_bytes, message->crowded,        message->stuck};
+                                      message->floor_bytes, message->crowded,        message->stuck,
+                                      message->wanted_index};
     if (!prompt || MAX(message->wall_us, message->agreed_us) > INT64_MAX / 2)
         return;
     gauge->asked_us = MIN(message->echo_us, now_us);

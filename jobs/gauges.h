@@ -21,7 +21,8 @@ struct gauge_room {
     uint64_t bytes_max;      /* of a queue that leaves its disk's floor free */
     uint64_t reserved_bytes; /* of one that needs no more room than it has */
     uint64_t free_bytes, floor_bytes;
-    bool crowded, stuck; /* as in struct group_room */
+    bool crowded, stuck;   /* as in struct group_room */
+    uint64_t wanted_index; /* likewise */
 };
 
 /* Another member's last. Moments are by this host's member_time.now_us. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/config.h"
 #include "jobs/member.h"
 
 #define VALID_US 3000000u
@@ -71,6 +72,14 @@ static void take_addresses(struct health_report *report, const Mha__JobHealth *m
                 message->addresses[i].len == 4 ? AF_INET : AF_INET6, message->addresses[i].data);
 }
 
+bool health_parse_endpoint(const char *endpoint, struct ip_address *out)
+{
+    char host[GROUP_ADDRESS_BYTES];
+    unsigned port;
+
+    return config_parse_address(endpoint, host, sizeof host, &port) && ip_address_parse(host, out);
+}
+
 bool health_knows_address(const struct health *health, const struct ip_address *address)
 {
     for (unsigned i = 0; i <= GROUP_TOLD_MAX; i++) {
@@ -134,30 +143,57 @@ static void take_access(struct access *access, const Mha__JobHealth *message)
     }
 }
 
-bool health_take(struct health *health, uint64_t from, const void *data, size_t size)
+static Mha__JobHealth *unpack_report(const uint8_t *bytes, size_t size)
+{
+    return size > 0 && bytes[0] == 0 ? mha__job_health__unpack(NULL, size - 1, bytes + 1) : NULL;
+}
+
+/* In the place of that member's last one, or else of the oldest. */
+static struct health_report *begin_report(struct health *health, uint64_t from, const char *trouble)
 {
     struct health_report *report = &health->others[0];
-    const uint8_t *bytes = data;
-    Mha__JobHealth *message;
-    bool older;
 
-    if (size == 0 || bytes[0] != 0)
-        return false;
-    if (!(message = mha__job_health__unpack(NULL, size - 1, bytes + 1)))
-        return false;
-    older = !message->sends_gauges;
     for (unsigned i = 1; i < GROUP_TOLD_MAX && report->id != from; i++)
         if (health->others[i].id == from || health->others[i].heard_us < report->heard_us)
             report = &health->others[i];
-    *report = (struct health_report){.id = from,
-                                     .heard_us = clock_now_us(),
-                                     .knows_cluster = message->knows_cluster,
-                                     .port_open = message->port_open};
+    *report = (struct health_report){.id = from, .heard_us = clock_now_us()};
+    snprintf(report->trouble, sizeof report->trouble, "%s", trouble);
+    return report;
+}
+
+bool health_take(struct health *health, uint64_t from, const void *data, size_t size)
+{
+    Mha__JobHealth *message = unpack_report(data, size);
+    struct health_report *report;
+    bool older;
+
+    if (!message)
+        return false;
+    older = !message->sends_gauges;
+    report = begin_report(health, from, message->trouble);
+    report->knows_cluster = message->knows_cluster;
+    report->port_open = message->port_open;
     take_access(&report->access, message);
     take_addresses(report, message);
-    snprintf(report->trouble, sizeof report->trouble, "%s", message->trouble);
     mha__job_health__free_unpacked(message, NULL);
     return older;
+}
+
+void health_take_arbiters(struct health *health, uint64_t from, const void *data, size_t size)
+{
+    Mha__JobHealth *message = unpack_report(data, size);
+    struct health_report *report;
+    struct group_member member;
+
+    if (!message)
+        return;
+    report = begin_report(health, from, message->trouble);
+    mha__job_health__free_unpacked(message, NULL);
+    for (unsigned i = 0; i < group_member_count(health->group); i++) {
+        group_member_at(health->group, i, &member);
+        if (member.id == from)
+            report->address_count = health_parse_endpoint(member.calls_from, &report->addresses[0]);
+    }
 }
 
 const struct health_report *health_report_of(const struct health *health, const struct group_member *member)

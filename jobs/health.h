@@ -38,9 +38,13 @@ const char *health_why_stopped(const struct health *health);
 void health_tell(struct health *health, bool knows_cluster);
 /* What is not for member_receive. true: it is from a member that sends no gauges. */
 bool health_take(struct health *health, uint64_t from, const void *data, size_t size);
+/* The same from an arbiter, which is believed only about its trouble. Its address is the one that it calls from. */
+void health_take_arbiters(struct health *health, uint64_t from, const void *data, size_t size);
 /* Words that can follow the member's name; "": none, or it has said nothing lately. */
 const char *health_trouble_of(const struct health *health, const struct group_member *member);
-/* Whether a member has reported that address as its host's, however long ago. */
+/* The address in host:port. false: it has a name. */
+bool health_parse_endpoint(const char *endpoint, struct ip_address *out);
+/* Whether that address is a member's host's, by its last report, however long ago. */
 bool health_knows_address(const struct health *health, const struct ip_address *address);
 /* Zeroed if it has said nothing lately. */
 const struct health_report *health_report_of(const struct health *health, const struct group_member *member);

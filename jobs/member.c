@@ -109,9 +109,19 @@ void member_set_room(struct member *member, struct gauge_room room)
 {
     const struct gauge_room *old = &member->own.room;
 
-    if (room.crowded != old->crowded || room.stuck != old->stuck || !room.bytes_max != !old->bytes_max)
+    if (room.crowded != old->crowded || room.stuck != old->stuck || !room.bytes_max != !old->bytes_max ||
+        room.wanted_index != old->wanted_index)
         member->gauge_us = 0;
     member->own.room = room;
+}
+
+uint64_t member_wanted_index(const struct member *member)
+{
+    uint64_t index = 0;
+
+    for (unsigned i = 0; i < member->gauges.count; i++)
+        index = MAX(index, member->gauges.others[i].room.wanted_index);
+    return index;
 }
 
 bool member_hears_older(const struct member *member, uint64_t now_us)

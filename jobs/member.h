@@ -55,6 +55,8 @@ uint64_t member_step(struct member *member, const struct raft_status *raft, stru
 
 /* This host's, before each member_step. Until the first call it has no limit. */
 void member_set_room(struct member *member, struct gauge_room room);
+/* The highest that another member reports. */
+uint64_t member_wanted_index(const struct member *member);
 /* As an arbiter it opens no session, and sends the leader nothing. */
 void member_set_only_votes(struct member *member, bool only_votes);
 /* Another member has said that it sends no gauges. */

@@ -184,7 +184,7 @@ static void on_arbiter_message(void *context, uint64_t from, const void *data, s
 
     group_status(service->group, &raft);
     if (!member_receive_arbiters(service->member, &raft, clock_now_us(), from, data, size))
-        health_take(&service->cluster.health, from, data, size);
+        health_take_arbiters(&service->cluster.health, from, data, size);
     wake_service(service);
 }
 
@@ -311,7 +311,8 @@ static void follow_room(struct service *service, const struct raft_status *raft)
 
     member_set_room(service->member,
                     (struct gauge_room){room.state_bytes_max, room.reserved_bytes, room.free_bytes,
-                                        room.floor_bytes, room.crowded, room.stuck});
+                                        room.floor_bytes, room.crowded, room.stuck, room.wanted_index});
+    group_want_snapshot(service->group, raft->role == RAFT_LEADER ? member_wanted_index(service->member) : 0);
     service->peak_bytes = MAX(service->peak_bytes, bytes);
     /* Freed jobs and entries lie between others, so malloc would keep their pages. */
     if (raft->snapshot_index != service->snapshot_index &&

@@ -20,11 +20,13 @@ build/node/node_modules/mysql2:
 $(BUILD)/tests/bench/log: $(BUILD)/tests/bench/log.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
 
-# The same source with the headers and libraries of an earlier release, which may call a group a replica, and an exclusion an aside.
+# The same source with the headers and libraries of an earlier release, which may call a group a replica, and an exclusion an aside,
+# and then takes a single key.
 build/releases/%/log: tests/bench/log.c | build/releases/%/built
 	@echo "  CC    $@"
 	$(Q)if [ -d $(@D)/common/group ]; then cat $<; \
-		else sed -E 's,group/group\.h,replica/replica.h,; s/\braft_group\b/replica/; s/member_at\b/member/; s/\bgroup_/replica_/g; s/exclusion/aside/g; s/EXCLUSION/ASIDE/g' $<; fi >$@.c
+		else sed -E 's,group/group\.h,replica/replica.h,; s/\braft_group\b/replica/; s/member_at\b/member/; s/\bgroup_/replica_/g; s/exclusion/aside/g; s/EXCLUSION/ASIDE/g' \
+			$< | sed -E 's/struct keyring keyring = .*/uint8_t key[NET_KEY_BYTES] = {7};/; s/\.keyring = &keyring/.key = key/'; fi >$@.c
 	$(Q)$(CC) $(filter-out -I%,$(CFLAGS_COMMON)) -Wno-error -D_FORTIFY_SOURCE=2 \
 		$(addprefix -I$(@D)/,. build/release build/release/proto) $@.c $(@D)/build/release/libagent.a $$(ls $(@D)/build/release/libdb.a 2>/dev/null) $(@D)/build/release/libcommon.a -o $@ \
 		$(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz

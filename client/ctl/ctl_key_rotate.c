@@ -16,6 +16,7 @@
 #include "common/base/foreign.h"
 
 #define RECONNECT_US 5000000u
+#define CATCH_UP_US 10000000u
 #define RECHECK_US 20000u
 
 struct rotation {
@@ -241,6 +242,23 @@ static enum error_code check_next_file(struct rotation *rotation)
     return ERR_OK;
 }
 
+/* It takes the members a second or two to find that out. */
+static enum error_code await_catching_up(struct rotation *rotation)
+{
+    uint64_t until_us = clock_now_us() + CATCH_UP_US;
+    enum error_code code = key_state_has_caught_up(rotation->before->keys, &rotation->err);
+    Mha__ControlReply *reply;
+
+    while (code != ERR_OK && clock_now_us() < until_us) {
+        usleep(RECHECK_US);
+        if (ask_for_keys(rotation, false, &reply) != CTL_OK)
+            break;
+        code = key_state_has_caught_up(reply->keys, &rotation->err);
+        control_client_reply_free(reply);
+    }
+    return code;
+}
+
 static enum error_code retire_old_key(struct rotation *rotation, const char *argument)
 {
     const Mha__MemberKeys *ahead = key_state_ahead(rotation->before->keys, &rotation->files);
@@ -261,6 +279,8 @@ static enum error_code retire_old_key(struct rotation *rotation, const char *arg
     kept.derived_from[0] = rotation->files.derived_from[1];
     code = cuts_nobody_off(rotation, &kept);
     explicit_bzero(&kept, sizeof kept);
+    if (code == ERR_OK && !rotation->force)
+        code = await_catching_up(rotation);
     return code == ERR_OK ? put_next_key_in_place(rotation) : code;
 }
 

@@ -185,6 +185,18 @@ enum error_code key_state_allows_arbiter_key(const Mha__KeyState *state, struct 
                      older->name);
 }
 
+enum error_code key_state_has_caught_up(const Mha__KeyState *state, struct error *err)
+{
+    for (size_t i = 0; i < state->n_members && state->needs_old_key[0]; i++)
+        if (is_for_arbiter(state->members[i], 0) || is_for_arbiter(state->members[i], 1))
+            return error_set(
+                err, ERR_REFUSED,
+                "%s; without the old key, a host that is behind cannot catch up from the arbiter. "
+                "See `mhactl status` on a database host, then run this again",
+                state->needs_old_key);
+    return ERR_OK;
+}
+
 bool key_state_reconnected(const Mha__KeyState *before, const Mha__KeyState *now)
 {
     for (size_t i = 0; i < before->n_members; i++)

@@ -34,6 +34,8 @@ enum error_code key_state_keeps_quorum(const Mha__KeyState *state, const struct 
                                        enum key_drop drop, struct error *err);
 /* May this member, an arbiter, take an arbiter's key? ERR_REFUSED where a program is too old for that. */
 enum error_code key_state_allows_arbiter_key(const Mha__KeyState *state, struct error *err);
+/* Without an arbiter's key nothing is sealed. ERR_REFUSED: a database host may still need what the old key sealed. */
+enum error_code key_state_has_caught_up(const Mha__KeyState *state, struct error *err);
 /* All that were connected `before` are so `now`. */
 bool key_state_reconnected(const Mha__KeyState *before, const Mha__KeyState *now);
 

@@ -62,6 +62,15 @@ void addresses_follow_log(struct peer *peer, const char *address)
         adopt_address(peer, address);
 }
 
+/* Only the address that is dialled can be confirmed, or a member could claim one at which it does not answer. */
+void addresses_announce(struct peer *peer, const char address[GROUP_ADDRESS_BYTES])
+{
+    if (peer->tries_announced && strcmp(peer->announced, address) != 0)
+        peer->tries_announced = !dial_peer(peer, peer->address);
+    if (!peer->tries_announced)
+        memcpy(peer->announced, address, sizeof peer->announced);
+}
+
 void addresses_confirm(struct peer *peer)
 {
     peer->changed_us = clock_now_us();

@@ -330,6 +330,8 @@ static void flush_group(struct raft_group *group)
             members_tick(group, clock_now_us());
         if (!group->failed)
             change_step(group, clock_now_us());
+        if (!group->failed)
+            rotation_tick(group, clock_now_us());
         timer_set(group->timer, raft_deadline_us(group->raft));
         trace_flush(group->trace);
     }
@@ -506,6 +508,7 @@ enum error_code engine_start(struct raft_group *group, struct error *err)
                                  .heartbeat_us = group->heartbeat_us,
                                  .election_us = group->election_us,
                                  .snapshot_bytes_max = snapshot_bytes_max(group),
+                                 .sends_each_snapshot = group->large,
                                  .decode_membership = snapshots_decode_membership,
                                  .decode_snapshot = snapshots_decode,
                                  .spool = group->large ? draft_spool : NULL,

@@ -50,9 +50,7 @@ static enum error_code open_store(struct raft_group *group, const struct group_c
 static enum error_code open_group(struct raft_group *group, const struct group_config *config,
                                   struct error *err)
 {
-    group->keyring = config->keyring ? *config->keyring : (struct keyring){.count = 1};
-    if (!config->keyring)
-        memcpy(group->keyring.keys[0], config->key, NET_KEY_BYTES);
+    group->keyring = *config->keyring;
     TRY(net_group_new(group->net, group->cluster, group->keyring.keys[0], &peers_callbacks, group,
                       &group->group, err));
     group->on_database_host = config->host_of != NULL;
@@ -108,6 +106,8 @@ void group_close(struct raft_group *group)
     engine_close(group);
     store_close(group->store);
     explicit_bzero(&group->keyring, sizeof group->keyring);
+    for (unsigned i = 0; i < group->peer_count; i++)
+        rotation_take(&group->peers[i], NULL);
     free(group->cannot_store);
     free(group->cannot_compact);
     free(group);
@@ -122,6 +122,7 @@ enum error_code group_set_keys(struct raft_group *group, const struct keyring *k
 {
     TRY(net_group_set_keys(group->group, keyring, err));
     group->keyring = *keyring;
+    group->sealing_key = 0;
     return ERR_OK;
 }
 
@@ -215,7 +216,7 @@ void group_member_at(const struct raft_group *group, unsigned i, struct group_me
     const struct peer *peer;
 
     memset(out, 0, sizeof *out);
-    out->trouble = "";
+    out->trouble = out->calls_from = "";
     if (member) {
         out->id = member->id;
         out->name = member->name;
@@ -241,6 +242,7 @@ void group_member_at(const struct raft_group *group, unsigned i, struct group_me
     out->id = peer->id;
     out->address = peer->address;
     out->calls = peer->conn != NULL;
+    out->calls_from = peer->conn ? net_conn_peer_address(peer->conn) : "";
     out->connected = peers_connected(peer);
     out->heard_us = peer->heard_us;
     out->trouble = peers_trouble(peer);

@@ -37,7 +37,6 @@ struct group_config {
     const char *cluster;
     const char *name;              /* one of nodes[] */
     const struct keyring *keyring; /* copied */
-    const uint8_t *key;            /* in its place, a single one: NET_KEY_BYTES */
     const char *host_of; /* a database host: the cluster whose arbiter's key it derives; else NULL */
     const char *data_dir;
     uint64_t heartbeat_us;
@@ -69,6 +68,9 @@ struct group_callbacks {
     /* For a group whose nodes are all configured as data nodes: is that one on an arbiter's host? Once it has an
      * arbiter's key, the leader makes it an arbiter. NULL: each node says what it is. */
     bool (*is_arbiter)(void *context, const char *name);
+    /* A database host's, for group_needs_old_key on all members: writes why something else on this host cannot do
+     * with only the key of that fingerprint yet, or leaves `why` alone. NULL: there is nothing else. */
+    void (*needs_old_key)(void *context, uint64_t key, char *why, size_t size);
     /* The store failed, or an invariant: the owner logs and exits with status 1. */
     void (*fatal)(void *context, const char *why);
     /* The owner's state as of what was applied last, packed, from malloc: for a snapshot. false: no memory,
@@ -111,6 +113,7 @@ struct group_member {
     bool outside;              /* this node, which the group has not let in, or has removed */
     bool connected;            /* our connection to it is up */
     bool calls;                /* its connection to us is up */
+    const char *calls_from;    /* the other end of that, as host:port; "" */
     uint64_t heard_us;         /* the last frame from it; 0: never */
     const char *trouble;       /* why it is not connected, for a person; "" */
     bool other_key;            /* `trouble` is that it has another key */
@@ -140,6 +143,9 @@ enum error_code group_set_keys(struct raft_group *group, const struct keyring *k
 bool group_member_keys(const struct raft_group *group, const char *name, struct net_keys *out);
 /* That member connects with the cluster's key, and has no arbiter's. */
 bool group_member_has_full_key(const struct raft_group *group, const char *name);
+/* With two keys: may an arbiter hold entries that a database host lacks, and could not check with only the new
+ * one? Then `why` says so, for a person. */
+bool group_needs_old_key(struct raft_group *group, char *why, size_t size);
 /* This member is an arbiter, or has an arbiter's key: it proposes nothing, and makes no snapshot. */
 bool group_only_votes(const struct raft_group *group);
 
@@ -158,10 +164,13 @@ const char *group_cannot_compact(const struct raft_group *group);
 struct group_room {
     uint64_t disk_bytes, free_bytes, floor_bytes, least_bytes, reserved_bytes; /* as in struct store_room */
     uint64_t state_bytes_max; /* of a state whose peak leaves the floor free */
-    bool crowded; /* the log outruns the snapshot that is being written: large entries are to wait */
-    bool stuck;   /* the log is that long, and waiting will not help */
+    bool crowded;          /* the log outruns the snapshot that is being written: large entries are to wait */
+    bool stuck;            /* the log is that long, and waiting will not help */
+    uint64_t wanted_index; /* an arbiter on a tight disk needs a snapshot that covers this entry; 0: none */
 };
 struct group_room group_room(const struct raft_group *group);
+/* For the leader: the highest `wanted_index` of the others. It makes that snapshot at once, unless it has one. */
+void group_want_snapshot(struct raft_group *group, uint64_t index);
 /* This node, which the group may not have, and its members: GROUP_TOLD_MAX at most. */
 #define GROUP_TOLD_MAX (RAFT_MEMBERS_MAX + 1)
 unsigned group_member_count(const struct raft_group *group);

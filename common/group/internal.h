@@ -10,6 +10,7 @@
  *   greeting.c   admission: what a greeting says, and the peers that were refused
  *   rights.c     what an arbiter's key is good for
  *   seal.c       how entries and snapshots pass through an arbiter unchanged
+ *   rotation.c   when the old key may go
  *   peers.c      the other members: links, greetings, frames
  *   addresses.c  where a member is dialled
  *   formation.c  from configured nodes to a group that is formed */
@@ -54,6 +55,7 @@ struct peer { /* a slot; its name is "" while it is free */
     struct net_conn *conn;    /* its link to us, after a fitting greeting; NULL: none */
     bool has_arbiter_key;     /* as it last said or proved: what it stores must be sealed */
     bool takes_no_arbiter_key;
+    struct wire_rotation *rotation; /* its last report on `conn`, from malloc; NULL: none */
     uint64_t heard_us;
     char trouble[WIRE_REFUSED_BYTES]; /* why its greeting or ours did not fit; "" = nothing */
     uint64_t without_us_index; /* of its membership, which does not list us: we were removed, unless ours is
@@ -104,7 +106,9 @@ struct raft_group {
     struct net_group *group;
     struct keyring keyring;
     bool on_database_host;
-    bool snapshot_needs_seal; /* that of the chunk which raft is being given */
+    bool snapshot_needs_seal;           /* that of the chunk which raft is being given */
+    uint64_t sealing_key, sealed_index; /* as in struct wire_rotation; key 0: not all members have it */
+    uint64_t rotation_us;               /* when the next report is due */
     struct group_callbacks callbacks;
     void *context;
 
@@ -166,6 +170,7 @@ struct raft_group {
     size_t snapshot_bytes;
     struct group_membership snapshot_membership;
     struct draft draft;
+    uint64_t wanted_index;     /* see group_want_snapshot */
     uint64_t hold_again_us;    /* after the disk had too little room to set aside: not before this */
     uint64_t membership_index; /* of the entry that `membership` comes from, or of the snapshot */
     struct group_membership membership_before; /* the one before it, committed as all but the newest are */
@@ -255,6 +260,11 @@ bool room_wants_snapshot(const struct raft_group *group, bool quiet);
 /* false: no entry is taken until the snapshot that is being written is done. */
 bool room_log_may_grow(struct raft_group *group);
 
+/* ---- rotation.c ---- */
+void rotation_tick(struct raft_group *group, uint64_t now_us);
+/* NULL forgets the last one. */
+void rotation_take(struct peer *peer, const struct wire_rotation *report);
+
 /* ---- members.c ---- */
 /* The membership that counts, if it has changed: the newest in the log, or the snapshot's. */
 void members_follow(struct raft_group *group);
@@ -272,6 +282,8 @@ const struct group_membership_member *members_find(const struct raft_group *grou
 const struct group_node *addresses_own_node(const struct raft_group *group);
 /* The membership that counts has this address for the peer. */
 void addresses_follow_log(struct peer *peer, const char *address);
+/* Its greeting names this address as its own. */
+void addresses_announce(struct peer *peer, const char address[GROUP_ADDRESS_BYTES]);
 /* The peer has answered on our link. */
 void addresses_confirm(struct peer *peer);
 void addresses_tick(struct peer *peer, uint64_t now_us);

@@ -54,6 +54,8 @@ void group_answer_keys(struct raft_group *group, const struct group_settings *se
     mha__key_state__init(state);
     state->cluster = (char *)settings->cluster;
     state->key_file = (char *)settings->key_file;
+    if (group_needs_old_key(group, storage->needs_old_key, sizeof storage->needs_old_key))
+        state->needs_old_key = storage->needs_old_key;
     state->members = storage->pointers;
     state->n_members = group_member_count(group);
     for (unsigned i = 0; i < state->n_members; i++) {

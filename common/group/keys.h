@@ -12,6 +12,7 @@ struct group_keys {
     Mha__MemberKeys members[GROUP_TOLD_MAX], *pointers[GROUP_TOLD_MAX];
     struct net_keys keys[GROUP_TOLD_MAX];
     protobuf_c_boolean for_arbiter[GROUP_TOLD_MAX][KEYRING_KEYS_MAX];
+    char needs_old_key[ERROR_TEXT_BYTES];
     struct error err;
 };
 

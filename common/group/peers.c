@@ -196,7 +196,9 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
         peer->has_arbiter_key |= keys->for_arbiter[i];
     peer->takes_no_arbiter_key = !hello->knows_arbiter_key;
     peer->changed_us = clock_now_us();
-    memcpy(peer->announced, hello->address, sizeof peer->announced);
+    addresses_announce(peer, hello->address);
+    rotation_take(peer, NULL);
+    group->sealing_key = 0; /* it may have had other keys in between */
     peer->heard_us = clock_now_us();
     net_conn_set_user(conn, peer);
     net_link_hurry(peer->link);
@@ -234,6 +236,9 @@ static void on_member_frame(struct peer *peer, const struct net_conn *conn, stru
         return;
     case WIRE_APPLICATION:
         pass_message(peer, limited, frame->application.data, frame->application.size);
+        return;
+    case WIRE_ROTATION:
+        rotation_take(peer, &frame->rotation);
         return;
     case WIRE_HELLO:
         return; /* not reached: on_frame */
@@ -330,6 +335,7 @@ void peers_reset(struct peer *peer)
 void peers_drop(struct peer *peer)
 {
     peers_reset(peer);
+    rotation_take(peer, NULL);
     net_link_free(peer->link);
     memset(peer, 0, sizeof *peer);
 }

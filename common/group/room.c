@@ -52,24 +52,54 @@ void room_give_back(struct raft_group *group)
     room_follow(group);
 }
 
-/* A quiet moment is used to keep the next start short. On a tight disk the log has only its spares. */
+/* On a tight disk the log has only its spares. */
+static bool is_pressed(const struct raft_group *group, struct store_room room)
+{
+    return room.free_bytes < room.floor_bytes &&
+           store_log_bytes(group->store) >= STORE_LARGE_SEGMENT_BYTES / 2;
+}
+
+void group_want_snapshot(struct raft_group *group, uint64_t index)
+{
+    group->wanted_index = index;
+}
+
+/* A quiet moment is used to keep the next start short. */
 bool room_wants_snapshot(const struct raft_group *group, bool quiet)
 {
-    struct store_room room = store_room(group->store);
     uint64_t log_bytes = store_log_bytes(group->store), base = base_bytes(group);
 
     if (state_bytes(group) + MB < group->snapshot_bytes - group->snapshot_bytes / (quiet ? 8 : 2))
         return true;
-    if (room.free_bytes < room.floor_bytes)
-        return log_bytes >= STORE_LARGE_SEGMENT_BYTES / 2;
+    if (is_pressed(group, store_room(group->store)) ||
+        (group->wanted_index > group->snapshot_index && group->wanted_index <= group->applied_index))
+        return true;
     return log_bytes >= (quiet ? MAX(base / 8, STORE_LARGE_SEGMENT_BYTES) : MAX(base / 3, DUE_BYTES_MIN));
+}
+
+/* A new leader may have applied nothing since its snapshot, and can then make none for the arbiter. */
+static bool awaits_first_commit(struct raft_group *group)
+{
+    struct raft_status status;
+
+    group_status(group, &status);
+    return !status.current;
 }
 
 bool room_log_may_grow(struct raft_group *group)
 {
-    store_set_last_resort(group->store, group->applied_index <= group->snapshot_index);
+    store_set_last_resort(group->store, group->applied_index <= group->snapshot_index ||
+                                            (group_only_votes(group) && awaits_first_commit(group)));
     return !group->draft.ended ||
            store_log_bytes(group->store) < MAX(crowded_bytes(group), group->draft.log_bytes) + OVERRUN_BYTES;
+}
+
+/* Once the log is full, only a snapshot of all of it helps: there is no room to copy what would follow. */
+static uint64_t wanted_index(const struct raft_group *group, struct store_room room)
+{
+    if (!group_only_votes(group) || !is_pressed(group, room))
+        return 0;
+    return MAX(group->snapshot_index + 1, group->cannot_store ? group->applied_index : 0);
 }
 
 struct group_room group_room(const struct raft_group *group)
@@ -85,6 +115,7 @@ struct group_room group_room(const struct raft_group *group)
         .least_bytes = room.least_bytes,
         .reserved_bytes = room.reserved_bytes,
         .state_bytes_max = room.free_bytes < room.floor_bytes || usable < kept ? 0 : (usable - kept) / 3,
+        .wanted_index = wanted_index(group, room),
         .crowded = is_long && group->draft.ended,
         .stuck = is_long && (group->draft.ended ? clock_now_us() > group->draft.begun_us + STUCK_US
                                                 : group->cannot_compact != NULL)};

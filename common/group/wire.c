@@ -108,6 +108,21 @@ enum error_code wire_pack_form(const struct group_membership *membership, struct
     return wire_pack(&frame.base, out, err);
 }
 
+enum error_code wire_pack_rotation(const struct wire_rotation *rotation, struct wire_bytes *out,
+                                   struct error *err)
+{
+    Mha__Rotation message = MHA__ROTATION__INIT;
+    Mha__PeerFrame frame = MHA__PEER_FRAME__INIT;
+
+    message.key = rotation->key;
+    message.sealed_index = rotation->sealed_index;
+    message.commit_index = rotation->commit_index;
+    message.why_not = (char *)rotation->why_not;
+    frame.body_case = MHA__PEER_FRAME__BODY_ROTATION;
+    frame.rotation = &message;
+    return wire_pack(&frame.base, out, err);
+}
+
 enum error_code wire_pack_application(const void *data, size_t size, struct wire_bytes *out,
                                       struct error *err)
 {
@@ -219,6 +234,13 @@ static enum error_code frame_from_proto(const Mha__PeerFrame *frame, struct wire
     case MHA__PEER_FRAME__BODY_FORM:
         out->kind = WIRE_FORM;
         return wire_membership_from_proto(frame->form->membership, &out->form, err);
+    case MHA__PEER_FRAME__BODY_ROTATION:
+        out->kind = WIRE_ROTATION;
+        out->rotation = (struct wire_rotation){.key = frame->rotation->key,
+                                               .sealed_index = frame->rotation->sealed_index,
+                                               .commit_index = frame->rotation->commit_index};
+        return wire_copy_text(frame->rotation->why_not, out->rotation.why_not, sizeof out->rotation.why_not,
+                              "the reason to keep the old key", err);
     case MHA__PEER_FRAME__BODY_APPLICATION:
         out->kind = WIRE_APPLICATION;
         if (frame->application.len > GROUP_APPLICATION_BYTES_MAX)

@@ -45,12 +45,18 @@ struct wire_hello {
     bool knows_arbiter_key;
 };
 
-enum wire_frame_kind { WIRE_HELLO, WIRE_RAFT, WIRE_FORM, WIRE_APPLICATION };
+struct wire_rotation { /* as in peer.proto */
+    uint64_t key, sealed_index, commit_index;
+    char why_not[WIRE_REFUSED_BYTES];
+};
+
+enum wire_frame_kind { WIRE_HELLO, WIRE_RAFT, WIRE_FORM, WIRE_APPLICATION, WIRE_ROTATION };
 
 struct wire_frame {
     enum wire_frame_kind kind;
     union {
         struct wire_hello hello;
+        struct wire_rotation rotation;
         struct raft_message raft;     /* its entries and all data live in `memory` */
         struct group_membership form; /* at least one member */
         struct {
@@ -71,6 +77,8 @@ enum error_code wire_pack_raft(const struct raft_message *message, struct wire_b
                                struct error *err);
 enum error_code wire_pack_form(const struct group_membership *membership, struct wire_bytes *out,
                                struct error *err);
+enum error_code wire_pack_rotation(const struct wire_rotation *rotation, struct wire_bytes *out,
+                                   struct error *err);
 /* ERR_INVALID: more than GROUP_APPLICATION_BYTES_MAX. */
 enum error_code wire_pack_application(const void *data, size_t size, struct wire_bytes *out,
                                       struct error *err);

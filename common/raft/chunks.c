@@ -28,7 +28,8 @@ bool raft_chunks_arbiter_is_behind(const struct raft *raft, unsigned i)
     const struct raft_peer *peer = &raft->peers[i];
     return i < raft->membership.count && raft->membership.members[i].kind == RAFT_ARBITER &&
            peer->heard_us != 0 && raft->snapshot.index > peer->snapshot_index &&
-           raft->snapshot.index - peer->snapshot_index > RAFT_ARBITER_BEHIND;
+           raft->snapshot.index - peer->snapshot_index >
+               (raft->config.sends_each_snapshot ? 0 : RAFT_ARBITER_BEHIND);
 }
 
 void raft_chunks_flush(struct raft *raft, unsigned i)

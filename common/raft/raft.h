@@ -60,8 +60,8 @@
  * The owner saves a snapshot of what it has applied, durably, and then calls raft_compact: the log starts
  * after it. Raft keeps a copy of its bytes and sends them in chunks, one chunk under way per member, to a
  * member that lacks entries which the log has no more; also to an arbiter whose log still starts more than
- * RAFT_ARBITER_BEHIND entries before the leader's: it applies nothing, so this is how its log gets shorter
- * (it drops a prefix only when it has the whole snapshot). A member that has the snapshot's last entry keeps
+ * RAFT_ARBITER_BEHIND entries before the leader's (any, with `sends_each_snapshot`): it makes no snapshot, so this
+ * is how its log gets shorter. It drops a prefix only when it has the whole one. A member that has its last entry keeps
  * what follows it; otherwise its whole log goes. What is at or before the snapshot is committed and never
  * asked for again. A snapshot of a term that the hard state does not know yet is a crash between the two, and
  * no contradiction: that term is taken, without a vote.
@@ -248,6 +248,7 @@ struct raft_config {
     uint64_t election_us;      /* E, 30 ms .. 60 s */
     unsigned chunk_bytes;      /* of a snapshot, 1 .. 65536; 0: 32768 */
     size_t snapshot_bytes_max; /* of one that a leader sends; 0: RAFT_SNAPSHOT_BYTES_DEFAULT */
+    bool sends_each_snapshot;  /* to an arbiter: where a few entries can fill its room */
     /* Pure; false: not a membership. NULL: no MEMBERSHIP entry and no snapshot from a leader is taken. */
     bool (*decode_membership)(const void *data, size_t size, struct raft_membership *out);
     bool (*decode_snapshot)(const void *data, size_t size, struct raft_membership *out);

@@ -6,9 +6,12 @@ const char *const raft_trace_message_kinds[RAFT_MESSAGE_KINDS] = {
 const char *const raft_trace_entry_kinds[RAFT_TRACE_ENTRY_KINDS] = {"noop", "command", "membership"};
 const char *const raft_trace_codes[RAFT_TRACE_CODES] = {"ok", "not-leader", "busy", "invalid", "no-memory"};
 
-const struct field raft_trace_config_fields[] = {
-    FIELD(struct raft_config, id, U64), FIELD(struct raft_config, heartbeat_us, U64),
-    FIELD(struct raft_config, election_us, U64), FIELD(struct raft_config, chunk_bytes, UNSIGNED), FIELD_END};
+const struct field raft_trace_config_fields[] = {FIELD(struct raft_config, id, U64),
+                                                 FIELD(struct raft_config, heartbeat_us, U64),
+                                                 FIELD(struct raft_config, election_us, U64),
+                                                 FIELD(struct raft_config, chunk_bytes, UNSIGNED),
+                                                 FIELD(struct raft_config, sends_each_snapshot, BOOL),
+                                                 FIELD_END};
 
 const struct field raft_trace_hard_state_fields[] = {
     FIELD(struct raft_hard_state, term, U64), FIELD(struct raft_hard_state, vote, U64),

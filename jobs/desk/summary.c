@@ -356,6 +356,16 @@ static void add_schedule(Mha__JobsSummary *summary, const struct queue *queue, c
             shown->name, shown->name);
 }
 
+static void add_keys(Mha__JobsSummary *summary, struct raft_group *group)
+{
+    const struct keyring *keyring = group_keyring(group);
+    char why[ERROR_TEXT_BYTES];
+
+    summary->newest_key = keyring_fingerprint(keyring, keyring->count - 1);
+    if (group_needs_old_key(group, why, sizeof why))
+        owned_set(&summary->needs_old_key, why);
+}
+
 Mha__JobsSummary *summary_make(const struct summary_input *input)
 {
     Mha__JobsSummary *summary = owned_new(&mha__jobs_summary__descriptor);
@@ -376,6 +386,7 @@ Mha__JobsSummary *summary_make(const struct summary_input *input)
                          ->problem,
                     "no jobs run: %s", health_why_stopped(health));
     add_members(summary, input);
+    add_keys(summary, input->cluster->group);
     add_room(summary, input);
     add_figures(summary, input);
     if (!add_dead_letters(summary, input->queue, &input->search->found))

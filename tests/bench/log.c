@@ -239,7 +239,7 @@ static void run_member(const char *dir, pid_t parent, unsigned own)
                                                      .fatal = on_fatal,
                                                      .pack_state = on_pack_state,
                                                      .restore_state = on_restore_state};
-    static const uint8_t key[NET_KEY_BYTES] = {7};
+    static const struct keyring keyring = {.count = 1, .keys = {{7}}};
     static struct member member;
     struct group_node nodes[MEMBERS];
     char path[4096];
@@ -263,7 +263,7 @@ static void run_member(const char *dir, pid_t parent, unsigned own)
         fail("cannot listen", err.text);
     const struct group_config config = {.cluster = "bench",
                                         .name = nodes[own].name,
-                                        .key = key,
+                                        .keyring = &keyring,
                                         .data_dir = path,
                                         .heartbeat_us = HEARTBEAT_US,
                                         .election_us = ELECTION_US,

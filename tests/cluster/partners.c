@@ -33,7 +33,7 @@ int main(int argc, char **argv)
         char dir[GROUP_PATH_BYTES];
         const struct group_config config = {.cluster = cluster->cluster,
                                             .name = argv[2],
-                                            .key = cluster->keyring.keys[0],
+                                            .keyring = &cluster->keyring,
                                             .data_dir = dir,
                                             .heartbeat_us = cluster->heartbeat_us,
                                             .election_us = cluster->election_us,

@@ -89,6 +89,8 @@ static bool pack(const struct wire_frame *frame, struct wire_bytes *out)
         return packed == frame->raft.entry_count;
     case WIRE_FORM:
         return wire_pack_form(&frame->form, out, &err) == ERR_OK;
+    case WIRE_ROTATION:
+        return wire_pack_rotation(&frame->rotation, out, &err) == ERR_OK;
     case WIRE_APPLICATION:
         return wire_pack_application(frame->application.data, frame->application.size, out, &err) == ERR_OK;
     }
@@ -107,6 +109,9 @@ static void check_equal(const struct wire_frame *a, const struct wire_frame *b)
         break;
     case WIRE_FORM:
         FUZZ_CHECK(memcmp(&a->form, &b->form, sizeof a->form) == 0, "a membership survives");
+        break;
+    case WIRE_ROTATION:
+        FUZZ_CHECK(memcmp(&a->rotation, &b->rotation, sizeof a->rotation) == 0, "a report survives");
         break;
     case WIRE_APPLICATION:
         FUZZ_CHECK(

@@ -260,23 +260,35 @@ void hand_over(struct node *nodes, unsigned count, struct node *to)
     CU_ASSERT_FATAL(wait_until(it_leads, nodes, count, WAIT_MS));
 }
 
+struct keyring keyring_of(const struct node *node)
+{
+    const uint8_t *const keys[] = {key, node->next_key};
+    struct keyring keyring = {0};
+
+    for (unsigned i = 0; i < KEYRING_KEYS_MAX && keys[i]; i++) {
+        struct key_line line = {0};
+
+        if (node->is_arbiter)
+            key_derive_for_arbiter(keys[i], "shop", &line);
+        else
+            memcpy(line.key, keys[i], NET_KEY_BYTES);
+        keyring_put(&keyring, i, &line);
+    }
+    return keyring;
+}
+
 enum error_code try_open(struct node *node, struct error *err)
 {
+    struct keyring keyring = keyring_of(node);
     struct group_config config = {.cluster = "shop",
                                   .name = node->name,
-                                  .key = key,
+                                  .keyring = &keyring,
                                   .data_dir = node->dir,
                                   .heartbeat_us = HEARTBEAT_US,
                                   .election_us = ELECTION_US,
                                   .node_count = node->node_count,
                                   .nodes = node->nodes};
 
-    struct keyring keyring = {0};
-    struct key_line derived;
-
-    key_derive_for_arbiter(key, "shop", &derived);
-    keyring_put(&keyring, 0, &derived);
-    config.keyring = node->is_arbiter ? &keyring : NULL;
     config.host_of = node->is_arbiter ? NULL : "shop";
     node->applied_count = 0;
     if (node->disk) {

@@ -24,6 +24,7 @@ struct node {
     char dir[128];
     struct memory_disk *disk; /* instead of `dir`; NULL: none */
     bool is_arbiter;
+    const uint8_t *next_key; /* the cluster's; NULL: none */
     struct net *net;
     struct raft_group *group;
     struct group_node nodes[NODES_MAX];
@@ -66,6 +67,7 @@ bool all_connected(struct node *nodes, unsigned count);
 /* Names (db1, db2, .., xarb), directories and free ports; opens nothing. `arbiter`: the last one. */
 void plan(struct node *nodes, unsigned count, bool arbiter);
 void empty_dir(const char *dir);
+struct keyring keyring_of(const struct node *node);
 enum error_code try_open(struct node *node, struct error *err);
 void open_node(struct node *node);
 void close_node(struct node *node);

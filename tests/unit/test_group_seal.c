@@ -82,6 +82,77 @@ static void the_arbiter_hands_on_a_snapshot_and_entries(void)
     free(nodes);
 }
 
+static const uint8_t next_key[NET_KEY_BYTES] = {10};
+static const char *awaited_reason; /* NULL: none */
+
+static bool all_say_so(struct node *nodes, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        char why[ERROR_TEXT_BYTES] = "";
+
+        if (nodes[i].group &&
+            (group_needs_old_key(nodes[i].group, why, sizeof why) != (awaited_reason != NULL) ||
+             !strstr(why, awaited_reason ?: "")))
+            return false;
+    }
+    return true;
+}
+
+static bool old_key_is_needed(struct node nodes[3], const char *reason)
+{
+    awaited_reason = reason;
+    return wait_until(all_say_so, nodes, 3, WAIT_MS);
+}
+
+static void add_next_key(struct node *node)
+{
+    struct keyring keyring;
+
+    node->next_key = next_key;
+    keyring = keyring_of(node);
+    CU_ASSERT_EQUAL(group_set_keys(node->group, &keyring, NULL), ERR_OK);
+}
+
+/* db2 is connected and has the new key, but its disk takes no more entries. */
+static void the_old_key_is_needed_until_all_hosts_have_caught_up(void)
+{
+    static const char data[60000] = "l";
+    struct node *nodes = calloc(3, sizeof *nodes);
+    struct memory_disk *disk = memory_new();
+    char why[ERROR_TEXT_BYTES];
+    uint64_t index;
+
+    expected = 0;
+    plan(nodes, 3, true);
+    nodes[1].disk = disk;
+    for (unsigned i = 0; i < 3; i++) {
+        nodes[i].entry_bytes = sizeof data;
+        open_node(&nodes[i]);
+    }
+    CU_ASSERT_FATAL(wait_until(all_formed, nodes, 3, WAIT_MS));
+    hand_over(nodes, 3, &nodes[0]);
+    memory_set_capacity(disk, memory_used(disk));
+    while (expected < 20) {
+        CU_ASSERT_EQUAL(group_propose(nodes[0].group, data, sizeof data, &index, NULL), ERR_OK);
+        expected++;
+        CU_ASSERT_FATAL(wait_until(all_applied, nodes, 1, WAIT_MS));
+    }
+    add_next_key(&nodes[0]);
+    CU_ASSERT(group_needs_old_key(nodes[0].group, why, sizeof why) &&
+              strstr(why, "has not shown the new key"));
+    add_next_key(&nodes[1]);
+    add_next_key(&nodes[2]);
+    CU_ASSERT(old_key_is_needed(nodes, "db2 has not caught up"));
+    memory_set_capacity(disk, UINT64_MAX);
+    CU_ASSERT(old_key_is_needed(nodes, NULL));
+    CU_ASSERT_EQUAL(nodes[1].applied_count, expected);
+    close_node(&nodes[1]);
+    CU_ASSERT(old_key_is_needed(nodes, "db2 is not connected"));
+    stop(nodes);
+    memory_free(disk);
+    free(nodes);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -92,5 +163,6 @@ int main(void)
     CU_ADD_TEST(suite, one_common_key_is_enough);
     CU_ADD_TEST(suite, a_snapshot_fits_only_its_place);
     CU_ADD_TEST(suite, the_arbiter_hands_on_a_snapshot_and_entries);
+    CU_ADD_TEST(suite, the_old_key_is_needed_until_all_hosts_have_caught_up);
     return fixture_end();
 }

@@ -1,5 +1,6 @@
 """The queue follows the cluster's members and its key, with no command of its own."""
 
+import contextlib
 import glob
 import os
 import re
@@ -10,7 +11,8 @@ from bed import faults
 from bed.host import wait_for
 from bed.jobs import SERVICE, Queue, put
 from members import listed, member
-from test_keys import give_next_key, key
+from test_keys import give_next_key, key, key_file, read
+from test_room import LARGE, chatter, keep_full, pipe, sampled
 
 pytestmark = [pytest.mark.full, pytest.mark.separate_users]
 
@@ -69,6 +71,30 @@ def test_the_key_is_replaced(make_cluster, full_key):
         queue.start(host)
         queue.client(primary.host if host is cluster.arbiter.host else host).put(b"x")
     wait_for("the arbiter only votes", lambda: any("makes arb an arbiter" in host.log(SERVICE) for host in queue.hosts))
+    queue.stop()
+
+
+def test_the_old_key_stays_until_all_have_caught_up(make_cluster):
+    """The arbiter has a job that the replica's host lacks, under the old key."""
+    cluster = make_cluster()
+    primary = cluster.begin(writer=False)
+    replica, arbiter, queue = cluster.other(primary), cluster.arbiter, Queue.on_cluster(cluster)
+    lead(queue, primary.host)
+    replica.host.stop(SERVICE)
+    queue.client(primary.host).put(LARGE)
+    key(primary, "rotate")
+    for node in (replica, arbiter):
+        give_next_key(node, primary)
+    for node in (replica, arbiter):
+        assert re.search("job queue.*%s|mha4rdb-jobs on %s" % (replica.name, replica.name), key(node, "finish", status=1))
+    assert read(key_file(replica)) == cluster.key
+
+    primary.host.kill(SERVICE)
+    queue.start(replica.host)
+    assert list(queue.client(replica.host).bodies().values()) == [LARGE]
+    queue.start(primary.host)
+    for node in (arbiter, replica, primary):
+        key(node, "finish")
     queue.stop()
 
 
@@ -137,7 +163,7 @@ def test_a_members_disk_is_full(run, make_cluster, name):
         return queue.mhactl("status", node=cluster["db2"])
 
     faults.own_mounts()
-    disk = faults.Disk(run, name, 64, folders=(SERVICE,))
+    disk = faults.Disk(run, name, 160, folders=(SERVICE,))
     cluster = make_cluster()
     cluster.begin(writer=False)
     queue = Queue.on_cluster(cluster)
@@ -146,8 +172,44 @@ def test_a_members_disk_is_full(run, make_cluster, name):
     client = queue.client(cluster["db2"].host)
     wait_for("jobs are refused", lambda: client.ask(put(b"x" * 60000)) == "OUT_OF_MEMORY", 30, 0.2)
     wait_for("the status has the cause", lambda: re.search("(?s)the disk of {0} has room for 0 MB.*free some disk space on {0}".format(name), said()))
+
+    # While it is down it does not count, and so the queue outgrows the room that it has set aside.
+    full = cluster[name].host
+    full.stop(SERVICE)
+    wait_for("jobs are taken", lambda: queue.leader() is not full and queue.client(cluster["db2"].host).ask(put(b"")) != "OUT_OF_MEMORY", 30, 0.2)
+    keep_full(disk)
+    queue.client(cluster["db2"].host).put_many([LARGE] * 300)
+    full.start(SERVICE)
+    wait_for("the status has the cause", lambda: re.search("mha4rdb-jobs on %s cannot store.*free some disk space" % name, said()), 30)
     disk.make_room()
     wait_for("the fault has gone", lambda: cluster.status(cluster["db2"])["jobs"]["ok"], 60)
+    queue.stop()
+
+
+def test_the_arbiters_disk_is_full_while_a_host_is_down(run, make_cluster):
+    """Its log has room for 8 MB more. With these jobs the leader would wait for 12 MB, even in a quiet moment."""
+    def carried_out(action):
+        """On a slow machine, a pause for the snapshot can cost the connection."""
+        with contextlib.suppress(ConnectionError), contextlib.closing(queue.client(primary.host, timeout_s=60)) as client:
+            action(client)
+            return True
+
+    faults.own_mounts()
+    disk = faults.Disk(run, "arb", 500, folders=(SERVICE,))
+    cluster = make_cluster(profile="wan")
+    primary = cluster.begin(writer=False)
+    queue = Queue.on_cluster(cluster)
+    wait_for("the arbiter only votes", lambda: "makes arb an arbiter" in primary.host.log(SERVICE))
+    cluster.other(primary).host.stop(SERVICE)
+    client = queue.client(primary.host)
+    jobs = [client.put(LARGE) for _ in range(1700)]
+    disk.fill()
+    with sampled(lambda: keep_full(disk)):
+        wait_for("jobs are refused", lambda: client.ask(put(b"", delay_s=600)) == "OUT_OF_MEMORY")
+        for _ in range(16):
+            wait_for("the queue goes on", lambda: carried_out(lambda client: chatter(client, 1)), 90, 0.5)
+        wait_for("jobs are deleted", lambda: carried_out(lambda client: pipe(client, [b"delete %d\r\n" % job for job in jobs])), 90, 0.5)
+        assert queue.client(primary.host).stats()["current-jobs-ready"] == 0
     queue.stop()
 
 

@@ -88,6 +88,16 @@ def test_a_range_does_not_cover_the_members_hosts(make_cluster):
     assert "src 192.0.2.77" in replica.host.run_command("ip", "route", "get", VIP).stdout
     wait_for("the replica has reported it", lambda: peek(replica.host, VIP) is None)
 
+    # What the arbiter says of its addresses is not believed.
+    arbiter = cluster.arbiter.host
+    arbiter.stop(SERVICE)
+    arbiter.run_command("ip", "address", "add", queue.app.address + "/32", "dev", "lo", check=True)
+    arbiter.run_command("ip", "address", "add", "192.0.2.78/32", "dev", "lo", check=True)
+    arbiter.run_command("ip", "route", "add", primary.host.address + "/32", "dev", "eth0", "src", "192.0.2.78", check=True)
+    queue.start(arbiter)
+    wait_for("it is known by the address that it calls from", lambda: peek(arbiter, primary.host.address) is None)
+    assert peek(queue.app, primary.host.address) == b"private"
+
     restart(queue, primary.host, 'allow = ["0.0.0.0/0", "192.0.2.77"];' + strict)
     assert peek(replica.host, VIP) == b"private" and peek(primary.host, VIP) is None
     restart(queue, primary.host, 'allow = ["0.0.0.0/0"];')  # as earlier releases wrote it
