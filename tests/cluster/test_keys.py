@@ -10,7 +10,7 @@ import pytest
 
 from bed import wire
 from bed.host import wait_for
-from steps import history, in_sync, rewrite
+from steps import hand_over, history, in_sync, rewrite
 
 
 def key(node, *words, text="", status=0):
@@ -137,10 +137,10 @@ def test_half_way_all_else_goes_on(cluster):
     arbiter.host.start("arbiter")
     wait_for("all are connected again", lambda: all_connected(cluster), 20)
     for node in (replica, primary):
-        for words in (("rebuild", "--node", node.name, "--watch"), ("switchover", "--to", node.name)):
-            done = cluster.mhactl(*words, node=node, timeout_s=120)
-            assert done.returncode == 0, done
-            cluster.wait_in_sync(60)
+        done = cluster.mhactl("rebuild", "--node", node.name, "--watch", node=node, timeout_s=120)
+        assert done.returncode == 0, done
+        cluster.wait_in_sync(60)
+        hand_over(cluster, node, node)
     assert cluster.judge() == []
 
 
