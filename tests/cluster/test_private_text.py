@@ -162,9 +162,11 @@ def test_a_copy_that_fails_on_a_galera_donor(make_cluster, mark):
     """The donor's tool names the account that it was refused with."""
     world = Onlookers(make_cluster, "galera", rejoin="auto")
     world.primary.server.query("SET GLOBAL wsrep_sst_auth = '%s:%s'" % (mark, mark))
-    world.replica.host.stop("database")
+    for service in ("agent", "database"):
+        world.replica.host.stop(service)
     world.replica.server.renew()
-    world.replica.host.start("database")
+    for service in ("database", "agent"):
+        world.replica.host.start(service)
     wait_for("the copy has failed", lambda: mark in world.ask(world.primary, "admin", "status"), 120, 0.5)
     # The server passes that account to its script, and the test bed records the script's calls.
     expect_hidden(world, mark, ["failed there: (Access denied; more for admins)"], spared=("/cmdline", "/transfers/calls"))
