@@ -1,33 +1,15 @@
 /* A repository in a directory, with the real zstd and age. */
-#include <CUnit/Basic.h>
 #include <fcntl.h>
-#include <stdlib.h>
-#include <unistd.h>
 
-#include "backup/base/task.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/trust.h"
 #include "backup/restore/target.h"
 #include "common/base/io.h"
+#include "tests/unit/repository_fixture.h"
 
-#define SHELL(...) CU_ASSERT(system(path_format(__VA_ARGS__).text) == 0)
-#define FAILS(call, code, words) CU_ASSERT(is(call, code, words))
-#define OK(call) CU_ASSERT_FATAL(is(call, ERR_OK, ""))
-
-static struct backup_settings settings = {.key_file = "key", .timeout_s = 60};
-static struct repository *repository;
 static struct line_name first;
-static struct error err;
 static uint64_t shift; /* of the next pieces' positions */
 static uint64_t token; /* of the writer of the next pieces; all write the same first one */
-
-static bool is(enum error_code code, enum error_code expected, const char *words)
-{
-    if (code == expected && strstr(err.text, words))
-        return true;
-    printf("\ncode %d: %s", code, err.text);
-    return false;
-}
 
 static void begin(const char *cluster)
 {
@@ -37,11 +19,6 @@ static void begin(const char *cluster)
     OK(repository_open(&settings, &repository, &err));
     OK(repository_claim(repository, &(struct repository_owner){"aa", "mariadb", false}, &err));
     OK(repository_next_line(repository, 5, &first, &err));
-}
-
-static struct position at(uint64_t sequence)
-{
-    return (struct position){.count = 1, .items = {{0, 1, sequence}}};
 }
 
 /* Piece N leads from transaction N to N + 1. */
@@ -388,15 +365,8 @@ static void test_keys(void)
 
 int main(void)
 {
-    CU_pSuite suite;
-    unsigned failures;
+    CU_pSuite suite = fixture_begin("backup: repository");
 
-    strcpy(settings.repository, "/tmp/mha4rdb-repository-XXXXXX");
-    if (!mkdtemp(settings.repository) || chdir(settings.repository) != 0 || system("age-keygen -o key") != 0)
-        return 1;
-    task_begin();
-    CU_initialize_registry();
-    suite = CU_add_suite("backup: repository", NULL, NULL);
     CU_ADD_TEST(suite, test_pieces);
     CU_ADD_TEST(suite, test_copies);
     CU_ADD_TEST(suite, test_no_link_is_followed);
@@ -406,9 +376,5 @@ int main(void)
     CU_ADD_TEST(suite, test_pieces_of_two_writers_are_not_mixed);
     CU_ADD_TEST(suite, test_a_lost_owner);
     CU_ADD_TEST(suite, test_keys);
-    CU_basic_set_mode(CU_BRM_VERBOSE);
-    CU_basic_run_tests();
-    failures = CU_get_number_of_failures();
-    CU_cleanup_registry();
-    return system(path_format("rm -r %s", settings.repository).text) != 0 || failures != 0;
+    return fixture_run();
 }

@@ -1,36 +1,17 @@
 /* What somebody who has the public key can do to a repository, with the real zstd, age and rclone (a local remote). */
-#include <CUnit/Basic.h>
 #include <fcntl.h>
-#include <stdlib.h>
-#include <unistd.h>
 
-#include "backup/base/task.h"
 #include "backup/repository/gaps.h"
-#include "backup/repository/internal.h"
 #include "backup/repository/keep.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "tests/unit/repository_fixture.h"
 
-#define SHELL(...) CU_ASSERT(system(path_format(__VA_ARGS__).text) == 0)
-#define FAILS(call, code, words) CU_ASSERT(is(call, code, words))
-#define OK(call) CU_ASSERT_FATAL(is(call, ERR_OK, ""))
 #define FORGED(call) FAILS(call, ERR_CORRUPT, "forged")
 #define ENCRYPT "age -r $(age-keygen -y key)"
 #define NOBODY 65534
 
-static char top[] = "/tmp/mha4rdb-trust-XXXXXX";
-static struct backup_settings settings = {.key_file = "key", .identity = "aa", .timeout_s = 60};
-static struct repository *repository;
 static const struct line_name first = {1, 5, 1};
-static struct error err;
-
-static bool is(enum error_code code, enum error_code expected, const char *words)
-{
-    if (code == expected && strstr(err.text, words))
-        return true;
-    printf("\ncode %d: %s", code, err.text);
-    return false;
-}
 
 static enum error_code reopen(void)
 {
@@ -64,11 +45,6 @@ static void write_record(struct path path, char *text)
 {
     write_file(on_disk(path), text);
     free(text);
-}
-
-static struct position at(uint64_t sequence)
-{
-    return (struct position){.count = 1, .items = {{0, 1, sequence}}};
 }
 
 /* Piece N is from day N, and leads from transaction N to N + 1. */
@@ -466,17 +442,10 @@ static void test_an_upload_is_asked_to_end(void)
 
 int main(void)
 {
-    CU_pSuite suite;
-    unsigned failures;
+    CU_pSuite suite = fixture_begin("backup: trust");
 
-    if (!mkdtemp(top) || chdir(top) != 0 || system("age-keygen -o key") != 0)
-        return 1;
-    strcpy(settings.repository, top);
     strcpy(settings.state_dir, top);
     setenv("PATH", path_format("%s/bin:/usr/local/bin:/usr/bin:/bin", top).text, 1);
-    task_begin();
-    CU_initialize_registry();
-    suite = CU_add_suite("backup: trust", NULL, NULL);
     CU_ADD_TEST(suite, test_pieces_cannot_be_forged_or_moved);
     CU_ADD_TEST(suite, test_copies_cannot_be_forged_or_moved);
     CU_ADD_TEST(suite, test_false_records_do_not_count);
@@ -486,10 +455,5 @@ int main(void)
     CU_ADD_TEST(suite, test_the_texts_are_corrected);
     CU_ADD_TEST(suite, test_rclone);
     CU_ADD_TEST(suite, test_an_upload_is_asked_to_end);
-    CU_basic_set_mode(CU_BRM_VERBOSE);
-    CU_basic_run_tests();
-    failures = CU_get_number_of_failures();
-    CU_cleanup_registry();
-    repository_close(repository);
-    return system(path_format("rm -r %s", top).text) != 0 || failures != 0;
+    return fixture_run();
 }
