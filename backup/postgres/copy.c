@@ -102,7 +102,7 @@ static enum error_code begin_stream(struct copy *copy, const char *file, const c
     char name[sizeof copy->manifest->streams[0].name] = PG_STREAM_BASE;
 
     TRY(finish_stream(copy, err));
-    copy->secrets = (struct pg_secrets){0};
+    copy->secrets = (struct pg_secrets){.see = pg_omitted_see, .see_context = &copy->omitted};
     if (location[0]) {
         snprintf(name, sizeof name, PG_STREAM_TABLESPACE "%lu", strtoul(file, NULL, 10));
         add_word(copy, name, location);
@@ -118,10 +118,8 @@ static enum error_code store_bytes(void *writer, const void *data, size_t size, 
 /* libpq puts a NUL after each message. */
 static enum error_code take_message(struct copy *copy, const char *data, size_t size, struct error *err)
 {
-    if (data[0] == 'd' && copy->writer) {
-        pg_omitted_see(&copy->omitted, data + 1, size - 1);
+    if (data[0] == 'd' && copy->writer)
         return pg_secrets_filter(&copy->secrets, data + 1, size - 1, store_bytes, copy->writer, err);
-    }
     if (data[0] == 'n' && strlen(data) < size)
         return begin_stream(copy, data + 1, data + strlen(data) + 1, err);
     return data[0] == 'p' ? ERR_OK : unexpected_answer(err);

@@ -4,10 +4,6 @@
 
 #include "backup/uncovered.h"
 
-#define TAR_HEADER_BYTES 512
-#define TAR_NAME_BYTES 100
-#define TAR_AT_MAGIC 257
-
 /* The agent's account may enter no other database than its own. */
 static const char unlogged[] =
     "SELECT string_agg(format('%I', datname) || coalesce((SELECT ' (' || string_agg(format('%s.%I', "
@@ -41,14 +37,12 @@ void pg_omitted_hear(void *context, const PGresult *notice)
 }
 
 /* Only an unlogged relation has an init fork: "base/DATABASE/FILE_init". */
-void pg_omitted_see(struct pg_omitted *omitted, const char *data, size_t size)
+void pg_omitted_see(void *context, const char *name)
 {
-    char name[TAR_NAME_BYTES + 1], item[16];
+    struct pg_omitted *omitted = context;
     const char *folder, *last;
+    char item[16];
 
-    if (size != TAR_HEADER_BYTES || memcmp(data + TAR_AT_MAGIC, "ustar", 5) != 0)
-        return;
-    snprintf(name, sizeof name, "%.*s", TAR_NAME_BYTES, data);
     if (!(folder = strchr(name, '/')) || strcmp(strrchr(name, '_') ?: "", "_init") != 0)
         return;
     snprintf(item, sizeof item, ",%u", (unsigned)strtoul(folder + 1, NULL, 10));

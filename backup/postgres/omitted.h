@@ -14,8 +14,8 @@ struct pg_omitted {
 
 /* A PQnoticeReceiver for the sender. Its context is a struct pg_omitted. */
 void pg_omitted_hear(void *context, const PGresult *notice);
-/* One message of a tar archive. The server sends each header in one of its own. */
-void pg_omitted_see(struct pg_omitted *omitted, const char *data, size_t size);
+/* The name of an entry in an archive (secrets.h), with the same context. */
+void pg_omitted_see(void *context, const char *name);
 /* Completes manifest->uncovered. */
 enum error_code pg_omitted_finish(struct pg_omitted *omitted, struct pg_server *server, struct error *err);
 void pg_omitted_free(struct pg_omitted *omitted);

@@ -27,6 +27,8 @@ static void begin_entry(struct pg_secrets *secrets)
     char name[NAME_BYTES + 1];
 
     snprintf(name, sizeof name, "%.*s", NAME_BYTES, secrets->header);
+    if (secrets->see)
+        secrets->see(secrets->see_context, name);
     secrets->drops = strncmp(basename(name), PASSWORD_FILE, strlen(PASSWORD_FILE)) == 0;
     secrets->left_bytes = size + -size % PG_TAR_BLOCK_BYTES;
     secrets->header_bytes = 0;

@@ -1,4 +1,4 @@
-/* secrets.h - takes our password file out of a tar archive as it streams by. Pure, but for `emit`. */
+/* secrets.h - walks a tar archive as it streams by, and takes our password file out. Pure, but for its callbacks. */
 #ifndef MHA_BACKUP_POSTGRES_SECRETS_H
 #define MHA_BACKUP_POSTGRES_SECRETS_H
 
@@ -10,8 +10,11 @@
 
 #define PG_TAR_BLOCK_BYTES 512
 
-/* Zeroed at the beginning of each archive. */
+/* Zeroed at the beginning of each archive, but for `see`. */
 struct pg_secrets {
+    void (*see)(void *context, const char *name); /* each entry; may be NULL */
+    void *see_context;
+
     char header[PG_TAR_BLOCK_BYTES];
     size_t header_bytes; /* so far */
     uint64_t left_bytes; /* of the entry's content and padding */
