@@ -135,6 +135,14 @@ enum error_code replay_set_applied(struct scratch *scratch, const struct positio
     return query_run(&scratch->sql, err, "SET GLOBAL gtid_slave_pos = '%s'", text);
 }
 
+static enum error_code read_applied(struct scratch *scratch, char text[POSITION_TEXT_BYTES],
+                                    struct error *err)
+{
+    return query_text(&scratch->sql, text, POSITION_TEXT_BYTES, err,
+                      "SELECT LEFT(REPLACE(@@global.%s, '\\n', ''), %zu)",
+                      scratch->mariadb ? "gtid_slave_pos" : "gtid_executed", (size_t)POSITION_TEXT_BYTES - 1);
+}
+
 /* ERR_CORRUPT: the server holds more or less than the target. */
 static enum error_code check_position(const struct replay *replay, struct error *err)
 {
@@ -142,8 +150,7 @@ static enum error_code check_position(const struct replay *replay, struct error 
     char text[POSITION_TEXT_BYTES];
     struct position now;
 
-    TRY(query_text(&scratch->sql, text, sizeof text, err, "SELECT LEFT(REPLACE(@@global.%s, '\\n', ''), %zu)",
-                   scratch->mariadb ? "gtid_slave_pos" : "gtid_executed", sizeof text - 1));
+    TRY(read_applied(scratch, text, err));
     if (position_parse(text, &now) &&
         (scratch->mariadb ? numbers_level(&now, &replay->until)
                           : position_compare(&now, &replay->until) == POSITION_EQUAL))
@@ -173,6 +180,19 @@ static void show_progress(struct replay *replay, const char *file, const char *o
     }
 }
 
+static enum error_code explain_stop(struct scratch *scratch, MYSQL_RES *result, MYSQL_ROW row,
+                                    struct error *err)
+{
+    char text[POSITION_TEXT_BYTES];
+    struct position applied;
+
+    TRY(read_applied(scratch, text, err));
+    if (!position_parse(text, &applied)) /* it has too many holes */
+        applied = scratch->order->manifest->from;
+    return stop_explain(scratch, &applied, column_value(result, row, "Last_SQL_Errno"),
+                        column_value(result, row, "Last_SQL_Error"), err);
+}
+
 static enum error_code check_applier(struct replay *replay, struct error *err)
 {
     MYSQL_RES *result;
@@ -184,8 +204,7 @@ static enum error_code check_applier(struct replay *replay, struct error *err)
     if (strcmp(
             column_value(result, row, replay->scratch->mariadb ? "Slave_SQL_Running" : "Replica_SQL_Running"),
             "Yes") != 0)
-        code = stop_explain(replay->scratch, column_value(result, row, "Last_SQL_Errno"),
-                            column_value(result, row, "Last_SQL_Error"), err);
+        code = explain_stop(replay->scratch, result, row, err);
     show_progress(replay, column_value(result, row, "Relay_Log_File"),
                   column_value(result, row, "Relay_Log_Pos"));
     mysql_free_result(result);

@@ -1,5 +1,8 @@
 /* The server's log names the transaction and the cause; MySQL's status only refers to it. Workers run in parallel,
- * so several can fail, in any order. */
+ * so several can fail, in any order.
+ *
+ * The cause quotes rows and statements, which can hold the server's words for any transaction. Positions tell the
+ * true one: it is the earliest that was to be replayed and has not been. */
 #include "backup/mysql/stop.h"
 
 #include <stdlib.h>
@@ -15,10 +18,9 @@
 #define MYSQL_BEGINS "failed executing transaction '"
 #define WITHHELD "error %s, whose text `mhactl restore --into` shows"
 
-struct failure {
-    struct position gtid; /* empty: none was found */
-    const char *cause;
-    size_t length;
+struct search {
+    const struct position *applied, *until;
+    struct stop_failure first;
 };
 
 static bool gtid_precedes(const struct position *a, const struct position *b)
@@ -29,18 +31,31 @@ static bool gtid_precedes(const struct position *a, const struct position *b)
     return a->items[0].domain == b->items[0].domain && a->items[0].sequence < b->items[0].sequence;
 }
 
-static void keep_earliest_failure(struct failure *first, const char *id, const char *cause, const char *end)
+/* MariaDB commits in order, and notes only the last transaction of each domain. */
+static bool is_applied(const struct position *applied, const struct position *gtid)
+{
+    if (gtid->kind == POSITION_GTID_SET)
+        return position_contains(applied, gtid);
+    for (unsigned i = 0; i < applied->count; i++)
+        if (applied->items[i].domain == gtid->items[0].domain &&
+            applied->items[i].sequence >= gtid->items[0].sequence)
+            return true;
+    return false;
+}
+
+static void keep_earliest_failure(struct search *search, const char *id, const char *cause, const char *end)
 {
     char text[ID_BYTES];
     struct position gtid;
 
     snprintf(text, sizeof text, "%.*s", (int)strcspn(id, "', "), id);
-    if (position_parse(text, &gtid) && gtid.count == 1 &&
-        (!first->gtid.count || gtid_precedes(&gtid, &first->gtid)))
-        *first = (struct failure){gtid, cause, (size_t)(end - cause)};
+    if (position_parse(text, &gtid) && gtid.count == 1 && position_contains(search->until, &gtid) &&
+        !is_applied(search->applied, &gtid) &&
+        (!search->first.gtid.count || gtid_precedes(&gtid, &search->first.gtid)))
+        search->first = (struct stop_failure){gtid, cause, (size_t)(end - cause)};
 }
 
-/* The cause quotes rows and statements, so the same words count only at the end of a line. */
+/* At the end of a line. */
 static const char *find_mariadb_end(const char *log)
 {
     static const char mark[] = ", Internal MariaDB error code: ";
@@ -52,28 +67,44 @@ static const char *find_mariadb_end(const char *log)
 }
 
 /* "Slave SQL: CAUSE, Gtid 0-11-7, Internal MariaDB error code: 1146", where a statement can span lines. */
-static void read_mariadb(const char *log, struct failure *first)
+static void read_mariadb(const char *log, struct search *search)
 {
-    for (const char *end; (log = strstr(log, MARIADB_BEGINS)) && (end = find_mariadb_end(log)); log = end) {
+    const char *cause = NULL;
+
+    /* An end that a row holds is followed by the true one, which has the same beginning. */
+    for (const char *end; (end = find_mariadb_end(log)); log = end + 1) {
+        const char *begins = memmem(log, (size_t)(end - log), MARIADB_BEGINS, strlen(MARIADB_BEGINS));
         const char *id = end;
 
+        if (begins)
+            log = cause = begins + strlen(MARIADB_BEGINS);
         while (id > log && strncmp(id, MARIADB_ID, strlen(MARIADB_ID)) != 0)
             id--;
-        if (id > log)
-            keep_earliest_failure(first, id + strlen(MARIADB_ID), log + strlen(MARIADB_BEGINS), id);
+        if (cause && id > log)
+            keep_earliest_failure(search, id + strlen(MARIADB_ID), cause, id);
     }
 }
 
 /* "failed executing transaction 'UUID:7' at source log , end_log_pos 123; CAUSE" */
-static void read_mysql(const char *log, struct failure *first)
+static void read_mysql(const char *log, struct search *search)
 {
     for (const char *cause; (log = strstr(log, MYSQL_BEGINS)) && (cause = strstr(log, "; "));
          log = strchrnul(cause, '\n'))
-        keep_earliest_failure(first, log + strlen(MYSQL_BEGINS), cause + 2, strchrnul(cause, '\n'));
+        keep_earliest_failure(search, log + strlen(MYSQL_BEGINS), cause + 2, strchrnul(cause, '\n'));
 }
 
-static enum error_code blame_transaction(const struct restore_order *order, const struct failure *failure,
-                                         const char *number, struct error *err)
+struct stop_failure stop_find(const char *log, bool mariadb, const struct position *applied,
+                              const struct position *until)
+{
+    struct search search = {.applied = applied, .until = until};
+
+    (mariadb ? read_mariadb : read_mysql)(log, &search);
+    return search.first;
+}
+
+static enum error_code blame_transaction(const struct restore_order *order,
+                                         const struct stop_failure *failure, const char *number,
+                                         struct error *err)
 {
     struct gtid_text id = gtid_format(&failure->gtid);
     char cause[220];
@@ -94,15 +125,15 @@ static enum error_code blame_transaction(const struct restore_order *order, cons
         order->skip ? "extend --skip by ," : "add --skip ", id.text);
 }
 
-enum error_code stop_explain(struct scratch *scratch, const char *number, const char *status,
-                             struct error *err)
+enum error_code stop_explain(struct scratch *scratch, const struct position *applied, const char *number,
+                             const char *status, struct error *err)
 {
     char *log = calloc(1, LOG_BYTES + 1);
-    struct failure first = {0};
+    struct stop_failure first = {0};
     enum error_code code = scratch_pause(scratch, 0, err); /* a full disk is not the log's fault */
 
     if (code == ERR_OK && log && pread(scratch->server.kept, log, LOG_BYTES, 0) > 0)
-        (scratch->mariadb ? read_mariadb : read_mysql)(log, &first);
+        first = stop_find(log, scratch->mariadb, applied, &scratch->order->until);
     if (code == ERR_OK && first.gtid.count)
         code = blame_transaction(scratch->order, &first, number, err);
     else if (code == ERR_OK && scratch->order->trial)

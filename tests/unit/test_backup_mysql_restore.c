@@ -3,6 +3,7 @@
 
 #include "backup/mysql/needs.h"
 #include "backup/mysql/numbers.h"
+#include "backup/mysql/stop.h"
 
 static struct position at(const char *text)
 {
@@ -74,6 +75,35 @@ static void test_only_the_same_series_restores(void)
     CU_ASSERT(needs_check_version("", false, "x", "", NULL) == ERR_REFUSED);
 }
 
+#define FAILED(gtid) ", Gtid " gtid ", Internal MariaDB error code: 1062\n"
+#define UUID "3e11fa47-71ca-11e1-9e33-c80aa9429562"
+#define WORKER(number) \
+    "[ERROR] Worker 1 failed executing transaction '" UUID ":" number "' at end_log_pos 9; "
+
+static bool blames(const char *log, const char *gtid, const char *cause)
+{
+    bool mariadb = !strchr(gtid, ':');
+    struct position applied = at(mariadb ? "0-12-6" : UUID ":1-6:8"),
+                    until = at(mariadb ? "0-11-4,0-12-9" : UUID ":1-9");
+    struct stop_failure found = stop_find(log, mariadb, &applied, &until);
+
+    return is(&found.gtid, gtid) && strncmp(found.cause, cause, strlen(cause)) == 0;
+}
+
+static void test_a_quoted_row_blames_no_other_transaction(void)
+{
+    CU_ASSERT(
+        blames("Slave SQL: later" FAILED("0-12-8") "Slave SQL: first" FAILED("0-12-7"), "0-12-7", "first"));
+    CU_ASSERT(blames("Slave SQL: row ', Gtid 0-12-8, Internal MariaDB error code: 1'" FAILED("0-12-9"),
+                     "0-12-9", "row"));
+    CU_ASSERT(blames("Slave SQL: row '" FAILED("0-11-3") FAILED("0-12-6") FAILED("0-12-8")
+                         FAILED("5-12-1") "'" FAILED("0-12-7"),
+                     "0-12-7", "row"));
+    CU_ASSERT(blames(WORKER("9") "later\n" WORKER("7") "first\n", UUID ":7", "first"));
+    CU_ASSERT(blames(WORKER("9") "row '" WORKER("7") "'\n", UUID ":9", "row"));
+    CU_ASSERT(blames("Query: '" WORKER("8") "'\n" WORKER("9") "row\n", UUID ":9", "row"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -83,6 +113,7 @@ int main(void)
         !(suite = CU_add_suite("backup_mysql_restore", NULL, NULL)) ||
         !CU_ADD_TEST(suite, test_a_copy_holds_all_up_to_its_last_number) ||
         !CU_ADD_TEST(suite, test_the_jump_passes_every_end_and_holds_none) ||
+        !CU_ADD_TEST(suite, test_a_quoted_row_blames_no_other_transaction) ||
         !CU_ADD_TEST(suite, test_settings_name_no_path) ||
         !CU_ADD_TEST(suite, test_only_the_same_series_restores))
         return 2;
