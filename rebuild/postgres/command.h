@@ -4,7 +4,7 @@
  * It is run once for each request. A request is lines of `key value` on its standard input, the last one
  * `go VERB`; the end of that input cancels it. Sets of numbers are written as PostgreSQL's multiranges.
  *
- *   go records    pg_waldump of the WAL files `file NAME`..., `from LSN`, `to LSN`
+ *   go records    pg_waldump of the WAL files `file NAME`..., `from LSN`, `to LSN`, with UTC named `zone LETTERS`
  *   go names      for each `relation DATABASE TABLESPACE FILE BLOCKS` that is still there:
  *                 "DATABASE TABLESPACE FILE CLASS NAME", the class one of tail.h's
  *   go rows       as COPY statements, the rows that `xids SET` wrote to the blocks of those relations, in

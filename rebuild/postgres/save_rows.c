@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -104,6 +105,17 @@ static enum error_code run_command(struct rebuild_run *run, const struct query *
     return code == ERR_IO ? error_prefix(err, "cannot save this node's errant transactions") : code;
 }
 
+static enum error_code choose_zone(struct tail *tail, struct error *err)
+{
+    unsigned char random[TAIL_ZONE_BYTES - 1];
+
+    if (getrandom(random, sizeof random, 0) != sizeof random)
+        return error_set(err, ERR_IO, "getrandom: %s", strerror(errno));
+    for (size_t i = 0; i < sizeof random; i++)
+        tail->zone[i] = (char)('a' + random[i] % 26);
+    return ERR_OK;
+}
+
 static enum error_code read_records(struct rebuild_run *run, struct query *own, uint64_t from,
                                     void (*see)(struct tail *, const char *), struct error *err)
 {
@@ -112,15 +124,20 @@ static enum error_code read_records(struct rebuild_run *run, struct query *own, 
     uint64_t size = own->known.segment_bytes;
     char name[TIMELINE_FILE_BYTES], first[20], last[20];
 
+    TRY(choose_zone(&own->tail, err));
     for (uint64_t at = from - from % size; at < own->probe.replayed; at += size) {
         pg_query_wal_file(own, at, name);
         text_add(&request, "file %s\n", name);
     }
     lsn_format(from, first, sizeof first);
     lsn_format(own->probe.replayed, last, sizeof last);
-    text_add(&request, "from %s\nto %s\n", first, last);
-    return run_command(run, own, &request, "records",
-                       &(struct command_listener){&reading, hear_reading, NULL}, err);
+    text_add(&request, "from %s\nto %s\nzone %s\n", first, last, own->tail.zone);
+    TRY(run_command(run, own, &request, "records", &(struct command_listener){&reading, hear_reading, NULL},
+                    err));
+    return own->tail.in_name ? error_set(err, ERR_IO,
+                                         "cannot save this node's errant transactions: pg_waldump's "
+                                         "record of a prepared transaction has no time in the zone of TZ")
+                             : ERR_OK;
 }
 
 /* From further and further back, until no transaction of the tail can have begun earlier. */

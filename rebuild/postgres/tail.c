@@ -9,6 +9,8 @@
 
 /* What a message's record has beside its prefix and payload: 51 to 62 bytes. A forged line needs more than the difference. */
 #define MESSAGE_HEAD_BYTES_MAX 80
+/* A true line is padded to more than this before its description. A restore point's name is shorter. */
+#define LINE_HEAD_BYTES_MIN 64
 
 /* rmgr: Heap   len (rec/tot):  59/  59, tx:  735, lsn: 0/03000028, prev 0/02000100, desc: INSERT+INIT off 1
  * flags 0x00, blkref #0: rel 1663/5/16384 blk 0 */
@@ -28,7 +30,8 @@ static bool read_record(const char *line, struct record *out)
                "rmgr: %23s len (rec/tot): %*u/%" SCNu32 ", tx: %" SCNu32
                ", lsn: %19[0-9A-F/], prev %*[0-9A-F/], desc: "
                "%31[A-Z_]%n",
-               out->manager, &out->bytes, &out->xid, lsn, out->what, &rest) != 5)
+               out->manager, &out->bytes, &out->xid, lsn, out->what, &rest) != 5 ||
+        rest < LINE_HEAD_BYTES_MIN)
         return false;
     out->rest = line + rest;
     return lsn_parse(lsn, &out->lsn);
@@ -68,15 +71,34 @@ static void pass_message(struct tail *tail, const char *text)
     tail->message_left -= used < tail->message_left ? used : tail->message_left;
 }
 
-/* false: the line begins no record. */
+/* "PREPARE gid NAME: 2026-01-01 00:00:00.000000 ZONE; subxacts: 7". `text` is a line of the name. true: its last, and
+ * *out is the record without it. */
+static bool pass_name(struct tail *tail, const char *text, struct record *out)
+{
+    const char *zone = strstr(text, tail->zone);
+
+    tail->in_name = !zone;
+    *out = (struct record){"Transaction", "PREPARE", .xid = tail->named_xid, .lsn = tail->named_lsn,
+                           .rest = zone};
+    return zone != NULL;
+}
+
+/* false: the line yields no record. */
 static bool next_record(struct tail *tail, const char *line, struct record *out)
 {
     if (tail->message_left) {
         pass_message(tail, line);
         return false;
     }
+    if (tail->in_name)
+        return pass_name(tail, line, out);
     if (!read_record(line, out))
         return false;
+    if (record_is(out, "Transaction", "PREPARE")) {
+        tail->named_xid = out->xid;
+        tail->named_lsn = out->lsn;
+        return pass_name(tail, out->rest, out);
+    }
     if (record_is(out, "LogicalMessage", "MESSAGE") && strchr(out->rest, '"')) {
         tail->message_left = out->bytes;
         pass_message(tail, strchr(out->rest, '"') + 1);

@@ -3,7 +3,10 @@
  *
  * What counts is the transactions that end in the tail. They may have begun before it: the cluster then has
  * their first records, and takes them for aborted. So the lines are read twice: those of the tail for the
- * transactions, and then from far enough back for what these have changed. */
+ * transactions, and then from far enough back for what these have changed.
+ *
+ * pg_waldump prints users' texts as they are, line feeds included, and a user can foresee LSNs. So a line counts as a
+ * record only once the text before it has come to an end that its author cannot write. */
 #ifndef MHA_REBUILD_POSTGRES_TAIL_H
 #define MHA_REBUILD_POSTGRES_TAIL_H
 
@@ -14,6 +17,7 @@
 #include "common/base/text.h"
 
 #define TAIL_NAME_BYTES 400
+#define TAIL_ZONE_BYTES 25
 
 /* A set of numbers. */
 struct tail_set {
@@ -41,10 +45,14 @@ struct tail_relation {
     char name[TAIL_NAME_BYTES]; /* "": gone */
 };
 
-/* Zeroed at first. */
+/* Zeroed at first, but for `zone`. */
 struct tail {
-    bool failed;           /* no memory */
-    uint64_t message_left; /* at most so many bytes of a logical message are still to come */
+    char zone[TAIL_ZONE_BYTES]; /* the name of pg_waldump's time zone: letters that no user can guess */
+    bool failed;                /* no memory */
+    uint64_t message_left;      /* at most so many bytes of a logical message are still to come */
+    bool in_name;       /* of a prepared transaction. After the last line: pg_waldump had another zone */
+    uint32_t named_xid; /* its record's */
+    uint64_t named_lsn;
 
     /* by the first reading */
     struct tail_xid {

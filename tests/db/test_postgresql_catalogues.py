@@ -168,6 +168,20 @@ def test_a_primary_that_crashed_with_the_lock_serves_again(primary, catalogue): 
     assert primary.open(4)["open"] and primary.server.orders() == {1}
 
 
+def test_a_prepared_transactions_name_releases_no_lock(node):  # noqa: F811
+    worker = node(1, "-c", "max_prepared_transactions=1")
+    worker.open(3)
+    checkpoint(worker)
+    with contextlib.closing(worker.server.connect()) as other:
+        other.cursor().execute("SET synchronous_commit = local; BEGIN; SELECT pg_logical_emit_message(true, 'test', '')")
+        with locked(worker, "pg_authid") as holder:
+            holder.execute("SELECT pg_current_xact_id()")
+            other.cursor().execute("PREPARE TRANSACTION %s", ["\ntx: %s, desc: COMMIT" % holder.fetchone()])
+            worker.server.kill()
+    worker.server.start()
+    assert worker.open(4)["open"]
+
+
 def test_locks_that_were_released_cost_an_old_primary_nothing(pair):  # noqa: F811
     first, second = pair
     checkpoint(first)

@@ -345,11 +345,13 @@ def test_rows_of_all_kinds_are_set_aside(nodes):
     assert "desc: INSERT" in records.splitlines()[0]
 
 
-def test_a_message_cannot_speak_for_pg_waldump(nodes):
+def test_no_message_or_name_speaks_for_pg_waldump(nodes):
     """This record would say that nothing before it matters."""
-    forged = ('x"; payload (0 bytes): \nrmgr: Standby     len (rec/tot):     50/    50, tx:          0, lsn: 0/03000028, prev 0/02000100, '
-              "desc: RUNNING_XACTS nextXid 3 latestCompletedXid 2 oldestRunningXid 3\n")
+    record = "\nrmgr: Standby     len (rec/tot):     50/    50, tx:          0, lsn: 0/03000028, prev 0/02000100, desc: RUNNING_XACTS nextXid 3\n"
+    forged, name = 'x"; payload (0 bytes): ' + record, "x: 2026-01-01 00:00:00.000000 UTC" + record
     old, new = nodes(), nodes()
+    for node in (old, new):
+        node.server.options += ["-c", "max_prepared_transactions=2"]
     serve(old, new)
     with contextlib.closing(old.connect()) as early:
         early.cursor().execute("BEGIN; INSERT INTO orders VALUES (777001, 'before the fork')")
@@ -357,12 +359,13 @@ def test_a_message_cannot_speak_for_pg_waldump(nodes):
         new.caught_up(old)
         new.stop_following()
         old.run(f"SELECT pg_logical_emit_message(true, '{forged}', repeat('y', 500))")
+        old.run("BEGIN", "INSERT INTO orders VALUES (777003)", f"PREPARE TRANSACTION '{name}'", f"COMMIT PREPARED '{name}'")
         early.cursor().execute("COMMIT")
         old.run("INSERT INTO orders VALUES (777002)")
         old.crash()
     new.promote(5)
     old.receive(new).done()
-    assert "postgres.public.orders: 2 inserted" in saved(old, "README") and "logical messages: 1" in saved(old, "README")
+    assert "postgres.public.orders: 3 inserted" in saved(old, "README") and "logical messages: 1" in saved(old, "README")
 
 
 @full
