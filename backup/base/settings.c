@@ -2,9 +2,12 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "common/base/foreign.h"
+#include "common/base/quote.h"
 #include "common/net/control_client.h"
 
 void backup_settings_beside(const struct backup_settings *settings, const char *name,
@@ -158,6 +161,20 @@ static const struct setting agent_rows[] = {
     {.flags = SETTING_PARTIAL},
 };
 
+enum error_code backup_settings_check_owner(const char *path, struct error *err)
+{
+    struct file_owner owner;
+    struct stat facts;
+
+    if (geteuid() != 0 || (foreign_find_owner(path, &owner) && owner.uid == 0 && stat(path, &facts) == 0 &&
+                           !(facts.st_mode & (S_IWGRP | S_IWOTH))))
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "a user other than root can change %s, whose commands root would run; check them, then "
+                     "give the file and its folder to root, and run: chmod go-w %s",
+                     path, PASTED(SHELL, path));
+}
+
 enum error_code backup_settings_read(const char *path, struct backup_settings *out, struct error *err)
 {
     enum error_code code = ERR_OK;
@@ -169,8 +186,10 @@ enum error_code backup_settings_read(const char *path, struct backup_settings *o
     backup_settings_beside(out, "agent.conf", out->agent_path);
     backup_settings_beside(out, "backup.key", out->key_file);
     backup_settings_beside(out, "rclone.conf", out->rclone_config);
-    if (path_may_exist(path))
+    if (path_may_exist(path)) {
+        TRY(backup_settings_check_owner(path, err));
         code = settings_read_file(path, rows, out, err);
+    }
     if (strcmp(out->verify_dir, BACKUP_VERIFY_AUTO) == 0) /* not state_dir itself, which a copy may lock */
         snprintf(out->verify_in, sizeof out->verify_in, "%s/verify", out->state_dir);
     else

@@ -52,6 +52,9 @@ struct backup_settings {
 /* Either file may be missing. ERR_INVALID or ERR_IO with "file:line: problem; remedy". */
 enum error_code backup_settings_read(const char *path, struct backup_settings *out, struct error *err);
 
+/* For a file that names programs; backup_settings_read does this for backup.conf. ERR_REFUSED: this is root, and another user can change it. */
+enum error_code backup_settings_check_owner(const char *path, struct error *err);
+
 /* The path of a file in backup.conf's folder. */
 void backup_settings_beside(const struct backup_settings *settings, const char *name,
                             char out[BACKUP_PATH_BYTES]);

@@ -269,28 +269,13 @@ static enum error_code take_turn(struct swap *swap, struct error *err)
     return take_lock(turn.text, 0, O_CREAT, "another restore", &swap->lock, err);
 }
 
-/* Root runs its database.start and database.stop. */
-static enum error_code check_agent_file(const char *path, struct error *err)
-{
-    struct file_owner owner;
-    struct stat facts;
-
-    if (foreign_find_owner(path, &owner) && owner.uid == 0 && stat(path, &facts) == 0 &&
-        !(facts.st_mode & (S_IWGRP | S_IWOTH)))
-        return ERR_OK;
-    return error_set(err, ERR_REFUSED,
-                     "a user other than root can change %s, whose commands root would run; check them, then "
-                     "give the file and its folder to root, and run: chmod go-w %s",
-                     path, path);
-}
-
 enum error_code swap_open(const struct command *command, struct swap *swap, struct error *err)
 {
     *swap = (struct swap){.command = command, .lock = -1};
     if (geteuid() != 0)
         return error_set(err, ERR_REFUSED, "this replaces the server's files: run it as root");
-    if (command->settings.member)
-        TRY(check_agent_file(command->settings.agent_path, err));
+    if (command->settings.member) /* root runs its database.start and database.stop */
+        TRY(backup_settings_check_owner(command->settings.agent_path, err));
     swap->was_unfinished = command->settings.member && swap_has_note(swap, REBUILD_CHILD_MARKER);
     TRY(find_places(swap, err));
     TRY(take_turn(swap, err));
