@@ -6,7 +6,7 @@
  * left once it is hidden, and hiding never makes a text longer. */
 #include <string.h>
 
-#include "backup/mysql/stop.c"
+#include "backup/mysql/stop.h"
 #include "common/base/private.h"
 #include "db/mysql/names.h"
 #include "db/mysql/sql_replica.c"
@@ -25,12 +25,15 @@ static void check_spelling(const char *name, enum quoting language)
 static void check_errors(const char *text)
 {
     static struct replica_status status;
-    static struct failure first;
+    static const struct position nothing;
+    static struct position until;
+    static struct stop_failure first;
 
-    first = (struct failure){0};
-    read_mariadb(text, &first);
-    read_mysql(text, &first);
-    FUZZ_CHECK(!first.gtid.count || first.length <= strlen(first.cause), "a cause lies in the log");
+    for (int mariadb = 0; mariadb <= 1; mariadb++) {
+        position_parse(mariadb ? "0-11-99999" : "bca285f8-053c-11f2-891f-02770000000c:1-99999", &until);
+        first = stop_find(text, mariadb, &nothing, &until);
+        FUZZ_CHECK(!first.gtid.count || first.length <= strlen(first.cause), "a cause lies in the log");
+    }
     snprintf(status.applier_error, sizeof status.applier_error, "%s", text);
     word_applier_error(&status, "binlog.000001", 4);
     FUZZ_CHECK(!strpbrk(status.applier_error, "\n\r\033"), "an applier's error is one line");
