@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from bed import wire
+from bed import rows, wire
 from bed.cluster import KINDS
 from bed.galera_cluster import FORMS
 from bed.host import wait_for
@@ -36,12 +36,15 @@ def test_failover_rebuild_and_switchover(make_cluster, kind, network):
     cluster = make_cluster(kind=kind, network=network, verified=True)
     for node in cluster.data:
         rewrite(node, "rebuild = {", "rebuild = { rate_mb = 200;")
-    replica = cluster.other(cluster.begin(pace_ms=50))  # with a backlog, the old primary would be back first
+    replica = cluster.other(cluster.begin(pace_ms=50))
     errant(replica)
     wait_for("it is rebuilt", lambda: set_aside(replica), 120, 0.5)
     cluster.wait_in_sync(120)
     if kind == "postgresql":  # a whole copy would hide that pg_rewind could not log in
         assert "rewinding" in replica.host.log("agent") and "pg_rewind: error" not in replica.host.log("agent")
+    written = set(rows.written(cluster.primary().server))
+    # With a backlog, the old primary would be back first.
+    wait_for("it has applied what it missed", lambda: written <= set(rows.written(replica.server)), 60, 0.2)
     old, new, _ = fail_over(cluster, kill_database)
     rejoin(cluster, old)
     assert verifies(old.server)
