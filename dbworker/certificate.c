@@ -11,8 +11,8 @@
 #include "common/base/io.h"
 #include "common/base/ip_address.h"
 #include "common/base/text.h"
-#include "dbworker/knock.h"
-#include "dbworker/starttls.h"
+#include "common/net/dial.h"
+#include "db/starttls.h"
 
 #define STEP_MS 1500 /* for the connection, and for each answer */
 
@@ -162,7 +162,7 @@ static bool shake_hands(const struct db_settings *settings, SSL *ssl, const stru
     }
     /* Reading on may bring a session ticket, which frees the session's own chain. */
     chain = X509_chain_up_ref(SSL_get_peer_cert_chain(ssl));
-    starttls_end(settings->kind, ssl);
+    starttls_end(starttls_protocol_of(settings->kind), ssl);
     judged = judge_chain(chain, settings->replication_ca_file, "ssl_server", out);
     if (judged)
         judge_names(sk_X509_value(chain, 0), wanted, out);
@@ -173,7 +173,7 @@ static bool shake_hands(const struct db_settings *settings, SSL *ssl, const stru
 static bool ask_server(const struct db_settings *settings, int fd, const struct certificate_wanted *wanted,
                        struct certificate_seen *out)
 {
-    enum starttls_answer answer = starttls_begin(settings->kind, fd);
+    enum starttls_answer answer = starttls_begin(starttls_protocol_of(settings->kind), fd);
     SSL_CTX *context;
     SSL *ssl;
     bool answered;
@@ -200,7 +200,7 @@ enum error_code certificate_fetch(const struct db_settings *settings, const char
     int fd;
 
     *out = (struct certificate_seen){0};
-    TRY(knock_open(host, port, STEP_MS, &fd, err));
+    TRY(dial_blocking(host, port, STEP_MS, &fd, err));
     answered = ask_server(settings, fd, wanted, out);
     io_close(&fd);
     return answered ? ERR_OK : error_set(err, ERR_IO, "%s shows no certificate", IP_HOST_PORT(host, port));

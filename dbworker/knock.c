@@ -55,27 +55,6 @@ enum error_code knock(const char *host, unsigned port, unsigned timeout_ms, stru
     return problem ? error_set(err, ERR_IO, "%s", strerror(problem)) : ERR_OK;
 }
 
-enum error_code knock_open(const char *host, unsigned port, unsigned timeout_ms, int *fd, struct error *err)
-{
-    const struct timeval limit = {.tv_sec = timeout_ms / 1000, .tv_usec = timeout_ms % 1000 * 1000};
-    struct addrinfo *found;
-    int problem = EHOSTUNREACH;
-
-    TRY(resolve_host(host, port, &found, err));
-    for (const struct addrinfo *to = found; to && problem; to = to->ai_next) {
-        *fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        problem = 0;
-        if (*fd < 0 || setsockopt(*fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) != 0 ||
-            setsockopt(*fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) != 0 ||
-            connect(*fd, to->ai_addr, to->ai_addrlen) != 0) {
-            problem = errno == EINPROGRESS ? ETIMEDOUT : errno;
-            io_close(fd);
-        }
-    }
-    freeaddrinfo(found);
-    return problem ? error_set(err, ERR_IO, "%s", strerror(problem)) : ERR_OK;
-}
-
 /* No address: there is no route. */
 static struct ip_address source_for(const char *host, unsigned port)
 {

@@ -11,8 +11,6 @@
 
 /* `host` is an address or a name. ERR_IO: the text is the system's, such as "Connection refused". */
 enum error_code knock(const char *host, unsigned port, unsigned timeout_ms, struct error *err);
-/* Goes all the way instead: *fd is the caller's, and blocks for `timeout_ms` at most. The same errors. */
-enum error_code knock_open(const char *host, unsigned port, unsigned timeout_ms, int *fd, struct error *err);
 /* Whether connections to both would come from the same address of this host. Nothing is sent to either. */
 bool knock_sources_match(const char *host, const char *other, unsigned port);
 

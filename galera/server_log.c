@@ -1,4 +1,5 @@
 #include "galera/server_log.h"
+#include "common/base/text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -59,11 +60,6 @@ static bool is_of_program(const char *message, const char *words)
 
     return at && !memmem(message, (size_t)(at - message), ": ", 2) &&
            !memchr(message, '\'', (size_t)(at - message));
-}
-
-static bool ends_with(const char *text, const char *end)
-{
-    return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
 }
 
 static void see_error(struct server_log *log, const char *line)
@@ -130,7 +126,7 @@ static void see_line(struct server_log *log, const char *line)
 
     if (text_after(galera, "Synchronized with group"))
         log->synced = true;
-    if (is_of_program(note, " (initiated by: ") && ends_with(note, "): Normal shutdown"))
+    if (is_of_program(note, " (initiated by: ") && text_ends_with(note, "): Normal shutdown"))
         log->shuts_down = true;
     if (!log->has_clients)
         see_start(log, line, note, galera);

@@ -1,4 +1,5 @@
 #include <assert.h>
+#include <errno.h>
 #include <openssl/crypto.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -183,17 +184,25 @@ static ProtobufCBinaryData read_file(const char *path, char *buffer, size_t size
     return (ProtobufCBinaryData){strlen(buffer), (uint8_t *)buffer};
 }
 
+/* A file that is there must arrive: without it the host would join with less, and nobody would notice. */
 static void add_ca(struct join_settings *all, const char *ca_file, Mha__JoinReply *reply)
 {
+    const char *const files[] = {ca_file, TLS_CA_KEY_FILE, TLS_NAMES_FILE};
+    const char *unread;
+
     if (!ca_file[0])
         return;
     reply->ca = read_file(ca_file, all->ca, sizeof all->ca);
     reply->ca_key = read_file(TLS_CA_KEY_FILE, all->ca_key, sizeof all->ca_key);
     reply->tls_names = read_file(TLS_NAMES_FILE, all->tls_names, sizeof all->tls_names);
-    if (reply->ca.len && (reply->ca_key.len || access(TLS_CA_KEY_FILE, F_OK) != 0))
+    unread = reply->ca.len ? NULL : ca_file;
+    for (unsigned i = 0; i < sizeof files / sizeof files[0] && !unread; i++)
+        if (access(files[i], R_OK) != 0 && errno != ENOENT)
+            unread = files[i];
+    if (!unread)
         return;
     snprintf(all->why, sizeof all->why, "its agent cannot read %.300s; let the group mha4rdb read it there",
-             reply->ca.len ? TLS_CA_KEY_FILE : ca_file);
+             unread);
     reply->error = all->why;
 }
 

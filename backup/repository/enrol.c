@@ -5,13 +5,9 @@
 
 #include "backup/repository/trust.h"
 #include "common/base/io.h"
+#include "common/base/text.h"
 
 #define LIST_HEADING "The names and hashes of files that count without a signature. See README.\n"
-
-static bool ends_with(const char *name, const char *end)
-{
-    return strlen(name) >= strlen(end) && strcmp(name + strlen(name) - strlen(end), end) == 0;
-}
 
 /* One folder, or one line's folders. */
 struct enrolment {
@@ -46,9 +42,10 @@ static void see_file(void *context, const char *name, uint64_t bytes)
 
     if (enrolment->error.code || strcmp(name, TRUST_LIST_FILE) == 0)
         return;
-    if ((ends_with(name, ".age") || ends_with(name, ".0000")) && bytes >= JOB_OPENING_BYTES)
+    if ((text_ends_with(name, ".age") || text_ends_with(name, ".0000")) && bytes >= JOB_OPENING_BYTES)
         text_add(&enrolment->encrypted, "%s\n", name);
-    else if ((ends_with(name, ".json") || ends_with(name, ".txt")) && enrol_record(enrolment, name, &error))
+    else if ((text_ends_with(name, ".json") || text_ends_with(name, ".txt")) &&
+             enrol_record(enrolment, name, &error))
         enrolment->error = error;
 }
 

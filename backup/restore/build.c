@@ -1,5 +1,4 @@
 /* Carries out a plan: the directory, the room, and the process in which the kind of server builds. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -22,8 +21,6 @@
 #include "common/base/foreign.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
-
-#define MOUNT_LEFTOVER "lost+found"
 
 struct build {
     const struct backup_kind *kind;
@@ -74,7 +71,7 @@ static enum error_code empty_directory(void *directory, struct error *err)
 
     if (lstat(directory, &facts) == 0 && (!S_ISDIR(facts.st_mode) || eaccess(directory, R_OK) != 0))
         return ERR_OK;
-    if (!file_empty_folder(directory, MOUNT_LEFTOVER))
+    if (!file_empty_folder(directory, FILE_MOUNT_LEFTOVER))
         return error_set(err, ERR_IO, "cannot empty %s: %s", (const char *)directory, strerror(errno));
     return ERR_OK;
 }
@@ -97,21 +94,6 @@ enum error_code restore_remove(const struct command *command, const char *direct
     return code;
 }
 
-static bool is_empty(int fd)
-{
-    DIR *folder = fdopendir(dup(fd));
-    const struct dirent *entry;
-
-    if (!folder)
-        return false;
-    do
-        entry = readdir(folder);
-    while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-                     strcmp(entry->d_name, MOUNT_LEFTOVER) == 0));
-    closedir(folder);
-    return !entry;
-}
-
 /* *fd holds the lock on it. The server has named the data directory, and so a place in it. */
 static enum error_code take_directory(struct build *build, int *fd, struct error *err)
 {
@@ -128,7 +110,7 @@ static enum error_code take_directory(struct build *build, int *fd, struct error
         return error_set(err, ERR_BUSY, "another restore is writing to %s; wait for it to end", directory);
     if (build->order.in_place)
         TRY(command_work_as(build->user, empty_directory, directory, err));
-    if (!is_empty(*fd))
+    if (!file_folder_is_empty(*fd))
         return error_set(err, ERR_REFUSED, "%s is not empty; name a new or empty directory", directory);
     return ERR_OK;
 }

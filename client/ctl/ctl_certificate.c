@@ -124,7 +124,7 @@ static enum error_code renew_member(struct ctl *ctl, const struct command_line *
                                     const struct tls_options *options, struct tls_member *member,
                                     struct error *err)
 {
-    return tls_renew(member, options, option_is_given(line, "dry-run"), ctl->out, err);
+    return tls_renew(member, options, ctl->socket, option_is_given(line, "dry-run"), ctl->out, err);
 }
 
 static enum ctl_exit renew_certificate(struct ctl *ctl, const struct command_line *line)
@@ -136,6 +136,7 @@ static const struct usage_option renew_options[] = {
     TLS_HOST_OPTIONS,
     TLS_NAME_OPTION,
     {"issue", .help = "replace a certificate of your own by one from the cluster's CA"},
+    {"force", .help = "do not ask whether the other database hosts trust its CA"},
     {"dry-run", .help = "print every step, and change nothing"},
     {0}};
 

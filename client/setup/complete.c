@@ -105,6 +105,15 @@ void setup_read_nodes(const char *conf, struct setup_spec *spec)
     }
 }
 
+unsigned setup_count_servers(const struct setup_spec *spec)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < spec->node_count; i++)
+        count += !spec->nodes[i].arbiter;
+    return count;
+}
+
 static enum error_code read_vips(const char *conf, struct setup_spec *spec, struct error *err)
 {
     struct setup_vip *first = &spec->vips[0];

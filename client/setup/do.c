@@ -153,6 +153,19 @@ static enum error_code restart_with_new_options(const struct setup_plan *plan, c
         starting.text);
 }
 
+static enum error_code read_files_as(const char *user, const char *paths, struct error *err)
+{
+    for (const char *line = paths; line && *line; line = text_next_line(line)) {
+        const char *path = SPRINTF("%.*s", (int)strcspn(line, "\n"), line);
+
+        if (run_capture(ARGV("runuser", "-u", user, "--", "head", "-c", "0", path), NULL, RUN_QUERY_MS, NULL,
+                        err) != ERR_OK)
+            return error_prefix(err, "the user %s cannot read %s; correct its owner or mode, or its folder's",
+                                user, path);
+    }
+    return ERR_OK;
+}
+
 static enum error_code do_step(const struct setup_plan *plan, const struct step *step, struct error *err)
 {
     uid_t named_by = plan_named_by(plan, step->path);
@@ -167,6 +180,8 @@ static enum error_code do_step(const struct setup_plan *plan, const struct step 
     case STEP_KEY:
         TRY(undo_log_file(step->path, named_by, err));
         return certificate_save(step->path, step->reader, step->text, err);
+    case STEP_READ:
+        return read_files_as(step->reader, step->text, err);
     case STEP_REMOVE:
         return foreign_remove(step->path, named_by, err);
     case STEP_STATEMENTS:

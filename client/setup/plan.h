@@ -18,6 +18,7 @@ enum step_kind {
     STEP_DISABLE,     /* of the unit `path`: its start at boot, which is kept for setup_undo */
     STEP_CERTIFICATE, /* a new one in `path`, for the user `text` (certificate.h) */
     STEP_KEY,         /* `text` into `path`, which then belongs to `reader` alone */
+    STEP_READ,        /* `reader` opens the files that the lines of `text` name */
 };
 
 struct step {

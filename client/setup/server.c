@@ -6,6 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/tls/presented.h"
+#include "client/setup/tls/x509.h"
+#include "common/base/config.h"
 #include "common/base/io.h"
 #include "common/base/quote.h"
 #include "common/base/run.h"
@@ -58,6 +61,28 @@ static enum error_code ask_postgresql(const struct setup_host *host, const char 
                             "PGCONNECT_TIMEOUT=5", psql, "-XAtqw", "-F", "\t", "-v", "ON_ERROR_STOP=1", "-v",
                             "VERBOSITY=terse", "-h", folder, "-p", port, "-d", "postgres"),
                        statements, ASK_MS, rows, err);
+}
+
+static bool is_issued_for(const char *pem, const char *ca, const char *name)
+{
+    return x509_check(pem, ca, name, false, time(NULL), NULL) == ERR_OK;
+}
+
+void server_name_primary(const struct setup_spec *spec, struct server_login *login)
+{
+    struct text pem = {0};
+    char name[sizeof login->name];
+    unsigned port;
+
+    if (login->ca[0] &&
+        presented_fetch(STARTTLS_POSTGRESQL, login->address, login->port, &pem, NULL) == ERR_OK &&
+        !is_issued_for(pem.data, login->ca, login->address))
+        for (unsigned i = 0; i < spec->node_count; i++)
+            if (!spec->nodes[i].arbiter &&
+                config_parse_address(spec->nodes[i].address, name, sizeof name, &port) &&
+                is_issued_for(pem.data, login->ca, name))
+                strcpy(login->name, name);
+    text_free(&pem);
 }
 
 enum error_code server_ask_primary(const struct setup_host *host, const struct server_login *login,

@@ -39,6 +39,9 @@ struct server_login {
     char ca[TLS_PEM_BYTES]; /* to verify the server with, before the password is sent; "": it is not */
     char name[SETUP_ADDRESS_BYTES]; /* what its certificate must name; "": `address` */
 };
+/* After a change of the virtual IP, the primary's certificate may still name only its host. Then this sets `name` to
+ * that, if it is one of the spec's database hosts. */
+void server_name_primary(const struct setup_spec *spec, struct server_login *login);
 /* As server_ask, and takes replication commands too. */
 enum error_code server_ask_primary(const struct setup_host *host, const struct server_login *login,
                                    const char *statements, struct text *rows, struct error *err);

@@ -224,6 +224,7 @@ enum error_code setup_do(const struct setup_plan *plan, FILE *progress, struct e
 
 /* Fills in spec->nodes from the text of agent.conf. */
 void setup_read_nodes(const char *conf, struct setup_spec *spec);
+unsigned setup_count_servers(const struct setup_spec *spec); /* its nodes that are no arbiters */
 /* By their names, the arbiter last: so the files of all hosts have them. */
 void setup_sort_nodes(struct setup_node *nodes, unsigned count);
 /* The members into `nodes` of this host's agent.conf, which is left as it is

@@ -215,6 +215,10 @@ void setup_print(const struct setup_plan *plan, FILE *out)
             fprintf(out, "%s, mode 0600, owner %s\n", step->path,
                     step->kind == STEP_KEY ? step->reader : step->text);
             break;
+        case STEP_READ:
+            fprintf(out, "as %s:\n", step->reader);
+            print_text(step->text, "    ", out);
+            break;
         case STEP_REMOVE:
             fprintf(out, "rm %s\n", step->path);
             break;

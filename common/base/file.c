@@ -278,3 +278,18 @@ bool file_empty_folder(const char *path, const char *spared)
         errno = remove_entries(AT_FDCWD, name, spared);
     return errno == 0;
 }
+
+bool file_folder_is_empty(int fd)
+{
+    DIR *folder = fdopendir(openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    const struct dirent *entry;
+
+    if (!folder)
+        return false;
+    do
+        entry = readdir(folder);
+    while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+                     strcmp(entry->d_name, FILE_MOUNT_LEFTOVER) == 0));
+    closedir(folder);
+    return !entry;
+}

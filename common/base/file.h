@@ -64,4 +64,8 @@ bool file_remove_tree(const char *path);
 /* Likewise, but the folder stays, and so does its entry `spared`. The folder may be a mount point. */
 bool file_empty_folder(const char *path, const char *spared);
 
+#define FILE_MOUNT_LEFTOVER "lost+found"
+/* Whether the open folder holds nothing but that. false also if it cannot be read. */
+bool file_folder_is_empty(int fd);
+
 #endif

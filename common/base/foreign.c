@@ -1,6 +1,5 @@
 #include "common/base/foreign.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -357,21 +356,6 @@ enum error_code foreign_remove(const char *path, uid_t named_by, struct error *e
     return code;
 }
 
-static bool holds_nothing(int fd)
-{
-    DIR *folder = fdopendir(openat(fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    const struct dirent *entry;
-
-    if (!folder)
-        return false;
-    do
-        entry = readdir(folder);
-    while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-                     strcmp(entry->d_name, "lost+found") == 0));
-    closedir(folder);
-    return !entry;
-}
-
 /* Where nobody leads, root opens the folder itself: it may belong to `owner` already. */
 static bool open_and_give(struct foreign_place *place, struct file_owner owner, int *fd)
 {
@@ -386,7 +370,7 @@ static bool open_and_give(struct foreign_place *place, struct file_owner owner, 
     *fd = open(place->path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (*fd < 0 || fstat(*fd, &facts) != 0)
         return false;
-    if (!holds_nothing(*fd))
+    if (!file_folder_is_empty(*fd))
         return true;
     errno = EACCES;
     if (place->leader && facts.st_uid != place->leader)

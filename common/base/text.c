@@ -169,6 +169,11 @@ const char *text_after(const char *text, const char *prefix)
     return text && strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
+bool text_ends_with(const char *text, const char *end)
+{
+    return strlen(text) >= strlen(end) && strcmp(text + strlen(text) - strlen(end), end) == 0;
+}
+
 bool text_has_any(const char *text, const char *const *parts)
 {
     while (*parts && !strstr(text, *parts))

@@ -42,6 +42,7 @@ void text_make_printable(char *text, char replacement);
 
 /* What follows `prefix`. NULL: `text` does not begin with it, or is NULL. */
 const char *text_after(const char *text, const char *prefix);
+bool text_ends_with(const char *text, const char *end);
 /* Whether it contains one of `parts`, which ends with NULL. */
 bool text_has_any(const char *text, const char *const *parts);
 /* After the last line this is the end of the text. */

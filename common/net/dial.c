@@ -1,6 +1,7 @@
 #include "common/net/dial.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -9,7 +10,10 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/ip_address.h"
+#include "common/base/text.h"
 
 #define TIMER DIAL_ADDRESSES_MAX /* its number among the sockets' */
 /* 15 seconds. By default the kernel takes two minutes to give up on a firewall that drops packets. */
@@ -110,5 +114,45 @@ enum error_code dial_any(const struct addrinfo *addresses, const char *name,
         io_close(&race.sockets[i]);
     io_close(&race.timer);
     io_close(&race.all);
+    return code;
+}
+
+struct patience {
+    const char *name;
+    uint64_t deadline_us;
+};
+
+static enum error_code wait_patiently(void *context, int fd, short events, struct error *err)
+{
+    const struct patience *patience = context;
+
+    for (uint64_t now_us; (now_us = clock_now_us()) < patience->deadline_us;)
+        if (poll(&(struct pollfd){.fd = fd, .events = events}, 1,
+                 (int)((patience->deadline_us - now_us) / 1000 + 1)) > 0)
+            return ERR_OK;
+    return error_set(err, ERR_IO, "%s does not respond", patience->name);
+}
+
+enum error_code dial_blocking(const char *host, unsigned port, unsigned timeout_ms, int *fd,
+                              struct error *err)
+{
+    const struct timeval limit = {.tv_sec = timeout_ms / 1000, .tv_usec = timeout_ms % 1000 * 1000};
+    struct addrinfo *all;
+    int problem =
+        getaddrinfo(host, SPRINTF("%u", port), &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
+    struct patience patience = {IP_HOST_PORT(host, port), clock_now_us() + MS_TO_US(timeout_ms)};
+    enum error_code code;
+
+    *fd = -1;
+    if (problem)
+        return error_set(err, ERR_IO, "%s: %s", host, gai_strerror(problem));
+    code = dial_any(all, patience.name, &(struct net_stream_waiter){wait_patiently, &patience}, fd, err);
+    freeaddrinfo(all);
+    if (code == ERR_OK &&
+        (fcntl(*fd, F_SETFL, 0) != 0 || setsockopt(*fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) != 0 ||
+         setsockopt(*fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit) != 0)) {
+        code = error_set(err, ERR_IO, "no socket: %s", strerror(errno));
+        io_close(fd);
+    }
     return code;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "common/store/codec.h"
 #include "common/store/record.h"
 #include "common/store/wal.h"
@@ -352,18 +353,12 @@ struct leftovers {
     char name[256]; /* one that is to go; "": none */
 };
 
-static bool ends_with(const char *text, const char *end)
-{
-    size_t length = strlen(text), end_length = strlen(end);
-
-    return length >= end_length && strcmp(text + length - end_length, end) == 0;
-}
-
 bool recover_is_leftover(const char *name, uint64_t number)
 {
     uint64_t its_number;
 
-    return ends_with(name, FILEIO_NEW_SUFFIX) || (wal_parse_name(name, &its_number) && its_number < number);
+    return text_ends_with(name, FILEIO_NEW_SUFFIX) ||
+           (wal_parse_name(name, &its_number) && its_number < number);
 }
 
 static int find_leftover(void *context, const char *name)

@@ -1,8 +1,8 @@
-/* The first packet of whoever answers on a MariaDB or MySQL port (dbworker/starttls.h).
+/* The first packet of whoever answers on a MariaDB or MySQL port (db/starttls.h).
  * fuzz: runs=50000 max_len=200
  *
  * One that is cut short says nothing, or the same as the whole. */
-#include "dbworker/starttls.h"
+#include "db/starttls.h"
 #include "tests/fuzz/fuzz.h"
 
 #define SHORTEST_BYTES 17

@@ -20,7 +20,7 @@ PLANTED = {
     "frames": ("common/net/frames.c", "length == 0 || length > frame_max", "length > frame_max"),
     "galera": ("galera/server_log.c", "if (!log->has_clients)\n        see_start", "if (1)\n        see_start"),
     "gate": ("common/status/view.c", "if (view->now_us >= view->status->primary_until_us)", "if (0)"),
-    "greeting": ("dbworker/starttls.c", "if (rest.overrun)", "if (0)"),
+    "greeting": ("db/starttls.c", "if (rest.overrun)", "if (0)"),
     "job_file": ("client/ctl/json_scan.c", "if (!skip_one_of(&at, end, \"0\") && !skip_digits(&at, end))", "if (!skip_digits(&at, end))"),
     "jobs": ("jobs/queue/snapshot.c", "if (!tube || record.narrow[STATE]", "if (record.narrow[STATE]"),
     "join": ("agent/join/admission.c", "if (admission->host[0] && strcmp(admission->host, host) != 0)", "if (0)"),

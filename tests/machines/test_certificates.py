@@ -1,16 +1,18 @@
 """The cluster's CA and the servers' certificates: how they are made, renewed and replaced while an application writes."""
 
 import json
+import os
 import re
 
 import pytest
 
 from certificates import CA, CA_KEY, OURS, OwnCa, assert_verified, presented, refusal, renew, spread_new_ca, start_verifying, verifies
 from hosts import SERVERS, join_line
-from machines import VIP
+from machines import VIP, wait_for
 from one_host import files
 
 SETUP = "mhactl setup --cluster shop --vip " + VIP
+NAMES = "/etc/mha4rdb/server.names"
 READER, LATER = "192.0.2.20", "192.0.2.30"
 
 
@@ -74,6 +76,65 @@ def test_certificates_and_their_ca_are_replaced(hosts, server, tmp_path):
     assert_verified(hosts, db2.outside(CA), LATER)
     db1.shell("mhactl leave && systemctl restart " + db1.unit)
     assert not db1.shell("find /etc/mha4rdb -name 'ca.*' -o -name 'server.*'")
+
+
+def test_only_copy_of_a_cas_key_stays(hosts, tmp_path):
+    db1 = hosts.add("db1", "mariadb")
+    db1.shell(SETUP + " --tls-ca /root/own-ca.crt" + OwnCa(tmp_path).give(db1, db1.address, VIP))
+    db1.shell("mhactl certificate trust --new")
+    kept = db1.read(CA), db1.read(CA_KEY)
+    assert "renew --issue" in refusal(db1, "mhactl certificate retire") and (db1.read(CA), db1.read(CA_KEY)) == kept
+    renew(hosts, db1, "--issue")
+    db1.shell("mhactl certificate retire")
+    assert db1.read(CA).count("BEGIN") == 1 and db1.read(CA_KEY) == kept[1]
+
+    db1.write("/etc/mysql/mariadb.conf.d/60-own.cnf", "[mysqld]\nssl_ca = %s\n" % CA)
+    db1.shell("mhactl leave")
+    assert db1.read(CA) in kept[0] and db1.read(CA_KEY) == kept[1]
+
+
+def test_renewal_waits_for_the_others_trust(hosts):
+    db1, db2, arb = three(hosts, "mariadb")
+    hosts.set_up(db1, db2, arb)
+    hosts.wait_redundant()
+    db1.shell("mhactl pause")
+    db2.shell("systemctl stop mha4rdb-agent")
+    certificate = renew(hosts, db1)  # the same CA needs nobody
+    db1.shell("mhactl certificate trust --new")
+    assert "db2 cannot be asked" in refusal(db1, "mhactl certificate renew")
+    assert OURS + ", mode 0600" in db1.shell("mhactl certificate renew --force --dry-run")
+    db2.shell("systemctl start mha4rdb-agent")
+    wait_for("db2 answers", lambda: "cannot be asked" not in refusal(db1, "mhactl certificate renew"), 60, 0.5)
+    said = refusal(db1, "mhactl certificate renew")
+    assert "db2 does not trust" in said and presented(hosts, db1) == certificate
+    for path in (CA, CA_KEY):
+        db2.write("/root/" + os.path.basename(path), db1.read(path))
+    db2.shell("cd /root; " + said[said.index("mhactl certificate trust"):])
+
+    db1.shell("chmod 600 " + CA)
+    for command in ("renew", "trust --tls-ca " + CA):
+        assert "mysql cannot read " + CA in refusal(db1, "mhactl certificate " + command)
+    assert presented(hosts, db1) == certificate
+    db1.shell("chmod 644 " + CA)
+    renew(hosts, db1)
+
+
+def test_postgresql_joins_before_a_new_address_is_named(hosts):
+    db1, db2 = hosts.add("db1", "postgresql"), hosts.add("db2", "postgresql")
+    db1.create_application()
+    db1.shell(SETUP + " --tls-name db.example.com")
+    far = "/etc/mha4rdb/" + "long-" * 30 + "ca.pem"
+    db1.shell("cp {0} {1}; sed -i 's|{0}|{1}|' /etc/mha4rdb/agent.conf; systemctl restart mha4rdb-agent".format(CA, far))
+    hosts.wait_served(VIP, db1)
+    db1.shell("mhactl vip set " + LATER)
+    hosts.wait_served(LATER, db1)
+    join = join_line(db1.shell("mhactl invite"))
+    db1.shell("chmod 600 " + NAMES)
+    assert NAMES in refusal(db2, join)
+    db1.shell("chmod 644 " + NAMES)
+    db2.shell(join)
+    assert db2.read(CA) == db1.read(far)
+    assert {LATER, "db.example.com"} < set(json.loads(db2.shell("mhactl -o json certificate"))["certificate"]["names"])
 
 
 @pytest.mark.parametrize("server", SERVERS)
@@ -156,8 +217,8 @@ def test_postgresql_with_another_certificate(hosts):
     before = files(db2)
     assert "certificate verify failed" in refusal(db2, join) and files(db2) == before
     log = db1.shell("cat /var/log/postgresql/*.log")
-    [process] = re.findall(r"(\[\d+\]).*connection received: host=" + db2.address, log)
-    assert not [line for line in log.splitlines() if process in line and "mha4rdb_replication" in line]
+    processes = re.findall(r"(\[\d+\]).*connection received: host=" + db2.address, log)
+    assert processes and not [line for line in log.splitlines() for process in processes if process in line and "mha4rdb_replication" in line]
 
     kept = db1.read(OURS)
     said = refusal(db1, "mhactl certificate renew")

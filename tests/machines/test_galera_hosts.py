@@ -176,6 +176,7 @@ def test_galera_certificates_are_verified_and_replaced(hosts):
     garbd = arb.outside("/etc/mha4rdb/shop.garbd.pem")
     assert "self-signed" in hosts.on_client("sh", "-c", "! openssl verify -CAfile %s %s 2>&1" % (db1.outside(CA), garbd))
 
+    arb.write("/root/old.pem", db1.read(CA))
     spread_new_ca(db1, db2, arb)
     wait_component([db1, db2], 3)
     for host in (db1, db2):
@@ -183,7 +184,11 @@ def test_galera_certificates_are_verified_and_replaced(hosts):
     for host in (db1, db2):
         host.shell("mhactl certificate retire")
     arb.write("/root/ca.pem", db1.read(CA))
-    arb.shell("mhactl certificate trust --tls-ca /root/ca.pem --cluster shop")
+    kept, trust = arb.read("/etc/mha4rdb/shop.garbd.pem"), "mhactl certificate trust --cluster shop --tls-ca /root/"
+    assert "garbd would not accept db1" in refused(arb, trust + "old.pem") and arb.read("/etc/mha4rdb/shop.garbd.pem") == kept
+    assert "has been restarted" in arb.shell(trust + "ca.pem")
+    arb.shell("systemctl stop mha4rdb-garbd@shop")
+    arb.shell(arb.shell(trust + "ca.pem").split("It is not running; start it:")[1])
     assert_whole(hosts, [db1, db2], 3)
     copy_whole(hosts, [db1, db2])
     hosts.assert_nothing_lost()

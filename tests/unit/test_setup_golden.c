@@ -145,7 +145,7 @@ static void compare_plan(const char *name)
                                         [STEP_STATEMENTS] = "sql",  [STEP_COMMAND] = "command",
                                         [STEP_RESTART] = "restart", [STEP_AT_PRIMARY] = "sql at the primary",
                                         [STEP_DISABLE] = "disable", [STEP_CERTIFICATE] = "certificate",
-                                        [STEP_KEY] = "key"};
+                                        [STEP_KEY] = "key",         [STEP_READ] = "read"};
     struct setup_plan *plan;
     struct text out = {0};
     struct error err;

@@ -225,6 +225,22 @@ static void test_a_host_is_named_as_it_is_dialled(void)
     x509_forget(&own_key);
 }
 
+static void test_a_newer_cas_key_is_noticed(void)
+{
+    struct text both = {0}, keys = {0};
+
+    text_add(&both, "%s%s", other_ca.data, ca.data);
+    text_add(&keys, "%s%s", other_key.data, key.data);
+    CU_ASSERT(x509_has_newer_key(both.data, keys.data, ca.data));
+    CU_ASSERT(x509_has_newer_key(both.data, other_key.data, ca.data)); /* the one in use is the operator's */
+    CU_ASSERT(!x509_has_newer_key(both.data, key.data, ca.data));
+    CU_ASSERT(!x509_has_newer_key(both.data, "", ca.data));
+    CU_ASSERT(!x509_has_newer_key(both.data, keys.data, other_ca.data));
+    CU_ASSERT(!x509_has_newer_key(both.data, key.data, other_ca.data));
+    text_free(&both);
+    x509_forget(&keys);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -236,6 +252,7 @@ int main(void)
     CU_ADD_TEST(suite, test_dates);
     CU_ADD_TEST(suite, test_only_the_ca_makes_servers);
     CU_ADD_TEST(suite, test_two_cas);
+    CU_ADD_TEST(suite, test_a_newer_cas_key_is_noticed);
     CU_ADD_TEST(suite, test_usage_and_strength);
     CU_ADD_TEST(suite, test_files_as_people_save_them);
     CU_ADD_TEST(suite, test_galeras_file_has_no_key_of_the_ca);

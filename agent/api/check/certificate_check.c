@@ -2,8 +2,10 @@
 
 #include <string.h>
 
+#include "common/base/note.h"
 #include "common/base/remedy.h"
 #include "db/peer_tls.h"
+#include "db/tls_handover.h"
 
 void certificate_check_name(const struct agent *agent, struct certificate_check *room, Mha__DbCheck *body)
 {
@@ -49,4 +51,19 @@ const char *certificate_check_advice(const struct db_settings *settings)
            "address. "
            "To change that, begin with: mhactl certificate trust --new   (as root on one database host; "
            "docs/certificates.md has the steps)";
+}
+
+void certificate_check_give_trust(struct agent *agent, const struct requester *requester)
+{
+    const char *file = agent->settings->database.replication_ca_file;
+    Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
+    Mha__MemberTrust trust = MHA__MEMBER_TRUST__INIT, *all[] = {&trust};
+    char ca[TLS_PEM_BYTES];
+
+    note_read(file[0] ? file : TLS_CA_FILE, ca, sizeof ca);
+    trust.verifies = file[0];
+    trust.ca = ca;
+    reply.n_trusts = 1;
+    reply.trusts = all;
+    requester_reply(agent, requester, &reply);
 }

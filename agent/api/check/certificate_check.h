@@ -4,6 +4,7 @@
 #define MHA_API_CHECK_CERTIFICATE_CHECK_H
 
 #include "agent/agent.h"
+#include "agent/api/requester.h"
 
 /* What a DbCheck points into. */
 struct certificate_check {
@@ -17,5 +18,7 @@ void certificate_check_name(const struct agent *agent, struct certificate_check 
 bool certificate_check_repeats(const struct findings *list, const Mha__Finding *finding);
 /* For a cluster that could verify, but does not; else NULL. It is no finding: the cluster is as well as ever. */
 const char *certificate_check_advice(const struct db_settings *settings);
+/* Answers another member with the CAs that this host has now. */
+void certificate_check_give_trust(struct agent *agent, const struct requester *requester);
 
 #endif

@@ -31,7 +31,8 @@ enum purpose {
     PURPOSE_ALL,
     PURPOSE_OBSERVE,
     PURPOSE_SWITCHOVER,
-    PURPOSE_REGULAR
+    PURPOSE_REGULAR,
+    PURPOSE_TRUST
 };
 
 struct gathering;
@@ -94,7 +95,8 @@ static void on_local(void *context, const Mha__ControlReply *reply)
 
 static uint64_t answer_us(const struct gathering *gathering)
 {
-    return gathering->purpose == PURPOSE_REGULAR ? KEPT_ANSWER_US : ANSWER_US;
+    return gathering->purpose == PURPOSE_REGULAR || gathering->purpose == PURPOSE_TRUST ? KEPT_ANSWER_US
+                                                                                        : ANSWER_US;
 }
 
 static void on_answered(void *context, const Mha__ControlReply *reply)
@@ -143,7 +145,9 @@ static void ask_other_node(struct gathering *gathering, struct part *part, const
 
     check.local = true;
     check.switchover = switchover;
-    check.regular = gathering->purpose == PURPOSE_REGULAR;
+    check.trust = gathering->purpose == PURPOSE_TRUST;
+    check.regular =
+        gathering->purpose == PURPOSE_REGULAR || check.trust; /* an older agent answers at once too */
     request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
     request.check = &check;
     part->other_key = member->other_key;
@@ -387,6 +391,27 @@ static void finish_switchover(struct gathering *gathering)
     findings_free(&findings);
 }
 
+static void finish_trust(struct gathering *gathering)
+{
+    Mha__ControlReply reply = MHA__CONTROL_REPLY__INIT;
+    Mha__MemberTrust trusts[GROUP_TOLD_MAX], *all[GROUP_TOLD_MAX];
+
+    for (unsigned i = 0; i < gathering->count; i++) {
+        struct part *part = &gathering->parts[i];
+
+        mha__member_trust__init(all[i] = &trusts[i]);
+        if (part->reply && part->reply->n_trusts)
+            trusts[i] = *part->reply->trusts[0];
+        trusts[i].name = part->name;
+        trusts[i].trouble = part->reply        ? part->reply->error
+                            : part->trouble[0] ? part->trouble
+                                               : (char *)"it is not connected";
+    }
+    reply.n_trusts = gathering->count;
+    reply.trusts = all;
+    requester_reply(gathering->checks->agent, &gathering->requester, &reply);
+}
+
 static void finish_gathering(struct gathering *gathering)
 {
     struct agent *agent = gathering->checks->agent;
@@ -397,6 +422,8 @@ static void finish_gathering(struct gathering *gathering)
         finish_switchover(gathering);
     else if (gathering->purpose == PURPOSE_REGULAR)
         finish_round(gathering);
+    else if (gathering->purpose == PURPOSE_TRUST)
+        finish_trust(gathering);
     else if (gathering->parts[0].reply)
         requester_reply(agent, &gathering->requester, gathering->parts[0].reply);
     else
@@ -451,6 +478,8 @@ static void ask_members(struct gathering *gathering, bool all, uint64_t other, b
 
     for (unsigned i = 0; i < told && i < GROUP_TOLD_MAX; i++) {
         group_member_at(group, i, &members[count]);
+        if (gathering->purpose == PURPOSE_TRUST && (members[count].self || members[count].arbiter))
+            continue;
         if (all || members[count].self || (other && members[count].id == other))
             count++;
     }
@@ -501,6 +530,14 @@ void checks_give_configuration(struct checks *checks, const struct requester *re
 void checks_all(struct checks *checks, const struct requester *requester)
 {
     struct gathering *gathering = begin_gathering(checks, requester, PURPOSE_ALL);
+
+    if (gathering)
+        ask_members(gathering, true, 0, false);
+}
+
+void checks_gather_trust(struct checks *checks, const struct requester *requester)
+{
+    struct gathering *gathering = begin_gathering(checks, requester, PURPOSE_TRUST);
 
     if (gathering)
         ask_members(gathering, true, 0, false);

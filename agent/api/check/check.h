@@ -34,6 +34,8 @@ void checks_configuration(struct checks *checks, Mha__ControlReply *reply);
 void checks_give_configuration(struct checks *checks, const struct requester *requester);
 /* The requester is answered with the findings of all. */
 void checks_all(struct checks *checks, const struct requester *requester);
+/* The requester is answered with the CAs of the other database hosts. */
+void checks_gather_trust(struct checks *checks, const struct requester *requester);
 /* For unprivileged requesters: one check serves all requests until CHECKS_FRESH_US after it. */
 #define CHECKS_FRESH_US 5000000u
 void checks_observe(struct checks *checks, const struct requester *requester);

@@ -157,12 +157,9 @@ enum error_code garbd_wait(const struct setup_spec *spec, struct error *err)
 {
     uint64_t deadline_us = clock_now_us() + VOTES_US;
     char sign[SETUP_PATH_BYTES];
-    unsigned servers = 0;
 
-    for (unsigned i = 0; i < spec->node_count; i++)
-        servers += !spec->nodes[i].arbiter;
     snprintf(sign, sizeof sign, "/run/mha4rdb-garbd/%s/votes", spec->cluster);
-    while (servers >= 2 && access(sign, F_OK) != 0) {
+    while (setup_count_servers(spec) >= 2 && access(sign, F_OK) != 0) {
         if (clock_now_us() >= deadline_us)
             return error_set(
                 err, ERR_REFUSED,

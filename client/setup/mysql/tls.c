@@ -47,7 +47,7 @@ static void reload_mysql(const struct setup_host *host, const struct tls_paths *
 
 const struct tls_kind tls_mariadb = {
     .question = QUESTION,
-    .protocol = PRESENTED_MYSQL,
+    .protocol = STARTTLS_MYSQL,
     .heading = COMMENT "[mariadb]",
     .certificate_option = "ssl_cert",
     .key_option = "ssl_key",
@@ -59,7 +59,7 @@ const struct tls_kind tls_mariadb = {
 
 const struct tls_kind tls_mysql = {
     .question = QUESTION,
-    .protocol = PRESENTED_MYSQL,
+    .protocol = STARTTLS_MYSQL,
     .changes_files = true,
     .verifies_itself = true,
     .heading = COMMENT "[mysqld]",

@@ -244,17 +244,15 @@ static enum error_code compare_with_primary(struct setup_plan *plan, const struc
     snprintf(login->address, sizeof login->address, "%s", spec->vips[0].address);
     memcpy(login->password, spec->replication_password, sizeof login->password);
     memcpy(login->ca, spec->tls.ca, sizeof login->ca);
+    server_name_primary(spec, login);
     code = server_ask_primary(&plan->host, login, IDENTITY, &primary.variables, err);
     if (code == ERR_OK)
         code = server_ask_primary(&plan->host, login, TABLESPACES, folders, err);
     if (code == ERR_OK)
         code = check_joiner(rendering, &primary, err);
     else
-        error_prefix(err, "cannot log in to the primary on port %u, which must be the same on all hosts%s",
-                     login->port,
-                     login->ca[0]
-                         ? " (if the virtual IP has changed, first run mhactl certificate renew on them)"
-                         : "");
+        error_prefix(err, "cannot log in to the primary on port %u, which must be the same on all hosts",
+                     login->port);
     if (code == ERR_OK && !rendering->facts->replicates)
         code = check_tablespaces(&plan->host, folders->data, err);
     server_facts_free(&primary);

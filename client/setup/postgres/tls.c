@@ -22,7 +22,7 @@ static void reload_settings(const struct setup_host *host, const struct tls_path
 const struct tls_kind tls_postgresql = {
     .question = "SELECT replace(name, '_file', ''), setting FROM pg_settings "
                 "WHERE name ~ '^ssl_' AND current_setting('ssl')::boolean;\n",
-    .protocol = PRESENTED_POSTGRESQL,
+    .protocol = STARTTLS_POSTGRESQL,
     .changes_files = true,
     .reloads_later = true,
     .heading = "ssl = 'on'",

@@ -86,18 +86,13 @@ enum error_code postgresql_plan_close(struct setup_plan *plan, struct server_fac
     return ERR_OK;
 }
 
-/* After a change of the virtual IP, the primary's certificate may still name only its host. */
 static bool primary_answers(struct setup_plan *plan, const char *conf)
 {
-    struct server_login *login = &plan->primary;
-    char address[SETUP_ADDRESS_BYTES];
-    unsigned port;
+    struct setup_spec spec = {0};
 
-    for (unsigned i = 0; server_ask_primary(&plan->host, login, "", NULL, &(struct error){0}) != ERR_OK; i++)
-        if (!login->ca[0] || !conf_get(conf, SPRINTF("nodes.%u.address", i), address, sizeof address) ||
-            !config_parse_address(address, login->name, sizeof login->name, &port))
-            return false;
-    return true;
+    setup_read_nodes(conf, &spec);
+    server_name_primary(&spec, &plan->primary);
+    return server_ask_primary(&plan->host, &plan->primary, "", NULL, &(struct error){0}) == ERR_OK;
 }
 
 /* Does the cluster go on without this host? Its slot there is left to the agent, because a successor of the

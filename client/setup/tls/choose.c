@@ -184,7 +184,5 @@ void tls_plan(struct setup_plan *plan, const struct setup_spec *spec)
     tls_plan_names(plan, tls);
     tls_plan_certificate(plan, tls);
     /* Before it is stopped: it would not start. */
-    plan_add_command(plan, STEP_COMMAND, "check that the server can read the certificates",
-                     "runuser -u %s -- head -c 0 " TLS_CA_FILE "%s", tls_server_user(&plan->host),
-                     tls->server[0] ? " " CERTIFICATE_FILE : "");
+    tls_plan_reading(plan, TLS_CA_FILE, &tls->paths);
 }

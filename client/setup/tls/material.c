@@ -26,7 +26,8 @@ enum error_code tls_read_options(const struct command_line *line, struct tls_opt
                                     .certificate = value_if_taken(line, "tls-cert"),
                                     .key = value_if_taken(line, "tls-key"),
                                     .no_verify = value_if_taken(line, "no-verify") != NULL,
-                                    .issue = value_if_taken(line, "issue") != NULL};
+                                    .issue = value_if_taken(line, "issue") != NULL,
+                                    .force = value_if_taken(line, "force") != NULL};
     if (command_line_takes(line, "tls-name"))
         options->names = *option_values(line, "tls-name");
     if (options->key && !options->certificate)

@@ -31,19 +31,21 @@ enum error_code tls_member_do(struct setup_plan *plan, bool dry_run, FILE *out, 
 /* ---- renew.c ---- */
 
 /* Gives the server the options' certificate, or a newly issued one; or has it read the operator's file again. If a
- * running server does not present it then, all is put back. */
-enum error_code tls_renew(struct tls_member *member, const struct tls_options *options, bool dry_run,
-                          FILE *out, struct error *err);
+ * running server does not present it then, all is put back. Another issuer than so far must be
+ * trusted by the other database hosts, which the agent at `socket` asks. */
+enum error_code tls_renew(struct tls_member *member, const struct tls_options *options, const char *socket,
+                          bool dry_run, FILE *out, struct error *err);
 
-/* ---- trust.c ---- */
+/* ---- trust.c, trust_garbd.c ---- */
 
 /* Adds the options' CA, or a new one if they have none. One that comes with its key issues from now on. */
 enum error_code tls_trust(struct tls_member *member, const struct tls_options *options, FILE *out,
                           struct error *err);
-/* On an arbiter's host: the cluster's garbd trusts the CAs of that file and no others, and is restarted. */
+/* On an arbiter's host: the cluster's garbd trusts the CAs of that file and no others, and is restarted if it
+ * runs. Refused if it would not accept a server then. */
 enum error_code tls_trust_garbd(const char *cluster, const char *ca, FILE *out, struct error *err);
 /* Drops the CAs that this server's certificate does not need, with their keys, once all members' servers have shown
- * that they do without. */
+ * that they do without. Refused if a CA that was added later would go with its key. */
 enum error_code tls_retire(struct tls_member *member, FILE *out, struct error *err);
 
 #endif

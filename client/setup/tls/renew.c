@@ -8,8 +8,11 @@
 #include "client/setup/tls/presented.h"
 #include "client/setup/tls/x509.h"
 #include "common/base/clock.h"
+#include "common/base/quote.h"
+#include "common/net/control_client.h"
 
 #define PRESENTS_US MS_TO_US(10000)
+#define TRUSTS_MS 30000
 #define POLL_US 200000
 
 struct renewal {
@@ -57,6 +60,80 @@ static enum error_code choose_renewed(struct tls_member *member, const struct tl
                          facts.issuer);
     return tls_issue(spec, &member->host, err);
 }
+
+static const char *renewed_pem(const struct tls_member *member)
+{
+    return member->spec.tls.server[0] ? member->spec.tls.server : member->use.pem.data;
+}
+
+/* ---- whether the others would accept it ---- */
+
+/* By what the server presents: the operator's file may have been replaced already. */
+static bool keeps_issuer(const struct renewal *renewal)
+{
+    const struct tls_member *member = renewal->member;
+    struct text presented = {0};
+    struct x509_facts facts;
+    bool same;
+
+    if (member->host.runs)
+        tls_member_fetch(member, member->host.address, &presented, NULL);
+    same = x509_describe(presented.data ?: member->use.pem.data, 0, &facts) &&
+           strcmp(facts.issuer, renewal->facts.issuer) == 0;
+    text_free(&presented);
+    return same;
+}
+
+static enum error_code check_trust(const struct renewal *renewal, const Mha__MemberTrust *trust,
+                                   struct error *err)
+{
+    const struct tls_member *member = renewal->member;
+    bool with_key = member->spec.tls.ca_key[0];
+
+    if (trust->trouble[0])
+        return error_set(err, ERR_REFUSED,
+                         "%s cannot be asked whether it trusts the new CA (%.200s): try again once `mhactl "
+                         "status` shows it, or add --force",
+                         trust->name, trust->trouble);
+    if ((!trust->verifies && !member->spec.galera.encrypted) ||
+        x509_check(renewed_pem(member), trust->ca, "", false, time(NULL), NULL) == ERR_OK)
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "%s does not trust the new certificate's CA, and could not connect to this server. Copy "
+                     "%s%s into root's folder there, and run there: mhactl certificate trust --tls-ca %s%s",
+                     trust->name, member->ca_file, with_key ? " and " TLS_CA_KEY_FILE : "",
+                     PASTED(SHELL, strrchr(member->ca_file, '/') + 1),
+                     with_key ? " --tls-ca-key ca.key" : "");
+}
+
+/* With the same issuer nobody is asked: a certificate that expires must not wait for a host that is away. */
+static enum error_code check_others(const struct renewal *renewal, const char *socket, struct error *err)
+{
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__CheckRequest check = MHA__CHECK_REQUEST__INIT;
+    Mha__ControlReply *reply = NULL;
+    enum error_code code;
+
+    if (setup_count_servers(&renewal->member->spec) < 2 || keeps_issuer(renewal))
+        return ERR_OK;
+    check.trust = true;
+    request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
+    request.check = &check;
+    code = control_client_ask_once(socket, &request, TRUSTS_MS, &reply, err);
+    if (code == ERR_OK && !reply->n_trusts)
+        code = error_set(err, ERR_REFUSED, "%s",
+                         reply->error[0] ? reply->error
+                                         : "this host's agent knows of none, or is of an earlier release");
+    if (code != ERR_OK)
+        error_prefix(err, "the other database hosts cannot be asked whether they trust the new CA; if they "
+                          "do, add --force");
+    for (size_t i = 0; code == ERR_OK && i < reply->n_trusts; i++)
+        code = check_trust(renewal, reply->trusts[i], err);
+    control_client_reply_free(reply);
+    return code;
+}
+
+/* ---- the steps ---- */
 
 static bool galera_runs_with(const struct setup_host *host, const char *path)
 {
@@ -114,7 +191,7 @@ static enum error_code plan_renewal(struct renewal *renewal, struct error *err)
     const struct tls_paths paths = tls_with_ca(host, &tls->paths, member->ca_file);
     struct text old = {0};
 
-    x509_describe(tls->server[0] ? tls->server : member->use.pem.data, 0, &renewal->facts);
+    x509_describe(renewed_pem(member), 0, &renewal->facts);
     renewal->moves = strcmp(tls->paths.certificate, member->use.paths.certificate) != 0 ||
                      strcmp(tls->paths.key, member->use.paths.key) != 0;
     renewal->loads =
@@ -126,9 +203,7 @@ static enum error_code plan_renewal(struct renewal *renewal, struct error *err)
     }
     x509_forget(&old);
     tls_plan_certificate(renewal->forward, tls);
-    if (tls->server[0])
-        plan_add_command(renewal->forward, STEP_COMMAND, "check that the server can read it",
-                         "runuser -u %s -- head -c 0 " CERTIFICATE_FILE, tls_server_user(host));
+    tls_plan_reading(renewal->forward, member->ca_file, &tls->paths);
     TRY(plan_options(renewal, err));
     if (renewal->loads)
         plan_reload(renewal->forward, &paths);
@@ -142,9 +217,9 @@ static enum error_code check_presented(const struct renewal *renewal, bool galer
     const struct setup_host *host = &renewal->member->host;
     struct x509_facts facts = {0};
     struct text pem = {0};
-    enum error_code code =
-        galera ? presented_fetch(PRESENTED_GALERA, host->address, host->galera.port, &pem, err)
-               : tls_member_fetch(renewal->member, host->address, &pem, err);
+    enum error_code code = galera
+                               ? presented_fetch(STARTTLS_GALERA, host->address, host->galera.port, &pem, err)
+                               : tls_member_fetch(renewal->member, host->address, &pem, err);
 
     x509_describe(pem.data, 0, &facts);
     if (code == ERR_OK && strcmp(facts.fingerprint, renewal->facts.fingerprint) != 0)
@@ -203,8 +278,8 @@ static enum error_code carry_out(struct renewal *renewal, FILE *out, struct erro
     return ERR_OK;
 }
 
-enum error_code tls_renew(struct tls_member *member, const struct tls_options *options, bool dry_run,
-                          FILE *out, struct error *err)
+enum error_code tls_renew(struct tls_member *member, const struct tls_options *options, const char *socket,
+                          bool dry_run, FILE *out, struct error *err)
 {
     struct renewal renewal = {
         .member = member, .forward = tls_member_plan(member), .back = tls_member_plan(member)};
@@ -215,6 +290,8 @@ enum error_code tls_renew(struct tls_member *member, const struct tls_options *o
         code = plan_renewal(&renewal, err);
     if (code == ERR_OK && (renewal.forward->failed || renewal.back->failed))
         code = error_set(err, ERR_NO_MEMORY, "no memory for a plan");
+    if (code == ERR_OK && !options->force)
+        code = check_others(&renewal, socket, err);
     if (code == ERR_OK && dry_run)
         setup_print(renewal.forward, out);
     else if (code == ERR_OK)

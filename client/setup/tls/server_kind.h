@@ -7,7 +7,7 @@
 
 struct tls_kind {
     const char *question; /* its rows have ssl_cert and ssl_key; none, or have_ssl DISABLED: TLS is off */
-    enum presented_protocol protocol;
+    enum starttls_protocol protocol;
     bool changes_files; /* while it runs; otherwise it only reads the same ones again */
     bool reloads_later; /* after the statement has returned */
     /* It loads a certificate only if that verifies by its own ssl_ca, without the intermediate ones beside it. */

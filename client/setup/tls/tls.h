@@ -37,6 +37,7 @@ struct tls_options {
     struct option_values names;
     bool no_verify;
     bool issue; /* even in place of a certificate of the operator's */
+    bool force; /* without asking whether the other hosts trust its CA */
 };
 
 /* ---- material (material.c) ---- */
@@ -84,6 +85,8 @@ void tls_render_options(const struct setup_host *host, const char *ca_file, stru
 void tls_plan_ca(struct setup_plan *plan, const struct setup_tls *tls, const char *ca_file);
 void tls_plan_names(struct setup_plan *plan, const struct setup_tls *tls);
 void tls_plan_certificate(struct setup_plan *plan, const struct setup_tls *tls);
+/* The check that the server's user can read `ca_file`, and those of `paths` unless that is NULL. */
+void tls_plan_reading(struct setup_plan *plan, const char *ca_file, const struct tls_paths *paths);
 
 /* ---- setup and join (choose.c) ---- */
 

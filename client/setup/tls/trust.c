@@ -7,9 +7,6 @@
 #include "client/setup/tls/member.h"
 #include "client/setup/tls/x509.h"
 #include "common/base/config.h"
-#include "common/base/run.h"
-
-#define GARBD_MS 60000
 
 static enum error_code write_galera_key(const char *path, const char *ca, struct error *err)
 {
@@ -26,18 +23,19 @@ static enum error_code write_galera_key(const char *path, const char *ca, struct
     return code;
 }
 
-static enum error_code write_ca(struct tls_member *member, const struct text *ca, const struct text *keys,
-                                FILE *out, struct error *err)
+static enum error_code write_ca(struct tls_member *member, const struct text *ca, FILE *out,
+                                struct error *err)
 {
     struct setup_tls *tls = &member->spec.tls;
     struct setup_plan *plan;
 
     TRY(tls_store(tls->ca, sizeof tls->ca, ca, member->ca_file, err));
-    TRY(tls_store(tls->ca_key, sizeof tls->ca_key, keys, TLS_CA_KEY_FILE, err));
     if (member->spec.galera.encrypted)
         TRY(write_galera_key(GALERA_CERTIFICATE_FILE, tls->ca, err));
-    if ((plan = tls_member_plan(member)))
+    if ((plan = tls_member_plan(member))) {
         tls_plan_ca(plan, tls, member->ca_file);
+        tls_plan_reading(plan, member->ca_file, NULL);
+    }
     if (plan && member->spec.galera.encrypted && member->host.galera.runs)
         plan_add_command(plan, STEP_STATEMENTS, "have Galera load them", GALERA_RELOAD_TLS);
     return tls_member_do(plan, false, out, err);
@@ -67,7 +65,7 @@ enum error_code tls_trust(struct tls_member *member, const struct tls_options *o
     struct text ca = {0}, keys = {0};
     enum error_code code = options->ca ? tls_load_ca(options->ca, options->ca_key, &added, err)
                                        : tls_make_ca(member->spec.cluster, &added, err);
-    const char *const order[] = {added.ca_key[0] ? added.ca : "", old->ca, added.ca};
+    const char *const order[] = {added.ca, old->ca}; /* the newest first: tls_retire relies on it */
 
     if (code == ERR_OK && added.ca_key[0] && !old->ca_key[0] && access(TLS_CA_KEY_FILE, F_OK) == 0)
         code = error_set(err, ERR_REFUSED,
@@ -82,30 +80,16 @@ enum error_code tls_trust(struct tls_member *member, const struct tls_options *o
     if (code == ERR_OK && old->ca_key[0])
         code = x509_add_keys(old->ca_key, ca.data, X509_ALL, &keys, err);
     if (code == ERR_OK)
-        code = write_ca(member, &ca, &keys, out, err);
+        code =
+            tls_store(member->spec.tls.ca_key, sizeof member->spec.tls.ca_key, &keys, TLS_CA_KEY_FILE, err);
+    if (code == ERR_OK)
+        code = write_ca(member, &ca, out, err);
     if (code == ERR_OK)
         print_next_steps(member, !options->ca, out);
     explicit_bzero(&added, sizeof added);
     text_free(&ca);
     x509_forget(&keys);
     return code;
-}
-
-enum error_code tls_trust_garbd(const char *cluster, const char *ca, FILE *out, struct error *err)
-{
-    const char *path = SPRINTF(FILES_CONFIGURATION "/%s.garbd.pem", cluster);
-    const char *unit = SPRINTF("mha4rdb-garbd@%s.service", cluster);
-    struct setup_tls tls = {0};
-
-    if (strchr(cluster, '/') || access(path, F_OK) != 0)
-        return error_set(err, ERR_REFUSED,
-                         "there is no %s: only an arbiter's host that runs garbd with TLS needs the CA",
-                         path);
-    TRY(tls_load_ca(ca, NULL, &tls, err));
-    TRY(write_galera_key(path, tls.ca, err));
-    TRY(run_capture(ARGV("systemctl", "try-restart", unit), NULL, GARBD_MS, NULL, err));
-    fprintf(out, "garbd trusts the CAs of %s, and has been restarted.\n", ca);
-    return ERR_OK;
 }
 
 /* ---- retiring ---- */
@@ -128,20 +112,18 @@ static enum error_code check_node(const struct tls_member *member, const struct 
     return code == ERR_OK ? ERR_OK : error_prefix(err, "%s may still need another CA", node->name);
 }
 
-/* Before this host has renewed, the CA that it does not need is the new one. */
-static enum error_code check_renewed(const struct tls_member *member, struct error *err)
+/* Before this host has renewed, the CA that it does not need is the new one, whose key may be nowhere else. */
+static enum error_code check_renewed(const struct tls_member *member, const char *issuers, struct error *err)
 {
     const struct setup_tls *tls = &member->spec.tls;
-    struct text newest = {0};
-    bool early = x509_is_signed_by(member->use.pem.data, tls->ca_key) &&
-                 x509_add_keys(tls->ca_key, tls->ca, 1, &newest, NULL) == ERR_OK &&
-                 !x509_is_signed_by(member->use.pem.data, newest.data);
+    bool ours = !member->use.own && x509_is_signed_by(member->use.pem.data, tls->ca_key);
 
-    x509_forget(&newest);
-    return early ? error_set(err, ERR_REFUSED,
-                             "this server's certificate is still from the old CA: first run `mhactl "
-                             "certificate renew` on each database host")
-                 : ERR_OK;
+    if (!x509_has_newer_key(tls->ca, tls->ca_key, issuers))
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "this server's certificate is still from the old CA: first run `mhactl "
+                     "certificate renew%s` on each database host",
+                     ours ? "" : " --issue");
 }
 
 static enum error_code choose_remaining(const struct tls_member *member, struct text *ca, struct error *err)
@@ -151,28 +133,45 @@ static enum error_code choose_remaining(const struct tls_member *member, struct 
     if (x509_add_issuers(member->use.pem.data, spec->tls.ca, time(NULL), ca, err) != ERR_OK)
         return error_prefix(
             err, "first run `mhactl certificate renew`, as this server's certificate does not fit");
-    TRY(check_renewed(member, err));
+    TRY(check_renewed(member, ca->data, err));
     for (unsigned i = 0; i < spec->node_count; i++)
         if (!spec->nodes[i].arbiter)
             TRY(check_node(member, &spec->nodes[i], ca->data, err));
     return ERR_OK;
 }
 
-enum error_code tls_retire(struct tls_member *member, FILE *out, struct error *err)
+static enum error_code drop_unused_keys(struct tls_member *member, FILE *out, struct error *err)
 {
-    const char *old_keys = member->spec.tls.ca_key;
-    struct text ca = {0}, keys = {0};
-    enum error_code code = choose_remaining(member, &ca, err);
-    bool no_key_stays = code == ERR_OK && old_keys[0] &&
-                        x509_add_keys(old_keys, ca.data, X509_ALL, &keys, NULL) == ERR_REFUSED;
+    struct setup_tls *tls = &member->spec.tls;
+    struct text keys = {0};
+    struct setup_plan *plan;
+    enum error_code code = x509_add_keys(tls->ca_key, tls->ca, X509_ALL, &keys, err);
+    bool none_stays = code == ERR_REFUSED;
 
     if (code == ERR_OK)
-        code = write_ca(member, &ca, &keys, out, err);
-    if (code == ERR_OK && no_key_stays && !file_remove(TLS_CA_KEY_FILE))
-        code = error_set(err, ERR_IO, TLS_CA_KEY_FILE " cannot be removed: %s", strerror(errno));
+        code = tls_store(tls->ca_key, sizeof tls->ca_key, &keys, TLS_CA_KEY_FILE, err);
+    x509_forget(&keys);
+    if (none_stays)
+        return file_remove(TLS_CA_KEY_FILE)
+                   ? ERR_OK
+                   : error_set(err, ERR_IO, TLS_CA_KEY_FILE " cannot be removed: %s", strerror(errno));
+    TRY(code);
+    if ((plan = tls_member_plan(member)))
+        tls_plan_ca(plan, tls, member->ca_file);
+    return tls_member_do(plan, false, out, err);
+}
+
+enum error_code tls_retire(struct tls_member *member, FILE *out, struct error *err)
+{
+    struct text ca = {0};
+    enum error_code code = choose_remaining(member, &ca, err);
+
+    if (code == ERR_OK)
+        code = write_ca(member, &ca, out, err);
+    if (code == ERR_OK && member->spec.tls.ca_key[0]) /* only now, as their CAs are no longer trusted */
+        code = drop_unused_keys(member, out, err);
     if (code == ERR_OK)
         fprintf(out, "This host trusts only the CA of its own certificate.\n");
     text_free(&ca);
-    x509_forget(&keys);
     return code;
 }

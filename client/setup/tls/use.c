@@ -147,3 +147,17 @@ void tls_plan_certificate(struct setup_plan *plan, const struct setup_tls *tls)
     plan_content(plan, STEP_KEY, CERTIFICATE_FILE, tls->server, tls_server_user(&plan->host),
                  "the server's key and certificate");
 }
+
+void tls_plan_reading(struct setup_plan *plan, const char *ca_file, const struct tls_paths *paths)
+{
+    struct text files = {0};
+
+    text_add(&files, "%s\n", ca_file);
+    if (paths)
+        text_add(&files, "%s\n", paths->certificate);
+    if (paths && strcmp(paths->key, paths->certificate) != 0)
+        text_add(&files, "%s\n", paths->key);
+    plan_add(plan, STEP_READ, "check that the server can read the certificates", "", &files);
+    if (!plan->failed)
+        plan->steps[plan->count - 1].reader = tls_server_user(&plan->host);
+}

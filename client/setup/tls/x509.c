@@ -501,3 +501,25 @@ bool x509_is_signed_by(const char *pem, const char *keys)
     free_list(own);
     return found;
 }
+
+bool x509_has_newer_key(const char *ca, const char *keys, const char *issuers)
+{
+    certificate_list *all = read_list(ca, NULL), *used = read_list(issuers, NULL);
+    bool found = false;
+
+    for (int i = 0; used && i < sk_X509_num(all) && !found; i++) {
+        X509 *one = sk_X509_value(all, i);
+        int place = 0;
+
+        while (place < sk_X509_num(used) && X509_cmp(one, sk_X509_value(used, place)) != 0)
+            place++;
+        if (place == 0)
+            break;
+        EVP_PKEY *key = place == sk_X509_num(used) ? find_key(keys, one, is_own_key) : NULL;
+        found = key != NULL;
+        EVP_PKEY_free(key);
+    }
+    free_list(all);
+    free_list(used);
+    return found;
+}

@@ -53,6 +53,8 @@ enum error_code x509_check(const char *pem, const char *ca, const char *names, b
                            struct error *err);
 /* Whether one of `keys` has signed the first certificate. */
 bool x509_is_signed_by(const char *pem, const char *keys);
+/* Whether one of `keys` belongs to a CA that stands before the first of `issuers` in `ca`, and is none of them. */
+bool x509_has_newer_key(const char *ca, const char *keys, const char *issuers);
 
 struct x509_facts {
     char subject[256], issuer[256]; /* printable */

@@ -1,4 +1,4 @@
-#include "dbworker/starttls.h"
+#include "db/starttls.h"
 
 #include <string.h>
 #include <sys/socket.h>
@@ -17,9 +17,9 @@
 /* Stands in the server's log. After it: no password, and the plugin. */
 #define NOBODY "mha4rdb-reads-certificate\0\0mysql_native_password"
 
-static bool speaks_postgresql(const struct db_kind *kind)
+enum starttls_protocol starttls_protocol_of(const struct db_kind *kind)
 {
-    return kind->socket_prefix != NULL;
+    return kind->socket_prefix ? STARTTLS_POSTGRESQL : STARTTLS_MYSQL;
 }
 
 static bool send_all(int fd, const void *bytes, size_t size)
@@ -88,9 +88,11 @@ static enum starttls_answer ask_postgresql(int fd)
     return answer == 'N' ? STARTTLS_NOT_OFFERED : STARTTLS_NO_ANSWER;
 }
 
-enum starttls_answer starttls_begin(const struct db_kind *kind, int fd)
+enum starttls_answer starttls_begin(enum starttls_protocol protocol, int fd)
 {
-    return speaks_postgresql(kind) ? ask_postgresql(fd) : ask_mysql(fd);
+    if (protocol == STARTTLS_GALERA)
+        return STARTTLS_GO_ON;
+    return protocol == STARTTLS_POSTGRESQL ? ask_postgresql(fd) : ask_mysql(fd);
 }
 
 /* A server shuts out a host whose logins break off (max_connect_errors), but not one whose logins it refuses.
@@ -112,11 +114,11 @@ static void get_refused(SSL *ssl)
     }
 }
 
-void starttls_end(const struct db_kind *kind, SSL *ssl)
+void starttls_end(enum starttls_protocol protocol, SSL *ssl)
 {
     char byte;
 
-    if (!speaks_postgresql(kind))
+    if (protocol == STARTTLS_MYSQL)
         get_refused(ssl);
     else if (SSL_shutdown(ssl) == 0) /* with its session tickets unread, closing would reset the connection */
         SSL_read(ssl, &byte, 1);
