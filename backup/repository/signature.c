@@ -58,11 +58,11 @@ struct hash_text signature_of(const struct signer *signer, const char *place, co
 char *signature_add(const struct signer *signer, const char *place, const char *text)
 {
     struct hash_text hash = signature_of(signer, place, text);
-    const char *rest = strchr(text, '\n');
+    const char *end = strchr(text, '\n');
     char *whole;
 
-    if (!rest++ || !hash.text[0] ||
-        asprintf(&whole, "%.*s" BEFORE "%s" AFTER "%s", (int)(rest - text), text, hash.text, rest) < 0)
+    if (!end || !hash.text[0] ||
+        asprintf(&whole, "%.*s\n" BEFORE "%s" AFTER "%s", (int)(end - text), text, hash.text, end + 1) < 0)
         return NULL;
     return whole;
 }
@@ -72,7 +72,7 @@ enum signature signature_take(const struct signer *signer, const char *place, ch
     char *line = strchr(text, '\n'), *digits, *rest, given[DIGITS];
     struct hash_text hash;
 
-    if (!line++ || strncmp(line, BEFORE, strlen(BEFORE)) != 0)
+    if (!line || strncmp(++line, BEFORE, strlen(BEFORE)) != 0)
         return SIGNATURE_MISSING;
     digits = line + strlen(BEFORE);
     if (strnlen(digits, DIGITS) < DIGITS || strncmp(digits + DIGITS, AFTER, strlen(AFTER)) != 0)
