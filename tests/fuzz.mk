@@ -24,6 +24,7 @@ $(BUILD)/tests/fuzz/fuzz_%: $(BUILD)/tests/fuzz/fuzz_%.o $(BUILD)/tests/fuzz/fuz
 		$(MEMORY_DISK) $(JOBS_LIB) $(BACKUP_LIB) $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) $(NL_LIBS) $(MYSQL_LIBS) -ljansson -lz -lzstd -lm -pthread
 $(BUILD)/tests/fuzz/fuzz_binlog: $(BUILD)/db/mysql/trim/binlog_end.o
+$(BUILD)/tests/fuzz/fuzz_endpoints: $(patsubst %,$(BUILD)/client/lib/%.o,endpoint key why) $(BUILD)/common/net/client_key_text.o
 $(BUILD)/tests/fuzz/fuzz_galera: $(patsubst %,$(BUILD)/galera/%.o,options position server_log)
 $(BUILD)/tests/fuzz/fuzz_kube: $(BUILD)/kube/api/object.o $(BUILD)/kube/pod/output.o
 $(BUILD)/tests/fuzz/fuzz_waldump: $(BUILD)/rebuild/postgres/tail.o $(BUILD)/backup/postgres/history.o $(POSTGRES_VALUES_O)

@@ -11,6 +11,7 @@
 #include "backup/mysql/pump.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
+#include "common/base/private.h"
 #include "db/mysql/census.h"
 
 #define DONATE "mha4rdb-rebuild connect /run/mha4rdb-copy.sock"
@@ -75,8 +76,8 @@ static enum error_code read_report(struct donor_request *request, struct unsent 
     line = unsent->bytes + at + strlen(REPORT);
     line[strcspn(line, "\n")] = '\0';
     if (strncmp(line, "ok ", 3) != 0)
-        return error_set(err, ERR_IO, "%s failed:%s", request->locks ? "mariadb-backup" : "mysql-donate",
-                         line + strcspn(line, " "));
+        return error_set(err, ERR_IO, "%s failed: %s", request->locks ? "mariadb-backup" : "mysql-donate",
+                         PRIVATE(strchr(line, ' ') ? strchr(line, ' ') + 1 : line));
     snprintf(request->result, sizeof request->result, "%s", line + 3);
     return pass_on_output(request, unsent, at, err);
 }

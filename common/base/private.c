@@ -98,8 +98,11 @@ const char *private_mark_log(char out[PRIVATE_BYTES], const char *text)
                                               "unrecognized configuration parameter \"",
                                               "is outside the valid range for parameter \"",
                                               NULL};
+    /* The complaint repeats the value. The name may be misspelt. */
+    static const char *const of_secrets[] = {"pass",   "pasw",  "pwd",      "auth",
+                                             "secret", "token", "conninfo", NULL};
 
-    if (!text_has_any(text, of_settings))
+    if (!text_has_any(text, of_settings) || text_has_any(text, of_secrets))
         return private_mark(out, text);
     snprintf(out, PRIVATE_BYTES, "%s", text);
     text_make_printable(out, ' ');

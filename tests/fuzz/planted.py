@@ -17,6 +17,7 @@ PLANTED = {
     "cluster": ("agent/cluster/codec_parts.c", "|| message->n_members > CLUSTER_SYNC_MAX", ""),
     "config": ("common/base/setting.c", "if (strlen(text) >= size)", "if (strlen(text) > size)"),
     "dbworker": ("agent/dbworker.c", "    waiting->id = 0;\n", ""),
+    "endpoints": ("client/lib/endpoint.c", "item->name[0] != '/' || ", ""),
     "frames": ("common/net/frames.c", "length == 0 || length > frame_max", "length > frame_max"),
     "galera": ("galera/server_log.c", "if (!log->has_clients)\n        see_start", "if (1)\n        see_start"),
     "gate": ("common/status/view.c", "if (view->now_us >= view->status->primary_until_us)", "if (0)"),

@@ -27,6 +27,10 @@ static void test_hiding(void)
     SAME(HIDDEN("%s", PRIVATE("Duplicate entry 'Access denied'")), "(Duplicate entry; more for admins)");
     SAME(HIDDEN("%s", PRIVATE_LOG("row 7 is bad")), "(for admins only)");
     SAME(HIDDEN("%s", PRIVATE_LOG("unknown variable 'a=1'")), "unknown variable 'a=1'");
+    SAME(HIDDEN("%s", PRIVATE_LOG("unknown variable 'report-pasword=x'")), "(for admins only)");
+    SAME(HIDDEN("%s", PRIVATE_LOG("unknown variable 'wsrep_sst_auth=u:x'")), "(for admins only)");
+    SAME(HIDDEN("%s", PRIVATE_LOG("invalid value for parameter \"primary_conninfo\": x")),
+         "(for admins only)");
 }
 
 static void test_a_row_cannot_end_the_mark(void)
