@@ -14,7 +14,7 @@ else
     options+=(--skip-replica-start --loose-mysqlx=OFF --gtid-mode=ON --enforce-gtid-consistency=ON --secure-file-priv=NULL)
 fi
 server=$(realpath "$(type -p $server)") || fail "install the $kind server"
-for setting in $(manifest detail); do options+=("--loose-${setting//\"/}"); done
+for setting in $detail; do options+=("--loose-${setting//\"/}"); done
 series=$(manifest server_version | cut -d. -f1,2)
 [[ $("$server" --no-defaults --version) == *" Ver $series."* ]] || fail "the copy needs $server $series"
 
@@ -41,7 +41,7 @@ if [[ $kind == mariadb ]]; then
     stream base | mbstream -x -C "$into"
     rm -f "$into"/*/*.isl # they lead to the original server's files
     mariadb-backup --prepare "--target-dir=$into" --innodb-undo-directory=. \
-        "--innodb-data-file-path=$(word innodb_data_file_path "$(manifest detail)")" 2>log || fail "$(tail log)"
+        "--innodb-data-file-path=$(word innodb_data_file_path "$detail")" 2>log || fail "$(tail log)"
     # This rolls back what had not quite committed, and always exits with an error.
     "${start[@]}" --tc-heuristic-recover=ROLLBACK "--log-bin=$work/unused" 2>log || :
 else
@@ -63,17 +63,42 @@ SELECT DISTINCT BINARY CONCAT('ALTER TABLE `', CONVERT(CONVERT(BINARY REPLACE(RE
     FROM information_schema.INNODB_SYS_TABLES WHERE FLAG & 64 AND NAME NOT RLIKE '/(#|FTS_0)';
 SQL
 
+# The reader prints statements as they are, so they can hold any of its lines. This prints the file "plain" with only its events of
+# format and GTID (types 15, 33, 42 and 162), which hold no user's text. The file "places" gets the new and the old offset of each.
+skeleton() {
+    printf %b "$(od -An -v -w512 -tx8 --endian=big plain | tr -d ' ' | awk '
+        function byte(i) { return 16 * index(hex, substr(rest, 2 * i + 1, 1)) + index(hex, substr(rest, 2 * i + 2, 1)) }
+        function has(bytes) { while (length(rest) < 2 * bytes && (getline more) > 0) rest = rest more; return length(rest) >= 2 * bytes }
+        function skip(bytes) {
+            for (at += bytes; length(rest) < 2 * bytes; rest = more) { bytes -= length(rest) / 2; if ((getline more) <= 0) exit }
+            rest = substr(rest, 2 * bytes + 1)
+        }
+        BEGIN {
+            hex = "123456789abcdef"; kept = 4; printf "fe62696e"
+            for (skip(4); has(19); skip(size)) {
+                type = byte(4); size = byte(9) + 256 * (byte(10) + 256 * (byte(11) + 256 * byte(12)))
+                if (size < 19) exit
+                if ((type == 15 || type == 33 || type == 42 || type == 162) && has(size)) {
+                    printf "%.0f %.0f\n", kept, at >"places"; kept += size
+                    print substr(rest, 1, 2 * size)
+                }
+            }
+        }' | sed 's/../\\x&/g' | tr -d '\n')"
+}
+
 # bounds PIECE: two offsets in the file "plain": the first transaction to apply, and the one to stop before; 0 for none.
 # MySQL itself skips the transactions that it has.
 bounds() {
-    $reader --no-defaults --base64-output=decode-rows plain |
+    skeleton >bare
+    $reader --no-defaults --base64-output=decode-rows bare |
         awk -v copied="$(manifest from)" -v gtid="$stop_gtid" -v time="$stop_us" -v stamp="$(piece_head "$1" time_us)" '
         function see(id, new) {
             if (!end && (id == gtid || (time && stamp + 0 >= time + 0))) end = at
             if (!end && !first && new) first = at
         }
         BEGIN { for (i = split(copied, item, ","); i; i--) { split(item[i], n, "-"); if (n[3] + 0 > last[n[1]]) last[n[1]] = n[3] + 0 } }
-        /^# at [0-9]+$/ { at = $3 }
+        BEGIN { while ((getline <"places") > 0) place[$1] = $2 }
+        /^# at [0-9]+$/ { at = place[$3] }
         /^#[0-9]+ +[0-9:]+ server id / {
             if (match($0, /original_committed_timestamp=[0-9]+/)) stamp = substr($0, RSTART + 29, RLENGTH - 29)
             for (i = 8; i <= 10; i++) if ($i == "GTID" && split($(i + 1), n, "-") == 3) see($(i + 1), n[3] + 0 > last[n[1]])

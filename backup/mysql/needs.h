@@ -1,14 +1,14 @@
 /* needs.h - what a server needs in order to read a copy and replay its log. Pure.
  *
- * A manifest's detail has the variables of NEEDS_VARIABLES, and a plugin_load_add for each plugin. It is not
- * authenticated, so nothing else in it becomes an option, and no value can name a path. */
+ * A manifest's detail has the variables of NEEDS_VARIABLES, and a plugin_load_add for each plugin. It may be
+ * unsigned, so nothing else in it becomes an option, and no value can name a path. */
 #ifndef MHA_BACKUP_MYSQL_NEEDS_H
 #define MHA_BACKUP_MYSQL_NEEDS_H
 
 #include "common/base/error.h"
 #include "common/base/text.h"
 
-/* As a list for SQL. Each server has only some. */
+/* As a list for SQL. Each server has only some. repository/by-hand.sh has the same list. */
 #define NEEDS_VARIABLES                                                                                  \
     "'innodb_page_size', 'innodb_data_file_path', 'innodb_undo_tablespaces', 'lower_case_table_names', " \
     "'aria_block_size', 'character_set_server', 'collation_server', 'default_storage_engine', "          \

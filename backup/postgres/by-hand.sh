@@ -1,7 +1,6 @@
 # shellcheck shell=bash disable=SC2154
 # PostgreSQL. STOP is the LSN of the first record to leave out, or a time such as '2026-12-26 14:15 +01:00'.
 # The pieces, one after another, are the WAL. A position lists TIMELINE@LSN for the end of each timeline.
-detail=$(manifest detail)
 major=$(word major "$detail") size=$(word segment_bytes "$detail") redo=$(word redo "$detail")
 PATH=/usr/lib/postgresql/$major/bin:/usr/pgsql-$major/bin:$PATH
 [[ $(postgres --version) == *") $major"[!0-9]* ]] || fail "put the programs of PostgreSQL $major on the PATH"
@@ -55,10 +54,13 @@ elif [[ -n $stop ]]; then
 fi
 
 # What the log needs. A tablespace that it creates goes to its original location, which a live server may be using.
-pg_waldump --path="$work/wal" --timeline=1 --start="$redo" --end="$end" --rmgr=Tablespace --rmgr=XLOG --rmgr=Transaction |
-    sed -nE -e 's/.* lsn: ([^,]*),.* desc: CREATE [0-9]+ "(.+)"$/tablespace \1 \2/p' \
-        -e 's/.* desc: PARAMETER_CHANGE .* max_prepared_xacts=([0-9]+).*/limit \1/p' \
-        -e 's/.* tx: *([0-9]+),.* desc: PREPARE.*/prepare \1/p' >"$work/needs"
+# A prepared transaction's name can hold any lines. It ends at a time, in a zone that no user can guess.
+zone=$(od -An -N12 -tx1 /dev/urandom | tr -d ' ' | tr 0-9 g-p)
+record='^rmgr: .{11} len [(]rec/tot[)]: [ 0-9/]{13,}, tx: *([0-9]+), lsn: ([0-9A-F/]+), prev [0-9A-F/]+, desc:'
+TZ=${zone}0 pg_waldump --path="$work/wal" --timeline=1 --start="$redo" --end="$end" --rmgr=Tablespace --rmgr=XLOG --rmgr=Transaction |
+    sed -nE -e "\#$record PREPARE #{ s##prepare \\1\\n#; P; :name; /$zone/d; n; b name; }" \
+        -e "s#$record CREATE [0-9]+ \"(.+)\"\$#tablespace \\2 \\3#p" \
+        -e "s#$record PARAMETER_CHANGE .* max_prepared_xacts=([0-9]+).*#limit \\3#p" >"$work/needs"
 prepared=$(word max_prepared_transactions "$detail")
 while read -r what value location; do
     case $what in

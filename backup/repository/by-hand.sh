@@ -75,7 +75,7 @@ admit() {
     local list=$work/list.$BASHPID place=${1%/*}/unsigned.txt
     if $signed_only && [[ ${ALLOW_UNSIGNED:-} != yes ]]; then
         if ! { cp "$repository/$place" "$list" 2>/dev/null && is_ours "$place" "$list" &&
-            grep -qxF -e "${1##*/}" "$list" && grep -qxF "$(sum <"$2")" "$list"; }; then
+            grep -qxF "$(sum <"$2")  ${1##*/}" "$list"; }; then
             fail "$1 is damaged or forged: it is not signed, and was not there like this when signing began"
         fi
         : >"$list"
@@ -85,6 +85,29 @@ admit() {
 }
 
 # ---- the repository's files ----
+
+# valid PLACE KEY VALUE: every value from the repository passes here before its first use, whether it is signed or not.
+# Bash runs commands that it finds in arithmetic, and a server loads what its options name.
+valid() {
+    local number='(0|[1-9][0-9]{0,17})' lsn='[0-9A-F]{1,8}/[0-9A-F]{1,8}' plain='[-0-9A-Za-z_.,:;]*' form
+    local settings='innodb_(page_size|data_file_path|undo_tablespaces|default_row_format|file_per_table|strict_mode|native_foreign_keys)'
+    settings+='|innodb_compression_(algorithm|default)|innodb_ft_(m(in|ax)_token_size|enable_stopword)|ft_m(in|ax)_word_len|ngram_token_size'
+    settings+='|lower_case_table_names|aria_block_size|(character_set|collation)_server|default_storage_engine|mysql56_temporal_format'
+    settings+='|explicit_defaults_for_timestamp|old_mode|partial_revokes|restrict_fk_on_non_standard_key|mysql_native_password'
+    settings+='|plugin_(maturity|load_add)|(slave|replica)_type_conversions'
+    case ${kind:-}:$2 in
+    *:kind) form='mariadb|galera|mysql|postgresql' ;;
+    *:path) form='line-[-0-9oe]+/copy/[^/[:cntrl:]]+' ;;
+    *:name) form='base|tablespace-[0-9]+' ;;
+    *:server_version) form='[[:print:]]*' ;;
+    *_us | *:major | *:segment_bytes | *:max_prepared_transactions) form=$number ;;
+    *:redo) form=$lsn ;;
+    postgresql:from | postgresql:to) form="$number@$lsn(,$number@$lsn)*" ;;
+    *:from | *:to) form='[-0-9A-Za-z_:,]*' ;;
+    *:detail) form="(($settings)=($plain|\"$plain\")( |\$))*" ;;
+    esac
+    [[ $3 =~ ^($form)$ ]] || fail "${1//[[:cntrl:]]/?} has an invalid $2: it is damaged, forged, or newer than this script"
+}
 
 # field FILE KEY: a value at the top level of a JSON file
 field() { sed -n "s/^  \"$2\": //p" "$1" | sed -e 's/,$//' -e 's/^"\(.*\)"$/\1/' -e 's/\\\(.\)/\1/g'; }
@@ -109,12 +132,13 @@ stream() {
 
 # with_piece PIECE COMMAND...: checks it, and runs the command with its head in the file $own and its log as input
 with_piece() {
-    local own=$work/piece.$BASHPID size
+    local own=$work/piece.$BASHPID size key
     { head -c 200 >"$own.opening" && cat "$own.opening" -; } <"$repository/$1" | decrypt >"$own.plain" ||
         fail "$1 is damaged"
     size=$(od -An -j4 -N4 -tu4 --endian=little "$own.plain")
     head -c $((8 + size)) "$own.plain" | tail -c +9 >"$own"
     check "$1" "$own" || admit "$1" "$own.opening"
+    for key in from to time_us; do valid "$1" $key "$(head_value $key)"; done
     "${@:2}" <"$own.plain" || fail "$1 cannot be unpacked"
     rm "$own" "$own".*
 }
@@ -134,7 +158,7 @@ word() {
 
 # chain LINE: "EPOCH NUMBER PREVIOUS TIME PATH" for each piece on its chain, newest first
 chain() {
-    find "$1" -regextype posix-extended -regex 'line-[-0-9oe]+/log/[0-9]+/[0-9]+(\.e[0-9]+){2}\.[0-9T]+Z\.zst\.age' |
+    find "$1" -regextype posix-extended -regex 'line-[-0-9oe]+/log/[0-9]+/[0-9]{1,15}(\.e[0-9]+){2}\.[0-9T]+Z\.zst\.age' |
         awk -F '[/.]e?' '{ print $5, $4 + 0, $6, $7, $0 }' | sort -k1,1nr -k2,2nr -k4,4r |
         awk 'NR == 1 || ($2 == n - 1 && $1 == e) || ($2 < n - 1 && $1 <= e) { print; n = $2; e = $3 }'
 }
@@ -174,6 +198,7 @@ if $signed_only && [[ -e $work/signed-owner ]]; then cp "$work/signed-owner" "$w
 [[ $(field "$work/owner" format) == 1 ]] || fail "the repository is newer than this script"
 [[ $(field "$work/owner" public_key) == "$(age-keygen -y "$work/key")" ]] || fail "$1 is the wrong key"
 kind=$(field "$work/owner" kind)
+valid owner kind "$kind"
 
 copy=${COPY:-}
 copy=${copy%/}
@@ -184,11 +209,20 @@ if [[ -z $copy ]]; then
     for file in "$line"/copy/*/manifest.json; do copy=${file%/*}; done
 fi
 [[ -f $copy/manifest.json ]] || fail "${copy:-the current line} holds no complete copy; set COPY to one of:" line-*/copy/*
+valid "$copy" path "$copy"
 cp "$copy/manifest.json" "$work/manifest"
 copy_signed=true
 if ! check "$copy/manifest.json" "$work/manifest"; then
     copy_signed=false
     admit "$copy/manifest.json" "$work/manifest"
+fi
+for key in from to ended_us server_version; do valid "$copy" $key "$(manifest $key)"; done
+while IFS= read -r name; do valid "$copy" name "$name"; done < <(streams)
+detail=$(manifest detail)
+if [[ $kind == postgresql ]]; then
+    for key in major segment_bytes redo max_prepared_transactions; do valid "$copy" $key "$(word $key "$detail")"; done
+else
+    valid "$copy" detail "$detail"
 fi
 
 # Go back to the piece in which the copy begins, and forget whatever lies beyond a gap.
@@ -217,5 +251,5 @@ mkdir -p "$into"
 chmod 700 "$into"
 cd "$work"
 echo "Restoring $copy and $(pieces | wc -l) pieces of the log into $into" >&2
-[[ -z $(manifest uncovered) ]] || echo "The backup does not cover $(manifest uncovered)" >&2
+[[ -z $(manifest uncovered) ]] || echo "The backup does not cover $(manifest uncovered | tr -d '[:cntrl:]')" >&2
 

@@ -7,7 +7,7 @@
 #include "common/base/io.h"
 #include "common/base/text.h"
 
-#define LIST_HEADING "The names and hashes of files that count without a signature. See README.\n"
+#define LIST_HEADING "The hashes and names of files that count without a signature. See README.\n"
 
 /* One folder, or one line's folders. */
 struct enrolment {
@@ -15,8 +15,17 @@ struct enrolment {
     const char *folder;
     struct text rows;      /* of the list */
     struct text encrypted; /* names, one on each line */
+    size_t encrypted_count;
     struct error error;
 };
+
+static void add_row(struct enrolment *enrolment, const char *name, const void *data, size_t size)
+{
+    struct hash_text hash = signature_hash(data, size);
+
+    enrolment->rows.failed |= !hash.text[0];
+    text_add(&enrolment->rows, TRUST_ROW "\n", hash.text, name);
+}
 
 static enum error_code enrol_record(struct enrolment *enrolment, const char *name, struct error *err)
 {
@@ -25,12 +34,8 @@ static enum error_code enrol_record(struct enrolment *enrolment, const char *nam
     enum error_code code = storage_get_text(&enrolment->repository->storage, path.text, &text, err);
 
     if (code == ERR_OK &&
-        signature_take(&enrolment->repository->signer, path.text, text) == SIGNATURE_MISSING) {
-        struct hash_text hash = signature_hash(text, strlen(text));
-
-        enrolment->rows.failed |= !hash.text[0];
-        text_add(&enrolment->rows, "%s\n%s\n", name, hash.text);
-    }
+        signature_take(&enrolment->repository->signer, path.text, text) == SIGNATURE_MISSING)
+        add_row(enrolment, name, text, strlen(text));
     free(text);
     return code == ERR_CORRUPT ? ERR_OK : code;
 }
@@ -42,36 +47,82 @@ static void see_file(void *context, const char *name, uint64_t bytes)
 
     if (enrolment->error.code || strcmp(name, TRUST_LIST_FILE) == 0)
         return;
-    if ((text_ends_with(name, ".age") || text_ends_with(name, ".0000")) && bytes >= JOB_OPENING_BYTES)
+    if ((text_ends_with(name, ".age") || text_ends_with(name, ".0000")) && bytes >= JOB_OPENING_BYTES) {
         text_add(&enrolment->encrypted, "%s\n", name);
-    else if ((text_ends_with(name, ".json") || text_ends_with(name, ".txt")) &&
-             enrol_record(enrolment, name, &error))
+        enrolment->encrypted_count++;
+    } else if ((text_ends_with(name, ".json") || text_ends_with(name, ".txt")) &&
+               enrol_record(enrolment, name, &error)) {
         enrolment->error = error;
+    }
+}
+
+typedef uint8_t opening[JOB_OPENING_BYTES];
+
+static enum error_code read_openings(const struct enrolment *enrolment, char *const *names, size_t count,
+                                     opening *out, struct error *err)
+{
+    int file = io_memory_file("openings", "");
+    off_t size = (off_t)(count * sizeof *out);
+    struct text list = {0};
+    enum error_code code;
+
+    for (size_t i = 0; i < count; i++)
+        text_add(&list, "%s\n", names[i]);
+    code = list.failed ? error_set(err, ERR_NO_MEMORY, "out of memory")
+                       : storage_get_openings(&enrolment->repository->storage, enrolment->folder, list.data,
+                                              file, err);
+    if (code == ERR_OK && (lseek(file, 0, SEEK_END) != size || pread(file, out, (size_t)size, 0) != size))
+        code = repository_blame(enrolment->repository, enrolment->folder,
+                                error_set(err, ERR_IO, "its files changed while they were being read"), err);
+    text_free(&list);
+    io_close(&file);
+    return code;
+}
+
+/* A call for each piece would take hours on a remote. rclone answers in the order of the names' bytes, but does not
+ * promise to, so the first, the middle and the last are also read alone; and all are, if one of those differs. */
+static enum error_code read_in_order(const struct enrolment *enrolment, char *const *names, size_t count,
+                                     opening *out, struct error *err)
+{
+    bool in_order = true;
+    opening alone;
+
+    TRY(read_openings(enrolment, names, count, out, err));
+    for (size_t i = 0; in_order && count > 1 && i < count; i++)
+        if (i == 0 || i == count / 2 || i == count - 1) {
+            TRY(read_openings(enrolment, names + i, 1, &alone, err));
+            in_order = memcmp(alone, out[i], sizeof alone) == 0;
+        }
+    for (size_t i = 0; !in_order && i < count; i++)
+        TRY(read_openings(enrolment, names + i, 1, out + i, err));
+    return ERR_OK;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 /* Signed pieces among them do no harm, and telling them apart would mean fetching all the log. */
 static enum error_code enrol_encrypted(struct enrolment *enrolment, struct error *err)
 {
-    int openings = io_memory_file("openings", "");
-    enum error_code code = storage_get_openings(&enrolment->repository->storage, enrolment->folder,
-                                                enrolment->encrypted.data, openings, err);
-    uint8_t opening[JOB_OPENING_BYTES];
-    size_t missing = 0;
+    size_t count = enrolment->encrypted_count;
+    char **names = calloc(count, sizeof *names), *rest = enrolment->encrypted.data;
+    opening *openings = calloc(count, sizeof *openings);
+    enum error_code code = ERR_OK;
 
-    for (const char *row = enrolment->encrypted.data; (row = strchr(row, '\n')); row++)
-        missing++;
-    text_add(&enrolment->rows, "%s", enrolment->encrypted.data);
-    for (off_t at = 0; code == ERR_OK && pread(openings, opening, sizeof opening, at) == sizeof opening;
-         at += sizeof opening, missing--) {
-        struct hash_text hash = signature_hash(opening, sizeof opening);
-
-        enrolment->rows.failed |= !hash.text[0];
-        text_add(&enrolment->rows, "%s\n", hash.text);
+    if (names && openings && !enrolment->encrypted.failed) {
+        for (size_t i = 0; i < count; i++)
+            names[i] = strsep(&rest, "\n");
+        qsort(names, count, sizeof *names, compare_names);
+        code = read_in_order(enrolment, names, count, openings, err);
+        for (size_t i = 0; code == ERR_OK && i < count; i++)
+            add_row(enrolment, names[i], openings[i], sizeof *openings);
+    } else {
+        code = error_set(err, ERR_NO_MEMORY, "out of memory");
     }
-    io_close(&openings);
-    if (code == ERR_OK && missing)
-        code = repository_blame(enrolment->repository, enrolment->folder,
-                                error_set(err, ERR_IO, "its files changed while they were being read"), err);
+    free(openings);
+    free(names);
     return code;
 }
 
@@ -88,9 +139,9 @@ static enum error_code fill_list(struct enrolment *enrolment, bool is_log, struc
     if (enrolment->error.code)
         return error_set(err, enrolment->error.code, "%s", enrolment->error.text);
     /* A copy's streams are signed if its manifest is. */
-    if (enrolment->encrypted.size && (is_log || enrolment->rows.size))
+    if (enrolment->encrypted_count && (is_log || enrolment->rows.size))
         TRY(enrol_encrypted(enrolment, err));
-    if (enrolment->rows.failed || enrolment->encrypted.failed)
+    if (enrolment->rows.failed)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     if (enrolment->rows.size) {
         char *text;

@@ -21,7 +21,7 @@ struct storage_kind {
                            struct error *err);
     /* A file that is missing, or is not a regular one, is empty. */
     enum error_code (*get)(const struct storage *storage, const char *path, int out, struct error *err);
-    /* Writes the opening (job.h) of each, in any order. */
+    /* Writes the opening (job.h) of each. The order is that of the names, as a rule, if those are sorted. */
     enum error_code (*get_openings)(const struct storage *storage, const char *folder, int names, int out,
                                     struct error *err);
     /* Optional. Copies those that exist to the same paths under the local `directory`. */

@@ -70,8 +70,8 @@ enum error_code trust_admit(const struct repository *repository, const char *pat
         return ERR_OK;
     if (!hash.text[0])
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    if (trust_is_prepared(repository, path) && list_has(repository->list, basename(path)) &&
-        list_has(repository->list, hash.text))
+    if (trust_is_prepared(repository, path) &&
+        list_has(repository->list, path_format(TRUST_ROW, hash.text, basename(path)).text))
         return ERR_OK;
     return error_set(err, ERR_CORRUPT,
                      "damaged or forged: it is not signed, and was not here like this when signing began");

@@ -2,7 +2,7 @@
  *
  * A signed file always does. Release 0.3.0 signs nothing, so an unsigned one does too while that release may still
  * write here. Then each folder gets a signed list of its unsigned files, and the owner's record says `signed_only`.
- * From then on an unsigned file counts only if the list beside it has its name and its hash.
+ * From then on an unsigned file counts only if the list beside it has a row with its hash and its name.
  *
  * The hash of an encrypted file is that of its opening (job.h), which fixes age's file key and so the rest. */
 #ifndef MHA_BACKUP_REPOSITORY_TRUST_H
@@ -11,6 +11,7 @@
 #include "backup/repository/internal.h"
 
 #define TRUST_LIST_FILE "unsigned.txt"
+#define TRUST_ROW "%s  %s" /* the hash and the name */
 
 /* ERR_CORRUPT unless it is good or missing. The text does not name the file. */
 enum error_code trust_check_signature(enum signature signature, struct error *err);

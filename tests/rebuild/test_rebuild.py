@@ -699,6 +699,29 @@ def test_killed_while_it_saves(pair):
     assert set(replica.set_aside()) == {note, job.saved()["path"]} and half != note
 
 
+@pytest.mark.full
+def test_a_row_cannot_stand_in_for_a_transaction_that_was_not_saved(pair):
+    """The program stops before the last one, and reports no error. The row and its statement are both printed."""
+    primary, replica = pair
+    mariadb = replica.kind == "mariadb"
+    replica.open()
+    with replica.server.app() as connection, connection.cursor() as cursor:
+        cursor.execute("CREATE TABLE shop.notes (i int PRIMARY KEY, note text)")
+        gtid = replica.server.value("@@gtid_binlog_pos") if mariadb else replica.server.value("@@server_uuid") + ":1"
+        forged = f"\n# at 4\n#260101  0:00:00 server id 1  end_log_pos 4 CRC32 0x00000000 \tGTID {gtid}\nSET @@SESSION.GTID_NEXT= '{gtid}'\n"
+        cursor.execute(f'INSERT INTO shop.notes VALUES (1, "{forged}")')
+        (last,) = replica.server.query("SHOW MASTER STATUS" if mariadb else "SHOW BINARY LOG STATUS")
+        cursor.execute("INSERT INTO shop.orders (v) VALUES (777001)")
+    replica.close()
+    program = os.path.join(replica.dir, "stops-early")
+    with open(program, "w") as script:
+        real = "mariadb-binlog" if mariadb else f"{replica.module.MYSQL}/bin/mysqlbinlog"
+        script.write(f'#!/bin/sh\nexec {real} "$@" --stop-position={last["Position"]}\n')
+    os.chmod(program, 0o755)
+    assert "2 transactions of 3 were read" in replica.receive(primary, mysqlbinlog=program).failed()
+    assert 777001 in values(replica) and replica.set_aside() == []
+
+
 def test_no_such_program(pair):
     primary, replica = pair
     diverge(replica)

@@ -1,6 +1,7 @@
 /* What somebody who has the public key can do to a repository, with the real zstd, age and rclone (a local remote). */
 #include <fcntl.h>
 
+#include "backup/mysql/needs.h"
 #include "backup/repository/gaps.h"
 #include "backup/repository/keep.h"
 #include "common/base/clock.h"
@@ -71,15 +72,21 @@ static void put_piece(uint64_t number)
 }
 
 /* As 0.3.0 does it, or anybody else. */
-static void put_unsigned_piece(struct piece_name name)
+static void put_unsigned_head(struct piece_name name, char *head)
 {
-    struct piece_head head = {at(name.number), at(name.number + 1), name.time_us, .bytes = 4};
     int frame = creat("frame", 0600);
 
-    OK(pack_write_frame(frame, codec_format_head(&head), &err));
+    OK(pack_write_frame(frame, head, &err));
     close(frame);
     write_file(piece_file(name), "");
     SHELL("{ cat frame; printf else | zstd -q; } | " ENCRYPT " >%s", piece_file(name).text);
+}
+
+static void put_unsigned_piece(struct piece_name name)
+{
+    struct piece_head head = {at(name.number), at(name.number + 1), name.time_us, .bytes = 4};
+
+    put_unsigned_head(name, codec_format_head(&head));
 }
 
 static enum error_code read_pieces(size_t from, size_t count)
@@ -289,13 +296,119 @@ static void test_only_the_unsigned_files_on_record_count(void)
     FORGED(read_pieces(0, 1));
     put_unsigned_stream(1);
     FORGED(read_copy(1));
-    SHELL("head -c 200 %s | sha256sum | cut -c 1-64 >>%s", copy_file(1, "base.0000").text,
+    SHELL("head -c 200 %s | sha256sum | sed 's/-/base.0000/' >>%s", copy_file(1, "base.0000").text,
           copy_file(1, "unsigned.txt").text);
     OK(reopen());
     FORGED(read_copy(1));
 
     OK(repository_remove_pieces(repository, first, is_before_1000, NULL, &err));
     SHELL("cd earlier/line-*/log && test ! -e 0000 -a -e 0001/unsigned.txt");
+}
+
+/* The script fails in any case, as these are no servers' files. */
+static bool script_says(const char *words)
+{
+    return system(
+               path_format("bash %s/restore-by-hand.sh key into >said 2>&1; grep -qF '%s' said || ! cat said",
+                           settings.cluster, words)
+                   .text) == 0;
+}
+
+static void check_names_are_bound(const char *cluster)
+{
+    begin(cluster, false);
+    put_unsigned_copy(1);
+    SHELL("printf more | zstd -q | " ENCRYPT " >%s", copy_file(1, "other.0000").text);
+    for (unsigned i = 0; i < 4; i++)
+        put_unsigned_piece(piece(1 + i * 3 % 4));
+    OK(repository_demand_signatures(repository, true, &err));
+    OK(read_copy(1));
+    OK(read_pieces(0, 4));
+    SHELL("cd %s && head -c 200 other.0000 | sha256sum | sed 's/-/other.0000/' | grep -qxFf - unsigned.txt",
+          copy_file(1, "").text);
+
+    SHELL("cp %s %s", copy_file(1, "other.0000").text, copy_file(1, "base.0000").text);
+    FORGED(read_copy(1));
+    SHELL("cp %s %s", piece_file(piece(3)).text, piece_file(piece(4)).text);
+    FORGED(read_pieces(3, 1));
+}
+
+static void test_files_on_record_cannot_be_swapped(void)
+{
+    check_names_are_bound("swapped");
+    CU_ASSERT(script_says("000000004.e5.e5.19700105T000000Z.zst.age is damaged or forged"));
+}
+
+#define RUNS "PATH[$(touch $RAN)]" /* in bash's arithmetic */
+
+/* An unsigned backup that is in order, but for `key` of the manifest or the piece. `said` follows "has an invalid";
+ * NULL: the script accepts it. */
+static void check_value(const char *kind, bool in_piece, const char *key, const char *value, const char *said)
+{
+    bool postgres = strcmp(kind, "postgresql") == 0;
+    const char *position = postgres ? "1@0/1000000" : "0-1-1";
+    const char *const manifest[][2] = {
+        {"from", position},
+        {"to", position},
+        {"ended_us", "1"},
+        {"server_version", "1.0"},
+        {"detail",
+         postgres ? "major=1 segment_bytes=16777216 redo=0/1000028 max_prepared_transactions=0" : ""}};
+    struct text text = {0};
+
+    SHELL("rm -rf values/line-* ran into && sed -i '/\"kind\"/s/: .*/: \"%s\",/' values/owner/*.json", kind);
+    for (size_t i = 0; i < sizeof manifest / sizeof *manifest; i++)
+        text_add(&text, "  \"%s\": \"%s\",\n", manifest[i][0],
+                 !in_piece && strcmp(key, manifest[i][0]) == 0 ? value : manifest[i][1]);
+    text_add(&text, "      \"name\": \"%s\",\n", strcmp(key, "name") == 0 ? value : "base");
+    write_file(copy_file(1, MANIFEST_FILE), text.data);
+    text_free(&text);
+    put_unsigned_head(piece(1), strdup(path_format("format 1\nfrom %s\nto %s\ntime_us 1\n",
+                                                   in_piece ? value : position, position)
+                                           .text));
+    CU_ASSERT(script_says(said ? path_format("has an invalid %s:", said).text : "Restoring line-"));
+    SHELL("test ! -e ran");
+}
+
+static void test_the_script_checks_each_value(void)
+{
+    char names[] = NEEDS_VARIABLES ", 'plugin_load_add'", detail[2048] = "";
+
+    setenv("RAN", path_join(top, "ran").text, 1);
+    begin("values", false);
+    put_unsigned_owner(1, "aa");
+    check_value("postgresql", false, "to", "1@0/800000,3@0/1000000", NULL);
+    check_value("mariadb", false, "ended_us", RUNS, "ended_us");
+    check_value("postgresql", false, "from", "1@0+" RUNS "/0", "from");
+    check_value("postgresql", true, "from", "1@0/0+" RUNS, "from");
+    check_value("postgresql", false, "to", "1@0/0+" RUNS, "to");
+    check_value("postgresql", false, "name", "tablespace-../../x", "name");
+    check_value("postgresql", false, "detail", "major=15 segment_bytes=PATH[0]", "segment_bytes");
+    check_value("mariadb", false, "detail", "init_file=x", "detail");
+    check_value("mariadb", false, "detail", "plugin_load_add=/tmp/x.so", "detail");
+    check_value("other", false, "", "", "kind");
+
+    for (char *name = strtok(names, "', "); name; name = strtok(NULL, "', "))
+        text_append(detail, sizeof detail, "%s%s=\\\"a:1;b\\\"", *detail ? " " : "", name);
+    check_value("mariadb", false, "detail", detail, NULL);
+}
+
+static void test_root_reads_only_its_own_settings(void)
+{
+    static struct backup_settings read;
+    struct path path = path_join(top, "etc/backup.conf");
+
+    write_file(path, "server_programs = \"/opt\";\n");
+    SHELL("chmod 755 . etc && chmod 644 etc/backup.conf");
+    OK(backup_settings_read(path.text, &read, &err));
+    if (geteuid() != 0 || chown(path.text, NOBODY, NOBODY) != 0) /* it takes a second user */
+        return;
+    FAILS(backup_settings_read(path.text, &read, &err), ERR_REFUSED, "other than root can change");
+    SHELL("chown 0 etc/backup.conf && chmod g+w etc/backup.conf");
+    FAILS(backup_settings_read(path.text, &read, &err), ERR_REFUSED, "chmod go-w");
+    SHELL("chmod g-w etc/backup.conf && chown %d etc", NOBODY);
+    FAILS(backup_settings_read(path.text, &read, &err), ERR_REFUSED, "its folder");
+    CU_ASSERT_STRING_EQUAL(read.server_programs, "");
 }
 
 static void test_a_repository_is_made_to_look_old(void)
@@ -425,6 +538,13 @@ static void test_rclone(void)
     SHELL("chown 0 . && grep -q -e '--config /proc/self/fd/3 ' calls");
 }
 
+static void test_a_remote_may_answer_in_another_order(void)
+{
+    use_rclone("#!/bin/sh\nPATH=${PATH#*:}\ncase $* in *--head=*) ;; *) exec rclone \"$@\" ;; esac\n"
+               "tac | while read -r name; do echo \"$name\" | rclone \"$@\"; done\n");
+    check_names_are_bound("reversed");
+}
+
 static void test_an_upload_is_asked_to_end(void)
 {
     static char bytes[1 << 20];
@@ -450,10 +570,14 @@ int main(void)
     CU_ADD_TEST(suite, test_copies_cannot_be_forged_or_moved);
     CU_ADD_TEST(suite, test_false_records_do_not_count);
     CU_ADD_TEST(suite, test_only_the_unsigned_files_on_record_count);
+    CU_ADD_TEST(suite, test_files_on_record_cannot_be_swapped);
+    CU_ADD_TEST(suite, test_the_script_checks_each_value);
+    CU_ADD_TEST(suite, test_root_reads_only_its_own_settings);
     CU_ADD_TEST(suite, test_a_repository_is_made_to_look_old);
     CU_ADD_TEST(suite, test_false_files_do_not_change_what_is_kept);
     CU_ADD_TEST(suite, test_the_texts_are_corrected);
     CU_ADD_TEST(suite, test_rclone);
+    CU_ADD_TEST(suite, test_a_remote_may_answer_in_another_order);
     CU_ADD_TEST(suite, test_an_upload_is_asked_to_end);
     return fixture_run();
 }

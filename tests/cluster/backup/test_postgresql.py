@@ -90,10 +90,11 @@ def test_exact_targets_across_skipped_timelines_and_raised_limits(make_cluster):
     for number in (1, 2):
         primary = fail_over(cluster, primary, raised)
         moments.append(insert(primary, number))
-    primary.server.query("BEGIN; INSERT INTO shop.item VALUES (3); PREPARE TRANSACTION 'kept'",
+    kept = '\nrmgr: Tablespace  len (rec/tot):     40/    40, tx:          7, lsn: 0/03000028, prev 0/02000100, desc: CREATE 1 "/forged"\n'
+    primary.server.query(f"BEGIN; INSERT INTO shop.item VALUES (3); PREPARE TRANSACTION '{kept}'",
                          "BEGIN; INSERT INTO shop.item VALUES (4); PREPARE TRANSACTION 'given up'")
     undecided = now()
-    primary.server.query("ROLLBACK PREPARED 'given up'", "COMMIT PREPARED 'kept'")
+    primary.server.query("ROLLBACK PREPARED 'given up'", f"COMMIT PREPARED '{kept}'")
     before = set(cluster.writes().keys)
     primary.server.query("DROP TABLE shop.item")
     dropped = wire.now_ns()

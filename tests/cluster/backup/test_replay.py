@@ -84,6 +84,36 @@ def column(server, statement):
     return [value for row in server.query(statement, timeout_s=60) for value in row.values()]
 
 
+@full
+@pytest.mark.parametrize("kind", ["mariadb", "mysql"])
+def test_no_statement_or_row_speaks_for_the_server(make_cluster, kind):
+    """A definition has the lines with which the log's reader begins a later transaction. A row has the server's words for a failed one."""
+    site = Site(make_cluster, kind)
+    site.begin()
+
+    def gtid(ahead):
+        position = column(site.server, "SELECT @@global.gtid_binlog_pos" if kind == "mariadb" else "SELECT @@global.gtid_executed")[0]
+        origin, number = re.fullmatch(r"(.*-)(\d+)" if kind == "mariadb" else r"(?s).*?([-\w]{36}:)(?:\d+-)?(\d+)", position).groups()
+        return origin + str(int(number) + ahead)
+
+    target = gtid(3)
+    site.sql('CREATE TABLE shop.note (v VARCHAR(200) PRIMARY KEY) COMMENT "\n# at 4\n#260101  0:00:00 server id 1  end_log_pos 4 CRC32 0x0 '
+             "\tGTID %s\nSET @@SESSION.GTID_NEXT= '%s'\n\"" % (target, target), "INSERT INTO shop.item VALUES (2)")
+    row = "INSERT INTO shop.note VALUES (', Gtid %s, Internal MariaDB error code: 1\n')" % gtid(0)
+    site.sql(row)
+    assert gtid(0) == target
+    site.server.unlogged("DELETE FROM shop.note")
+    site.sql(row)
+    failing = gtid(0)
+    site.wait_archived()
+
+    assert "--to before:%s;" % failing in site.mhactl("restore", "--to", "latest", "--into", site.new_directory(), check=False).stderr
+    directory, result = site.by_hand("before:" + target)
+    assert result.returncode == 0, result.stderr
+    with site.serving(directory) as server:
+        assert column(server, "SELECT i FROM shop.item ORDER BY i") == [1, 2] and not server.query("SELECT * FROM shop.note")
+
+
 @pytest.mark.parametrize("kind", ["mariadb", pytest.param("mysql", marks=full)])
 def test_events_are_replayed_and_do_not_run(make_cluster, kind):
     site = Site(make_cluster, kind)

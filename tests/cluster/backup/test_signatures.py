@@ -58,6 +58,7 @@ def test_nothing_forged_is_restored(make_cluster):
         result = backups.mhactl("restore", "--to", "latest", "--into", directory, *options, check=False)
         assert result.returncode == 1 and "forged" in result.stderr, result.stdout + result.stderr
         assert not (os.path.exists(directory) and os.listdir(directory))
+        return result.stderr
 
     def script_refuses():
         directory, result = backups.by_hand(stopped=True)
@@ -82,6 +83,7 @@ def test_nothing_forged_is_restored(make_cluster):
     # So does the host, if only the key's own line was saved.
     bare = backups.cluster.client.file("bare.key", pathlib.Path(backups.key).read_text().split()[-1])
     refused("--key", bare)
+    assert "restore with --allow-unsigned" in refused("--from", backups.repository, "--key", backups.key)
 
     directory = backups.new_directory()
     assert "may have forged it" in backups.mhactl("restore", "--to", "latest", "--into", directory, "--allow-unsigned").stdout
