@@ -95,18 +95,6 @@ static enum error_code take_include_out(struct setup_plan *plan, struct error *e
     return code;
 }
 
-/* The last database host has the only copy, and its server may go on using that CA. */
-static bool ca_key_stays(const struct setup_plan *plan)
-{
-    struct setup_spec spec = {0};
-    struct text conf = {0};
-
-    if (file_read(FILES_AGENT, &conf, NULL) == ERR_OK)
-        setup_read_nodes(conf.data, &spec);
-    text_free(&conf);
-    return setup_count_servers(&spec) == 1 && certificate_stays_in_use(plan, TLS_CA_FILE);
-}
-
 static enum error_code put_back_file(void *context, const char *path, const char *copy, struct error *err)
 {
     struct setup_plan *plan = context;
@@ -120,8 +108,8 @@ static enum error_code put_back_file(void *context, const char *path, const char
     if ((strcmp(path, CERTIFICATE_FILE) == 0 || strcmp(path, TLS_CA_FILE) == 0) &&
         certificate_stays_in_use(plan, path))
         return ERR_OK;
-    if (strcmp(path, TLS_CA_KEY_FILE) == 0 && ca_key_stays(plan))
-        return ERR_OK;
+    if (strcmp(path, TLS_CA_KEY_FILE) == 0 && certificate_stays_in_use(plan, TLS_CA_FILE))
+        return ERR_OK; /* it may be the only copy */
     if (plan->host.server == &db_postgresql && !strstr(path, FILES_CONFIGURATION "/") &&
         !strstr(path, "/etc/systemd/"))
         return ERR_OK; /* the server's own files: postgresql_plan_open */

@@ -85,6 +85,8 @@ def test_only_copy_of_a_cas_key_stays(hosts, tmp_path):
     kept = db1.read(CA), db1.read(CA_KEY)
     assert "renew --issue" in refusal(db1, "mhactl certificate retire") and (db1.read(CA), db1.read(CA_KEY)) == kept
     renew(hosts, db1, "--issue")
+    db1.shell("mhactl certificate trust --tls-ca /root/own-ca.crt")
+    assert db1.read(CA) == kept[0], "a CA that is trusted already does not become the newest"
     db1.shell("mhactl certificate retire")
     assert db1.read(CA).count("BEGIN") == 1 and db1.read(CA_KEY) == kept[1]
 

@@ -72,15 +72,20 @@ static const char *renewed_pem(const struct tls_member *member)
 static bool keeps_issuer(const struct renewal *renewal)
 {
     const struct tls_member *member = renewal->member;
-    struct text presented = {0};
-    struct x509_facts facts;
+    const char *ca = member->spec.tls.ca, *old = member->spec.tls.server[0] ? member->use.pem.data : NULL;
+    struct text presented = {0}, before = {0}, after = {0};
     bool same;
 
     if (member->host.runs)
         tls_member_fetch(member, member->host.address, &presented, NULL);
-    same = x509_describe(presented.data ?: member->use.pem.data, 0, &facts) &&
-           strcmp(facts.issuer, renewal->facts.issuer) == 0;
+    if (presented.data)
+        old = presented.data;
+    same = old && x509_add_issuers(old, ca, time(NULL), &before, NULL) == ERR_OK &&
+           x509_add_issuers(renewed_pem(member), ca, time(NULL), &after, NULL) == ERR_OK && before.data &&
+           after.data && strcmp(before.data, after.data) == 0;
     text_free(&presented);
+    text_free(&before);
+    text_free(&after);
     return same;
 }
 
@@ -114,12 +119,17 @@ static enum error_code check_others(const struct renewal *renewal, const char *s
     Mha__ControlReply *reply = NULL;
     enum error_code code;
 
-    if (setup_count_servers(&renewal->member->spec) < 2 || keeps_issuer(renewal))
+    if (keeps_issuer(renewal))
         return ERR_OK;
     check.trust = true;
     request.body_case = MHA__CONTROL_REQUEST__BODY_CHECK;
     request.check = &check;
     code = control_client_ask_once(socket, &request, TRUSTS_MS, &reply, err);
+    /* Only the agent knows of a second member: the file lists them from three on. */
+    if ((code != ERR_OK || !reply->n_trusts) && setup_count_servers(&renewal->member->spec) < 2) {
+        control_client_reply_free(reply);
+        return ERR_OK;
+    }
     if (code == ERR_OK && !reply->n_trusts)
         code = error_set(err, ERR_REFUSED, "%s",
                          reply->error[0] ? reply->error

@@ -57,6 +57,22 @@ static void print_next_steps(const struct tls_member *member, bool made, FILE *o
                  "    mhactl certificate renew\n");
 }
 
+/* The newest first, as tls_retire relies on it. CAs that are all known already are not new. */
+static enum error_code merge_cas(const char *added, const char *old, struct text *out, struct error *err)
+{
+    size_t known;
+
+    if (old[0])
+        TRY(x509_add_certificates(old, X509_ALL, out, err));
+    known = out->size;
+    TRY(x509_add_certificates(added, X509_ALL, out, err));
+    if (!known || out->size == known)
+        return ERR_OK;
+    text_free(out);
+    TRY(x509_add_certificates(added, X509_ALL, out, err));
+    return x509_add_certificates(old, X509_ALL, out, err);
+}
+
 enum error_code tls_trust(struct tls_member *member, const struct tls_options *options, FILE *out,
                           struct error *err)
 {
@@ -65,16 +81,14 @@ enum error_code tls_trust(struct tls_member *member, const struct tls_options *o
     struct text ca = {0}, keys = {0};
     enum error_code code = options->ca ? tls_load_ca(options->ca, options->ca_key, &added, err)
                                        : tls_make_ca(member->spec.cluster, &added, err);
-    const char *const order[] = {added.ca, old->ca}; /* the newest first: tls_retire relies on it */
 
     if (code == ERR_OK && added.ca_key[0] && !old->ca_key[0] && access(TLS_CA_KEY_FILE, F_OK) == 0)
         code = error_set(err, ERR_REFUSED,
                          TLS_CA_KEY_FILE " is the key of none of the CAs in %s: move it away, after checking "
                                          "that key_file does not name it",
                          member->ca_file);
-    for (unsigned i = 0; i < sizeof order / sizeof order[0] && code == ERR_OK; i++)
-        if (order[i][0])
-            code = x509_add_certificates(order[i], X509_ALL, &ca, err);
+    if (code == ERR_OK)
+        code = merge_cas(added.ca, old->ca, &ca, err);
     if (code == ERR_OK && added.ca_key[0])
         code = x509_add_keys(added.ca_key, ca.data, X509_ALL, &keys, err);
     if (code == ERR_OK && old->ca_key[0])
