@@ -304,6 +304,16 @@ static void follow_rights(struct service *service)
     service->cluster.health.own.port_open = false;
 }
 
+/* A new snapshot would begin its transfer again. */
+static bool sends_snapshot(const struct service *service, const struct raft_status *raft)
+{
+    for (unsigned i = 0; i < RAFT_MEMBERS_MAX; i++)
+        if (raft->peers[i].snapshot_bytes &&
+            clock_now_us() < raft->peers[i].heard_us + service->settings->group.election_us)
+            return true;
+    return false;
+}
+
 static void follow_room(struct service *service, const struct raft_status *raft)
 {
     struct group_room room = group_room(service->group);
@@ -312,7 +322,9 @@ static void follow_room(struct service *service, const struct raft_status *raft)
     member_set_room(service->member,
                     (struct gauge_room){room.state_bytes_max, room.reserved_bytes, room.free_bytes,
                                         room.floor_bytes, room.crowded, room.stuck, room.wanted_index});
-    group_want_snapshot(service->group, raft->role == RAFT_LEADER ? member_wanted_index(service->member) : 0);
+    group_want_snapshot(service->group, raft->role == RAFT_LEADER && !sends_snapshot(service, raft)
+                                            ? member_wanted_index(service->member)
+                                            : 0);
     service->peak_bytes = MAX(service->peak_bytes, bytes);
     /* Freed jobs and entries lie between others, so malloc would keep their pages. */
     if (raft->snapshot_index != service->snapshot_index &&

@@ -1,5 +1,6 @@
 /* The leader's side of snapshots: to a member that lacks what its log has no more, to an arbiter, in pieces.
  */
+#include "common/raft/internal.h"
 #include "tests/unit/test_raft_group.h"
 
 static void test_a_member_that_lacks_what_is_gone(void)
@@ -194,6 +195,23 @@ static void test_an_arbiter_gets_a_shorter_log(void)
     group_end(&group);
 }
 
+static void test_an_arbiter_gets_each_snapshot(void)
+{
+    struct group group;
+    group_begin(&group);
+    group.nodes[A]->config.sends_each_snapshot = true;
+    group.cut[B] = true;
+    for (uint64_t last = 2; last <= 4; last++) {
+        group_propose(&group, A, 1);
+        CU_ASSERT_EQUAL(group_status(&group, A).commit_index, last);
+        group_compact(&group, A);
+        group_pass(&group, 310 * MS);
+        CU_ASSERT_EQUAL(group_status(&group, X).snapshot_index, last);
+        CU_ASSERT_EQUAL(group_status(&group, X).last_index, last);
+    }
+    group_end(&group);
+}
+
 /* A member whose log ends in a term that ends before the leader's base meets it there: no snapshot. */
 static void test_backtracking_to_the_base(void)
 {
@@ -257,6 +275,7 @@ int main(void)
     CU_add_test(suite, "one chunk at a time", test_one_chunk_at_a_time);
     CU_add_test(suite, "it is given up", test_it_is_given_up);
     CU_add_test(suite, "an arbiter gets a shorter log", test_an_arbiter_gets_a_shorter_log);
+    CU_add_test(suite, "an arbiter gets each snapshot", test_an_arbiter_gets_each_snapshot);
     CU_add_test(suite, "backtracking to the base", test_backtracking_to_the_base);
     CU_add_test(suite, "a waiter is not forgotten", test_a_waiter_is_not_forgotten);
     CU_basic_set_mode(CU_BRM_VERBOSE);
