@@ -18,6 +18,12 @@ static inline bool peer_tls_verifies(const struct db_settings *settings)
     return settings->replication_ca_file[0] != '\0';
 }
 
+/* Whether this kind of server can have that setting. */
+static inline bool peer_tls_can_verify(const struct db_kind *kind)
+{
+    return kind->galera || !kind->replicates_without_account;
+}
+
 /* ---- libpq ---- */
 
 #define PEER_TLS_LIBPQ_MAX 2

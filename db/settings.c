@@ -6,6 +6,7 @@
 #include "common/base/ip_address.h"
 #include "db/host_name.h"
 #include "db/password.h"
+#include "db/peer_tls.h"
 
 bool db_accounts_per_node(const struct db_settings *settings)
 {
@@ -201,7 +202,7 @@ static bool has_accounts(const void *record)
 
 static bool has_certificates(const void *record)
 {
-    return has_accounts(record) || kind_of(record)->galera;
+    return peer_tls_can_verify(kind_of(record));
 }
 
 static bool syncs_each_event(const void *record)

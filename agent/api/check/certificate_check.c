@@ -44,8 +44,7 @@ bool certificate_check_repeats(const struct findings *list, const Mha__Finding *
 
 const char *certificate_check_advice(const struct db_settings *settings)
 {
-    if (peer_tls_verifies(settings) || remedy_is_for_pod() ||
-        (settings->kind->replicates_without_account && !settings->kind->galera))
+    if (peer_tls_verifies(settings) || remedy_is_for_pod() || !peer_tls_can_verify(settings->kind))
         return NULL;
     return "This cluster verifies no certificates, so a password goes to whoever answers at a member's "
            "address. "
