@@ -22,6 +22,7 @@
 #include "common/base/moment.h"
 #include "common/base/note.h"
 #include "common/base/program_path.h"
+#include "common/base/quote.h"
 #include "common/base/shell.h"
 #include "common/net/control_client.h"
 
@@ -382,8 +383,9 @@ static void tell_other_hosts(const struct init *init)
     if (names.size)
         printf("Copy %s%s%s to %s, and run there:\n  mhactl backup init %s --key %s%s%s\n", init->key.place,
                is_remote(init) ? " and " : "", is_remote(init) ? init->remotes.place : "", names.data,
-               repository.data, basename(init->key.place), is_remote(init) ? " --rclone-config " : "",
-               is_remote(init) ? basename(init->remotes.place) : "");
+               repository.data, PASTED(SHELL, basename(init->key.place)),
+               is_remote(init) ? " --rclone-config " : "",
+               is_remote(init) ? PASTED(SHELL, basename(init->remotes.place)) : "");
     text_free(&names);
     text_free(&repository);
 }

@@ -174,6 +174,29 @@ def hand_made_quotes() -> list[str]:
             [f"{path} no longer quotes; remove it from QUOTERS in tests/layout.py" for path in sorted(set(QUOTERS) - quoting)])
 
 
+# Where a path stands in a command unquoted, and why.
+BARE_PATHS = {
+    "client/ctl/ctl_setup.c": "its options are quoted one by one",
+    "client/lib/key.c": "the application's own path; the library has no quote.c",
+    "common/status/backup.c": "it leaves out a name that a shell would change",
+}
+
+
+def bare_paths() -> list[str]:
+    """A statement that puts what looks like a path behind a command or an option, and quotes nothing."""
+    string = r'"(?:\\.|[^"\\])*"'
+    command = re.compile(r"\b(?:ch(?:mod|own|grp) \S+|rm|mv|s?cp|mkdir|touch|sha256sum|backup init)(?: -\S+)* %s")
+    bare = set()
+    for path in sources("*.c"):
+        text = re.sub(rf"({string})|/\*.*?\*/|'(?:\\.|[^'\\])'", r"\1", path.read_text(), flags=re.S)
+        for statement in re.findall(rf'(?:{string}|[^";{{}}])+', text):
+            code = re.sub(string, "", statement)
+            if (command.search(re.sub(r'"\s+"', "", statement)) and re.search("path|file|dir|repository", code) and
+                    not re.search("PASTED|QUOTED", code)):
+                bare.add(str(path))
+    return [f"{path} puts a path into a command; use PASTED(SHELL, ...)" for path in sorted(bare - set(BARE_PATHS))]
+
+
 # Where a connection to a server may be opened, or a client's TLS option named. Those of backup/ are to sockets of their own host.
 DIALLERS = {"db/peer_tls.c", "db/peer_tls.h", "db/mysql/connection.c", "db/postgres/session.c", "backup/mysql/dump.c", "backup/mysql/scratch.c"}
 
@@ -200,7 +223,7 @@ def main(build: str) -> int:
     objects = [path for path in (build / source.with_suffix(".o") for source in sources("*.c")) if path.exists()]
     problems = unknown_folders() + wrong_includes() + wrong_process_starts() + symbols_defined_twice(objects)
     problems += private_renames() + health_comparisons() + risen_counts() + one_word_functions()
-    problems += retired_error_forms() + retired_words() + hand_made_quotes() + own_connections()
+    problems += retired_error_forms() + retired_words() + hand_made_quotes() + bare_paths() + own_connections()
     print(*problems, f"layout: objects={len(objects)} problems={len(problems)}", sep="\n")
     return 1 if problems or not objects else 0
 

@@ -14,6 +14,7 @@
 #include "common/base/clock.h"
 #include "common/base/digest.h"
 #include "common/base/io.h"
+#include "common/base/quote.h"
 #include "common/base/repeat.h"
 
 struct archiver {
@@ -106,7 +107,7 @@ static enum error_code read_end(struct archiver *archiver, const struct line *li
                          "the repository has log of epoch %llu, but this is epoch %llu; if the cluster was "
                          "set up again, run mhactl backup init %s --take-over",
                          (unsigned long long)archiver->last.epoch, (unsigned long long)archiver->epoch,
-                         archiver->command->settings.repository);
+                         PASTED(SHELL, archiver->command->settings.repository));
     code = repository_read_head(archiver->repository, line->name, &archiver->last, &archiver->end, err);
     if (code == ERR_CORRUPT)
         end_line(archiver, err->text);

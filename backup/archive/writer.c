@@ -2,6 +2,7 @@
 
 #include "backup/archive/next.h"
 #include "common/base/clock.h"
+#include "common/base/quote.h"
 #include "common/net/control_client.h"
 #include "common/status/status.h"
 
@@ -25,7 +26,7 @@ enum error_code writer_withdraw(const struct command *command, struct repository
         "the repository has a second writer, with this cluster's identity but another history, so "
         "nothing is stored from here. If this is a clone, run: mhactl backup off. If the other is "
         "the clone, or is gone, run: mhactl backup init %s --take-over",
-        command->settings.repository);
+        PASTED(SHELL, command->settings.repository));
 }
 
 /* A primary that has been replaced, and does not know it yet, would take its successor for a rival. And a clone that

@@ -6,6 +6,7 @@
 
 #include "backup/repository/trust.h"
 #include "common/base/clock.h"
+#include "common/base/quote.h"
 
 #define OWNER_FOLDER "owner"
 #define LOST_IDENTITY "lost"
@@ -358,13 +359,13 @@ enum error_code repository_check_owner(struct repository *repository, struct err
             "the record of who owns %s has been removed; its backups can still be restored. The "
             "primary puts it back if its log continues them; otherwise run: mhactl backup init %s "
             "--take-over",
-            repository->storage.root.text, repository->storage.settings->repository);
+            repository->storage.root.text, PASTED(SHELL, repository->storage.settings->repository));
     if (!repository_is_ours(repository))
         return error_set(err, ERR_REFUSED,
                          "%s belongs to another cluster (identity %s); if that cluster is gone, run: mhactl "
                          "backup init %s --take-over",
                          repository->storage.root.text, repository->owner.identity,
-                         repository->storage.settings->repository);
+                         PASTED(SHELL, repository->storage.settings->repository));
     return storage_prepare(&repository->storage, false, err);
 }
 

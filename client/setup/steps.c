@@ -7,6 +7,7 @@
 #include "client/setup/host/units.h"
 #include "client/setup/plan.h"
 #include "client/setup/postgres/postgresql.h"
+#include "common/base/quote.h"
 #include "common/base/secret.h"
 
 void plan_add(struct setup_plan *plan, enum step_kind kind, const char *why, const char *path,
@@ -220,7 +221,7 @@ void setup_print(const struct setup_plan *plan, FILE *out)
             print_text(step->text, "    ", out);
             break;
         case STEP_REMOVE:
-            fprintf(out, "rm %s\n", step->path);
+            fprintf(out, "rm %s\n", PASTED(SHELL, step->path));
             break;
         case STEP_COMMAND:
         case STEP_RESTART:

@@ -119,7 +119,7 @@ static void test_new_cluster(void)
     CU_ASSERT(has("wsrep_sst_auth = maria:") && has("TO 'maria'@'localhost'"));
     CU_ASSERT(in_order("\"gcache.size=", ";socket.ssl_cert=") && has("encrypt = 4") && !has("NOT encrypted"));
     /* A second run takes the option file as proof that both have been done. */
-    CU_ASSERT(in_order("CREATE USER", "zz.cnf") && in_order("/data/mha4rdb.no-history", "zz.cnf"));
+    CU_ASSERT(in_order("CREATE USER", "zz.cnf") && in_order("/data touch mha4rdb.no-history", "zz.cnf"));
     CU_ASSERT(in_order("zz.cnf", "systemctl stop"));
     CU_ASSERT(in_order(FORGET_COPY, "zz.cnf"));
 

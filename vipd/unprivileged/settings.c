@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/quote.h"
 #include "common/base/setting.h"
 
 #define DEFAULT_SOCKET "/run/mha4rdb-vipd/vipd.sock"
@@ -22,10 +23,11 @@ static enum error_code check_owner(const char *path, struct error *err)
         return ERR_OK; /* reading it tells the same with its remedy */
     if (status.st_uid != 0 && status.st_uid != geteuid())
         return error_set(err, ERR_INVALID, "%s: belongs to user %u; run: chown root %s", path,
-                         (unsigned)status.st_uid, path);
+                         (unsigned)status.st_uid, PASTED(SHELL, path));
     if (status.st_mode & (S_IWGRP | S_IWOTH))
         return error_set(err, ERR_INVALID,
-                         "%s: is writable by users other than its owner; run: chmod go-w %s", path, path);
+                         "%s: is writable by users other than its owner; run: chmod go-w %s", path,
+                         PASTED(SHELL, path));
     return ERR_OK;
 }
 

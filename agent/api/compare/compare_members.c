@@ -3,6 +3,8 @@
 
 #include "agent/api/compare/compare_parts.h"
 
+#include "common/base/quote.h"
+
 static const char *program_of(const struct compare_node *node)
 {
     return node->arbiter ? "mha4rdb-arbiter" : "mha4rdb-agent";
@@ -44,7 +46,7 @@ static void report_own_key(const struct compare_input *input, const struct keys 
     char remedy[REMEDY_BYTES];
 
     snprintf(remedy, sizeof remedy, "scp %s:%s %s && systemctl restart %s", keys->other->name,
-             input->key_file, input->key_file, program_of(keys->self));
+             PASTED(SHELL, input->key_file), PASTED(SHELL, input->key_file), program_of(keys->self));
     finding_add(
         out, FOUND(FINDING_OWN_KEY, .node = keys->self->name),
         REMEDY(REMEDY_RESTART_SERVICE, remedy, keys->self->name),
@@ -61,16 +63,18 @@ static void report_other_key(const struct compare_input *input, const struct key
     if (ours_is_right && node->arbiter)
         snprintf(remedy, sizeof remedy,
                  "mhactl key arbiter | ssh %s dd status=none of=%s && ssh %s systemctl restart %s",
-                 node->name, input->key_file, node->name, program_of(node));
+                 node->name, PASTED(SHELL, PASTED(SHELL, input->key_file)) /* two shells read it */,
+                 node->name, program_of(node));
     else if (ours_is_right)
-        snprintf(remedy, sizeof remedy, "scp %s %s:%s && ssh %s systemctl restart %s", input->key_file,
-                 node->name, input->key_file, node->name, program_of(node));
+        snprintf(remedy, sizeof remedy, "scp %s %s:%s && ssh %s systemctl restart %s",
+                 PASTED(SHELL, input->key_file), node->name, PASTED(SHELL, input->key_file), node->name,
+                 program_of(node));
     else
         snprintf(
             remedy, sizeof remedy,
             "sha256sum %s   (on every database host: where it differs from the majority, copy their file and "
             "restart the agent; `mhactl key arbiter` prints the arbiter's)",
-            input->key_file);
+            PASTED(SHELL, input->key_file));
     finding_add(out, FOUND(FINDING_OTHER_KEY, .node = node->name),
                 ours_is_right ? REMEDY(REMEDY_RESTART_SERVICE, remedy, node->name) : remedy,
                 "it does not respond and was not checked: %s", node->trouble);

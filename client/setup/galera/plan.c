@@ -300,7 +300,8 @@ void galera_plan_server(struct setup_plan *plan, const struct rendering *renderi
     /* InnoDB keeps the position of an earlier cluster, whatever has been written since. */
     if (host->runs && !host->galera.runs) {
         plan_add_command(plan, STEP_COMMAND, "note that these data belong to no Galera cluster yet",
-                         "runuser -u %s -- touch %s/" NO_HISTORY, host->tls.user, host->galera.datadir);
+                         "runuser -u %s -- env --chdir=%s touch " NO_HISTORY, host->tls.user,
+                         host->galera.datadir);
         galera_plan_forget_copy(plan);
     }
     plan_options(plan, rendering, samples->options);
