@@ -193,7 +193,7 @@ static enum error_code retire_on_member(struct ctl *ctl, const struct command_li
                                         struct error *err)
 {
     (void)line, (void)options;
-    return tls_retire(member, ctl->out, err);
+    return tls_retire(member, ctl->socket, ctl->out, err);
 }
 
 static enum ctl_exit retire_cas(struct ctl *ctl, const struct command_line *line)

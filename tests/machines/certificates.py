@@ -99,3 +99,9 @@ class OwnCa:
         for name, parts in (("own.crt", [host.name + ".crt", "middle.crt"]), ("own.key", [host.name + ".key"]), ("own-ca.crt", ["root.crt"])):
             host.write(folder + "/" + name, "".join((self.folder / part).read_text() for part in parts).replace("\n", "\r\n"))
         return " --tls-cert {0}/own.crt --tls-key {0}/own.key".format(folder)
+
+    def give_key(self, host):
+        """The intermediate CA, with its key. Returns the options."""
+        host.write("/root/own-ca.crt", (self.folder / "middle.crt").read_text() + self.root.read_text())
+        host.write("/root/own-ca.key", (self.folder / "middle.key").read_text())
+        return " --tls-ca /root/own-ca.crt --tls-ca-key /root/own-ca.key"

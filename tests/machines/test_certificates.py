@@ -43,6 +43,11 @@ def test_certificates_and_their_ca_are_replaced(hosts, server, tmp_path):
     assert_verified(hosts, old, READER)
     assert not arb.shell("grep -rl 'PRIVATE KEY' /etc/mha4rdb || :")
     assert db2.do("stat", "-c", "%a %U %G", CA, CA_KEY) == "644 root root\n640 root mha4rdb\n"
+    assert db2.read(CA_KEY) == db1.read(CA_KEY)
+    secrets = db2.shell("ls /etc/mha4rdb/*.key /etc/mha4rdb/*password*").split()
+    assert len(secrets) >= 4
+    for path in secrets:
+        assert [db2.try_("runuser", "-u", user, "--", "test", "-r", path).returncode for user in ("mha4rdb", "nobody")] == [0, 1], path
     shown = json.loads(db2.shell("mhactl -o json certificate"))
     assert shown["verifies"] and sorted(shown["certificate"]["names"]) == sorted([db2.address, VIP, READER, "db.example.com", "db2"])
 
@@ -96,9 +101,9 @@ def test_only_copy_of_a_cas_key_stays(hosts, tmp_path):
 
 
 def test_renewal_waits_for_the_others_trust(hosts):
-    db1, db2, arb = three(hosts, "mariadb")
-    hosts.set_up(db1, db2, arb)
-    hosts.wait_redundant()
+    """With two members, of whom db1's agent.conf lists only one."""
+    db1, db2 = hosts.add("db1", "mariadb"), hosts.add("db2", "mariadb")
+    hosts.set_up(db1, db2)
     db1.shell("mhactl pause")
     db2.shell("systemctl stop mha4rdb-agent")
     certificate = renew(hosts, db1)  # the same CA needs nobody
@@ -119,6 +124,9 @@ def test_renewal_waits_for_the_others_trust(hosts):
     assert presented(hosts, db1) == certificate
     db1.shell("chmod 644 " + CA)
     renew(hosts, db1)
+    assert "db2 may still need" in refusal(db1, "mhactl certificate retire")
+    db1.shell("systemctl stop mha4rdb-agent")
+    assert "are not known" in refusal(db1, "mhactl certificate retire") and db1.read(CA).count("BEGIN") == 2
 
 
 def test_postgresql_joins_before_a_new_address_is_named(hosts):
@@ -134,6 +142,10 @@ def test_postgresql_joins_before_a_new_address_is_named(hosts):
     db1.shell("chmod 600 " + NAMES)
     assert NAMES in refusal(db2, join)
     db1.shell("chmod 644 " + NAMES)
+    settings = db2.configuration + "/postgresql.conf"
+    db2.shell(f"cp -p {settings} /root/; echo '# of root' >/etc/of-root; echo \"hba_file = '/etc/of-root'\" >>{settings}")
+    assert "by the user postgres" in refusal(db2, join) and db2.shell("cat /etc/of-root*") == "# of root\n"
+    db2.shell(f"cp -p /root/postgresql.conf {settings}")
     db2.shell(join)
     assert db2.read(CA) == db1.read(far)
     assert {LATER, "db.example.com"} < set(json.loads(db2.shell("mhactl -o json certificate"))["certificate"]["names"])
@@ -202,6 +214,20 @@ def test_operators_own_ca(hosts, server, tmp_path):
     ca.give(db2, db2.address, VIP, folder="/etc/own")
     db2.shell("mhactl certificate renew")
     assert presented(hosts, db2) != own
+    switch_over(hosts, db2)
+    assert_verified(hosts, ca.root)
+    hosts.assert_nothing_lost()
+
+
+def test_mysql_with_an_operators_ca(hosts, tmp_path):
+    """The hosts issue their own certificates, with the key of an intermediate CA."""
+    db1, db2, arb = three(hosts, "mysql")
+    ca = OwnCa(tmp_path)
+    hosts.set_up(db1, db2, arb, options="--vip " + VIP + ca.give_key(db1))
+    hosts.wait_redundant()
+    hosts.start_application()
+    assert_verified(hosts, ca.root)
+    renew(hosts, db2)
     switch_over(hosts, db2)
     assert_verified(hosts, ca.root)
     hosts.assert_nothing_lost()

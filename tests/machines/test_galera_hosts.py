@@ -1,6 +1,6 @@
 """Galera by mhactl setup, join and leave, and what systemd and Debian's scripts do to its members."""
 
-from certificates import CA, assert_verified, presented, renew, spread_new_ca, start_verifying
+from certificates import CA, OwnCa, assert_verified, presented, renew, spread_new_ca, start_verifying
 from hosts import join_line
 from machines import VIP, wait_for
 from test_from_backup import FROM, REPOSITORY, TOOLS, hand_backups, refused
@@ -157,11 +157,11 @@ def copy_whole(hosts, servers):
     assert_verified(hosts, other.outside(CA))
 
 
-def galera_with_garbd(hosts, options=""):
+def galera_with_garbd(hosts, options="", ca=None):
     db1, db2, arb = hosts.add("db1", "mariadb"), hosts.add("db2", "mariadb"), hosts.add("arb")
     db1.create_application()
     arb.shell(GARBD)
-    hosts.set_up(db1, db2, arb, options="--galera --vip " + VIP + options)
+    hosts.set_up(db1, db2, arb, options="--galera --vip " + VIP + options + (ca.give_key(db1) if ca else ""))
     hosts.start_application()
     assert_whole(hosts, [db1, db2], 3)
     return db1, db2, arb
@@ -190,6 +190,14 @@ def test_galera_certificates_are_verified_and_replaced(hosts):
     arb.shell("systemctl stop mha4rdb-garbd@shop")
     arb.shell(arb.shell(trust + "ca.pem").split("It is not running; start it:")[1])
     assert_whole(hosts, [db1, db2], 3)
+    copy_whole(hosts, [db1, db2])
+    hosts.assert_nothing_lost()
+
+
+def test_galera_with_an_operators_ca(hosts, tmp_path):
+    ca = OwnCa(tmp_path)
+    db1, db2, arb = galera_with_garbd(hosts, ca=ca)
+    assert_verified(hosts, ca.root)
     copy_whole(hosts, [db1, db2])
     hosts.assert_nothing_lost()
 

@@ -46,6 +46,6 @@ enum error_code tls_trust(struct tls_member *member, const struct tls_options *o
 enum error_code tls_trust_garbd(const char *cluster, const char *ca, FILE *out, struct error *err);
 /* Drops the CAs that this server's certificate does not need, with their keys, once all members' servers have shown
  * that they do without. Refused if a CA that was added later would go with its key. */
-enum error_code tls_retire(struct tls_member *member, FILE *out, struct error *err);
+enum error_code tls_retire(struct tls_member *member, const char *socket, FILE *out, struct error *err);
 
 #endif

@@ -126,7 +126,8 @@ static enum error_code check_others(const struct renewal *renewal, const char *s
     request.check = &check;
     code = control_client_ask_once(socket, &request, TRUSTS_MS, &reply, err);
     /* Only the agent knows of a second member: the file lists them from three on. */
-    if ((code != ERR_OK || !reply->n_trusts) && setup_count_servers(&renewal->member->spec) < 2) {
+    if (code == ERR_OK && !reply->n_trusts && !reply->error[0] &&
+        setup_count_servers(&renewal->member->spec) < 2) {
         control_client_reply_free(reply);
         return ERR_OK;
     }

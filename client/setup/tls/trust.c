@@ -7,6 +7,9 @@
 #include "client/setup/tls/member.h"
 #include "client/setup/tls/x509.h"
 #include "common/base/config.h"
+#include "common/net/control_client.h"
+
+#define STATUS_MS 10000
 
 static enum error_code write_galera_key(const char *path, const char *ca, struct error *err)
 {
@@ -108,7 +111,7 @@ enum error_code tls_trust(struct tls_member *member, const struct tls_options *o
 
 /* ---- retiring ---- */
 
-static enum error_code check_node(const struct tls_member *member, const struct setup_node *node,
+static enum error_code check_node(const struct tls_member *member, const Mha__NodeStatus *node,
                                   const char *ca, struct error *err)
 {
     char address[SETUP_ADDRESS_BYTES] = "";
@@ -126,6 +129,29 @@ static enum error_code check_node(const struct tls_member *member, const struct 
     return code == ERR_OK ? ERR_OK : error_prefix(err, "%s may still need another CA", node->name);
 }
 
+/* The agent names them, since agent.conf lists no second member. */
+static enum error_code check_nodes(const struct tls_member *member, const char *socket, const char *ca,
+                                   struct error *err)
+{
+    Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
+    Mha__StatusRequest status = MHA__STATUS_REQUEST__INIT;
+    Mha__ControlReply *reply = NULL;
+    enum error_code code;
+
+    request.body_case = MHA__CONTROL_REQUEST__BODY_STATUS;
+    request.status = &status;
+    code = control_client_ask_once(socket, &request, STATUS_MS, &reply, err);
+    if (code == ERR_OK && !(reply->status && reply->status->formed))
+        code = error_set(err, ERR_REFUSED, "this host is not a member yet; see mhactl status");
+    if (code != ERR_OK)
+        error_prefix(err, "the servers that may still need a CA are not known");
+    for (size_t i = 0; code == ERR_OK && i < reply->status->n_nodes; i++)
+        if (reply->status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER)
+            code = check_node(member, reply->status->nodes[i], ca, err);
+    control_client_reply_free(reply);
+    return code;
+}
+
 /* Before this host has renewed, the CA that it does not need is the new one, whose key may be nowhere else. */
 static enum error_code check_renewed(const struct tls_member *member, const char *issuers, struct error *err)
 {
@@ -140,7 +166,8 @@ static enum error_code check_renewed(const struct tls_member *member, const char
                      ours ? "" : " --issue");
 }
 
-static enum error_code choose_remaining(const struct tls_member *member, struct text *ca, struct error *err)
+static enum error_code choose_remaining(const struct tls_member *member, const char *socket, struct text *ca,
+                                        struct error *err)
 {
     const struct setup_spec *spec = &member->spec;
 
@@ -148,10 +175,7 @@ static enum error_code choose_remaining(const struct tls_member *member, struct 
         return error_prefix(
             err, "first run `mhactl certificate renew`, as this server's certificate does not fit");
     TRY(check_renewed(member, ca->data, err));
-    for (unsigned i = 0; i < spec->node_count; i++)
-        if (!spec->nodes[i].arbiter)
-            TRY(check_node(member, &spec->nodes[i], ca->data, err));
-    return ERR_OK;
+    return check_nodes(member, socket, ca->data, err);
 }
 
 static enum error_code drop_unused_keys(struct tls_member *member, FILE *out, struct error *err)
@@ -175,10 +199,10 @@ static enum error_code drop_unused_keys(struct tls_member *member, FILE *out, st
     return tls_member_do(plan, false, out, err);
 }
 
-enum error_code tls_retire(struct tls_member *member, FILE *out, struct error *err)
+enum error_code tls_retire(struct tls_member *member, const char *socket, FILE *out, struct error *err)
 {
     struct text ca = {0};
-    enum error_code code = choose_remaining(member, &ca, err);
+    enum error_code code = choose_remaining(member, socket, &ca, err);
 
     if (code == ERR_OK)
         code = write_ca(member, &ca, out, err);
