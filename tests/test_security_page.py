@@ -1,4 +1,4 @@
-"""Each row of SECURITY.md's table names a test that exists."""
+"""Each row of SECURITY.md's table names tests that exist."""
 
 import re
 
@@ -10,5 +10,7 @@ def test_every_row_has_a_test():
     rows = re.findall(r"(?m)^\|.*", table)[2:]
     assert rows
     for row in rows:
-        named = re.search(r"\| `(\S+)::(\w+)` \|$", row)
-        assert named and re.search(r"(def|void) %s\(" % named[2], (ROOT / "tests" / named[1]).read_text()), row
+        named = re.findall(r"`(\S+)::(\w+)`", row.split("|")[-2])
+        assert named, row
+        for file, test in named:
+            assert re.search(r"(def|void) %s\(" % test, (ROOT / "tests" / file).read_text()), row

@@ -114,7 +114,7 @@ def test_at_a_database_hosts_address(cluster):
         peer.answer(replica.name, ids[replica.name])
         wait_for("it is refused", lambda: "no connection with %s" % replica.name in (log := primary.host.log("agent")) and NOT_THE_ARBITER in log)
 
-    # The cluster's key is not enough for a copy either.
+    # The cluster's key gives orders, but is not enough for a copy.
     with Peer(replica, primary, key_file(replica)) as peer:
         assert peer.greet(replica.name, ids[replica.name])[0] == ""
         peer.answer(replica.name, ids[replica.name])
@@ -122,6 +122,8 @@ def test_at_a_database_hosts_address(cluster):
         peer.send(request(1, DONATE, {1: replica.name}))
         (reply,) = wait_for("it answers", lambda: replies([peer.receive("conn")]), 20, 0)
         assert b"knows of no rebuild of " + replica.name.encode() in unpack(reply[2][0])[1][0]
+        peer.send(request(2, PAUSE, {}))
+        wait_for("the cluster is paused", lambda: cluster.status(primary)["pause"], 20)
 
     with open(key_file(replica), "w") as f:
         f.write(read(key_file(arbiter)))

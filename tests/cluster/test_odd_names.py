@@ -49,12 +49,32 @@ def expect_only_text(world):
             assert "mha4rdb_" in body and [line for line in body.splitlines() if not SAMPLE.fullmatch(line)] == []
 
 
+def expect_shown(world, name):
+    """The page is filled from /events, and only ever as text."""
+    def missing():
+        wanted = ("observer: check", "observer: -o json check", "GET /events")
+        answers = world.answers()
+        return [where for where in wanted if name not in answers["%s: %s" % (world.primary.name, where)]]
+    wait_for("%s is shown" % name, lambda: not missing(), 90, 1)
+
+
 def cure_on_mysql(world, name, mode=""):
     finding = found(world, name)
     command, _, notes = finding["remedy"].partition("   (")
     for node in world.cluster.data if "on every server" in notes else [world.primary]:
         Operator(world.cluster, world.primary).paste(node, mode + command)
     wait_for("%s is cured by %s" % (name, command), lambda: not findings(world, name), 30, 0.2)
+
+
+def name_objects_of_galera(world):
+    server = world.primary.server
+    server.query("CREATE TABLE shop.%s (k INT PRIMARY KEY) ENGINE = MyISAM" % backticks(ODD))
+    cure_on_mysql(world, "tables-not-innodb")
+    server.query("CREATE TABLE shop.%s (k INT PRIMARY KEY) ENGINE = MyISAM" % backticks(ODD_LINES))
+    assert found(world, "tables-not-innodb")["remedy"].startswith("(not shown")
+    expect_shown(world, "forged")
+    expect_only_text(world)
+    server.query("DROP TABLE shop." + backticks(ODD_LINES))
 
 
 def name_objects_of_mysql(world):
@@ -83,6 +103,7 @@ def name_objects_of_mysql(world):
     finding = found(world, "tables-not-innodb")
     assert finding["remedy"].startswith("(not shown") and "(unprintable:a%0Aforged" in finding["problem"]
     assert found(world, "tables-without-key")["remedy"].startswith("(not shown")
+    expect_shown(world, "forged")
 
 
 def name_objects_of_postgresql(world):
@@ -119,10 +140,10 @@ def expect_refusals(world):
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("kind", ["mariadb", "mysql", "postgresql"])
+@pytest.mark.parametrize("kind", ["mariadb", "mysql", "postgresql", "galera"])
 def test_names_stay_names(make_cluster, kind):
     world = Onlookers(make_cluster, kind)
-    (name_objects_of_postgresql if kind == "postgresql" else name_objects_of_mysql)(world)
+    {"postgresql": name_objects_of_postgresql, "galera": name_objects_of_galera}.get(kind, name_objects_of_mysql)(world)
     expect_refusals(world)
     world.cluster.wait_in_sync()
     done = world.cluster.mhactl("switchover", "--reason", ODD + ODD_LINES, node=world.primary)
@@ -130,7 +151,7 @@ def test_names_stay_names(make_cluster, kind):
     assert any(MARKUP in environment["MHA4RDB_REASON"] for environment, _, _ in world.wait_hook("promoted"))
     for environment, _, given in world.hooks_told():
         assert json.loads(given) and not re.search(r"[\x00-\x1f]", "".join(environment.values())), environment
-    if kind != "postgresql":
+    if kind in ("mariadb", "mysql"):
         wait_for("the events run on the new primary", lambda: [row["STATUS"] for row in world.replica.server.query(
             "SELECT STATUS FROM information_schema.EVENTS")] == ["ENABLED"] * 3, 30, 0.2)
     expect_only_text(world)

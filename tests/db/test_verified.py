@@ -138,7 +138,10 @@ def test_the_impostor_is_one_that_would_get_it(certified, attach, impostor):
     visit(worker, other.host, other.port)
     assert other.knows(REPLICATION_PASSWORD)
     worker.end()
-    assert any(b"mha4rdb_" in said for said in follow_in_vain(attach(server), impostor(server, OURS.issue(HOST))))
+    worker, other = attach(server), impostor(server, OURS.issue(HOST))
+    assert any(b"mha4rdb_" in said for said in follow_in_vain(worker, other))
+    visit(worker, other.host, other.port)
+    assert other.knows(REPLICATION_PASSWORD)
 
 
 def receiver_verifies(server):

@@ -53,6 +53,13 @@ def test_nothing_forged_is_restored(make_cluster):
     assert listed["signed_only"] and not listed["lines"][0]["copies"][0]["unsigned"]
     shutil.copytree(backups.folder, backups.folder + ".whole")
 
+    # A link shows nothing of its target.
+    link = pathlib.Path(backups.files("line-*/copy/*")[0], "failed.20360101T030000Z.000000.txt")
+    link.symlink_to(primary.host.file("etc/private", "canary\n"))
+    said = backups.mhactl("backup", "list", check=False)
+    assert "canary" not in said.stdout + said.stderr
+    link.unlink()
+
     def refused(*options):
         directory = backups.new_directory()
         result = backups.mhactl("restore", "--to", "latest", "--into", directory, *options, check=False)
