@@ -181,7 +181,7 @@ def test_the_agents_own_writes_leave_it_closed(server, worker):
 def test_close_names_who_holds_it_up(primary):
     server = primary.server
     waiting = Writer(server, Raw("SLEEP(3)")).begun()
-    with pytest.raises(Refused, match="app@localhost.*SLEEP"):
+    with pytest.raises(Refused, match=r"the INSERT of app@localhost \(connection .*\): User sleep$"):
         primary.ask("close", timeout_us=400000)
     assert server.query("SELECT @@read_only AS r, @@super_read_only AS s")[0] == {"r": 0, "s": 0}
     other = Writer(server, 6)

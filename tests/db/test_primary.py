@@ -155,7 +155,7 @@ def test_close_given_up_restores_writability(server, worker):
     create_orders(server)
     long_one = Writer(server, Raw("SLEEP(2)")).begun()
     begin = time.monotonic()
-    with pytest.raises(Refused, match="app@localhost.*SLEEP"):
+    with pytest.raises(Refused, match=r"the INSERT of app@localhost \(connection .*\): User sleep$"):
         worker.ask("close", timeout_us=500000)
     assert 0.4 < time.monotonic() - begin < 1.2 + stalls.since(begin)
     assert server.value("@@read_only") == 0
