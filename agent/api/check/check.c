@@ -407,6 +407,8 @@ static void finish_trust(struct gathering *gathering)
                             : part->trouble[0] ? part->trouble
                                                : (char *)"it is not connected";
     }
+    if (!gathering->count) /* a frame cannot be empty */
+        reply.message = (char *)"there is no other database host";
     reply.n_trusts = gathering->count;
     reply.trusts = all;
     requester_reply(gathering->checks->agent, &gathering->requester, &reply);
