@@ -304,13 +304,21 @@ static void follow_rights(struct service *service)
     service->cluster.health.own.port_open = false;
 }
 
-/* A new snapshot would begin its transfer again. */
+/* To a database host, whose transfer a new snapshot would begin again. An arbiter may be unable to finish its own. */
 static bool sends_snapshot(const struct service *service, const struct raft_status *raft)
 {
-    for (unsigned i = 0; i < RAFT_MEMBERS_MAX; i++)
-        if (raft->peers[i].snapshot_bytes &&
-            clock_now_us() < raft->peers[i].heard_us + service->settings->group.election_us)
-            return true;
+    uint64_t now_us = clock_now_us(), election_us = service->settings->group.election_us;
+    struct group_member member;
+
+    for (const struct raft_peer_status *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
+        if (!peer->snapshot_bytes || now_us >= peer->heard_us + election_us)
+            continue;
+        for (unsigned i = 0; i < group_member_count(service->group); i++) {
+            group_member_at(service->group, i, &member);
+            if (member.id == peer->id && !member.arbiter)
+                return true;
+        }
+    }
     return false;
 }
 
