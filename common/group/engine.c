@@ -12,6 +12,7 @@
 #include "common/base/timer.h"
 #include "common/group/rights.h"
 
+#define RESERVE_REST_TIMES 9 /* failed tries take a tenth of the time at most */
 #define FULL_LOG_INTERVAL_US MS_TO_US(60000)
 #define GATHER_TURNS_MAX 32 /* of a large group, before it syncs */
 /* An output is taken before it has more to write than this: its batch fits into a segment of the log whatever
@@ -458,6 +459,22 @@ static bool needs_room(const struct raft_group *group, const struct raft_message
            (chunk->offset == 0 || chunk->offset + chunk->size == chunk->total_bytes);
 }
 
+/* A try on a full disk can read the whole log. At every append, that would starve the snapshot that makes room. */
+static bool has_room_for(struct raft_group *group, unsigned entry_count, size_t bytes)
+{
+    uint64_t begun_us = clock_now_us(), now_us;
+    struct error err;
+
+    if (begun_us < group->reserve_again_us)
+        return false;
+    if (engine_reserve(group, entry_count, bytes, &err) == ERR_OK)
+        return true;
+    now_us = clock_now_us();
+    if (group->large)
+        group->reserve_again_us = now_us + (now_us - begun_us) * RESERVE_REST_TIMES;
+    return false;
+}
+
 void engine_receive(struct raft_group *group, const struct raft_message *message)
 {
     size_t bytes = 0;
@@ -467,7 +484,7 @@ void engine_receive(struct raft_group *group, const struct raft_message *message
         return;
     for (unsigned i = 0; i < message->entry_count; i++)
         bytes += message->entries[i].size;
-    if (message->entry_count > 0 && engine_reserve(group, message->entry_count, bytes, &err) != ERR_OK)
+    if (message->entry_count > 0 && !has_room_for(group, message->entry_count, bytes))
         return;
     if (message->kind == RAFT_SNAPSHOT && needs_room(group, message)) {
         engine_take_output(group); /* what has its room in the log that the snapshot may end */

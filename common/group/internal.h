@@ -171,6 +171,7 @@ struct raft_group {
     struct group_membership snapshot_membership;
     struct draft draft;
     uint64_t wanted_index;     /* see group_want_snapshot */
+    uint64_t reserve_again_us; /* until then the leader's entries are refused without a try */
     uint64_t hold_again_us;    /* after the disk had too little room to set aside: not before this */
     uint64_t membership_index; /* of the entry that `membership` comes from, or of the snapshot */
     struct group_membership membership_before; /* the one before it, committed as all but the newest are */

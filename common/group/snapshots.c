@@ -92,7 +92,7 @@ enum error_code snapshots_save(struct raft_group *group, const struct raft_snaps
         return code;
     code = group->large ? store_draft_save(group->store, snapshot->index, snapshot->term, err)
                         : store_save_snapshot(group->store, &stored, err);
-    group->draft.chunk_us = 0;
+    group->draft.chunk_us = group->reserve_again_us = 0;
     if (code != ERR_OK) {
         wire_free_snapshot(&unpacked);
         return code;
