@@ -95,9 +95,12 @@ def test_only_copy_of_a_cas_key_stays(hosts, tmp_path):
     db1.shell("mhactl certificate retire")
     assert db1.read(CA).count("BEGIN") == 1 and db1.read(CA_KEY) == kept[1]
 
+    db1.shell("mhactl certificate trust --tls-ca /root/own-ca.crt")
+    assert "lacks the new one's key" in refusal(db1, "mhactl certificate retire")
+
     db1.write("/etc/mysql/mariadb.conf.d/60-own.cnf", "[mysqld]\nssl_ca = %s\n" % CA)
     db1.shell("mhactl leave")
-    assert db1.read(CA) in kept[0] and db1.read(CA_KEY) == kept[1]
+    assert db1.read(CA).count("BEGIN") == 2 and db1.read(CA_KEY) == kept[1]
 
 
 def test_renewal_waits_for_the_others_trust(hosts):

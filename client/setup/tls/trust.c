@@ -152,18 +152,33 @@ static enum error_code check_nodes(const struct tls_member *member, const char *
     return code;
 }
 
+static bool has_newest_ca(const char *issuers, const char *ca)
+{
+    struct x509_facts newest, one;
+
+    for (unsigned i = 0; x509_describe(ca, 0, &newest) && x509_describe(issuers, i, &one); i++)
+        if (strcmp(one.fingerprint, newest.fingerprint) == 0)
+            return true;
+    return false;
+}
+
 /* Before this host has renewed, the CA that it does not need is the new one, whose key may be nowhere else. */
 static enum error_code check_renewed(const struct tls_member *member, const char *issuers, struct error *err)
 {
     const struct setup_tls *tls = &member->spec.tls;
     bool ours = !member->use.own && x509_is_signed_by(member->use.pem.data, tls->ca_key);
 
-    if (!x509_has_newer_key(tls->ca, tls->ca_key, issuers))
-        return ERR_OK;
-    return error_set(err, ERR_REFUSED,
-                     "this server's certificate is still from the old CA: first run `mhactl "
-                     "certificate renew%s` on each database host",
-                     ours ? "" : " --issue");
+    if (x509_has_newer_key(tls->ca, tls->ca_key, issuers))
+        return error_set(err, ERR_REFUSED,
+                         "this server's certificate is still from the old CA: first run `mhactl "
+                         "certificate renew%s` on each database host",
+                         ours ? "" : " --issue");
+    if (ours && !has_newest_ca(issuers, tls->ca))
+        return error_set(err, ERR_REFUSED,
+                         "this server's certificate is still from the old CA, and this host lacks the new "
+                         "one's key: repeat `mhactl certificate trust` with --tls-ca-key and renew, or renew "
+                         "with --tls-cert and --tls-key");
+    return ERR_OK;
 }
 
 static enum error_code choose_remaining(const struct tls_member *member, const char *socket, struct text *ca,
