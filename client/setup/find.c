@@ -11,6 +11,7 @@
 #include "client/setup/postgres/postgresql.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"
+#include "common/base/quote.h"
 #include "common/base/run.h"
 
 /* ---- the server's program ---- */
@@ -35,7 +36,7 @@ enum error_code find_ask_program(const char *user, const char *const *argv, stru
     if (!user[0] && foreign_find_owner(argv[0], &owner) && owner.uid != 0) {
         if (!(entry = getpwuid(owner.uid)))
             return error_set(err, ERR_REFUSED, "%s belongs to an unknown user; run: chown root %s", argv[0],
-                             argv[0]);
+                             PASTED(SHELL, argv[0]));
         words[2] = entry->pw_name;
     }
     for (unsigned i = 0; argv[i] && i + 7 < sizeof words / sizeof words[0]; i++)
