@@ -31,18 +31,6 @@ static bool gtid_precedes(const struct position *a, const struct position *b)
     return a->items[0].domain == b->items[0].domain && a->items[0].sequence < b->items[0].sequence;
 }
 
-/* MariaDB commits in order, and notes only the last transaction of each domain. */
-static bool is_applied(const struct position *applied, const struct position *gtid)
-{
-    if (gtid->kind == POSITION_GTID_SET)
-        return position_contains(applied, gtid);
-    for (unsigned i = 0; i < applied->count; i++)
-        if (applied->items[i].domain == gtid->items[0].domain &&
-            applied->items[i].sequence >= gtid->items[0].sequence)
-            return true;
-    return false;
-}
-
 static void keep_earliest_failure(struct search *search, const char *id, const char *cause, const char *end)
 {
     char text[ID_BYTES];
@@ -50,7 +38,7 @@ static void keep_earliest_failure(struct search *search, const char *id, const c
 
     snprintf(text, sizeof text, "%.*s", (int)strcspn(id, "', "), id);
     if (position_parse(text, &gtid) && gtid.count == 1 && position_contains(search->until, &gtid) &&
-        !is_applied(search->applied, &gtid) &&
+        !position_has_passed(search->applied, &gtid) &&
         (!search->first.gtid.count || gtid_precedes(&gtid, &search->first.gtid)))
         search->first = (struct stop_failure){gtid, cause, (size_t)(end - cause)};
 }

@@ -117,20 +117,20 @@ enum error_code dial_any(const struct addrinfo *addresses, const char *name,
     return code;
 }
 
-struct patience {
+struct deadline {
     const char *name;
-    uint64_t deadline_us;
+    uint64_t until_us;
 };
 
-static enum error_code wait_patiently(void *context, int fd, short events, struct error *err)
+static enum error_code wait_until_deadline(void *context, int fd, short events, struct error *err)
 {
-    const struct patience *patience = context;
+    const struct deadline *deadline = context;
 
-    for (uint64_t now_us; (now_us = clock_now_us()) < patience->deadline_us;)
+    for (uint64_t now_us; (now_us = clock_now_us()) < deadline->until_us;)
         if (poll(&(struct pollfd){.fd = fd, .events = events}, 1,
-                 (int)((patience->deadline_us - now_us) / 1000 + 1)) > 0)
+                 (int)((deadline->until_us - now_us) / 1000 + 1)) > 0)
             return ERR_OK;
-    return error_set(err, ERR_IO, "%s does not respond", patience->name);
+    return error_set(err, ERR_IO, "%s does not respond", deadline->name);
 }
 
 enum error_code dial_blocking(const char *host, unsigned port, unsigned timeout_ms, int *fd,
@@ -140,13 +140,13 @@ enum error_code dial_blocking(const char *host, unsigned port, unsigned timeout_
     struct addrinfo *all;
     int problem =
         getaddrinfo(host, SPRINTF("%u", port), &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
-    struct patience patience = {IP_HOST_PORT(host, port), clock_now_us() + MS_TO_US(timeout_ms)};
+    struct deadline deadline = {IP_HOST_PORT(host, port), clock_now_us() + MS_TO_US(timeout_ms)};
     enum error_code code;
 
     *fd = -1;
     if (problem)
         return error_set(err, ERR_IO, "%s: %s", host, gai_strerror(problem));
-    code = dial_any(all, patience.name, &(struct net_stream_waiter){wait_patiently, &patience}, fd, err);
+    code = dial_any(all, deadline.name, &(struct net_stream_waiter){wait_until_deadline, &deadline}, fd, err);
     freeaddrinfo(all);
     if (code == ERR_OK &&
         (fcntl(*fd, F_SETFL, 0) != 0 || setsockopt(*fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit) != 0 ||

@@ -31,7 +31,7 @@ enum error_code tls_member_do(struct setup_plan *plan, bool dry_run, FILE *out, 
 /* ---- renew.c ---- */
 
 /* Gives the server the options' certificate, or a newly issued one; or has it read the operator's file again. If a
- * running server does not present it then, all is put back. Another issuer than so far must be
+ * running server does not present it then, all is put back. A different issuer must be
  * trusted by the other database hosts, which the agent at `socket` asks. */
 enum error_code tls_renew(struct tls_member *member, const struct tls_options *options, const char *socket,
                           bool dry_run, FILE *out, struct error *err);

@@ -63,17 +63,9 @@ static void print_next_steps(const struct tls_member *member, bool made, FILE *o
 /* The newest first, as tls_retire relies on it. CAs that are all known already are not new. */
 static enum error_code merge_cas(const char *added, const char *old, struct text *out, struct error *err)
 {
-    size_t known;
-
-    if (old[0])
-        TRY(x509_add_certificates(old, X509_ALL, out, err));
-    known = out->size;
-    TRY(x509_add_certificates(added, X509_ALL, out, err));
-    if (!known || out->size == known)
-        return ERR_OK;
-    text_free(out);
-    TRY(x509_add_certificates(added, X509_ALL, out, err));
-    return x509_add_certificates(old, X509_ALL, out, err);
+    if (!old[0] || !x509_holds_all(old, added))
+        TRY(x509_add_certificates(added, X509_ALL, out, err));
+    return old[0] ? x509_add_certificates(old, X509_ALL, out, err) : ERR_OK;
 }
 
 enum error_code tls_trust(struct tls_member *member, const struct tls_options *options, FILE *out,

@@ -36,19 +36,6 @@ static enum error_code read_galera_nodes(const char *cluster, struct setup_spec 
     return code;
 }
 
-static bool holds_all(const char *ca, const char *wanted)
-{
-    struct text both = {0};
-    size_t size;
-    bool all;
-
-    x509_add_certificates(ca, X509_ALL, &both, NULL);
-    size = both.size;
-    all = x509_add_certificates(wanted, X509_ALL, &both, NULL) == ERR_OK && both.size == size;
-    text_free(&both);
-    return all;
-}
-
 /* A server that does not answer matters only if garbd is to lose a CA. */
 static enum error_code check_galera_nodes(const struct setup_spec *spec, const char *old, struct error *err)
 {
@@ -65,7 +52,7 @@ static enum error_code check_galera_nodes(const struct setup_spec *spec, const c
             continue;
         config_parse_address(node->address, address, sizeof address, &port);
         if (presented_fetch(STARTTLS_GALERA, address, spec->galera.port, &pem, err) != ERR_OK)
-            code = holds_all(bundle, old)
+            code = x509_holds_all(bundle, old)
                        ? ERR_OK
                        : error_prefix(err, "%s may still need a CA that this file lacks; start its server",
                                       node->name);

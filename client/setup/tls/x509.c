@@ -502,6 +502,19 @@ bool x509_is_signed_by(const char *pem, const char *keys)
     return found;
 }
 
+bool x509_holds_all(const char *ca, const char *wanted)
+{
+    struct text both = {0};
+    size_t size;
+    bool all;
+
+    x509_add_certificates(ca, X509_ALL, &both, NULL);
+    size = both.size;
+    all = x509_add_certificates(wanted, X509_ALL, &both, NULL) == ERR_OK && both.size == size;
+    text_free(&both);
+    return all;
+}
+
 bool x509_has_newer_key(const char *ca, const char *keys, const char *issuers)
 {
     certificate_list *all = read_list(ca, NULL), *used = read_list(issuers, NULL);

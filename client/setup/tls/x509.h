@@ -51,6 +51,8 @@ void x509_forget(struct text *pem);
 /* Whether members would accept it: chain, dates, strength, purpose and names. `also_client`: as Galera needs. */
 enum error_code x509_check(const char *pem, const char *ca, const char *names, bool also_client, time_t now,
                            struct error *err);
+/* Whether `ca` has every certificate of `wanted`. */
+bool x509_holds_all(const char *ca, const char *wanted);
 /* Whether one of `keys` has signed the first certificate. */
 bool x509_is_signed_by(const char *pem, const char *keys);
 /* Whether one of `keys` belongs to a CA that stands before the first of `issuers` in `ca`, and is none of them. */
