@@ -6,6 +6,7 @@
 #include "agent/cluster/level.h"
 #include "common/base/config.h"
 #include "common/group/membership.h"
+#include "common/net/invitation.h"
 
 #define ANOTHER_CODE "create another one on %s: mhactl invite%s"
 
@@ -62,8 +63,7 @@ static bool judge_code(const struct admission *admission, const struct admission
     else if (asked->step != MHA__JOIN_STEP__JOIN_STEP_ENTER &&
              asked->step != MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER &&
              now_us >= admission->begun_us + ADMISSION_VALID_US)
-        snprintf(error, ADMISSION_TEXT_BYTES,
-                 "this code was valid for 15 minutes and has expired; " ANOTHER_CODE, cluster->self, options);
+        snprintf(error, ADMISSION_TEXT_BYTES, INVITATION_EXPIRED "; " ANOTHER_CODE, cluster->self, options);
     else if (admission->arbiter && !asked->arbiter)
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "this code is for an arbiter: add --arbiter, or create one for a database host on %s: "

@@ -8,6 +8,7 @@
 
 #include "client/ctl/ctl.h"
 #include "client/setup/arbiter.h"
+#include "client/setup/changes.h"
 #include "client/setup/galera/garbd.h"
 #include "client/setup/host/files.h"
 #include "client/setup/host/units.h"
@@ -123,6 +124,7 @@ static bool has_store(const struct change *change)
 /* Returns whether to carry it out. */
 static bool announce_step(const struct change *change, const char *subject, const char *what)
 {
+    changes_note("%s: %s", subject, what);
     fprintf(change->out, "%s%s: %s\n", change->dry_run ? "# " : "", subject, what);
     fflush(change->out);
     return !change->dry_run;
@@ -205,12 +207,16 @@ static enum error_code reload_arbiter(const struct change *change, bool may_rest
                        ARGV("systemctl", "restart", UNIT), err);
 }
 
+static bool file_differs(const struct change *change)
+{
+    return !change->old.data || strcmp(change->old.data, change->text.data) != 0;
+}
+
 static enum error_code write_file(const struct change *change, const char *what, struct error *err)
 {
     if (change->text.failed)
         return error_set(err, ERR_NO_MEMORY, "out of memory for " FILES_ARBITER);
-    if ((change->old.data && strcmp(change->old.data, change->text.data) == 0) ||
-        !announce_step(change, FILES_ARBITER, what))
+    if (!file_differs(change) || !announce_step(change, FILES_ARBITER, what))
         return ERR_OK;
     return file_write(FILES_ARBITER, change->text.data, FILE_PUBLIC, err);
 }
@@ -350,8 +356,9 @@ static enum error_code add_cluster(struct change *change, const struct setup_spe
     TRY(write_file(change, change->listed ? "update the cluster" : "add the cluster", err));
     if (change->dry_run)
         show_entry(change);
-    if ((!change->dry_run && check_file(err)) ||
-        reload_arbiter(change, runs_cluster(change, err) != ERR_OK, err)) {
+    bool is_new = runs_cluster(change, err) != ERR_OK;
+    if ((is_new || file_differs(change)) &&
+        ((!change->dry_run && check_file(err)) || reload_arbiter(change, is_new, err))) {
         if (put_back_file(change) && new_key && !has_store(change))
             unlink(change->key_file);
         return err->code;

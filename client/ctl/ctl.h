@@ -42,7 +42,8 @@ struct ctl {
     uint32_t timeout_ms;   /* 0: the verb's own default */
     const char *reason;    /* of a command, for the journal and the history; NULL: none */
     bool json;
-    FILE *in; /* answers of the operator */
+    json_t *outcome; /* see outcome.h; NULL: none is being made */
+    FILE *in;        /* answers of the operator */
     FILE *out;
     FILE *err;
     bool colour;   /* `out` is a terminal that wants it */

@@ -3,6 +3,7 @@
 
 #include "client/ctl/arbiter_host.h"
 #include "client/ctl/joining.h"
+#include "client/ctl/outcome.h"
 #include "client/setup/arbiter.h"
 #include "client/setup/galera/galera.h"
 #include "client/setup/galera/garbd.h"
@@ -52,7 +53,7 @@ static enum ctl_exit gather_galera(struct joining *joining)
 static enum error_code set_up_arbiter(struct joining *joining, struct error *err)
 {
     const struct setup_spec *spec = &joining->spec;
-    FILE *out = joining->ctl->json && !joining->dry_run ? joining->ctl->err : joining->ctl->out;
+    FILE *out = joining->ctl->out;
 
     TRY(garbd_check(spec, joining->replaces[0], &joining->runs_garbd, err));
     TRY(arbiter_host_add(spec, joining->dry_run, out, err));
@@ -81,11 +82,11 @@ static enum ctl_exit set_up_host(struct joining *joining)
     if (failed == ERR_OK)
         failed = setup_plan(&joining->spec, &joining->here, &plan, &err);
     if (failed == ERR_OK && (plan->holds_data || joining->spec.configuration || joining->here.galera.runs))
-        notice_print(plan, ctl->json ? ctl->err : ctl->out);
+        notice_print(plan, ctl->out);
     if (failed == ERR_OK && joining->dry_run)
         setup_print(plan, ctl->out);
     else if (failed == ERR_OK)
-        failed = setup_do(plan, ctl->json ? ctl->err : ctl->out, &err);
+        failed = setup_do(plan, ctl->out, &err);
     setup_plan_free(plan);
     return failed ? join_fail(joining, &err) : CTL_OK;
 }
@@ -125,12 +126,21 @@ static enum ctl_exit enter_and_seed(const struct joining *joining)
                     "See mhactl status, or run the same command again.\n");
 }
 
-/* Every user of this host sees the arguments of its programs, and whoever asks from here with the code gets
- * the key and the passwords. */
-static void take_code(struct joining *joining, char *argument)
+static enum ctl_exit enter_with_code(struct joining *joining)
 {
-    snprintf(joining->code, sizeof joining->code, "%s", argument);
-    memset(argument, 'x', strlen(argument));
+    enum ctl_exit result = CTL_OK;
+
+    if (joining->replaces[0])
+        fprintf(joining->ctl->err, "This host will replace the member %s.\n", joining->replaces);
+    if (joining->spec.galera.on)
+        result = gather_galera(joining);
+    if (result == CTL_OK)
+        result = join_get_configuration(joining);
+    if (result == CTL_OK)
+        result = set_up_host(joining);
+    if (result != CTL_OK || joining->dry_run)
+        return result;
+    return joining->source.from && !has_joined(joining) ? enter_and_seed(joining) : join_enter(joining);
 }
 
 static void remind_of_backups(const struct joining *joining)
@@ -138,7 +148,7 @@ static void remind_of_backups(const struct joining *joining)
     char remedy[REMEDY_BYTES];
 
     backup_suggest_init(joining->backups, joining->host, remedy);
-    fprintf(joining->ctl->json ? joining->ctl->err : joining->ctl->out,
+    fprintf(joining->ctl->out,
             "The cluster makes backups. Switch them on here too, or nothing is archived while this host is "
             "the primary:\n    %s\n",
             remedy);
@@ -160,17 +170,11 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
                    .key = option_value(line, "key"),
                    .rclone_config = option_value(line, "rclone-config")},
     };
-    char *code = option_text(line, "code");
     struct error err;
     enum ctl_exit result;
 
-    if (!code[0])
-        return ctl_fail(ctl, CTL_USAGE,
-                        "mhactl join: --code is missing; `mhactl invite%s` on %s creates one and prints the "
-                        "whole command\n",
-                        joining.arbiter ? " --arbiter" : "", joining.host);
-    take_code(&joining, code);
-    if (source_check_options(&joining.source, &err) != ERR_OK ||
+    if (join_take_code(&joining, line, &err) != ERR_OK ||
+        source_check_options(&joining.source, &err) != ERR_OK ||
         tls_read_options(line, &joining.tls, &err) != ERR_OK)
         return ctl_fail(ctl, CTL_USAGE, "mhactl join: %s\n", err.text);
     if (joining.source.from && joining.arbiter)
@@ -178,28 +182,21 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
     if (joining.tls.certificate && joining.arbiter)
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl join: an arbiter needs no certificate; leave out --tls-cert\n");
+    if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
+        ctl->socket = arbiter_host_socket();
     result = gather_local(&joining);
     if (result == CTL_OK)
         result = join_get_settings(&joining);
-    if (result == CTL_OK && joining.replaces[0])
-        fprintf(ctl->err, "This host will replace the member %s.\n", joining.replaces);
-    if (result == CTL_OK && joining.spec.galera.on)
-        result = gather_galera(&joining);
-    if (result == CTL_OK)
-        result = join_get_configuration(&joining);
-    if (result == CTL_OK)
-        result = set_up_host(&joining);
-    if (joining.arbiter && strcmp(ctl->socket, CONTROL_SOCKET) == 0)
-        ctl->socket = arbiter_host_socket();
-    if (result == CTL_OK && !joining.dry_run)
-        result =
-            joining.source.from && !has_joined(&joining) ? enter_and_seed(&joining) : join_enter(&joining);
+    if (result == CTL_OK && !joining.is_member)
+        result = enter_with_code(&joining);
+    if (result == CTL_OK && joining.dry_run)
+        join_foresee(&joining);
     if (result == CTL_OK && !joining.dry_run)
         result = join_become_member(&joining);
     if (result == CTL_OK && joining.backups[0] && !joining.arbiter)
         remind_of_backups(&joining);
     if (result == CTL_OK && joining.uses_jobs)
-        fprintf(ctl->json ? ctl->err : ctl->out,
+        fprintf(ctl->out,
                 "The cluster uses jobs. Switch them on here too, adding --port and --allow as on the other "
                 "members:\n"
                 "    mhactl job on --cluster %s\n",
@@ -211,8 +208,16 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
     return result;
 }
 
+static enum ctl_exit run_join(struct ctl *ctl, const struct command_line *line)
+{
+    return outcome_run(ctl, line, join_cluster);
+}
+
 static const struct usage_option options[] = {
-    {"code", "CODE", .help = "from `mhactl invite`, which prints this whole command", .needed = true},
+    {"code", "CODE", .help = "from `mhactl invite`, which prints this whole command; a member needs none"},
+    {"code-file", "FILE",
+     .help = "instead of --code: a file with the code or that command; - is standard input",
+     .offers = OFFER_FILES},
     {"arbiter", .help = "join as an arbiter, which votes but holds no data"},
     {"node", "NAME", .help = "this node's name; default: the host's, up to the first dot"},
     {"address", "ADDRESS", .help = "where the other members reach this host, with or without :PORT"},
@@ -238,4 +243,4 @@ static const struct usage usage = {
     .options = options,
     .examples = {"join 192.0.2.1 --code CODE"},
 };
-const struct ctl_verb ctl_join = {&usage, VERB_LOCAL, .run = join_cluster};
+const struct ctl_verb ctl_join = {&usage, VERB_LOCAL, .run = run_join};

@@ -2,6 +2,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/ctl/outcome.h"
 #include "client/ctl/verbs.h"
 #include "client/setup/encryption.h"
 #include "client/setup/from_backup.h"
@@ -69,7 +70,10 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
             fprintf(ctl->out, "%s is serving on %s.\n", status_primary(reply->status)->name,
                     reply->status->vip);
             mention_health(ctl, reply->status);
-            invitation_print_missing(ctl, reply->status);
+            outcome_add(ctl, json_pack("{s:o s:o}", "cluster", text_to_json(reply->status->cluster),
+                                       "primary", text_to_json(status_primary(reply->status)->name)));
+            if (!ctl->json) /* a script asks for each code, and keeps it out of its log */
+                invitation_print_missing(ctl, reply->status);
         } else if (late) {
             fprintf(ctl->err, "mhactl setup: setup is complete, but the cluster is not serving yet%s\n",
                     reply ? "; `mhactl status` reports:\n"
@@ -224,6 +228,11 @@ static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *l
     return result;
 }
 
+static enum ctl_exit run_setup(struct ctl *ctl, const struct command_line *line)
+{
+    return outcome_run(ctl, line, start_cluster);
+}
+
 static const struct usage_option options[] = {
     {"cluster", "NAME", .help = "the cluster's name", .needed = true},
     {"vip", "ADDRESS",
@@ -263,4 +272,4 @@ static const struct usage usage = {
     .options = options,
     .examples = {"setup --cluster shop --vip 192.0.2.10"},
 };
-const struct ctl_verb ctl_setup = {&usage, VERB_LOCAL, .run = start_cluster};
+const struct ctl_verb ctl_setup = {&usage, VERB_LOCAL, .run = run_setup};

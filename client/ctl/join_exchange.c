@@ -85,9 +85,11 @@ enum error_code join_find_listener(const char *host, const char *code, struct jo
     char name[256];
     unsigned port;
 
-    TRY(invitation_read(code, secret, err));
-    invitation_derive(secret, out->identity, out->key);
-    OPENSSL_cleanse(secret, sizeof secret);
+    if (code[0]) {
+        TRY(invitation_read(code, secret, err));
+        invitation_derive(secret, out->identity, out->key);
+        OPENSSL_cleanse(secret, sizeof secret);
+    }
     join_add_port(host, JOIN_PORT, out->address, sizeof out->address);
     if (strlen(host) >= sizeof name || !config_parse_address(out->address, name, sizeof name, &port) ||
         port == 0)

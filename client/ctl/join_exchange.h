@@ -19,7 +19,8 @@ struct join_listener {
 
 /* "host:port" from a name or an address that may have a port already; an address gets its one spelling. */
 void join_add_port(const char *host, unsigned port, char *out, size_t size);
-/* `host` is a name or an address, with or without a port. ERR_INVALID: it, or the code, has a mistake. */
+/* `host` is a name or an address, with or without a port. ERR_INVALID: it, or the code, has a mistake.
+ * With the code "" there is only the address. */
 enum error_code join_find_listener(const char *host, const char *code, struct join_listener *out,
                                    struct error *err);
 /* One question on a connection of its own. ERR_OK: *reply is the caller's, from malloc, and may hold an

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "client/ctl/joining.h"
+#include "client/setup/changes.h"
 #include "client/setup/galera/galera.h"
 #include "client/setup/plan.h"
 #include "client/setup/vip/vips.h"
@@ -132,21 +133,33 @@ static bool fill_spec(struct joining *joining, const Mha__JoinReply *reply)
     return fits;
 }
 
+static enum ctl_exit ask_for_code(const struct joining *joining)
+{
+    return ctl_fail(joining->ctl, CTL_USAGE,
+                    "mhactl join: --code is missing; `mhactl invite%s` on %s creates one and prints the "
+                    "whole command\n",
+                    joining->arbiter ? " --arbiter" : "", joining->host);
+}
+
 enum ctl_exit join_get_settings(struct joining *joining)
 {
     Mha__JoinReply *reply;
     struct error err;
     enum ctl_exit result = CTL_OK;
 
+    if (!joining->code[0])
+        return join_find_membership(joining) ? CTL_OK : ask_for_code(joining);
     for (unsigned tries = 1;; tries++) {
         if (request_step(joining, MHA__JOIN_STEP__JOIN_STEP_SETTINGS, &reply, &err) != ERR_OK)
-            return join_fail(joining, &err);
+            return join_find_membership(joining) ? CTL_OK : join_fail(joining, &err);
         if (!reply->again || tries == SETTINGS_TRIES)
             break;
         mha__join_reply__free_unpacked(reply, NULL);
         sleep(1);
     }
-    if (reply->error[0]) {
+    if (text_after(reply->error, INVITATION_EXPIRED) && join_find_membership(joining)) {
+        result = CTL_OK;
+    } else if (reply->error[0]) {
         fprintf(joining->ctl->err, "mhactl join: %s: %s\n", joining->listener.address, reply->error);
         result = CTL_REFUSED;
     } else if (!ip_host_equal(reply->namesake_host, joining->here.address) && join_namesake_runs(reply)) {
@@ -202,10 +215,13 @@ enum ctl_exit join_get_configuration(struct joining *joining)
     return CTL_OK;
 }
 
-/* Asks until the inviting agent says that the step is done. false: `err` has its last word. */
-static bool complete_step(const struct joining *joining, Mha__JoinStep step, struct error *err)
+/* Asks until the inviting agent says that the step is done. false: `err` has its last word. A step that
+ * is done at the first question was done before; any other is noted as `change`. */
+static bool complete_step(const struct joining *joining, Mha__JoinStep step, const char *change,
+                          struct error *err)
 {
     uint64_t deadline_us = clock_now_us() + ENTER_US;
+    bool noted = false;
 
     for (;;) {
         Mha__JoinReply *reply;
@@ -213,6 +229,9 @@ static bool complete_step(const struct joining *joining, Mha__JoinStep step, str
         if (request_step(joining, step, &reply, err) == ERR_OK) {
             done = reply->member;
             again = reply->again;
+            if (again && !noted)
+                changes_note("%s", change);
+            noted |= again;
             error_set(err, ERR_REFUSED, "%s", reply->error);
             mha__join_reply__free_unpacked(reply, NULL);
         }
@@ -226,7 +245,7 @@ enum ctl_exit join_enter(const struct joining *joining)
 {
     struct error err;
 
-    if (complete_step(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, &err))
+    if (complete_step(joining, MHA__JOIN_STEP__JOIN_STEP_ENTER, JOIN_NOTE_ENTER, &err))
         return CTL_OK;
     return ctl_fail(joining->ctl, CTL_REFUSED,
                     "mhactl join: this host is set up and running, but was not admitted: %s. Run the same "
@@ -238,7 +257,8 @@ enum ctl_exit join_take_over(const struct joining *joining)
 {
     struct error err;
 
-    if (complete_step(joining, MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER, &err))
+    if (complete_step(joining, MHA__JOIN_STEP__JOIN_STEP_TAKE_OVER,
+                      SPRINTF(JOIN_NOTE_TAKE_OVER, joining->replaces), &err))
         return CTL_OK;
     return ctl_fail(joining->ctl, CTL_REFUSED,
                     "mhactl join: this host is a member, but the replacement of %s is not complete: %s. Run "

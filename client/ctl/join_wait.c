@@ -3,6 +3,8 @@
 #include <unistd.h>
 
 #include "client/ctl/joining.h"
+#include "client/ctl/outcome.h"
+#include "client/setup/changes.h"
 #include "client/setup/galera/garbd.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
@@ -22,9 +24,11 @@ static enum ctl_exit ask_for_copy(struct ctl *ctl, const char *node)
 
     rebuild.node = (char *)node;
     result = ctl_ask(ctl, &rebuild.base, CTL_COMMAND_TIMEOUT_MS, &reply);
-    if (result == CTL_OK)
-        control_client_reply_free(reply);
-    return result;
+    if (result != CTL_OK)
+        return result;
+    changes_note(JOIN_NOTE_COPY);
+    control_client_reply_free(reply);
+    return CTL_OK;
 }
 
 /* NULL: this host's check has logged in to the primary with its replication account, and has found that
@@ -85,11 +89,12 @@ static void print_end(const struct joining *joining, const Mha__StatusReply *sta
 {
     struct ctl *ctl = joining->ctl;
 
+    if (!changes_exist())
+        fputs(JOIN_UNCHANGED, ctl->out);
     if (ctl->json) {
-        ctl_print_json(ctl,
-                       json_pack("{s:o s:o s:o s:o}", "cluster", text_to_json(status->cluster), "message",
-                                 text_to_json(text), "changing", text_or_null(status->changing), "replaced",
-                                 text_or_null(joining->replaces)));
+        outcome_add(ctl, json_pack("{s:o s:o s:o s:o}", "cluster", text_to_json(status->cluster), "message",
+                                   text_to_json(text), "changing", text_or_null(status->changing), "replaced",
+                                   text_or_null(joining->replaces)));
         return;
     }
     fprintf(ctl->out, "%s\n", text);
@@ -201,10 +206,12 @@ static void mention_subnet(const struct joining *joining)
 
 enum ctl_exit join_become_member(const struct joining *joining)
 {
-    enum ctl_exit result = wait_until_ready(joining, false);
+    enum ctl_exit result = wait_until_ready(joining, joining->is_member);
     bool has_account = !joining->arbiter && !joining->spec.galera.on;
     struct error err;
 
+    if (joining->is_member)
+        return result;
     if (result == CTL_OK && joining->runs_garbd && garbd_wait(&joining->spec, &err) != ERR_OK)
         return join_fail(joining, &err);
     if (result == CTL_OK && has_account && !primary_defers_accounts(joining))

@@ -9,13 +9,19 @@
 #include "client/setup/tls/tls.h"
 
 #define JOIN_POLL_US 200000
+#define JOIN_UNCHANGED "This host is already a member: nothing was changed.\n"
+/* The steps that the cluster takes, for changes.h. */
+#define JOIN_NOTE_ENTER "become a member"
+#define JOIN_NOTE_COPY "copy the primary's data"
+#define JOIN_NOTE_TAKE_OVER "take the place of %s"
 
 struct joining {
     struct ctl *ctl;
     const char *host, *node, *address, *server;
     struct option_values interfaces;
-    char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed */
+    char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed; "": none */
     bool arbiter, dry_run;
+    bool is_member; /* already, and it has no valid code: of `spec` only the names are known */
     bool runs_garbd;
     bool keep_settings, gives_configuration, uses_jobs;
     char backups[512];             /* the repository; "": the cluster has none */
@@ -29,11 +35,20 @@ struct joining {
     char replaces[SETUP_NAME_BYTES]; /* "": nobody */
 };
 
+/* ---- the code, and doing without one (join_again.c) ---- */
+
+/* From --code, which is overwritten, or --code-file. ERR_INVALID. */
+enum error_code join_take_code(struct joining *joining, const struct command_line *line, struct error *err);
+/* Sets and returns `is_member`: whether this host is in one cluster with the host that it is to ask. */
+bool join_find_membership(struct joining *joining);
+/* At the end of a dry run: notes what the cluster would do, and says so if nothing at all would change. */
+void join_foresee(const struct joining *joining);
+
 /* ---- requests to the inviting agent (join_requests.c) ---- */
 
 /* Prints the error, and returns its exit status. */
 enum ctl_exit join_fail(const struct joining *joining, const struct error *err);
-/* Fills in `spec`, `replaces`, `gives_configuration`, `uses_jobs` and `backups`. */
+/* Fills in `spec`, `replaces`, `gives_configuration`, `uses_jobs` and `backups`; or only sets `is_member`. */
 enum ctl_exit join_get_settings(struct joining *joining);
 /* Sets spec.configuration to the primary's settings and access rules, unless this server keeps its own. It
  * points into `configuration`, which the caller frees. */

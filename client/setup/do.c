@@ -220,6 +220,7 @@ enum error_code setup_do(const struct setup_plan *plan, FILE *progress, struct e
         const struct step *step = &plan->steps[i];
         if (progress)
             print_progress(plan, i, progress);
+        step_note(step);
         TRY(do_step(plan, step, err));
     }
     return ERR_OK;

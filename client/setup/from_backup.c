@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/changes.h"
 #include "client/setup/plan.h"
 #include "client/setup/postgres/postgresql.h"
 #include "common/base/io.h"
@@ -144,6 +145,7 @@ enum error_code source_start_seeding(const struct backup_source *source, const s
 
     if (host->server == &db_postgresql) /* its agent may be restarting it */
         add_option(&arguments, "--datadir", host->postgresql.data);
+    changes_note("take the first copy from the backups");
     TRY(start_restore(&arguments, STDERR_FILENO, restore, err));
     while ((fd = io_connect(AGENT_DATA_DIR "/" RESTORE_SOCKET, SOCK_SEQPACKET)) < 0)
         if (source_wait(restore, POLL_MS, err) != ERR_TIMEOUT)
@@ -267,7 +269,8 @@ static enum error_code select_option_files(struct setup_host *host, struct error
 }
 
 static enum error_code replace_files(const struct backup_source *source, const struct setup_spec *spec,
-                                     struct setup_host *host, struct attempt *attempt, struct error *err)
+                                     struct setup_host *host, struct attempt *attempt, FILE *out,
+                                     struct error *err)
 {
     struct arguments arguments = make_arguments("for-setup", setup_profile(spec, host)->name, source, spec);
     struct run restoring;
@@ -278,7 +281,7 @@ static enum error_code replace_files(const struct backup_source *source, const s
     attempt->restored =
         select_option_files(host, err) == ERR_OK && write_attempt(attempt, err) == ERR_OK &&
         run_capture(ARGV("systemctl", "stop", host->unit), NULL, UNIT_MS, NULL, err) == ERR_OK &&
-        start_restore(&arguments, -1, &restoring, err) == ERR_OK &&
+        start_restore(&arguments, out == stdout ? -1 : STDERR_FILENO, &restoring, err) == ERR_OK &&
         source_wait(&restoring, -1, err) == ERR_OK;
     if (attempt->restored)
         return write_attempt(attempt, err);
@@ -337,6 +340,8 @@ enum error_code source_restore(const struct backup_source *source, const struct 
     if (!source->from || host->agent_configured)
         return ERR_OK;
     if (!attempt.restored && !is_half_replaced(&attempt)) {
+        if (attempt.unit[0] && !host->runs)
+            changes_note("start the server");
         if (attempt.unit[0] && !dry_run)
             TRY(start_server(host, err));
         TRY(check_server(spec, host, attempt.datadir, err));
@@ -345,10 +350,11 @@ enum error_code source_restore(const struct backup_source *source, const struct 
         fprintf(out, "The backup has been restored already.\n");
     else
         TRY(source_check(source, spec, host, dry_run ? out : NULL, err));
+    changes_note("restore the backup");
     if (dry_run)
         return ERR_OK;
     if (!attempt.restored)
-        TRY(replace_files(source, spec, host, &attempt, err));
+        TRY(replace_files(source, spec, host, &attempt, out, err));
     if (start_server(host, err) == ERR_OK && drop_accounts(host, err) == ERR_OK)
         return ERR_OK;
     return error_prefix(err, "the server now has the backup's data and accounts. Correct the following, and "

@@ -54,6 +54,9 @@ void plan_add(struct setup_plan *plan, enum step_kind kind, const char *why, con
 void plan_add_command(struct setup_plan *plan, enum step_kind kind, const char *why, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
+/* Among the changes (changes.h), if it is one. */
+void step_note(const struct step *step);
+
 /* The server's user if its settings have named `path`, else 0: `named_by` of foreign.h. */
 uid_t plan_named_by(const struct setup_plan *plan, const char *path);
 /* Before the first step: whether each file may be written. ERR_REFUSED, ERR_IO. */

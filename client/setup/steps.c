@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/changes.h"
 #include "client/setup/host/units.h"
 #include "client/setup/plan.h"
 #include "client/setup/postgres/postgresql.h"
@@ -181,10 +182,17 @@ static void print_difference(const char *text, const char *other, const char *in
     free(copy);
 }
 
+void step_note(const struct step *step)
+{
+    if (step->kind != STEP_READ)
+        changes_note("%s%s%s", step->path, step->path[0] ? ": " : "", step->why);
+}
+
 void setup_print(const struct setup_plan *plan, FILE *out)
 {
     for (unsigned i = 0; i < plan->count; i++) {
         const struct step *step = &plan->steps[i];
+        step_note(step);
         fprintf(out, "%s# %s\n", i ? "\n" : "", step->why);
         switch (step->kind) {
         case STEP_FILE:

@@ -15,6 +15,8 @@
 #define COUNT 28
 #define GROUP 4
 #define POLYNOMIAL 0x25
+#define OPTION "--code"
+#define BLANKS " \t\r\n"
 
 static const char alphabet[] = "0123456789abcdefghjkmnpqrstvwxyz";
 
@@ -144,6 +146,36 @@ enum error_code invitation_read(const char *text, uint8_t code[INVITATION_BYTES]
             code[bit / 8] |= (uint8_t)(128 >> bit % 8);
     OPENSSL_cleanse(values, sizeof values);
     return ERR_OK;
+}
+
+enum error_code invitation_find(const char *saved, size_t size, char text[INVITATION_TEXT_BYTES],
+                                struct error *err)
+{
+    const char *option = strstr(saved, OPTION),
+               *begin = option ? option + strlen(OPTION) : saved + text_mark_size(saved);
+    char typed[4 * INVITATION_TEXT_BYTES];
+    uint8_t code[INVITATION_BYTES];
+    enum error_code failed;
+    size_t length;
+
+    if (strlen(saved) != size)
+        return error_set(err, ERR_INVALID, "it has zero bytes, as UTF-16 does; save it as UTF-8");
+    if (option && strstr(begin, OPTION))
+        return error_set(err, ERR_INVALID, "it has several codes; keep only the line for this host");
+    begin += strspn(begin, option ? BLANKS "='\"" : BLANKS);
+    length = option ? strcspn(begin, BLANKS "'\"") : strlen(begin);
+    while (length > 0 && strchr(BLANKS, begin[length - 1]))
+        length--;
+    if (length == 0 || length >= sizeof typed)
+        return error_set(err, ERR_INVALID, "it has no code; save what `mhactl invite` prints");
+    memcpy(typed, begin, length);
+    typed[length] = '\0';
+    failed = invitation_read(typed, code, err);
+    if (failed == ERR_OK)
+        invitation_write(code, text);
+    OPENSSL_cleanse(typed, sizeof typed);
+    OPENSSL_cleanse(code, sizeof code);
+    return failed;
 }
 
 static void digest_code(const char *purpose, const uint8_t code[INVITATION_BYTES],

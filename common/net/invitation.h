@@ -20,11 +20,17 @@
 #define INVITATION_BYTES 16
 #define INVITATION_TEXT_BYTES 35 /* with its NUL */
 #define INVITATION_IDENTITY "join/"
+/* How the agents of all releases begin that refusal; a member that repeats its join looks for it. */
+#define INVITATION_EXPIRED "this code was valid for 15 minutes and has expired"
 
 enum error_code invitation_new(uint8_t code[INVITATION_BYTES], struct error *err);
 void invitation_write(const uint8_t code[INVITATION_BYTES], char text[INVITATION_TEXT_BYTES]);
 /* In any case of letters, with or without the dashes. ERR_INVALID: it has a typo; the text says where. */
 enum error_code invitation_read(const char *text, uint8_t code[INVITATION_BYTES], struct error *err);
+/* The one code in a file, in its proper form: it stands alone, or after "--code" in what `mhactl invite` printed.
+ * `saved` has `size` bytes and a NUL. ERR_INVALID. */
+enum error_code invitation_find(const char *saved, size_t size, char text[INVITATION_TEXT_BYTES],
+                                struct error *err);
 void invitation_derive(const uint8_t code[INVITATION_BYTES], char identity[NET_CLUSTER_BYTES],
                        uint8_t key[NET_KEY_BYTES]);
 /* For a TLS identity that a peer presents. */

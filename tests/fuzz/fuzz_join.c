@@ -31,6 +31,8 @@ static void check_code(const uint8_t *data, size_t size)
 
     memcpy(text, data, size);
     text[size] = '\0';
+    if (invitation_find(text, size, proper, &err) == ERR_OK)
+        FUZZ_CHECK(invitation_read(proper, code, &err) == ERR_OK, "what is found in a file is a code");
     if (invitation_read(text, code, &err) != ERR_OK) {
         FUZZ_CHECK(err.text[0] && memchr(err.text, 0, sizeof err.text), "a typo is named");
         return;

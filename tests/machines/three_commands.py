@@ -84,9 +84,9 @@ class Three(Day):
 
         wait_for("the files of all hosts name all members", lambda: all(complete(m) for m in self.machines), 30, 0.5)
         before = [files(m) for m in self.machines]
-        self.command(self.db1, "mhactl setup --cluster shop --vip " + VIP)
-        for machine in (self.db2, self.arb):
-            self.command(machine, self.lines[machine.name])
+        for machine in self.machines:
+            line = self.lines.get(machine.name, "mhactl setup --cluster shop --vip " + VIP)
+            expect("it does not say that nothing was changed", "nothing was changed" in self.command(machine, line))
         expect("the same commands again have changed something", [files(m) for m in self.machines] == before)
 
     def look_after(self, status):

@@ -99,6 +99,42 @@ static void what_is_no_code(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(refusal("k7m2\xe2\x80\x93x04"), "byte 226"));
 }
 
+#define KNOWN "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s"
+
+static void is_found_in_a_file(void)
+{
+    static const char *const files[] = {
+        KNOWN,
+        KNOWN "\n",
+        "\xef\xbb\xbf" KNOWN " \t\r\n\r\n",
+        "\n  04HM ASW9 nf6y zzpw qac7 cn1j 208s\n",
+        "mhactl join db1 --code=" KNOWN "\r\n",
+        "On the new arbiter's host, as root:\n\n    mhactl join '[::1]' --code " KNOWN " --arbiter\n\n",
+        "{\"code\": \"" KNOWN "\", \"command\": \"mhactl join db1 --code " KNOWN "\"}\n",
+    };
+    static const char *const mistakes[][2] = {
+        {"", "no code"},
+        {"\xef\xbb\xbf\r\n", "no code"},
+        {"mhactl join db1 --code", "no code"},
+        {"04hm-asw9-nf6y-zzpw-qac7-cn1j-2o9s\n", "typo in group 7"},
+        {"--code " KNOWN "\n--code " KNOWN " --arbiter\n", "several codes"},
+    };
+    char text[INVITATION_TEXT_BYTES];
+    struct error err;
+
+    for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++) {
+        CU_ASSERT_EQUAL_FATAL(invitation_find(files[i], strlen(files[i]), text, &err), ERR_OK);
+        CU_ASSERT_STRING_EQUAL(text, KNOWN);
+    }
+    for (unsigned i = 0; i < sizeof mistakes / sizeof mistakes[0]; i++) {
+        CU_ASSERT_EQUAL_FATAL(invitation_find(mistakes[i][0], strlen(mistakes[i][0]), text, &err),
+                              ERR_INVALID);
+        CU_ASSERT_PTR_NOT_NULL(strstr(err.text, mistakes[i][1]));
+    }
+    CU_ASSERT_EQUAL_FATAL(invitation_find("\xff\xfek\0m\0", 6, text, &err), ERR_INVALID);
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "UTF-16"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -109,6 +145,7 @@ int main(void)
     CU_add_test(suite, "is the same in all versions", is_the_same_in_all_versions);
     CU_add_test(suite, "every typo is named", every_typo_is_named);
     CU_add_test(suite, "what is no code", what_is_no_code);
+    CU_add_test(suite, "is found in a file", is_found_in_a_file);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     return CU_get_number_of_failures() ? 1 : 0;

@@ -5,8 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/setup/changes.h"
 #include "client/setup/find.h"
 #include "client/setup/galera/galera.h"
+#include "client/setup/host/units.h"
 #include "common/base/clock.h"
 #include "common/base/quote.h"
 #include "common/base/run.h"
@@ -100,6 +102,7 @@ static unsigned choose_port(void)
 /* Returns whether to carry it out. */
 static bool announce_step(bool dry_run, FILE *out, const char *subject, const char *what)
 {
+    changes_note("%s: %s", subject, what);
     fprintf(out, "%s%s: %s\n", dry_run ? "# " : "", subject, what);
     fflush(out);
     return !dry_run;
@@ -134,6 +137,10 @@ enum error_code garbd_add(const struct setup_spec *spec, bool dry_run, FILE *out
 
     if (access(names.file, F_OK) != 0)
         TRY(write_files(spec, dry_run, out, err));
+    else if (unit_is(names.unit, "UnitFileState", "enabled") &&
+             (unit_is(names.unit, "ActiveState", "active") ||
+              unit_is(names.unit, "ActiveState", "activating")))
+        return ERR_OK;
     if (!announce_step(dry_run, out, names.unit, "start, now and at each boot"))
         return ERR_OK;
     return run_capture(ARGV("systemctl", "enable", "--now", names.unit), NULL, UNIT_MS, NULL, err);
