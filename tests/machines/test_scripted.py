@@ -12,9 +12,9 @@ UNKNOWN_CODE = "04hm-asw9-nf6y-zzpw-qac7-cn1j-208s"
 
 def outcome(host, line, status=0):
     """All of standard output must be one object."""
-    said = host.try_("sh", "-c", "%s -o json 2>/tmp/said; echo $? >/tmp/status" % line).stdout
-    assert int(host.read("/tmp/status")) == status, host.read("/tmp/said")
-    assert not re.search(r"--code \w{4}-", said + host.read("/tmp/said"))
+    said = host.try_("sh", "-c", "%s -o json 2>/root/said; echo $? >/root/status" % line).stdout
+    assert int(host.read("/root/status")) == status, host.read("/root/said")
+    assert not re.search(r"--code \w{4}-", said + host.read("/root/said"))
     answer = json.loads(said)
     assert answer["changed"] == bool(answer["steps"]) and bool(answer["error"]) == bool(status), answer
     assert answer["dry_run"] == ("--dry-run" in line)
