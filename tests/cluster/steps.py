@@ -186,15 +186,20 @@ def switch_over(cluster, *arguments):
     return cluster.mhactl("switchover", *arguments, node=cluster.data[0])
 
 
-def hand_over(cluster, to, asked):
-    """After work on `to`, which has first to apply what came meanwhile: on a busy machine that can take longer than a switchover waits."""
+def caught_up(cluster, node):
+    """A node is in sync once it has received everything. On a slow disk it needs seconds more to apply what came while it was away."""
     newest = "SELECT MAX(k) AS k FROM shop.writes"
 
     def near():
         last = cluster.primary().server.query(newest)[0]["k"]
-        return to.server.query(newest)[0]["k"] >= last
+        return node.server.query(newest)[0]["k"] >= last
 
-    wait_for("%s has applied what it missed" % to.name, near, 60)
+    wait_for("%s has applied what it missed" % node.name, near, 60)
+
+
+def hand_over(cluster, to, asked):
+    """After work on `to`: on a busy machine it can take longer to catch up than a switchover waits."""
+    caught_up(cluster, to)
     done = cluster.mhactl("switchover", "--to", to.name, node=asked)
     assert done.returncode == 0, done.stdout + done.stderr
     cluster.wait_in_sync(60)

@@ -9,7 +9,7 @@ from bed import rows, wire
 from bed.host import wait_for
 from bed.server import ERRORS
 from scenario import NEEDS_THIRD, scenario
-from steps import ELECTION_MS, disk_mb, fail_over, gap_ms, in_sync, kill_database, last_change, no_primary_for, recorded, rejoin, words
+from steps import ELECTION_MS, caught_up, disk_mb, fail_over, gap_ms, in_sync, kill_database, last_change, no_primary_for, recorded, rejoin, words
 
 
 @scenario(1, "primary's database killed (-9)", quick=("mysql-2", "postgresql-2"))
@@ -20,6 +20,7 @@ def test_01_database_killed(cluster):
         assert "its database is down" in last_change(cluster)["reason"], "a timeout was in the path, the %s time" % which
         assert gap < 3 * ELECTION_MS
         rejoin(cluster, old)
+        caught_up(cluster, old)  # the bound is for a replica without a backlog; scenario 12 has one
     assert cluster.judge() == []
 
 
