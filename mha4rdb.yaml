@@ -106,7 +106,7 @@ spec:
                     - rule: self == oldSelf
                       message: the engine cannot be changed; create a new cluster
                 image:
-                  description: The server's image, which needs nothing from mha4rdb. The default is mysql:8.4, mariadb:11.4 or postgres:17.
+                  description: The server's image, which needs nothing from mha4rdb. The default is mysql:8.4, mariadb:11.8 or postgres:17.
                   type: string
                   maxLength: 512
                   pattern: '^\S+$'
@@ -114,7 +114,7 @@ spec:
                     - rule: "!self.matches('(^|/)mysql:(5|8[.]0[.](1?[0-9]|2[0-6]))([.@-][^/]*)?$')"
                       message: MySQL 8.0.27 or later is needed; use mysql:8.4
                     - rule: "!self.matches('(^|/)mariadb:(5|10[.][0-5])([.@-][^/]*)?$')"
-                      message: MariaDB 10.6 or later is needed; use mariadb:11.4
+                      message: MariaDB 10.6 or later is needed; use mariadb:11.8
                     - rule: "!self.matches('(^|/)postgres:(9|1[0-4]|15[.]([0-9]|1[0-2])|16[.][0-8]|17[.][0-4])([.@-][^/]*)?$')"
                       message: PostgreSQL 15.13, 16.9, 17.5 or later is needed; use postgres:17
                 programsImage:
@@ -538,7 +538,7 @@ spec:
                     - rule: self in ['mysql', 'mariadb', 'galera']
                       message: choose mysql, mariadb or galera; for postgresql use the kind DatabaseCluster
                 image:
-                  description: The server's image, which needs nothing from mha4rdb. The default is mysql:8.4, mariadb:11.4 or postgres:17.
+                  description: The server's image, which needs nothing from mha4rdb. The default is mysql:8.4, mariadb:11.8 or postgres:17.
                   type: string
                   maxLength: 512
                   pattern: '^\S+$'
@@ -546,7 +546,7 @@ spec:
                     - rule: "!self.matches('(^|/)mysql:(5|8[.]0[.](1?[0-9]|2[0-6]))([.@-][^/]*)?$')"
                       message: MySQL 8.0.27 or later is needed; use mysql:8.4
                     - rule: "!self.matches('(^|/)mariadb:(5|10[.][0-5])([.@-][^/]*)?$')"
-                      message: MariaDB 10.6 or later is needed; use mariadb:11.4
+                      message: MariaDB 10.6 or later is needed; use mariadb:11.8
                     - rule: "!self.matches('(^|/)postgres:(9|1[0-4]|15[.]([0-9]|1[0-2])|16[.][0-8]|17[.][0-4])([.@-][^/]*)?$')"
                       message: PostgreSQL 15.13, 16.9, 17.5 or later is needed; use postgres:17
                 programsImage:

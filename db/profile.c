@@ -7,10 +7,10 @@
 #define SCRIPT_TOOLS "/bin/sh awk find grep sed sync "
 #define MARIADB_TOOLS \
     SCRIPT_TOOLS "tac flock mountpoint mariadb-install-db mariadb-backup mbstream mariadb-binlog"
-#define MARIADB_SERVER                                                                                   \
-    .product = "MariaDB", .catalogue = CATALOGUE_MARIADB, .oldest = {"10.6"}, .image = "mariadb:11.4",   \
-    .server = "mariadbd", .client = "mariadb", .backup_tools = "setsid", .telltale = "aria_log_control", \
-    .stop_signal = SIGTERM
+#define MARIADB_SERVER                                                                                  \
+    .product = "MariaDB", .catalogue = CATALOGUE_MARIADB, .oldest = {"10.6"}, .image = "mariadb:11.8",  \
+    .first_image = "mariadb:11.4", .server = "mariadbd", .client = "mariadb", .backup_tools = "setsid", \
+    .telltale = "aria_log_control", .stop_signal = SIGTERM
 
 const struct db_profile db_mariadb = {
     .name = "mariadb",

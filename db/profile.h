@@ -13,8 +13,9 @@ struct db_profile {
     const char *product; /* of its server, for people */
     enum catalogue_server catalogue;
     bool galera;
-    const char *oldest[4]; /* the first release that we support in each series, in order; then NULL */
-    const char *image;     /* a pod's default. It never changes: running clusters rely on it */
+    const char *oldest[4];   /* the first release that we support in each series, in order; then NULL */
+    const char *image;       /* a pod's default, of a tested series */
+    const char *first_image; /* the default of 0.3.0, which its clusters keep; NULL: the same */
     const char *server, *client;
     const char *tools;        /* what else a pod needs, separated by spaces; a|b is either */
     const char *backup_tools; /* and for backups and restores */

@@ -4,7 +4,7 @@ kind: DatabaseCluster
 metadata: {name: wiki}
 spec:
   engine: mariadb
-  image: mariadb:11.4
+  image: mariadb:11.8
   replicas: 2
   antiAffinity: required
   storage: {size: 10Gi}

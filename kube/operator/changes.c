@@ -66,7 +66,8 @@ static void mark_claim(const struct cluster *cluster, const struct instance *ins
     if (instance->claim && !object_is_terminating(instance->claim) &&
         (joined ? !marked : left && instance_has_joined(instance)))
         add_patch(changes, instance->claim, "metadata.annotations",
-                  json_pack("{s:o s:s}", KUBE_FORMATION, json_sprintf("%lld", formation), KUBE_JOINED,
+                  json_pack("{s:o s:o s:s}", KUBE_FORMATION, json_sprintf("%lld", formation), KUBE_DEFAULTS,
+                            json_sprintf("%lld", object_number(cluster->plan, "defaults")), KUBE_JOINED,
                             joined ? "true" : "false"));
 }
 

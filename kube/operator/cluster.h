@@ -21,6 +21,7 @@
 #define KUBE_FOUNDING KUBE_GROUP "/founding" /* of the plan by which a pod would form the group */
 #define KUBE_PINNED KUBE_GROUP "/programs"   /* a pod's programs' image, before any webhook rewrote it */
 #define KUBE_JOINED KUBE_GROUP "/joined"     /* a claim is a member's ("true") or was one's ("false") */
+#define KUBE_DEFAULTS KUBE_GROUP "/defaults" /* on a claim: the plan's "defaults" (plan.h) */
 #define KUBE_REFORM KUBE_GROUP "/reform"     /* on the resource: the user's word */
 
 #define KUBE_RESTARTED "kubectl.kubernetes.io/restartedAt" /* on a pod template: kubectl rollout restart */

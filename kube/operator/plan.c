@@ -54,6 +54,17 @@ static const char *choose_programs(const struct cluster *cluster)
     return cluster->programs_image;
 }
 
+static long long choose_defaults(const struct cluster *cluster)
+{
+    if (cluster->plan)
+        return object_number(cluster->plan, "defaults");
+    EACH_INSTANCE (instance, cluster) {
+        if (!instance->arbiter && instance_has_joined(instance))
+            return atoll(object_annotation(instance->claim, KUBE_DEFAULTS));
+    }
+    return PLAN_DEFAULTS_NEWEST;
+}
+
 /* The plan keeps it while the StatefulSet is recreated for larger volumes. NULL: none was asked for. */
 static json_t *last_restart(const struct cluster *cluster, bool arbiter)
 {
@@ -103,9 +114,9 @@ json_t *plan_make(const struct cluster *cluster)
         else if (needs_pod(cluster, instance, formed))
             size = instance->ordinal + 1;
     }
-    return json_pack("{s:I s:b s:i s:b s:b s:s s:O* s:O*}", "formation", formation, "formed", formed, "size",
-                     (int)size, "arbiter", arbiter, "restore",
-                     !has_data && object_at(cluster->spec, "restore"), "programsImage",
-                     choose_programs(cluster), PLAN_RESTARTED(false), last_restart(cluster, false),
-                     PLAN_RESTARTED(true), last_restart(cluster, true));
+    return json_pack("{s:I s:b s:i s:b s:b s:I s:s s:O* s:O*}", "formation", formation, "formed", formed,
+                     "size", (int)size, "arbiter", arbiter, "restore",
+                     !has_data && object_at(cluster->spec, "restore"), "defaults", choose_defaults(cluster),
+                     "programsImage", choose_programs(cluster), PLAN_RESTARTED(false),
+                     last_restart(cluster, false), PLAN_RESTARTED(true), last_restart(cluster, true));
 }

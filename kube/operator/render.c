@@ -86,15 +86,16 @@ static void add_families(json_t *values, const struct cluster *cluster)
                              second[0] ? "RequireDualStack" : "SingleStack"));
 }
 
-static json_t *describe_engine(const struct db_profile *engine)
+static json_t *describe_engine(const struct db_profile *engine, const json_t *plan)
 {
+    const char *image;
     int port;
 
     if (!engine)
         return NULL;
     port = (int)db_kind_find(engine->name)->port;
-    return json_pack("{s:s s:i s:o}", "image", engine->image, "port", port, "portText",
-                     json_sprintf("%d", port));
+    image = engine->first_image && !object_number(plan, "defaults") ? engine->first_image : engine->image;
+    return json_pack("{s:s s:i s:o}", "image", image, "port", port, "portText", json_sprintf("%d", port));
 }
 
 static json_t *make_values(const struct cluster *cluster, json_t *plan)
@@ -104,7 +105,7 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
         json_pack("{s:s s:s s:o s:O s:{s:{s:s}}}", "name", cluster->name, "namespace", cluster->namespace,
                   "spec", spec, "plan", plan, "selector", "matchLabels", KUBE_CLUSTER_LABEL, cluster->name);
 
-    object_put(values, "engine", describe_engine(engine_of(spec)));
+    object_put(values, "engine", describe_engine(engine_of(spec), plan));
     object_put(values, "planText", object_dump(plan));
     object_put(values, "founding", make_founding(cluster, plan));
     object_put(values, "figures", json_incref(object_at(cluster->memory, "figures")));

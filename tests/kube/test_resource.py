@@ -63,7 +63,7 @@ def change(bare, before, after):
     ("replica: 3", "unknown field"),
     ("image: 'mysql:5.7'", "use mysql:8.4"),
     ("image: 'example.com:5000/library/mysql:8.0.26-debian'", "use mysql:8.4"),
-    ("engine: mariadb, image: 'mariadb:10.5'", "use mariadb:11.4"),
+    ("engine: mariadb, image: 'mariadb:10.5'", "use mariadb:11.8"),
     ("engine: postgresql, image: 'postgres:17.4'", "use postgres:17"),
     ("image: 'mariadb:11.4'", "set engine"),
     ("engine: mariadb, image: postgres", "set engine"),

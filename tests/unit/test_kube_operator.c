@@ -220,6 +220,31 @@ static void test_objects(void)
     CU_ASSERT(object_is(pod, "spec.containers.0.image", "mysql:8.4"));
 }
 
+static bool runs_image(const char *image)
+{
+    turn();
+    return object_is(stored("StatefulSet", "shop"), "spec.template.spec.containers.0.image", image);
+}
+
+/* Also when only its volumes are left. */
+static void test_a_cluster_keeps_its_default_image(void)
+{
+    begin(1);
+    set(cluster.resource, "spec.engine", "'mariadb'");
+    CU_ASSERT(runs_image("mariadb:11.8"));
+    forget("ConfigMap", "shop-plan");
+    CU_ASSERT(runs_image("mariadb:11.8"));
+
+    /* as 0.3.0 left them */
+    json_object_del(stored("PersistentVolumeClaim", "data-shop-0.metadata.annotations"), KUBE_DEFAULTS);
+    forget("ConfigMap", "shop-plan");
+    CU_ASSERT(runs_image("mariadb:11.4"));
+    json_object_del(plan, "defaults");
+    object_put(stored("ConfigMap", "shop-plan"), "data.plan", object_dump(plan));
+    forget("PersistentVolumeClaim", "data-shop-0");
+    CU_ASSERT(runs_image("mariadb:11.4"));
+}
+
 static void test_update_takes_the_primary_last(void)
 {
     begin(3);
@@ -670,6 +695,7 @@ int main(void)
     CU_initialize_registry();
     suite = CU_add_suite_with_setup_and_teardown("kube: the operator", NULL, NULL, NULL, end);
     CU_ADD_TEST(suite, test_objects);
+    CU_ADD_TEST(suite, test_a_cluster_keeps_its_default_image);
     CU_ADD_TEST(suite, test_update_takes_the_primary_last);
     CU_ADD_TEST(suite, test_image_that_does_not_start);
     CU_ADD_TEST(suite, test_scaling_adds_before_it_removes);

@@ -14,12 +14,12 @@ from systems import mirror
 BASE = "base-files bash dash coreutils diffutils findutils grep gzip hostname libc-bin mawk sed tar util-linux"
 # Debian's release, the user, Debian's packages, conda-forge's, and the server's folder.
 RECIPES = {
-    "mariadb": ("bookworm", "mysql", "mariadb-server mariadb-backup", "", ""),
+    "mariadb": ("trixie", "mysql", "mariadb-server mariadb-backup", "", ""),
     # Like the official image, this has an older C library than our programs need, and no mysqlbinlog.
     "mysql": ("bullseye", "mysql", "", "mysql-server=8.4 mysql-client=8.4", ":/opt/mysql/bin"),
     "postgresql": ("trixie", "postgres", "postgresql-17", "", ":/usr/lib/postgresql/17/bin"),
 }
-NAMES = {"mariadb": "localhost/mariadb:10.11", "mysql": "localhost/mysql:8.4", "postgresql": "localhost/postgres:17"}
+NAMES = {"mariadb": "localhost/mariadb:11.8", "mysql": "localhost/mysql:8.4", "postgresql": "localhost/postgres:17"}
 LEFT_OUT = ("./dev/* ./usr/share/doc ./usr/share/man ./usr/share/locale ./var/cache/* ./opt/mysql/include ./opt/mysql/bin/mysqlbinlog "
             "*.a libLLVM* libz3* llvmjit* bitcode")
 OCI = "application/vnd.oci.image."
