@@ -64,7 +64,7 @@ circles: programs $(BUILD)/mha4rdb-kube ## no program includes another, no symbo
 
 cluster: test-deps servers releases next-release ## the scenario tests on namespaces alone (TESTS= picks some, as pytest's -k does; CASES=mysql-2)
 	@$(MAKE) --no-print-directory VARIANT=san programs bed
-	$(AS_ROOT) env MHA_CASES="$(CASES)" MHA_VARIANT=san $(PYTEST) -v -n $(JOBS) --timeout 300 $(if $(TESTS),-k "$(TESTS)") tests/cluster
+	$(AS_ROOT) $(ON_SERIES) env MHA_CASES="$(CASES)" MHA_VARIANT=san $(PYTEST) -v -n $(JOBS) --timeout 300 $(if $(TESTS),-k "$(TESTS)") tests/cluster
 
 # KEEP=1 leaves the cluster up.
 demo: test-deps $(if $(filter galera,$(SERVER)),galera-scripts) ## show failovers and a switchover on real servers (SERVER=mariadb|postgresql|galera; KEEP=1 leaves them up)

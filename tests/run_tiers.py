@@ -43,7 +43,7 @@ def on_hosts(pick, *folders):
 # Slice -> part -> the arguments of make.
 SLICES = {
     **{case: {**BUILD, **on_hosts("--slice=" + case, "cluster")} for case in (*tiers.CASES, *tiers.SERVERS, "galera", *tiers.GALERA_SLICES)},
-    **{"backup-" + kind: {**BUILD, "s3": "seaweedfs", **({"others": "mariadb-new last-release"} if kind == "mariadb" else {}),
+    **{"backup-" + kind: {**BUILD, "s3": "seaweedfs", **({"others": "servers last-release SERIES=mariadb-11.8"} if kind == "mariadb" else {}),
                           **on_hosts("--slice=backup-" + kind, "cluster")} for kind in tiers.SERVERS},
     **{"kube-" + kind: {"kube": "kube 'TESTS=%s and not disruptive'" % kind} for kind in tiers.SERVERS},
     **{"kube-nodes-" + kind: {"kube": "kube 'TESTS=%s and disruptive and not test_upgrade.py'" % kind} for kind in tiers.SERVERS},
@@ -59,10 +59,9 @@ SLICES = {
     "sim": {**BUILD, "unit": "VARIANT=san unit-quick unit-slow", "sim": "sim", "new-seeds": "soak SEEDS=2000", "mutants": "mutants"},
     "fuzz": {"fuzz": "fuzz-check", "planted": "fuzz-planted"},
     "models": {"spin": "spin", "chaos": "chaos-check"},
-    "versions": {**BUILD, "mariadb": "other-mariadb", "postgresql": "other-postgresql", "old": "old-versions"},
+    "versions": {**BUILD, "old": "old-versions"},
     "machines": {"by-hand": "machines", "postgresql": "machines SERVER=postgresql", "units": "machines-units"},
     "machines-setup": {setup: "machines SETUP=" + setup for setup in ("1", "pair", "host", "readme")},
-    "machines-debian-13": {"readme": "machines SETUP=readme DEBIAN=13"},
     "machines-runbooks": {"runbooks": "machines-operations TESTS=runbooks"},
     "machines-operations": {"operations": "machines-operations 'TESTS=not runbooks and not galera and not test_networks and not test_upgrade.py'"},
     "machines-galera": {"galera": "machines-operations 'TESTS=galera and not test_networks'"},
@@ -70,6 +69,28 @@ SLICES = {
     "machines-upgrades": {**{release: "machines FROM=" + release for release in RELEASES}, "units": "machines-units FROM=" + RELEASES[-1]},
     "machines-upgrade-guide": {"guide": "machines-operations TESTS=test_upgrade.py"},
 }
+
+
+def on_series(kind, series):
+    """The slices that are run again on another series of that server: SERVER-SERIES-WHAT -> part -> the arguments of make."""
+    again = {"server": on_hosts("--server=" + kind, "db", "rebuild"),
+             **{"scenarios-" + form: on_hosts("--slice=%s-%s" % (kind, form), "cluster") for form in "23"},
+             "backups": {"s3": "seaweedfs", **on_hosts("--slice=backup-" + kind, "cluster")}}
+    if kind == "mariadb":
+        again["backups"]["release"] = "last-release"
+        again.update({name: on_hosts("--slice=" + name, "cluster") for name in ("galera", *tiers.GALERA_SLICES)})
+    chosen = " SERIES=%s-%s" % (kind, series)
+    slices = {what: {**BUILD, **{part: call + chosen for part, call in {"fetch": "servers", **parts}.items()}} for what, parts in again.items()}
+    if kind == "mysql":
+        slices["setup"] = {"host": "machines SETUP=host TESTS=mysql" + chosen,
+                           "cluster": "machines-operations 'TESTS=test_runbooks and mysql'" + chosen}
+    if kind == "mariadb":  # a host of Debian 13 has it
+        slices["setup"] = {"readme": "machines SETUP=readme DEBIAN=13", "galera": "machines-operations TESTS=test_galera_hosts DEBIAN=13"}
+    return {"%s-%s-%s" % (kind, series, what): parts for what, parts in slices.items()}
+
+
+SLICES.update({name: parts for kind, (_usual, *others) in tiers.SERIES.items() for series in others
+               for name, parts in on_series(kind, series).items()})
 
 
 def check_parts(suites, mutants, sources=None):

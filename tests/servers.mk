@@ -1,48 +1,38 @@
-# Servers for the tests that the distribution's own release does not have: MySQL, a newer MariaDB, a newer PostgreSQL, and some that are too old.
-# MHA_MYSQL=DIR and MHA_MARIADB_NEW=DIR name folders that are there already, laid out as tests/servers/fetch.sh says;
-# MHA_POSTGRESQL_NEW=DIR one with bin/postgres.
+# Servers for the tests that the distribution's own release does not have: MySQL, other series of each server, and some that are too old.
+# MHA_MYSQL=DIR names a folder that is there already, laid out as tests/servers/fetch.sh says; MHA_POSTGRESQL=DIR one with bin/postgres.
+
+# The tests on hosts use this series in place of the usual one: mysql-8.0, mysql-8.4, mariadb-11.8 or postgresql-18. Only the command line sets it.
+SERIES =
+SERIES_FOLDER = $(CURDIR)/build/servers/$(SERIES)
+CONDA_mysql-8.0 = 8.0.33
+CONDA_mysql-8.4 = 8.4.2
+
+ifneq ($(filter mysql-8.0 mysql-8.4,$(SERIES)),)
+MHA_MYSQL := $(SERIES_FOLDER)
+else ifeq ($(SERIES),mariadb-11.8)
+SERIES_FETCHED = $(SERIES_FOLDER)/server.cnf
+ON_SERIES = sh tests/servers/as-installed.sh $(SERIES_FOLDER)
+else ifeq ($(SERIES),postgresql-18)
+SERIES_FETCHED = $(SERIES_FOLDER)/bin/postgres
+ON_SERIES = env MHA_POSTGRESQL=$(SERIES_FOLDER)
+else ifneq ($(SERIES),)
+$(error the tests have no series $(SERIES); SERIES takes mysql-8.0, mysql-8.4, mariadb-11.8 or postgresql-18)
+endif
 
 MHA_MYSQL ?= $(CURDIR)/build/servers/mysql
-MHA_MARIADB_NEW ?= $(CURDIR)/build/servers/mariadb
-MHA_POSTGRESQL_NEW ?= $(CURDIR)/build/servers/postgresql
 # The S3 server for the tests of backups: a folder with bin/weed.
 MHA_SEAWEEDFS ?= $(CURDIR)/build/servers/seaweedfs
-export MHA_MYSQL MHA_MARIADB_NEW MHA_SEAWEEDFS
+export MHA_MYSQL MHA_SEAWEEDFS
 
-.PHONY: servers galera-scripts seaweedfs mariadb-new postgresql-new other-mariadb other-postgresql old-versions other-versions client-headers client-libraries
+.PHONY: servers galera-scripts seaweedfs old-versions client-headers client-libraries
 
-servers: $(MHA_MYSQL)/server.cnf galera-scripts ## fetch MySQL and Galera's state transfer scripts for the tests into build/servers (as root)
+servers: $(MHA_MYSQL)/server.cnf galera-scripts $(SERIES_FETCHED) ## fetch MySQL and Galera's state transfer scripts for the tests into build/servers (as root; SERIES=mysql-8.0: that one)
 	@:
 galera-scripts: build/servers/galera/usr/bin/wsrep_sst_common
-	@:
-mariadb-new: $(MHA_MARIADB_NEW)/server.cnf ## fetch a newer MariaDB for the tests into build/servers (as root)
-	@:
-
-postgresql-new: $(MHA_POSTGRESQL_NEW)/bin/postgres ## fetch PostgreSQL 18 from conda-forge into build/servers (needs micromamba)
 	@:
 
 seaweedfs: $(MHA_SEAWEEDFS)/bin/weed ## fetch the tests' S3 server from conda-forge into build/servers (needs micromamba)
 	@:
-
-other-versions: ## the tests of the dbworker and of rebuilds on a newer MariaDB; those and the quick scenarios on a newer PostgreSQL; upgrades of old servers
-	@$(MAKE) --no-print-directory -k other-mariadb other-postgresql old-versions
-
-other-mariadb: mariadb-new
-	@$(MAKE) --no-print-directory VARIANT=san programs
-	$(Q)failed=0; for tests in tests/db tests/rebuild; do \
-		$(AS_ROOT) env MHA_MARIADB=$(MHA_MARIADB_NEW) PATH=$(MHA_MARIADB_NEW)/bin:$$PATH MHA_VARIANT=san MHA_BUILD=build/san \
-			$(PYTEST) -q -n $(JOBS) --timeout 180 $$tests -k "not mysql and not postgresql" || failed=1; \
-	done; exit $$failed
-
-# TESTS as for `make cluster`; SCENARIOS= runs all of them.
-SCENARIOS = quick
-
-other-postgresql: postgresql-new
-	@$(MAKE) --no-print-directory VARIANT=san programs bed
-	$(Q)failed=0; for tests in tests/db tests/rebuild "tests/cluster/scenarios $(if $(SCENARIOS),-m $(SCENARIOS))"; do \
-		$(AS_ROOT) env MHA_POSTGRESQL=$(MHA_POSTGRESQL_NEW) MHA_VARIANT=san MHA_BUILD=build/san \
-			$(PYTEST) -q -n $(JOBS) --timeout 300 $$tests -k "postgresql$(if $(TESTS), and ($(TESTS)))" || [ $$? = 5 ] || failed=1; \
-	done; exit $$failed
 
 # Those that `mhactl check` finds too old, and the MySQL to upgrade to: PACKAGE=VERSION of conda-forge, with a + for the =.
 OLD_SERVERS := $(addprefix $(CURDIR)/build/servers/old/,mysql-server+8.0.26 mysql-server+8.0.28 postgresql+14 postgresql+15.11)
@@ -58,11 +48,11 @@ $(CURDIR)/build/servers/old/%/fetched:
 	$(Q)rm -rf $(@D) && micromamba create --quiet --yes --prefix $(@D) --override-channels --channel conda-forge $(subst +,=,$*) && touch $@
 
 # Its programs know their folder, so it cannot be made elsewhere and moved.
-$(CURDIR)/build/servers/postgresql/bin/postgres:
-	@command -v micromamba >/dev/null || { echo "micromamba is needed to fetch PostgreSQL 18; or name a folder that has it: MHA_POSTGRESQL_NEW=DIR" >&2; exit 1; }
-	@echo "  FETCH build/servers/postgresql"
-	$(Q)micromamba create --quiet --yes --prefix $(CURDIR)/build/servers/postgresql --override-channels --channel conda-forge postgresql=18 || \
-		{ rm -rf build/servers/postgresql; exit 1; }
+$(CURDIR)/build/servers/postgresql-18/bin/postgres:
+	@command -v micromamba >/dev/null || { echo "micromamba is needed to fetch PostgreSQL 18" >&2; exit 1; }
+	@echo "  FETCH build/servers/postgresql-18"
+	$(Q)micromamba create --quiet --yes --prefix $(CURDIR)/build/servers/postgresql-18 --override-channels --channel conda-forge postgresql=18 || \
+		{ rm -rf build/servers/postgresql-18; exit 1; }
 
 $(CURDIR)/build/servers/seaweedfs/bin/weed:
 	@command -v micromamba >/dev/null || { echo "micromamba is needed to fetch SeaweedFS; or name a folder that has it: MHA_SEAWEEDFS=DIR" >&2; exit 1; }
@@ -78,9 +68,13 @@ build/servers/galera/usr/bin/wsrep_sst_common:
 		dpkg-deb --fsys-tarfile mariadb-server_*.deb | tar -x --no-same-owner --wildcards './usr/bin/wsrep_sst_*' && rm mariadb-server_*.deb
 	$(Q)mv build/servers/galera.new build/servers/galera
 
+$(CURDIR)/build/servers/mysql-%/server.cnf: tests/servers/fetch-conda.sh
+	@echo "  FETCH build/servers/mysql-$*"
+	$(Q)sh $< $(CONDA_mysql-$*) $(@D)
+
 $(CURDIR)/build/servers/%/server.cnf: tests/servers/fetch.sh
 	@echo "  FETCH build/servers/$*"
-	$(Q)sh $< $* $(@D)
+	$(Q)sh $< $(firstword $(subst -, ,$*)) $(@D)
 
 # The dbworker and the rebuild with MySQL's own client library, which comes with that server: it brings its own loader and C library.
 # Both servers are spoken to; what authenticates against MariaDB is a plugin there.

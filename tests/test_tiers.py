@@ -1,9 +1,11 @@
 """The tiers lose no test, their tables fit the tree, and the selection errs towards more."""
 
 import argparse
+import collections
 import functools
 import json
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -54,8 +56,9 @@ def test_every_path_has_a_row_and_every_row_a_path():
 def test_every_test_is_in_a_slice_that_runs_its_folder():
     for test in every_test():
         name = tiers.slice_of(test)
-        if name == "versions":  # it picks by this word
-            assert "postgresql" in test and "other-postgresql" in run_tiers.SLICES[name].values()
+        if name == "postgresql-18-server":
+            assert tiers.server_of(test) == "postgresql"
+            assert "on-hosts-rebuild PICK=--server=postgresql SERIES=postgresql-18" in run_tiers.SLICES[name].values()
         else:
             assert "on-hosts-%s PICK=--slice=%s" % (test.split("/")[1], name) in run_tiers.SLICES[name].values(), test
 
@@ -205,6 +208,26 @@ def test_the_turns_of_all_suites_run_each_mutant_once():
     turns = [run_tiers.choose(ROOT, "", ["all"], turn)[1] for turn in range(run_tiers.TURNS)]
     assert all(turns) and sorted(sum(turns, [])) == sorted(path.stem for path in ROOT.glob("tests/mutants/*.mutant"))
     assert run_tiers.choose(ROOT, "", ["all"], run_tiers.TURNS + 1)[1] == turns[1] and run_tiers.choose(ROOT, "", ["sim"])[1] == []
+
+
+def test_the_limits_name_the_series_that_the_slices_run():
+    lines = (ROOT / "docs/limits.md").read_text().splitlines()
+    first = next(number for number, line in enumerate(lines) if line.startswith("| tested series |"))
+    (_, *columns), _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in lines[first:lines.index("", first)])
+    said = {name.lower().replace(" ", "-"): {column for column, cell in zip(columns, cells) if cell == "yes"} for name, *cells in rows}
+
+    run = collections.defaultdict(set)
+    for kind, (usual, *others) in tiers.SERIES.items():
+        slices = {"scenarios": (kind + "-2", "scenarios-2"), "settings and rebuilds": ("db", "server"), "`setup`": ("machines-runbooks", "setup"),
+                  "backups": ("backup-" + kind, "backups"), **({"Galera": ("galera", "galera")} if kind == "mariadb" else {})}
+        for column, (name, again) in slices.items():
+            for series in [usual] * (name in run_tiers.SLICES) + [s for s in others if "%s-%s-%s" % (kind, s, again) in run_tiers.SLICES]:
+                run["%s-%s" % (kind, series)].add(column)
+    images = re.findall(r'"localhost/(\w+:[\d.]+)"', (ROOT / "tests/kube/kubebed/images.py").read_text())
+    for image in images:
+        run[image.replace("postgres:", "postgresql-").replace(":", "-")].add("Kubernetes")
+    assert said == run
+    assert sorted(re.findall(r'\.image = "(.*?)"', (ROOT / "db/profile.c").read_text())) == sorted(images), "a default image is not tested"
 
 
 def test_a_slice_runs_each_debian_that_the_readme_offers():

@@ -57,7 +57,7 @@ check-side-by-side:
 	@$(MAKE) --no-print-directory -k -j2 --output-sync=recurse $(TARGETS)
 
 # One folder's tests on hosts, of what is built already. PICK: options of pytest.
-on_hosts = @$(AS_ROOT) env MHA_VARIANT=$(1) MHA_BUILD=build/$(1) $(PYTEST) -p tiers -q -n $(JOBS) $(PICK)
+on_hosts = @$(AS_ROOT) $(ON_SERIES) env MHA_VARIANT=$(1) MHA_BUILD=build/$(1) $(PYTEST) -p tiers -q -n $(JOBS) $(PICK)
 
 .PHONY: on-hosts-vip on-hosts-vip-release on-hosts-db on-hosts-rebuild on-hosts-cluster
 

@@ -168,6 +168,9 @@ GALERA_SLICES = {
     "galera-faults": ("cluster/galera/test_bootstrap.py", "cluster/galera/test_one_node.py", "cluster/galera/test_transfers.py"),
 }
 
+# The series that the slices run: the usual one of each server, then those that make's SERIES= puts in its place. docs/limits.md has the same.
+SERIES = {"mariadb": ("10.11", "11.8"), "mysql": ("9.7", "8.0", "8.4"), "postgresql": ("15", "18")}
+
 # What skips itself on the distribution's servers; as root that would be a failure.
 NEEDS_OTHER_VERSION = ("tests/rebuild/test_postgresql_settings.py::test_transaction_timeout_does_not_reach_our_sessions",)
 
@@ -228,7 +231,7 @@ def slice_of(test):
     """The one slice that runs it."""
     function, case = split(test)
     if function in NEEDS_OTHER_VERSION:
-        return "versions"
+        return "postgresql-18-server"
     for folder, name in (("db", "db"), ("rebuild", "rebuild"), ("vip", "tools"), ("cluster/upgrade", "upgrades")):
         if test.startswith("tests/%s/" % folder):
             return name
@@ -260,6 +263,7 @@ def keep(config, items, wanted):
 def pytest_addoption(parser):
     parser.addoption("--suites", help="only the core and these suites of tests/tiers.py, separated by commas")
     parser.addoption("--slice", help="only this slice of `make check-full`")
+    parser.addoption("--server", help="only the tests on this kind of server; those that name none count as MariaDB's")
 
 
 def pytest_collection_modifyitems(config, items):
@@ -268,3 +272,5 @@ def pytest_collection_modifyitems(config, items):
         keep(config, items, lambda item: in_check(id_of(item), is_quick(item), suites.split(",")))
     if name is not None:
         keep(config, items, lambda item: slice_of(id_of(item)) == name)
+    if config.getoption("--server"):
+        keep(config, items, lambda item: (server_of(id_of(item)) or "mariadb") == config.getoption("--server"))

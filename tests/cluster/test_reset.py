@@ -3,18 +3,18 @@ for it, writes go on, and the status says what has happened."""
 
 import pytest
 
+import series
 from bed import rows, wire
 from bed.host import BedError, wait_for
 from steps import force, in_sync, last_change
 
-RESET = {"mariadb": "RESET MASTER", "mysql": "RESET BINARY LOGS AND GTIDS"}
 ON_BOTH = pytest.mark.parametrize("kind", ["mariadb", "mysql"])
 
 
 def reset(cluster, node):
     """Writes are acknowledged again; of a replica's reset they take no notice for long."""
     began = wire.now_ns()
-    node.server.query(RESET[cluster.kind], timeout_s=20)
+    node.server.query(series.reset_log(cluster.kind), timeout_s=20)
     done = wire.now_ns()
     cluster.wait_acknowledged(done, 15, count=50)
     begin, end = cluster.writes().gap_after(began)
@@ -98,7 +98,7 @@ def test_reset_of_a_replica_and_the_primary_is_gone(make_cluster, kind):
     cluster = make_cluster(kind=kind, rejoin="manual")
     primary = cluster.begin()
     replica = cluster.other(primary)
-    replica.server.query(RESET[kind], timeout_s=20)
+    replica.server.query(series.reset_log(kind), timeout_s=20)
     primary.power_off()
     try:
         cluster.wait_primary(5, but=primary)

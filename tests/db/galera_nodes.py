@@ -107,8 +107,6 @@ class Node(mariadb_server.Server):
 
 @pytest.fixture
 def make_node(templates, make_server, monkeypatch):
-    if mariadb_server.PREFIX:
-        pytest.skip("Galera is the distribution's")
     assert os.path.isdir(SCRIPTS), "run make servers"
     monkeypatch.setenv("PATH", f"{os.environ['PATH']}:{SCRIPTS}")
 

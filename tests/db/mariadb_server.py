@@ -1,4 +1,4 @@
-"""MariaDB servers of the distribution, or from the folder that MHA_MARIADB names, such as build/servers/mariadb (`make mariadb-new`)."""
+"""MariaDB servers of the distribution."""
 
 import contextlib
 import glob
@@ -10,10 +10,8 @@ import sql_server
 from sql_server import as_server_user
 
 
-PREFIX = os.environ.get("MHA_MARIADB")
-PROGRAM = [os.path.join(PREFIX, "bin/mariadbd"), f"--defaults-file={PREFIX}/server.cnf"] if PREFIX else ["mariadbd", "--no-defaults"]
+PROGRAM = ["mariadbd", "--no-defaults"]
 SMALL = ("--innodb-log-file-size=8M", "--innodb-buffer-pool-size=16M")
-TABLES = ("mariadb_system_tables.sql", "mariadb_performance_tables.sql", "mariadb_system_tables_data.sql")
 GUARD = "mha4rdb_guard.so"
 WITHOUT_GUARD = "--loose-rpl-semi-sync-guard=OFF"
 
@@ -28,28 +26,15 @@ class Template(sql_server.Template):
     def initialize(self):
         self.plugin_dir = os.path.join(self.root, "plugin")
         os.mkdir(self.plugin_dir)
-        for path in glob.glob((PREFIX or "") + "/usr/lib/mysql/plugin/*"):
+        for path in glob.glob("/usr/lib/mysql/plugin/*"):
             if os.path.basename(path) != GUARD:
                 os.symlink(path, os.path.join(self.plugin_dir, os.path.basename(path)))
         shutil.copy(os.path.join(sql_server.BUILD, GUARD), self.plugin_dir)
-        if PREFIX:
-            self._bootstrap()
-            return
         subprocess.run(
             as_server_user()
             + ["mariadb-install-db", "--no-defaults", f"--datadir={self.data}", "--auth-root-authentication-method=normal",
                "--skip-test-db", "--force", f"--tmpdir={self.tmp}", *SMALL],
             check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-
-    def _bootstrap(self):
-        """What mariadb-install-db does, which knows no such folder."""
-        text = "CREATE DATABASE IF NOT EXISTS mysql;\nUSE mysql;\nSET @auth_root_socket = NULL;\n"  # each on its line
-        for name in TABLES:
-            with open(os.path.join(PREFIX, "usr/share/mariadb", name)) as f:
-                text += f.read() + "\n"
-        with open(os.path.join(self.root, "initialize.log"), "ab") as log:
-            subprocess.run(as_server_user() + PROGRAM + ["--bootstrap", f"--datadir={self.data}", f"--tmpdir={self.tmp}", *SMALL],
-                           input=text.encode(), check=True, stdout=log, stderr=log)
 
     def server(self):
         return Server(self, 0, data=self.data, options=["--skip-log-bin", "--read-only=0"])
@@ -61,7 +46,6 @@ class Server(sql_server.Server):
     LOCKED = "SELECT Host, JSON_VALUE(Priv, '$.account_locked') AS l FROM mysql.global_priv WHERE User = 'mha4rdb_n2'"
     RECEIVER = "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Slave_IO'"
     WORDS = ("master", "slave")
-    RESET = "RESET MASTER"
     OPTIONS = (
         "--log-slave-updates", "--gtid-strict-mode=1", "--read-only=1", "--skip-slave-start", "--sync-binlog=1",
         "--innodb-flush-log-at-trx-commit=1", "--rpl-semi-sync-master-wait-point=AFTER_SYNC", "--innodb-buffer-pool-size=16M",

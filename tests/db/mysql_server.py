@@ -5,12 +5,12 @@ import os
 import re
 import subprocess
 
+import series
 import sql_server
 from sql_server import as_server_user
 from trusted import trusted
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-MYSQL = os.environ.get("MHA_MYSQL", os.path.join(ROOT, "build/servers/mysql"))
+MYSQL = series.MYSQL
 PROGRAM = [trusted(os.path.join(MYSQL, "bin/mysqld")), f"--defaults-file={MYSQL}/server.cnf"]
 SMALL = ("--innodb-log-buffer-size=1M", "--innodb-redo-log-capacity=8M", "--innodb-buffer-pool-size=32M")
 
@@ -45,7 +45,6 @@ class Server(sql_server.Server):
     LOCKED = "SELECT Host, IF(account_locked = 'Y', '1', '0') AS l FROM mysql.user WHERE User = 'mha4rdb_n2'"
     RECEIVER = "SELECT ID FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for source%'"
     WORDS = ("source", "replica")
-    RESET = "RESET BINARY LOGS AND GTIDS"
     OPTIONS = (
         "--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--super-read-only=1", "--read-only=1", "--skip-replica-start", "--replicate-same-server-id",
         "--relay-log-recovery=OFF", "--sync-relay-log=1", *SMALL, "--replica-net-timeout=4", "--log-error-verbosity=3",

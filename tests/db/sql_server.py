@@ -15,6 +15,8 @@ import time
 
 import pymysql
 
+import series
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.join(ROOT, os.environ.get("MHA_BUILD", "build/san"))
 SERVER_UID = 27182  # a number without an account: the server must not run as root
@@ -120,7 +122,7 @@ class Server:
     LOCKED = None  # a query: whether n2's account is locked
     RECEIVER = None  # a query: the receiver's session
     WORDS = None  # for where a replica replicates from, and for itself
-    RESET = None  # a statement: an empty log, as on the first day
+    RESET = property(lambda self: series.reset_log(self.kind))  # a statement: an empty log, as on the first day
     OPTIONS = ()
 
     def __init__(self, template, server_id, data=None, options=(), netns=None, host="127.0.0.1"):

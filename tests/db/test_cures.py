@@ -10,6 +10,7 @@ import pymysql
 import pytest
 
 import mariadb_server
+import series
 from clients import INNODB_TRX_S, Writer, create_orders, end_receivers, values, wait_for
 from dbworker import cures
 from sql_server import AGENT_PASSWORD, NODES, REPLICATION_PASSWORD
@@ -144,7 +145,7 @@ def test_logs_that_are_kept_for_replicas(make_server, make_worker):
     mend_options(worker, find(worker, "slave-connections"))
 
 
-test_logs_that_are_kept_for_replicas.__test__ = bool(mariadb_server.PREFIX)  # MariaDB 10.11 has no such option: make other-versions
+test_logs_that_are_kept_for_replicas.__test__ = series.of("mariadb") >= (11, 4)  # earlier ones have no such option
 
 
 @pytest.mark.parametrize("harm", [lambda path: os.chmod(path, 0o644), os.unlink], ids=["open", "gone"])

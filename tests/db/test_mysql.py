@@ -11,6 +11,7 @@ import time
 import pymysql
 import pytest
 
+import series
 from clients import Raw, Writer, create_orders, stalls, values, wait_for
 from dbworker import Refused
 from mysql_server import MYSQL
@@ -394,7 +395,7 @@ def test_numbers_are_given_twice_by_a_server_that_was_made_anew(primary):
     last = int(re.search(r"\d+$", before).group())
     with server.root() as c:
         c.execute("DELETE FROM shop.orders")
-        c.execute("RESET BINARY LOGS AND GTIDS")
+        c.execute(series.reset_log("mysql"))
         c.execute(f"SET GLOBAL gtid_purged = '{server.log_until(last - 1)}'")
         c.execute("INSERT INTO shop.orders (v) VALUES (2)")
     assert server.position() == before and values(server) == {2}

@@ -10,6 +10,7 @@ import zlib
 
 import pytest
 
+import series
 from authority import Authority
 from cable import Cable
 from node import Load, diverge, fill, start_on_a_slow_disk, values
@@ -69,7 +70,7 @@ def test_a_log_that_a_crash_tore(pair, part):
     primary, replica = pair
     if replica.kind == "mysql":  # or it would be one event behind its GTID
         replica.server.query("SET GLOBAL binlog_transaction_compression = 0")
-    status = "SHOW MASTER STATUS" if replica.kind == "mariadb" else "SHOW BINARY LOG STATUS"
+    status = series.log_status(replica.kind)
     (before,) = replica.server.query(status)
     diverge(replica)
     (end,) = replica.server.query(status)
@@ -710,7 +711,7 @@ def test_a_row_cannot_stand_in_for_a_transaction_that_was_not_saved(pair):
         gtid = replica.server.value("@@gtid_binlog_pos") if mariadb else replica.server.value("@@server_uuid") + ":1"
         forged = f"\n# at 4\n#260101  0:00:00 server id 1  end_log_pos 4 CRC32 0x00000000 \tGTID {gtid}\nSET @@SESSION.GTID_NEXT= '{gtid}'\n"
         cursor.execute(f'INSERT INTO shop.notes VALUES (1, "{forged}")')
-        (last,) = replica.server.query("SHOW MASTER STATUS" if mariadb else "SHOW BINARY LOG STATUS")
+        (last,) = replica.server.query(series.log_status(replica.kind))
         cursor.execute("INSERT INTO shop.orders (v) VALUES (777001)")
     replica.close()
     program = os.path.join(replica.dir, "stops-early")

@@ -1,19 +1,20 @@
 #!/bin/sh
 # Puts a server that the distribution's own release does not have into a folder of its own, with all its libraries:
 #   fetch.sh mysql|mariadb DIRECTORY
-# It comes from the same archive as the machine's other packages, from the unstable suite, and touches nothing outside
-# DIRECTORY. What is left there:
+# It comes from the same archive as the machine's other packages, MySQL from the unstable suite and MariaDB from Debian 13, and touches nothing
+# outside DIRECTORY. What is left there:
 #   bin/          the programs, each with its own loader and libraries
 #   server.cnf    for --defaults-file: what a server needs to find its own files
 #   usr/          the packages' files; usr/include and usr/lib/ARCH have the client library
+#   installed/    of MariaDB: the files of the server, its tools and Galera alone, for as-installed.sh
 set -eu
 
 # The suite keeps only its newest build, so this names a series: an exact version would be gone with the next security update.
 mysql=${MHA_MYSQL_VERSION:-9.7.*}
 
 case "$1" in
-mysql) packages="mysql-server-core=$mysql mysql-client-core=$mysql libmysqlclient-dev=$mysql" ;;
-mariadb) packages="mariadb-server-core mariadb-client-core mariadb-client mariadb-backup" ;;
+mysql) suite=sid packages="mysql-server-core=$mysql mysql-client-core=$mysql libmysqlclient-dev=$mysql" ;;
+mariadb) suite=trixie packages="mariadb-server-core mariadb-server mariadb-client-core mariadb-client mariadb-backup galera-4 galera-arbitrator-4" ;;
 *) echo "fetch.sh: mysql or mariadb, not \"$1\"" >&2; exit 2 ;;
 esac
 kind=$1
@@ -29,7 +30,7 @@ archive=$(apt-get indextargets --format '$(REPO_URI) $(COMPONENT)' 'Created-By: 
     awk '$2 == "main" && $1 ~ /\/debian\/?$/ { print $1; exit }')
 [ -n "$archive" ] || { echo "fetch.sh: no Debian archive among this machine's package sources" >&2; exit 1; }
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-echo "deb [signed-by=$keyring] $archive sid main" >"$prefix/apt/sources.list"
+echo "deb [signed-by=$keyring] $archive $suite main" >"$prefix/apt/sources.list"
 : >"$prefix/apt/status"
 own_apt() {
     apt-get -q -y -o "Dir::Etc::sourcelist=$prefix/apt/sources.list" -o Dir::Etc::sourceparts=- \
@@ -46,7 +47,11 @@ own_apt --no-install-recommends --download-only install $packages >>"$prefix/apt
 }
 for package in "$prefix"/apt/cache/archives/*.deb; do
     case ${package##*/} in
-    perl* | libperl* | linux-libc-dev* | libc6-dev* | libc-dev-bin* | libc-gconv* | galera*) ;;
+    perl* | libperl* | linux-libc-dev* | libc6-dev* | libc-dev-bin* | libc-gconv* | systemd*) ;;
+    mariadb-server* | mariadb-client* | mariadb-backup* | galera-*)
+        dpkg-deb -x "$package" "$prefix"
+        dpkg-deb --fsys-tarfile "$package" | tar -t | grep '^\./usr/\(s\?bin\|lib\|share/mariadb\)/.*[^/]$' >>"$prefix/own" || :
+        ;;
     *) dpkg-deb -x "$package" "$prefix" ;;
     esac
 done
@@ -88,6 +93,8 @@ lc_messages_dir = $final/$share
 character_sets_dir = $final/$share/charsets
 plugin_dir = $final/usr/lib/mysql/plugin
 END
+    mkdir "$prefix/installed"
+    (cd "$prefix" && xargs -d '\n' cp -Pl --parents -t installed <own && rm own)
 fi
 rm -rf "$final"
 mv "$prefix" "$final"

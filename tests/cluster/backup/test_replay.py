@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+import series
 from bed import mariadb, settings
 from bed.backup import Backups
 from bed.host import REPOSITORY
@@ -221,7 +222,7 @@ def test_the_last_release_reads_backups_of_mariadb_with_a_gap(make_cluster):
 
 @full
 def test_a_new_series_of_mariadb_makes_a_gap(make_cluster):
-    new = os.environ.get("MHA_MARIADB_NEW") or REPOSITORY + "/build/servers/mariadb"
+    new = REPOSITORY + "/build/servers/mariadb-11.8"
 
     def prepare(cluster):
         node = cluster.data[0]
@@ -254,6 +255,9 @@ def test_a_new_series_of_mariadb_makes_a_gap(make_cluster):
     site.sql("INSERT INTO shop.item VALUES (4)", "CREATE EVENT shop.tidy ON SCHEDULE EVERY 1 DAY DO DO 0")
     site.wait_archived()
     assert "Restored the copy" in site.mhactl("backup", "verify", "--into", site.new_directory()).stdout
+
+
+test_a_new_series_of_mariadb_makes_a_gap.__test__ = series.of("mariadb") < (11, 8)
 
 
 @full

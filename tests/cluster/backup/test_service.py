@@ -10,6 +10,7 @@ import time
 
 import pytest
 
+import series
 from bed import faults, rows
 from bed.backup import SERVICE, Backups
 from bed.server import ERRORS
@@ -201,7 +202,7 @@ def test_reset_master(run, make_cluster, kind):
     story = Story(run, make_cluster, kind)
     insert(story.primary, -1)
     story.wait_archived()
-    story.primary.server.query("RESET MASTER" if kind == "mariadb" else "RESET BINARY LOGS AND GTIDS", timeout_s=20)
+    story.primary.server.query(series.reset_log(kind), timeout_s=20)
     story.writes_go_on()
     insert(story.primary, -2)
     story.wait_line(2)

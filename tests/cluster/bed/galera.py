@@ -15,7 +15,7 @@ from .server import AGENT_PASSWORD, APP_USER, ERRORS, SCHEMA, SERVICE, as_user, 
 
 NAME = "shop"
 GROUP_PORT, IST_PORT, SST_PORT = 4567, 4568, 4444
-SCRIPTS = os.path.join(REPOSITORY, "build/servers/galera/usr/bin")
+SCRIPTS = "/usr/bin" if os.path.exists("/usr/bin/wsrep_sst_common") else os.path.join(REPOSITORY, "build/servers/galera/usr/bin")
 
 # What bash runs before the state transfer script. The server has put /usr/bin before the PATH that it was given.
 FIRST = """PATH={0}:$PATH
