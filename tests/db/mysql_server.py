@@ -49,7 +49,7 @@ class Server(sql_server.Server):
         "--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--super-read-only=1", "--read-only=1", "--skip-replica-start", "--replicate-same-server-id",
         "--relay-log-recovery=OFF", "--sync-relay-log=1", *SMALL, "--replica-net-timeout=4", "--log-error-verbosity=3",
         "--max-binlog-size=128M", "--binlog-transaction-compression=ON",
-        "--innodb-numa-interleave=0")
+        "--loose-innodb-numa-interleave=0")
 
     def program(self):
         return PROGRAM

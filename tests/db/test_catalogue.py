@@ -8,6 +8,7 @@ import re
 import subprocess
 
 import pytest
+import series
 import test_check_postgresql
 from clients import wait_for
 from dbworker import Refused
@@ -170,9 +171,10 @@ HARMFUL = {
              transaction_read_only="ON"),
         {"enforce_gtid_consistency": "OFF", "gtid_mode": "OFF", "innodb_flush_method": "littlesync", "innodb_force_recovery": 1},
         {"innodb_read_only": "ON", "log_bin": None},
-        {"thread_handling": "loaded-dynamically"},
-        {"super_read_only": "OFF"}],
+        {"super_read_only": "OFF"},
+        {"thread_handling": "loaded-dynamically"}],
 }
+UNAVAILABLE = [("mysql", 4)] if series.of("mysql") < (9, 0) else []  # only the enterprise edition had a thread pool
 NO_OPTION = ("sql_slave_skip_counter", "tx_read_only")
 # The first came with MariaDB 12, which the tests do not have; the second has its own test.
 NOT_IN_HARMFUL = {"mariadb": {"binlog_storage_engine", "skip_grant_tables"}, "mysql": set()}
@@ -198,7 +200,7 @@ def test_each_required_variable_has_a_case(catalogue, kind):
 
 
 @pytest.mark.parametrize("kind, start", [pytest.param(kind, start, marks=[pytest.mark.full] if start else [])
-                                         for kind in HARMFUL for start in range(len(HARMFUL[kind]))])
+                                         for kind in HARMFUL for start in range(len(HARMFUL[kind])) if (kind, start) not in UNAVAILABLE])
 def test_required_variables(make_server, make_worker, kind, start):
     values = HARMFUL[kind][start]
     server = start_with(make_server, values)

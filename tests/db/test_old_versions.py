@@ -48,7 +48,7 @@ def install_mysql(monkeypatch, version):
 
 
 def known_then(options):
-    return tuple(option.replace("redo-log-capacity=8M", "log-file-size=4M") for option in options if "numa" not in option)
+    return tuple(option.replace("redo-log-capacity=8M", "log-file-size=4M") for option in options)
 
 
 @pytest.mark.kinds("mysql")
