@@ -16,7 +16,8 @@ static const char *why_no_vip_change(const struct policy_input *input)
     if (input->raft->role != RAFT_LEADER || !input->raft->ready)
         return "the leader has just changed; try again";
     if (!input->settings.has_vip)
-        return "this cluster has no virtual IP to change; to add one, see `vip` in mha4rdb.conf(5)";
+        return "this cluster has no virtual IP to change; to add one, see \"Adding a virtual IP\" in "
+               "operations.md";
     if (input->state->pause.id)
         return "the virtual IP cannot be changed during a pause; end it first: mhactl resume";
     if (input->state->switchover.id)

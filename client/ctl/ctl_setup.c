@@ -59,6 +59,17 @@ static void mention_health(struct ctl *ctl, const Mha__StatusReply *status)
         fprintf(ctl->out, "However: %s; see mhactl check.\n", node->health);
 }
 
+static void print_who_serves(struct ctl *ctl, const Mha__StatusReply *status)
+{
+    if (status->vip[0])
+        fprintf(ctl->out, "%s is serving on %s.\n", status_primary(status)->name, status->vip);
+    else
+        fprintf(ctl->out,
+                "%s is serving. There is no virtual IP: a load balancer finds the primary by asking each "
+                "database host's gate for /primary.\n",
+                status_primary(status)->name);
+}
+
 static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
 {
     uint64_t deadline_us = clock_now_us() + (galera ? GALERA_SERVES_US : SERVES_US);
@@ -67,8 +78,7 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
         Mha__ControlReply *reply = ctl_try_status(ctl, "");
         bool serves = reply && status_is_serving(reply->status), late = clock_now_us() >= deadline_us;
         if (serves) {
-            fprintf(ctl->out, "%s is serving on %s.\n", status_primary(reply->status)->name,
-                    reply->status->vip);
+            print_who_serves(ctl, reply->status);
             mention_health(ctl, reply->status);
             outcome_add(ctl, json_pack("{s:o s:o}", "cluster", text_to_json(reply->status->cluster),
                                        "primary", text_to_json(status_primary(reply->status)->name)));
@@ -121,8 +131,8 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
     struct setup_host host;
     struct setup_plan *plan;
     struct error err;
-    enum error_code code =
-        setup_find(SETUP_FIRST, spec->vips[0].address, choices->address, choices->server, &host, &err);
+    enum error_code code = setup_find(SETUP_FIRST, spec->no_vip ? SETUP_ANYWHERE : spec->vips[0].address,
+                                      choices->address, choices->server, &host, &err);
 
     if (code == ERR_OK && host.agent_configured)
         take_members(ctl, spec);
@@ -148,7 +158,7 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
         plan_notice(plan,
                     "Applications should connect to %s, because this server will not always be the primary. "
                     "Once another database host has joined, each commit waits for a replica.",
-                    spec->vips[0].address);
+                    vips_name_entrance(spec));
     if (setup_plan_steps(plan) == 0)
         fprintf(ctl->out, "This host is already set up: nothing was changed.\n");
     else
@@ -202,14 +212,19 @@ static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *l
                    .to = option_value(line, "to"),
                    .line = option_value(line, "line")},
     };
-    struct setup_spec spec = {.role = SETUP_FIRST};
+    struct setup_spec spec = {.role = SETUP_FIRST, .no_vip = option_is_given(line, "no-vip")};
     struct error err;
     enum ctl_exit result;
 
-    if (!cluster[0] || !vips->count || strchr("/", vips->values[0][0]))
+    if (spec.no_vip && (vips->count || readers->count))
+        return ctl_fail(ctl, CTL_USAGE, "mhactl setup: --no-vip contradicts --%svip; give only one of them\n",
+                        vips->count ? "" : "reader-");
+    if (!cluster[0] || (!spec.no_vip && (!vips->count || strchr("/", vips->values[0][0]))))
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
-                        "mhactl setup --cluster shop --vip 192.0.2.10\n");
+                        "mhactl setup --cluster shop --vip 192.0.2.10\n"
+                        "In a cloud, or across subnets, use a load balancer instead: "
+                        "mhactl setup --cluster shop --no-vip\n");
     if (source_check_options(&choices.source, &err) || tls_read_options(line, &choices.tls, &err) ||
         take_vips(&spec, vips, false, &err) || take_vips(&spec, readers, true, &err) ||
         vips_name_interfaces(&spec, interfaces->values, interfaces->count, &err))
@@ -237,13 +252,14 @@ static const struct usage_option options[] = {
     {"cluster", "NAME", .help = "the cluster's name", .needed = true},
     {"vip", "ADDRESS",
      .help = "an unused address in this host's subnet, at which clients reach the primary; up to 8",
-     .needed = true, .repeats = true},
+     .repeats = true},
+    {"no-vip", .help = "instead of --vip: clients use a load balancer, and hosts may be in any subnets"},
     {"reader-vip", "ADDRESS", .help = "an unused address at which clients read from a replica; up to 8",
      .repeats = true},
     {"node", "NAME", .help = "this node's name; default: the host's, up to the first dot"},
     {"address", "ADDRESS",
      .help = "where the other members reach this host; default: its address in the subnet of the first "
-             "virtual IP"},
+             "virtual IP, or its only one"},
     {"interface", "[ADDRESS=]NAME",
      .help = "the interface of that virtual IP, or of all the rest; default: the one that has its subnet",
      .repeats = true, .offers = OFFER_INTERFACES},
@@ -270,6 +286,6 @@ static const struct usage usage = {
     .name = "setup",
     .purpose = "start a new cluster on this host, as root",
     .options = options,
-    .examples = {"setup --cluster shop --vip 192.0.2.10"},
+    .examples = {"setup --cluster shop --vip 192.0.2.10", "setup --cluster shop --no-vip"},
 };
 const struct ctl_verb ctl_setup = {&usage, VERB_LOCAL, .run = run_setup};

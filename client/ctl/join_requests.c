@@ -87,10 +87,15 @@ static enum error_code take_vips(struct joining *joining, const Mha__JoinReply *
 
     if (joining->arbiter)
         return ERR_OK;
-    if (!reply->vip[0])
-        return error_set(err, ERR_INVALID,
-                         "the cluster has no virtual IP: set this host up by hand, see mha4rdb(7)");
-    TRY(vips_add(spec, reply->vip, false, err));
+    spec->no_vip = !reply->vip[0];
+    if (joining->no_vip && !spec->no_vip)
+        return error_set(
+            err, ERR_INVALID,
+            "the cluster has the virtual IP %.*s, which every database host must be able to take; "
+            "leave out --no-vip",
+            (int)strcspn(reply->vip, "/"), reply->vip);
+    if (!spec->no_vip)
+        TRY(vips_add(spec, reply->vip, false, err));
     for (size_t i = 0; i < reply->n_other_vips; i++)
         TRY(vips_add(spec, reply->other_vips[i]->address, reply->other_vips[i]->reader, err));
     TRY(vips_name_interfaces(spec, joining->interfaces.values, joining->interfaces.count, err));

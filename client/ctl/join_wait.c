@@ -196,7 +196,7 @@ static void mention_subnet(const struct joining *joining)
     const struct setup_host *here = &joining->here;
     struct ip_address own, other;
 
-    if (!vip_is_routed(&joining->spec.vips[0]) && ip_address_parse(here->address, &own) &&
+    if (!vips_allow_any_subnet(&joining->spec) && ip_address_parse(here->address, &own) &&
         ip_address_parse(joining->listener.ip, &other) && !ip_address_in_network(&other, &own, here->prefix))
         fprintf(joining->ctl->err,
                 "This host (%s/%u) is in another subnet than %s, and setup allows replication only within "

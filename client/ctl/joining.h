@@ -20,7 +20,7 @@ struct joining {
     const char *host, *node, *address, *server;
     struct option_values interfaces;
     char code[2 * INVITATION_TEXT_BYTES]; /* as it was typed; "": none */
-    bool arbiter, dry_run;
+    bool arbiter, dry_run, no_vip;
     bool is_member; /* already, and it has no valid code: of `spec` only the names are known */
     bool runs_garbd;
     bool keep_settings, gives_configuration, uses_jobs;

@@ -118,8 +118,18 @@ static enum error_code read_vips(const char *conf, struct setup_spec *spec, stru
 {
     struct setup_vip *first = &spec->vips[0];
     struct text vipd = {0};
-    enum error_code code = same_or_fill(conf, "vip.address", first->address, sizeof first->address, err);
+    char own[SETUP_NAME_BYTES];
+    bool has_vip = conf_get(conf, "vip.address", own, sizeof own) && own[0];
+    enum error_code code;
 
+    if (has_vip == spec->no_vip)
+        return error_set(err, ERR_REFUSED,
+                         "this host is already set up, %s%s: to change that, see \"%s\" in operations.md",
+                         has_vip ? "with the virtual IP " : "without a virtual IP", has_vip ? own : "",
+                         has_vip ? "Giving up the virtual IP" : "Adding a virtual IP");
+    if (!has_vip)
+        return ERR_OK;
+    code = same_or_fill(conf, "vip.address", first->address, sizeof first->address, err);
     if (code == ERR_OK)
         code =
             vips_take_own(spec, conf, file_read(FILES_VIPD, &vipd, NULL) == ERR_OK ? vipd.data : NULL, err);

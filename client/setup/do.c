@@ -12,7 +12,23 @@
 #define COMMAND_MS 120000 /* a first start of MySQL makes its data directory */
 #define WORDS_MAX 16
 
-/* Words with blanks between them; no quotes. */
+/* Cuts the next word off, in place, and undoes QUOTED(SHELL). NULL: there is none. */
+static const char *take_word(char **rest)
+{
+    char *word = *rest, *in = word, *out = word;
+
+    if (!word)
+        return NULL;
+    for (bool quoted = false; *in && (quoted || *in != ' '); in++)
+        if (*in == '\'')
+            quoted = !quoted;
+        else
+            *out++ = !quoted && in[0] == '\\' && in[1] == '\'' ? *++in : *in;
+    *rest = *in ? in + 1 : NULL;
+    *out = '\0';
+    return word;
+}
+
 static enum error_code run_words(const char *command, struct error *err)
 {
     char line[1024];
@@ -21,7 +37,7 @@ static enum error_code run_words(const char *command, struct error *err)
     unsigned count = 0;
 
     snprintf(line, sizeof line, "%s", command);
-    while (count < WORDS_MAX && (words[count] = strsep(&rest, " ")))
+    while (count < WORDS_MAX && (words[count] = take_word(&rest)))
         count++;
     words[WORDS_MAX] = NULL;
     return run_capture(words, NULL, COMMAND_MS, NULL, err);

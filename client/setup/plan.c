@@ -6,10 +6,12 @@
 #include <unistd.h>
 
 #include "client/setup/arbiter.h"
+#include "client/setup/find.h"
 #include "client/setup/kind.h"
 #include "client/setup/mysql/settings.h"
 #include "client/setup/render.h"
 #include "client/setup/tls/tls.h"
+#include "common/base/edit.h"
 #include "common/base/text.h"
 
 /* ---- files ---- */
@@ -51,11 +53,42 @@ static enum error_code plan_secrets(struct setup_plan *plan, const struct setup_
     if (plan->host.agent_configured)
         return ERR_OK; /* they are where agent.conf says, and were read there */
     snprintf(path, sizeof path, FILES_CONFIGURATION "/%s.key", spec->cluster);
-    TRY(plan_secret(plan, path, spec->key, "the cluster's key, the same on all members", err));
+    TRY(plan_secret(plan, path, spec->key, "the cluster's key, the same on all database hosts", err));
     TRY(plan_secret(plan, FILES_PASSWORD, spec->agent_password, "the password of the agent's account", err));
     if (!spec->galera.on)
         TRY(plan_secret(plan, FILES_REPLICATION_PASSWORD, spec->replication_password,
                         "the password of the replication accounts", err));
+    return ERR_OK;
+}
+
+/* ---- the gate, by which a balancer finds the primary ---- */
+
+/* Status codes only, since nobody logs in. On all addresses: some balancers send their checks to their own. */
+static void render_gate_file(const struct rendering *rendering, bool sample, struct text *text)
+{
+    struct conf_element element = {0};
+
+    (void)rendering;
+    if (sample)
+        conf_set_string(text, "listeners.0.routes", "health");
+    else if (!conf_next_element(text->data, "listeners", &element))
+        conf_set(text, "listeners", "( { listen = \":8008\"; routes = \"health\"; } )");
+}
+
+static enum error_code plan_gate(struct setup_plan *plan, const struct rendering *rendering,
+                                 struct error *err)
+{
+    static const char *const gate[] = {"mha4rdb-gate.service", NULL};
+
+    if (access(FILES_GATE, F_OK) != 0 && !find_port_is_free(SETUP_GATE_PORT))
+        return error_set(
+            err, ERR_REFUSED,
+            "port %d is in use, and the gate is to answer a balancer's health checks there: stop "
+            "that program (ss -ltnp shows it), or first write " FILES_GATE " with another port",
+            SETUP_GATE_PORT);
+    TRY(plan_file(plan, rendering, FILES_GATE, "gate.conf", render_gate_file,
+                  "health checks for a load balancer", NULL, err));
+    plan_enable(plan, gate, "start the gate, now and at each boot");
     return ERR_OK;
 }
 
@@ -66,23 +99,28 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
 {
     static const char *const programs[] = {"mha4rdb-vipd.service", "mha4rdb-agent.service",
                                            "mha4rdb-nodes.path", NULL};
+    bool has_vip = !rendering->spec->no_vip;
     unsigned files = plan->count, changed;
     enum error_code code = plan_file(plan, rendering, FILES_AGENT, plan->profile->agent_sample, render_agent,
                                      "the agent's configuration", NULL, err);
 
-    if (code == ERR_OK)
+    if (code == ERR_OK && has_vip)
         code = plan_file(plan, rendering, FILES_VIPD, "vipd.conf", render_vipd_file,
                          "the addresses that vipd may touch, and no others", NULL, err);
     changed = plan->count - files;
     if (code == ERR_OK && changed) {
         plan_add_command(plan, STEP_COMMAND, "check the agent's configuration",
                          "runuser -u mha4rdb -- mha4rdb-agent -t");
-        plan_add_command(plan, STEP_COMMAND, "check vipd's configuration", "mha4rdb-vipd -t");
+        if (has_vip)
+            plan_add_command(plan, STEP_COMMAND, "check vipd's configuration", "mha4rdb-vipd -t");
     }
     if (code == ERR_OK)
         code = setup_kind_of(plan->profile)->prepare(plan, rendering, err);
+    /* Once the agent has run, a gate that is off was switched off. */
+    if (code == ERR_OK && !has_vip && access(SETUP_IDENTITY, F_OK) != 0)
+        code = plan_gate(plan, rendering, err);
     if (code == ERR_OK)
-        plan_enable(plan, programs, "start the services, now and at each boot");
+        plan_enable(plan, programs + !has_vip, "start the services, now and at each boot");
     return code;
 }
 

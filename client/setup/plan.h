@@ -13,7 +13,7 @@ enum step_kind {
     STEP_REMOVE,      /* the file `path` */
     STEP_STATEMENTS,  /* `text` to the server */
     STEP_AT_PRIMARY,  /* `text` to the plan's `primary` */
-    STEP_COMMAND,     /* `text`: words with single blanks between them */
+    STEP_COMMAND,     /* `text`: words with single blanks between them, each plain or QUOTED(SHELL) */
     STEP_RESTART,     /* likewise, for the server; if it does not start, its option file is put back first */
     STEP_DISABLE,     /* of the unit `path`: its start at boot, which is kept for setup_undo */
     STEP_CERTIFICATE, /* a new one in `path`, for the user `text` (certificate.h) */

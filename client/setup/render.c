@@ -111,6 +111,20 @@ static void set_vip_list(const struct setup_spec *spec, const char *name, bool r
     conf_set(text, name, list);
 }
 
+static void set_vips(const struct setup_spec *spec, struct text *text)
+{
+    if (spec->no_vip) {
+        conf_remove(text, "vip");
+        return;
+    }
+    conf_set_string(text, "vip.address", spec->vips[0].address);
+    set_vip_list(spec, "vip.additional", false, text);
+    set_vip_list(spec, "vip.readers", true, text);
+    /* Hosts that join inherit it. */
+    if (spec->role == SETUP_FIRST && vip_is_routed(&spec->vips[0]))
+        conf_set(text, "vip.bgp", "true");
+}
+
 void render_agent(const struct rendering *rendering, bool sample, struct text *text)
 {
     const struct setup_spec *spec = rendering->spec;
@@ -119,12 +133,7 @@ void render_agent(const struct rendering *rendering, bool sample, struct text *t
         conf_set_string(text, "cluster", spec->cluster);
         conf_set_string(text, "node", spec->node);
         set_format(text, "key_file", "/etc/mha4rdb/%s.key", spec->cluster);
-        conf_set_string(text, "vip.address", spec->vips[0].address);
-        set_vip_list(spec, "vip.additional", false, text);
-        set_vip_list(spec, "vip.readers", true, text);
-        /* Hosts that join inherit it. */
-        if (spec->role == SETUP_FIRST && vip_is_routed(&spec->vips[0]))
-            conf_set(text, "vip.bgp", "true");
+        set_vips(spec, text);
         set_database(rendering->host, carry_port(spec, rendering->host), text);
     } else if (spec->configuration) {
         set_port(rendering->host, carry_port(spec, rendering->host), text);

@@ -8,6 +8,7 @@
 
 #include "client/setup/tls/presented.h"
 #include "client/setup/tls/x509.h"
+#include "common/base/clock.h"
 #include "common/base/config.h"
 #include "common/base/io.h"
 #include "common/base/quote.h"
@@ -92,8 +93,8 @@ enum error_code server_ask_primary(const struct setup_host *host, const struct s
     int ca = login->ca[0] ? io_memory_file("ca", login->ca) : -1;
     const char *connection =
         SPRINTF("dbname=postgres replication=database connect_timeout=5 gssencmode=disable "
-                "options=-csearch_path=pg_catalog hostaddr=%s %s",
-                login->address,
+                "options=-csearch_path=pg_catalog %s %s",
+                login->name[0] ? SPRINTF("hostaddr=%s", login->address) : "",
                 login->ca[0] ? SPRINTF("sslmode=verify-full sslrootcert=/proc/%d/fd/%d", (int)getpid(), ca)
                              : "sslmode=prefer sslrootcert=/nonexistent");
     char psql[SETUP_PATH_BYTES + 8], port[16];
@@ -109,6 +110,43 @@ enum error_code server_ask_primary(const struct setup_host *host, const struct s
     unsetenv("PGPASSWORD");
     io_close(&ca);
     return code;
+}
+
+/* `said` gets why it is not. */
+static bool is_primary_at(const struct setup_host *host, const struct setup_node *node,
+                          struct server_login *login, bool *answers, struct text *said)
+{
+    struct text row = {0};
+    struct error why;
+    unsigned port;
+    bool in, primary;
+
+    config_parse_address(node->address, login->address, sizeof login->address, &port);
+    in = server_ask_primary(host, login, "SELECT pg_is_in_recovery();\n", &row, &why) == ERR_OK;
+    primary = in && row.size && row.data[0] == 'f';
+    *answers |= in;
+    text_add(said, "%s%s: %s", said->size ? "; " : "", node->name, in ? "it is a standby" : why.text);
+    text_free(&row);
+    return primary;
+}
+
+enum error_code server_find_primary(const struct setup_host *host, const struct setup_spec *spec,
+                                    unsigned patience_ms, struct server_login *login, struct error *err)
+{
+    for (uint64_t deadline_us = clock_now_us() + patience_ms * 1000ull;; usleep(READY_POLL_MS * 1000)) {
+        struct text said = {0};
+        bool answers = false, found = false;
+
+        for (const struct setup_node *node = spec->nodes; node < spec->nodes + spec->node_count && !found;
+             node++)
+            if (!node->arbiter && strcmp(node->name, spec->node) != 0)
+                found = is_primary_at(host, node, login, &answers, &said);
+        if (!found)
+            error_set(err, ERR_REFUSED, "%s", said.data ?: "there is no other database host");
+        text_free(&said);
+        if (found || !answers || clock_now_us() >= deadline_us)
+            return found ? ERR_OK : ERR_REFUSED;
+    }
 }
 
 enum error_code server_ask(const struct setup_host *host, const char *statements, struct text *rows,

@@ -30,9 +30,10 @@ struct server_facts {
 enum error_code server_ask(const struct setup_host *host, const char *statements, struct text *rows,
                            struct error *err);
 
-/* How a PostgreSQL host reaches its cluster's primary: as the replication role, at the virtual IP. */
+/* How a PostgreSQL host reaches its cluster's primary: as the replication role, at the virtual IP or
+ * else at its own address. */
 struct server_login {
-    char address[SETUP_NAME_BYTES];
+    char address[SETUP_ADDRESS_BYTES];
     unsigned port;
     char user[SETUP_NAME_BYTES];
     char password[SETUP_SECRET_BYTES];
@@ -42,6 +43,10 @@ struct server_login {
 /* After a change of the virtual IP, the primary's certificate may still name only its host. Then this sets `name` to
  * that, if it is one of the spec's database hosts. */
 void server_name_primary(const struct setup_spec *spec, struct server_login *login);
+/* Without a virtual IP: asks the spec's other database hosts, and sets `address` to the one that is no standby.
+ * It goes on for `patience_ms` while some server lets it in, as during a failover. ERR_REFUSED: what each said. */
+enum error_code server_find_primary(const struct setup_host *host, const struct setup_spec *spec,
+                                    unsigned patience_ms, struct server_login *login, struct error *err);
 /* As server_ask, and takes replication commands too. */
 enum error_code server_ask_primary(const struct setup_host *host, const struct server_login *login,
                                    const char *statements, struct text *rows, struct error *err);

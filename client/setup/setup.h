@@ -44,6 +44,8 @@
 #define SETUP_READER_VIPS_MAX 8
 #define SETUP_VIPS_MAX (SETUP_PRIMARY_VIPS_MAX + SETUP_READER_VIPS_MAX)
 #define SETUP_PORT 7420
+#define SETUP_GATE_PORT 8008
+#define SETUP_ANYWHERE "*" /* for setup_find */
 #define SETUP_AGENT_FILE "/etc/mha4rdb/agent.conf"
 #define SETUP_UNDO_LOG "/var/lib/mha4rdb-setup" /* root's own */
 
@@ -115,7 +117,8 @@ struct setup_spec {
     /* As they are to appear in this host's file, including this one. None: only this host. */
     unsigned node_count;
     struct setup_node nodes[SETUP_NODES_MAX];
-    unsigned vip_count;                    /* 0 for an arbiter */
+    bool no_vip;        /* clients find the primary through a balancer, and the hosts may be in any subnets */
+    unsigned vip_count; /* 0 then, and for an arbiter */
     struct setup_vip vips[SETUP_VIPS_MAX]; /* the first is vip.address */
     bool ipv6;                             /* this host talks to the members by IPv6; from setup_complete */
     const struct db_profile *server;       /* NULL: what is there */
@@ -192,8 +195,9 @@ static inline const struct db_profile *setup_profile(const struct setup_spec *sp
     return spec->galera.on ? &db_galera : host->server;
 }
 
-/* Examines this host. `toward`: an address that the cluster uses: the virtual one, or a member's; "": the
- * network does not matter. `own`: the one of its addresses that the host is to use; "": that on the way there.
+/* Examines this host. `toward`: an address that the cluster uses: the virtual one, or a member's;
+ * SETUP_ANYWHERE: none is known yet; "": the network does not matter.
+ * `own`: the one of its addresses that the host is to use; "": that on the way there.
  * ERR_INVALID, ERR_REFUSED: something is missing for this role, a package say; the text names the remedy. An
  * arbiter's host needs no server. `unit`: the server's, from --server; "": the one in agent.conf, or the
  * obvious one. */

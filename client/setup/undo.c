@@ -34,7 +34,9 @@ static void stop_programs(struct setup_plan *plan)
             (strcmp(*unit, "mha4rdb-nodes.path") != 0 || access(FILES_ARBITER, F_OK) != 0))
             text_append(list, sizeof list, " %s", *unit);
     if (list[0])
-        plan_add_command(plan, STEP_COMMAND, "stop the services; this also removes the virtual IP",
+        plan_add_command(plan, STEP_COMMAND,
+                         strstr(list, "vipd") ? "stop the services; this also removes the virtual IP"
+                                              : "stop the services",
                          "systemctl disable --now%s", list);
 }
 
@@ -115,6 +117,8 @@ static enum error_code put_back_file(void *context, const char *path, const char
         return ERR_OK; /* the server's own files: postgresql_plan_open */
     if (strstr(path, CARRY_SUFFIX ".cnf"))
         return ERR_OK;
+    if (strcmp(path, FILES_GATE) == 0)
+        return ERR_OK; /* the gate runs on, and tells balancers that this host does not serve */
     if (copy && strcmp(path, SERVER_FILE) == 0)
         return access(path, F_OK) == 0 ? take_include_out(plan, err) : ERR_OK;
     if (copy)

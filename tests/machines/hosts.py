@@ -29,6 +29,7 @@ SERVERS = ("mariadb", "mysql", "postgresql")
 NUMBERS = {"db1": 11, "db2": 12, "arb": 13, "db3": 14}
 CLIENT = "192.0.2.100"
 IPV6 = "2001:db8:0:7::"  # a host's number follows, as with IPv4
+ROUTED = "10.%d.0.2"  # as in a cloud's regions, hosts differ only in their networks
 MARIADB = ("mariadb", " mariadb-server mariadb-client mariadb-backup", "mha4rdb")
 # By server: the system's name, what it has from Debian, and which of our packages a host installs.
 SYSTEMS = {None: ("bare", "", "mha4rdb-arbiter mha4rdb-client"), "mariadb": MARIADB, "mysql": MARIADB,
@@ -49,14 +50,21 @@ def base(server):
 
 
 class Host(machines.Machine):
-    def __init__(self, name, server, number, switch, families=(4,)):
+    def __init__(self, name, server, number, switch, families=(4,), routed=False):
         super().__init__(name, [], switch, base(server), number)
-        self.server, self.families = server, families
+        self.server, self.families, self.routed = server, families, routed
         self.address = self.address_of(number)
         self.port = 5432 if server == "postgresql" else 3306
 
     def address_of(self, number):
-        return ("192.0.2.%d" if 4 in self.families else IPV6 + "%d") % number
+        return (ROUTED if self.routed else "192.0.2.%d" if 4 in self.families else IPV6 + "%d") % number
+
+    def move_behind_router(self):
+        """A subnet of its own, whose gateway is the clients' host."""
+        gateway = self.address[:-1] + "1"
+        systems.sh("ip", "-n", self.switch, "address", "replace", gateway + "/24", "dev", "br0")
+        systems.sh("ip", "netns", "exec", self.netns, "sh", "-ec",
+                   "ip -4 address flush dev eth0; ip address add %s/24 dev eth0; ip route add default via %s" % (self.address, gateway))
 
     def add_ipv6(self):
         """With a temporary address, which its connections come from, and a deprecated one."""
@@ -83,6 +91,8 @@ class Host(machines.Machine):
         self.make()
         if 6 in self.families:
             self.add_ipv6()
+        if self.routed:
+            self.move_behind_router()
         others = "".join("%s %s\n" % (self.address_of(number), name) for name, number in NUMBERS.items() if name != self.name)
         self.write("/etc/hosts", "127.0.0.1 localhost\n127.0.1.1 %s\n%s" % (self.name, others))
         self.write("/etc/dpkg/dpkg.cfg.d/quick", "force-unsafe-io\n")
@@ -140,6 +150,7 @@ class Hosts:
         self.notes = os.path.join(systems.PLACE, self.switch + ".notes")
         self.all, self.application = [], None
         self.families = (4,)  # of the hosts that are added
+        self.routed, self.balancer = False, None
         machines.make_switch(self.switch)
         systems.sh("ip", "-n", self.switch, "address", "add", IPV6 + "100/64", "dev", "br0", "nodad")
 
@@ -149,7 +160,7 @@ class Hosts:
 
     def add(self, name, server=None, number=None, packages=True):
         """A booted host at 192.0.2.NUMBER. Without a server it has the arbiter's package; with packages=False none of ours."""
-        host = Host(name, server, number or NUMBERS[name], self.switch, self.families)
+        host = Host(name, server, number or NUMBERS[name], self.switch, self.families, self.routed)
         self.all.append(host)
         host.provide(packages)
         return host
@@ -159,8 +170,21 @@ class Hosts:
         host.remove()
         self.all.remove(host)
 
-    def set_up(self, first, *others, options="--vip " + VIP):
-        print(first.shell("mhactl setup --cluster shop " + options))
+    def without_vip(self, routed=True):
+        """Before any host is added: clusters get no virtual IP, and clients use HAProxy at CLIENT, which asks the gates."""
+        self.routed = routed
+        self.on_client("sh", "-ec", "ip link set lo up; cd /proc/sys/net/ipv4; echo 1 >ip_forward; echo 0 | tee conf/*/send_redirects")
+        text = "defaults\n timeout connect 1s\n timeout client 1m\n timeout server 1m\n option httpchk GET /primary\n source %s\n" % CLIENT
+        for port in (3306, 5432, 11300):
+            text += "listen on%d\n bind %s:%d\n default-server check port 8008 inter 500 fall 1 rise 1 on-marked-down shutdown-sessions\n" % (
+                port, CLIENT, port)
+            text += "".join(" server s%d %s:%d\n" % (n, (ROUTED if routed else "192.0.2.%d") % n, port) for n in (11, 12, 14, 32))
+        with open(self.notes + ".haproxy", "w") as f:
+            f.write(text)
+        self.balancer = subprocess.Popen(["ip", "netns", "exec", self.switch, "haproxy", "-q", "-db", "-f", f.name])
+
+    def set_up(self, first, *others, options=None):
+        print(first.shell("mhactl setup --cluster shop " + (options or ("--no-vip" if self.balancer else "--vip " + VIP))))
         for host in others:
             print(host.shell(join_line(first.shell("mhactl invite" + ("" if host.server else " --arbiter")))))
 
@@ -182,7 +206,9 @@ class Hosts:
                 status = host.server and host.status()
                 if status and status["vip"] and status["vip"]["holder"] == host.name:
                     return host
-        return wait_for("a host has the virtual IP", serving, 120, 0.5)
+                if status and not status["vip"] and status["serving"] and status["primary"]["node"] == host.name:
+                    return host
+        return wait_for("a host serves as the primary", serving, 120, 0.5)
 
     def wait_redundant(self):
         """The primary, once any one member may fail."""
@@ -214,7 +240,7 @@ class Hosts:
         self.stop_application()
         host = next(host for host in self.all if host.server)
         self.application = subprocess.Popen(["ip", "netns", "exec", self.switch, sys.executable, os.path.join(machines.HERE, "application.py"),
-                                             host.server, str(host.port), self.notes, *(addresses or [VIP])])
+                                             host.server, str(host.port), self.notes, *(addresses or [CLIENT if self.balancer else VIP])])
         self.wait_acknowledged()
 
     def stop_application(self):
@@ -245,6 +271,10 @@ class Hosts:
 
     def end(self):
         self.stop_application()
+        if self.balancer:
+            self.balancer.kill()
+            self.balancer.wait()
+            os.unlink(self.notes + ".haproxy")
         for host in self.all:
             host.remove()
         systems.sh("ip", "netns", "del", self.switch)

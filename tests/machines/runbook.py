@@ -7,7 +7,7 @@ import os
 import re
 import time
 
-from machines import MS, ROOT, wire
+from machines import MS, ROOT, VIP, wire
 
 SERVER_NAMES = {"MariaDB": "mariadb", "MySQL": "mysql", "PostgreSQL": "postgresql"}
 EXAMPLE_SESSION = "4711"
@@ -40,6 +40,10 @@ def follow(hosts, title, before=None, page="docs/operations.md"):
             continue
         for text in [text for text in pending if text in command]:
             pending.pop(text)()
+        if hosts.balancer and "mhactl setup" in command:
+            command = command.replace("--vip " + VIP, "--no-vip")
+        if hosts.routed:
+            command = re.sub(r"192\.0\.2\.(1[1-4])\b", lambda found: hosts.all[0].address_of(int(found[1])), command)
         for name in prompt.split(","):
             started = time.monotonic()
             screen += hosts[name].shell(fill_in(command, screen))

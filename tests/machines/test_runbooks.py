@@ -108,6 +108,20 @@ def test_an_address_comes_and_goes(hosts, server):
     assert_well(hosts, db1, db2, arb)
 
 
+@on_packaged_servers
+def test_the_virtual_ip_comes_and_goes(hosts, server):
+    hosts.without_vip(routed=False)
+    db1, db2, arb = hosts.cluster(server)
+    assert "Adding a virtual IP" in db2.try_("mhactl", "vip", "set", VIP).stdout
+    wait_for_table_checks(hosts)
+    follow(hosts, "Adding a virtual IP")
+    hosts.wait_served(VIP, hosts.wait_redundant())
+    assert "Giving up" in db1.try_("mhactl", "setup", "--cluster", "shop", "--no-vip").stdout
+    follow(hosts, "Giving up the virtual IP")
+    assert hosts.holder(VIP) is None
+    assert_well(hosts, db1, db2, arb)
+
+
 @on_each_server
 def test_replacing_hosts(hosts, server):
     db1, db2, arb = hosts.cluster(server)

@@ -67,6 +67,23 @@ static void test_own_address(void)
     CU_ASSERT_STRING_EQUAL(chosen("203.0.113.1", "192.0.2.11"), "192.0.2.11");
 }
 
+static void test_own_address_without_a_vip(void)
+{
+    char several[200];
+
+    network.count = 0;
+    has("127.0.0.1/8", "lo", OWN_STATIC);
+    has("fe80::1/64", "eth0", OWN_PASSING);
+    CU_ASSERT(!network_choose_only(&network, several, sizeof several) && !several[0]);
+    has("2001:db8::11/64", "eth0", OWN_AUTOMATIC);
+    CU_ASSERT(network_choose_only(&network, several, sizeof several) == &addresses[2]);
+    has("10.0.1.5/32", "eth0", OWN_STATIC);
+    CU_ASSERT(network_choose_only(&network, several, sizeof several) == &addresses[3]);
+    has("203.0.113.5/24", "eth1", OWN_STATIC);
+    CU_ASSERT(!network_choose_only(&network, several, sizeof several));
+    CU_ASSERT_STRING_EQUAL(several, "10.0.1.5 on eth0, 203.0.113.5 on eth1");
+}
+
 /* As `mhactl setup` on a host with two interfaces and both families. */
 static enum error_code set_up(const char *const *vips, const char *const *readers,
                               const char *const *interfaces)
@@ -233,6 +250,8 @@ static void test_who_may_replicate(void)
     CU_ASSERT(accounts_allow("%"));
     CU_ASSERT_EQUAL(set_up(LIST("203.0.113.1"), NONE, LIST("lo")), ERR_OK);
     CU_ASSERT(accounts_allow("%") && hba_allows(" all "));
+    spec = (struct setup_spec){.no_vip = true, .node_count = 1, .nodes = {{"one", "192.0.2.11:7420"}}};
+    CU_ASSERT(accounts_allow("%") && hba_allows(" all "));
 }
 
 static unsigned long server_id(const char *address, unsigned prefix)
@@ -261,6 +280,8 @@ static void test_server_ids(void)
     CU_ASSERT_EQUAL(server_id("10.0.1.2", 24), 2);
     CU_ASSERT_EQUAL(set_up(LIST("203.0.113.1"), NONE, LIST("lo")), ERR_OK);
     CU_ASSERT_NOT_EQUAL(server_id("10.0.1.2", 24), server_id("10.0.2.2", 24));
+    spec = (struct setup_spec){.no_vip = true};
+    CU_ASSERT_NOT_EQUAL(server_id("10.128.0.2", 32), server_id("10.132.0.2", 32));
 }
 
 static bool restarts(const char *bound, bool ipv4, bool ipv6, const char *reason)
@@ -323,6 +344,7 @@ int main(void)
         return 1;
     suite = CU_add_suite("addresses in setup", NULL, NULL);
     CU_ADD_TEST(suite, test_own_address);
+    CU_ADD_TEST(suite, test_own_address_without_a_vip);
     CU_ADD_TEST(suite, test_files);
     CU_ADD_TEST(suite, test_mistakes);
     CU_ADD_TEST(suite, test_who_may_replicate);

@@ -6,6 +6,7 @@
 
 #include "client/setup/host/certificate.h"
 #include "client/setup/plan.h"
+#include "common/base/quote.h"
 #include "golden.h"
 #include "mounts.h"
 
@@ -209,6 +210,27 @@ static void test_galera(void)
     compare_plan("join_galera.txt");
 }
 
+static void test_without_a_vip(void)
+{
+    begin(SETUP_FIRST, &db_mariadb);
+    spec.no_vip = true;
+    spec.vip_count = spec.setting_count = 0;
+    spec.galera = (struct setup_galera){.on = true, .name = "mall", .port = 4567, .created = true};
+    strcpy(host.galera.datadir, "/srv/maria's data");
+    compare_plan("setup_galera_no_vip.txt");
+}
+
+static void test_a_quoted_word_stays_one(void)
+{
+    static struct setup_plan plan;
+    struct error err;
+
+    write_program(PROGRAMS "/expect", "#!/bin/sh\n[ $# = 2 ] && [ \"$1\" = \"--in=it's  here\" ]\n");
+    plan_add_command(&plan, STEP_COMMAND, "", "expect --in=%s next", QUOTED(SHELL, "it's  here"));
+    CU_ASSERT_EQUAL(setup_do(&plan, NULL, &err), ERR_OK);
+    free(plan.steps[0].text);
+}
+
 /* Only a server that listens is taken over. The network is this process's own. */
 static void test_galera_takeover(void)
 {
@@ -265,6 +287,8 @@ int main(void)
     CU_add_test(suite, "MariaDB", test_mariadb);
     CU_add_test(suite, "MySQL", test_mysql);
     CU_add_test(suite, "Galera", test_galera);
+    CU_add_test(suite, "without a vip", test_without_a_vip);
+    CU_add_test(suite, "a quoted word stays one", test_a_quoted_word_stays_one);
     CU_add_test(suite, "a Galera cluster that is running", test_galera_takeover);
     CU_add_test(suite, "PostgreSQL", test_postgresql);
     CU_basic_set_mode(CU_BRM_VERBOSE);

@@ -6,8 +6,10 @@
 #include "client/setup/mysql/mysql.h"
 #include "client/setup/notice.h"
 #include "client/setup/tls/tls.h"
+#include "client/setup/vip/vips.h"
 #include "common/base/config.h"
 #include "common/base/edit.h"
+#include "common/base/quote.h"
 #include "db/accounts.h"
 
 #define PEM GALERA_CERTIFICATE_FILE
@@ -47,7 +49,7 @@ static enum error_code check_node(const struct rendering *rendering, struct erro
     if (!rendering->facts->listens_everywhere)
         return error_set(
             err, ERR_REFUSED,
-            "this server does not listen on all addresses, so the virtual IP would not reach it: "
+            "this server does not listen on all addresses, so clients and other nodes may not reach it: "
             "set bind_address = * in its options, and restart it while the other nodes run");
     return ERR_OK;
 }
@@ -209,10 +211,9 @@ static void plan_handover(struct setup_plan *plan, const struct rendering *rende
 
 void galera_plan_forget_copy(struct setup_plan *plan)
 {
-    /* A command is split at spaces, so the folder's name is kept out of rm's arguments. */
     plan_add_command(plan, STEP_COMMAND, "remove any traces of an unfinished copy",
                      "runuser -u %s -- env --chdir=%s rm -rf mha4rdb.sst .sst sst_in_progress",
-                     plan->host.tls.user, plan->host.galera.datadir);
+                     plan->host.tls.user, QUOTED(SHELL, plan->host.galera.datadir));
 }
 
 /* The other nodes get them from Galera. */
@@ -244,7 +245,7 @@ static bool has_several_writers(const struct setup_spec *spec)
 
 static void announce_takeover(struct setup_plan *plan, const struct setup_spec *spec)
 {
-    const char *vip = spec->vips[0].address;
+    const char *vip = vips_name_entrance(spec);
 
     plan_notice(plan, "The server is not restarted, and keeps its Galera settings.");
     if (has_several_writers(spec))
@@ -269,7 +270,7 @@ static void announce_creation(struct setup_plan *plan, const struct setup_spec *
                 "Galera replicates only InnoDB tables, and each needs a primary key. `mhactl check` names "
                 "the others.");
     plan_notice(plan, "Applications should connect to %s, which follows a writable node.",
-                spec->vips[0].address);
+                vips_name_entrance(spec));
     plan_notice(plan, "The hosts must reach each other on the TCP ports 4444, 4567 and 4568 too.");
 }
 
@@ -301,7 +302,7 @@ void galera_plan_server(struct setup_plan *plan, const struct rendering *renderi
     if (host->runs && !host->galera.runs) {
         plan_add_command(plan, STEP_COMMAND, "note that these data belong to no Galera cluster yet",
                          "runuser -u %s -- env --chdir=%s touch " NO_HISTORY, host->tls.user,
-                         host->galera.datadir);
+                         QUOTED(SHELL, host->galera.datadir));
         galera_plan_forget_copy(plan);
     }
     plan_options(plan, rendering, samples->options);

@@ -1,15 +1,35 @@
 /* The address by which the members reach this host, and its free ports. */
+#include <string.h>
+
 #include "client/setup/find.h"
 #include "client/setup/host/files.h"
 #include "client/setup/host/network.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"
 
+static enum error_code choose_only(const struct network *network, const struct own_address **chosen,
+                                   struct error *err)
+{
+    char several[400];
+
+    if ((*chosen = network_choose_only(network, several, sizeof several)))
+        return ERR_OK;
+    if (!several[0])
+        return error_set(err, ERR_REFUSED,
+                         "this host has no lasting address that other hosts could reach; see: ip address");
+    return error_set(err, ERR_INVALID,
+                     "this host has several addresses (%s): name the one at which the other members reach it "
+                     "with --address",
+                     several);
+}
+
 static enum error_code choose_toward(const struct network *network, const char *toward,
                                      const struct own_address **chosen, struct error *err)
 {
     struct ip_address to, source;
 
+    if (strcmp(toward, SETUP_ANYWHERE) == 0)
+        return choose_only(network, chosen, err);
     if (!ip_address_parse(toward, &to))
         return error_set(err, ERR_INVALID, "%s is not " IP_ADDRESS_WANTED, toward);
     source = network_source(&to);

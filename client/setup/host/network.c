@@ -68,6 +68,24 @@ const struct own_address *network_choose(const struct network *network, const st
     return best;
 }
 
+const struct own_address *network_choose_only(const struct network *network, char *others, size_t size)
+{
+    const struct own_address *found = NULL;
+    char text[IP_ADDRESS_TEXT_BYTES];
+    unsigned count = 0;
+
+    others[0] = '\0';
+    for (const int *family = (const int[]){AF_INET, AF_INET6, 0}; *family && !count; family++)
+        for (const struct own_address *own = network->addresses; own < network->addresses + network->count;
+             own++)
+            if (is_candidate(own, &(struct ip_address){.family = *family}, OWN_AUTOMATIC)) {
+                text_append(others, size, "%s%s on %s", count++ ? ", " : "",
+                            ip_address_print(&own->address, text), own->interface);
+                found = own;
+            }
+    return count == 1 ? found : NULL;
+}
+
 void network_name_interface(const char *label, char *out, size_t size)
 {
     snprintf(out, size, "%.*s", (int)strcspn(label, ":"), label);

@@ -237,7 +237,7 @@ bool find_setting(const char *help, const char *name, char *value, size_t size)
         line += *line == '\n';
         if (strncmp(line, name, length) == 0 && line[length] == ' ') {
             line += length + strspn(line + length, " ");
-            snprintf(value, size, "%.*s", (int)strcspn(line, " \n"), line);
+            snprintf(value, size, "%.*s", (int)strcspn(line, "\n"), line);
             return true;
         }
     }

@@ -16,7 +16,7 @@
 /* The length of the subnet that all database hosts are in, later ones too; 0: they may be anywhere. */
 static unsigned shared_prefix(const struct rendering *rendering)
 {
-    return vip_is_routed(&rendering->spec->vips[0]) ? 0 : rendering->host->prefix;
+    return vips_allow_any_subnet(rendering->spec) ? 0 : rendering->host->prefix;
 }
 
 static unsigned group_at(const struct ip_address *address, unsigned number)
@@ -26,16 +26,17 @@ static unsigned group_at(const struct ip_address *address, unsigned number)
 
 /* ---- the server's options ---- */
 
-/* Of 16 bits. With IPv6, hosts may differ in any group; if they differ in only one, so do their numbers. */
+/* Of 16 bits. With IPv6, or in several subnets, hosts may differ in any group, as 10.128.0.2 and 10.132.0.2 do;
+ * if they differ in only one, so do their numbers. */
 static unsigned number_of_host(const struct rendering *rendering)
 {
     unsigned prefix = shared_prefix(rendering), number = 0;
     struct ip_address address;
 
     ip_address_parse(rendering->host->address, &address);
-    if (address.family != AF_INET6)
+    if (address.family != AF_INET6 && !vips_allow_any_subnet(rendering->spec))
         return group_at(&address, 1) & (prefix > 16 && prefix < 32 ? ~0u >> prefix : 0xffffu);
-    for (unsigned i = 0; i < 8; i++)
+    for (unsigned i = 0; i < ip_address_size(&address) / 2; i++)
         number = (number * 40503u + group_at(&address, i)) & 0xffffu;
     return number;
 }

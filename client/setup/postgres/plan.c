@@ -19,6 +19,7 @@
 #include "common/base/quote.h"
 #include "db/postgres/objects.h"
 
+#define FAILOVER_MS 30000
 #define RECEIVE_DROP_IN "/etc/systemd/system/mha4rdb-postgresql-receive@.service.d/50-setup.conf"
 #define TABLESPACES "SELECT path FROM pg_tablespace, pg_tablespace_location(oid) path WHERE path LIKE '/%';\n"
 #define IDENTITY                                                            \
@@ -237,15 +238,19 @@ static enum error_code compare_with_primary(struct setup_plan *plan, const struc
     const struct setup_spec *spec = rendering->spec;
     struct server_login *login = &plan->primary;
     struct server_facts primary = {0};
-    enum error_code code;
+    enum error_code code = ERR_OK;
 
     *login =
         (struct server_login){.port = carry_port(spec, &plan->host), .user = POSTGRESQL_REPLICATION_USER};
     snprintf(login->address, sizeof login->address, "%s", spec->vips[0].address);
     memcpy(login->password, spec->replication_password, sizeof login->password);
     memcpy(login->ca, spec->tls.ca, sizeof login->ca);
-    server_name_primary(spec, login);
-    code = server_ask_primary(&plan->host, login, IDENTITY, &primary.variables, err);
+    if (spec->no_vip)
+        code = server_find_primary(&plan->host, spec, FAILOVER_MS, login, err);
+    else
+        server_name_primary(spec, login);
+    if (code == ERR_OK)
+        code = server_ask_primary(&plan->host, login, IDENTITY, &primary.variables, err);
     if (code == ERR_OK)
         code = server_ask_primary(&plan->host, login, TABLESPACES, folders, err);
     if (code == ERR_OK)

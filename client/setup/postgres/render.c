@@ -227,7 +227,8 @@ void postgresql_render_hba(const struct rendering *rendering, struct text *text)
              "%-7s replication,postgres  " POSTGRESQL_REPLICATION_USER
              "  %-7s  scram-sha-256  " POSTGRESQL_MARK "\n%s",
              encryption_is_wanted(rendering->spec) ? "hostssl" : "host",
-             is_in_subnet(rendering->host, &rendering->spec->vips[0]) ? "samenet" : "all",
+             !rendering->spec->no_vip && is_in_subnet(rendering->host, &rendering->spec->vips[0]) ? "samenet"
+                                                                                                  : "all",
              text->data ? text->data : "");
     replace_text(text, &out);
 }

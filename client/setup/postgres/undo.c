@@ -91,6 +91,9 @@ static bool primary_answers(struct setup_plan *plan, const char *conf)
     struct setup_spec spec = {0};
 
     setup_read_nodes(conf, &spec);
+    conf_get(conf, "node", spec.node, sizeof spec.node);
+    if (!plan->primary.address[0])
+        return server_find_primary(&plan->host, &spec, 0, &plan->primary, &(struct error){0}) == ERR_OK;
     server_name_primary(&spec, &plan->primary);
     return server_ask_primary(&plan->host, &plan->primary, "", NULL, &(struct error){0}) == ERR_OK;
 }
@@ -102,8 +105,9 @@ static bool find_primary(struct setup_plan *plan, const char *conf)
     struct server_login *login = &plan->primary;
     char path[SETUP_PATH_BYTES];
 
-    if (!conf_get(conf, "vip.address", login->address, sizeof login->address) ||
-        !conf_get(conf, "database.replication_user", login->user, sizeof login->user) ||
+    if (!conf_get(conf, "vip.address", login->address, sizeof login->address))
+        login->address[0] = '\0';
+    if (!conf_get(conf, "database.replication_user", login->user, sizeof login->user) ||
         !conf_get(conf, "database.replication_password_file", path, sizeof path) ||
         file_read_line(path, login->password, sizeof login->password, NULL) != ERR_OK)
         return false;
@@ -114,7 +118,7 @@ static bool find_primary(struct setup_plan *plan, const char *conf)
     }
     login->port = plan->host.port;
     secret_keep(login->password);
-    return !own_address(login->address) && primary_answers(plan, conf);
+    return (!login->address[0] || !own_address(login->address)) && primary_answers(plan, conf);
 }
 
 static void plan_standalone(struct setup_plan *plan, const char *conf)

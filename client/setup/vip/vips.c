@@ -28,6 +28,16 @@ bool vip_is_routed(const struct setup_vip *vip)
     return strcmp(vip->interface, NETWORK_LOOPBACK) == 0;
 }
 
+bool vips_allow_any_subnet(const struct setup_spec *spec)
+{
+    return spec->no_vip || vip_is_routed(&spec->vips[0]);
+}
+
+const char *vips_name_entrance(const struct setup_spec *spec)
+{
+    return spec->no_vip ? "a load balancer" : spec->vips[0].address;
+}
+
 bool vips_have_family(const struct setup_spec *spec, int family)
 {
     for (unsigned i = 0; i < spec->vip_count; i++)
@@ -73,6 +83,9 @@ enum error_code vips_name_interfaces(struct setup_spec *spec, const char *const 
 {
     const char *rest = "";
 
+    if (spec->no_vip && count)
+        return error_set(err, ERR_INVALID,
+                         "--interface places a virtual IP, and this cluster has none; leave it out");
     for (unsigned i = 0; i < count; i++) {
         const char *sign = strchr(values[i], '=');
         char address[SETUP_NAME_BYTES];

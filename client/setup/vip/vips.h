@@ -24,6 +24,10 @@ enum error_code vips_place(struct setup_spec *spec, const struct setup_host *hos
 
 /* It is announced by a routing daemon, so hosts need not share a subnet, and no neighbour can be asked. */
 bool vip_is_routed(const struct setup_vip *vip);
+/* Whether the database hosts, later ones too, may be in any subnet. */
+bool vips_allow_any_subnet(const struct setup_spec *spec);
+/* Where applications connect, for a sentence. */
+const char *vips_name_entrance(const struct setup_spec *spec);
 bool vips_have_family(const struct setup_spec *spec, int family);
 
 /* ---- the files' texts ---- */
