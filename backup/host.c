@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "common/base/distribution.h"
 #include "common/base/program_path.h"
 #include "common/base/text.h"
 
@@ -18,8 +19,8 @@ enum error_code host_check_tools(const struct backup_settings *settings, const c
         if (!program_path_find(folders, tools[i], NULL))
             text_append(missing, sizeof missing, " %s", tools[i]);
     if (missing[0])
-        return error_set(err, ERR_REFUSED, "backups need programs that this host lacks; run `%s install%s`",
-                         program_path_find(NULL, "dnf", NULL) ? "dnf" : "apt", missing);
+        return error_set(err, ERR_REFUSED, "backups need programs that this host lacks; run `%s`",
+                         INSTALL_COMMAND(missing));
     return ERR_OK;
 }
 

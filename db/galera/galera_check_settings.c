@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/distribution.h"
 #include "common/base/program_path.h"
 #include "db/galera/galera.h"
 #include "db/mysql/sql_check_settings.h"
@@ -136,11 +137,7 @@ static enum error_code check_cache(struct session *session, const struct reading
 
 static void name_program(const char *program, const char *package, struct findings *out)
 {
-    char remedy[REMEDY_BYTES];
-
-    snprintf(remedy, sizeof remedy, "apt install %s   (Red Hat family: dnf provides '*/%s')", package,
-             program);
-    finding_add(out, FOUND(FINDING_GALERA_PROGRAM), remedy,
+    finding_add(out, FOUND(FINDING_GALERA_PROGRAM), INSTALL_COMMAND(package),
                 "%s is not installed: this node can neither take nor give a whole copy", program);
 }
 
@@ -157,7 +154,7 @@ static enum error_code check_programs(struct session *session, const struct read
     snprintf(folders, sizeof folders, PROGRAM_PATH_SERVICES ":%s:%s", beside, own ? own : "");
     snprintf(script, sizeof script, "wsrep_sst_%s", reading->method);
     if (!program_path_find(folders, script, NULL))
-        name_program(script, "mariadb-server", reading->out);
+        name_program(script, "mariadb-server-galera", reading->out);
     if (backup && (missing = mariadb_missing_program(folders)))
         name_program(missing, "mariadb-backup", reading->out);
     if (backup && !program_path_find(folders, "socat", NULL))

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/base/distribution.h"
 #include "common/base/program_path.h"
 #include "db/mysql/mariadb.h"
 
@@ -33,9 +34,7 @@ enum error_code mariadb_check_programs(struct session *session, struct findings 
     snprintf(folders, sizeof folders, PROGRAM_PATH_SERVICES ":%s:%s", beside, own ? own : "");
     missing = mariadb_missing_program(folders);
     if (missing)
-        finding_add(out, FOUND(FINDING_REBUILD_PROGRAM),
-                    "apt install mariadb-backup   (Red Hat family: dnf install mariadb-backup; MariaDB's own "
-                    "packages: MariaDB-backup)",
+        finding_add(out, FOUND(FINDING_REBUILD_PROGRAM), INSTALL_COMMAND("mariadb-backup"),
                     "%s is not installed: this node can neither be rebuilt nor be a donor", missing);
     return ERR_OK;
 }

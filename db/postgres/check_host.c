@@ -1,4 +1,6 @@
 #include "db/postgres/check_host.h"
+#include "common/base/distribution.h"
+#include "common/base/text.h"
 
 #include <string.h>
 
@@ -19,8 +21,7 @@ static enum error_code check_locale(struct pg_check *check, const char *locale, 
     if (code == ERR_OK || strcmp(check->session->state, STATE_INVALID_VALUE) != 0)
         return code;
     finding_add(check->out, FOUND(FINDING_LOCALE_MISSING),
-                "dpkg-reconfigure locales   (on Red Hat: dnf install glibc-all-langpacks; then restart this "
-                "server)",
+                SPRINTF("%s   (then restart this server)", distribution_word_locales(distribution_own())),
                 "it lacks the locale %.100s, so nobody can connect to the database %.130s there", locale,
                 database);
     return ERR_OK;

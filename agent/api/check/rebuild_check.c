@@ -7,7 +7,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "common/base/distribution.h"
 #include "common/base/program_path.h"
+#include "common/base/text.h"
 
 #define CONNECT "mha4rdb-rebuild connect "
 
@@ -64,11 +66,17 @@ static void check_postgresql(unsigned major, struct findings *out)
     if (!program_path_find(folders, "postgres", folder))
         return;
     *strrchr(folder, '/') = '\0';
-    for (size_t i = 0; i < sizeof tools / sizeof tools[0]; i++)
-        if (!program_path_find(folder, tools[i], NULL))
-            finding_add(out, FOUND(FINDING_REBUILD_PROGRAM),
-                        "install the package that has it   (dnf provides, or apt-file search, says which)",
-                        "%s/%s is not installed: this node cannot be rebuilt", folder, tools[i]);
+    for (size_t i = 0; i < sizeof tools / sizeof tools[0]; i++) {
+        char remedy[REMEDY_BYTES] = "install the package that has it";
+        const char *search;
+
+        if (program_path_find(folder, tools[i], NULL))
+            continue;
+        if ((search = distribution_word_search(distribution_own())))
+            text_append(remedy, sizeof remedy, "   (%s %s/%s says which)", search, folder, tools[i]);
+        finding_add(out, FOUND(FINDING_REBUILD_PROGRAM), remedy,
+                    "%s/%s is not installed: this node cannot be rebuilt", folder, tools[i]);
+    }
 }
 
 void rebuild_check(const struct agent_settings *settings, const char *version, struct findings *out)

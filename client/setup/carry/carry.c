@@ -10,6 +10,7 @@
 #include "client/setup/find.h"
 #include "client/setup/notice.h"
 #include "client/setup/postgres/postgresql.h"
+#include "common/base/distribution.h"
 #include "common/base/edit.h"
 #include "common/base/quote.h"
 #include "common/base/run.h"
@@ -104,9 +105,8 @@ static enum error_code check_needs(struct carry *carry, const struct server_fact
         if (one[0] && !has_locale(one))
             return error_set(
                 err, ERR_REFUSED,
-                "the primary's server uses the locale %.100s, which this host lacks: add it with "
-                "`dpkg-reconfigure locales` or `dnf install glibc-all-langpacks`" AGAIN,
-                one);
+                "the primary's server uses the locale %.100s, which this host lacks: add it with `%s`" AGAIN,
+                one, distribution_word_locales(distribution_own()));
     return ERR_OK;
 }
 

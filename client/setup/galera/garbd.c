@@ -10,6 +10,7 @@
 #include "client/setup/galera/galera.h"
 #include "client/setup/host/units.h"
 #include "common/base/clock.h"
+#include "common/base/distribution.h"
 #include "common/base/quote.h"
 #include "common/base/run.h"
 
@@ -49,8 +50,8 @@ enum error_code garbd_decide(const struct setup_galera *galera, const struct gar
             galera->name[0] ? "has its operator's own certificates" : "was set up by hand");
     if (*wanted && !host->installed)
         return error_set(err, ERR_REFUSED,
-                         "Galera needs garbd beside the arbiter, and this host lacks it: apt install "
-                         "galera-arbitrator-4");
+                         "Galera needs garbd beside the arbiter, and this host lacks it: %s",
+                         INSTALL_COMMAND("galera-arbitrator-4"));
     return ERR_OK;
 }
 

@@ -8,6 +8,7 @@
 #include "client/setup/tls/tls.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/config.h"
+#include "common/base/distribution.h"
 #include "common/base/edit.h"
 #include "common/base/quote.h"
 #include "db/accounts.h"
@@ -69,8 +70,8 @@ static enum error_code check_plain(const struct rendering *rendering, struct err
                          "the cluster has its operator's own Galera settings, and this server has none: copy "
                          "them from another node, with this host's name and address, and run this again");
     if (gets_our_options(host) && host->galera.missing[0])
-        return error_set(err, ERR_REFUSED, "Galera needs packages that this host lacks: apt install%s",
-                         host->galera.missing);
+        return error_set(err, ERR_REFUSED, "Galera needs packages that this host lacks: %s",
+                         INSTALL_COMMAND(host->galera.missing));
     if (!host->runs && !host->galera.options)
         return error_set(err, ERR_REFUSED,
                          "%s is not running, so its contents cannot be checked; start it: systemctl start %s",

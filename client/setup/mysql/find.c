@@ -8,6 +8,7 @@
 #include "client/setup/find.h"
 #include "client/setup/galera/galera.h"
 #include "client/setup/mysql/mysql.h"
+#include "common/base/distribution.h"
 #include "common/base/run.h"
 
 /* ---- its unit ---- */
@@ -137,8 +138,8 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
         return error_prefix(err, "setup needs systemd");
     }
     code = error_set(err, ERR_REFUSED,
-                     "there is no database server here: install one first, for example with `apt install "
-                     "mariadb-server mariadb-backup` or `apt install postgresql`");
+                     "there is no database server here: install one first, for example with `%s` or `%s`",
+                     INSTALL_COMMAND("mariadb-server mariadb-backup"), INSTALL_COMMAND("postgresql"));
     for (const char *block = units.data; code != ERR_OK && block;) {
         const char *next = strstr(block, "\n\n");
         char state[32];
