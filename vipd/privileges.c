@@ -103,13 +103,13 @@ enum error_code privileges_check(struct error *err)
                      "AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW in its unit");
 }
 
-/* Prepares a set with that one capability, or none. Returns what of it can be applied. */
+/* Prepares a set with that one capability, or none. Returns what of it can be applied. The ambient set, which
+ * libcap-ng 0.7 does not know, is emptied by the kernel with the inheritable one. */
 static capng_select_t keep_only(unsigned capability, bool keep)
 {
-    capng_select_t what =
-        has_capability(CAP_SETPCAP) ? CAPNG_SELECT_ALL : CAPNG_SELECT_CAPS | CAPNG_SELECT_AMBIENT;
+    capng_select_t what = has_capability(CAP_SETPCAP) ? CAPNG_SELECT_BOTH : CAPNG_SELECT_CAPS;
 
-    capng_clear(CAPNG_SELECT_ALL);
+    capng_clear(CAPNG_SELECT_BOTH);
     if (keep)
         capng_update(CAPNG_ADD, CAPNG_EFFECTIVE | CAPNG_PERMITTED, capability);
     return what;
