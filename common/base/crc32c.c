@@ -37,6 +37,24 @@ __attribute__((target("sse4.2"))) static uint32_t crc32c_sse42(uint32_t crc, con
         state = _mm_crc32_u8((uint32_t)state, *bytes);
     return ~(uint32_t)state;
 }
+#elif defined __AARCH64EL__
+#include <arm_acle.h>
+#include <sys/auxv.h>
+
+__attribute__((target("+crc"))) static uint32_t crc32c_armv8(uint32_t crc, const void *data, size_t size)
+{
+    const uint8_t *bytes = data;
+
+    crc = ~crc;
+    for (; size >= 8; bytes += 8, size -= 8) {
+        uint64_t word;
+        memcpy(&word, bytes, sizeof word);
+        crc = __crc32cd(crc, word);
+    }
+    for (; size > 0; bytes++, size--)
+        crc = __crc32cb(crc, *bytes);
+    return ~crc;
+}
 #endif
 
 uint32_t crc32c(uint32_t crc, const void *data, size_t size)
@@ -44,6 +62,9 @@ uint32_t crc32c(uint32_t crc, const void *data, size_t size)
 #ifdef __x86_64__
     if (__builtin_cpu_supports("sse4.2"))
         return crc32c_sse42(crc, data, size);
+#elif defined __AARCH64EL__
+    if (getauxval(AT_HWCAP) & HWCAP_CRC32)
+        return crc32c_armv8(crc, data, size);
 #endif
     return crc32c_portable(crc, data, size);
 }
