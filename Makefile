@@ -9,7 +9,11 @@ Q := $(if $(V),,@)
 BUILD := build/$(VARIANT)
 
 CC := gcc
+# Of a build for another architecture (tests/platforms.mk): what the tools' names begin with, and what runs the tests.
+CROSS :=
+EMULATOR :=
 PKG_CONFIG ?= pkg-config
+PROTOC := protoc-c
 CFLAGS_COMMON := -std=gnu11 -O2 -g -fno-omit-frame-pointer -fPIE -D_GNU_SOURCE -DMHA_VERSION='"$(VERSION)"' \
 	-Wall -Wextra -Werror -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wpointer-arith -Wwrite-strings -Wno-format-truncation
 ifeq ($(VARIANT),san)
@@ -70,7 +74,7 @@ LIBRARY_LIB := $(BUILD)/liblibrary.a
 SIM_LIB := $(BUILD)/libsim.a
 
 PROGRAMS := mha4rdb-agent mha4rdb-dbworker mha4rdb-rebuild mha4rdb-vipd mha4rdb-arbiter mha4rdb-gate mha4rdb-hooks mhactl mariadb-trim-binlog
-PROGRAMS += mha4rdb-galera mha4rdb-jobs mha4rdb-backup mha4rdb-dbworker-postgresql mha4rdb-rebuild-postgresql mha4rdb-backup-postgresql
+PROGRAMS += mha4rdb-systemctl mha4rdb-galera mha4rdb-jobs mha4rdb-backup mha4rdb-dbworker-postgresql mha4rdb-rebuild-postgresql mha4rdb-backup-postgresql
 BINARIES := $(PROGRAMS:%=$(BUILD)/%)
 
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(BUILD)/tests/unit/%,$(wildcard tests/unit/test_*.c))
@@ -92,7 +96,7 @@ help: ## list the targets
 $(BUILD)/proto/%.pb-c.c $(BUILD)/proto/%.pb-c.h: proto/%.proto
 	@mkdir -p $(@D)
 	@echo "  PROTO $<"
-	$(Q)cd proto && protoc-c --c_out=$(abspath $(BUILD)/proto) $*.proto
+	$(Q)cd proto && $(PROTOC) --c_out=$(abspath $(BUILD)/proto) $*.proto
 
 # Generated headers exist before anything is compiled.
 PROTO_H := $(PROTOS:proto/%.proto=$(BUILD)/proto/%.pb-c.h)
@@ -162,12 +166,14 @@ $(SIM_LIB): $(patsubst %.c,$(BUILD)/%.o,$(filter-out tests/sim/test_%,$(wildcard
 $(BUILD)/lib%.a:
 	@mkdir -p $(@D)
 	@rm -f $@
-	@ar qcs $@ $^  # q: two folders may have a file of the same name
+	@$(CROSS)ar qcs $@ $^  # q: two folders may have a file of the same name
 
 link = @echo "  LINK  $@"; $(if $(V),set -x;) $(CC) $(ALL_LDFLAGS) $(filter %.o,$^) $(filter %.a,$^) -o $@
 
 $(BUILD)/mha4rdb-agent: $(BUILD)/agent/main.o $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -lz
+$(BUILD)/mha4rdb-systemctl: $(call objects,agent/systemctl) $(COMMON_LIB)
+	$(link)
 $(BUILD)/mha4rdb-dbworker: $(BUILD)/dbworker/mysql/main.o $(DBWORKER_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(MYSQL_LIBS) -lssl -lcrypto -lm -pthread
 $(BUILD)/mha4rdb-dbworker-postgresql: $(BUILD)/dbworker/postgres/main.o $(DBWORKER_LIB) $(POSTGRES_LIB) $(DB_LIB) $(COMMON_LIB)
@@ -244,9 +250,9 @@ $(LIBRARY_A): $(LIBRARY_O) $(BUILD)/libproto-pic.a
 	@mkdir -p $(@D)
 	@echo "  AR    $@"
 	$(Q)$(CC) -r -nostdlib $(filter %.o,$^) $(filter %.a,$^) -o $(@D)/mha4rdb.o
-	$(Q)objcopy --wildcard --keep-global-symbol='mha4rdb_*' $(@D)/mha4rdb.o
+	$(Q)$(CROSS)objcopy --wildcard --keep-global-symbol='mha4rdb_*' $(@D)/mha4rdb.o
 	@rm -f $@
-	$(Q)ar qcs $@ $(@D)/mha4rdb.o
+	$(Q)$(CROSS)ar qcs $@ $(@D)/mha4rdb.o
 
 # A unit test links the part that it names and what lies below; the archives give each what it uses.
 $(BUILD)/tests/unit/test_%: $(BUILD)/tests/unit/test_%.o $(BACKUP_LIB) $(REBUILD_LIB) $(DBWORKER_LIB) $(ARBITER_LIB) $(LIBRARY_LIB) $(HOOKS_LIB) $(GATE_LIB) $(CLIENT_LIB) $(VIPD_LIB) $(AGENT_LIB) $(DB_LIB) $(COMMON_LIB)
@@ -291,7 +297,7 @@ unit: $(UNIT_TESTS) ## run the unit tests of this VARIANT
 side_by_side = $(MAKE) --no-print-directory -j$(JOBS) --output-sync=target $(1:%=%.run)
 RUN_S = 900
 %.run: %
-	@echo "== $<"; timeout $(RUN_S) $<
+	@echo "== $<"; timeout $(RUN_S) $(EMULATOR) $<
 
 clean: ## remove everything that was built
 	rm -rf build

@@ -1,9 +1,12 @@
 # What the build, the tests and the demo need from the distribution: packaging/build-packages.txt names it.
 
-BUILD_PACKAGES = $(shell sed '/^\# ---- image/,$$d; s/\#.*//' packaging/build-packages.txt)
-IMAGE_PACKAGES = $(shell sed '/^\# ---- tests/,$$d; s/\#.*//' packaging/build-packages.txt)
-TEST_PACKAGES = $(shell sed '/^\# ---- full/,$$d; s/\#.*//' packaging/build-packages.txt)
-ALL_PACKAGES = $(shell sed 's/\#.*//' packaging/build-packages.txt)
+# The names before the part $(1).
+debian_names = $(shell sed '/^\# ---- $(1)/,$$d; s/[\# ].*//; /^-/d' packaging/build-packages.txt)
+red_hat_names = $(shell sed '/^\# ---- $(1)/,$$d; s/\#.*//; s/^[^ ]*//' packaging/build-packages.txt)
+BUILD_PACKAGES = $(call debian_names,image)
+IMAGE_PACKAGES = $(call debian_names,tests)
+TEST_PACKAGES = $(call debian_names,full)
+ALL_PACKAGES = $(call debian_names,no such part)
 # Without -s dpkg-query also says yes to packages that were removed and left their configuration behind.
 packages_missing = $(shell for p in $(1); do \
 	[ "$$(dpkg-query -W -f='$${db:Status-Status}' $$p 2>/dev/null)" = installed ] || echo $$p; done)
@@ -23,8 +26,23 @@ define install_missing
 	apt-get update -q && apt-get install -q -y --no-install-recommends $$missing
 endef
 
-deps: ## install what the build needs (Debian, as root)
-	$(call install_missing,$(BUILD_PACKAGES))
+OS_RELEASE := /etc/os-release
+HAS_DNF = $(filter rhel fedora,$(shell . $(OS_RELEASE) && echo "$$ID $$ID_LIKE"))
+DNF := dnf
+RPM := rpm
+# Some headers are in CodeReady Builder, which is off by default. Each distribution has its own name for it.
+with_crb = $$($(DNF) -q repolist --all | \
+	awk '$$1 ~ /^(crb|ol[0-9]+_codeready_builder|codeready-builder-for-rhel-[0-9]+-(x86_64-|aarch64-)?(rhui-)?rpms)$$/ { print "--enablerepo=" $$1 }')
+define dnf_install_missing
+	@missing=$$(for p in $(1); do $(RPM) --quiet -q --whatprovides $$p || echo $$p; done); \
+	if [ -z "$$missing" ]; then exit 0; fi; \
+	echo "missing packages:" $$missing; \
+	if [ "$$(id -u)" != 0 ]; then echo "$@: root is needed to install them: sudo make $@" >&2; exit 1; fi; \
+	$(DNF) -y $(with_crb) install $$missing
+endef
+
+deps: ## install what the build needs (with apt or dnf, as root)
+	$(if $(HAS_DNF),$(call dnf_install_missing,$(call red_hat_names,image)),$(call install_missing,$(BUILD_PACKAGES)))
 
 image-deps: ## install what `make image` needs (Debian, as root)
 	$(call install_missing,$(IMAGE_PACKAGES))
@@ -32,5 +50,5 @@ image-deps: ## install what `make image` needs (Debian, as root)
 test-deps: ## install what the build, the tests, the demo and the linters need (Debian, as root)
 	$(call install_missing,$(TEST_PACKAGES))
 
-full-deps: ## install what `make check-full` needs besides: a browser and PgBouncer (Debian, as root)
+full-deps: ## install what `make check-full` needs besides: a browser, PgBouncer, dnf and a cross compiler (Debian, as root)
 	$(call install_missing,$(ALL_PACKAGES))

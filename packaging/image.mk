@@ -1,7 +1,7 @@
 # For Kubernetes: the operator's image, and the plain manifest that is made from the chart.
 
 IMAGE ?= localhost/mha4rdb:$(VERSION)
-IMAGE_PROGRAMS := $(addprefix $(BUILD)/,mha4rdb-kube $(filter-out mha4rdb-vipd mha4rdb-hooks mha4rdb-jobs,$(PROGRAMS)))
+IMAGE_PROGRAMS := $(addprefix $(BUILD)/,mha4rdb-kube $(filter-out mha4rdb-systemctl mha4rdb-vipd mha4rdb-hooks mha4rdb-jobs,$(PROGRAMS)))
 HELM ?= helm
 # The user chooses the server's image, so ours should have the guard for more versions than a distribution has headers for.
 GUARD_MAJORS ?= 15 16 17 18

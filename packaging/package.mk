@@ -20,6 +20,7 @@ BASHDIR ?= $(PREFIX)/share/bash-completion/completions
 ZSHDIR ?= $(PREFIX)/share/zsh/vendor-completions
 FISHDIR ?= $(PREFIX)/share/fish/vendor_completions.d
 POLKITDIR ?= $(PREFIX)/share/polkit-1/rules.d
+FIREWALLDDIR ?= $(PREFIX)/lib/firewalld/services
 SYSCONFDIR ?= /etc
 # MariaDB's plugin_dir, for the guard.
 PLUGINDIR ?= $(PREFIX)/lib/mysql/plugin
@@ -55,7 +56,7 @@ define put_man_of_functions
 		[ $$name = $(1) ] || ln -sf $(1).3.gz "$(DESTDIR)$(MANDIR)/man3/$$name.3.gz"; done
 endef
 
-.PHONY: install-mha4rdb install-arbiter install-client install-library install-library-dev packages-check packages-upgrades deb-library repository
+.PHONY: install-mha4rdb install-arbiter install-client install-library install-library-dev packages-check packages-upgrades deb-library repository rpm-repository srpm
 
 install: install-mha4rdb install-arbiter install-client install-library install-library-dev ## install everything below DESTDIR and PREFIX (/usr)
 
@@ -80,6 +81,9 @@ install-mha4rdb: programs
 	$(call put,644,packaging/systemd/mha4rdb-receive.socket,$(UNITDIR)/mha4rdb-receive.socket)
 	$(call put,644,packaging/systemd/mha4rdb-receive@.service,$(UNITDIR)/mha4rdb-receive@.service)
 	$(call put,644,packaging/systemd/mha4rdb-agent.service,$(UNITDIR)/mha4rdb-agent.service)
+	$(Q)install -D -m 755 -s $(BUILD)/mha4rdb-systemctl "$(DESTDIR)$(LIBEXECDIR)/path/systemctl"
+	$(call put,644,packaging/systemd/mha4rdb-server.socket,$(UNITDIR)/mha4rdb-server.socket)
+	$(call put,644,packaging/systemd/mha4rdb-server@.service,$(UNITDIR)/mha4rdb-server@.service)
 	$(call put,644,packaging/systemd/mha4rdb-vip.socket,$(UNITDIR)/mha4rdb-vip.socket)
 	$(call put,644,packaging/systemd/mha4rdb-vip@.service,$(UNITDIR)/mha4rdb-vip@.service)
 	$(call put,644,packaging/systemd/mha4rdb-vipd.service,$(UNITDIR)/mha4rdb-vipd.service)
@@ -106,6 +110,7 @@ install-mha4rdb: programs
 	$(call put,644,packaging/sysusers/mha4rdb.conf,$(SYSUSERSDIR)/mha4rdb.conf)
 	$(call put,644,packaging/tmpfiles/mha4rdb.conf,$(TMPFILESDIR)/mha4rdb.conf)
 	$(call put,644,packaging/polkit/50-mha4rdb.rules,$(POLKITDIR)/50-mha4rdb.rules)
+	$(call put,644,packaging/apparmor/mysqld,$(DATADIR)/apparmor/mysqld)
 	$(call put_sample,mha4rdb,agent.conf)
 	$(call put_sample,mha4rdb,vipd.conf)
 	$(call put_sample,mha4rdb,bird.conf)
@@ -165,6 +170,7 @@ install-client: programs
 	$(call put,644,packaging/systemd/mha4rdb-nodes.path,$(UNITDIR)/mha4rdb-nodes.path)
 	$(call put,644,packaging/systemd/mha4rdb-nodes.service,$(UNITDIR)/mha4rdb-nodes.service)
 	$(call put,644,packaging/systemd/mha4rdb-jobs@.service,$(UNITDIR)/mha4rdb-jobs@.service)
+	$(Q)install -D -m 644 -t "$(DESTDIR)$(FIREWALLDDIR)" packaging/firewalld/*.xml
 	$(call put_sample,mha4rdb-client,jobs.conf)
 	$(call put,644,packaging/copyright,$(DOCDIR)/mha4rdb-client/copyright)
 	$(call put,644,LICENSE,$(DOCDIR)/mha4rdb-client/LICENSE)
@@ -208,6 +214,7 @@ packages-check: deb rpm ## make the packages and check what they hold
 	sh tests/packaging-repository.sh
 	sh tests/packaging-lint.sh
 	$(PACKAGES_UPGRADES) -m 'not full'
+	$(PACKAGES_PLATFORMS) -m 'not full'
 
 PACKAGES_UPGRADES = $(PYTEST) -q -n $(JOBS) -o markers=full tests/packaging_upgrades.py
 
@@ -238,11 +245,34 @@ deb-library: library
 
 # Built where it stands, of the programs that are there: rpmbuild compiles nothing anew. --nodeps: the build
 # host's libraries need not be known to an RPM database.
+rpm_in_place = rpmbuild -bb --build-in-place --nodeps --quiet --define "_topdir $(abspath build/rpm)" --define "_dbpath $(abspath build/rpm)/db" \
+	--define "in_place 1" --define "mha_version $(VERSION)"
+
 rpm: programs library ## make the RPM packages (build/rpm)
 	@rm -rf build/rpm
 	@mkdir -p build/rpm
-	$(Q)rpmbuild -bb --build-in-place --nodeps --quiet \
-		--define "_topdir $(abspath build/rpm)" --define "_dbpath $(abspath build/rpm)/db" \
-		--define "mha_version $(VERSION)" packaging/rpm/mha4rdb.spec
-	@$(MAKE) --no-print-directory rpm-postgresql
-	@for package in build/rpm/RPMS/*/*.rpm; do echo "== $$package"; rpm -qpl --dbpath $(abspath build/rpm)/db "$$package"; done
+	$(Q)$(rpm_in_place) packaging/rpm/mha4rdb.spec
+	@$(MAKE) --no-print-directory rpm-guards
+	@ls build/rpm/RPMS/*/*.rpm
+
+rpm-repository: rpm ## make a signed dnf repository of them (build/rpm-repository; REPOSITORY_KEY= names your own RSA key in GnuPG)
+	$(Q)sh packaging/rpm/repository.sh build/rpm/RPMS build/rpm-repository "$$REPOSITORY_KEY"
+
+SRPM := build/srpm
+# In a clone only what git knows, so that no stray file is published.
+source_files = if [ -e .git ]; then git -c safe.directory='*' ls-files -z; else find * -path build -prune -o ! -type d -print0; fi
+
+srpm: ## make the source RPMs, for rpmbuild --rebuild or mock (build/srpm)
+	@rm -rf $(SRPM)
+	@mkdir -p $(SRPM)/work
+	$(Q){ $(source_files); } >$(SRPM)/work/files
+	$(Q)tar -czf $(SRPM)/work/mha4rdb-$(VERSION).tar.gz --owner=0 --group=0 --transform 's,^,mha4rdb-$(VERSION)/,S' --exclude='tests/*' \
+		--null -T $(SRPM)/work/files
+	$(Q)set -e; for spec in mha4rdb.spec mha4rdb-guard.spec; do \
+		sed -e '1i %global mha_version $(VERSION)' -e 's/^# BuildRequires$$/BuildRequires: $(strip $(call red_hat_names,packages))/' \
+			packaging/rpm/$$spec >$(SRPM)/work/$$spec; \
+		rpmbuild -bs --quiet --define "_topdir $(abspath $(SRPM))/work" --define "_dbpath $(abspath $(SRPM))/work/db" \
+			--define "_sourcedir $(abspath $(SRPM))/work" --define "_srcrpmdir $(abspath $(SRPM))" $(SRPM)/work/$$spec; \
+	done
+	@rm -rf $(SRPM)/work
+	@ls $(SRPM)/*.rpm

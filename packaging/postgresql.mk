@@ -1,17 +1,32 @@
 # The packages for PostgreSQL: mha4rdb-postgresql, and mha4rdb_guard for each major version. They stand apart so that hosts of MariaDB and
 # MySQL need nothing of PostgreSQL's. On Debian these get the first all the same: deb/mha4rdb.control says why.
 
-# The servers that the guard is built for: those from 15 on whose headers are installed.
-PG_CONFIGS ?= $(wildcard /usr/lib/postgresql/*/bin/pg_config /usr/pgsql-*/bin/pg_config /usr/bin/pg_server_config)
+# The servers that the guard is built for: those from 15 on whose headers are installed, or unpacked by `make guard-headers`.
+UNPACKED_HEADERS := $(CURDIR)/build/guard-headers
+PG_CONFIG_PLACES := /usr/lib/postgresql/*/bin/pg_config /usr/pgsql-*/bin/pg_config /usr/bin/pg_server_config
+PG_CONFIGS ?= $(wildcard $(PG_CONFIG_PLACES) $(addprefix $(UNPACKED_HEADERS),$(PG_CONFIG_PLACES)))
+# Only this major version.
+PG_MAJOR :=
 GUARD_SOURCE := db/postgres/guard/mha4rdb_guard.c
-GUARD_CFLAGS = $(filter-out -fPIE,$(CFLAGS_COMMON)) -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fPIC -fno-strict-aliasing -fwrapv
+GUARD_CFLAGS = $(filter-out -fPIE,$(CFLAGS_COMMON)) -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fPIC -fno-strict-aliasing -fwrapv
 
 # Runs $(1) for each of them, with $$config, $$major and $$headers.
 each_postgresql = set -e; for config in $(PG_CONFIGS); do \
 	major=$$($$config --version | sed 's/^[^0-9]*//; s/[^0-9].*//'); headers=$$($$config --includedir-server); \
-	if [ "$$major" -ge 15 ] && [ -e "$$headers/postgres.h" ]; then $(1); fi; done
+	if [ "$$major" -ge 15 ] && [ "$$major" = "$(or $(PG_MAJOR),$$major)" ] && [ -e "$$headers/postgres.h" ]; then $(1); fi; done
 
-.PHONY: guard install-postgresql install-guard deb-postgresql rpm-postgresql
+.PHONY: guard guard-headers install-postgresql install-guard deb-postgresql rpm-guards
+
+# Installing them would replace libpq-devel, and tie our programs to one server's private libpq.
+PG_PACKAGES := postgresql-server-devel
+guard-headers: ## with dnf: unpack the server's headers for the guard, without installing them (PG_PACKAGES="postgresql17 postgresql17-devel")
+	$(Q)rm -rf $(UNPACKED_HEADERS).new && mkdir -p $(UNPACKED_HEADERS).new $(UNPACKED_HEADERS)
+	$(Q)$(DNF) -y $(with_crb) download --arch $$(uname -m) --destdir $(UNPACKED_HEADERS).new $(PG_PACKAGES)
+	$(Q)set -e; for package in $(UNPACKED_HEADERS).new/*.rpm; do rpm2cpio $$package | cpio --quiet -idu -D $(UNPACKED_HEADERS); done
+	$(Q)rm -rf $(UNPACKED_HEADERS).new
+	@$(MAKE) --no-print-directory guard
+	@ls build/guard/*/mha4rdb_guard.so >/dev/null 2>&1 || \
+		{ echo "$@: these are no headers of PostgreSQL 15 or later; first run: dnf module enable postgresql:16" >&2; exit 1; }
 
 # Never sanitised: it is loaded into a server that is not. Tests that run side by side may build it at the same time. The headers of a server
 # that was built with a glibc before 2.26 ask for xlocale.h, whose contents locale.h has now.
@@ -44,7 +59,6 @@ install-postgresql: programs
 	$(call put_sample,mha4rdb-postgresql,agent-postgresql.conf)
 	$(call put_sample,mha4rdb-postgresql,pg_hba.conf)
 	$(call put_sample,mha4rdb-postgresql,postgresql.conf)
-	$(call put_sample,mha4rdb-postgresql,50-mha4rdb-opengauss.rules)
 	$(call put_sample,mha4rdb-postgresql,accounts-opengauss.sql)
 	$(call put_sample,mha4rdb-postgresql,agent-opengauss.conf)
 	$(call put_sample,mha4rdb-postgresql,mha4rdb-opengauss.service)
@@ -55,7 +69,8 @@ install-postgresql: programs
 	$(call put_man,mha4rdb-postgresql,7)
 
 install-guard: guard ## install mha4rdb_guard into the library folder of each PostgreSQL, below DESTDIR
-	$(Q)$(call each_postgresql,install -D -m 755 -s build/guard/$$major/mha4rdb_guard.so "$(DESTDIR)$$($$config --pkglibdir)/mha4rdb_guard.so"; \
+	$(Q)$(call each_postgresql,folder=$$($$config --pkglibdir); \
+		install -D -m 755 -s build/guard/$$major/mha4rdb_guard.so "$(DESTDIR)$${folder#$(UNPACKED_HEADERS)}/mha4rdb_guard.so"; \
 		install -D -m 644 -t "$(DESTDIR)$(DOCDIR)/mha4rdb-postgresql-$$major-guard" packaging/copyright LICENSE)
 
 # The last steps of `make deb` and `make rpm`.
@@ -66,9 +81,5 @@ deb-postgresql:
 		$(MAKE) --no-print-directory install-guard PG_CONFIGS=$$config DESTDIR=$(abspath $(DEB_TREES))/$$package; \
 		sh packaging/deb/build.sh $(VERSION) $(abspath $(DEB_TREES)) $(abspath $(DEB)) $$package)
 
-rpm_of = rpmbuild -bb --build-in-place --nodeps --quiet --define "_topdir $(abspath build/rpm)" --define "_dbpath $(abspath build/rpm)/db" \
-	--define "mha_version $(VERSION)"
-
-rpm-postgresql:
-	$(Q)$(rpm_of) packaging/rpm/mha4rdb-postgresql.spec
-	$(Q)$(call each_postgresql,$(rpm_of) --define "pg_config $$config" --define "pg_major $$major" packaging/rpm/mha4rdb-guard.spec)
+rpm-guards: guard
+	$(Q)$(call each_postgresql,$(rpm_in_place) --define "pg_config $$config" --define "pg_major $$major" packaging/rpm/mha4rdb-guard.spec)

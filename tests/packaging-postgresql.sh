@@ -35,7 +35,7 @@ files() {
 	END
 	for folder in /usr/share/doc/mha4rdb-postgresql /usr/share/mha4rdb; do
 		printf "$folder/samples/%s\n" accounts-postgresql.sql agent-postgresql.conf pg_hba.conf postgresql.conf \
-			50-mha4rdb-opengauss.rules accounts-opengauss.sql agent-opengauss.conf \
+			accounts-opengauss.sql agent-opengauss.conf \
 			mha4rdb-opengauss.service mha4rdb-opengauss-promote.service opengauss.conf
 	done
 }

@@ -50,6 +50,8 @@ host_files() {
 		/usr/lib/systemd/system/mha4rdb-remote.service
 		/usr/lib/systemd/system/mha4rdb-script.socket
 		/usr/lib/systemd/system/mha4rdb-script@.service
+		/usr/lib/systemd/system/mha4rdb-server.socket
+		/usr/lib/systemd/system/mha4rdb-server@.service
 		/usr/lib/systemd/system/mha4rdb-vip.socket
 		/usr/lib/systemd/system/mha4rdb-vip@.service
 		/usr/lib/systemd/system/mha4rdb-vipd.service
@@ -66,6 +68,7 @@ host_files() {
 		/usr/libexec/mha4rdb/mysql-donate
 		/usr/libexec/mha4rdb/mysqld-before-start
 		/usr/libexec/mha4rdb/mysqld-stop
+		/usr/libexec/mha4rdb/path/systemctl
 		/usr/sbin/mha4rdb-agent
 		/usr/sbin/mha4rdb-backup
 		/usr/sbin/mha4rdb-dbworker
@@ -102,6 +105,7 @@ host_files() {
 		/usr/share/man/man8/mha4rdb-hooks.8.gz
 		/usr/share/man/man8/mha4rdb-rebuild.8.gz
 		/usr/share/man/man8/mha4rdb-vipd.8.gz
+		/usr/share/mha4rdb/apparmor/mysqld
 		/usr/share/mha4rdb/samples/accounts-galera.sql
 		/usr/share/mha4rdb/samples/accounts-mysql.sql
 		/usr/share/mha4rdb/samples/accounts.sql
@@ -163,6 +167,7 @@ client_files() {
 		/usr/share/mha4rdb/samples/jobs.conf
 		/usr/share/zsh/$1/_mhactl
 	END
+	printf '/usr/lib/firewalld/services/mha4rdb%s.xml\n' '' -galera -gate -jobs -remote
 }
 
 # library_files LIBDIR PACKAGE
@@ -327,7 +332,7 @@ if command -v systemd-analyze >/dev/null; then
 		install -D -m 644 "$host$dropin" "$work/all/usr/lib/systemd/system/$unit.d/50-mha4rdb.conf" || fail "mha4rdb-generator: $unit is not under the agent"
 	done
 
-	for unit in mha4rdb-copy mha4rdb-donate mha4rdb-receive mha4rdb-script; do
+	for unit in mha4rdb-copy mha4rdb-donate mha4rdb-receive mha4rdb-script mha4rdb-server; do
 		# a template is verified as an instance of it
 		said=$(systemd-analyze verify --man=no --recursive-errors=no --root="$work/all" "$unit.socket" "$unit@1.service" 2>&1)
 		[ -z "$said" ] || fail "$unit.socket: $said"

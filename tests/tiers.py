@@ -97,6 +97,7 @@ PATHS = {
     "agent/api/*/jobs.*": "jobs",
     "agent/api/*": "agent client",
     "agent/join/*": "client systemd",
+    "agent/systemctl/*": "agent systemd",
     "agent/rebuild/*": "rebuild",
     "agent/vip/*": "vipd",
     "agent/*": "agent",

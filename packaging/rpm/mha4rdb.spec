@@ -1,4 +1,5 @@
-# Built by `make rpm` in the source tree itself (--build-in-place), of the programs that make has built.
+# `make rpm` builds this in the source tree itself, with in_place defined. `make srpm` fills in the BuildRequires, from
+# packaging/build-packages.txt. The guards for PostgreSQL are apart: see mha4rdb-guard.spec.
 %{!?mha_version: %define mha_version 0.4.0}
 %define debug_package %{nil}
 %define _build_id_links none
@@ -22,12 +23,15 @@
 
 Name: mha4rdb
 Version: %{mha_version}
-Release: 1
+Release: 1%{?dist}
 Summary: One writable primary behind one virtual IP for MariaDB and MySQL
 License: Apache-2.0
 Group: Applications/Databases
 Packager: mha4rdb developers
+Source0: mha4rdb-%{version}.tar.gz
+# BuildRequires
 Requires: systemd
+# For an agent of 0.3.0 or earlier, until it is restarted.
 Requires: polkit
 Requires: tzdata
 Requires: mha4rdb-client >= %{mha_version}
@@ -69,6 +73,22 @@ This package holds mhactl, which shows the cluster's state and moves the
 primary, the manual, and the program of the optional job queue. It is small,
 and for every host of a cluster.
 
+%package postgresql
+Group: Applications/Databases
+Summary: One writable primary behind one virtual IP for PostgreSQL
+Requires: mha4rdb = %{mha_version}
+# for the scripts
+Requires: util-linux, diffutils, findutils, gawk
+# Red Hat keeps pg_waldump there.
+Requires: (postgresql-contrib if postgresql-server)
+
+%description postgresql
+What a database host needs beside the package mha4rdb where its server is
+PostgreSQL 15 or later: the database worker, what rewinds or copies a standby,
+the step before each start of the server, and samples.
+
+Installing it changes nothing about a server until the agent is enabled.
+
 %package libs
 Group: System Environment/Libraries
 Summary: For applications: follow the primary of a cluster of mha4rdb
@@ -87,11 +107,14 @@ Provides: mha4rdb-static = %{mha_version}
 What programs that use libmha4rdb are compiled with.
 
 %prep
+%{!?in_place:%setup -q}
 
+# A warning of the distribution's compiler is no reason to fail here.
 %build
+%{!?in_place:make %{?_smp_mflags} VERSION=%{mha_version} CFLAGS="$CFLAGS -Wno-error" programs library}
 
 %install
-make install WITHOUT_POSTGRESQL=1 VERSION=%{mha_version} DESTDIR=%{buildroot} PREFIX=%{_prefix} BINDIR=%{_bindir} SBINDIR=%{_sbindir} LIBEXECDIR=%{_libexecdir}/mha4rdb \
+make install VERSION=%{mha_version} DESTDIR=%{buildroot} PREFIX=%{_prefix} BINDIR=%{_bindir} SBINDIR=%{_sbindir} LIBEXECDIR=%{_libexecdir}/mha4rdb \
     LIBDIR=%{_libdir} INCLUDEDIR=%{_includedir} LIBRARY_PACKAGE=mha4rdb-libs LIBRARY_DEV_PACKAGE=mha4rdb-devel \
     MANDIR=%{_mandir} DOCDIR=%{_docdir} UNITDIR=%{_unitdir} GENERATORDIR=%{_systemdgeneratordir} SYSUSERSDIR=%{_sysusersdir} TMPFILESDIR=%{_tmpfilesdir} \
     POLKITDIR=%{polkit_rules} ZSHDIR=%{_datadir}/zsh/site-functions STRIP_ARCHIVE=: PLUGINDIR=%{_libdir}/mariadb/plugin
@@ -126,6 +149,7 @@ fi
 %preun
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now mha4rdb-jobs.service mha4rdb-backup.service mha4rdb-remote.service mha4rdb-hooks.service mha4rdb-gate.service mha4rdb-agent.service mha4rdb-vipd.service mha4rdb-donate.socket mha4rdb-receive.socket
+    systemctl stop mha4rdb-server.socket
     systemctl disable --now mha4rdb-nodes.path 2>/dev/null || :
 fi
 [ "$1" != 0 ] || %{_libexecdir}/mha4rdb/leave-server
@@ -155,6 +179,19 @@ if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl stop 'mha4rdb-jobs@*.service'
 fi
 
+%posttrans postgresql
+[ ! -d /run/systemd/system ] || systemctl daemon-reload
+
+# Without this package the agent of a PostgreSQL server cannot go on; that of another kind of server is left alone.
+%preun postgresql
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
+    /usr/libexec/mha4rdb/postgresql-unit leave || :
+    systemctl disable --now mha4rdb-postgresql-receive.socket
+fi
+
+%postun postgresql
+[ ! -d /run/systemd/system ] || systemctl daemon-reload
+
 %post libs -p /sbin/ldconfig
 %postun libs -p /sbin/ldconfig
 
@@ -172,7 +209,11 @@ fi
 %{_libdir}/mysql/plugin/mha4rdb_guard.so
 %{_libexecdir}/mha4rdb
 %exclude %{_libexecdir}/mha4rdb/garbd-run
+%exclude %{_libexecdir}/mha4rdb/opengauss-ctl
+%exclude %{_libexecdir}/mha4rdb/postgresql-*
 %{_unitdir}/mha4rdb-agent.service
+%{_unitdir}/mha4rdb-server.socket
+%{_unitdir}/mha4rdb-server@.service
 %{_unitdir}/mha4rdb-vip.socket
 %{_unitdir}/mha4rdb-vip@.service
 %{_unitdir}/mha4rdb-vipd.service
@@ -193,6 +234,8 @@ fi
 %{_unitdir}/mha4rdb-member.service
 %{_systemdgeneratordir}/mha4rdb-generator
 %{_datadir}/mha4rdb/units
+%exclude %{_datadir}/mha4rdb/units/postgresql.service.conf
+%{_datadir}/mha4rdb/apparmor
 %{_sysusersdir}/mha4rdb.conf
 %{_tmpfilesdir}/mha4rdb.conf
 %{polkit_rules}/50-mha4rdb.rules
@@ -245,6 +288,9 @@ fi
 %{_unitdir}/mha4rdb-jobs@.service
 %{_unitdir}/mha4rdb-nodes.path
 %{_unitdir}/mha4rdb-nodes.service
+%dir /usr/lib/firewalld
+%dir /usr/lib/firewalld/services
+/usr/lib/firewalld/services/mha4rdb*.xml
 %{_docdir}/mha4rdb-client
 %dir %{_datadir}/mha4rdb
 %dir %{_datadir}/mha4rdb/samples
@@ -258,6 +304,21 @@ fi
 %{_mandir}/man8/mha4rdb-kube.8.gz
 %{_mandir}/man5/mha4rdb.conf.5.gz
 %{_mandir}/man7/mha4rdb.7.gz
+
+%files postgresql
+%{_sbindir}/mha4rdb-*-postgresql
+%{_libexecdir}/mha4rdb/opengauss-ctl
+%{_libexecdir}/mha4rdb/postgresql-*
+%{_systemdgeneratordir}/mha4rdb-postgresql-generator
+%{_unitdir}/mha4rdb-postgresql-receive.socket
+%{_unitdir}/mha4rdb-postgresql-receive@.service
+%{_docdir}/mha4rdb-postgresql
+%{_mandir}/man7/mha4rdb-postgresql.7.gz
+%{_datadir}/mha4rdb/samples/*opengauss*
+%{_datadir}/mha4rdb/samples/*postgresql*
+%{_datadir}/mha4rdb/samples/pg_hba.conf
+%{_datadir}/mha4rdb/units/postgresql.service.conf
+%{polkit_rules}/50-mha4rdb-postgresql.rules
 
 %files libs
 %{_libdir}/libmha4rdb.so.*

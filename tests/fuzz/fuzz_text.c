@@ -1,12 +1,14 @@
 /* Other people's text: names and errors from a server (common/base/quote.h, private.h, db/mysql/names.h),
- * and what an applier and a failed replay say.
+ * what an applier and a failed replay say, os-release, and the requests that root's systemctl gets.
  * fuzz: runs=60000 max_len=600
  *
  * A name that is spelt for a person can be printed, and does not end the command. Nothing of a private text is
  * left once it is hidden, and hiding never makes a text longer. */
 #include <string.h>
 
+#include "agent/systemctl/request.h"
 #include "backup/mysql/stop.h"
+#include "common/base/distribution.h"
 #include "common/base/private.h"
 #include "db/mysql/names.h"
 #include "db/mysql/sql_replica.c"
@@ -39,6 +41,16 @@ static void check_errors(const char *text)
     FUZZ_CHECK(!strpbrk(status.applier_error, "\n\r\033"), "an applier's error is one line");
 }
 
+static void check_request(const char *line)
+{
+    struct systemctl_request request;
+
+    if (systemctl_read_request(line, &request))
+        FUZZ_CHECK(request.verb && request.unit[0] != '-' && !strpbrk(request.unit, "*?[/ \n") &&
+                       text_ends_with(request.unit, ".service"),
+                   "a request names one service");
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const char *text = SPRINTF("%.*s", (int)size, size ? (const char *)data : "");
@@ -52,6 +64,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     PASTED_GRANTEE(text);
     names_read_definer(text);
     check_errors(text);
+    check_request(text);
+    check_request(SPRINTF("kill %s", text));
+    distribution_read(text);
     names_decode_innodb(SPRINTF("%s", text));
     private_hide(marked);
     FUZZ_CHECK(marked[0] == '(' && strchr(marked, ')') == strchr(marked, '\0') - 1 &&

@@ -117,7 +117,7 @@ def build_packages():
     if RELEASE == OWN_RELEASE:
         return
     with open(os.path.join(ROOT, "packaging", "build-packages.txt")) as f:
-        needed = [line for line in f.read().split("# ---- image")[0].splitlines() if not line.startswith("#")]
+        needed = [line.split()[0] for line in f.read().split("# ---- image")[0].splitlines() if line[0] not in "#-"]
     builder = system("builder", " ".join(needed))
     print("machines: building the packages on Debian %s" % RELEASE, flush=True)
     os.makedirs(BUILD, exist_ok=True)

@@ -255,9 +255,9 @@ def test_the_right_to_start_and_stop_the_server(hosts):
 
     db1, db2, _arb = hosts.cluster("postgresql")
     started = db2.sql("SELECT pg_postmaster_start_time()")
-    hide = "printf '[Service]\\nInaccessiblePaths=/run/systemd/generator\\n' >/run/systemd/system/polkit.service.d/hide.conf"
-    hide = f"mkdir -p /run/systemd/system/polkit.service.d; {hide}; systemctl daemon-reload; systemctl restart polkit"
-    for harm, words in ((hide, "uthentication"), ("systemctl mask " + db2.unit, "masked")):
+    for host in (db1, db2):  # as where polkit reads no rules, or may not run `test`
+        host.shell("rm /usr/share/polkit-1/rules.d/50-mha4rdb*.rules; systemctl restart polkit")
+    for harm, words in (("systemctl mask --now mha4rdb-server.socket", "uthentication"), ("systemctl mask " + db2.unit, "masked")):
         db2.shell(harm)
         finding = wait_for("the status shows it", fault, 60, 1)
         assert words in finding["problem"] and db1.try_("mhactl", "status", "--redundant").returncode == 1

@@ -47,6 +47,7 @@ class Three(Day):
             elif self.mysql:
                 MySQL.install_on(machine)
             machine.install("mha4rdb-arbiter" if machine is self.arb else "mha4rdb")
+            machine.shell("rm -f /usr/share/polkit-1/rules.d/50-mha4rdb*.rules")  # Ubuntu 22.04 would ignore them
 
     def command(self, machine, line):
         """As the operator types it."""

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/api/tries/commands.h"
+#include "agent/systemctl/request.h"
 #include "common/base/text.h"
 
 static struct command_question questions[COMMAND_QUESTIONS_MAX];
@@ -60,6 +61,16 @@ static void test_other_commands(void)
         "/bin/systemctl --user --no-ask-password --kill-who=control --signal=CONT kill db.service\n");
 }
 
+/* The socket would allow the usual question, and the command would then be refused in the emergency. */
+static void test_a_command_that_is_left_to_polkit(void)
+{
+    expect_questions("systemctl start db", "systemctl stop db", "systemctl stop --wait db",
+                     "systemctl --no-ask-password --job-mode=triggering start db.service\n"
+                     "systemctl --no-ask-password --property=LoadState show db.service\n"
+                     "systemctl --no-ask-password --job-mode=isolate stop db.service\n"
+                     "systemctl --system --no-ask-password --job-mode=isolate stop db.service\n");
+}
+
 static void test_answers(void)
 {
     static const struct {
@@ -79,6 +90,13 @@ static void test_answers(void)
         {ASK_LOADED, 0, "LoadState=not-found\n", ANSWER_REFUSED, ""},
         {ASK_START, 1, "Failed to start db.service: Interactive authentication required.\n", ANSWER_REFUSED,
          " && [\"db.service\", \"follow.service\"].indexOf("},
+        {ASK_START, 1,
+         SYSTEMCTL_SILENT "\nFailed to start db.service: Interactive authentication required.\n",
+         ANSWER_REFUSED, "systemctl restart mha4rdb-server.socket"},
+        {ASK_START, 1, SYSTEMCTL_FORBIDDEN "\nFailed to start db.service: Access denied\n", ANSWER_REFUSED,
+         "/etc/systemd/system/db.service.d/60-mha4rdb-allow.conf"},
+        {ASK_STOP, 1, SYSTEMCTL_FORBIDDEN "\nFailed to stop db.service: Isolate is only valid for start.\n",
+         ANSWER_ALLOWED, ""}, /* by the operator's own rule */
         {ASK_START, 1, "Failed to connect to bus: No such file or directory\n", ANSWER_REFUSED, ""},
         {ASK_START, 0, "", ANSWER_NOT_UNDERSTOOD,
          ""}, /* a script of that name, which would really stop the server */
@@ -106,6 +124,7 @@ int main(void)
     suite = CU_add_suite("trying the server's commands", NULL, NULL);
     CU_ADD_TEST(suite, test_the_samples);
     CU_ADD_TEST(suite, test_other_commands);
+    CU_ADD_TEST(suite, test_a_command_that_is_left_to_polkit);
     CU_ADD_TEST(suite, test_answers);
     CU_basic_set_mode(CU_BRM_NORMAL);
     CU_basic_run_tests();

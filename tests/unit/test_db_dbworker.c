@@ -120,7 +120,7 @@ static const struct dbworker_callbacks callbacks = {on_observation, on_exited};
 
 static void start(const char *part)
 {
-    struct dbworker_config config = {"/proc/self/exe", part, "/dev/null"};
+    struct dbworker_config config = {getenv("MHA_SELF") ?: "/proc/self/exe", part, "/dev/null"};
     struct error err;
 
     observations = replies = exits = 0;

@@ -121,8 +121,10 @@ static void begin(const char *part)
 {
     static const struct rebuild_child_callbacks callbacks = {
         .changed = on_changed, .wants_donor = on_wants, .done = on_done};
-    struct rebuild_child_config config = {
-        .program = "/proc/self/exe", .config_path = part, .lock_path = "lock", .data_dir = dir};
+    struct rebuild_child_config config = {.program = getenv("MHA_SELF") ?: "/proc/self/exe",
+                                          .config_path = part,
+                                          .lock_path = "lock",
+                                          .data_dir = dir};
     struct error err;
 
     ended = failed = wanted = false;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/systemctl/request.h"
 #include "common/base/text.h"
 
 #define FOR_A_SHELL "&|$`'\"\\(){}<>*?[#~\n"
@@ -31,7 +32,8 @@ static void add_question(struct listing *list, const struct command_question *qu
     list->covered |= list->read;
     for (unsigned i = 0; i < list->count; i++)
         if (list->items[i].ask == question->ask && strcmp(list->items[i].unit, question->unit) == 0 &&
-            strcmp(list->items[i].program, question->program) == 0)
+            strcmp(list->items[i].program, question->program) == 0 &&
+            list->items[i].by_polkit == question->by_polkit)
             return;
     if (list->count < COMMAND_QUESTIONS_MAX)
         list->items[list->count++] = *question;
@@ -50,10 +52,12 @@ static void list_command(struct listing *list, const char *key, char *command)
     const char *program = strtok_r(command, " \t", &command), *word, *last = "";
     const char *verb = asks[list->ask == ASK_LOADED ? ASK_START : list->ask].verb;
     struct command_question question = {.ask = list->ask, .key = key};
+    struct systemctl_request request;
     bool has_verb = false;
 
     if (!program)
         return;
+    question.by_polkit = strcmp(program, "systemctl") == 0 && !systemctl_read_request(command, &request);
     list->read = list->read ? list->read << 1 : 1;
     list->given |= list->read;
     snprintf(question.program, sizeof question.program, "%s", program);
@@ -110,7 +114,9 @@ unsigned commands_list_questions(const struct db_settings *settings,
 void commands_word_question(const struct command_question *question, const char *argv[COMMAND_ARGUMENTS_MAX])
 {
     const char *const words[] = {question->program,
-                                 question->of_user ? "--user" : NULL,
+                                 question->of_user     ? "--user"
+                                 : question->by_polkit ? "--system"
+                                                       : NULL,
                                  "--no-ask-password",
                                  asks[question->ask].options[0],
                                  asks[question->ask].options[1],
@@ -134,13 +140,14 @@ static void word_polkit_rule(const struct command_question *open, unsigned count
         if (!strstr(units, unit))
             text_append(units, sizeof units, "%s%s", units[0] ? ", " : "", unit);
     }
-    snprintf(remedy, REMEDY_BYTES,
-             "echo 'polkit.addRule(function(a, s) { if (a.id == \"org.freedesktop.systemd1.manage-units\" && "
-             "s.user == \"mha4rdb\" && [%s].indexOf(a.lookup(\"unit\")) >= 0 && "
-             "/^(start|stop|kill)$/.test(a.lookup(\"verb\"))) return polkit.Result.YES; });' "
-             ">>/etc/polkit-1/rules.d/49-mha4rdb.rules   (if polkit is running, and the package's rule has "
-             "no effect)",
-             units);
+    snprintf(
+        remedy, REMEDY_BYTES,
+        "echo 'polkit.addRule(function(a, s) { if (a.id == \"org.freedesktop.systemd1.manage-units\" && "
+        "s.user == \"mha4rdb\" && [%s].indexOf(a.lookup(\"unit\")) >= 0 && "
+        "/^(start|stop|kill)$/.test(a.lookup(\"verb\"))) return polkit.Result.YES; });' "
+        ">>/etc/polkit-1/rules.d/49-mha4rdb.rules   (or, in agent.conf, use `systemctl` without a path or "
+        "further options: that needs no polkit)",
+        units);
 }
 
 enum command_answer commands_judge_answer(const struct command_question *question, unsigned count, int status,
@@ -153,6 +160,15 @@ enum command_answer commands_judge_answer(const struct command_question *questio
         return ANSWER_NOT_UNDERSTOOD;
     if (strstr(said, "LoadState=masked"))
         snprintf(remedy, REMEDY_BYTES, "systemctl unmask %s", question->unit);
+    else if (strstr(said, SYSTEMCTL_SILENT))
+        snprintf(remedy, REMEDY_BYTES,
+                 "systemctl unmask " SYSTEMCTL_SOCKET_UNIT " && systemctl restart " SYSTEMCTL_SOCKET_UNIT);
+    else if (strstr(said, SYSTEMCTL_FORBIDDEN))
+        snprintf(remedy, REMEDY_BYTES,
+                 "echo '[Unit]' | install -D -m 644 /dev/stdin "
+                 "/etc/systemd/system/%s.d/" SYSTEMCTL_ALLOWING_DROP_IN
+                 " && systemctl daemon-reload   (if that is the server's unit)",
+                 question->unit);
     else if (strcasestr(said, "authentication") || strstr(said, "Access denied"))
         word_polkit_rule(question, count, remedy);
     return ANSWER_REFUSED;

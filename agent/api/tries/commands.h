@@ -1,9 +1,9 @@
 /* commands.h - how to find out, without running them, whether the commands that start, stop and kill the server
  * would be allowed. Pure.
  *
- * polkit tells only root whether a rule covers a given unit. systemd asks it before it looks at the job, though,
- * so each job is requested in a mode that is invalid for it, and the words of the refusal tell how far the request
- * came. Of any other program it can only be seen whether it may be run. */
+ * A question takes the way of its command: through mha4rdb-server.socket, or polkit. Both decide before systemd
+ * looks at the job, so each job is requested in a mode that is invalid for it, and the words of the refusal tell
+ * how far the request came. Of any other program it can only be seen whether it may be run. */
 #ifndef MHA_API_TRIES_COMMANDS_H
 #define MHA_API_TRIES_COMMANDS_H
 
@@ -21,7 +21,9 @@ struct command_question {
     const char *key; /* of the first setting that it comes from: "start" */
     char program[DB_PATH_BYTES];
     char unit[DB_TEXT_BYTES]; /* "" with ASK_PROGRAM */
-    bool of_user;             /* systemctl --user */
+    bool
+        by_polkit; /* the command is none for agent/systemctl/request.h, so the question must be none either */
+    bool of_user;  /* systemctl --user */
 };
 
 /* Returns how many. A line that needs a shell to be understood is left out. So is stopping and killing by
