@@ -304,24 +304,6 @@ static void follow_rights(struct service *service)
     service->cluster.health.own.port_open = false;
 }
 
-/* To a database host, whose transfer a new snapshot would begin again. An arbiter may be unable to finish its own. */
-static bool sends_snapshot(const struct service *service, const struct raft_status *raft)
-{
-    uint64_t now_us = clock_now_us(), election_us = service->settings->group.election_us;
-    struct group_member member;
-
-    for (const struct raft_peer_status *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
-        if (!peer->snapshot_bytes || now_us >= peer->heard_us + election_us)
-            continue;
-        for (unsigned i = 0; i < group_member_count(service->group); i++) {
-            group_member_at(service->group, i, &member);
-            if (member.id == peer->id && !member.arbiter)
-                return true;
-        }
-    }
-    return false;
-}
-
 static void follow_room(struct service *service, const struct raft_status *raft)
 {
     struct group_room room = group_room(service->group);
@@ -330,9 +312,7 @@ static void follow_room(struct service *service, const struct raft_status *raft)
     member_set_room(service->member,
                     (struct gauge_room){room.state_bytes_max, room.reserved_bytes, room.free_bytes,
                                         room.floor_bytes, room.crowded, room.stuck, room.wanted_index});
-    group_want_snapshot(service->group, raft->role == RAFT_LEADER && !sends_snapshot(service, raft)
-                                            ? member_wanted_index(service->member)
-                                            : 0);
+    group_want_snapshot(service->group, member_wanted_index(service->member));
     service->peak_bytes = MAX(service->peak_bytes, bytes);
     /* Freed jobs and entries lie between others, so malloc would keep their pages. */
     if (raft->snapshot_index != service->snapshot_index &&

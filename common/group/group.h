@@ -169,7 +169,7 @@ struct group_room {
     uint64_t wanted_index; /* an arbiter on a tight disk needs a snapshot that covers this entry; 0: none */
 };
 struct group_room group_room(const struct raft_group *group);
-/* For the leader: the highest `wanted_index` of the others. It makes that snapshot at once, unless it has one. */
+/* The highest `wanted_index` of the others. A leader makes that snapshot at once, unless it has one or is sending one. */
 void group_want_snapshot(struct raft_group *group, uint64_t index);
 /* This node, which the group may not have, and its members: GROUP_TOLD_MAX at most. */
 #define GROUP_TOLD_MAX (RAFT_MEMBERS_MAX + 1)

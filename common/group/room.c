@@ -59,9 +59,31 @@ static bool is_pressed(const struct raft_group *group, struct store_room room)
            store_log_bytes(group->store) >= STORE_LARGE_SEGMENT_BYTES / 2;
 }
 
+/* To a database host, whose transfer a new snapshot would begin again. An arbiter may be unable to finish its own. */
+static bool sends_snapshot(const struct raft_group *group, const struct raft_status *raft)
+{
+    uint64_t now_us = clock_now_us();
+    struct group_member member;
+
+    for (const struct raft_peer_status *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
+        if (!peer->snapshot_bytes || now_us >= peer->heard_us + group->election_us)
+            continue;
+        for (unsigned i = 0; i < group_member_count(group); i++) {
+            group_member_at(group, i, &member);
+            if (member.id == peer->id && !member.arbiter)
+                return true;
+        }
+    }
+    return false;
+}
+
 void group_want_snapshot(struct raft_group *group, uint64_t index)
 {
-    group->wanted_index = index;
+    struct raft_status raft;
+
+    if (index)
+        group_status(group, &raft);
+    group->wanted_index = index && raft.role == RAFT_LEADER && !sends_snapshot(group, &raft) ? index : 0;
 }
 
 /* A quiet moment is used to keep the next start short. */
