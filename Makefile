@@ -147,7 +147,7 @@ $(BUILD)/kube/operator/objects.h: kube/operator/objects.json
 	$(Q){ $(call c_string,objects_text,$<); } >$@
 
 $(COMMON_LIB): $(call objects,common/*) $(PROTO_O)
-$(DB_LIB): $(call objects,db db/position db/mysql db/galera)
+$(DB_LIB): $(call objects,db db/position db/mysql db/galera db/queue)
 $(POSTGRES_LIB): $(call library_of,db/postgres db/opengauss rebuild/postgres backup/postgres)
 $(AGENT_LIB): $(call library_of,agent agent/* agent/api/*)
 $(DBWORKER_LIB): $(call objects,dbworker dbworker/backlog)

@@ -2,18 +2,19 @@
 
 #include "client/ctl/jobs.h"
 
-static enum ctl_exit add_job(struct ctl *ctl, const struct command_line *line)
+static enum ctl_exit add_order(struct ctl *ctl, const struct command_line *line, bool for_worker)
 {
     struct job_order typed = {.at = option_value(line, "at"), .key = option_value(line, "key")};
     bool wait = option_is_given(line, "wait");
     Mha__ControlReply *reply = NULL;
     enum ctl_exit result = CTL_USAGE;
 
-    if (job_order_make(ctl, line, 0, &typed))
+    if (for_worker ? job_order_make_for_worker(ctl, line, &typed) : job_order_make(ctl, line, 0, &typed))
         result = job_ask_add(ctl, &typed.order, &reply);
     text_free(&typed.input);
     if (result == CTL_USAGE && typed.key && ctl->endpoints && !ctl->key)
-        fprintf(ctl->err, "mhactl job run: this --key is the job's; put your personal one before `job`\n");
+        fprintf(ctl->err, "mhactl %s: this --key is the job's; put your personal one before `job`\n",
+                line->usage->name);
     if (result != CTL_OK)
         return result;
     if (!ctl->json)
@@ -24,6 +25,16 @@ static enum ctl_exit add_job(struct ctl *ctl, const struct command_line *line)
         result = ctl_print_json(ctl, job_added_to_json(reply->jobs));
     control_client_reply_free(reply);
     return result;
+}
+
+static enum ctl_exit add_job(struct ctl *ctl, const struct command_line *line)
+{
+    return add_order(ctl, line, false);
+}
+
+static enum ctl_exit put_job(struct ctl *ctl, const struct command_line *line)
+{
+    return add_order(ctl, line, true);
 }
 
 static enum ctl_exit list_jobs(struct ctl *ctl, const struct command_line *line)
@@ -141,6 +152,24 @@ static const struct usage run_usage = {
 };
 static const struct ctl_verb run_command = {&run_usage, VERB_ASKS, .run = add_job};
 
+static const struct usage_option put_options[] = {
+    {"tube", "NAME", .help = "instead of \"default\""},
+    {"tries", "N", .help = "how often it is tried at most; default: 5"},
+    {"priority", "N", .help = "0 is the most urgent; default: 1024"},
+    {"time-limit", "SPAN", .help = "how long a worker may keep it without a sign of life; default: 1m"},
+    {0}};
+
+static const struct usage put_usage = {
+    .name = "job put",
+    .purpose = "add one job for applications' workers",
+    .words = {{.value = "PAYLOAD", .help = "- reads it from standard input"}},
+    .place = WORDS_ANYWHERE,
+    .options = put_options,
+    .shared = run_options,
+    .examples = {"job put --tube mail jane@example.com", "job put --tube images --wait -"},
+};
+static const struct ctl_verb put_command = {&put_usage, VERB_ASKS, .run = put_job};
+
 static const struct usage_option list_options[] = {
     {"state", "STATE",
      .help = "waiting, ready, running, failed or unclear; for results, done, cancelled or closed",
@@ -194,8 +223,8 @@ static const struct usage retry_usage = {
 static const struct ctl_verb retry_command = {&retry_usage, VERB_ASKS, .run = retry_job};
 
 static const struct ctl_verb *const commands[] = {
-    &run_command,    &ctl_job_enqueue, &list_command, &show_command, &watch_command,
-    &cancel_command, &retry_command,   &ctl_job_on,   &ctl_job_off,  NULL};
+    &run_command,   &put_command,    &ctl_job_enqueue, &ctl_job_work, &list_command, &show_command,
+    &watch_command, &cancel_command, &retry_command,   &ctl_job_on,   &ctl_job_off,  NULL};
 static const struct usage usage = {.name = "job",
                                    .purpose = "run and follow jobs; switch them on or off on this host"};
 const struct ctl_verb ctl_job = {&usage, VERB_ASKS, .commands = commands};

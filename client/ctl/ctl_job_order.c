@@ -1,4 +1,4 @@
-/* An order from the arguments of `mhactl job run` and `mhactl schedule set`. */
+/* An order from the arguments of `mhactl job run`, `job put` and `mhactl schedule set`. */
 #include <ctype.h>
 #include <errno.h>
 #include <string.h>
@@ -104,6 +104,31 @@ bool job_order_make(struct ctl *ctl, const struct command_line *line, int first,
     order->key = (char *)(out->key ? out->key : "");
     if (!job_read_time(ctl, command, out->at, &order->at_ms) ||
         (file && !job_read_file(ctl, file, JOBS_PAYLOAD_BYTES_MAX, &out->input)))
+        return false;
+    order->payload = (ProtobufCBinaryData){out->input.size, (uint8_t *)out->input.data};
+    return true;
+}
+
+bool job_order_make_for_worker(struct ctl *ctl, const struct command_line *line, struct job_order *out)
+{
+    Mha__JobOrder *order = &out->order;
+    const char *trouble;
+
+    mha__job_order__init(order);
+    trouble = line->word_count == 1 ? read_numbers(line, out)
+                                    : "give the payload as one word, or - for standard input";
+    if (trouble) {
+        fprintf(ctl->err, "mhactl %s: %s\n", line->usage->name, trouble);
+        return false;
+    }
+    order->tube = option_text(line, "tube");
+    order->key = (char *)(out->key ? out->key : "");
+    order->payload = (ProtobufCBinaryData){strlen(line->words[0]), (uint8_t *)line->words[0]};
+    if (!job_read_time(ctl, line->usage->name, out->at, &order->at_ms))
+        return false;
+    if (strcmp(line->words[0], "-") != 0)
+        return true;
+    if (!job_read_file(ctl, "-", JOBS_PAYLOAD_BYTES_MAX, &out->input))
         return false;
     order->payload = (ProtobufCBinaryData){out->input.size, (uint8_t *)out->input.data};
     return true;

@@ -31,6 +31,8 @@ struct job_order {
 extern const struct usage_option job_order_options[];
 /* `line` takes those. Its words from `first` on are the verb and its arguments; they are changed. */
 bool job_order_make(struct ctl *ctl, const struct command_line *line, int first, struct job_order *out);
+/* `line` is that of `job put`. */
+bool job_order_make_for_worker(struct ctl *ctl, const struct command_line *line, struct job_order *out);
 bool job_read_time(const struct ctl *ctl, const char *command, const char *text, uint64_t *at_ms);
 /* "-" is ctl->in. */
 bool job_read_file(const struct ctl *ctl, const char *path, size_t most, struct text *out);

@@ -13,6 +13,7 @@
 #define JOBS_REQUEST_BYTES_MAX 63000 /* as mhactl sends it; it fits into one entry of the log */
 #define JOBS_PAYLOAD_BYTES_MAX 60000
 #define JOBS_KEY_BYTES_MAX 200
+#define JOBS_TUBE_BYTES_MAX 200
 #define JOBS_NAME_BYTES_MAX 63   /* of a schedule or a script */
 #define JOBS_ARGS_BYTES_MAX 2000 /* all of a job's together, each with one more */
 #define JOBS_TRIES_MAX 1000
@@ -50,10 +51,12 @@ struct jobs_verb_rules {
     /* It interrupts clients. So it chooses its own host, never runs beside another such job, and never starts
      * long after it was due. */
     bool disruptive;
+    bool needs_database;
 };
 
 extern const struct jobs_verb_rules jobs_verbs[JOBS_VERBS];
 
+bool jobs_tube_is_valid(const char *name);
 /* JOBS_VERBS: there is no such verb. */
 enum jobs_verb jobs_verb_of(const char *name);
 static inline bool jobs_request_only_reads(const Mha__JobsRequest *request)

@@ -57,7 +57,7 @@ static bool read_argument(char kind, char *word, Mha__JobCommand *command)
     uint64_t number;
 
     if (kind == 't')
-        return queue_name_is_valid(command->tube = word);
+        return jobs_tube_is_valid(command->tube = word);
     /* A bound is only a bound, and clients pass their language's largest integer to mean all. */
     if (!read_number(word, kind == 'j' || kind == 'c' ? UINT64_MAX : UINT32_MAX, &number))
         return false;

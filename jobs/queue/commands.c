@@ -51,7 +51,7 @@ static struct tube *find_or_make_tube(const struct call *call)
 
     if (tube)
         return tube;
-    if (!queue_name_is_valid(call->command->tube))
+    if (!jobs_tube_is_valid(call->command->tube))
         answer_call(call, REPLY_BAD_FORMAT);
     else if (queue->tube_count >= QUEUE_TUBES_MAX)
         answer_call(call, REPLY_TOO_MANY_TUBES);

@@ -91,11 +91,11 @@ bool order_check(const Mha__JobOrder *order, const Mha__JobsRequest *request, Mh
         return answer_refuse(answer, "that time is too far ahead");
     if (order->tube[0] && verb != JOBS_FOR_WORKER)
         return answer_refuse(answer, "a job with a verb is in no tube");
-    if (order->tube[0] && !queue_name_is_valid(order->tube))
+    if (order->tube[0] && !jobs_tube_is_valid(order->tube))
         return answer_refuse(answer,
                              "\"%.100s\" is not a tube's name; use up to %d letters, digits and "
                              "-+/;.$_(), with no - at the start",
-                             order->tube, QUEUE_NAME_BYTES_MAX);
+                             order->tube, JOBS_TUBE_BYTES_MAX);
     return role_may(request, order, answer) && check_place(order, verb, request, answer) &&
            check_args(order, verb, request, answer);
 }

@@ -30,7 +30,6 @@
 
 /* All members must agree on these. */
 #define QUEUE_BODY_BYTES_MAX 65000 /* with its command, a job fits into one entry of the log */
-#define QUEUE_NAME_BYTES_MAX 200
 #define QUEUE_TUBES_MAX 10000
 #define QUEUE_WATCHED_MAX 1000  /* by one client */
 #define QUEUE_CLIENTS_MAX 65536 /* in one session */
@@ -216,7 +215,6 @@ const struct session *queue_session_of(const struct queue *queue, uint64_t host)
 /* Would an entry with these times end a delay, a pause, a wait or a reservation? Then 0; otherwise the
  * milliseconds until one would, or QUEUE_NEVER. */
 uint64_t queue_due_in_ms(const struct queue *queue, uint64_t steady_ms, uint64_t wall_ms);
-bool queue_name_is_valid(const char *name);
 bool queue_role_may(const char *role, const Mha__JobOrder *order);
 bool queue_orders_comparison(const Mha__JobsRequest *request); /* for JobCommand.compares */
 /* It would make every member of this version stop applying. */

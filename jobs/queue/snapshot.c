@@ -166,7 +166,7 @@ void queue_write(const struct queue *queue, ProtobufCBuffer *out)
 
 #define TASK_BYTES (JOBS_OUTPUT_BYTES + JOBS_ARGS_BYTES_MAX + 2000) /* open, or as a result */
 #define WORKER_RESULT_BYTES 1024
-#define TUBE_BYTES (QUEUE_NAME_BYTES_MAX + 80)
+#define TUBE_BYTES (JOBS_TUBE_BYTES_MAX + 80)
 #define WATCH_BYTES 64 /* with its client */
 #define HOSTS_MAX 7
 
@@ -225,7 +225,7 @@ static bool load_tube(struct loader *loader, const Mha__JobTubeState *state)
     uint32_t i = queue->tube_count;
     struct tube *tube;
 
-    if (!queue_name_is_valid(state->name) || tube_find(queue, state->name) ||
+    if (!jobs_tube_is_valid(state->name) || tube_find(queue, state->name) ||
         (i == 0 ? strcmp(state->name, DEFAULT_TUBE) != 0 || !state->number
                 : state->number <= loader->tubes[i - 1]->number))
         return false;

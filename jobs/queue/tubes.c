@@ -5,13 +5,6 @@
 
 #include "jobs/queue/internal.h"
 
-bool queue_name_is_valid(const char *name)
-{
-    size_t size = strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-+/;.$_()");
-
-    return size > 0 && size <= QUEUE_NAME_BYTES_MAX && name[size] == '\0' && name[0] != '-';
-}
-
 static int by_name(const void *a, const void *b)
 {
     return strcmp(((const struct tube *)a)->name, ((const struct tube *)b)->name);

@@ -1,4 +1,4 @@
-/* The file of `mhactl job enqueue`, and users' text on its way to a terminal and into JSON.
+/* The file of `mhactl job enqueue`, the replies that `job work` reads, and users' text on its way to a terminal and into JSON.
  *
  * Properties: a value is read as jansson reads it; a mistake names its line; every job fits into a request;
  * text comes out as UTF-8, and for a terminal without escapes.
@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "client/ctl/job_file.h"
+#include "client/ctl/job_worker.h"
 #include "client/ctl/jobs.h"
 #include "client/ctl/json_scan.h"
 #include "tests/fuzz/fuzz.h"
@@ -65,10 +66,34 @@ static void check_text(const char *bytes, size_t size)
     text_free(&whole);
 }
 
+/* The bytes are what the queue sends, in two parts. */
+static void check_replies(const char *bytes, size_t size)
+{
+    static const struct worker_rules rules = {.tube = "default", .tries = 3, .delay_s = 10};
+    static const char *const before[] = {"", "WATCHING 1\r\n",
+                                         "WATCHING 1\r\nRESERVED 7 1\r\nx\r\nTOUCHED\r\n"};
+
+    for (unsigned i = 0; i < sizeof before / sizeof before[0]; i++) {
+        struct job_worker worker = {.rules = &rules};
+
+        job_worker_begin(&worker, 1);
+        job_worker_receive(&worker, 1, before[i], strlen(before[i]));
+        job_worker_receive(&worker, 1, bytes, size / 2);
+        job_worker_finish(&worker, 2, size % 2 ? "failed" : NULL);
+        job_worker_receive(&worker, 2, bytes + size / 2, size - size / 2);
+        FUZZ_CHECK(worker.phase != WORKER_RUNNING ||
+                       (worker.job && worker.attempt >= 1 && worker.attempt <= rules.tries),
+                   "a command runs only for a job");
+        FUZZ_CHECK(job_worker_step(&worker, 60000000) == 0, "a worker gives up a silent queue");
+        job_worker_free(&worker);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check_file((const char *)data, size);
     check_value((const char *)data, size);
     check_text((const char *)data, size);
+    check_replies((const char *)data, size);
     return 0;
 }
