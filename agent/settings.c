@@ -83,6 +83,12 @@ static void check_rebuild(struct config_file *file, const config_setting_t *root
     char host[GROUP_ADDRESS_BYTES];
     unsigned port = 0;
 
+    if (out->database.kind->queue_only) {
+        if (group || out->rejoin_auto)
+            config_fail(file, at, DB_NO_DATABASE ", which catches up by itself; remove \"%s\"",
+                        group ? "rebuild" : "rejoin");
+        return;
+    }
     if (out->database.kind->words.rebuild_by_hand) {
         if (group || out->rejoin_auto)
             config_fail(file, at,
@@ -205,13 +211,23 @@ static void check_takeover_bound(struct config_file *file, const config_setting_
                     out->takeover_most_ms, BRAKE_BOUND_MIN_MS);
 }
 
+static bool has_commit_rule(const void *record)
+{
+    const struct db_kind *kind = ((const struct agent_settings *)record)->database.kind;
+
+    return !kind->galera && !kind->queue_only;
+}
+
 static void check_across_keys(const struct setting_reading *at)
 {
     struct agent_settings *out = at->record;
 
     snprintf(out->database.node, sizeof out->database.node, "%s", out->group.node);
-    if (out->durability_available && out->database.kind->galera)
-        setting_fail_at(at, "durability", "durability = \"available\" has no meaning for Galera; remove it");
+    if (out->durability_available && !has_commit_rule(out))
+        setting_fail_at(at, "durability", "durability = \"available\" has no meaning for %s; remove it",
+                        out->database.kind->queue_only ? out->database.kind->words.product : "Galera");
+    if (out->vips.readers.count && out->database.kind->queue_only)
+        setting_fail_at(at, "vip", DB_NO_DATABASE ", and so no readers; remove \"readers\"");
     if (out->database.kind->galera && strlen(out->group.node) > GALERA_NODE_NAME_MAX)
         setting_fail_at(at, "node", "Galera cuts a node's name after %d characters; choose a shorter one",
                         GALERA_NODE_NAME_MAX);
@@ -236,11 +252,6 @@ static void listen_at_own_address(const struct setting_reading *at)
 
     if (!out->listen[0])
         memcpy(out->listen, group_settings_self(&out->group)->address, sizeof out->listen);
-}
-
-static bool has_commit_rule(const void *record)
-{
-    return !((const struct agent_settings *)record)->database.kind->galera;
 }
 
 static bool may_lose_writes(const void *record)

@@ -264,6 +264,8 @@ static enum error_code prepare_command(struct command *command, const char *path
         TRY(check_source(command, err));
         return ask_repository(settings, err);
     }
+    if (settings->member && settings->database.kind->queue_only)
+        return error_set(err, ERR_REFUSED, DB_NO_DATABASE ", which backups do not include");
     if (!settings->member)
         return error_set(err, ERR_REFUSED,
                          "%s does not exist; run this on a database host of the cluster, or read backups "

@@ -333,7 +333,7 @@ struct adapter_kind {
     /* ---- login connection ---- */
 
     /* Logs in afresh with `password`, checks the account's privileges, and disconnects. ERR_REFUSED: the
-     * login failed or one is missing; the text has the remedy. Any other error: unknown. */
+     * login failed or one is missing; the text has the remedy. Any other error: unknown. NULL: it has no accounts. */
     enum error_code (*login)(struct adapter *adapter, const char *password, struct error *err);
     /* Tests the login at host:port with this node's replication accounts. `standing_by`: only the standby
      * account, as the primary creates the other once the node's acknowledgements are to count. */
@@ -345,7 +345,7 @@ struct adapter_kind {
     /* ---- disk connection ---- */
 
     /* Has a closed server write something to its disk that no log sees. Any error that it answers says
-     * nothing about the disk. */
+     * nothing about the disk. May be NULL. */
     enum error_code (*write_closed)(struct adapter *adapter, struct error *err);
     /* ---- housekeeping connection ---- */
     /* Called now and then while it is up: checks that replicas can read its active log file, and starts a new
@@ -355,7 +355,7 @@ struct adapter_kind {
 
     /* ---- commits connection ---- */
 
-    /* Writes a row that is logged, as a client would: done once it is acknowledged. */
+    /* Writes a row that is logged, as a client would: done once it is acknowledged. NULL: it has no rows. */
     enum error_code (*write_logged)(struct adapter *adapter, struct error *err);
 
     /* ---- brake connection ---- */
@@ -386,7 +386,8 @@ struct adapter_kind {
 
     /* ---- fence connection ---- */
 
-    /* Be connected, so that the next fence is quick. */
+    /* Be connected, so that the next fence is quick. NULL: `fence` neither blocks nor fails, so the main
+     * thread calls it, and the server is never killed for being late. */
     enum error_code (*prepare_fence)(struct adapter *adapter, struct error *err);
     /* Read-only, then all clients' sessions and our own ops connection ended and seen gone by
      * `deadline_us`. ERR_TIMEOUT or ERR_IO: not in time, the server must be killed. No session is killed
@@ -419,6 +420,6 @@ struct adapter_kind {
 
 /* Each is linked only into the program that lists it. */
 extern const struct adapter_kind adapter_mariadb, adapter_galera, adapter_mysql, adapter_postgresql,
-    adapter_gauss;
+    adapter_gauss, adapter_queue;
 
 #endif

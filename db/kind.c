@@ -89,6 +89,12 @@ static const struct db_kind kinds[] = {
                .acknowledging = "Galera"}},
     GAUSS_KIND("opengauss", "openGauss", "gs_ctl"),
     GAUSS_KIND("vastbase", "Vastbase", "vb_ctl"),
+    {.name = "none",
+     .queue_only = true,
+     .no_brake = "every member applies each job as it arrives",
+     .replicates_without_account = true,
+     .port = 11300,
+     .words = {.product = "a cluster without a database"}},
 };
 
 const struct db_kind *db_kind_find(const char *name)

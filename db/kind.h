@@ -31,10 +31,11 @@ struct db_kind {
     const char *name;     /* database.kind */
     const char *programs; /* the kind whose programs and package it shares; NULL: its own */
     enum db_waits waits;
-    bool mariadb;             /* its server and tools are MariaDB's */
-    bool galera;              /* Galera replicates: there is no commit rule, and agent/galera decides */
-    unsigned data_nodes_max;  /* 0: as many as a group can have */
-    bool promotes_by_command; /* database.promote */
+    bool mariadb;    /* its server and tools are MariaDB's */
+    bool galera;     /* Galera replicates: there is no commit rule, and agent/galera decides */
+    bool queue_only; /* there is no database: mha4rdb-jobs is watched instead, and agent/queue decides */
+    unsigned data_nodes_max;         /* 0: as many as a group can have */
+    bool promotes_by_command;        /* database.promote */
     bool replicates_without_account; /* replicas are admitted by their address */
     /* Planned, too, it is closed by its end: that its process is gone is then no failure. */
     bool closes_by_stopping;
@@ -60,6 +61,8 @@ struct db_kind {
     const char *no_brake; /* why takeover_most_ms is refused; NULL: its writers can be slowed */
     struct db_words words;
 };
+
+#define DB_NO_DATABASE "this cluster has no database, only the job queue"
 
 /* NULL: none of that name. */
 const struct db_kind *db_kind_find(const char *name);

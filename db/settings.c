@@ -65,7 +65,7 @@ bool db_replication_node(const struct db_settings *settings, const char *user, c
 static void take_kind(const struct setting_reading *at)
 {
     struct db_settings *out = at->record;
-    char known[64];
+    char known[96];
 
     out->kind = db_kind_find(at->text);
     if (out->kind) {
@@ -200,9 +200,14 @@ static bool has_accounts(const void *record)
     return !kind_of(record)->replicates_without_account;
 }
 
+static bool has_server(const void *record)
+{
+    return !kind_of(record)->queue_only;
+}
+
 static bool has_certificates(const void *record)
 {
-    return peer_tls_can_verify(kind_of(record));
+    return has_server(record) && peer_tls_can_verify(kind_of(record));
 }
 
 static bool syncs_each_event(const void *record)
@@ -249,8 +254,8 @@ const struct setting db_setting_rows[] = {
     {"socket", SETTING_TEXT, AT(socket), .flags = SETTING_REQUIRED, .check = check_socket},
     {"host", SETTING_TEXT, AT(host), .flags = SETTING_REQUIRED, .check = resolve_host},
     {"port", SETTING_NUMBER, AT(port), .min = 1, .max = 65535},
-    {"user", SETTING_TEXT, AT(user), .flags = SETTING_REQUIRED},
-    {"password_file", SETTING_TEXT, AT(password_file), .check = read_password},
+    {"user", SETTING_TEXT, AT(user), ONLY_IF(has_server), .flags = SETTING_REQUIRED},
+    {"password_file", SETTING_TEXT, AT(password_file), ONLY_IF(has_server), .check = read_password},
     {"replication_user", SETTING_TEXT, AT(replication_user), ONLY_IF(has_accounts),
      .flags = SETTING_REQUIRED | SETTING_INHERITED | SETTING_FATAL, .check = check_replication_user,
      .differs = "a replica could not log in, or its acknowledgements would not be told apart"},
@@ -273,12 +278,12 @@ const struct setting db_setting_rows[] = {
     {"standstill_timeout_ms", SETTING_NUMBER, AT(standstill_timeout_ms), .fallback = 1000,
      .min = DB_TIMEOUT_MIN_MS, .max = DB_TIMEOUT_MAX_MS, .flags = SETTING_INHERITED,
      .check = cap_standstill_timeout},
-    {"start", SETTING_TEXT, AT(start), .flags = SETTING_REQUIRED},
+    {"start", SETTING_TEXT, AT(start), ONLY_IF(has_server), .flags = SETTING_REQUIRED},
     {"start_to_follow", SETTING_TEXT, AT(start_to_follow), .applies = cuts_unacknowledged,
      .instead = use_start_command, .flags = SETTING_REQUIRED},
     {"promote", SETTING_TEXT, AT(promote), ONLY_IF(promotes_by_command), .flags = SETTING_REQUIRED},
-    {"stop", SETTING_TEXT, AT(stop), .flags = SETTING_REQUIRED},
-    {"kill", SETTING_TEXT, AT(kill), .flags = SETTING_REQUIRED},
+    {"stop", SETTING_TEXT, AT(stop), ONLY_IF(has_server), .flags = SETTING_REQUIRED},
+    {"kill", SETTING_TEXT, AT(kill), ONLY_IF(has_server), .flags = SETTING_REQUIRED},
     {"command_timeout_ms", SETTING_NUMBER, AT(command_timeout_ms), .fallback = 60000, .min = 1000,
      .max = 600000},
     {0},

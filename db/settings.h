@@ -71,7 +71,7 @@ bool db_accounts_per_node(const struct db_settings *settings);
  */
 static inline bool db_distinguishes_nodes(const struct db_settings *settings)
 {
-    return settings->kind->waits == DB_WAITS_NAMED || settings->kind->galera ||
+    return settings->kind->waits == DB_WAITS_NAMED || settings->kind->galera || settings->kind->queue_only ||
            db_accounts_per_node(settings);
 }
 

@@ -102,7 +102,7 @@ static void check_job(void *context)
         worker->kind->check(worker->adapter, &check->call, &check->request, &check->findings, &check->error);
     if (check->code == ERR_OK && order->configuration)
         check->code = complete_configuration(worker);
-    else if (check->code == ERR_OK && !order->regular)
+    else if (check->code == ERR_OK && !order->regular && !worker->settings.kind->queue_only)
         check_restart(check->request.server, &check->findings);
     if (check->code == ERR_OK && !order->configuration && !order->switchover)
         certificate_watch_check(&check->certificates, &worker->settings, &order->certificates,

@@ -135,7 +135,8 @@ void worker_report_commits(const struct worker *worker, Mha__DbObservation *out)
     const struct worker_commits *commits = worker->commits;
     uint64_t now_us = clock_now_us();
 
-    if (worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed || worker->probed.read_only)
+    if (!worker->kind->write_logged || worker->state != MHA__DB_STATE__DB_UP || !worker->has_probed ||
+        worker->probed.read_only)
         return;
     if (commits->waits_since_us && !worker->view_is_old && now_us > commits->waits_since_us)
         out->acknowledgement_wait_ms = (now_us - commits->waits_since_us) / 1000;
@@ -157,6 +158,7 @@ bool worker_commits_start(struct worker *worker)
     if (!commits->timer ||
         !task_start(&commits->task, "dbw-commits", worker->base, on_logged_write_done, worker))
         return false;
-    timer_set(commits->timer, clock_now_us() + PROBE_EVERY_US);
+    if (worker->kind->write_logged)
+        timer_set(commits->timer, clock_now_us() + PROBE_EVERY_US);
     return true;
 }

@@ -100,6 +100,7 @@ bool worker_disk_start(struct worker *worker)
     disk->timer = timer_new(worker->base, on_disk_timer, worker);
     if (!disk->timer || !task_start(&disk->task, "dbw-disk", worker->base, on_disk_done, worker))
         return false;
-    timer_set(disk->timer, clock_now_us() + disk_interval_us(worker));
+    if (worker->kind->write_closed)
+        timer_set(disk->timer, clock_now_us() + disk_interval_us(worker));
     return true;
 }

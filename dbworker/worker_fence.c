@@ -114,7 +114,7 @@ void worker_prepare_fence(struct worker *worker)
 {
     struct worker_fence *fence = worker->fence;
 
-    if (task_busy(&fence->task) || worker->permit.fencing)
+    if (task_busy(&fence->task) || worker->permit.fencing || !worker->kind->prepare_fence)
         return;
     fence->job = FENCE_JOB_PREPARE;
     fence->prepared_us = clock_now_us();
@@ -132,6 +132,14 @@ static void run_fence_job(struct worker *worker)
     fence->code = ERR_OK;
     fence->call.deadline_us = fence->deadline_us;
     task_run(&fence->task, fence_job, worker);
+}
+
+static void note_closed(struct worker *worker, const char *how)
+{
+    permit_closed(&worker->permit, worker->server.incarnation, clock_now_us());
+    worker->probed.read_only = true;
+    worker_note_open(worker, 0);
+    fence_ended(worker, how);
 }
 
 static void on_fence_done(void *context)
@@ -160,10 +168,7 @@ static void on_fence_done(void *context)
         worker_server_gone(worker);
         return;
     }
-    permit_closed(&worker->permit, worker->server.incarnation, clock_now_us());
-    worker->probed.read_only = true;
-    worker_note_open(worker, 0);
-    fence_ended(worker, "read-only, no client sessions left");
+    note_closed(worker, "read-only, no client sessions left");
 }
 
 /* The ladder's time is up, or the killed server is still there. */
@@ -176,6 +181,11 @@ static void on_fence_timer(void *arg)
         return;
     if (!worker_locate(worker)) {
         worker_server_gone(worker);
+        return;
+    }
+    if (!worker->kind->prepare_fence) {
+        fence_job(worker);
+        note_closed(worker, "this host is not the primary");
         return;
     }
     step = kill_server(worker);
@@ -219,6 +229,10 @@ static void begin_fence(struct worker *worker, const struct permit_step *step, b
     worker->kind->refuse(worker->adapter, CONN_OPS, true);
     if (!worker_locate(worker)) {
         worker_server_gone(worker);
+        return;
+    }
+    if (!worker->kind->prepare_fence) {
+        timer_set(fence->timer, clock_now_us()); /* from the loop: its end judges again */
         return;
     }
     if (!gently)

@@ -150,8 +150,8 @@ static void on_login_timer(void *arg)
     timer_set(login->timer, now_us + LOGIN_INTERVAL_US);
     if (task_busy(&login->task))
         return;
-    login->logs_in =
-        worker->server.pidfd >= 0 && worker->state != MHA__DB_STATE__DB_DOWN && !worker->permit.fencing;
+    login->logs_in = worker->kind->login && worker->server.pidfd >= 0 &&
+                     worker->state != MHA__DB_STATE__DB_DOWN && !worker->permit.fencing;
     if (!login->logs_in && starts_are_saved(worker))
         return;
     login->starts = worker_starts_to_save(worker);

@@ -9,7 +9,8 @@ void worker_set_state(struct worker *worker, Mha__DbState state, const char *tro
     static const char *const names[] = {"unknown", "down", "hung", "up", "refused"};
 
     if (state != worker->state)
-        log_notice("the database is %s%s%s", names[state], trouble[0] ? ": " : "", trouble);
+        log_notice("the %s is %s%s%s", worker->settings.kind->queue_only ? "queue" : "database", names[state],
+                   trouble[0] ? ": " : "", trouble);
     worker->state = state;
     snprintf(worker->state_text, sizeof worker->state_text, "%s", trouble);
 }

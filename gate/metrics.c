@@ -228,9 +228,12 @@ static void write_cluster(struct writer *writer, const Mha__StatusReply *status)
         put_gauge(writer, "takeover_uncertain", status->verdict->takeover_doubt[0] != '\0',
                   "Whether something was seen that makes that time unreliable.");
     }
-    put_gauge(writer, "sync_members", sync ? (int64_t)sync->n_members : 0,
-              "Members of the sync set, the primary included.");
-    put_gauge(writer, "acks_required", sync ? sync->acks : 0, "Acknowledgements that each commit waits for.");
+    if (!status->no_database) {
+        put_gauge(writer, "sync_members", sync ? (int64_t)sync->n_members : 0,
+                  "Members of the sync set, the primary included.");
+        put_gauge(writer, "acks_required", sync ? sync->acks : 0,
+                  "Acknowledgements that each commit waits for.");
+    }
     put_gauge(writer, "epoch", (int64_t)status_epoch(status),
               "Epoch of the primary; it grows with each promotion.");
     put_gauge(writer, "is_paused", status_pause(status) != NULL, "Whether failover is paused.");
@@ -388,6 +391,13 @@ static void write_addresses(struct writer *writer, const Mha__StatusReply *statu
     }
 }
 
+static void write_maintenance(struct writer *writer, const Mha__StatusReply *status,
+                              const Mha__NodeStatus *self)
+{
+    put_gauge(writer, "in_maintenance", node_is_in_maintenance(status, self),
+              "Whether this member is in maintenance.");
+}
+
 static void write_node(struct writer *writer, const struct status_view *view, const Mha__NodeStatus *self)
 {
     static const Mha__DbObservation nothing = MHA__DB_OBSERVATION__INIT;
@@ -403,10 +413,13 @@ static void write_node(struct writer *writer, const struct status_view *view, co
         put_gauge(writer, "vip_held", self->vip && self->vip->held,
                   "Whether this host holds the virtual IP; absent if none is configured.");
     write_addresses(writer, view->status);
+    if (view->status->no_database) {
+        write_maintenance(writer, view->status, self);
+        return;
+    }
     put_gauge(writer, "database_up", up, "Whether the database responds.");
     put_gauge(writer, "database_writable", up && database->open, "Whether the database accepts writes.");
-    put_gauge(writer, "in_maintenance", node_is_in_maintenance(view->status, self),
-              "Whether this member is in maintenance.");
+    write_maintenance(writer, view->status, self);
     put_gauge(writer, "in_sync", self->in_sync, "Whether this member is in the sync set.");
     put_gauge(writer, "replicating", up && replicating,
               "Whether the receiver and the applier are running; 0 on the primary.");

@@ -24,6 +24,7 @@ struct jobs_cluster {
     char *hosts[GROUP_NODES_MAX];
     struct health health;
     struct jobs_tried tried;
+    bool stopping;
     bool served; /* the database, by the last status */
     uint64_t next_us;
     struct repeat trouble;

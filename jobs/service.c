@@ -387,6 +387,7 @@ static void on_stop(evutil_socket_t number, short what, void *context)
     (void)number;
     (void)what;
     notify_manager("STOPPING=1");
+    service->cluster.stopping = true;
     trials_free(service->trials);
     service->trials = NULL;
     port_close(service->port);

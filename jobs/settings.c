@@ -96,8 +96,14 @@ static const struct setting rows[] = {
 
 /* ---- what is taken from agent.conf or arbiter.conf, whose other settings are for their programs to judge ---- */
 
+static void take_kind(const struct setting_reading *at)
+{
+    ((struct jobs_settings *)at->record)->no_database = strcmp(at->text, "none") == 0;
+}
+
 static const struct setting database_rows[] = {
-    {"stop", SETTING_TEXT, AT(stop_command), .flags = SETTING_REQUIRED},
+    {"kind", SETTING_WORD, .size = 32, .check = take_kind},
+    {"stop", SETTING_TEXT, AT(stop_command)},
     {.flags = SETTING_PARTIAL},
 };
 

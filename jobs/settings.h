@@ -46,6 +46,7 @@ struct jobs_settings {
     char socket[GROUP_PATH_BYTES], agent_socket[GROUP_PATH_BYTES];
     char backup_path[GROUP_PATH_BYTES];
     char stop_command[1024]; /* of the database server */
+    bool no_database;
 };
 
 /* ERR_INVALID or ERR_IO with "file:line: problem; remedy". */

@@ -283,7 +283,9 @@ static void on_request(void *context, const struct requester *requester, Mha__Co
     struct api *api = context;
     const struct request_kind *kind = request_kind_of(asked);
 
-    if (kind->answer)
+    if (kind->needs_database && api->agent->settings->database.kind->queue_only)
+        requester_reply_text(api->agent, requester, SPRINTF(DB_NO_DATABASE ", %s", kind->needs_database), "");
+    else if (kind->answer)
         kind->answer(&api->parts, requester, asked);
     else if (!defer_command(api, requester, asked))
         route_command(api, requester, asked);

@@ -35,6 +35,8 @@ bool policy_maintenance_has_begun(const struct policy_input *input, uint64_t nod
     else if (found->report->feature_level < LEVEL_OPERATIONS)
         server = "its agent is of an older version, which restarts a stopped server: stop mha4rdb-agent "
                  "there first";
+    else if (input->settings.kind->queue_only)
+        server = "it does not become the primary";
     else if (found->report->hands_off == id)
         server = "if you stop its database server, it stays stopped";
     else

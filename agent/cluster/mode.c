@@ -62,5 +62,7 @@ static const struct policy_mode replication_mode = {
 
 const struct policy_mode *policy_mode(const struct policy_input *input)
 {
+    if (input->settings.kind->queue_only)
+        return &queue_mode;
     return input->settings.kind->galera ? &galera_mode : &replication_mode;
 }

@@ -1,4 +1,5 @@
-/* mode.h - which policy decides: that of this folder, for servers that replicate from a primary, or Galera's.
+/* mode.h - which policy decides: that of this folder, for servers that replicate from a primary, Galera's,
+ * or that of a cluster without a database.
  * Members without a comment are as the functions of policy.h with the same names. */
 #ifndef MHA_CLUSTER_MODE_H
 #define MHA_CLUSTER_MODE_H
@@ -33,7 +34,7 @@ struct policy_mode {
     const char *(*rebuild_costs)(const struct policy_input *input, uint64_t node);
 };
 
-extern const struct policy_mode galera_mode;
+extern const struct policy_mode galera_mode, queue_mode;
 
 const struct policy_mode *policy_mode(const struct policy_input *input);
 

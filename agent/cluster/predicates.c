@@ -407,7 +407,8 @@ const char *policy_node_role(const struct policy_input *input, const struct poli
         return "primary";
     if (primary->node && db->source_epoch == primary->epoch && db->source[0])
         return "replica";
-    return "closed";
+    /* The queue replicates by itself, whoever the primary is. */
+    return input->settings.kind->queue_only && db->state == MHA__DB_STATE__DB_UP ? "replica" : "closed";
 }
 
 bool policy_holds_durably(const struct policy_input *input, const Mha__DbObservation *db)

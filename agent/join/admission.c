@@ -94,6 +94,7 @@ static bool is_too_old(const struct admission_cluster *cluster, const Mha__JoinR
     for (unsigned i = 0; i < cluster->count; i++)
         data += !cluster->members[i].arbiter;
     if ((cluster->galera && !asked->knows_galera) ||
+        (cluster->queue_only && !asked->knows_arbiter_key) || /* both came with 0.4.0 */
         (cluster->verifies && !asked->arbiter && !asked->knows_ca) ||
         (cluster->arbiter_key && !asked->arbiter && !asked->knows_arbiter_key))
         return true;
@@ -130,6 +131,9 @@ static bool judge_host(const struct admission_cluster *cluster, const Mha__JoinR
              !config_parse_address(asked->address, host, sizeof host, &port) || port == 0)
         snprintf(error, ADMISSION_TEXT_BYTES, "\"%.80s\" is not an address at which members can reach a host",
                  asked->address);
+    else if (!asked->arbiter && cluster->queue_only != (strcmp(asked->server_kind, "none") == 0))
+        snprintf(error, ADMISSION_TEXT_BYTES, "the cluster has %s --no-database",
+                 cluster->queue_only ? "only the job queue; add" : "a database; leave out");
     else if (!asked->arbiter && strcmp(asked->server_kind, cluster->server_kind) != 0)
         snprintf(
             error, ADMISSION_TEXT_BYTES,

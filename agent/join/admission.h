@@ -41,7 +41,7 @@ struct admission {
 struct admission_cluster {
     const char *self;        /* the node that invites */
     const char *server_kind; /* mariadb, mysql */
-    bool galera;
+    bool galera, queue_only;
     bool new_vips; /* several virtual IPs, or one of IPv6 */
     bool verifies; /* it has replication_ca_file */
     bool accounts_per_node;

@@ -355,6 +355,7 @@ static struct admission_cluster describe_cluster(struct agent *agent,
     struct admission_cluster cluster = {.self = agent->settings->group.node,
                                         .server_kind = kind->mariadb ? "mariadb" : kind->name,
                                         .galera = kind->galera,
+                                        .queue_only = kind->queue_only,
                                         .new_vips = vips->additional.count || vips->readers.count ||
                                                     strchr(agent->settings->vip_address, ':'),
                                         .verifies = agent->settings->database.replication_ca_file[0],

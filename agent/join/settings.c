@@ -262,8 +262,10 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, bool 
     if (!arbiter) {
         add_vips(all, agent, reply);
         reply->server_kind = (char *)settings->database.kind->name;
-        reply->gives_configuration = true;
         add_inherited(all, settings, reply);
+    }
+    if (!arbiter && !settings->database.kind->queue_only) {
+        reply->gives_configuration = true;
         add_passwords(all, &settings->database, reply);
         add_ca(all, settings->database.replication_ca_file, reply);
     }

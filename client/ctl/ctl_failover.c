@@ -88,8 +88,8 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
 }
 
 /* What would be lost, on ctl->err: from the state that the agent here knows, and in the words of the leader,
- * which knows all positions. CTL_OK: it was told, and the leader would do it. */
-static enum ctl_exit explain_loss(struct ctl *ctl, const Mha__FailoverRequest *asked)
+ * which knows all positions. CTL_OK: it was told, and the leader would do it. *applies: the cluster has a database. */
+static enum ctl_exit explain_loss(struct ctl *ctl, const Mha__FailoverRequest *asked, bool *applies)
 {
     Mha__FailoverRequest failover = *asked;
     Mha__ControlReply *answer, *status;
@@ -99,14 +99,16 @@ static enum ctl_exit explain_loss(struct ctl *ctl, const Mha__FailoverRequest *a
     failover.explain = true;
     result = ctl_ask_whole(ctl, &failover.base, CTL_TIMEOUT_MS, &answer);
     if (result != CTL_UNREACHABLE && ctl_ask_status(ctl, "", STATUS_AS_KNOWN, &status) == CTL_OK) {
-        failover_explain(ctl, status->status, asked->to, answer->message, asked->accept_data_loss);
-        leaderless = !status->status->leader[0];
+        *applies = !status->status->no_database;
+        if (*applies)
+            failover_explain(ctl, status->status, asked->to, answer->message, asked->accept_data_loss);
+        leaderless = *applies && !status->status->leader[0];
         control_client_reply_free(status);
     } else {
         result = CTL_UNREACHABLE;
     }
     if (result == CTL_REFUSED)
-        fprintf(ctl->err, "mhactl failover: currently refused: %s\n",
+        fprintf(ctl->err, "mhactl failover: %s%s\n", *applies ? "currently refused: " : "",
                 leaderless ? "this needs a majority of the members, and there is none; mhactl status shows "
                              "which are missing"
                            : answer->error);
@@ -138,7 +140,8 @@ static enum ctl_exit force_failover(struct ctl *ctl, const struct command_line *
 {
     Mha__FailoverRequest failover = MHA__FAILOVER_REQUEST__INIT;
     char *to = option_text(line, "to");
-    bool accepted = option_is_given(line, "accept-data-loss"), yes = option_is_given(line, "yes");
+    bool accepted = option_is_given(line, "accept-data-loss"), yes = option_is_given(line, "yes"),
+         applies = true;
     enum ctl_exit result;
 
     if (to[0] == '\0')
@@ -146,8 +149,8 @@ static enum ctl_exit force_failover(struct ctl *ctl, const struct command_line *
     failover.to = to;
     failover.accept_data_loss = accepted;
     failover.old_primary_is_off = option_is_given(line, "old-primary-is-off");
-    result = explain_loss(ctl, &failover);
-    if (!accepted)
+    result = explain_loss(ctl, &failover, &applies);
+    if (!accepted && applies)
         fprintf(ctl->err, "mhactl failover: nothing was done: --accept-data-loss is required\n");
     if (result != CTL_OK || !accepted)
         return result == CTL_OK ? CTL_REFUSED : result;

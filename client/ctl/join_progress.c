@@ -75,6 +75,11 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
                                    : "is a member and is catching up");
         return waits_for_third || votes ? JOIN_DONE : JOIN_GOES_ON;
     }
+    if (status->no_database && node->in_sync && (node->voter || waits_for_third)) {
+        snprintf(text, size, "%s %s, and has the job queue", status->self,
+                 node->voter ? "votes" : "is a member");
+        return JOIN_DONE;
+    }
     if (db && db->galera)
         return galera_progress(status, node, text, size);
     rebuild_describe(node, text, size);

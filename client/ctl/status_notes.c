@@ -59,6 +59,8 @@ static void note_database(const struct ctl *ctl, bool *any, const Mha__StatusRep
     const char *kind = status_trouble_name(database->trouble_kind);
     bool in_table = node_health_reads(node, database->trouble) && strlen(node->health) <= HEALTH_WIDTH;
 
+    if (status->no_database) /* the table has it all */
+        return;
     if (database->trouble[0] && (kind[0] || !in_table))
         show_note(ctl, any, node->name, "%s%s%s", kind, kind[0] ? ": " : "", database->trouble);
     else if (kind[0])

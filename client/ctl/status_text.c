@@ -191,6 +191,7 @@ static void show_exclusions(struct table *facts, const Mha__StatusReply *status)
             add_heading(facts, exclusion->reason[0] ? exclusion->reason : "drained");
             table_set(facts, 1, CTL_YELLOW, "%s: %s", status_node_name(status, exclusion->node),
                       exclusion->note[0]         ? exclusion->note
+                      : status->no_database      ? "it is not made the primary"
                       : status_is_galera(status) ? "it is not made the writer"
                                                  : "it is kept out of the sync set");
             continue;
@@ -394,6 +395,7 @@ static void show_node(struct table *nodes, const Mha__StatusReply *status, const
     bool databases_known = !status_is_arbiters(status);
     const char *position = "";
     char shown[POSITION_WIDTH];
+    unsigned column = 4;
     bool synced = !is_data(node) || !databases_known || node->in_sync;
 
     if (node->database)
@@ -410,10 +412,12 @@ static void show_node(struct table *nodes, const Mha__StatusReply *status, const
               : node->in_sync && galera_not_ready(status, node, false) ? galera_state_name(node_galera(node))
               : node->in_sync                                          ? "yes"
                                                                        : "no");
-    show_lag(nodes, 4, node);
-    table_set(nodes, 5, CTL_PLAIN, "%s", shown);
-    show_agent(nodes, 6, node);
-    show_health(nodes, 7, node);
+    if (!status->no_database) {
+        show_lag(nodes, column++, node);
+        table_set(nodes, column++, CTL_PLAIN, "%s", shown);
+    }
+    show_agent(nodes, column++, node);
+    show_health(nodes, column, node);
 }
 
 static void print_lines(const struct ctl *ctl, const char *text)
@@ -430,6 +434,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
 {
     static const char *const node_headings[] = {"NAME", "KIND",     "ROLE",  "IN SYNC",
                                                 "LAG",  "POSITION", "AGENT", "HEALTH"};
+    static const char *const queue_headings[] = {"NAME", "KIND", "ROLE", "IN SYNC", "AGENT", "HEALTH"};
     /* Two tables in turn in the same memory; they are too large for the stack's taste. */
     static struct table table;
     char title[TABLE_CELL_BYTES];
@@ -446,7 +451,7 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
         show_vip_change(&table, status);
         if (status_is_galera(status))
             show_galera_view(&table, status);
-        else
+        else if (!status->no_database)
             show_sync(&table, status);
         show_standing_by(&table, status);
         show_priorities(&table, status);
@@ -467,7 +472,8 @@ void status_print(const struct ctl *ctl, const Mha__StatusReply *status)
 
     if (status->n_nodes > 0) {
         fputc('\n', ctl->out);
-        table_start(&table, 8, node_headings);
+        table_start(&table, status->no_database ? 6 : 8,
+                    status->no_database ? queue_headings : node_headings);
         for (size_t i = 0; i < status->n_nodes; i++)
             show_node(&table, status, status->nodes[i]);
         table_print(&table, ctl);

@@ -169,11 +169,10 @@ static enum error_code move_bytes(const struct control_client *connection, short
     return ERR_OK;
 }
 
-static enum error_code send_request(const struct control_client *connection,
-                                    const Mha__ControlRequest *request, uint64_t deadline_us,
-                                    struct error *err)
+static enum error_code send_request(const struct control_client *connection, const ProtobufCMessage *request,
+                                    uint64_t deadline_us, struct error *err)
 {
-    size_t size = mha__control_request__get_packed_size(request);
+    size_t size = protobuf_c_message_get_packed_size(request);
     enum error_code code;
     uint8_t *frame;
 
@@ -185,14 +184,15 @@ static enum error_code send_request(const struct control_client *connection,
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     for (unsigned i = 0; i < LENGTH_BYTES; i++)
         frame[i] = (uint8_t)(size >> (8 * (LENGTH_BYTES - 1 - i)));
-    mha__control_request__pack(request, frame + LENGTH_BYTES);
+    protobuf_c_message_pack(request, frame + LENGTH_BYTES);
     code = move_bytes(connection, POLLOUT, frame, LENGTH_BYTES + size, deadline_us, err);
     free(frame);
     return code;
 }
 
 static enum error_code receive_reply(const struct control_client *connection, uint64_t deadline_us,
-                                     Mha__ControlReply **reply, struct error *err)
+                                     const ProtobufCMessageDescriptor *type, ProtobufCMessage **reply,
+                                     struct error *err)
 {
     uint8_t length[LENGTH_BYTES];
     enum error_code code;
@@ -213,7 +213,7 @@ static enum error_code receive_reply(const struct control_client *connection, ui
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     code = move_bytes(connection, POLLIN, data, size, deadline_us, err);
     if (code == ERR_OK) {
-        *reply = mha__control_reply__unpack(NULL, size, data);
+        *reply = protobuf_c_message_unpack(type, NULL, size, data);
         if (!*reply)
             code = error_set(err, ERR_INVALID,
                              "%s: the response is not from mha4rdb: is the agent a different version "
@@ -224,14 +224,26 @@ static enum error_code receive_reply(const struct control_client *connection, ui
     return code;
 }
 
-enum error_code control_client_ask(struct control_client *connection, const Mha__ControlRequest *request,
-                                   uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
+enum error_code control_client_exchange(struct control_client *connection, const ProtobufCMessage *request,
+                                        const ProtobufCMessageDescriptor *type, uint32_t timeout_ms,
+                                        ProtobufCMessage **reply, struct error *err)
 {
     uint64_t deadline_us = deadline_after(timeout_ms);
 
     *reply = NULL;
     TRY(send_request(connection, request, deadline_us, err));
-    return receive_reply(connection, deadline_us, reply, err);
+    return receive_reply(connection, deadline_us, type, reply, err);
+}
+
+enum error_code control_client_ask(struct control_client *connection, const Mha__ControlRequest *request,
+                                   uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
+{
+    ProtobufCMessage *message;
+    enum error_code code = control_client_exchange(
+        connection, &request->base, &mha__control_reply__descriptor, timeout_ms, &message, err);
+
+    *reply = (Mha__ControlReply *)message;
+    return code;
 }
 
 void control_client_reply_free(Mha__ControlReply *reply)

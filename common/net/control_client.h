@@ -46,6 +46,10 @@ void control_client_close(struct control_client *connection); /* NULL is allowed
 enum error_code control_client_ask(struct control_client *connection, const Mha__ControlRequest *request,
                                    uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err);
 void control_client_reply_free(Mha__ControlReply *reply); /* NULL is allowed */
+/* Likewise, at a socket that takes other messages. *reply is of that `type`, and the caller's. */
+enum error_code control_client_exchange(struct control_client *connection, const ProtobufCMessage *request,
+                                        const ProtobufCMessageDescriptor *type, uint32_t timeout_ms,
+                                        ProtobufCMessage **reply, struct error *err);
 
 /* Connects, asks and closes. */
 enum error_code control_client_ask_once(const char *socket_path, const Mha__ControlRequest *request,

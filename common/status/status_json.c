@@ -419,6 +419,19 @@ static json_t *addresses_to_json(const Mha__StatusReply *status, bool readers)
     return array;
 }
 
+/* What the agents have seen of mha4rdb-jobs is in each node's health. */
+static void leave_out_database(json_t *status)
+{
+    json_t *nodes = json_object_get(status, "nodes");
+
+    json_object_set_new(status, "no_database", json_true());
+    json_object_set_new(status, "sync", json_null());
+    json_object_set_new(status, "durability", json_null());
+    json_object_set_new(status, "rejoin", json_null());
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        json_object_set_new(json_array_get(nodes, i), "database", json_null());
+}
+
 json_t *status_to_json(const Mha__StatusReply *status)
 {
     json_t *json, *vip = json_null();
@@ -458,6 +471,8 @@ json_t *status_to_json(const Mha__StatusReply *status)
     json_object_set_new(json, "tries", tries_to_json(status));
     if (jobs_promise_is_broken(status)) /* also on another host, of which the summary knows nothing */
         json_object_set_new(json_object_get(json, "jobs"), "ok", json_false());
+    if (status->no_database)
+        leave_out_database(json);
     if (status->state && status->state->galera)
         json_object_set_new(json, "galera", galera_record_to_json(status));
     return json;

@@ -18,8 +18,13 @@ bool status_view_is_fresh(const struct status_view *view)
     return view->status && view->now_us < view->heard_us + STATUS_STALE_US;
 }
 
-static const char *state_trouble(const Mha__NodeStatus *self)
+static const char *state_trouble(const struct status_view *view)
 {
+    const Mha__NodeStatus *self = status_view_self(view);
+
+    if (self && view->status->no_database)
+        return self->database && self->database->state == MHA__DB_STATE__DB_UP ? NULL
+                                                                               : "queue does not serve";
     if (!self || !self->database)
         return "no database";
     switch (self->database->state) {
@@ -38,7 +43,7 @@ static const char *state_trouble(const Mha__NodeStatus *self)
 
 const char *status_view_not_up(const struct status_view *view)
 {
-    return status_view_is_fresh(view) ? state_trouble(status_view_self(view)) : "agent does not answer";
+    return status_view_is_fresh(view) ? state_trouble(view) : "agent does not answer";
 }
 
 /* The deadline takes the place of a fresh word: the database stays open until then, though the agent is
@@ -46,7 +51,7 @@ const char *status_view_not_up(const struct status_view *view)
 const char *status_view_not_primary(const struct status_view *view)
 {
     const Mha__NodeStatus *self = status_view_self(view);
-    const char *trouble = state_trouble(self);
+    const char *trouble = state_trouble(view);
 
     if (!view->status)
         return "agent does not answer";

@@ -87,6 +87,37 @@ static void read_state(struct desk *desk, const struct runner_facts *facts, cons
     queue_free(preview);
 }
 
+/* A change of the queue's leader is only a pause, and no reason to move the address. */
+static void answer_probe(const struct desk *desk, unsigned port, Mha__JobsReply *answer)
+{
+    const struct health *health = &desk->cluster->health;
+    const struct jobs_settings *settings = desk->cluster->settings;
+
+    if (desk->cluster->stopping)
+        owned_set(&answer->error, "it is being stopped");
+    else if (!health->own.port_open)
+        owned_set(&answer->error, "its port for applications is closed; run: mhactl job on --allow NETWORKS");
+    else if (settings->beanstalk.port != port)
+        owned_print(&answer->error,
+                    "it listens on port %u, but agent.conf names port %u; correct one of them",
+                    settings->beanstalk.port, port);
+    else
+        owned_set(&answer->error, health_why_stopped(health)[0] || health->recovery_ms
+                                      ? health_why_stopped(health)
+                                      : "it is starting");
+}
+
+static enum error_code check_verb(const struct desk *desk, const Mha__JobOrder *order, struct error *err)
+{
+    enum jobs_verb verb = order ? jobs_verb_of(order->verb) : JOBS_VERBS;
+
+    if (verb < JOBS_VERBS && jobs_verbs[verb].needs_database && desk->cluster->settings->no_database)
+        return error_set(err, ERR_REFUSED,
+                         "this cluster has no database, only the job queue, so it has no job \"%s\"",
+                         order->verb);
+    return ERR_OK;
+}
+
 static enum error_code find_next_instant(const struct desk *desk, Mha__JobsRequest *request,
                                          struct error *err)
 {
@@ -207,6 +238,9 @@ static enum error_code submit_request(struct desk *desk, const struct runner_fac
     if (command.compares && member_hears_older(desk->member, clock_now_us()))
         return error_set(err, ERR_REFUSED,
                          "a member's mha4rdb-jobs does not know the job compare; upgrade all members");
+    for (size_t i = 0; i < request.n_orders; i++)
+        TRY(check_verb(desk, request.orders[i], err));
+    TRY(check_verb(desk, request.schedule ? request.schedule->order : NULL, err));
     TRY(check_room(desk, &request, err));
     TRY(check_times(desk, &request, err));
     TRY(find_next_instant(desk, &request, err));
@@ -227,7 +261,9 @@ static void serve_request(struct desk *desk, struct control_request *asker, Mha_
     struct runner_facts facts;
 
     jobs_cluster_facts(desk->cluster, &facts);
-    if (request && jobs_request_only_reads(request))
+    if (request && request->probe_port)
+        answer_probe(desk, request->probe_port, answer);
+    else if (request && jobs_request_only_reads(request))
         read_state(desk, &facts, request, answer);
     else if (!request || submit_request(desk, &facts, *request, asker, &err) != ERR_OK)
         owned_set(&answer->error, err.text);
@@ -256,10 +292,15 @@ void desk_step(struct desk *desk)
 static void on_request(void *context, struct control_request *asker, const uint8_t *data, size_t size)
 {
     struct desk *desk = context;
+    Mha__JobsRequest *request = mha__jobs_request__unpack(NULL, size, data);
 
-    control_request_reveal(asker); /* to the agent, which knows who asks */
+    control_request_reveal(asker);        /* to the agent, which knows who asks */
+    if (request && request->probe_port) { /* it needs no clock */
+        serve_request(desk, asker, request);
+        return;
+    }
     desk->parked[desk->parked_count].asker = asker;
-    desk->parked[desk->parked_count++].request = mha__jobs_request__unpack(NULL, size, data);
+    desk->parked[desk->parked_count++].request = request;
     member_read_clock(desk->member, (struct member_time){clock_now_us(), clock_wall_us()});
     desk_step(desk);
     event_active(desk->work, EV_TIMEOUT, 0);

@@ -133,6 +133,18 @@ static void what_cannot_be_a_member(void)
     is_refused(&admission, "has \"mysql\"");
     request.server_kind = (char *)"";
     is_refused(&admission, "has none");
+    request.server_kind = (char *)"none";
+    is_refused(&admission, "leave out --no-database");
+    cluster.server_kind = "none";
+    cluster.queue_only = true;
+    request.server_kind = (char *)"mariadb";
+    is_refused(&admission, "add --no-database");
+    for (unsigned arbiter = 0; arbiter < 2; arbiter++) {
+        admission = begin(arbiter);
+        cluster.queue_only = true;
+        request.knows_arbiter_key = false;
+        is_refused(&admission, "too old");
+    }
 }
 
 static void a_place_that_is_free(void)

@@ -16,11 +16,13 @@
 #include "agent/api/requests/config.h"
 #include "agent/api/tries/report.h"
 #include "agent/cluster/doubt.h"
+#include "agent/cluster/mode.h"
 #include "agent/cluster/vip.h"
 #include "agent/vip/place.h"
 #include "common/base/clock.h"
 #include "common/group/facts.h"
 #include "common/status/finding.h"
+#include "common/status/jobs_verdict.h"
 #include "db/catalogue.h"
 
 enum worker_part { WORKER_TO_ASK, WORKER_ASKED, WORKER_DONE };
@@ -98,6 +100,14 @@ static void report_down(struct local_check *check)
     bool needed = !primary_serves(agent) || cluster_sync_find(&agent->state.sync, self);
     char remedy[REMEDY_BYTES];
 
+    if (kind->queue_only) {
+        finding_add(
+            &check->findings,
+            FOUND(FINDING_SERVER_DOWN, .subject = "jobs", .fatal = !policy_maintenance(&agent->state, self)),
+            JOBS_SILENT_REMEDY, "%s",
+            policy_mode(&agent->step.input)->node_health(&agent->step.input, agent->step.input.self).text);
+        return;
+    }
     /* Without its log a server of MySQL rolls back what InnoDB has not noted as committed, and it notes that
      * later than the client is told (tried on 9.7). Only where others have all of that may it do so. */
     if (lost && kind->copies_itself && needed)
@@ -132,9 +142,13 @@ static void report_down(struct local_check *check)
 /* `reply` NULL: there is none, for the reason `why`. */
 static void take_result(struct local_check *check, const Mha__DbReply *reply, const char *why)
 {
+    const Mha__DbObservation *db = check->agent->step.input.db;
     char remedy[REMEDY_BYTES];
 
-    if (reply) {
+    /* The queue's adapter checks nothing, so it also answers for a process that hangs. */
+    if (db && check->agent->settings->database.kind->queue_only && db->state == MHA__DB_STATE__DB_HUNG) {
+        report_down(check);
+    } else if (reply) {
         for (size_t i = 0; i < reply->n_findings; i++)
             findings_take(&check->findings, "", reply->findings[i]);
         check->server_id = reply->server_id;
@@ -142,7 +156,7 @@ static void take_result(struct local_check *check, const Mha__DbReply *reply, co
         snprintf(check->server_settings, sizeof check->server_settings, "%s", reply->settings);
         text_add(&check->access_rules, "%s", reply->access_rules);
         text_add(&check->needs, "%s", reply->needs);
-    } else if (check->agent->step.input.db && check->agent->step.input.db->state == MHA__DB_STATE__DB_DOWN) {
+    } else if (db && db->state == MHA__DB_STATE__DB_DOWN) {
         report_down(check);
     } else {
         finding_add(&check->findings, FOUND(FINDING_SERVER_NOT_CHECKED), compare_retry_remedy(NULL, remedy),

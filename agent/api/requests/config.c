@@ -55,6 +55,9 @@ static bool judge_change(const struct agent *agent, const Mha__ConfigRequest *as
 
     if (!parse_changes(asked, &change, error, size) || !timeouts_fit(agent, &change, error, size))
         return false;
+    if ((change.to.values[DYNAMIC_DURABILITY] || change.to.values[DYNAMIC_REJOIN]) &&
+        file->database.kind->queue_only)
+        return text_refuse(error, size, DB_NO_DATABASE ", for which durability and rejoin have no meaning");
     if (change.to.values[DYNAMIC_DURABILITY] && file->database.kind->galera)
         return text_refuse(
             error, size,

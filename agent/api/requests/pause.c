@@ -24,11 +24,12 @@ static bool pause_seen(const struct agent *agent, struct outcome *outcome)
     const struct cluster_pause *pause = &agent->state.pause;
 
     return pause->id && pause->id != outcome->before.pause.id &&
-           outcome_done(outcome,
-                        "paused for %llu s: until then %s stays the primary even if its agent or database "
-                        "restarts; the agents stay active, and start a stopped database again",
-                        (unsigned long long)(pause->length_us / 1000000),
-                        agent_node_name(agent, pause->holder));
+           outcome_done(
+               outcome, "paused for %llu s: until then %s stays the primary even if its agent %s",
+               (unsigned long long)(pause->length_us / 1000000), agent_node_name(agent, pause->holder),
+               agent->settings->database.kind->queue_only
+                   ? "restarts"
+                   : "or database restarts; the agents stay active, and start a stopped database again");
 }
 
 const struct request_kind request_pause = {

@@ -81,6 +81,7 @@ static bool init_seen(const struct agent *agent, struct outcome *outcome)
 }
 
 const struct request_kind request_init = {
+    .needs_database = "which starts by itself",
     .role = ROLE_ADMIN,
     .words_of = describe_init,
     .accept = accept_init,
@@ -237,6 +238,8 @@ static bool failover_seen(const struct agent *agent, struct outcome *outcome)
 }
 
 const struct request_kind request_failover = {
+    .needs_database =
+        "which fails over by itself and needs no force; to move the primary, run: mhactl switchover",
     .role = ROLE_ADMIN,
     .words_of = describe_failover,
     .changes_nothing = failover_is_preview,

@@ -70,6 +70,7 @@ static bool rebuild_seen(const struct agent *agent, struct outcome *outcome)
 }
 
 const struct request_kind request_rebuild = {
+    .needs_database = "so there is nothing to rebuild",
     .role = ROLE_OPERATOR,
     .words_of = describe_rebuild,
     .level_of = rebuild_level,

@@ -50,6 +50,7 @@ static bool restore_seen(const struct agent *agent, struct outcome *outcome)
 }
 
 const struct request_kind request_restore = {
+    .needs_database = "so there is nothing to restore",
     .role = ROLE_ADMIN,
     .words_of = describe_restore,
     .level = LEVEL_OPERATIONS,

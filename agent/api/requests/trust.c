@@ -31,6 +31,7 @@ static bool trust_seen(const struct agent *agent, struct outcome *outcome)
 }
 
 const struct request_kind request_trust = {
+    .needs_database = "so no data can be in doubt",
     .role = ROLE_ADMIN,
     .words_of = describe_trust,
     .level = LEVEL_DOUBT,

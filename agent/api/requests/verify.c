@@ -15,6 +15,7 @@ static void answer_verify(struct api_parts *parts, const struct requester *reque
 }
 
 const struct request_kind request_verify = {
+    .needs_database = "so there are no tables to compare",
     .role = ROLE_ADMIN,
     .words = "a comparison of the copies",
     .report_refusal = "run mhactl verify as root on a database host, or order it with mhactl job run compare",

@@ -190,6 +190,7 @@ Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
     mha__status_reply__init(&storage->reply);
     storage->reply.cluster = (char *)agent->settings->group.cluster;
     storage->reply.self = (char *)agent->settings->group.node;
+    storage->reply.no_database = agent->settings->database.kind->queue_only;
     storage->reply.term = agent->raft.term;
     storage->reply.leader = (char *)"";
     storage->reply.formed = group_formed(agent->group);
