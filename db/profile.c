@@ -73,6 +73,13 @@ const struct db_profile db_postgresql = {
     .replication_user = "mha4rdb_replication",
 };
 
+const struct db_profile db_none = {
+    .name = "none",
+    .product = "no database",
+    .queue_only = true,
+    .agent_sample = "agent-none.conf",
+};
+
 const struct db_profile *const db_profiles[] = {&db_mariadb, &db_galera, &db_mysql, &db_postgresql, NULL};
 
 const struct db_profile *db_profile_find(const char *name)

@@ -13,6 +13,7 @@ struct db_profile {
     const char *product; /* of its server, for people */
     enum catalogue_server catalogue;
     bool galera;
+    bool queue_only;         /* there is no server, and of the rest only agent_sample is set */
     const char *oldest[4];   /* the first release that we support in each series, in order; then NULL */
     const char *image;       /* a pod's default, of a tested series */
     const char *first_image; /* the default of 0.3.0, which its clusters keep; NULL: the same */
@@ -27,6 +28,7 @@ struct db_profile {
 
 extern const struct db_profile db_mariadb, db_galera, db_mysql, db_postgresql;
 extern const struct db_profile *const db_profiles[]; /* NULL at the end */
+extern const struct db_profile db_none;              /* not among those: no pod runs it */
 
 /* NULL: none has that name. */
 const struct db_profile *db_profile_find(const char *name);

@@ -114,7 +114,7 @@ void worker_prepare_fence(struct worker *worker)
 {
     struct worker_fence *fence = worker->fence;
 
-    if (task_busy(&fence->task) || worker->permit.fencing || !worker->kind->prepare_fence)
+    if (task_busy(&fence->task) || worker->permit.fencing || worker->settings.kind->queue_only)
         return;
     fence->job = FENCE_JOB_PREPARE;
     fence->prepared_us = clock_now_us();
@@ -183,7 +183,7 @@ static void on_fence_timer(void *arg)
         worker_server_gone(worker);
         return;
     }
-    if (!worker->kind->prepare_fence) {
+    if (worker->settings.kind->queue_only) {
         fence_job(worker);
         note_closed(worker, "this host is not the primary");
         return;
@@ -231,7 +231,7 @@ static void begin_fence(struct worker *worker, const struct permit_step *step, b
         worker_server_gone(worker);
         return;
     }
-    if (!worker->kind->prepare_fence) {
+    if (worker->settings.kind->queue_only) {
         timer_set(fence->timer, clock_now_us()); /* from the loop: its end judges again */
         return;
     }

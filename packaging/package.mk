@@ -123,6 +123,7 @@ install-mha4rdb: programs
 	$(call put_sample,mha4rdb,accounts-mysql.sql)
 	$(call put_sample,mha4rdb,accounts.sql)
 	$(call put_sample,mha4rdb,agent-galera.conf)
+	$(call put_sample,mha4rdb,agent-none.conf)
 	$(call put_sample,mha4rdb,galera.cnf)
 	$(call put_sample,mha4rdb,accounts-galera.sql)
 	$(call put,644,README.md,$(DOCDIR)/mha4rdb/README.md)

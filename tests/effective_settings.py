@@ -9,7 +9,7 @@ import tempfile
 
 SAMPLES = pathlib.Path(__file__).resolve().parents[1] / "packaging/samples"
 # The samples that mha4rdb's own programs read; each name begins with its program's.
-NAMES = ("agent", "agent-galera", "agent-opengauss", "agent-postgresql", "arbiter", "backup", "gate", "hooks", "jobs", "vipd")
+NAMES = ("agent", "agent-galera", "agent-none", "agent-opengauss", "agent-postgresql", "arbiter", "backup", "gate", "hooks", "jobs", "vipd")
 SECRETS = {"shop.key": "ab" * 32, "db.password": "one", "replication.password": "two"}
 FOLDERS = ("/etc/mha4rdb", "/var/lib/mha4rdb")
 

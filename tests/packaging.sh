@@ -87,6 +87,7 @@ host_files() {
 		/usr/share/doc/mha4rdb/samples/accounts-mysql.sql
 		/usr/share/doc/mha4rdb/samples/accounts.sql
 		/usr/share/doc/mha4rdb/samples/agent-galera.conf
+		/usr/share/doc/mha4rdb/samples/agent-none.conf
 		/usr/share/doc/mha4rdb/samples/agent.conf
 		/usr/share/doc/mha4rdb/samples/backup.conf
 		/usr/share/doc/mha4rdb/samples/bird.conf
@@ -110,6 +111,7 @@ host_files() {
 		/usr/share/mha4rdb/samples/accounts-mysql.sql
 		/usr/share/mha4rdb/samples/accounts.sql
 		/usr/share/mha4rdb/samples/agent-galera.conf
+		/usr/share/mha4rdb/samples/agent-none.conf
 		/usr/share/mha4rdb/samples/agent.conf
 		/usr/share/mha4rdb/samples/backup.conf
 		/usr/share/mha4rdb/restore-by-hand.sh

@@ -523,6 +523,7 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
     describe_address(agent, address, sizeof address);
     invitation.code = text;
     invitation.replaces = admission.replaces;
+    invitation.no_database = cluster.queue_only;
     invitation.address = address;
     invitation.valid_s = ADMISSION_VALID_US / 1000000;
     reply.invitation = &invitation;

@@ -31,7 +31,9 @@ static enum ctl_exit invitation_ask(struct ctl *ctl, bool arbiter, bool full_key
     shell_add_word(&host, "", (*reply)->invitation->address); /* brackets are a pattern */
     snprintf(command, INVITE_COMMAND_BYTES, "mhactl join %s --code %s%s",
              host.failed ? (*reply)->invitation->address : host.data, (*reply)->invitation->code,
-             arbiter ? " --arbiter" : "");
+             arbiter                             ? " --arbiter"
+             : (*reply)->invitation->no_database ? " --no-database"
+                                                 : "");
     text_free(&host);
     return CTL_OK;
 }
@@ -90,9 +92,12 @@ enum ctl_exit invitation_print_missing(struct ctl *ctl, const Mha__StatusReply *
         return CTL_OK;
     fprintf(ctl->out, "Failover is not possible yet. Within 15 minutes, run as root:\n\n");
     if (data < 2)
-        result = print_missing(ctl, false, "on the second database host");
+        result = print_missing(ctl, false,
+                               status->no_database ? "on the second host" : "on the second database host");
     if (result == CTL_OK && !arbiters)
         result = print_missing(ctl, true, "on the arbiter's host");
+    if (result == CTL_OK && !arbiters && status->no_database)
+        result = print_missing(ctl, false, "or, instead of an arbiter, on a third host");
     if (result == CTL_OK && !arbiters && servers == 1)
         result = print_missing(ctl, false, "or, instead of an arbiter, on a third database host");
     fputc('\n', ctl->out);
@@ -120,11 +125,14 @@ static enum ctl_exit invite_host(struct ctl *ctl, const struct command_line *lin
                                                (int)reply->invitation->valid_s, "arbiter", arbiter, "command",
                                                command, "replaces", replace));
     else
-        fprintf(ctl->out, "On the new %s host, as root, within %u minutes:\n\n    %s\n\n",
-                arbiter ? "arbiter's" : "database", reply->invitation->valid_s / 60, command);
+        fprintf(ctl->out, "On the new %shost, as root, within %u minutes:\n\n    %s\n\n",
+                arbiter                          ? "arbiter's "
+                : reply->invitation->no_database ? ""
+                                                 : "database ",
+                reply->invitation->valid_s / 60, command);
     if (replace && !ctl->json)
         fprintf(ctl->out, "That host replaces %s. Nothing changes until then.\n", replace);
-    if (replace && !ctl->json && !arbiter)
+    if (replace && !ctl->json && !arbiter && !reply->invitation->no_database)
         fprintf(ctl->out, "Reuse a database host's name only if that host is off, not just unreachable, or "
                           "writes can be lost.\n"
                           "If in doubt, add --node with another name.\n");

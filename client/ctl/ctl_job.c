@@ -163,7 +163,7 @@ static const struct usage put_usage = {
     .name = "job put",
     .purpose = "add one job for applications' workers",
     .words = {{.value = "PAYLOAD", .help = "- reads it from standard input"}},
-    .place = WORDS_ANYWHERE,
+    .place = WORD_OPTIONAL,
     .options = put_options,
     .shared = run_options,
     .examples = {"job put --tube mail jane@example.com", "job put --tube images --wait -"},

@@ -9,6 +9,8 @@
 #include "client/setup/galera/garbd.h"
 #include "client/setup/notice.h"
 #include "client/setup/plan.h"
+#include "client/setup/queue/queue.h"
+#include "common/base/run.h"
 #include "common/status/backup.h"
 
 #define REMIND_MS 300000
@@ -156,12 +158,13 @@ static void remind_of_backups(const struct joining *joining)
 
 static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *line)
 {
+    bool no_database = option_is_given(line, "no-database");
     struct joining joining = {
         .ctl = ctl,
         .host = line->words[0],
         .node = option_text(line, "node"),
         .address = option_text(line, "address"),
-        .server = option_text(line, "server"),
+        .server = no_database ? QUEUE_UNIT : option_text(line, "server"),
         .interfaces = *option_values(line, "interface"),
         .arbiter = option_is_given(line, "arbiter"),
         .no_vip = option_is_given(line, "no-vip"),
@@ -175,6 +178,7 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
     enum ctl_exit result;
 
     if (join_take_code(&joining, line, &err) != ERR_OK ||
+        (no_database && queue_check_options(line, ARGV("keep-settings"), &err) != ERR_OK) ||
         source_check_options(&joining.source, &err) != ERR_OK ||
         tls_read_options(line, &joining.tls, &err) != ERR_OK)
         return ctl_fail(ctl, CTL_USAGE, "mhactl join: %s\n", err.text);
@@ -226,6 +230,7 @@ static const struct usage_option options[] = {
      .help = "the interface of that virtual IP, or of all the rest; default: the one that has its subnet",
      .repeats = true, .offers = OFFER_INTERFACES},
     {"no-vip", .help = "refuse if the cluster has a virtual IP; otherwise the host follows the cluster"},
+    {"no-database", .help = "the cluster has only the job queue, so this host needs no server"},
     {"server", "UNIT", .help = "the database server's systemd unit, if this host has several"},
     {"keep-settings", .help = "keep this server's settings instead of taking over the primary's"},
     TLS_HOST_OPTIONS,

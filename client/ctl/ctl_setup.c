@@ -8,10 +8,12 @@
 #include "client/setup/from_backup.h"
 #include "client/setup/galera/galera.h"
 #include "client/setup/notice.h"
+#include "client/setup/queue/queue.h"
 #include "client/setup/setup.h"
 #include "client/setup/tls/tls.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
+#include "common/base/run.h"
 #include "common/base/shell.h"
 #include "common/status/node_health.h"
 
@@ -61,7 +63,10 @@ static void mention_health(struct ctl *ctl, const Mha__StatusReply *status)
 
 static void print_who_serves(struct ctl *ctl, const Mha__StatusReply *status)
 {
-    if (status->vip[0])
+    if (status->no_database)
+        fprintf(ctl->out, "%s serves the job queue%s%s.\n", status_primary(status)->name,
+                status->vip[0] ? " on " : "", status->vip);
+    else if (status->vip[0])
         fprintf(ctl->out, "%s is serving on %s.\n", status_primary(status)->name, status->vip);
     else
         fprintf(ctl->out,
@@ -70,7 +75,17 @@ static void print_who_serves(struct ctl *ctl, const Mha__StatusReply *status)
                 status_primary(status)->name);
 }
 
-static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
+static void print_next_steps(struct ctl *ctl, const Mha__StatusReply *status, bool stays_alone)
+{
+    if (stays_alone && status->n_nodes == 1)
+        fputs("To try it:\n\n    mhactl job put --tube mail hello\n"
+              "    mhactl job work --tube mail --until-empty -- cat\n\n",
+              ctl->out);
+    else
+        invitation_print_missing(ctl, status);
+}
+
+static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera, bool stays_alone)
 {
     uint64_t deadline_us = clock_now_us() + (galera ? GALERA_SERVES_US : SERVES_US);
 
@@ -83,7 +98,7 @@ static enum ctl_exit wait_until_it_serves(struct ctl *ctl, bool galera)
             outcome_add(ctl, json_pack("{s:o s:o}", "cluster", text_to_json(reply->status->cluster),
                                        "primary", text_to_json(status_primary(reply->status)->name)));
             if (!ctl->json) /* a script asks for each code, and keeps it out of its log */
-                invitation_print_missing(ctl, reply->status);
+                print_next_steps(ctl, reply->status, stays_alone);
         } else if (late) {
             fprintf(ctl->err, "mhactl setup: setup is complete, but the cluster is not serving yet%s\n",
                     reply ? "; `mhactl status` reports:\n"
@@ -131,6 +146,7 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
     struct setup_host host;
     struct setup_plan *plan;
     struct error err;
+    bool replicates;
     enum error_code code = setup_find(SETUP_FIRST, spec->no_vip ? SETUP_ANYWHERE : spec->vips[0].address,
                                       choices->address, choices->server, &host, &err);
 
@@ -144,7 +160,8 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
         code = setup_complete(spec, &host, &err);
     if (code == ERR_OK && !host.agent_configured)
         code = setup_check_free(spec, &err);
-    if (code == ERR_OK && !spec->galera.on)
+    replicates = code == ERR_OK && setup_profile(spec, &host)->replication_user;
+    if (replicates)
         code = encryption_choose(spec, &host, choices->no_tls, &err);
     if (code == ERR_OK)
         code = tls_choose(spec, &host, &choices->tls, &err);
@@ -154,7 +171,11 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
         code = setup_plan(spec, &host, &plan, &err);
     if (code != ERR_OK)
         return fail_setup(ctl, &err);
-    if (!host.agent_configured && !spec->galera.on)
+    if (!host.agent_configured && host.server->queue_only && !spec->allow[0])
+        plan_notice(plan,
+                    "Only programs on the cluster's own hosts may use the queue, at 127.0.0.1:11300. For "
+                    "others, run later: mhactl job on --allow 127.0.0.1,NETWORK");
+    if (!host.agent_configured && replicates)
         plan_notice(plan,
                     "Applications should connect to %s, because this server will not always be the primary. "
                     "Once another database host has joined, each commit waits for a replica.",
@@ -192,6 +213,27 @@ static enum error_code take_vips(struct setup_spec *spec, const struct option_va
     return ERR_OK;
 }
 
+/* The queue alone needs neither a name nor an address. */
+static enum error_code choose_no_database(const struct command_line *line, struct setup_spec *spec,
+                                          struct choices *choices, struct error *err)
+{
+    const char *allow = option_value(line, "allow");
+
+    if (!option_is_given(line, "no-database"))
+        return allow ? error_set(err, ERR_INVALID, "--allow needs --no-database; see also mhactl help job on")
+                     : ERR_OK;
+    TRY(queue_check_options(line,
+                            ARGV("reader-vip", "no-tls", "no-verify", "tls-ca", "tls-ca-key", "tls-name",
+                                 "galera", "several-writers"),
+                            err));
+    choices->server = QUEUE_UNIT;
+    spec->no_balancer = !spec->no_vip && !option_is_given(line, "vip");
+    spec->no_vip |= spec->no_balancer;
+    if (access(FILES_AGENT, F_OK) != 0) /* else that has the name */
+        snprintf(spec->cluster, sizeof spec->cluster, QUEUE_CLUSTER);
+    return allow ? queue_allow_networks(spec, allow, err) : ERR_OK;
+}
+
 static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *line)
 {
     const char *cluster = option_text(line, "cluster"), *node = option_text(line, "node");
@@ -216,28 +258,33 @@ static enum ctl_exit start_cluster(struct ctl *ctl, const struct command_line *l
     struct error err;
     enum ctl_exit result;
 
+    if (choose_no_database(line, &spec, &choices, &err) != ERR_OK)
+        return fail_setup(ctl, &err);
     if (spec.no_vip && (vips->count || readers->count))
         return ctl_fail(ctl, CTL_USAGE, "mhactl setup: --no-vip contradicts --%svip; give only one of them\n",
                         vips->count ? "" : "reader-");
-    if (!cluster[0] || (!spec.no_vip && (!vips->count || strchr("/", vips->values[0][0]))))
+    if ((!cluster[0] && !option_is_given(line, "no-database")) ||
+        (!spec.no_vip && (!vips->count || strchr("/", vips->values[0][0]))))
         return ctl_fail(ctl, CTL_USAGE,
                         "mhactl setup: give the cluster's name and an unused address as its virtual IP: "
                         "mhactl setup --cluster shop --vip 192.0.2.10\n"
                         "In a cloud, or across subnets, use a load balancer instead: "
-                        "mhactl setup --cluster shop --no-vip\n");
+                        "mhactl setup --cluster shop --no-vip\n"
+                        "For the job queue alone: mhactl setup --no-database\n");
     if (source_check_options(&choices.source, &err) || tls_read_options(line, &choices.tls, &err) ||
         take_vips(&spec, vips, false, &err) || take_vips(&spec, readers, true, &err) ||
         vips_name_interfaces(&spec, interfaces->values, interfaces->count, &err))
         return fail_setup(ctl, &err);
-    snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
+    if (cluster[0])
+        snprintf(spec.cluster, sizeof spec.cluster, "%s", cluster);
     snprintf(spec.node, sizeof spec.node, "%s", node);
     result = set_up_host(ctl, &spec, &choices);
-    bool galera = spec.galera.on;
+    bool galera = spec.galera.on, stays_alone = spec.no_balancer;
     explicit_bzero(&spec, sizeof spec);
     if (result != CTL_OK || choices.dry_run)
         return result;
     source_forget();
-    result = wait_until_it_serves(ctl, galera);
+    result = wait_until_it_serves(ctl, galera, stays_alone);
     if (choices.source.from)
         print_after_restore(&choices.source, ctl->out);
     return result;
@@ -249,11 +296,14 @@ static enum ctl_exit run_setup(struct ctl *ctl, const struct command_line *line)
 }
 
 static const struct usage_option options[] = {
-    {"cluster", "NAME", .help = "the cluster's name", .needed = true},
+    {"cluster", "NAME", .help = "the cluster's name; needed unless there is no database"},
     {"vip", "ADDRESS",
      .help = "an unused address in this host's subnet, at which clients reach the primary; up to 8",
      .repeats = true},
     {"no-vip", .help = "instead of --vip: clients use a load balancer, and hosts may be in any subnets"},
+    {"no-database", .help = "only the job queue and schedules; --cluster and --vip are then optional"},
+    {"allow", "NETWORKS",
+     .help = "with --no-database: where applications may connect from, besides 127.0.0.1"},
     {"reader-vip", "ADDRESS", .help = "an unused address at which clients read from a replica; up to 8",
      .repeats = true},
     {"node", "NAME", .help = "this node's name; default: the host's, up to the first dot"},
@@ -286,6 +336,7 @@ static const struct usage usage = {
     .name = "setup",
     .purpose = "start a new cluster on this host, as root",
     .options = options,
-    .examples = {"setup --cluster shop --vip 192.0.2.10", "setup --cluster shop --no-vip"},
+    .examples = {"setup --cluster shop --vip 192.0.2.10", "setup --cluster shop --no-vip",
+                 "setup --no-database"},
 };
 const struct ctl_verb ctl_setup = {&usage, VERB_LOCAL, .run = run_setup};

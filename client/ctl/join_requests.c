@@ -194,7 +194,8 @@ enum ctl_exit join_get_configuration(struct joining *joining)
     uint64_t deadline_us = clock_now_us() + CONFIGURATION_US;
     struct error err;
 
-    if (joining->arbiter || joining->keep_settings || access(SETUP_IDENTITY, F_OK) == 0)
+    if (joining->arbiter || joining->here.server->queue_only || joining->keep_settings ||
+        access(SETUP_IDENTITY, F_OK) == 0)
         return CTL_OK;
     while (joining->gives_configuration) {
         mha__join_reply__free_unpacked(joining->configuration, NULL);

@@ -207,7 +207,7 @@ static void mention_subnet(const struct joining *joining)
 enum ctl_exit join_become_member(const struct joining *joining)
 {
     enum ctl_exit result = wait_until_ready(joining, joining->is_member);
-    bool has_account = !joining->arbiter && !joining->spec.galera.on;
+    bool has_account = !joining->arbiter && setup_profile(&joining->spec, &joining->here)->replication_user;
     struct error err;
 
     if (joining->is_member)

@@ -137,7 +137,8 @@ static enum error_code read_vips(const char *conf, struct setup_spec *spec, stru
     return code;
 }
 
-static enum error_code read_own_configuration(struct setup_spec *spec, struct error *err)
+static enum error_code read_own_configuration(struct setup_spec *spec, const struct db_profile *profile,
+                                              struct error *err)
 {
     char theirs[sizeof spec->key]; /* the key of the cluster that this host is to join; "": none */
     struct text conf = {0};
@@ -157,9 +158,9 @@ static enum error_code read_own_configuration(struct setup_spec *spec, struct er
                          "this host is already set up, for another cluster \"%s\" with another key: run "
                          "`mhactl leave` first",
                          spec->cluster);
-    if (code == ERR_OK)
+    if (code == ERR_OK && profile->accounts_sample)
         code = read_secret(conf.data, "database.password_file", spec->agent_password, err);
-    if (code == ERR_OK && !spec->galera.on)
+    if (code == ERR_OK && profile->replication_user)
         code = read_secret(conf.data, "database.replication_password_file", spec->replication_password, err);
     if (code == ERR_OK && spec->node_count == 0)
         setup_read_nodes(conf.data, spec);
@@ -252,7 +253,7 @@ static enum error_code check_vips(struct setup_spec *spec, const struct setup_ho
 enum error_code setup_complete(struct setup_spec *spec, const struct setup_host *host, struct error *err)
 {
     if (spec->role != SETUP_ARBITER && host->agent_configured)
-        TRY(read_own_configuration(spec, err));
+        TRY(read_own_configuration(spec, setup_profile(spec, host), err));
     else if (spec->role == SETUP_FIRST)
         TRY(make_secrets(spec, err));
     secret_keep(spec->key);
@@ -272,7 +273,7 @@ enum error_code setup_complete(struct setup_spec *spec, const struct setup_host 
     }
     TRY(check_name("the cluster's name", spec->cluster, err));
     TRY(check_node(spec, host, err));
-    if (spec->server && !host->agent_configured)
+    if (spec->server && spec->server->replication_user && !host->agent_configured)
         TRY(check_accounts(spec, err));
     return spec->role != SETUP_ARBITER ? check_vips(spec, host, err) : ERR_OK;
 }

@@ -9,6 +9,7 @@
 #include "client/setup/host/units.h"
 #include "client/setup/mysql/mysql.h"
 #include "client/setup/postgres/postgresql.h"
+#include "client/setup/queue/queue.h"
 #include "common/base/edit.h"
 #include "common/base/io.h"
 #include "common/base/quote.h"
@@ -70,7 +71,7 @@ static enum error_code find_member_server(const char *wanted, struct setup_host 
     char kind[SETUP_NAME_BYTES] = "", start[1024] = "", unit[SETUP_NAME_BYTES] = "";
     struct text conf = {0};
     const char *word;
-    enum error_code code;
+    enum error_code code = ERR_OK;
 
     if (file_read(FILES_AGENT, &conf, NULL) == ERR_OK) {
         conf_get(conf.data, "database.kind", kind, sizeof kind);
@@ -81,7 +82,9 @@ static enum error_code find_member_server(const char *wanted, struct setup_host 
         snprintf(unit, sizeof unit, "%.*s", (int)strcspn(word, " ;&|'\\"), word);
     if (unit[0] && !strstr(unit, ".service"))
         text_append(unit, sizeof unit, ".service");
-    if (strcmp(kind, "postgresql") != 0)
+    if (strcmp(kind, db_none.name) == 0)
+        queue_find(host);
+    else if (strcmp(kind, "postgresql") != 0)
         code = find_mysql(host, err);
     else if (unit[0])
         code = postgresql_find(unit, host, err);
@@ -146,5 +149,10 @@ enum error_code setup_find(enum setup_role role, const char *toward, const char 
     }
     if (role == SETUP_ARBITER)
         return ERR_OK;
-    return host->agent_configured ? find_member_server(unit, host, err) : find_new_server(unit, host, err);
+    if (host->agent_configured)
+        return find_member_server(unit, host, err);
+    if (strcmp(unit, QUEUE_UNIT) != 0)
+        return find_new_server(unit, host, err);
+    queue_find(host);
+    return ERR_OK;
 }

@@ -17,6 +17,8 @@ struct setup_kind {
     void (*open)(struct setup_plan *plan, const struct server_facts *facts);
     /* Why this cluster cannot verify certificates; NULL: it can. */
     const char *(*why_no_ca)(const struct setup_spec *spec);
+    /* Setup and join, once the agent has been started. Either this or `prepare` may be NULL. */
+    enum error_code (*finish)(struct setup_plan *plan, const struct rendering *rendering, struct error *err);
 };
 
 const struct setup_kind *setup_kind_of(const struct db_profile *profile);

@@ -53,9 +53,14 @@ static enum error_code plan_secrets(struct setup_plan *plan, const struct setup_
     if (plan->host.agent_configured)
         return ERR_OK; /* they are where agent.conf says, and were read there */
     snprintf(path, sizeof path, FILES_CONFIGURATION "/%s.key", spec->cluster);
-    TRY(plan_secret(plan, path, spec->key, "the cluster's key, the same on all database hosts", err));
-    TRY(plan_secret(plan, FILES_PASSWORD, spec->agent_password, "the password of the agent's account", err));
-    if (!spec->galera.on)
+    TRY(plan_secret(plan, path, spec->key,
+                    plan->profile->queue_only ? "the cluster's key"
+                                              : "the cluster's key, the same on all database hosts",
+                    err));
+    if (plan->profile->accounts_sample)
+        TRY(plan_secret(plan, FILES_PASSWORD, spec->agent_password, "the password of the agent's account",
+                        err));
+    if (plan->profile->replication_user)
         TRY(plan_secret(plan, FILES_REPLICATION_PASSWORD, spec->replication_password,
                         "the password of the replication accounts", err));
     return ERR_OK;
@@ -99,6 +104,7 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
 {
     static const char *const programs[] = {"mha4rdb-vipd.service", "mha4rdb-agent.service",
                                            "mha4rdb-nodes.path", NULL};
+    const struct setup_kind *kind = setup_kind_of(plan->profile);
     bool has_vip = !rendering->spec->no_vip;
     unsigned files = plan->count, changed;
     enum error_code code = plan_file(plan, rendering, FILES_AGENT, plan->profile->agent_sample, render_agent,
@@ -114,14 +120,14 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
         if (has_vip)
             plan_add_command(plan, STEP_COMMAND, "check vipd's configuration", "mha4rdb-vipd -t");
     }
-    if (code == ERR_OK)
-        code = setup_kind_of(plan->profile)->prepare(plan, rendering, err);
+    if (code == ERR_OK && kind->prepare)
+        code = kind->prepare(plan, rendering, err);
     /* Once the agent has run, a gate that is off was switched off. */
-    if (code == ERR_OK && !has_vip && access(SETUP_IDENTITY, F_OK) != 0)
+    if (code == ERR_OK && !has_vip && !rendering->spec->no_balancer && access(SETUP_IDENTITY, F_OK) != 0)
         code = plan_gate(plan, rendering, err);
     if (code == ERR_OK)
         plan_enable(plan, programs + !has_vip, "start the services, now and at each boot");
-    return code;
+    return code == ERR_OK && kind->finish ? kind->finish(plan, rendering, err) : code;
 }
 
 enum error_code setup_plan(const struct setup_spec *spec, const struct setup_host *host,
@@ -150,7 +156,7 @@ enum error_code setup_plan(const struct setup_spec *spec, const struct setup_hos
     if (code == ERR_OK && host->server != &db_postgresql && host->runs && !answers_nothing)
         code = setup_server_probe(host, &facts, err);
     settings_check_families(spec, &facts);
-    plan->holds_data = !facts.asked || facts.databases > 0;
+    plan->holds_data = !plan->profile->queue_only && (!facts.asked || facts.databases > 0);
     if (code == ERR_OK && kind->check)
         code = kind->check(&rendering, err);
     if (code == ERR_OK)

@@ -82,8 +82,10 @@ static void set_database(const struct setup_host *host, unsigned number, struct 
 {
     if (host->server == &db_mysql) /* the other kinds have samples of their own */
         conf_set_string(text, "database.kind", db_mysql.name);
-    conf_set_string(text, "database.socket", host->socket);
     conf_set_string(text, "database.host", host->address);
+    if (host->server->queue_only)
+        return;
+    conf_set_string(text, "database.socket", host->socket);
     set_port(host, number, text);
     set_format(text, "database.start", "systemctl start %s", host->unit);
     set_format(text, "database.stop", "systemctl stop %s", host->unit);

@@ -130,6 +130,9 @@ struct setup_spec {
     unsigned setting_count;
     struct setup_setting settings[SETUP_SETTINGS_MAX];
     const char *configuration; /* of the primary's server, for carry.h; NULL: nothing is carried */
+    /* Without a database (queue/queue.h). */
+    char allow[1024]; /* beanstalk.allow, as jobs.conf has it; "": not given */
+    bool no_balancer; /* with no_vip: none was asked for either, so the gate stays off */
     struct setup_galera galera;
     struct setup_tls tls;
 };

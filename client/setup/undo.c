@@ -154,7 +154,7 @@ static void remove_manual(struct setup_plan *plan, const char *conf)
     for (unsigned i = 0; i < sizeof files / sizeof files[0]; i++)
         if (files[i][0] && access(files[i], F_OK) == 0)
             put_back_file(plan, files[i], NULL, NULL);
-    if (plan->host.unit[0] && plan->host.server != &db_postgresql)
+    if (plan->host.unit[0] && plan->host.server != &db_postgresql && plan->host.server != &db_none)
         enable_unit(plan, plan->host.unit, NULL);
 }
 

@@ -247,6 +247,7 @@ fi
 %{_datadir}/mha4rdb/samples/agent.conf
 %{_datadir}/mha4rdb/samples/accounts-galera.sql
 %{_datadir}/mha4rdb/samples/agent-galera.conf
+%{_datadir}/mha4rdb/samples/agent-none.conf
 %{_datadir}/mha4rdb/samples/galera.cnf
 %{_datadir}/mha4rdb/samples/gate.conf
 %{_datadir}/mha4rdb/samples/hooks.conf

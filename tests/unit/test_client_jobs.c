@@ -150,7 +150,7 @@ static void answer_time(uint64_t now_ms)
 
 static void test_mistakes_are_not_sent(void)
 {
-    CU_ASSERT(is_mistake(RUN("job"), "run, enqueue"));
+    CU_ASSERT(is_mistake(RUN("job"), "run, put, enqueue"));
     CU_ASSERT(is_mistake(RUN("job", "run", ""), "say what to run"));
     CU_ASSERT(is_mistake(RUN("job", "run", "script", "tidy", "--days"), "go after --"));
     CU_ASSERT(is_mistake(RUN("job", "run", "script", "tidy", "--to", "db2"), "for a switchover"));

@@ -138,7 +138,8 @@ static enum error_code find_unit(struct setup_host *host, char *program, size_t 
         return error_prefix(err, "setup needs systemd");
     }
     code = error_set(err, ERR_REFUSED,
-                     "there is no database server here: install one first, for example with `%s` or `%s`",
+                     "there is no database server here: install one first, for example with `%s` or `%s`. "
+                     "For the job queue alone, add --no-database",
                      INSTALL_COMMAND("mariadb-server mariadb-backup"), INSTALL_COMMAND("postgresql"));
     for (const char *block = units.data; code != ERR_OK && block;) {
         const char *next = strstr(block, "\n\n");

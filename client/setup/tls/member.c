@@ -13,6 +13,7 @@
 #include "common/base/edit.h"
 #include "common/base/note.h"
 #include "db/host_name.h"
+#include "db/kind.h"
 
 /* If `database.host` is a name, the other members dial and verify the address that it resolves to. */
 static enum error_code resolve_host(char address[DB_TEXT_BYTES], struct error *err)
@@ -75,6 +76,8 @@ enum error_code tls_member_open(const struct tls_options *options, struct tls_me
     if (access(FILES_AGENT, F_OK) != 0)
         return error_set(err, ERR_REFUSED, "there is no " FILES_AGENT ": run this on a database host");
     TRY(setup_find(SETUP_DATABASE, "", "", "", &member->host, err));
+    if (member->host.server->queue_only)
+        return error_set(err, ERR_REFUSED, DB_NO_DATABASE);
     TRY(galera_ask(&member->host, err));
     note_read(GALERA_DESCRIPTION_FILE, description, sizeof description);
     galera_read_description(description, &member->spec.galera);
