@@ -9,10 +9,10 @@ SHELL_TRACKED = $(call tracked,*.sh client/kubectl-mha4rdb packaging/systemd/mar
 PYTHON_TRACKED = $(call tracked,*.py)
 MAN_PAGES = $(wildcard man/*.[1-8])
 
-.PHONY: lint-format lint-c lint-shell lint-python lint-man lint-manual
+.PHONY: lint-format lint-c lint-shell lint-python lint-ansible lint-man lint-manual
 
-lint: ## formatting, cppcheck, shellcheck, flake8, man pages
-	@$(MAKE) --no-print-directory -k $(PARALLEL) --output-sync=target lint-c lint-format lint-shell lint-python lint-man lint-manual
+lint: ## formatting, cppcheck, shellcheck, flake8, the Ansible role, man pages
+	@$(MAKE) --no-print-directory -k $(PARALLEL) --output-sync=target lint-c lint-format lint-shell lint-python lint-ansible lint-man lint-manual
 
 format: ## bring all C files into the repository's format
 	clang-format -i $(C_TRACKED)
@@ -37,6 +37,15 @@ lint-shell:
 lint-python:
 	@echo "  LINT  flake8"
 	$(Q)/usr/bin/python3 -m flake8 --config packaging/flake8.cfg $(PYTHON_TRACKED)
+
+# The syntax check follows no include_tasks, so each file of tasks is imported here.
+lint-ansible:
+	@echo "  LINT  yamllint, ansible-playbook"
+	$(Q)yamllint --strict --config-file packaging/ansible/yamllint.yml packaging/ansible
+	$(Q)mkdir -p $(BUILD) && { echo '- hosts: all'; echo '  tasks:'; for tasks in $(notdir $(wildcard packaging/ansible/roles/mha4rdb/tasks/*)); do \
+		echo "    - import_role: {name: mha4rdb, tasks_from: $$tasks}"; done; } >$(BUILD)/all-tasks.yml
+	$(Q)LC_ALL=C.UTF-8 PYTHONDONTWRITEBYTECODE=1 ANSIBLE_HOME=$(abspath $(BUILD))/ansible ANSIBLE_ROLES_PATH=packaging/ansible/roles \
+		ansible-playbook --syntax-check -i none, -e mha4rdb_group=all packaging/ansible/mha4rdb.yml $(BUILD)/all-tasks.yml </dev/null >/dev/null
 
 lint-man:
 	@echo "  LINT  mandoc"

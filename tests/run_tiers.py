@@ -65,8 +65,10 @@ SLICES = {
     "machines": {"by-hand": "machines", "postgresql": "machines SERVER=postgresql", "units": "machines-units"},
     "machines-setup": {setup: "machines SETUP=" + setup for setup in ("1", "pair", "host", "readme")},
     "machines-runbooks": {"runbooks": "machines-operations TESTS=runbooks"},
-    "machines-operations": {"operations": "machines-operations 'TESTS=not runbooks and not galera and not test_networks and not test_upgrade.py'"},
-    "machines-galera": {"galera": "machines-operations 'TESTS=galera and not test_networks'"},
+    "machines-operations": {"operations": "machines-operations 'TESTS=not runbooks and not galera and not test_networks and not test_upgrade.py"
+                                          " and not test_ansible.py'"},
+    "machines-ansible": {"ansible": "machines-operations TESTS=test_ansible.py"},
+    "machines-galera": {"galera": "machines-operations 'TESTS=galera and not test_networks and not test_ansible.py'"},
     "machines-networks": {"networks": "machines-operations TESTS=test_networks"},
     "machines-upgrades": {**{release: "machines FROM=" + release for release in RELEASES}, "units": "machines-units FROM=" + RELEASES[-1]},
     "machines-upgrade-guide": {"guide": "machines-operations TESTS=test_upgrade.py"},

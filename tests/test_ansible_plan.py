@@ -1,0 +1,142 @@
+"""The decisions of the Ansible role. machines/test_ansible.py runs it."""
+
+import itertools
+import json
+import pathlib
+import re
+import runpy
+
+import pytest
+
+ROOT = pathlib.Path(__file__).resolve().parents[1]
+ROLE = runpy.run_path(str(ROOT / "packaging/ansible/roles/mha4rdb/filter_plugins/mha4rdb.py"))
+NAMES = ("db1", "db2", "arb")
+VARIABLES = {"group": "mha4rdb", "upgrade": False, "wait_s": 300, "cluster": "shop", "server": "mariadb", "vip": "192.0.2.10", "arbiter": "arb"}
+
+
+def prefixed(values):
+    return {"mha4rdb_" + name: value for name, value in values.items() if value is not None}
+
+
+def inventory(names=NAMES, batch=None, own=None, **variables):
+    batch = batch or names
+    hostvars = {name: prefixed((own or {}).get(name, {})) for name in {*names, *batch}}
+    return ROLE["mha4rdb_inventory"]({**prefixed({**VARIABLES, **variables}), **hostvars[batch[0]]}, batch[0], hostvars, {"mha4rdb": names}, batch)
+
+
+def blank(name, lines="server mariadb\n", status="", manager="apt"):
+    """Through a terminal, as with ssh."""
+    text = "user 0\nhostname %s.example.com\nmanager %s\n%sstatus\n%s" % (name, manager, lines, status)
+    return {"item": name, "stdout": text.replace("\n", "\r\n")}
+
+
+def stopped(name, status=""):
+    return blank(name, "server mariadb\npackage mha4rdb\nmhactl 0.4.0\n%s shop\n" % ("arbiter" if name == "arb" else "agent"), status)
+
+
+def member(name, primary="db2", members=NAMES, identity="", **status):
+    nodes = [{"name": node, "id": node + identity, "role": "replica", "health": "ok", "database": None} for node in members]
+    return stopped(name, json.dumps({"self": name, "formed": True, "leader": primary, "primary": {"node": primary}, "nodes": nodes,
+                                     "vip": {"address": "192.0.2.10"}, **status}, indent=2))
+
+
+def leaderless(name):
+    return member(name, leader=None)
+
+
+def off(name):
+    return {"item": name, "unreachable": True}
+
+
+def plan(*results, **options):
+    made = inventory(tuple(result["item"] for result in results), **options)
+    assert not made["mistakes"]
+    return ROLE["mha4rdb_plan"](made, results)
+
+
+def hosts_of(steps):
+    return [step["host"] for step in steps]
+
+
+def test_a_cluster_begins_only_where_none_can_exist():
+    batches = [batch for size in (1, 2, 3) for batch in itertools.combinations(NAMES, size)]
+    for states, batch in itertools.product(itertools.product((blank, stopped, member, leaderless, off), repeat=3), batches):
+        made = plan(*(state(name) for state, name in zip(states, NAMES)), batch=batch)
+        # On a host that has its files, setup continues what is there.
+        may_begin = states[0] in (blank, stopped, leaderless) and states[1:] == (blank, blank) and "db1" in batch
+        assert hosts_of(made.get("setups", [])) == (["db1"] if may_begin else []), (states, batch)
+        assert bool(made["refusals"]) != (may_begin or member in states[:2]), (states, batch)
+        if not made["refusals"]:
+            new = [name for state, name in zip(states, NAMES) if state is blank and name in batch and not (may_begin and name == "db1")]
+            assert hosts_of(made["joins"]) == new and set(hosts_of(made["installs"])) <= set(batch), (states, batch)
+
+
+@pytest.mark.parametrize("cause, options", [
+    ("mha4rdb_cluster is missing", {"cluster": None}),
+    ('mha4rdb_cluster is "a b"', {"cluster": "a b"}),
+    ("no variable mha4rdb_vips", {"vips": "192.0.2.10"}),
+    ("mha4rdb_server must be", {"server": "postgres"}),
+    ("mha4rdb_vip is missing", {"vip": ""}),
+    ('"192.0.2" is not an address', {"vip": "192.0.2"}),
+    ("given twice", {"reader_vip": ["192.0.2.10"]}),
+    ("mha4rdb_reader_vip needs", {"vip": "none", "reader_vip": "192.0.2.20"}),
+    ("must name a host of the group", {"arbiter": True}),
+    ("no database host", {"names": ("arb",)}),
+    ("web is not in the group", {"batch": ("db1", "web")}),
+    ("must be a list", {"setup_options": "--no-tls"}),
+    ("true or false", {"upgrade": "latest"}),
+    ("must be seconds", {"wait_s": "5m"}),
+    ("go together", {"repository": "file:/srv"}),
+    ("set it in the inventory", {"address": "192.0.2.11"}),
+    ("db2 has another value", {"own": {"db2": {"vip": "192.0.2.20"}}}),
+])
+def test_mistakes_in_the_inventory(cause, options):
+    mistake, = inventory(**options)["mistakes"]
+    assert cause in mistake
+
+
+@pytest.mark.parametrize("cause, results, options", [
+    ("db2 has no mariadb server", (blank("db1"), blank("db2", "server mysql\n"), blank("arb")), {}),
+    ("both the node db1", map(blank, NAMES), {"own": {"db2": {"node": "db1"}}}),
+    ("no such address", (blank("db1", "server mariadb\naddress 192.0.2.11\n"), blank("arb")), {"own": {"db1": {"address": "192.0.2.12"}}}),
+    ("set mha4rdb_upgrade", (blank("db1"), blank("arb", "mhactl 0.3.0\n")), {}),
+    ("no host is a member", map(blank, NAMES), {"own": {"db2": {"replaces": "db0"}}}),
+    ("mha4rdb_arbiter does not name it", map(member, NAMES), {"arbiter": None}),
+    ("db2 is a database host", map(member, NAMES[:2]), {"arbiter": "db2"}),
+    ("cannot rename", map(member, NAMES), {"own": {"db2": {"node": "two"}}}),
+    ("see mhactl vip set", map(member, NAMES), {"vip": "none"}),
+    ("no Galera cluster", map(member, NAMES), {"server": "galera"}),
+    ("not members of the same cluster", (member("db1", "db1", ["db1"], "'"), blank("db2"), member("arb")), {}),
+    ("has been removed", (member("db1", removed="yes"), member("db2"), member("arb")), {}),
+    ("still in the inventory", (*map(member, NAMES), blank("db3")), {"own": {"db3": {"replaces": "arb"}}}),
+    ("no such member", (*map(member, NAMES), blank("db3")), {"own": {"db3": {"replaces": "abr"}}}),
+    ("an upgrade needs all hosts", (off("db1"), member("db2"), member("arb")), {"upgrade": "true"}),
+])
+def test_what_does_not_fit_the_hosts(cause, results, options):
+    refusal, = plan(*results, **options)["refusals"]
+    assert cause in refusal
+
+
+def test_an_interrupted_join_is_continued():
+    own = {"db3": {"replaces": "db0"}}
+    for db3, members in ((stopped("db3"), (*NAMES, "db0")), (member("db3", members=(*NAMES, "db0", "db3")), (*NAMES, "db0", "db3"))):
+        join, = plan(*(member(name, members=members) for name in NAMES), db3, own=own)["joins"]
+        assert join["invite"] == ["--replace", "db0"]
+    assert not plan(*(member(name, members=(*NAMES, "db3")) for name in (*NAMES, "db3")), own=own)["joins"]
+    assert not plan(*map(member, NAMES), own={"db1": {"replaces": "db1"}})["joins"]
+
+
+def test_the_primary_is_upgraded_last():
+    assert hosts_of(plan(*(member(name, "db1") for name in NAMES), upgrade="yes")["upgrades"]) == ["arb", "db2", "db1"]
+    assert not plan(*map(member, NAMES), upgrade="false")["upgrades"]
+
+
+def test_packages_on_red_hat():
+    made = plan(blank("db1", "server postgresql\nmajor 16\n", manager="dnf"), blank("arb", manager="dnf"), server="postgresql")
+    assert [step["packages"] for step in made["installs"]] == [
+        ["mha4rdb", "mha4rdb-client", "mha4rdb-postgresql", "mha4rdb-postgresql-16-guard"], ["mha4rdb-arbiter", "mha4rdb-client"]]
+
+
+def test_the_manual_has_each_variable():
+    documented = set(re.findall(r"mha4rdb_(\w+)", (ROOT / "docs/ansible.md").read_text()))
+    assert documented == {*ROLE["OF_CLUSTER"], *ROLE["OF_RUN"], *ROLE["OF_HOST"]}
