@@ -15,24 +15,38 @@ MIRROR = "/var/cache/apt/archives"
 
 
 class Playbook:
-    def __init__(self, hosts, folder, server):
+    def __init__(self, hosts, folder, server, ssh=False):
+        """ssh: as a user with sudo, instead of entering the containers as root, which is quicker."""
+        self.ssh = ssh
         self.hosts, self.folder, self.server = hosts, folder, "mariadb" if server == "galera" else server
         self.variables = {"mha4rdb_cluster": "shop", "mha4rdb_server": server, "mha4rdb_vip": VIP, "mha4rdb_arbiter": "arb",
                           "mha4rdb_repository": "file:/srv/mha4rdb", "mha4rdb_repository_key": systems.REPOSITORY + "/mha4rdb.gpg"}
         self.inventory = {}  # host's name -> its variables
         self.indexes = {}
+        self.variables.update(ansible_connection="container", ansible_user="root", ansible_python_interpreter="/usr/bin/python3")
+        if ssh:
+            systems.sh("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", str(folder / "key"))
+            self.variables.update(ansible_connection="ssh", ansible_user="admin", ansible_private_key_file=str(folder / "key"),
+                                  ansible_ssh_args="-F /dev/null -o IdentitiesOnly=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null "
+                                                   "-o KexAlgorithms=curve25519-sha256")
 
     def add(self, name, **variables):
         """A host with its server and Python, and without our packages."""
         server = None if name == "arb" else self.server
+        needed = "--no-install-recommends python3-apt" + (" openssh-server sudo" if self.ssh else "")
         if server not in self.indexes:
-            systems.download(base(server), "--no-install-recommends python3-apt")
+            systems.download(base(server), needed)
             self.indexes[server] = subprocess.run(["dpkg-scanpackages", "."], cwd=base(server) + MIRROR, check=True, text=True,
                                                   capture_output=True).stdout
         host = self.hosts.add(name, server, packages=False)
         host.write(MIRROR + "/Packages", self.indexes[server])
         host.write("/etc/apt/sources.list", "deb [trusted=yes] file:%s ./\n" % MIRROR)
-        host.shell("apt-get update; apt-get install -q -y --no-install-recommends python3-apt")
+        host.shell("apt-get update; apt-get install -q -y " + needed)
+        if self.ssh:
+            host.write("/home/admin/.ssh/authorized_keys", (self.folder / "key.pub").read_text())
+            host.write("/etc/sudoers.d/admin", "admin ALL=(ALL) NOPASSWD: ALL\n")
+            host.shell("useradd -p '*' admin; chown -R admin /home/admin; systemctl start ssh")
+            variables["ansible_host"] = host.address
         shutil.copytree(systems.REPOSITORY, host.root + "/srv/mha4rdb")
         self.inventory[name] = variables
         return host
@@ -41,8 +55,7 @@ class Playbook:
         """(its exit status, the number of changes, all that it printed at its most verbose)"""
         group = {"hosts": {name: {"ansible_nspawn": str(0 if self.hosts[name].ended() else self.hosts[name].process.pid), **own}
                            for name, own in self.inventory.items()},
-                 "vars": {"ansible_connection": "container", "ansible_user": "root", "ansible_python_interpreter": "/usr/bin/python3",
-                          **self.variables, **variables}}
+                 "vars": {**self.variables, **variables}}
         inventory = self.folder / "inventory.json"
         inventory.write_text(json.dumps({"mha4rdb": group}))
         environment = {"PATH": os.environ["PATH"], "HOME": str(self.folder), "LC_ALL": "C.UTF-8", "PYTHONDONTWRITEBYTECODE": "1",

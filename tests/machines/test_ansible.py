@@ -6,7 +6,7 @@ import pytest
 
 import systems
 from hosts import base
-from machines import wait_for
+from machines import VIP, wait_for
 from playbook import Playbook
 from upgrade.releases import RELEASES, TODAY, newest_level, packages
 
@@ -15,16 +15,19 @@ def members(hosts):
     return {node["name"]: node["id"] for node in hosts.primary().status()["nodes"]}
 
 
-def begin(hosts, playbook):
+def begin(playbook):
     db1, db2, arb = (playbook.add(name) for name in ("db1", "db2", "arb"))
     db1.create_application()
     return db1, db2, arb
 
 
-@pytest.mark.parametrize("server", ("mariadb", "mysql", "postgresql", "galera"))
-def test_an_inventory_becomes_a_cluster(hosts, tmp_path, server):
-    playbook = Playbook(hosts, tmp_path, server)
-    db1, _db2, _arb = begin(hosts, playbook)
+@pytest.mark.parametrize("server, vip", (("mariadb", VIP), ("mysql", VIP), ("postgresql", "none"), ("galera", VIP)))
+def test_an_inventory_becomes_a_cluster(hosts, tmp_path, server, vip):
+    playbook = Playbook(hosts, tmp_path, server, ssh=server == "postgresql")
+    playbook.variables["mha4rdb_vip"] = vip
+    if vip == "none":
+        hosts.without_vip()
+    db1, _db2, _arb = begin(playbook)
     assert playbook.run() > 0
     db1.shell("mhactl status --redundant")
     hosts.start_application()
@@ -40,7 +43,7 @@ def test_an_inventory_becomes_a_cluster(hosts, tmp_path, server):
 
 def test_there_is_never_a_second_cluster(hosts, tmp_path):
     playbook = Playbook(hosts, tmp_path, "mariadb")
-    db1, db2, arb = begin(hosts, playbook)
+    db1, db2, arb = begin(playbook)
     playbook.assert_refuses("db1, is not in this run", "--limit", "db2,arb")
     playbook.assert_refuses("is an address of db2", mha4rdb_vip=db2.address)
     playbook.assert_refuses("there is no such file", mha4rdb_repository_key="/no/key")
@@ -52,7 +55,7 @@ def test_there_is_never_a_second_cluster(hosts, tmp_path):
     playbook.assert_refuses("belongs to the cluster shop, not to shpo", mha4rdb_cluster="shpo")
 
     db1.power_off()
-    hosts.wait_served(playbook.variables["mha4rdb_vip"], db2)
+    hosts.wait_served(VIP, db2)
     playbook.assert_refuses("db1 cannot be reached.")
     playbook.assert_changes_nothing("--limit", "db2,arb")
 
@@ -81,7 +84,7 @@ def test_an_upgrade_rolls(hosts, tmp_path, server):
     playbook = Playbook(hosts, tmp_path, server)
     debs = packages(RELEASES[-1]).tree + "/build/deb"
     systems.download(base(server), "--no-install-recommends ./mha4rdb_*.deb ./mha4rdb-client_*.deb", debs)
-    db1, db2, arb = begin(hosts, playbook)
+    db1, db2, arb = begin(playbook)
     for host in hosts.all:
         shutil.copytree(debs, host.root + "/srv/old", ignore=shutil.ignore_patterns("trees"))
         own = {None: "./mha4rdb-arbiter_*", "mariadb": "./mha4rdb_*", "postgresql": "./mha4rdb_* ./mha4rdb-postgresql*"}[host.server]

@@ -13,6 +13,7 @@
         description: mha4rdb
         baseurl: "{{ mha4rdb_repository }}"
         gpgcheck: true
+        repo_gpgcheck: true
         gpgkey: file:///etc/pki/rpm-gpg/RPM-GPG-KEY-mha4rdb
 
 - name: Install or upgrade the packages
