@@ -75,10 +75,10 @@ enum join_progress join_progress(const Mha__StatusReply *status, char *text, siz
                                    : "is a member and is catching up");
         return waits_for_third || votes ? JOIN_DONE : JOIN_GOES_ON;
     }
-    if (status->no_database && node->in_sync && (node->voter || waits_for_third)) {
-        snprintf(text, size, "%s %s, and has the job queue", status->self,
-                 node->voter ? "votes" : "is a member");
-        return JOIN_DONE;
+    if (status->no_database) { /* its queue is switched on only after this */
+        snprintf(text, size, "%s %s%s", status->self, node->voter ? "votes" : "is a member",
+                 node->in_sync ? ", and has the job queue" : "; `mhactl status` shows when its queue serves");
+        return node->voter || waits_for_third ? JOIN_DONE : JOIN_GOES_ON;
     }
     if (db && db->galera)
         return galera_progress(status, node, text, size);
