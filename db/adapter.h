@@ -218,6 +218,7 @@ struct adapter_call {
     char position[PROBE_POSITION_BYTES]; /* promote: the epoch record's own, or if it was there before, the
                                           * end of the log */
     bool needs_fence;                    /* a close that has failed has begun to shut the server down */
+    atomic_bool preparing;               /* a close waits for others, and has not touched the server yet */
     int shutdown_fd; /* an eventfd, written when a switchover has shut new clients out for good */
     pid_t ending; /* the operation has stopped this server, whose processes may take long to end; 0: none */
     bool kill_ending; /* at once: if left, it would still write to its log */

@@ -7,6 +7,7 @@
 #include "db/host_name.h"
 #include "db/password.h"
 #include "db/peer_tls.h"
+#include "db/pooler_list.h"
 
 bool db_accounts_per_node(const struct db_settings *settings)
 {
@@ -178,6 +179,15 @@ static void check_ca_file(const struct setting_reading *at)
         setting_fail(at, "\"replication_ca_file\" needs TLS; set replication_tls = true, or remove it");
 }
 
+static void check_poolers(const struct setting_reading *at)
+{
+    struct pooler_list list;
+    struct error err;
+
+    if (pooler_list_parse(at->text, &list, &err) != ERR_OK)
+        setting_fail(at, "in \"poolers\", %s", err.text);
+}
+
 /* A file that names only the one timeout says how long every server is waited for. */
 static void pass_on_probe_timeout(const struct setting_reading *at)
 {
@@ -218,6 +228,11 @@ static bool syncs_each_event(const void *record)
 static bool is_galera(const void *record)
 {
     return kind_of(record)->galera;
+}
+
+static bool pauses_poolers(const void *record)
+{
+    return strcmp(kind_of(record)->name, "postgresql") == 0;
 }
 
 static bool cuts_unacknowledged(const void *record)
@@ -271,6 +286,15 @@ const struct setting db_setting_rows[] = {
     {"several_writers", SETTING_BOOL, AT(several_writers), ONLY_IF(is_galera),
      .flags = SETTING_INHERITED | SETTING_FATAL,
      .differs = "a bootstrap might not wait for a node that has acknowledged writes"},
+    {"poolers", SETTING_TEXT, AT(poolers), ONLY_IF(pauses_poolers),
+     .flags = SETTING_INHERITED | SETTING_IF_CHANGED, .check = check_poolers,
+     .differs = "whether a pooler's clients get errors in a switchover depends on the primary"},
+    {"pooler_password_file", SETTING_TEXT, AT(pooler_password_file), ONLY_IF(pauses_poolers),
+     .text = "/etc/mha4rdb/pooler.password", .flags = SETTING_INHERITED | SETTING_IF_CHANGED},
+    {"pooler_pause_ms", SETTING_NUMBER, AT(pooler_pause_ms), ONLY_IF(pauses_poolers), .fallback = 2000,
+     .min = 100, .max = 60000, .flags = SETTING_INHERITED | SETTING_IF_CHANGED},
+    {"pooler_resume_ms", SETTING_NUMBER, AT(pooler_resume_ms), ONLY_IF(pauses_poolers), .fallback = 500,
+     .min = 10, .max = 60000, .flags = SETTING_INHERITED | SETTING_IF_CHANGED},
     {"probe_interval_ms", SETTING_NUMBER, AT(probe_interval_ms), .fallback = 250, .min = 10, .max = 60000,
      .flags = SETTING_INHERITED},
     {"probe_timeout_ms", SETTING_NUMBER, AT(probe_timeout_ms), .fallback = 2000, .min = DB_TIMEOUT_MIN_MS,

@@ -44,6 +44,9 @@ struct db_settings {
     char replication_ca_file[DB_TEXT_BYTES];
     bool unsynced;        /* sync_received = false: a replica acknowledges what it has not synced yet */
     bool several_writers; /* Galera: every ready server accepts writes; the virtual IP still follows one */
+    char poolers[400];    /* db/pooler_list.h; "": none */
+    char pooler_password_file[DB_PATH_BYTES]; /* read at each use, so that an agent starts without it */
+    unsigned pooler_pause_ms, pooler_resume_ms;
     unsigned probe_interval_ms;
     unsigned probe_timeout_ms;
     unsigned standstill_timeout_ms;         /* probe_timeout_ms at most */

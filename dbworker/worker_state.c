@@ -23,7 +23,7 @@ enum db_op worker_running(const struct worker *worker)
 bool worker_stops_server(const struct worker *worker)
 {
     return worker->settings.kind->closes_by_stopping && worker_running(worker) == DB_OP_CLOSE &&
-           worker->ops.running.order.target[0];
+           worker->ops.running.order.target[0] && !atomic_load(&worker->ops.call.preparing);
 }
 
 bool worker_probes_meanwhile(const struct worker *worker)

@@ -19,7 +19,7 @@ IN_PROSE = {"nodes.name", "nodes.address", "nodes.arbiter", "nodes.joins", "addr
 
 def files():
     yield from ((name, sample(name) + ADDED.get(name, "")) for name in ("agent", "arbiter", "backup", "gate", "jobs", "vipd"))
-    yield from ((name, sample(name)) for name in ("agent-galera", "agent-opengauss"))
+    yield from ((name, sample(name)) for name in ("agent-galera", "agent-opengauss", "agent-postgresql"))
     yield "agent-mysql", re.sub(r"(?m)^ *(donate|receive) =.*", "", sample("agent").replace('"mariadb"', '"mysql"'))
     yield "hooks", 'hooks = ({ on = "promoted"; run = "/bin/true"; });'
 

@@ -199,6 +199,15 @@ bool ip_host_equal(const char *a, const char *b)
     return strcmp(a, b) == 0;
 }
 
+bool ip_host_is_plain(const char *host)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";
+
+    if (host[0] && !host[strspn(host, plain)])
+        return true;
+    return host[0] != '[' && ip_address_parse(host, &(struct ip_address){0});
+}
+
 const char *ip_host_print_port(const char *host, unsigned port, char *out, size_t size)
 {
     snprintf(out, size, strchr(host, ':') && host[0] != '[' ? "[%s]:%u" : "%s:%u", host, port);

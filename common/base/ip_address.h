@@ -60,6 +60,8 @@ bool ip_address_is_unicast(const struct ip_address *address);
 
 /* The same address in any spelling, or else the same text. */
 bool ip_host_equal(const char *a, const char *b);
+/* An address, or a name of letters, digits, dots, dashes and underscores: it needs no quotes anywhere. */
+bool ip_host_is_plain(const char *host);
 /* "host:port", or "[host]:port" for IPv6; cut to fit. Returns `out`. */
 const char *ip_host_print_port(const char *host, unsigned port, char *out, size_t size);
 /* The same for a message; it lasts until the end of the enclosing block. */

@@ -144,6 +144,7 @@
     FINDING(COMMITS_LOWERED, "commits-lowered", "synchronous_commit", FATAL) \
     FINDING(PUBLICATION_OF_ALL, "publication-of-all", "publications", WARNING) \
     FINDING(LOGICAL_SLOT, "logical-slot", "slots", WARNING) \
+    FINDING(POOLER, "pooler", "poolers", WARNING) \
     /* accounts */ \
     FINDING(PASSWORD_FILE, "password-file", "password_file", FATAL) \
     FINDING(ACCOUNT_REFUSED, "account-refused", "account", FATAL) \

@@ -38,7 +38,7 @@ static struct adapter *create_adapter(const struct db_settings *settings)
     made = pg_session_init(&adapter->source, settings, conn_name(CONN_HOUSEKEEPING));
     for (unsigned i = 0; i < CONN_COUNT; i++)
         made = pg_session_init(&adapter->conns[i], settings, conn_name(i)) && made;
-    if (!made) {
+    if (!made || !(adapter->poolers = poolers_start(settings))) {
         pg_conns_end(adapter->conns);
         pg_session_end(&adapter->source);
         free(adapter);
@@ -238,6 +238,9 @@ static enum error_code observe_server(struct adapter *adapter, bool write, struc
         return error_set(err, ERR_TIMEOUT, "it is replaying its own WAL%s%s",
                          probe.startup_waits[0] ? ", and waits for " : "", probe.startup_waits);
     make_view(adapter, &probe, probed);
+    poolers_observe(adapter->poolers, !pg_is_closed(&probe) ? POOLERS_SERVER_OPEN
+                                      : probe.streams       ? POOLERS_SERVER_FOLLOWS
+                                                            : POOLERS_SERVER_CLOSED);
     if (probe.streams && clock_now_us() >= adapter->rehearsed_us + REHEARSE_US) {
         adapter->rehearsed_us = clock_now_us();
         pg_rehearse(session);
@@ -359,7 +362,10 @@ static enum error_code run_checks(struct adapter *adapter, struct adapter_call *
 
     pg_session_resume(session);
     session->deadline_us = call->deadline_us;
-    return pg_check(session, &adapter->databases, request, out, err);
+    TRY(pg_check(session, &adapter->databases, request, out, err));
+    if (!request->regular && !request->configuration)
+        poolers_check(adapter->poolers, request->switchover, session, out);
+    return ERR_OK;
 }
 
 static enum error_code set_acknowledging(struct adapter *adapter, struct adapter_call *call,

@@ -22,6 +22,7 @@
 #include "db/adapter.h"
 #include "db/postgres/check_needs.h"
 #include "db/postgres/connections.h"
+#include "db/postgres/poolers.h"
 #include "db/postgres/probe.h"
 #include "db/postgres/record.h"
 #include "db/postgres/rule.h"
@@ -60,6 +61,7 @@ struct adapter {
     struct pg_known known[CONN_COUNT];
     struct pg_records records;
     struct pg_databases databases;
+    struct poolers *poolers;
     pthread_mutex_t operating;    /* held while using the ops thread's connections: the housekeeping thread
                                   keeps them connected */
     uint64_t swept;               /* the generation of the ops connection that is the only one */

@@ -223,6 +223,24 @@ static enum error_code hand_over_to_target(struct pg_session *session, struct ad
     return pg_stop_fast(session, FAST_STOP_US, call, err);
 }
 
+/* Clients write on while the poolers are paused, so the server is watched as at any other time. */
+static enum error_code close_for_switchover(struct adapter *adapter, struct adapter_call *call,
+                                            struct error *err)
+{
+    struct pg_session *session = &adapter->conns[CONN_OPS];
+    enum error_code code;
+
+    atomic_store(&call->preparing, true);
+    poolers_pause(adapter->poolers, session);
+    atomic_store(&call->preparing, false);
+    code = pg_check_stop(call, err);
+    if (code == ERR_OK)
+        code = hand_over_to_target(session, call, err);
+    if (code != ERR_OK && !call->needs_fence)
+        poolers_give_up(adapter->poolers);
+    return code;
+}
+
 enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, struct error *err)
 {
     struct pg_probe probe;
@@ -231,7 +249,7 @@ enum error_code pg_close(struct adapter *adapter, struct adapter_call *call, str
     if (probe.standby)
         return ERR_OK;
     if (call->order->target[0])
-        return hand_over_to_target(&adapter->conns[CONN_OPS], call, err);
+        return close_for_switchover(adapter, call, err);
     if (!pg_is_closed(&probe)) {
         struct pg_rule rule;
         pg_rule_parse(probe.standby_names, &rule);

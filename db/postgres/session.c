@@ -15,6 +15,7 @@
 #include "common/base/private.h"
 #include "db/password.h"
 #include "db/peer_tls.h"
+#include "db/pooler_list.h"
 
 /* Whatever the server, its database or the role have set for people is not meant for us. SQL_ASCII is
  * no conversion. With less work_mem a piece of WAL spills into a file, and only a superuser can lift
@@ -282,6 +283,19 @@ enum error_code pg_connect_other(struct pg_session *session, const char *host, u
     _Static_assert(PEER_TLS_LIBPQ_MAX == 2, "all of them are passed");
     explicit_bzero(password, sizeof password);
     return code == ERR_OK && !physical ? lift_transaction_timeout(session, err) : code;
+}
+
+enum error_code pg_connect_pooler(struct pg_session *session, const char *host, unsigned port,
+                                  const char *password, struct error *err)
+{
+    static const char *const keys[] = {"host",       "port", "user", "password", "dbname", "application_name",
+                                       "gssencmode", NULL};
+    char number[8];
+
+    snprintf(number, sizeof number, "%u", port);
+    return open_connection(
+        session, keys,
+        PG_PARAMETERS(host, number, POOLER_USER, password, "pgbouncer", session->name, "disable"), err);
 }
 
 bool pg_is_unverified(const struct pg_session *session, const struct error *err)

@@ -67,7 +67,10 @@ enum error_code pg_connect(struct pg_session *session, const char *password, str
 /* host:port by this node's replication account; `physical`: for replication commands, else for SQL. */
 enum error_code pg_connect_other(struct pg_session *session, const char *host, unsigned port, bool physical,
                                  struct error *err);
-/* Whether that ended with `err` because of a certificate, so that the server was not sent the password. */
+/* PgBouncer's admin console, as POOLER_USER; encrypted if it offers that, and not verified. */
+enum error_code pg_connect_pooler(struct pg_session *session, const char *host, unsigned port,
+                                  const char *password, struct error *err);
+/* Whether pg_connect_other ended with `err` because of a certificate, so that the server was not sent the password. */
 bool pg_is_unverified(const struct pg_session *session, const struct error *err);
 /* The postmaster behind the own server's socket; 0: not connected. */
 pid_t pg_session_postmaster(const struct pg_session *session);
