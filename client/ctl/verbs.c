@@ -4,7 +4,8 @@
 #include <string.h>
 
 const struct ctl_task ctl_tasks[] = {
-    {"Look at the cluster", {&ctl_status, &ctl_check, &ctl_history, &ctl_list, &ctl_version}},
+    {"Look at the cluster",
+     {&ctl_status, &ctl_check, &ctl_history, &ctl_list, &ctl_client_config, &ctl_version}},
     {"Choose the primary",
      {&ctl_switchover, &ctl_failover, &ctl_priority, &ctl_pause, &ctl_resume, &ctl_init}},
     {"Maintain and repair",

@@ -25,6 +25,7 @@ extern const struct ctl_verb ctl_backup, ctl_certificate, ctl_check, ctl_complet
     ctl_maintenance, ctl_member, ctl_pause, ctl_priority, ctl_rebuild, ctl_reinit, ctl_restart, ctl_restore,
     ctl_resume, ctl_schedule, ctl_setup, ctl_status, ctl_switchover, ctl_trust, ctl_verify, ctl_version,
     ctl_vip;
+extern const struct ctl_verb ctl_client_config;
 /* Commands that are in another file than their verb. */
 extern const struct ctl_verb ctl_job_enqueue, ctl_job_work, ctl_job_on, ctl_job_off, ctl_key_status,
     ctl_key_rotate, ctl_key_add, ctl_key_finish, ctl_key_cancel, ctl_key_arbiter;
