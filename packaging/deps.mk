@@ -50,5 +50,5 @@ image-deps: ## install what `make image` needs (Debian, as root)
 test-deps: ## install what the build, the tests, the demo and the linters need (Debian, as root)
 	$(call install_missing,$(TEST_PACKAGES))
 
-full-deps: ## install what `make check-full` needs besides: a browser, PgBouncer, dnf and a cross compiler (Debian, as root)
+full-deps: ## install what `make check-full` needs besides: a browser, PgBouncer, JDBC drivers, dnf and a cross compiler (Debian, as root)
 	$(call install_missing,$(ALL_PACKAGES))

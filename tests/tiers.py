@@ -113,6 +113,7 @@ PATHS = {
     "mha4rdb.yaml": "kube",
     "client/setup/*": "client systemd",
     "client/lib/*": "packaging",
+    "client/ctl/*client_*": "client gate",
     "client/ctl/*job*": "jobs",
     "client/ctl/ctl_schedule.c": "jobs",
     "client/ctl/ctl_restart.c": "jobs",

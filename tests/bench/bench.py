@@ -2,6 +2,7 @@
 the commit rule costs, what the programs cost at rest, and how fast the replicated log, the gate and backups are. Ends with tables for
 docs/figures.md. PARTS=probe: how long busy servers take to answer. PARTS=arbiter: an arbiter of 10,000 clusters. PARTS=kubernetes: the operator.
 PARTS=jobs: the job queue. PARTS=galera: a Galera cluster. PARTS=addresses: IPv6 beside IPv4, and readers whose replica fails.
+PARTS=balancer: through HAProxy, without a virtual IP.
 PARTS=busy: the events on a busy database. PARTS=peers: Patroni beside mha4rdb. PARTS=verify: mhactl verify on 1 GB.
 
 Every round is printed; a round that fails, loses a row or leaves a connected client waiting for ever fails the bench. The gap is the
@@ -19,6 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import addresses  # noqa: E402
 import arbiter  # noqa: E402
 import backups  # noqa: E402
+import balancer  # noqa: E402
 import busy  # noqa: E402
 import clients  # noqa: E402
 import cost  # noqa: E402
@@ -114,7 +116,7 @@ def main():
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
                            help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera, "
-                                "busy, peers, verify, unsynced (a part of cost), addresses (which is ipv6 and readers)")
+                                "balancer, busy, peers, verify, unsynced (a part of cost), addresses (which is ipv6 and readers)")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None,
                            help="of `probe`, some of %s; of `busy`, some of %s" % (", ".join(probe.LOADS), ", ".join(busy.LOADS)))
@@ -127,8 +129,9 @@ def main():
     begun = time.monotonic()
     good, measured, seen = True, {}, {}
     options.parts += ["ipv6", "readers"] * ("addresses" in options.parts)
-    drivers = clients.available(options.drivers) if {"events", "ipv6"} & set(options.parts) else []
+    drivers = clients.available(options.drivers) if {"events", "ipv6", "balancer"} & set(options.parts) else []
     by_address = addresses.Bench(options.events, options.rounds, drivers)
+    balanced = balancer.Bench(options.events, options.rounds, drivers)
     under_load = busy.Bench(options.loads, options.events, options.rounds, options.record)
     costs, rests, probes, requests, restores = [], [], {}, {}, {}
     unsynced = {}
@@ -143,6 +146,8 @@ def main():
                 by_address.compare_families(server)
             if "readers" in options.parts:
                 by_address.measure_readers(server)
+            if "balancer" in options.parts:
+                balanced.measure(server)
             if "busy" in options.parts:
                 under_load.measure(server)
             if server not in KINDS:  # a variant differs in its promotion only
@@ -186,6 +191,7 @@ def main():
     if drivers and measured:
         clients.print_table(seen, events.EVENTS, {column: title(column) for column in seen})
     by_address.print_tables()
+    balanced.print_table()
     under_load.print_tables()
     if costs:
         cost.print_costs(costs)
@@ -200,7 +206,7 @@ def main():
     if requests:
         gate.print_gate(requests)
     print("\nBy `sudo make bench ROUNDS=%d` on a machine with %s, in %.0f s." % (options.rounds, machine(), time.monotonic() - begun))
-    return 0 if good and not by_address.problems and not under_load.problems else 1
+    return 0 if good and not by_address.problems and not balanced.problems and not under_load.problems else 1
 
 
 if __name__ == "__main__":

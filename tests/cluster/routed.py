@@ -1,6 +1,6 @@
-"""A cluster whose hosts each have a subnet of their own, behind one router. The database hosts run BIRD with the packages' sample, and
-the router with the configuration in docs/bgp.md."""
+"""Clusters whose hosts each have a subnet of their own, behind one router: with a virtual IP that is routed, or without any."""
 
+import functools
 import os
 import re
 import subprocess
@@ -8,7 +8,8 @@ import subprocess
 from bed.cluster import Cluster
 from bed.host import REPOSITORY, wait_for
 from bed.network import IPV4, IPV6, NETWORKS
-from bed.server import sample
+from bed.server import ERRORS, sample
+from steps import rewrite
 
 BIRD = os.path.join(REPOSITORY, "build", "tools", "bird")
 # The sample's addresses: the writers', and the readers'.
@@ -34,14 +35,12 @@ def start_bird(host, configuration):
     host.start("bird")
 
 
-class RoutedCluster(Cluster):
+class SubnetCluster(Cluster):
     """`family`: "ipv4" or "ipv6", the only one that the hosts use. The bed's switch becomes the router."""
 
-    def __init__(self, run, family, with_reader=False, **options):
+    def __init__(self, run, family, **options):
         self.family, self.router_of = family, {}
-        vip, reader = VIRTUAL[family]
-        run.network = NETWORKS[family]._replace(vips=((vip, "lo"),))
-        super().__init__(run, readers=[(reader, "lo")] * with_reader, vip_extra="bgp = true;", **options)
+        super().__init__(run, **options)
 
     def configure(self):
         self.router = self.switch
@@ -49,9 +48,6 @@ class RoutedCluster(Cluster):
         for number, host in enumerate([node.host for node in self.nodes.values()] + [self.client], 1):
             self._give_subnet(host, number)
         super().configure()
-        self._start_router()
-        for node in self.data:
-            self._start_announcing(node.host)
 
     def _give_subnet(self, host, number):
         """Within the network that the servers' accounts allow."""
@@ -62,6 +58,55 @@ class RoutedCluster(Cluster):
         self.router_of[host] = router
         self.router.ip_batch("link set %s nomaster\naddress add %s%s dev %s\n" % (host.name, router, length, host.name))
         host.ip_batch("address flush dev eth0 scope global\naddress add %s%s dev eth0\nroute add default via %s\n" % (host.address, length, router))
+
+    def cut(self, node):
+        """Its link stays up, and nothing passes."""
+        rules = "".join('chain %s { type filter hook %s priority 0; %s "%s" drop; }\n' % (hook, hook, side, node.name)
+                        for hook, side in (("prerouting", "iifname"), ("postrouting", "oifname")))
+        run_on(self.router, "nft", "-f", "-", input="table inet cut {\n%s}\n" % rules)
+
+    def uncut(self):
+        run_on(self.router, "nft", "delete table inet cut")
+
+
+class CloudCluster(SubnetCluster):
+    """No virtual IP and no vipd. Its `vip` is the application's host, for a balancer there. A host cannot be powered on again."""
+
+    def __init__(self, run, family="ipv4", **options):
+        run.network = NETWORKS[family]
+        super().__init__(run, family, **options)
+
+    def configure(self):
+        super().configure()
+        for node in self.data:
+            rewrite(node, 'vip = { address = "%s"; socket = "%s/vipd-run/vipd.sock"; };\n' % (self.vip, node.host.dir), "")
+            node.daemons.remove("vipd")
+            node.host.cut, node.host.uncut = functools.partial(self.cut, node), self.uncut
+        self.vip = self.client.address
+
+    def holders(self, address=None):
+        """Those whose server is writable."""
+        def writable(node):
+            try:
+                return node.host.pid and node.server.writable()
+            except ERRORS:
+                return False
+        return [node for node in self.data if writable(node)]
+
+
+class RoutedCluster(SubnetCluster):
+    """The database hosts run BIRD with the packages' sample, and the router with the configuration in docs/bgp.md."""
+
+    def __init__(self, run, family, with_reader=False, **options):
+        vip, reader = VIRTUAL[family]
+        run.network = NETWORKS[family]._replace(vips=((vip, "lo"),))
+        super().__init__(run, family, readers=[(reader, "lo")] * with_reader, vip_extra="bgp = true;", **options)
+
+    def configure(self):
+        super().configure()
+        self._start_router()
+        for node in self.data:
+            self._start_announcing(node.host)
 
     def _start_router(self):
         with open(os.path.join(REPOSITORY, "docs", "bgp.md")) as f:
@@ -89,15 +134,6 @@ class RoutedCluster(Cluster):
         """{(address, node)} for all that the router has heard."""
         return {(address, node.name) for node in self.data
                 for address in re.findall(r"^(\S+)/\d+ ", self.ask_router("show", "route", "protocol", node.name), re.M)}
-
-    def cut(self, node):
-        """Its link stays up, and nothing passes."""
-        rules = "".join('chain %s { type filter hook %s priority 0; %s "%s" drop; }\n' % (hook, hook, side, node.name)
-                        for hook, side in (("prerouting", "iifname"), ("postrouting", "oifname")))
-        run_on(self.router, "nft", "-f", "-", input="table inet cut {\n%s}\n" % rules)
-
-    def uncut(self):
-        run_on(self.router, "nft", "delete table inet cut")
 
     def describe(self):
         hosts = [self.router] + [node.host for node in self.data]

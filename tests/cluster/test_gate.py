@@ -79,15 +79,28 @@ def documented(language, page="monitoring.md"):
         return re.findall(r"```%s\n(.*?)```" % language, f.read(), re.S)
 
 
-def start_haproxy(cluster, agent_check=False, first=""):
-    """On the application's host, with the configuration of docs/monitoring.md and a line for each of this cluster's servers."""
-    text, by_agent = documented("haproxy")
+def client_config(cluster, *arguments):
+    """`mhactl client-config` on a database host."""
+    node = cluster.primary()
+    return node.host.run_command(node.host.program("mhactl"), "-s", node.control, "client-config", *arguments)
+
+
+def printed(cluster, *arguments):
+    result = client_config(cluster, *arguments)
+    assert result.returncode == 0, result.stderr
+    return result.stdout
+
+
+def start_haproxy(cluster, *arguments, agent_check=False, first=""):
+    """On the application's host, with what mhactl prints. `agent_check`: changed as docs/monitoring.md says."""
+    text = printed(cluster, "haproxy", *arguments)
     if agent_check:
-        text = text[:text.index("listen writes")] + by_agent + text[text.index("listen reads"):]
-    servers = ["    server %s %s:3306\n" % (node.name, node.host.address) for node in cluster.data]
-    assert text.count("".join(servers[:2])) == 2
-    path = cluster.client.file("etc/haproxy.cfg", first + text.replace("".join(servers[:2]), "".join(servers)))
-    cluster.client.service("haproxy", ["/usr/sbin/haproxy", "-db", "-f", path])
+        by_agent, = documented("haproxy")
+        text, count = re.subn(r"    option httpchk HEAD /primary\n.*\n.*\n", by_agent, text)
+        assert count == 1
+    if not cluster.run.users.separate:
+        text = text.replace("    user haproxy\n    group haproxy\n", "")
+    cluster.client.service("haproxy", ["/usr/sbin/haproxy", "-db", "-f", cluster.client.file("etc/haproxy.cfg", first + text)], first=True)
     cluster.client.start("haproxy")
 
 
@@ -194,6 +207,8 @@ class Poll(threading.Thread):
 def test_writes_follow_the_primary_through_haproxy(make_cluster):
     cluster = cluster_with_gates(make_cluster)
     cluster.begin(writer=False)
+    refused = client_config(cluster, "haproxy", "--gate-port", "8009")
+    assert (refused.returncode, refused.stdout) == (1, "") and "the gate of db1" in refused.stderr and "refused" in refused.stderr, refused
     start_haproxy(cluster)
     cluster.start_writer(address="127.0.0.1")
     poll = Poll(cluster.data)

@@ -1,4 +1,4 @@
-"""HAProxy as docs/monitoring.md sets it up, when hosts die and replicas fall behind. test_gate.py has the case that `make check` runs."""
+"""HAProxy as `mhactl client-config` sets it up, when hosts die and replicas fall behind. test_gate.py has the case that `make check` runs."""
 
 import csv
 import os
@@ -77,15 +77,15 @@ def test_what_an_operator_sets_in_haproxy_stays(make_cluster):
         return answer(connection, text.encode() + b"\n").decode()
 
     def states():
-        return {row["svname"]: row["status"].split()[0] for row in csv.DictReader(command("show stat writes 4 -1").splitlines())}
+        return {row["svname"]: row["status"].split()[0] for row in csv.DictReader(command("show stat shop-writes 4 -1").splitlines())}
 
     wait_routed(cluster, WRITES, [old])
     for state in ("drain", "maint"):
-        command("set server writes/%s state %s" % (new.name, state))
+        command("set server shop-writes/%s state %s" % (new.name, state))
         assert switch_over(cluster).returncode == 0
         wait_for("HAProxy has heard the gates", lambda: states()[old.name] == "DOWN", 20)
         cluster.wait_in_sync(60)
         wait_for("it is still so", lambda: states()[new.name] == state.upper(), 5)
-        command("set server writes/%s state ready" % new.name)
+        command("set server shop-writes/%s state ready" % new.name)
         wait_routed(cluster, WRITES, [new])
         old, new = new, old
