@@ -127,7 +127,7 @@ PATHS = {
     "packaging/monitoring/*": "packaging gate",
     "packaging/build-packages.txt": ALL,
     "packaging/*": "packaging",
-    "docs/monitoring.md": "packaging gate",  # its configuration for HAProxy is tried
+    "docs/monitoring.md": "packaging gate",  # its agent check for HAProxy is tried
     "docs/*": "packaging",
     "man/*": "packaging",
     "*.md": "",

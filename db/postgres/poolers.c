@@ -30,6 +30,7 @@ struct pooler {
     /* Under the lock: */
     uint64_t until_us[JOBS]; /* the limit of a job that is wanted or under way; 0: none is */
     struct error trouble;    /* of the last try */
+    uint64_t tried_us;       /* when that ended */
     uint64_t resume_us;      /* when RESUME is due; 0: none is owed */
 };
 
@@ -68,6 +69,7 @@ static void try_pooler(struct pooler *pooler)
     if (visit_pooler(pooler, pgbouncer_try, pooler->until_us[JOB_TRY], &err) == ERR_OK)
         err = (struct error){0};
     pooler->trouble = err;
+    pooler->tried_us = clock_now_us();
     pooler->until_us[JOB_TRY] = 0;
 }
 
@@ -208,21 +210,27 @@ static bool try_all(struct poolers *poolers, struct pg_session *waiter)
 {
     uint64_t until_us = limit_for(waiter, TRY_US);
 
-    EACH_POOLER (pooler, poolers) {
+    EACH_POOLER (pooler, poolers)
         pooler->until_us[JOB_TRY] = until_us;
-        error_set(&pooler->trouble, ERR_TIMEOUT, "it does not respond");
-    }
     return wait_for_job(poolers, JOB_TRY, until_us, waiter);
 }
 
-static void pause_all(struct poolers *poolers, struct pg_session *waiter)
+/* By a try that has ended since then, whoever asked for it: a check can run beside a switchover. NULL: none. */
+static const char *trouble_since(const struct pooler *pooler, uint64_t since_us)
+{
+    if (pooler->tried_us < since_us)
+        return "it does not respond";
+    return pooler->trouble.code == ERR_OK ? NULL : pooler->trouble.text;
+}
+
+static void pause_all(struct poolers *poolers, uint64_t asked_us, struct pg_session *waiter)
 {
     uint64_t until_us = limit_for(waiter, MS_TO_US(poolers->settings->pooler_pause_ms));
 
     EACH_POOLER (pooler, poolers) {
-        if (pooler->trouble.code != ERR_OK) {
+        if (trouble_since(pooler, asked_us)) {
             log_warning("the pooler %s cannot be paused, so its clients may get an error: %s",
-                        NAME_OF(pooler), pooler->trouble.text);
+                        NAME_OF(pooler), trouble_since(pooler, asked_us));
             continue;
         }
         pooler->until_us[JOB_PAUSE] = until_us;
@@ -239,9 +247,11 @@ static void pause_all(struct poolers *poolers, struct pg_session *waiter)
 
 void poolers_pause(struct poolers *poolers, struct pg_session *waiter)
 {
+    uint64_t asked_us = clock_now_us();
+
     pthread_mutex_lock(&poolers->lock);
     if (try_all(poolers, waiter)) /* first, so that nobody's clients wait for a pooler that is down */
-        pause_all(poolers, waiter);
+        pause_all(poolers, asked_us, waiter);
     pthread_mutex_unlock(&poolers->lock);
 }
 
@@ -263,19 +273,21 @@ void poolers_observe(struct poolers *poolers, enum poolers_server server)
 
 void poolers_check(struct poolers *poolers, bool switchover, struct pg_session *waiter, struct findings *out)
 {
+    uint64_t asked_us = clock_now_us();
+
     pthread_mutex_lock(&poolers->lock);
     /* What is left of the last switchover must not end the pause of the next. */
     if (switchover && poolers->server == POOLERS_SERVER_FOLLOWS)
         resume_after(poolers, 0, false);
     if (try_all(poolers, waiter))
         EACH_POOLER (pooler, poolers)
-            if (pooler->trouble.code != ERR_OK)
+            if (trouble_since(pooler, asked_us))
                 finding_add(out, FOUND(FINDING_POOLER),
                             "start it, with " POOLER_USER
                             " among its admin_users and the password of pooler_password_file; or remove it "
                             "from poolers in agent.conf",
                             "%s cannot be paused or resumed from here, so its clients may get errors in a "
                             "switchover: %s",
-                            NAME_OF(pooler), pooler->trouble.text);
+                            NAME_OF(pooler), trouble_since(pooler, asked_us));
     pthread_mutex_unlock(&poolers->lock);
 }
