@@ -107,9 +107,9 @@ enum error_code client_cluster_read(const Mha__StatusReply *status, struct clien
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
 
-        if (node->database && node->database->version[0] && node->database_port &&
+        if (node->database && (node->database->version[0] || status->no_database) && node->database_port &&
             (!out->port || node == status_primary(status))) {
-            out->protocol = protocol_of(node->database->version);
+            out->protocol = status->no_database ? CLIENT_QUEUE_ONLY : protocol_of(node->database->version);
             out->port = node->database_port;
         }
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/ip_address.h"
+#include "db/kind.h"
 #include "db/pooler_list.h"
 
 #define PGBOUNCER_PORT 6432
@@ -200,6 +201,8 @@ enum error_code client_config_render(const struct client_cluster *cluster, const
     TRY(check_path("gate-ca", wishes->gate_ca, err));
     if (strcmp(wishes->kind, "haproxy") == 0)
         return client_haproxy_render(cluster, wishes, out, err);
+    if (cluster->protocol == CLIENT_QUEUE_ONLY)
+        return error_set(err, ERR_REFUSED, DB_NO_DATABASE "; `mhactl client-config haproxy` leads to that");
     if (cluster->protocol != CLIENT_POSTGRESQL) {
         if (!is_jdbc)
             return error_set(err, ERR_REFUSED, "%s is for PostgreSQL, and this cluster runs %s", wishes->kind,

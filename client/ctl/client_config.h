@@ -16,7 +16,7 @@ struct client_place {
     unsigned port;               /* 0: not given */
 };
 
-enum client_protocol { CLIENT_POSTGRESQL, CLIENT_MARIADB, CLIENT_MYSQL };
+enum client_protocol { CLIENT_POSTGRESQL, CLIENT_MARIADB, CLIENT_MYSQL, CLIENT_QUEUE_ONLY };
 
 /* What a status says. The texts point into it. */
 struct client_cluster {

@@ -10,6 +10,11 @@
 #include "client/ctl/client_config.h"
 #include "common/base/ip_address.h"
 
+#define JOBS_ACCESS                                                                                    \
+    "    # The queue has no login, and sees only this host's address: add the applications' networks " \
+    "here.\n"                                                                                          \
+    "    tcp-request connection reject unless { src 127.0.0.0/8 ::1 }\n"
+
 static void add_defaults(const struct client_cluster *cluster, struct text *out)
 {
     text_add(
@@ -78,10 +83,7 @@ static void add_jobs(const struct client_cluster *cluster, const struct client_w
                      struct text *out)
 {
     begin_section(cluster, wishes, "jobs", cluster->jobs_port, out);
-    text_add(out, "    # The queue has no login, and sees only this host's address: add the applications' "
-                  "networks here.\n"
-                  "    tcp-request connection reject unless { src 127.0.0.0/8 ::1 }\n"
-                  "    default-server on-marked-down shutdown-sessions\n");
+    text_add(out, JOBS_ACCESS "    default-server on-marked-down shutdown-sessions\n");
     for (const struct client_server *it = cluster->servers; it < cluster->servers + cluster->server_count;
          it++)
         text_add(out, "    server %s %s track %s-writes/%s\n", CLIENT_WORD(it->name),
@@ -95,6 +97,13 @@ enum error_code client_haproxy_render(const struct client_cluster *cluster,
     const char *name = CLIENT_WORD(cluster->name);
     unsigned port = wishes->listen.port ?: cluster->port;
 
+    if (cluster->protocol == CLIENT_QUEUE_ONLY) {
+        add_defaults(cluster, out);
+        begin_section(cluster, wishes, "jobs", port, out);
+        text_add(out, JOBS_ACCESS);
+        add_checked_servers(cluster, wishes, "/primary", " downinter 50ms", out);
+        return ERR_OK;
+    }
     if (port == 65535 || cluster->jobs_port == port || cluster->jobs_port == port + 1)
         return error_set(
             err, ERR_INVALID,

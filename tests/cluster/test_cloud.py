@@ -199,10 +199,12 @@ def test_mariadbs_driver_goes_through_the_balancer(make_cluster):
 
 
 @pytest.mark.quick
-def test_haproxy_accepts_odd_names(tmp_path):
-    """No cluster can have such names today, so these are the unit test's."""
+def test_haproxy_accepts_what_is_printed(tmp_path):
+    """Of the unit test's clusters: one has no database, and one has names that no cluster can have today."""
     with open(os.path.join(REPOSITORY, "tests/unit/client_golden/client_config_haproxy.txt")) as f:
-        text = re.findall(r"(?ms)^# HAProxy.*?(?=^note|^----)", f.read())[-1]
-    (tmp_path / "haproxy.cfg").write_text(text.replace("verify required ca-file /etc/haproxy/gate.pem", "verify none"))
-    checked = subprocess.run(["/usr/sbin/haproxy", "-c", "-dW", "-f", tmp_path / "haproxy.cfg"], text=True, capture_output=True)
-    assert checked.returncode == 0 and ":20b" in text, checked
+        texts = re.findall(r"(?ms)^# HAProxy.*?(?=^note|^----)", f.read())
+    assert len(texts) == 3
+    for text in texts:
+        (tmp_path / "haproxy.cfg").write_text(text.replace("verify required ca-file /etc/haproxy/gate.pem", "verify none"))
+        checked = subprocess.run(["/usr/sbin/haproxy", "-c", "-dW", "-f", tmp_path / "haproxy.cfg"], text=True, capture_output=True)
+        assert checked.returncode == 0, checked

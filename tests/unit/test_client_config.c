@@ -56,6 +56,11 @@ static void test_haproxy(void)
     SHOW("haproxy", .listen.port = 65535);
     SHOW("haproxy", .gate_ca = "/etc/my ca.pem");
 
+    make_cluster("no database", "", 11300, "", false);
+    it.status.no_database = true;
+    SHOW("haproxy");
+    SHOW("jdbc");
+
     make_cluster("IPv6, odd names, the queue, a host that has not reported", "PostgreSQL 15.20", 5432, "",
                  true);
     it.status.cluster = s("a b#\n$ü");
