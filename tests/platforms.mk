@@ -26,7 +26,7 @@ NL_CFLAGS := $(call ARM64_FLAGS_OF,--cflags libnl-3.0)
 MYSQL_CFLAGS := $(call ARM64_FLAGS_OF,--cflags mysqlclient)
 MYSQL_LIBS := $(call ARM64_FLAGS_OF,--libs mysqlclient)
 PQ_CFLAGS := $(call ARM64_FLAGS_OF,--cflags libpq)
-EMULATOR := env QEMU_LD_PREFIX=$(ARM64_ROOT) tests/servers/emulate.sh
+EMULATOR := tests/servers/emulate.sh $(ARM64_ROOT)
 endif
 
 arm64: $(ARM64_ROOT) ## cross-build for arm64 (build/arm64), and run the unit tests under qemu
