@@ -7,4 +7,4 @@ if [ -z "${MHA_SELF:-}" ]; then
     shift 2
 fi
 libraries=$MHA_SYSROOT/usr/lib/aarch64-linux-gnu
-exec qemu-aarch64 "$libraries/ld-linux-aarch64.so.1" --library-path "$libraries" "$MHA_EMULATED" "$@"
+exec qemu-aarch64 -E GCONV_PATH="$libraries/gconv" "$libraries/ld-linux-aarch64.so.1" --library-path "$libraries" "$MHA_EMULATED" "$@"

@@ -216,12 +216,14 @@ static void test_a_donor_that_is_away(void)
     close(listener);
 }
 
+static unsigned tasks_at_start; /* an emulator has threads of its own */
+
 /* The kernel may show one that was joined for a moment. */
 static bool all_threads_ended(void)
 {
     unsigned tries = 0;
 
-    while (count_entries("/proc/self/task") > 3 && ++tries < 10000) /* this one, "." and ".." */
+    while (count_entries("/proc/self/task") > tasks_at_start && ++tries < 10000)
         usleep(1000);
     return tries < 10000;
 }
@@ -282,6 +284,7 @@ int main(void)
     CU_pSuite suite;
     unsigned failures;
 
+    tasks_at_start = count_entries("/proc/self/task");
     CU_initialize_registry();
     suite = CU_add_suite("rebuild_relay", NULL, NULL);
     CU_ADD_TEST(suite, test_the_rate_is_shared);
