@@ -1,6 +1,7 @@
 /* Where a cluster's servers are, by its status; and the places and names that all kinds of output share. */
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "client/ctl/client_config.h"
@@ -98,6 +99,11 @@ static enum error_code add_server(struct client_cluster *cluster, const Mha__Nod
     return ERR_OK;
 }
 
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(((const struct client_server *)a)->name, ((const struct client_server *)b)->name);
+}
+
 enum error_code client_cluster_read(const Mha__StatusReply *status, struct client_cluster *out,
                                     struct text *notes, struct error *err)
 {
@@ -118,6 +124,7 @@ enum error_code client_cluster_read(const Mha__StatusReply *status, struct clien
     for (size_t i = 0; i < status->n_nodes; i++)
         if (status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER)
             TRY(add_server(out, status->nodes[i], notes, err));
+    qsort(out->servers, out->server_count, sizeof out->servers[0], compare_names);
     out->reader_vip = first_reader_address(status);
     out->jobs_port = find_jobs_port(status, notes);
     return ERR_OK;

@@ -175,7 +175,7 @@ def test_postgresql_drivers_find_the_primary_themselves(make_cluster, family):
     assert switch_over(cluster).returncode == 0
     cluster.wait_in_sync(60)
     expect(new, old)
-    cluster.cut(old)  # the first in the list, or the readers' choice
+    cluster.cut(old)
     expect(new, new)
 
 

@@ -52,6 +52,8 @@ static void test_haproxy(void)
     Mha__JobsSummary jobs = MHA__JOBS_SUMMARY__INIT;
 
     make_cluster("MariaDB", "10.11.19-MariaDB", 3306, "", false);
+    it.nodes[0] = &it.node[1]; /* a status has them in any order */
+    it.nodes[1] = &it.node[0];
     SHOW("haproxy");
     SHOW("haproxy", .listen.port = 65535);
     SHOW("haproxy", .gate_ca = "/etc/my ca.pem");
