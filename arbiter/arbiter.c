@@ -67,6 +67,7 @@ enum error_code arbiter_open(struct arbiter *arbiter, struct event_base *base,
 
 void arbiter_close(struct arbiter *arbiter)
 {
+    service_calls_stop(&arbiter->service_calls);
     reload_close(arbiter);
     clusters_close(arbiter);
     trace_close(arbiter->trace);

@@ -12,6 +12,8 @@
 
 #include "arbiter/settings.h"
 #include "common/net/control.h"
+#include "common/net/service_call.h"
+#include "control.pb-c.h"
 
 struct arbiter;
 struct reload;
@@ -39,6 +41,7 @@ struct arbiter {
     struct reload *reload;
     struct net *net;
     struct control *control;
+    struct service_calls service_calls;
     struct trace *trace;                     /* every input and output of raft, of all clusters; NULL: none */
     struct arbiter_clusters clusters, queue; /* the former in the order of the file */
     void *by_name;                           /* tsearch(3) */
@@ -111,5 +114,13 @@ void arbiter_on_request(void *context, struct control_request *request, const ui
 void arbiter_answer_request(struct arbiter *arbiter, const struct arbiter_question *question);
 /* Answers an agent's question (group_callbacks.message of one cluster). */
 void arbiter_on_message(void *context, uint64_t from, const void *data, size_t size);
+void arbiter_send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint64_t id,
+                         Mha__ControlReply *reply);
+
+/* ---- services.c ---- */
+
+/* Answers later. `offer` NULL: not at all. */
+void arbiter_take_offer(const struct arbiter_cluster *cluster, uint64_t from, uint64_t id,
+                        Mha__ServiceOffer *offer);
 
 #endif

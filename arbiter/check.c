@@ -91,8 +91,8 @@ void arbiter_answer_request(struct arbiter *arbiter, const struct arbiter_questi
 
 /* ---- for an agent ---- */
 
-static void send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint64_t id,
-                        Mha__ControlReply *reply)
+void arbiter_send_answer(const struct arbiter_cluster *cluster, uint64_t to, uint64_t id,
+                         Mha__ControlReply *reply)
 {
     Mha__AgentMessage message = MHA__AGENT_MESSAGE__INIT;
     Mha__ForwardedReply back = MHA__FORWARDED_REPLY__INIT;
@@ -149,7 +149,7 @@ static void answer_check(struct arbiter *arbiter, const struct arbiter_question 
         facts.settings = settings.data;
     reply.facts = &facts;
     put_findings(&reply, &found);
-    send_answer(cluster, question->member, question->id, &reply);
+    arbiter_send_answer(cluster, question->member, question->id, &reply);
     findings_free(&found);
     text_free(&settings);
 }
@@ -171,9 +171,12 @@ void arbiter_on_message(void *context, uint64_t from, const void *data, size_t s
 {
     const struct arbiter_cluster *cluster = context;
     Mha__AgentMessage *message = mha__agent_message__unpack(NULL, size, data);
+    const Mha__ControlRequest *asked =
+        message && message->body_case == MHA__AGENT_MESSAGE__BODY_REQUEST ? message->request->request : NULL;
 
-    if (message && message->body_case == MHA__AGENT_MESSAGE__BODY_REQUEST && message->request->request &&
-        message->request->request->body_case == MHA__CONTROL_REQUEST__BODY_CHECK)
-        on_check(cluster, from, message->request->id, message->request->request->check->regular);
+    if (asked && asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK)
+        on_check(cluster, from, message->request->id, asked->check->regular);
+    else if (asked && asked->body_case == MHA__CONTROL_REQUEST__BODY_SERVICES)
+        arbiter_take_offer(cluster, from, message->request->id, asked->services->offer);
     mha__agent_message__free_unpacked(message, NULL);
 }

@@ -41,7 +41,10 @@ struct found {
     struct keeping keeping;
 };
 
+enum purpose { FOR_HOST, FOR_CLUSTER, FOR_MEMBER };
+
 struct init {
+    enum purpose purpose;
     struct command *command;
     struct backup_settings *settings;
     struct command_user service;
@@ -381,9 +384,10 @@ static void tell_other_hosts(const struct init *init)
     }
     shell_add_word(&repository, "", init->settings->repository);
     if (names.size)
-        printf("Copy %s%s%s to %s, and run there:\n  mhactl backup init %s --key %s%s%s\n", init->key.place,
-               is_remote(init) ? " and " : "", is_remote(init) ? init->remotes.place : "", names.data,
-               repository.data, PASTED(SHELL, basename(init->key.place)),
+        printf("For the other hosts, run `mhactl service on backups` here.\n"
+               "Or copy %s%s%s to %s, and run there:\n  mhactl backup init %s --key %s%s%s\n",
+               init->key.place, is_remote(init) ? " and " : "", is_remote(init) ? init->remotes.place : "",
+               names.data, repository.data, PASTED(SHELL, basename(init->key.place)),
                is_remote(init) ? " --rclone-config " : "",
                is_remote(init) ? PASTED(SHELL, basename(init->remotes.place)) : "");
     text_free(&names);
@@ -398,6 +402,10 @@ static enum error_code run_steps(struct init *init, struct error *err)
     TRY(command_work_as(init->service, check_server, init->command, err));
     TRY(stage_secrets(init, err));
     TRY(command_work_as(init->service, read_repository, init, err));
+    if (init->purpose == FOR_MEMBER && !init->found->owner.identity[0])
+        return error_set(err, ERR_REFUSED,
+                         "this host sees no backups in %s; all hosts need the same storage, so mount it",
+                         init->settings->repository);
     TRY(choose_identity(init, err));
     if (host_holds_repository(init->settings))
         printf("Warning: %s is on this host's own disk, so the backups would be lost with the host.\n",
@@ -406,20 +414,23 @@ static enum error_code run_steps(struct init *init, struct error *err)
         TRY(install_secret(&init->key, err));
         TRY(insist_on_copy(init, err));
     }
-    make_folder(init);
+    if (init->purpose != FOR_MEMBER)
+        make_folder(init);
     TRY(command_work_as(init->service, claim_repository, init, err));
     TRY(install_secret(&init->key, err));
     TRY(install_secret(&init->remotes, err));
     TRY(write_settings(init, err));
     TRY(start_service(init, err));
-    tell_other_hosts(init);
+    if (init->purpose == FOR_HOST)
+        tell_other_hosts(init);
     return ERR_OK;
 }
 
-enum error_code backup_init(struct command *command, struct error *err)
+static enum error_code init_for(enum purpose purpose, struct command *command, struct error *err)
 {
     struct backup_settings *settings = &command->settings;
-    struct init init = {.command = command,
+    struct init init = {.purpose = purpose,
+                        .command = command,
                         .settings = settings,
                         .service = command_service_user(command),
                         .key.in_use = settings->key_file,
@@ -441,4 +452,19 @@ enum error_code backup_init(struct command *command, struct error *err)
     control_client_reply_free(init.reply);
     munmap(init.found, sizeof *init.found);
     return code;
+}
+
+enum error_code backup_init(struct command *command, struct error *err)
+{
+    return init_for(FOR_HOST, command, err);
+}
+
+enum error_code backup_init_for_cluster(struct command *command, struct error *err)
+{
+    return init_for(FOR_CLUSTER, command, err);
+}
+
+enum error_code backup_init_for_member(struct command *command, struct error *err)
+{
+    return init_for(FOR_MEMBER, command, err);
 }

@@ -5,5 +5,9 @@
 #include "backup/base/command.h"
 
 command_run backup_init;
+/* For `mhactl service on`, which sees to the other hosts. */
+command_run backup_init_for_cluster;
+/* With another host's repository and key: it only joins backups that are there, and root creates nothing in them. */
+command_run backup_init_for_member;
 
 #endif

@@ -80,6 +80,16 @@ static const struct usage rebuild_usage = {.name = "backup for-rebuild",
                                            .words = {{.value = "NODE"}},
                                            .place = WORD_OPTIONAL,
                                            .options = rebuild_options};
+static const struct usage_option secret_options[] = {
+    {"key", .value = "FILE"}, {"rclone-config", .value = "FILE"}, {0}};
+static const struct usage cluster_usage = {.name = "backup for-cluster",
+                                           .words = {{.value = "REPOSITORY"}},
+                                           .place = WORD_OPTIONAL,
+                                           .options = secret_options};
+static const struct usage member_usage = {.name = "backup for-member",
+                                          .words = {{.value = "REPOSITORY"}},
+                                          .place = WORD_OPTIONAL,
+                                          .options = secret_options};
 /* For mha4rdb-kube. */
 static const struct usage owner_usage = {.name = "backup for-owner", .shared = backup_source_options};
 static const struct usage claim_usage = {
@@ -98,6 +108,8 @@ static const struct verb verbs[] = {
     {&setup_usage, seed_for_setup, false},
     {&join_usage, seed_for_join, false},
     {&rebuild_usage, seed_for_rebuild, false},
+    {&cluster_usage, backup_init_for_cluster, true},
+    {&member_usage, backup_init_for_member, true},
     {&owner_usage, pod_print_owner, false},
     {&claim_usage, pod_claim, false},
     {0},

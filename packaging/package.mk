@@ -170,6 +170,8 @@ install-client: programs
 	$(call put_completion,fish,$(FISHDIR),mhactl.fish)
 	$(call put,644,packaging/systemd/mha4rdb-nodes.path,$(UNITDIR)/mha4rdb-nodes.path)
 	$(call put,644,packaging/systemd/mha4rdb-nodes.service,$(UNITDIR)/mha4rdb-nodes.service)
+	$(call put,644,packaging/systemd/mha4rdb-services.socket,$(UNITDIR)/mha4rdb-services.socket)
+	$(call put,644,packaging/systemd/mha4rdb-services@.service,$(UNITDIR)/mha4rdb-services@.service)
 	$(call put,644,packaging/systemd/mha4rdb-jobs@.service,$(UNITDIR)/mha4rdb-jobs@.service)
 	$(Q)install -D -m 644 -t "$(DESTDIR)$(FIREWALLDDIR)" packaging/firewalld/*.xml
 	$(call put_sample,mha4rdb-client,jobs.conf)

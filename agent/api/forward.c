@@ -42,7 +42,7 @@ bool forward_send(struct forwards *forwards, uint64_t to, Mha__ControlRequest *a
             continue;
         *forward = (struct forward){.id = next_id(forwards),
                                     .to = to,
-                                    .is_check = asked->body_case == MHA__CONTROL_REQUEST__BODY_CHECK,
+                                    .body = asked->body_case,
                                     .deadline_us = clock_now_us() + timeout_us,
                                     .answered = answered,
                                     .context = context};
@@ -64,12 +64,21 @@ void forward_forget(struct forwards *forwards, const void *context)
             forwards->list[i].id = 0;
 }
 
-bool forward_is_check(const struct forwards *forwards, uint64_t id)
+Mha__ControlRequest__BodyCase forward_body(const struct forwards *forwards, uint64_t id)
 {
     for (unsigned i = 0; i < FORWARDS_MAX; i++)
         if (id && forwards->list[i].id == id)
-            return forwards->list[i].is_check;
-    return false;
+            return forwards->list[i].body;
+    return MHA__CONTROL_REQUEST__BODY__NOT_SET;
+}
+
+void forward_give_up(struct forwards *forwards, forward_answered answered)
+{
+    for (struct forward *forward = forwards->list; forward < forwards->list + FORWARDS_MAX; forward++)
+        if (forward->id && forward->answered == answered) {
+            forward->id = 0;
+            answered(forward->context, NULL);
+        }
 }
 
 void forward_take(struct forwards *forwards, uint64_t from, const Mha__ForwardedReply *reply)

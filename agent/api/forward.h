@@ -10,14 +10,14 @@
 
 #define FORWARDS_MAX 32
 
-/* `reply` NULL: no answer in time; else valid until this returns. Called only from forward_take and
- * forward_step. */
+/* `reply` NULL: no answer in time; else valid until this returns. Called only from forward_take,
+ * forward_step and forward_give_up. */
 typedef void (*forward_answered)(void *context, const Mha__ControlReply *reply);
 
 struct forward {
     uint64_t id; /* 0: free */
     uint64_t to;
-    bool is_check;
+    Mha__ControlRequest__BodyCase body;
     uint64_t deadline_us;
     forward_answered answered;
     void *context;
@@ -33,8 +33,10 @@ struct forwards {
 /* false: too many are under way, or no memory; `answered` does not come then. */
 bool forward_send(struct forwards *forwards, uint64_t to, Mha__ControlRequest *asked, uint64_t timeout_us,
                   forward_answered answered, void *context);
-/* The only question that an arbiter may answer. */
-bool forward_is_check(const struct forwards *forwards, uint64_t id);
+/* What was asked, since an arbiter may answer only some questions. BODY__NOT_SET: nothing waits for `id`. */
+Mha__ControlRequest__BodyCase forward_body(const struct forwards *forwards, uint64_t id);
+/* Ends the waits that have this callback, as unanswered. */
+void forward_give_up(struct forwards *forwards, forward_answered answered);
 /* Cancels the waits that have this `context`. */
 void forward_forget(struct forwards *forwards, const void *context);
 void forward_take(struct forwards *forwards, uint64_t from, const Mha__ForwardedReply *reply);

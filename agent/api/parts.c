@@ -52,6 +52,7 @@ void api_parts_stop(struct api_parts *parts)
     confirmations_stop(parts);
     fresh_status_free(parts->fresh);
     vip_set_stop(&parts->vip_set);
+    services_stop(parts);
     checks_free(parts->checks);
     address_tries_free(agent->address_tries);
     agent->address_tries = NULL;

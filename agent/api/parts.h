@@ -10,6 +10,7 @@
 #include "agent/api/status/fresh_status.h"
 #include "agent/api/status/watch.h"
 #include "agent/join/join.h"
+#include "common/net/service_call.h"
 
 #define CONFIRMATIONS_MAX 16
 
@@ -29,6 +30,7 @@ struct api_parts {
     struct watch *watch;
     struct fresh_status *fresh;
     struct vip_set vip_set;
+    struct service_calls service_calls;
     /* A node that this leader drains, so that it may leave the group. */
     struct leaving {
         char name[GROUP_NAME_BYTES]; /* "": none */
@@ -58,6 +60,9 @@ void leaving_step(struct leaving *leaving, struct agent *agent);
 /* A check_switchover_done; `context` is the parts. */
 void switchover_checked(void *context, const struct requester *requester, const Mha__ControlRequest *asked,
                         const char *error, const struct findings *findings);
+
+/* ---- requests/services.c ---- */
+void services_stop(struct api_parts *parts); /* answers all that still waits */
 
 /* ---- requests/status.c ---- */
 void status_is_fresh(void *agent, struct control_request *request,

@@ -14,6 +14,7 @@
 #include "common/base/message.h"
 #include "common/base/timer.h"
 #include "common/net/invitation.h"
+#include "common/net/service_call.h"
 
 #define FORWARD_TIMEOUT_US 3000000u
 #define USUAL_PORT 7420
@@ -39,6 +40,7 @@ struct join {
     struct checks *checks;
     struct timer *timer; /* the next code that is to be forgotten */
     struct invited invited[JOIN_CODES_MAX];
+    struct service_calls service_calls;
     LIST_HEAD(entering_list, entering) entering;
 };
 
@@ -206,6 +208,14 @@ static void on_leader_answered(void *context, const Mha__ControlReply *reply)
     free(entering);
 }
 
+static void begin_waiting(struct entering *entering, const struct invited *invited, struct net_conn *conn)
+{
+    entering->invited = invited;
+    entering->conn = conn;
+    LIST_INSERT_HEAD(&invited->join->entering, entering, entry);
+    net_conn_set_user(conn, entering);
+}
+
 /* `answered` gets the result as its context. NULL: it could not be sent. */
 static struct entering *forward_for_host(const struct invited *invited, struct net_conn *conn, uint64_t to,
                                          Mha__ControlRequest *request, forward_answered answered)
@@ -217,10 +227,7 @@ static struct entering *forward_for_host(const struct invited *invited, struct n
         free(entering);
         return NULL;
     }
-    entering->invited = invited;
-    entering->conn = conn;
-    LIST_INSERT_HEAD(&join->entering, entering, entry);
-    net_conn_set_user(conn, entering);
+    begin_waiting(entering, invited, conn);
     return entering;
 }
 
@@ -347,6 +354,40 @@ static void give_configuration(const struct invited *invited, struct net_conn *c
     }
 }
 
+static void on_offers(void *context, Mha__ServicesReply *offered)
+{
+    Mha__JoinReply reply = MHA__JOIN_REPLY__INIT;
+    struct entering *entering = context;
+
+    reply.gives_services = true; /* a frame must not be empty */
+    reply.error = offered->error;
+    reply.n_offers = offered->n_offers;
+    reply.offers = offered->offers;
+    if (entering->conn) {
+        net_conn_set_user(entering->conn, NULL);
+        answer_and_close(entering->conn, &reply);
+    }
+    LIST_REMOVE(entering, entry);
+    free(entering);
+}
+
+/* The code, and not the host, says whether it is an arbiter, which gets no service that has a secret. */
+static void give_services(const struct invited *invited, struct net_conn *conn)
+{
+    Mha__ServicesRequest request = MHA__SERVICES_REQUEST__INIT;
+    struct entering *entering = calloc(1, sizeof *entering);
+    struct join *join = invited->join;
+
+    if (!entering) {
+        answer_text(conn, "the agent is out of memory", true);
+        return;
+    }
+    request.cluster = (char *)join->agent->settings->group.cluster;
+    request.for_arbiter = invited->admission.arbiter;
+    begin_waiting(entering, invited, conn);
+    service_call(&join->service_calls, join->agent->base, &request, on_offers, entering);
+}
+
 static struct admission_cluster describe_cluster(struct agent *agent,
                                                  struct group_member members[GROUP_TOLD_MAX])
 {
@@ -401,6 +442,8 @@ static void take_question(struct invited *invited, struct net_conn *conn, const 
         take_over_member(invited, conn, &cluster, asked);
     } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_CONFIGURATION && !invited->admission.arbiter) {
         give_configuration(invited, conn);
+    } else if (asked->step == MHA__JOIN_STEP__JOIN_STEP_SERVICES) {
+        give_services(invited, conn);
     } else {
         answer_text(conn, "this version does not know the request; install the same version on both hosts",
                     false);
@@ -554,6 +597,7 @@ void join_free(struct join *join)
 {
     if (!join)
         return;
+    service_calls_stop(&join->service_calls);
     while (!LIST_EMPTY(&join->entering)) {
         struct entering *entering = LIST_FIRST(&join->entering);
         forward_forget(join->forwards, entering);

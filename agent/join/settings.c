@@ -251,6 +251,7 @@ struct join_settings *join_settings_new(struct agent *agent, bool arbiter, bool 
     add_key(all, agent, full_key);
     reply->cluster = (char *)settings->group.cluster;
     reply->key = all->key;
+    reply->gives_services = true;
     reply->uses_jobs = agent->jobs && jobs_link_summary(agent->jobs);
     if (agent->backups && agent->step.input.self &&
         backups_state(agent->backups, agent->step.input.self, &backup))

@@ -20,6 +20,7 @@
 #include "common/base/message.h"
 #include "common/base/run.h"
 #include "common/group/membership.h"
+#include "common/net/service_call.h"
 
 #define UNIT "mha4rdb-arbiter.service"
 #define NODES_UNIT "mha4rdb-nodes.path"
@@ -365,6 +366,9 @@ static enum error_code add_cluster(struct change *change, const struct setup_spe
     }
     TRY(enable_unit(change, UNIT, err));
     TRY(enable_unit(change, NODES_UNIT, err));
+    /* With the host's first cluster: after that, one that is off was switched off. */
+    if (!change->old.data && !path_exists(FILES_AGENT) && !unit_is(SERVICES_UNIT, "UnitFileState", "masked"))
+        TRY(enable_unit(change, SERVICES_UNIT, err));
     return change->dry_run ? ERR_OK : runs_cluster(change, err);
 }
 
@@ -426,8 +430,10 @@ static enum error_code remove_cluster(struct change *change, struct error *err)
     TRY(garbd_remove(change->cluster, change->dry_run, change->out, err));
     if (is_last(change)) {
         TRY(disable_unit(change, UNIT, err));
-        if (!path_exists(FILES_AGENT))
+        if (!path_exists(FILES_AGENT)) {
             TRY(disable_unit(change, NODES_UNIT, err));
+            TRY(disable_unit(change, SERVICES_UNIT, err));
+        }
         TRY(delete_remains(change, err));
         return delete_file(change, FILES_ARBITER, err);
     }

@@ -60,23 +60,31 @@ void job_say_what_is_next(const struct jobs_host *host, const char *allow, struc
         text_add(said, " --allow %s", PASTED(SHELL, allow));
 }
 
-static enum error_code enable_jobs(const struct request *request, struct text *said, struct error *err)
+enum error_code job_switch_on(const char *cluster, const char *networks, const char *port,
+                              struct jobs_host *host, struct error *err)
 {
     struct text allow = {0};
-    struct jobs_host host;
-    uint32_t port = 0;
+    uint32_t number = 0;
     enum error_code code;
 
-    if (request->port && !ctl_parse_number(request->port, 65535, &port))
+    if (port && !ctl_parse_number(port, 65535, &number))
         code = error_set(err, ERR_INVALID, "--port takes a number from 1 to 65535");
-    else if (request->allow && !list_networks(request->allow, &allow))
+    else if (networks && !list_networks(networks, &allow))
         code = error_set(err, ERR_INVALID,
                          "--allow takes networks, separated by commas: 192.0.2.0/24,198.51.100.7");
-    else if ((code = jobs_host_find(request->cluster, &host, err)) == ERR_OK &&
-             (code = jobs_host_switch_on(&host, host.arbiter ? NULL : allow.data, port, err)) == ERR_OK)
-        job_say_what_is_next(&host, request->allow, said);
+    else if ((code = jobs_host_find(cluster, host, err)) == ERR_OK)
+        code = jobs_host_switch_on(host, host->arbiter ? NULL : allow.data, number, err);
     text_free(&allow);
     return code;
+}
+
+static enum error_code enable_jobs(const struct request *request, struct text *said, struct error *err)
+{
+    struct jobs_host host;
+
+    TRY(job_switch_on(request->cluster, request->allow, request->port, &host, err));
+    job_say_what_is_next(&host, request->allow, said);
+    return ERR_OK;
 }
 
 static enum error_code disable_jobs(const struct request *request, struct text *said, struct error *err)
@@ -153,7 +161,7 @@ static const struct usage_option on_options[] = {
 
 static const struct usage on_usage = {
     .name = "job on",
-    .purpose = "switch jobs on for this host; run it as root on every member",
+    .purpose = "switch jobs on for this host, as root; `service on jobs` does it for all",
     .options = on_options,
     .examples = {"job on --allow 192.0.2.0/24"},
 };

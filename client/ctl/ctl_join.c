@@ -11,7 +11,6 @@
 #include "client/setup/plan.h"
 #include "client/setup/queue/queue.h"
 #include "common/base/run.h"
-#include "common/status/backup.h"
 
 #define REMIND_MS 300000
 
@@ -139,21 +138,16 @@ static enum ctl_exit enter_with_code(struct joining *joining)
     if (result == CTL_OK)
         result = join_get_configuration(joining);
     if (result == CTL_OK)
+        result = join_get_services(joining);
+    if (result == CTL_OK)
         result = set_up_host(joining);
+    if (result == CTL_OK)
+        join_bring_services(joining, false);
+    if (result == CTL_OK && joining->dry_run)
+        join_bring_services(joining, true);
     if (result != CTL_OK || joining->dry_run)
         return result;
     return joining->source.from && !has_joined(joining) ? enter_and_seed(joining) : join_enter(joining);
-}
-
-static void remind_of_backups(const struct joining *joining)
-{
-    char remedy[REMEDY_BYTES];
-
-    backup_suggest_init(joining->backups, joining->host, remedy);
-    fprintf(joining->ctl->out,
-            "The cluster makes backups. Switch them on here too, or nothing is archived while this host is "
-            "the primary:\n    %s\n",
-            remedy);
 }
 
 static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *line)
@@ -198,14 +192,7 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
         join_foresee(&joining);
     if (result == CTL_OK && !joining.dry_run)
         result = join_become_member(&joining);
-    if (result == CTL_OK && joining.backups[0] && !joining.arbiter)
-        remind_of_backups(&joining);
-    if (result == CTL_OK && joining.uses_jobs)
-        fprintf(ctl->out,
-                "The cluster uses jobs. Switch them on here too, adding --port and --allow as on the other "
-                "members:\n"
-                "    mhactl job on --cluster %s\n",
-                joining.spec.cluster);
+    mha__join_reply__free_unpacked(joining.services, NULL);
     mha__join_reply__free_unpacked(joining.configuration, NULL);
     explicit_bzero(&joining.spec, sizeof joining.spec);
     explicit_bzero(&joining.listener, sizeof joining.listener);

@@ -7,13 +7,13 @@
 #include <unistd.h>
 
 #include "client/ctl/verbs.h"
+#include "client/setup/host/files.h"
 #include "common/base/foreign.h"
 #include "common/base/text.h"
 #include "common/net/client_key.h"
 
 #define KEY_MODE 0640
 #define KEY_GROUP "mha4rdb"
-#define CLIENT_KEY_FILE "/etc/mha4rdb/client.key"
 #define CLIENT_KEY_GROUP "mha4rdb-remote"
 #define PERSONAL_MODE 0600
 
@@ -96,7 +96,7 @@ static enum ctl_exit generate_key(struct ctl *ctl, const struct command_line *li
     struct error err;
 
     if (client && !path)
-        path = CLIENT_KEY_FILE;
+        path = FILES_CLIENT_KEY;
     if (key_generate(text, &err) != ERR_OK ||
         (path && key_write(path, text, KEY_MODE, group, &err) != ERR_OK))
         return ctl_fail(ctl, CTL_USAGE, "mhactl: %s\n", err.text);
@@ -154,7 +154,7 @@ static enum ctl_exit derive_key(struct ctl *ctl, const struct command_line *line
     snprintf(identity.role, sizeof identity.role, "%s", role);
     snprintf(identity.name, sizeof identity.name, "%s", name);
     client_identity_write(&identity, text);
-    code = client_key_read_secret(client_key ? client_key : CLIENT_KEY_FILE, secret, &err);
+    code = client_key_read_secret(client_key ? client_key : FILES_CLIENT_KEY, secret, &err);
     if (code == ERR_OK) {
         client_key_derive(secret, text, key);
         client_key_write(text, key, written);

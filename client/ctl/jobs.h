@@ -83,6 +83,9 @@ void job_print_added(const struct ctl *ctl, const Mha__JobsReply *reply);
 struct jobs_host;
 /* What `job on` prints once it has succeeded. `allow`: its option; NULL: none. */
 void job_say_what_is_next(const struct jobs_host *host, const char *allow, struct text *said);
+/* With the values of `job on`'s options, each of which may be NULL. ERR_INVALID, and as in jobs_host.h. */
+enum error_code job_switch_on(const char *cluster, const char *networks, const char *port,
+                              struct jobs_host *host, struct error *err);
 
 /* ---- JSON (job_json.c); new references ---- */
 

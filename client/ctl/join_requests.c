@@ -40,7 +40,9 @@ static enum error_code request_step(const struct joining *joining, Mha__JoinStep
     request.server_version = (char *)joining->here.version;
     request.program_version = (char *)MHA_VERSION;
     TRY(join_ask(&joining->listener, &request, reply, err));
-    ctl_make_printable(&(*reply)->base);
+    /* Settings and secrets have lines; join_services.c cleans what it prints. */
+    if (step != MHA__JOIN_STEP__JOIN_STEP_SERVICES)
+        ctl_make_printable(&(*reply)->base);
     return ERR_OK;
 }
 
@@ -182,6 +184,7 @@ enum ctl_exit join_get_settings(struct joining *joining)
         result = join_fail(joining, &err);
     }
     joining->gives_configuration = reply->gives_configuration;
+    joining->gives_services = reply->gives_services;
     joining->uses_jobs = reply->uses_jobs;
     snprintf(joining->backups, sizeof joining->backups, "%s", reply->backups);
     mha__join_reply__free_unpacked(reply, NULL);
@@ -218,6 +221,17 @@ enum ctl_exit join_get_configuration(struct joining *joining)
         fprintf(joining->ctl->err,
                 "mhactl join: the cluster's agents are too old to pass on the primary's server "
                 "settings and access rules; copy them by hand\n");
+    return CTL_OK;
+}
+
+enum ctl_exit join_get_services(struct joining *joining)
+{
+    struct error err;
+
+    if (joining->gives_services &&
+        request_step(joining, MHA__JOIN_STEP__JOIN_STEP_SERVICES, &joining->services, &err) != ERR_OK)
+        return join_fail(joining, &err);
+    joining->spec.gate_is_offered = join_has_offers(joining);
     return CTL_OK;
 }
 

@@ -218,6 +218,9 @@ enum ctl_exit join_become_member(const struct joining *joining)
         result = wait_for_account(joining->ctl);
     if (result != CTL_OK && has_account)
         mention_subnet(joining);
+    /* Before a take-over, which may make this host the primary. */
+    if (result == CTL_OK)
+        join_bring_services(joining, true);
     if (result == CTL_OK && joining->replaces[0])
         result = join_take_over(joining);
     /* Its part may have changed meanwhile. */

@@ -23,9 +23,10 @@ struct joining {
     bool arbiter, dry_run, no_vip;
     bool is_member; /* already, and it has no valid code: of `spec` only the names are known */
     bool runs_garbd;
-    bool keep_settings, gives_configuration, uses_jobs;
+    bool keep_settings, gives_configuration, gives_services, uses_jobs;
     char backups[512];             /* the repository; "": the cluster has none */
     Mha__JoinReply *configuration; /* NULL: none */
+    Mha__JoinReply *services;      /* the offers, or why there are none; NULL: not asked for */
     struct join_listener listener;
     struct backup_source source;
     struct tls_options tls;
@@ -53,12 +54,20 @@ enum ctl_exit join_get_settings(struct joining *joining);
 /* Sets spec.configuration to the primary's settings and access rules, unless this server keeps its own. It
  * points into `configuration`, which the caller frees. */
 enum ctl_exit join_get_configuration(struct joining *joining);
+/* Sets `services`, which the caller frees. Early, since a copy of the data may outlast the code. */
+enum ctl_exit join_get_services(struct joining *joining);
 /* Has this host admitted as a member. */
 enum ctl_exit join_enter(const struct joining *joining);
 /* Has it take the place of the member that it replaces. */
 enum ctl_exit join_take_over(const struct joining *joining);
 /* Keeps the code valid. */
 void join_remind(const struct joining *joining);
+
+/* ---- services (join_services.c) ---- */
+
+bool join_has_offers(const struct joining *joining);
+/* Twice: once the host is set up, and once it is a member. What it cannot bring is printed, and is no failure. */
+void join_bring_services(const struct joining *joining, bool is_member);
 
 /* ---- waiting (join_wait.c) ---- */
 

@@ -11,7 +11,7 @@ const struct ctl_task ctl_tasks[] = {
     {"Maintain and repair",
      {&ctl_maintenance, &ctl_restart, &ctl_verify, &ctl_rebuild, &ctl_reinit, &ctl_trust}},
     {"Add and remove hosts", {&ctl_setup, &ctl_invite, &ctl_join, &ctl_leave, &ctl_member}},
-    {"Change settings", {&ctl_config, &ctl_vip, &ctl_key, &ctl_certificate}},
+    {"Change settings", {&ctl_config, &ctl_service, &ctl_vip, &ctl_key, &ctl_certificate}},
     {"Back up and restore", {&ctl_backup, &ctl_restore}},
     {"Run jobs", {&ctl_job, &ctl_schedule}},
     {"Get help", {&ctl_help, &ctl_completion}},

@@ -23,12 +23,12 @@ struct ctl_verb {
 extern const struct ctl_verb ctl_backup, ctl_certificate, ctl_check, ctl_completion, ctl_config, ctl_failover,
     ctl_help, ctl_history, ctl_init, ctl_invite, ctl_job, ctl_join, ctl_key, ctl_leave, ctl_list,
     ctl_maintenance, ctl_member, ctl_pause, ctl_priority, ctl_rebuild, ctl_reinit, ctl_restart, ctl_restore,
-    ctl_resume, ctl_schedule, ctl_setup, ctl_status, ctl_switchover, ctl_trust, ctl_verify, ctl_version,
-    ctl_vip;
+    ctl_resume, ctl_schedule, ctl_service, ctl_setup, ctl_status, ctl_switchover, ctl_trust, ctl_verify,
+    ctl_version, ctl_vip;
 extern const struct ctl_verb ctl_client_config;
 /* Commands that are in another file than their verb. */
 extern const struct ctl_verb ctl_job_enqueue, ctl_job_work, ctl_job_on, ctl_job_off, ctl_key_status,
-    ctl_key_rotate, ctl_key_add, ctl_key_finish, ctl_key_cancel, ctl_key_arbiter;
+    ctl_key_rotate, ctl_key_add, ctl_key_finish, ctl_key_cancel, ctl_key_arbiter, ctl_service_serve;
 
 struct ctl_task {
     const char *title;

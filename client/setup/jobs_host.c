@@ -4,11 +4,10 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "client/setup/arbiter.h"
+#include "client/setup/host/daemon.h"
 #include "client/setup/host/files.h"
 #include "client/setup/host/units.h"
 #include "common/base/data_dir.h"
@@ -121,99 +120,20 @@ static enum error_code render_file(const struct jobs_host *host, const char *all
     return text->failed ? error_set(err, ERR_NO_MEMORY, "out of memory for %s", host->file) : ERR_OK;
 }
 
-static enum error_code check_file(const struct jobs_host *host, struct error *err)
-{
-    struct error whole;
-
-    if (run_capture(ARGV(AS_MHA4RDB, "/usr/sbin/mha4rdb-jobs", "-t", "-c", host->file), NULL, COMMAND_MS,
-                    NULL, &whole) == ERR_OK)
-        return ERR_OK;
-    /* Without the beginning of its log line. */
-    return error_set(err, ERR_REFUSED, "%s", strstr(whole.text, FILES_CONFIGURATION "/") ?: whole.text);
-}
-
-/* ---- the unit ---- */
-
-static int64_t to_us(struct timespec time)
-{
-    return (int64_t)time.tv_sec * 1000000 + time.tv_nsec / 1000;
-}
-
-/* A restart ends the jobs that run here, so it needs a reason. */
-static bool runs_with_file(const struct jobs_host *host)
-{
-    struct timespec wall, monotonic;
-    struct stat file;
-    char started_us[32];
-
-    unit_property(host->unit, "ExecMainStartTimestampMonotonic", started_us, sizeof started_us);
-    clock_gettime(CLOCK_REALTIME, &wall);
-    clock_gettime(CLOCK_MONOTONIC, &monotonic);
-    return unit_is(host->unit, "ActiveState", "active") && stat(host->file, &file) == 0 &&
-           to_us(wall) - to_us(file.st_ctim) > to_us(monotonic) - strtoll(started_us, NULL, 10);
-}
-
-static enum error_code run_systemctl(const char *verb, const struct jobs_host *host, struct error *err)
-{
-    return run_capture(ARGV("systemctl", verb, host->unit), NULL, COMMAND_MS, NULL, err);
-}
-
-/* systemctl only says that it failed. */
-static void take_cause(const struct jobs_host *host, time_t begun, struct error *err)
-{
-    char since[32], unit[sizeof host->unit + 16];
-    struct text said = {0};
-
-    snprintf(since, sizeof since, "--since=@%lld", (long long)begun);
-    snprintf(unit, sizeof unit, "_SYSTEMD_UNIT=%s", host->unit);
-    run_capture(ARGV("journalctl", "--sync"), NULL, RUN_QUERY_MS, NULL, NULL);
-    if (run_capture(ARGV("journalctl", "--quiet", "--output=cat", "--priority=err", "--lines=1", since, unit),
-                    NULL, RUN_QUERY_MS, &said, NULL) == ERR_OK &&
-        said.size)
-        error_set(err, ERR_REFUSED, "%s did not start: %.*s", host->unit, (int)strcspn(said.data, "\n"),
-                  said.data);
-    text_free(&said);
-}
-
-static enum error_code start_unit(const struct jobs_host *host, struct error *err)
-{
-    time_t begun = time(NULL);
-
-    if (!runs_with_file(host) && run_systemctl("restart", host, err) != ERR_OK) {
-        run_systemctl("stop", host, NULL); /* or it keeps trying */
-        run_systemctl("reset-failed", host, NULL);
-        take_cause(host, begun, err);
-        return err->code;
-    }
-    return unit_is(host->unit, "UnitFileState", "enabled") ? ERR_OK : run_systemctl("enable", host, err);
-}
-
 /* ---- on ---- */
 
 /* `old` NULL: there is no file. */
 static enum error_code put_into_force(const struct jobs_host *host, const char *old, const char *text,
                                       struct error *err)
 {
-    bool changes = !old || strcmp(old, text) != 0, ran = unit_is(host->unit, "ActiveState", "active");
+    const struct daemon daemon = {host->file, host->unit, "mha4rdb", "/usr/sbin/mha4rdb-jobs", NULL};
+    enum error_code code = daemon_put_into_force(&daemon, old, text, err);
 
-    if (changes)
-        TRY(file_write(host->file, text, FILE_PUBLIC, err));
-    if (check_file(host, err) == ERR_OK && start_unit(host, err) == ERR_OK) {
-        if (!old)
-            unlink(host->aside);
-        return ERR_OK;
-    }
-    if (!old)
-        unlink(host->file);
-    else if (changes)
-        file_write(host->file, old, FILE_PUBLIC, NULL);
-    run_systemctl(ran ? "start" : "stop", host, NULL);
-    if (!old && path_exists(host->aside))
-        text_append(err->text, sizeof err->text, "\nThe settings came from %s.", host->aside);
-    text_append(err->text, sizeof err->text, "\n%s",
-                unit_is(host->unit, "ActiveState", "active") ? "Jobs run here as before."
-                                                             : "Jobs do not run on this host.");
-    return err->code;
+    if (code != ERR_OK)
+        text_append(err->text, sizeof err->text, "\n%s",
+                    unit_is(host->unit, "ActiveState", "active") ? "Jobs run here as before."
+                                                                 : "Jobs do not run on this host.");
+    return code;
 }
 
 enum error_code jobs_host_switch_on(const struct jobs_host *host, const char *allow, unsigned port,
@@ -265,7 +185,7 @@ enum error_code jobs_host_switch_off(const struct jobs_host *host, bool delete_d
 
     if (path_exists(host->file) || unit_is_in_use(host->unit))
         code = run_capture(ARGV("systemctl", "disable", "--now", host->unit), NULL, COMMAND_MS, NULL, err);
-    run_systemctl("reset-failed", host, NULL);
+    run_capture(ARGV("systemctl", "reset-failed", host->unit), NULL, COMMAND_MS, NULL, NULL);
     if (code == ERR_OK && !file_rename(host->file, host->aside) && errno != ENOENT)
         code = error_set(err, ERR_IO, "%s cannot be renamed: %s", host->file, strerror(errno));
     jobs_host_data_dir(host, data_dir, sizeof data_dir);

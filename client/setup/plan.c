@@ -7,12 +7,15 @@
 
 #include "client/setup/arbiter.h"
 #include "client/setup/find.h"
+#include "client/setup/host/units.h"
 #include "client/setup/kind.h"
 #include "client/setup/mysql/settings.h"
 #include "client/setup/render.h"
 #include "client/setup/tls/tls.h"
 #include "common/base/edit.h"
+#include "common/base/run.h"
 #include "common/base/text.h"
+#include "common/net/service_call.h"
 
 /* ---- files ---- */
 
@@ -122,8 +125,13 @@ static enum error_code plan_database(struct setup_plan *plan, const struct rende
     }
     if (code == ERR_OK && kind->prepare)
         code = kind->prepare(plan, rendering, err);
-    /* Once the agent has run, a gate that is off was switched off. */
-    if (code == ERR_OK && !has_vip && !rendering->spec->no_balancer && access(SETUP_IDENTITY, F_OK) != 0)
+    /* Once the agent has run, whichever of these two is off was switched off. */
+    if (code == ERR_OK && access(SETUP_IDENTITY, F_OK) != 0 &&
+        !unit_is(SERVICES_UNIT, "UnitFileState", "masked"))
+        plan_enable(plan, ARGV(SERVICES_UNIT),
+                    "let the cluster switch on backups, jobs, the gate and remote access here");
+    if (code == ERR_OK && !has_vip && !rendering->spec->no_balancer && !rendering->spec->gate_is_offered &&
+        access(SETUP_IDENTITY, F_OK) != 0)
         code = plan_gate(plan, rendering, err);
     if (code == ERR_OK)
         plan_enable(plan, programs + !has_vip, "start the services, now and at each boot");

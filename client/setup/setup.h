@@ -117,8 +117,9 @@ struct setup_spec {
     /* As they are to appear in this host's file, including this one. None: only this host. */
     unsigned node_count;
     struct setup_node nodes[SETUP_NODES_MAX];
-    bool no_vip;        /* clients find the primary through a balancer, and the hosts may be in any subnets */
-    unsigned vip_count; /* 0 then, and for an arbiter */
+    bool no_vip; /* clients find the primary through a balancer, and the hosts may be in any subnets */
+    bool gate_is_offered; /* its inviter says whether and how the gate runs (services/service.h) */
+    unsigned vip_count;   /* 0 then, and for an arbiter */
     struct setup_vip vips[SETUP_VIPS_MAX]; /* the first is vip.address */
     bool ipv6;                             /* this host talks to the members by IPv6; from setup_complete */
     const struct db_profile *server;       /* NULL: what is there */

@@ -17,6 +17,7 @@
 #include "common/base/edit.h"
 #include "common/base/text.h"
 #include "common/net/keyring.h"
+#include "common/net/service_call.h"
 
 #define SERVER_FILE "/etc/my.cnf"
 
@@ -24,14 +25,20 @@
 
 static void stop_programs(struct setup_plan *plan)
 {
-    static const char *const units[] = {
-        "mha4rdb-backup.service", "mha4rdb-agent.service",   "mha4rdb-vipd.service", "mha4rdb-donate.socket",
-        "mha4rdb-receive.socket", POSTGRESQL_RECEIVE_SOCKET, "mha4rdb-nodes.path",   NULL};
+    static const char *const units[] = {"mha4rdb-backup.service",
+                                        "mha4rdb-agent.service",
+                                        "mha4rdb-vipd.service",
+                                        "mha4rdb-donate.socket",
+                                        "mha4rdb-receive.socket",
+                                        POSTGRESQL_RECEIVE_SOCKET,
+                                        "mha4rdb-nodes.path",
+                                        SERVICES_UNIT,
+                                        NULL};
+    bool has_arbiter = access(FILES_ARBITER, F_OK) == 0; /* which needs the last two */
     char list[512] = "";
 
     for (const char *const *unit = units; *unit; unit++)
-        if (unit_is_in_use(*unit) &&
-            (strcmp(*unit, "mha4rdb-nodes.path") != 0 || access(FILES_ARBITER, F_OK) != 0))
+        if (unit_is_in_use(*unit) && !(has_arbiter && strstr("mha4rdb-nodes.path " SERVICES_UNIT, *unit)))
             text_append(list, sizeof list, " %s", *unit);
     if (list[0])
         plan_add_command(plan, STEP_COMMAND,

@@ -150,7 +150,7 @@ fi
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now mha4rdb-jobs.service mha4rdb-backup.service mha4rdb-remote.service mha4rdb-hooks.service mha4rdb-gate.service mha4rdb-agent.service mha4rdb-vipd.service mha4rdb-donate.socket mha4rdb-receive.socket
     systemctl stop mha4rdb-server.socket
-    systemctl disable --now mha4rdb-nodes.path 2>/dev/null || :
+    systemctl disable --now mha4rdb-nodes.path mha4rdb-services.socket 2>/dev/null || :
 fi
 [ "$1" != 0 ] || %{_libexecdir}/mha4rdb/leave-server
 
@@ -164,7 +164,7 @@ if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then
     systemctl disable --now mha4rdb-arbiter.service
     systemctl disable mha4rdb-garbd@.service
     systemctl stop 'mha4rdb-garbd@*.service'
-    systemctl disable --now mha4rdb-nodes.path 2>/dev/null || :
+    systemctl disable --now mha4rdb-nodes.path mha4rdb-services.socket 2>/dev/null || :
     systemctl disable mha4rdb-jobs@.service 2>/dev/null || :
     systemctl stop 'mha4rdb-jobs@*.service'
 fi
@@ -289,6 +289,8 @@ fi
 %{_unitdir}/mha4rdb-jobs@.service
 %{_unitdir}/mha4rdb-nodes.path
 %{_unitdir}/mha4rdb-nodes.service
+%{_unitdir}/mha4rdb-services.socket
+%{_unitdir}/mha4rdb-services@.service
 %dir /usr/lib/firewalld
 %dir /usr/lib/firewalld/services
 /usr/lib/firewalld/services/mha4rdb*.xml

@@ -7,6 +7,7 @@
 #include "client/setup/galera/galera.h"
 #include "client/setup/mysql/mysql.h"
 #include "client/setup/postgres/postgresql.h"
+#include "client/setup/services/service.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/edit.h"
 #include "db/access_rules.h"
@@ -91,6 +92,28 @@ static void carry_settings(const char *text)
     words_free(&primary);
 }
 
+/* libconfig loses a string at a syntax error. */
+const char *__lsan_default_suppressions(void);
+const char *__lsan_default_suppressions(void)
+{
+    return "leak:libconfig.so\n";
+}
+
+static void take_offers(const char *text)
+{
+    for (const struct service *service = services; service->name; service++) {
+        struct text file = {0}, left_out = {0};
+        struct error err;
+
+        text_add(&file, "revoked = ( \"ann\" );\nbeanstalk = { };\n");
+        service_settings_take(
+            text, &(struct service_move){&service->keys, "10.0.0.1", "::2", &file, &left_out}, &err);
+        FUZZ_CHECK(!conf_get(file.data, "donate", (char[1024]){0}, 1024), "an offer sets no command");
+        text_free(&file);
+        text_free(&left_out);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     void (*const edits[])(struct text *) = {render_hba, render_start, postgresql_render_include, set_option,
@@ -102,6 +125,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_rules(text);
     check_unit(text);
     carry_settings(text);
+    take_offers(text);
     option_get(text, "ssl_cert", value, sizeof value);
     conf_get(text, "clusters.0.node", value, sizeof value);
     find_setting(text, "socket", value, sizeof value);

@@ -105,7 +105,7 @@ def test_all_hosts_are_lost(hosts, server):
     hand_backups(db1, db2)
     output = db2.shell(join_line(db1.shell("mhactl invite")) + FROM)
     print(output)
-    assert "was rebuilt from the backup" in output and "The cluster makes backups" in output
+    assert "was rebuilt from the backup" in output and "Switched on: backups" in output
     assert ": copying" not in db2.shell("journalctl -u mha4rdb-agent")
     db2.write("/root/.my.cnf", login)
     arb.shell(join_line(db1.shell("mhactl invite --arbiter")))

@@ -43,7 +43,7 @@ def switch_on(hosts, options=""):
 
 def join(host, inviter):
     said = host.shell(join_line(inviter.shell("mhactl invite" + ("" if host.server else " --arbiter"))))
-    print(host.shell(re.search("mhactl job on .*", said)[0]))
+    assert "Switched on: jobs" in said, said
 
 
 def wait_members(asked, *members):

@@ -21,7 +21,7 @@ def gate(hosts, host, route):
 def occupy(host, port):
     """Until the unit `taken` is stopped."""
     host.do("systemd-run", "-u", "taken", "perl", "-MIO::Socket::INET", "-e",
-            "$s = IO::Socket::INET->new(LocalPort => %d, Listen => 1, ReuseAddr => 1); sleep" % port)
+            "@kept = IO::Socket::INET->new(LocalPort => %d, Listen => 1, ReuseAddr => 1); sleep" % port)
     wait_for("the port is taken", lambda: host.shell("ss -Hltn sport %d" % port), 10)
 
 

@@ -128,6 +128,8 @@ def day_fresh(day):
     day.start_writer()
 
     day.type_again()
+    day.command(day.db1, "mhactl service on gate")
+    day.gates = True  # each step asks both
     fatal = [line for m in day.data for line in m.try_("mhactl", "check").stdout.splitlines() if "FATAL" in line]
     expect("mhactl check: " + "; ".join(fatal), not fatal)
     day.step("the primary's host loses its power, and boots", lambda old, new: (old.power_off(), old.boot()), True)

@@ -1,7 +1,9 @@
 #include "agent/api/check/arbiter_reply.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "common/net/service_call.h"
 #include "common/status/arbiter_remedies.h"
 #include "common/status/finding.h"
 
@@ -33,6 +35,25 @@ static void take_facts(const char *node, const Mha__CheckFacts *said, Mha__Check
     out->disk_free_mb = said->disk_free_mb;
 }
 
+/* Of a service that it was offered: whether it took it, and one line that is marked as its own word. */
+static void take_outcome(struct forwards *forwards, uint64_t from, const Mha__ForwardedReply *reply)
+{
+    Mha__ForwardedReply taken = MHA__FORWARDED_REPLY__INIT;
+    Mha__ControlReply answer = MHA__CONTROL_REPLY__INIT;
+    char error[ERROR_TEXT_BYTES];
+
+    snprintf(error, sizeof error, "the arbiter says: %s", reply->reply->error);
+    text_make_printable(error, ' ');
+    if (reply->reply->error[0])
+        answer.error = error;
+    else
+        answer.message = (char *)(strcmp(reply->reply->message, SERVICE_CHANGED) == 0 ? SERVICE_CHANGED
+                                                                                      : SERVICE_UNCHANGED);
+    taken.id = reply->id;
+    taken.reply = &answer;
+    forward_take(forwards, from, &taken);
+}
+
 void arbiter_reply_take(struct forwards *forwards, uint64_t from, const Mha__ForwardedReply *reply)
 {
     const Mha__ControlReply *said = reply->reply;
@@ -42,7 +63,9 @@ void arbiter_reply_take(struct forwards *forwards, uint64_t from, const Mha__For
     Mha__CheckFacts facts = MHA__CHECK_FACTS__INIT;
     struct findings found = {0};
 
-    if (!said || !said->facts || !forward_is_check(forwards, reply->id))
+    if (said && forward_body(forwards, reply->id) == MHA__CONTROL_REQUEST__BODY_SERVICES)
+        take_outcome(forwards, from, reply);
+    if (!said || !said->facts || forward_body(forwards, reply->id) != MHA__CONTROL_REQUEST__BODY_CHECK)
         return;
     take_facts(node, said->facts, &facts);
     for (size_t i = 0; i < said->n_findings && i < FINDINGS_MAX; i++)

@@ -28,6 +28,7 @@
     ROW(RESTORE, request_restore)         \
     ROW(CONFIG, request_config)           \
     ROW(VIP, request_vip)                 \
+    ROW(SERVICES, request_services)       \
     ROW(RELOAD, request_unknown) /* an arbiter's */
 
 #define REQUEST_DECLARE(body, kind) extern const struct request_kind kind;

@@ -8,6 +8,7 @@
 #define FILES_AGENT FILES_CONFIGURATION "/agent.conf"
 #define FILES_VIPD FILES_CONFIGURATION "/vipd.conf"
 #define FILES_GATE FILES_CONFIGURATION "/gate.conf"
+#define FILES_CLIENT_KEY FILES_CONFIGURATION "/client.key"
 #define FILES_ARBITER FILES_CONFIGURATION "/arbiter.conf"
 /* As the sample of agent.conf names them. */
 #define FILES_PASSWORD FILES_CONFIGURATION "/db.password"
