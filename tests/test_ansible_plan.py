@@ -131,6 +131,13 @@ def test_the_primary_is_upgraded_last():
     assert not plan(*map(member, NAMES), upgrade="false")["upgrades"]
 
 
+def test_the_queue_alone():
+    made = plan(*(blank(name, "") for name in NAMES), server="none")
+    assert "--no-database" in made["setups"][0]["arguments"]
+    assert ["--no-database" in join["options"] for join in made["joins"]] == [True, False]
+    assert "correct mha4rdb_server" in plan(*map(member, NAMES), server="none")["refusals"][0]
+
+
 def test_packages_on_red_hat():
     made = plan(blank("db1", "server postgresql\nmajor 16\n", manager="dnf"), blank("arb", manager="dnf"), server="postgresql")
     assert [step["packages"] for step in made["installs"]] == [

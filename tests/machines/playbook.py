@@ -32,7 +32,7 @@ class Playbook:
 
     def add(self, name, **variables):
         """A host with its server and Python, and without our packages."""
-        server = None if name == "arb" else self.server
+        server = None if name == "arb" or self.server == "none" else self.server
         needed = "--no-install-recommends python3-apt" + (" openssh-server sudo" if self.ssh else "")
         if server not in self.indexes:
             systems.download(base(server), needed)

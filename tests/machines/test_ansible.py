@@ -41,6 +41,16 @@ def test_an_inventory_becomes_a_cluster(hosts, tmp_path, server, vip):
     hosts.assert_nothing_lost()
 
 
+def test_the_queue_alone(hosts, tmp_path):
+    playbook = Playbook(hosts, tmp_path, "none")
+    del playbook.variables["mha4rdb_arbiter"]
+    db1, db2 = playbook.add("db1"), playbook.add("db2")
+    assert playbook.run() > 0
+    db1.shell("mhactl job put --tube mail hello")
+    assert db2.status()["no_database"] and "hello" in db1.shell("mhactl job work --tube mail --until-empty -- cat")
+    playbook.assert_changes_nothing()
+
+
 def test_there_is_never_a_second_cluster(hosts, tmp_path):
     playbook = Playbook(hosts, tmp_path, "mariadb")
     db1, db2, arb = begin(playbook)

@@ -8,7 +8,8 @@ import ipaddress
 import json
 import re
 
-SERVERS = {"mariadb": "mariadb", "galera": "mariadb", "mysql": "mysql", "postgresql": "postgresql"}  # and what a host must have for it
+# And the server that a host must have for it.
+SERVERS = {"mariadb": "mariadb", "galera": "mariadb", "mysql": "mysql", "postgresql": "postgresql", "none": None}
 OF_CLUSTER = ("cluster", "server", "vip", "reader_vip", "arbiter", "setup_options")
 OF_RUN = ("group", "upgrade", "wait_s", "repository", "repository_key")
 OF_HOST = ("node", "address", "replaces", "host_options", "packages")
@@ -124,6 +125,7 @@ class Host:
     def __init__(self, name, inventory, found):
         self.name, self.wanted, self.found, self.status = name, inventory["hosts"][name], found, found["status"]
         self.is_arbiter = name == inventory["arbiter"]
+        self.is_queue = inventory["server"] == "none" and not self.is_arbiter
         self.in_batch = name in inventory["batch"]
         self.has_traces = inventory["cluster"] in found["agent"] + found["arbiter"] + found["key"]
         self.node = self.status.get("self") or str(self.wanted.get("node") or found["hostname"][0].split(".")[0])
@@ -133,7 +135,7 @@ class Host:
 
     def options(self):
         return ["--node", self.node, *(["--address", str(self.wanted["address"])] if "address" in self.wanted else []),
-                *as_list(self.wanted.get("host_options"))]
+                *(["--no-database"] if self.is_queue else []), *as_list(self.wanted.get("host_options"))]
 
     def packages(self, server):
         if "packages" in self.wanted:
@@ -143,7 +145,7 @@ class Host:
             garbd = ["galera-arbitrator-4" if apt else "galera"] if server == "galera" and "garbd" not in tools else []
             return ["mha4rdb-arbiter", "mha4rdb-client", *garbd]
         # What apt recommends includes a server.
-        names = ["mha4rdb", "mha4rdb-client", *(["zstd", "age"] if apt else [])]
+        names = ["mha4rdb", "mha4rdb-client", *(["zstd", "age"] if apt and not self.is_queue else [])]
         if server == "postgresql":
             names += ["mha4rdb-postgresql", "mha4rdb-postgresql-%d-guard" % max(map(int, self.found["major"]))]
         if SERVERS[server] == "mariadb" and "mariadb-backup" not in tools:
@@ -191,8 +193,9 @@ def check_existing(inventory, hosts, inviter):
     vip = (status.get("vip") or {}).get("address")
     if ip_of(vip or "") != ip_of("".join(inventory["vips"][:1])):
         yield "the virtual IP of %s is %s, and the role does not change it: correct mha4rdb_vip, or see mhactl vip set" % (cluster, vip or "none")
-    if bool(status.get("galera")) != (inventory["server"] == "galera"):
-        yield "%s is %s Galera cluster: correct mha4rdb_server" % (cluster, "a" if status.get("galera") else "no")
+    for key, server, kind in (("galera", "galera", "Galera cluster"), ("no_database", "none", "cluster without a database")):
+        if bool(status.get(key)) != (inventory["server"] == server):
+            yield "%s is %s %s: correct mha4rdb_server" % (cluster, "a" if status.get(key) else "no", kind)
     for host in hosts:
         if host.status.get("removed"):
             yield "%s has been removed from %s: take it out of the inventory, or run mhactl leave there" % (host.name, cluster)
