@@ -4,7 +4,15 @@
 #include "common/base/clock.h"
 #include "dbworker/worker.h"
 
-static struct worker worker;
+static enum error_code write_logged(struct adapter *adapter, struct error *err)
+{
+    (void)adapter;
+    (void)err;
+    CU_FAIL("commits that wait need no write to show it");
+    return ERR_OK;
+}
+
+static struct worker worker = {.kind = &(const struct adapter_kind){.write_logged = write_logged}};
 
 static uint64_t reported_ms(void)
 {
