@@ -27,6 +27,7 @@ MYSQL_CFLAGS := $(call ARM64_FLAGS_OF,--cflags mysqlclient)
 MYSQL_LIBS := $(call ARM64_FLAGS_OF,--libs mysqlclient)
 PQ_CFLAGS := $(call ARM64_FLAGS_OF,--cflags libpq)
 EMULATOR := tests/servers/emulate.sh $(ARM64_ROOT)
+$(BUILD)/tests/unit/test_vipd_filter.run: EMULATOR := echo "not run, since qemu-user loads no filter of system calls:"
 endif
 
 arm64: $(ARM64_ROOT) ## cross-build for arm64 (build/arm64), and run the unit tests under qemu
