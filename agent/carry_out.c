@@ -114,6 +114,14 @@ static bool send_order(struct agent *agent, const struct step_action *action)
     return true;
 }
 
+/* Else it would go on to shut down a primary that is to stay. */
+static void withdraw_needless_close(struct agent *agent)
+{
+    if (agent->worker && agent->step.running_op == DB_OP_CLOSE && !agent->state.switchover.id &&
+        agent->settings->database.poolers[0])
+        dbworker_withdraw_close(agent->worker);
+}
+
 /* ---- the database server's process ---- */
 
 /* Passes the end of a command's standard error on, and appends the last of that to `how`, on one line. */
@@ -407,6 +415,7 @@ void agent_carry_out(struct agent *agent)
     if (step->input.db && step->input.db->state == MHA__DB_STATE__DB_DOWN) /* that explains them */
         memset(agent->op_failures, 0, sizeof agent->op_failures);
     see_recipient(agent);
+    withdraw_needless_close(agent);
     for (unsigned i = 0; i < step->actions.count; i++) {
         const struct step_action *action = &step->actions.list[i];
         bool done = carry_out_action(agent, action);

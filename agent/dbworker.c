@@ -377,6 +377,13 @@ bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned stan
     return send_notice(worker, &timeouts.base);
 }
 
+bool dbworker_withdraw_close(struct dbworker *worker)
+{
+    Mha__DbClose body = MHA__DB_CLOSE__INIT;
+
+    return send_notice(worker, &body.base);
+}
+
 bool dbworker_brake(struct dbworker *worker, unsigned delay_us)
 {
     Mha__DbBrake brake = MHA__DB_BRAKE__INIT;

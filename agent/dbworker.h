@@ -91,6 +91,9 @@ bool dbworker_lease(struct dbworker *worker, uint64_t epoch, uint64_t deadline_u
 bool dbworker_watch(struct dbworker *worker, uint64_t interval_us, uint64_t duration_us);
 bool dbworker_probe(struct dbworker *worker);
 bool dbworker_timeouts(struct dbworker *worker, unsigned probe_ms, unsigned standstill_ms);
+/* Ends a close that still waits for others, such as poolers, and has not touched the server. Its own callback
+ * gets the failure. */
+bool dbworker_withdraw_close(struct dbworker *worker);
 /* The delay of commits. Nothing is sent if the worker has the same. */
 bool dbworker_brake(struct dbworker *worker, unsigned delay_us);
 /* Of the primary's largest open transaction. Nothing is sent if the worker has the same. */

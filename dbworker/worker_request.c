@@ -241,6 +241,11 @@ void worker_request(struct worker *worker, const Mha__DbRequest *request)
         worker_check(worker, request->id, request->check);
         return;
     }
+    if (request->id == 0 && request->body_case == MHA__DB_REQUEST__BODY_CLOSE) {
+        if (atomic_load(&worker->ops.call.preparing))
+            worker_stop_operation(worker, STOP_NEWER);
+        return;
+    }
     if (request->id == 0 || !db_order_unpack(request, &operation.order)) {
         log_error("unknown or malformed request from the agent (kind %d, id %llu)", (int)request->body_case,
                   (unsigned long long)request->id);

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 
 #include "common/base/clock.h"
 #include "db/postgres/postgres.h"
@@ -10,6 +11,9 @@
 #define STOP_US 2000000
 /* How long clients wait for a fast one. */
 #define FAST_STOP_US 1000000
+
+/* How long the target has to answer once the poolers are paused. Their clients wait meanwhile. */
+#define ANSWER_US 1000000
 
 /* How long the workers below have to end when they are asked to. */
 #define WORKERS_US 1000000
@@ -24,6 +28,8 @@
 #define TARGET_HAS_ALL                                                                                  \
     "SELECT count(*) FROM pg_stat_replication WHERE application_name = $1 AND state = 'streaming' AND " \
     "flush_lsn >= pg_current_wal_flush_lsn()"
+
+#define TARGET_HAS "SELECT count(*) FROM pg_stat_replication WHERE application_name = $1 AND flush_lsn >= $2"
 
 static void remember_opening(struct adapter *adapter, const struct pg_rule *rule)
 {
@@ -223,7 +229,30 @@ static enum error_code hand_over_to_target(struct pg_session *session, struct ad
     return pg_stop_fast(session, FAST_STOP_US, call, err);
 }
 
-/* Clients write on while the poolers are paused, so the server is watched as at any other time. */
+/* A walsender is shown as streaming for seconds after its standby's host has fallen silent. */
+static enum error_code hear_from_target(struct pg_session *session, const char *target, struct error *err)
+{
+    uint64_t deadline_us = session->deadline_us;
+    enum error_code code;
+    int64_t count = 0;
+    char lsn[24];
+
+    session->deadline_us = MIN(deadline_us, clock_now_us() + ANSWER_US);
+    code = pg_value(session, PG_EMPTY_WRITE, NULL, lsn, sizeof lsn, err);
+    while (code == ERR_OK &&
+           (code = pg_number(session, TARGET_HAS, PG_PARAMETERS(target, lsn), &count, err)) == ERR_OK &&
+           count == 0)
+        code = pg_pause(session, PG_POLL_US, err);
+    session->deadline_us = deadline_us;
+    if (code == ERR_TIMEOUT)
+        return error_set(err, code, "%s has not confirmed a write that was made after the poolers' pause",
+                         target);
+    return code;
+}
+
+/* The pause can take seconds, after which the reasons for the order may be gone. The agent withdraws it if the
+ * switchover has ended, but notices a silent target only after a while. No probe writes during a close, so the
+ * write here also shows that this server still works. */
 static enum error_code close_for_switchover(struct adapter *adapter, struct adapter_call *call,
                                             struct error *err)
 {
@@ -232,8 +261,10 @@ static enum error_code close_for_switchover(struct adapter *adapter, struct adap
 
     atomic_store(&call->preparing, true);
     poolers_pause(adapter->poolers, session);
-    atomic_store(&call->preparing, false);
     code = pg_check_stop(call, err);
+    if (code == ERR_OK && adapter->settings->poolers[0])
+        code = hear_from_target(session, call->order->target, err);
+    atomic_store(&call->preparing, false);
     if (code == ERR_OK)
         code = hand_over_to_target(session, call, err);
     if (code != ERR_OK && !call->needs_fence)
