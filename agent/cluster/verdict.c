@@ -51,7 +51,8 @@ bool verdict_takes_part(const struct policy_input *input, const struct policy_no
 bool verdict_is_fault(const Mha__Finding *finding)
 {
     return finding->fatal || finding_is(finding->name, FINDING_REBUILD_PROGRAM) ||
-           finding_is(finding->name, FINDING_REBUILD_SOCKET) || finding_concerns_certificate(finding->name);
+           finding_is(finding->name, FINDING_REBUILD_SOCKET) || finding_concerns_certificate(finding->name) ||
+           finding_is(finding->name, FINDING_POOLER);
 }
 
 bool verdict_counts(const struct policy_input *input, const struct policy_node *node,
@@ -183,6 +184,7 @@ static void add_broken_promises(const struct policy_input *input, const struct v
             health->text[0] = '\0';
         if (finding->fatal && health->cause == HEALTH_CERTIFICATE)
             health->cause = HEALTH_PROMISE_BROKEN;
+        /* The cause of all such warnings has the name of the first of them. */
         add_cause(health, finding->fatal ? HEALTH_PROMISE_BROKEN : HEALTH_CERTIFICATE, text);
     }
 }

@@ -3,6 +3,7 @@
 
 #include "client/ctl/joining.h"
 #include "client/setup/changes.h"
+#include "client/setup/notice.h"
 #include "client/setup/services/service.h"
 #include "common/status/backup.h"
 
@@ -81,6 +82,8 @@ bool join_has_offers(const struct joining *joining)
 
 void join_bring_services(const struct joining *joining, bool is_member)
 {
+    if (is_member)
+        notice_print_poolers(&joining->spec, joining->host, joining->ctl->out);
     if (!join_has_offers(joining)) {
         if (is_member)
             remind_of_services(joining);

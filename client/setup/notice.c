@@ -98,3 +98,15 @@ bool notice_print(const struct setup_plan *plan, FILE *out)
     fflush(out);
     return true;
 }
+
+void notice_print_poolers(const struct setup_spec *spec, const char *inviter, FILE *out)
+{
+    for (unsigned i = 0; spec->role == SETUP_DATABASE && i < spec->setting_count; i++)
+        if (strcmp(spec->settings[i].name, "database.poolers") == 0)
+            fprintf(out,
+                    "Not brought along: the poolers' password, without which this host cannot pause or "
+                    "resume them.\n"
+                    "    Copy pooler_password_file (by default /etc/mha4rdb/pooler.password) from %s, as "
+                    "root:mha4rdb with mode 0640.\n",
+                    inviter);
+}

@@ -13,5 +13,7 @@ void plan_notice(struct setup_plan *plan, const char *format, ...) __attribute__
 void notice_options(struct setup_plan *plan, const char *options, const struct server_facts *facts);
 /* false: there is nothing to announce, and nothing was printed. */
 bool notice_print(const struct setup_plan *plan, FILE *out);
+/* For a database host that has inherited a list of poolers from `inviter`: their password does not come along. */
+void notice_print_poolers(const struct setup_spec *spec, const char *inviter, FILE *out);
 
 #endif

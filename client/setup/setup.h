@@ -67,7 +67,7 @@ struct setup_node {
  */
 struct setup_setting {
     char name[SETUP_NAME_BYTES];
-    char value[SETUP_NAME_BYTES];
+    char value[416]; /* the longest is database.poolers, in quotes */
 };
 
 /* A virtual IP (vips.h). */

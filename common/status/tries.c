@@ -43,7 +43,8 @@ enum try_stake try_stake_of(const char *finding_name)
     if (finding_concerns_certificate(finding_name))
         return TRY_STAKE_OTHER;
     /* No member would be a better successor after any wait. */
-    return finding_looks_back(finding_name) || finding_is(finding_name, FINDING_TABLES_NOT_INNODB)
+    return finding_looks_back(finding_name) || finding_is(finding_name, FINDING_TABLES_NOT_INNODB) ||
+                   finding_is(finding_name, FINDING_POOLER)
                ? TRY_STAKE_OTHER
                : TRY_STAKE_TAKEOVER;
 }

@@ -32,6 +32,7 @@ struct pooler {
     struct error trouble;    /* of the last try */
     uint64_t tried_us;       /* when that ended */
     uint64_t resume_us;      /* when RESUME is due; 0: none is owed */
+    struct error unresumed;  /* of the last RESUME */
 };
 
 struct poolers {
@@ -93,8 +94,10 @@ static void resume_pooler(struct pooler *pooler)
     if (visit_pooler(pooler, pgbouncer_resume, clock_now_us() + RESUME_US, &err) == ERR_OK) {
         log_info("the pooler %s is not paused", NAME_OF(pooler));
         repeat_forget(&pooler->complaint);
+        pooler->unresumed = (struct error){0};
         return;
     }
+    pooler->unresumed = err;
     if (repeat_is_due(&pooler->complaint, clock_now_us(), err.text))
         log_warning("the pooler %s cannot be resumed, in case it is paused; will retry: %s", NAME_OF(pooler),
                     err.text);
@@ -271,23 +274,41 @@ void poolers_observe(struct poolers *poolers, enum poolers_server server)
     pthread_mutex_unlock(&poolers->lock);
 }
 
-void poolers_check(struct poolers *poolers, bool switchover, struct pg_session *waiter, struct findings *out)
+static bool all_were_well(struct poolers *poolers)
+{
+    EACH_POOLER (pooler, poolers)
+        if (!pooler->tried_us || pooler->trouble.code != ERR_OK || pooler->unresumed.code != ERR_OK)
+            return false;
+    return true;
+}
+
+static void report_pooler(const struct pooler *pooler, uint64_t asked_us, struct findings *out)
+{
+    static const char remedy[] = "start it, with " POOLER_USER " among its admin_users and the password of "
+                                 "pooler_password_file; or remove it from poolers in agent.conf";
+
+    if (pooler->unresumed.code != ERR_OK)
+        finding_add(out, FOUND(FINDING_POOLER), remedy,
+                    "%s cannot be resumed from here, so its clients wait if it is paused: %s",
+                    NAME_OF(pooler), trouble_since(pooler, asked_us) ?: pooler->unresumed.text);
+    else if (trouble_since(pooler, asked_us))
+        finding_add(
+            out, FOUND(FINDING_POOLER), remedy,
+            "%s cannot be paused or resumed from here, so its clients may get errors in a switchover: %s",
+            NAME_OF(pooler), trouble_since(pooler, asked_us));
+}
+
+void poolers_check(struct poolers *poolers, const struct check_request *request, struct pg_session *waiter,
+                   struct findings *out)
 {
     uint64_t asked_us = clock_now_us();
 
     pthread_mutex_lock(&poolers->lock);
     /* What is left of the last switchover must not end the pause of the next. */
-    if (switchover && poolers->server == POOLERS_SERVER_FOLLOWS)
+    if (request->switchover && poolers->server == POOLERS_SERVER_FOLLOWS)
         resume_after(poolers, 0, false);
-    if (try_all(poolers, waiter))
+    if (!(request->regular && all_were_well(poolers)) && try_all(poolers, waiter))
         EACH_POOLER (pooler, poolers)
-            if (trouble_since(pooler, asked_us))
-                finding_add(out, FOUND(FINDING_POOLER),
-                            "start it, with " POOLER_USER
-                            " among its admin_users and the password of pooler_password_file; or remove it "
-                            "from poolers in agent.conf",
-                            "%s cannot be paused or resumed from here, so its clients may get errors in a "
-                            "switchover: %s",
-                            NAME_OF(pooler), trouble_since(pooler, asked_us));
+            report_pooler(pooler, asked_us, out);
     pthread_mutex_unlock(&poolers->lock);
 }

@@ -16,6 +16,7 @@
 #define MHA_DB_POSTGRES_POOLERS_H
 
 #include "common/status/finding.h"
+#include "db/adapter.h"
 #include "db/postgres/session.h"
 
 struct poolers;
@@ -31,7 +32,9 @@ void poolers_observe(struct poolers *poolers, enum poolers_server server);
 void poolers_pause(struct poolers *poolers, struct pg_session *waiter);
 /* The switchover will not happen. */
 void poolers_give_up(struct poolers *poolers);
-/* A warning for each one that could not be paused now. `switchover`: one is about to begin. */
-void poolers_check(struct poolers *poolers, bool switchover, struct pg_session *waiter, struct findings *out);
+/* A warning for each one whose last RESUME has failed, or that could not be paused now. A regular check logs in
+ * only at first, and while something is wrong. */
+void poolers_check(struct poolers *poolers, const struct check_request *request, struct pg_session *waiter,
+                   struct findings *out);
 
 #endif

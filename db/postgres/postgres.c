@@ -363,8 +363,8 @@ static enum error_code run_checks(struct adapter *adapter, struct adapter_call *
     pg_session_resume(session);
     session->deadline_us = call->deadline_us;
     TRY(pg_check(session, &adapter->databases, request, out, err));
-    if (!request->regular && !request->configuration)
-        poolers_check(adapter->poolers, request->switchover, session, out);
+    if (!request->configuration)
+        poolers_check(adapter->poolers, request, session, out);
     return ERR_OK;
 }
 

@@ -58,10 +58,21 @@ static void test_one_that_never_answers(void)
 
     waiter.deadline_us = clock_now_us() + 2000000;
     poolers_pause(poolers, &waiter);
-    poolers_check(poolers, false, &waiter, &found);
+    poolers_check(poolers, &(struct check_request){0}, &waiter, &found);
     CU_ASSERT(clock_now_us() < waiter.deadline_us);
     CU_ASSERT(found.count == 1 && !found.items[0]->fatal &&
               strstr(found.items[0]->problem, settings.poolers));
+    findings_free(&found);
+
+    /* The RESUME fails now, and the regular check says so. */
+    close(mute);
+    waiter.deadline_us = clock_now_us() + 20000000;
+    do {
+        findings_free(&found);
+        poolers_check(poolers, &(struct check_request){.regular = true}, &waiter, &found);
+    } while (clock_now_us() < waiter.deadline_us && found.count == 1 &&
+             !strstr(found.items[0]->problem, "cannot be resumed"));
+    CU_ASSERT(found.count == 1 && strstr(found.items[0]->problem, "cannot be resumed"));
     findings_free(&found);
     pg_session_end(&waiter);
     unlink(path);
