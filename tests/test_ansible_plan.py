@@ -131,6 +131,16 @@ def test_the_primary_is_upgraded_last():
     assert not plan(*map(member, NAMES), upgrade="false")["upgrades"]
 
 
+def test_what_clients_depend_on_is_not_restarted_on_the_primary():
+    def moves(unit, host="db1", vip=None):
+        return ROLE["mha4rdb_must_switch_over"]({"self": host, "primary": {"node": "db1"}, "vip": vip}, ["mha4rdb-" + unit])
+
+    vip = {"address": "192.0.2.10"}
+    assert moves("agent") and moves("gate") and moves("agent", vip=vip) and moves("vipd", vip=vip)
+    assert not (moves("hooks") or moves("gate", vip=vip) or moves("gate", "db2") or moves("agent", "db2"))
+    assert not ROLE["mha4rdb_must_switch_over"]({}, ["mha4rdb-agent"])
+
+
 def test_the_queue_alone():
     made = plan(*(blank(name, "") for name in NAMES), server="none")
     assert "--no-database" in made["setups"][0]["arguments"]

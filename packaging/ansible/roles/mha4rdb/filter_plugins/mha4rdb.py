@@ -284,6 +284,12 @@ def mha4rdb_plan(inventory, results):
     }
 
 
+def mha4rdb_must_switch_over(status, units):
+    """Before these units restart on the host whose status that is. A balancer ends the sessions to a primary whose gate is away."""
+    needed = {"mha4rdb-agent", "mha4rdb-vipd"} | (set() if status.get("vip") else {"mha4rdb-gate"})
+    return bool(needed.intersection(units) and status.get("primary") and status["primary"].get("node") == status["self"])
+
+
 class FilterModule:
     def filters(self):
-        return {function.__name__: function for function in (mha4rdb_inventory, mha4rdb_survey, mha4rdb_plan)}
+        return {function.__name__: function for function in (mha4rdb_inventory, mha4rdb_survey, mha4rdb_plan, mha4rdb_must_switch_over)}

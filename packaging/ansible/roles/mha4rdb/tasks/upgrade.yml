@@ -28,8 +28,7 @@
     - name: Move the primary away
       when:
         - not ansible_check_mode
-        - _units | intersect(['mha4rdb-agent', 'mha4rdb-vipd']) | length > 0
-        - (_found.status.primary | default({}, true)).node | default('') == _found.status['self']
+        - _found.status | mha4rdb_must_switch_over(_units)
       block:
         - name: Wait until nothing blocks a switchover
           ansible.builtin.command: mhactl switchover --check
