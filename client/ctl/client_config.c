@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/ip_address.h"
+#include "common/base/quote.h"
 #include "db/kind.h"
 #include "db/pooler_list.h"
 
@@ -72,23 +73,30 @@ static enum error_code find_route(const struct client_cluster *cluster, const st
 static void add_pgbouncer(const struct client_cluster *cluster, const struct client_wishes *wishes,
                           const struct route *route, struct text *out)
 {
-    text_add(out,
-             "; PgBouncer for the cluster %s, from `mhactl client-config pgbouncer`.\n"
-             "[databases]\n"
-             "* = host=%s port=%u\n"
-             "\n"
-             "[pgbouncer]\n"
-             "listen_addr = %s\n"
-             "listen_port = %u\n"
-             "unix_socket_dir =\n"
-             "auth_type = scram-sha-256\n"
-             "auth_file = /etc/pgbouncer/userlist.txt\n"
-             "pool_mode = transaction\n"
-             "ignore_startup_parameters = extra_float_digits\n",
-             CLIENT_WORD(cluster->name), route->place.host, route->place.port,
-             wishes->listen.host[0] ? wishes->listen.host : "*", wishes->listen.port ?: PGBOUNCER_PORT);
+    text_add(
+        out,
+        "; PgBouncer for the cluster %s, from `mhactl client-config pgbouncer`.\n"
+        "[databases]\n"
+        "* = host=%s port=%u\n"
+        "\n"
+        "[pgbouncer]\n"
+        "listen_addr = %s\n"
+        "listen_port = %u\n"
+        "unix_socket_dir =\n"
+        "auth_type = scram-sha-256\n"
+        "auth_file = /etc/pgbouncer/userlist.txt\n"
+        "pool_mode = transaction\n"
+        "; Clients pile up during a switchover. For more than this, raise the unit's LimitNOFILE first.\n"
+        "max_client_conn = 800\n"
+        "ignore_startup_parameters = extra_float_digits\n",
+        CLIENT_WORD(cluster->name), route->place.host, route->place.port,
+        wishes->listen.host[0] ? wishes->listen.host : "*", wishes->listen.port ?: PGBOUNCER_PORT);
     if (wishes->ca[0])
-        text_add(out, "server_tls_sslmode = verify-full\nserver_tls_ca_file = %s\n", wishes->ca);
+        text_add(out,
+                 "; Only the way to the servers. To encrypt the clients' way here, set client_tls_sslmode,\n"
+                 "; client_tls_cert_file and client_tls_key_file.\n"
+                 "server_tls_sslmode = verify-full\nserver_tls_ca_file = %s\n",
+                 wishes->ca);
     else
         text_add(out, "server_tls_sslmode = prefer\n");
     if (!wishes->readers)
@@ -132,8 +140,7 @@ static void begin_url(const struct client_cluster *cluster, const struct client_
                   text_after(scheme, "jdbc:") != NULL, out);
     }
     text_add(out, "/");
-    for (const unsigned char *at = (const unsigned char *)wishes->database; *at; at++)
-        text_add(out, isalnum(*at) || strchr("._-", *at) ? "%c" : "%%%02X", *at);
+    quote_add(out, QUOTE_URL, wishes->database);
     text_add(out, "?");
 }
 

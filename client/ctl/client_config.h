@@ -7,7 +7,6 @@
 #include "common/base/text.h"
 #include "common/status/place.h"
 
-#define CLIENT_CONFIG_GATE_PORT 8008
 #define CLIENT_CONFIG_SERVERS_MAX 16
 #define CLIENT_CONFIG_KINDS "haproxy pgbouncer libpq jdbc"
 

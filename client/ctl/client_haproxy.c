@@ -79,10 +79,10 @@ static void add_checked_servers(const struct client_cluster *cluster, const stru
 }
 
 /* Every host serves the queue, but only the primary is known to have a majority. */
-static void add_jobs(const struct client_cluster *cluster, const struct client_wishes *wishes,
+static void add_jobs(const struct client_cluster *cluster, const struct client_wishes *wishes, unsigned port,
                      struct text *out)
 {
-    begin_section(cluster, wishes, "jobs", cluster->jobs_port, out);
+    begin_section(cluster, wishes, "jobs", port, out);
     text_add(out, JOBS_ACCESS "    default-server on-marked-down shutdown-sessions\n");
     for (const struct client_server *it = cluster->servers; it < cluster->servers + cluster->server_count;
          it++)
@@ -96,6 +96,8 @@ enum error_code client_haproxy_render(const struct client_cluster *cluster,
 {
     const char *name = CLIENT_WORD(cluster->name);
     unsigned port = wishes->listen.port ?: cluster->port;
+    /* On a database host the queue's own port is taken, like the server's. */
+    unsigned jobs_port = wishes->listen.port && cluster->jobs_port ? port + 2 : cluster->jobs_port;
 
     if (cluster->protocol == CLIENT_QUEUE_ONLY) {
         add_defaults(cluster, out);
@@ -104,7 +106,10 @@ enum error_code client_haproxy_render(const struct client_cluster *cluster,
         add_checked_servers(cluster, wishes, "/primary", " downinter 50ms", out);
         return ERR_OK;
     }
-    if (port == 65535 || cluster->jobs_port == port || cluster->jobs_port == port + 1)
+    if (jobs_port > 65535)
+        return error_set(err, ERR_INVALID,
+                         "--listen: writes, reads and jobs need three ports in a row; give a lower one");
+    if (port == 65535 || jobs_port == port || jobs_port == port + 1)
         return error_set(
             err, ERR_INVALID,
             "writes and reads need the ports %u and %u, which are not both free; choose others with "
@@ -117,7 +122,7 @@ enum error_code client_haproxy_render(const struct client_cluster *cluster,
     text_add(out, "    balance roundrobin\n    use_backend %s-writes if { nbsrv(%s-reads) eq 0 }\n", name,
              name);
     add_checked_servers(cluster, wishes, "/replica?lag=5s", "", out);
-    if (cluster->jobs_port)
-        add_jobs(cluster, wishes, out);
+    if (jobs_port)
+        add_jobs(cluster, wishes, jobs_port, out);
     return ERR_OK;
 }

@@ -3,6 +3,7 @@
 
 #include "client/ctl/client_config.h"
 #include "client/ctl/verbs.h"
+#include "client/setup/setup.h"
 #include "common/base/io.h"
 #include "common/base/ip_address.h"
 #include "common/net/dial.h"
@@ -51,7 +52,7 @@ static enum error_code read_wishes(const struct command_line *line, struct clien
                                   .ca = option_text(line, "ca"),
                                   .gate_ca = option_text(line, "gate-ca"),
                                   .driver = option_text(line, "driver"),
-                                  .gate_port = CLIENT_CONFIG_GATE_PORT,
+                                  .gate_port = SETUP_GATE_PORT,
                                   .readers = option_is_given(line, "readers")};
     if (!is_among(out->kind, CLIENT_CONFIG_KINDS))
         return error_set(err, ERR_INVALID, "%s", line->usage->lacking);

@@ -95,8 +95,19 @@ static void add_byte(struct text *out, enum quoting language, char byte)
         text_add_bytes(out, (char[]){byte, byte}, strchr(languages[language].doubled, byte) ? 2 : 1);
 }
 
+static void add_percent_encoded(struct text *out, const char *value, const char *plain)
+{
+    text_add(out, "%s", ""); /* an empty value makes a text too */
+    for (; *value; value++)
+        text_add(out, strchr(plain, *value) ? "%c" : "%%%02X", (unsigned char)*value);
+}
+
 void quote_add(struct text *out, enum quoting language, const char *value)
 {
+    if (language == QUOTE_URL) {
+        add_percent_encoded(out, value, ALPHANUMERIC "._-");
+        return;
+    }
     if (language == QUOTE_SHELL && value[0] && !value[strspn(value, PLAIN_IN_SHELL)]) {
         text_add(out, "%s", value);
         return;
@@ -115,8 +126,7 @@ void quote_add(struct text *out, enum quoting language, const char *value)
 static void add_unprintable(struct text *out, const char *value)
 {
     text_add(out, QUOTE_UNPRINTABLE);
-    for (; *value; value++)
-        text_add(out, strchr(ALPHANUMERIC "_", *value) ? "%c" : "%%%02X", (unsigned char)*value);
+    add_percent_encoded(out, value, ALPHANUMERIC "_");
     text_add(out, ")");
 }
 

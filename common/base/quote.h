@@ -18,6 +18,7 @@ enum quoting {
     QUOTE_PG_SETTING,  /* a value in postgresql.conf */
     QUOTE_PG_HBA,      /* a name in pg_hba.conf, which cannot have a newline */
     QUOTE_SHELL,       /* without quotes if it needs none */
+    QUOTE_URL,         /* a part of a path, or a value in a query; no quotes */
     QUOTE_CONFIG,      /* a string in our own files */
     QUOTE_UNIT,        /* a word in a file of systemd's */
     QUOTE_ENVIRONMENT, /* a value in a unit's EnvironmentFile */

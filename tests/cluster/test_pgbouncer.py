@@ -17,7 +17,7 @@ from bed.server import APP_USER, SCHEMA
 from cures import look
 from routed import CloudCluster
 from steps import kill_database, rewrite, switch_over
-from test_gate import cluster_with_gates, printed, start_haproxy
+from test_gate import answer, cluster_with_gates, dial, printed, start_haproxy
 
 pytestmark = pytest.mark.full
 RETRY_S = 15  # PgBouncer's own server_login_retry
@@ -189,6 +189,60 @@ def test_it_is_never_left_paused(make_cluster):
             cluster.wait_in_sync(90)
             wait_for("it still does", lambda: commits(cluster), 10)
     assert cluster.harm(rejoined=False) == []
+
+
+@pytest.mark.parametrize("loss", ("target_dies", "its_agent_dies"))
+def test_an_abandoned_switchover_leaves_the_primary_running(make_cluster, loss):
+    """A dead host is noticed only after the pause. Without its agent the target still confirms writes, but the switchover ends during the pause."""
+    cluster = make_cluster(kind="postgresql", profile="wan")
+    list_poolers(cluster, more="pooler_pause_ms = 20000;")
+    old = cluster.begin(writer=False)
+    target = cluster.other(old)
+    start_pgbouncer(cluster, printed(cluster, "pgbouncer"))
+    started = old.server.query("SELECT pg_postmaster_start_time()")
+    transaction = connect(cluster, 60)
+    transaction.cursor().execute("BEGIN")
+    mhactl = cluster.run.spawn([old.host.program("mhactl"), "-s", old.control, "switchover", "--timeout", "100000"])
+    wait_for("it is told to pause", lambda: pauses(cluster))
+    if loss == "target_dies":
+        target.host.cut()
+        transaction.cursor().execute("ROLLBACK")
+    else:
+        target.host.signal("agent", signal.SIGSTOP)
+    wait_for("it is resumed", lambda: "RESUME command issued" in cluster.client.log("pgbouncer").split("PAUSE command issued")[1], 15)
+    assert mhactl.wait(30) == 1
+    transaction.close()
+    wait_for("it passes commits on again", lambda: commits(cluster), 30)
+    assert old.server.query("SELECT pg_postmaster_start_time()") == started
+
+
+def test_the_status_names_a_pooler_that_is_left_paused(make_cluster):
+    """More clients wait at it than PgBouncer takes by default."""
+    cluster = cluster_with_gates(make_cluster, kind="postgresql", profile="wan")
+    list_poolers(cluster, more="pooler_pause_ms = 20000;")
+    old = cluster.begin(writer=False)
+    start_pgbouncer(cluster, printed(cluster, "pgbouncer"))
+
+    def set_password(text):
+        for node in cluster.data:
+            node.host.file("etc/pooler.password", text, cluster.run.users.agent, 0o600)
+
+    def is_reported():
+        return b'cause="pooler"' in answer(dial(old.host), b"GET /metrics HTTP/1.0\r\n\r\n")
+
+    transaction, _key = open_transaction(cluster)
+    mhactl = cluster.run.spawn([old.host.program("mhactl"), "-s", old.control, "switchover", "--timeout", "100000"])
+    wait_for("it is told to pause", lambda: pauses(cluster))
+    set_password("another")
+    transaction.cursor().execute("COMMIT")
+    assert mhactl.wait(60) == 0
+    wait_for("the metrics have it", is_reported, 90, 1)
+    assert "cannot be resumed" in cluster.mhactl("status", node=old).stdout
+    wait_for("it stops no upgrade", lambda: cluster.mhactl("status", "--redundant", node=old).returncode == 0, 60, 1)
+    waiting = [connect(cluster, 30) for _ in range(110)]
+    set_password(PASSWORD)
+    assert all(commits(cluster, connection=each) for each in waiting)
+    wait_for("the metrics no longer have it", lambda: not is_reported(), 60, 1)
 
 
 def test_check_names_a_pooler_that_cannot_be_paused(make_cluster):

@@ -1,6 +1,8 @@
 /* What mhactl client-config prints. tests/cluster/test_cloud.py gives it to the real programs. */
 #include "client/ctl/client_config.h"
 #include "client/ctl/verbs.h"
+#include "client/setup/notice.h"
+#include "db/settings.h"
 #include "tests/unit/client_situation.h"
 
 #define SHOW(...) show(#__VA_ARGS__, (struct client_wishes){.kind = __VA_ARGS__})
@@ -31,7 +33,7 @@ static void show(const char *title, struct client_wishes wishes)
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
         *texts[i] = *texts[i] ?: "";
-    wishes.gate_port = wishes.gate_port ?: CLIENT_CONFIG_GATE_PORT;
+    wishes.gate_port = wishes.gate_port ?: SETUP_GATE_PORT;
     text_add(&shown, "---- %s\n", title);
     if (client_cluster_read(&it.status, &cluster, &notes, &err) != ERR_OK ||
         client_config_render(&cluster, &wishes, &shown, &notes, &err) != ERR_OK)
@@ -72,7 +74,10 @@ static void test_haproxy(void)
     jobs.listen = s("*:11300");
     it.status.jobs = &jobs;
     SHOW("haproxy", .gate_port = 8443, .gate_ca = "/etc/haproxy/gate.pem");
-    SHOW("haproxy", .listen.port = 11299);
+    SHOW("haproxy", .listen.port = 6000);
+    SHOW("haproxy", .listen.port = 65534);
+    jobs.listen = s("*:5433");
+    SHOW("haproxy");
     expect_shown("client_config_haproxy.txt");
 }
 
@@ -119,6 +124,23 @@ static void test_the_others(void)
     it.node[1].database_host = s("a\nb");
     SHOW("haproxy");
     expect_shown("client_config_others.txt");
+}
+
+static void test_a_joining_host_is_told_of_the_poolers_password(void)
+{
+    static struct setup_spec spec = {.role = SETUP_DATABASE, .settings = {{"database.poolers", "\"a:1\""}}};
+
+    for (spec.setting_count = 0; spec.setting_count <= 1; spec.setting_count++) {
+        char *said;
+        size_t size;
+        FILE *out = open_memstream(&said, &size);
+
+        notice_print_poolers(&spec, "db1", out);
+        fclose(out);
+        CU_ASSERT(spec.setting_count ? strstr(said, "pooler.password) from db1") != NULL : size == 0);
+        free(said);
+    }
+    CU_ASSERT(sizeof spec.settings[0].value >= sizeof((struct db_settings *)0)->poolers + 2);
 }
 
 static void test_places(void)
@@ -172,6 +194,7 @@ int main(void)
     suite = CU_add_suite("client-config", NULL, NULL);
     CU_ADD_TEST(suite, test_haproxy);
     CU_ADD_TEST(suite, test_the_others);
+    CU_ADD_TEST(suite, test_a_joining_host_is_told_of_the_poolers_password);
     CU_ADD_TEST(suite, test_places);
     CU_ADD_TEST(suite, test_wrong_usage);
     CU_basic_set_mode(CU_BRM_NORMAL);

@@ -26,6 +26,8 @@ static void test_for_programs(void)
     SAME(QUOTED(SHELL, ODD), "'a`'\\''\"\\%_$'");
     SAME(QUOTED(CONFIG, ODD "\n"), "\"a`'\\\"\\\\%_$\\n\"");
     SAME(QUOTED(UNIT, ODD), "\"a`'\\\"\\\\%%_$\"");
+    SAME(QUOTED(URL, "a-b.c_ /?%ü"), "a-b.c_%20%2F%3F%25%C3%BC");
+    SAME(QUOTED(URL, ""), "");
     SAME(QUOTED(ENVIRONMENT, ODD), "\"a\\`'\\\"\\\\%_\\$\"");
 }
 
