@@ -161,7 +161,8 @@ enum error_code command_line_read(struct command_line *line, const struct usage 
 
         if (only_words || argument[0] != '-' || (!argument[1] && usage->place == WORD_OPTIONAL))
             TRY(read_word(&reader, err));
-        else if (ends_options && (rules->like_getopt || usage->place == WORDS_ANYWHERE))
+        else if (ends_options &&
+                 (rules->like_getopt || usage->place == WORDS_ANYWHERE || usage->place == WORD_OPTIONAL))
             only_words = true;
         else
             TRY(read_option(&reader, argument, err));
