@@ -4,7 +4,6 @@
 #include <event2/buffer.h>
 #include <event2/bufferevent_ssl.h>
 #include <inttypes.h>
-#include <netdb.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <signal.h>
@@ -20,8 +19,8 @@
 #include "common/base/ip_address.h"
 #include "common/base/loop.h"
 #include "common/base/program.h"
-#include "common/base/run.h"
 #include "common/base/timer.h"
+#include "common/net/names.h"
 #include "common/net/sockets.h"
 
 #define GRACE_US 2000000u /* between SIGTERM and SIGKILL */
@@ -35,22 +34,32 @@ struct hand {
     struct timer *timer;
     struct bufferevent *socket; /* NULL: none */
     unsigned dials;             /* that have failed; it chooses the place */
-    uint64_t dialled_us;        /* 0: it is connected, or not dialling */
+    bool has_asked;             /* for that place's addresses, and waits for them */
+    uint64_t dialled_us;        /* 0: it is through, or not dialling */
     uint64_t dial_us, pause_us; /* when to dial next */
-    struct run run;
+    struct job_warden warden;
     struct event *ended; /* NULL: no command runs */
-    uint64_t kill_us;    /* it has had SIGTERM; 0: no */
+    bool terminated;
+    uint64_t start_us; /* the job's command could not be started, and is tried again then; 0: no */
+};
+
+/* Of a crew_place. */
+struct addresses {
+    struct crew *crew;
+    bool numeric;
+    struct evutil_addrinfo *found;   /* last; NULL: never, and `why_not` says why */
+    struct names_question *question; /* NULL: none is open */
+    char why_not[128];
 };
 
 struct crew {
     const struct ctl *ctl;
     const struct crew_order *order;
     struct event_base *base;
-    struct job_warden warden;
     struct program_signals signals;
     struct timer *patience;
     struct hand *hands;
-    struct addrinfo *found[CREW_PLACES_MAX];
+    struct addresses addresses[CREW_PLACES_MAX];
     bool has_worked, stopping, said_lost;
     char trouble[512]; /* the last one */
     enum ctl_exit result;
@@ -68,7 +77,7 @@ static void stop_crew(struct crew *crew)
 {
     crew->stopping = true;
     for (unsigned i = 0; i < crew->order->workers; i++)
-        job_worker_stop(&crew->hands[i].worker);
+        job_worker_stop(&crew->hands[i].worker, clock_now_us());
     step_all(crew);
 }
 
@@ -98,6 +107,12 @@ static void on_readable(struct bufferevent *socket, void *context)
     step_hand(hand);
 }
 
+static bool has_other_address(const struct crew *crew)
+{
+    return crew->order->place_count > 1 || crew->addresses[0].found->ai_next;
+}
+
+/* The kernel connects to a queue that hangs, too. So it has little time for its first answer, if another may do. */
 static void on_socket_event(struct bufferevent *socket, short what, void *context)
 {
     struct hand *hand = context;
@@ -112,10 +127,10 @@ static void on_socket_event(struct bufferevent *socket, short what, void *contex
                     "accept --tls-cert"
                   : "it closed the connection at once; its --allow must name this host, and a port with TLS "
                     "needs --tls-ca";
-    if (what & BEV_EVENT_CONNECTED)
-        hand->dialled_us = 0;
-    else
+    if (!(what & BEV_EVENT_CONNECTED))
         job_worker_lose(&hand->worker, why ? why : cause ? strerror(cause) : "the connection was closed");
+    else if (!has_other_address(hand->crew))
+        hand->dialled_us = 0;
     step_hand(hand);
 }
 
@@ -140,45 +155,58 @@ static bool runs_commands(const struct crew *crew)
     return false;
 }
 
-/* A name may follow the primary. But a look-up blocks, so it is not repeated while a job has to be touched.
- * NULL: the worker has been told why. */
-static const struct addrinfo *find_place(struct hand *hand)
+static void on_addresses(void *context, struct evutil_addrinfo *found, const char *why)
 {
-    struct crew *crew = hand->crew;
-    const struct crew_place *place = &crew->order->places[place_of(hand)];
-    struct addrinfo **known = &crew->found[place_of(hand)], *found;
-    unsigned count = 0;
-    int problem = 0;
+    struct addresses *addresses = context;
 
-    if (!*known || !runs_commands(crew)) {
-        problem =
-            getaddrinfo(place->host, SPRINTF("%u", place->port),
-                        &(struct addrinfo){.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV}, &found);
-        if (!problem && *known)
-            freeaddrinfo(*known);
-        if (!problem)
-            *known = found;
-    }
-    if (!*known) {
-        job_worker_lose(&hand->worker, gai_strerror(problem));
-        return NULL;
-    }
-    for (found = *known; found; found = found->ai_next)
+    addresses->question = NULL;
+    if (found && addresses->found)
+        evutil_freeaddrinfo(addresses->found);
+    if (found)
+        addresses->found = found;
+    else
+        snprintf(addresses->why_not, sizeof addresses->why_not, "%s", why);
+    step_all(addresses->crew);
+}
+
+/* A name may follow the primary, so each dial asks anew, but goes by the last answer. true: there is none yet. */
+static bool awaits_addresses(struct hand *hand)
+{
+    const struct crew_place *place = &hand->crew->order->places[place_of(hand)];
+    struct addresses *addresses = &hand->crew->addresses[place_of(hand)];
+
+    if (!hand->has_asked && !addresses->numeric && !addresses->question)
+        addresses->question =
+            names_ask(hand->crew->base, place->host, SPRINTF("%u", place->port), on_addresses, addresses);
+    hand->has_asked = addresses->question && !addresses->found;
+    return hand->has_asked;
+}
+
+static const struct evutil_addrinfo *choose_address(const struct hand *hand,
+                                                    const struct evutil_addrinfo *found)
+{
+    unsigned count = 0;
+
+    for (const struct evutil_addrinfo *one = found; one; one = one->ai_next)
         count++;
-    found = *known;
-    for (count = hand->dials / crew->order->place_count % count; count > 0; count--)
+    for (count = hand->dials / hand->crew->order->place_count % MAX(count, 1); count > 0; count--)
         found = found->ai_next;
     return found;
 }
 
 static void dial_queue(struct hand *hand)
 {
-    const struct addrinfo *to;
+    const struct addresses *addresses = &hand->crew->addresses[place_of(hand)];
+    const struct evutil_addrinfo *to;
     int fd;
 
-    job_worker_begin(&hand->worker, clock_now_us());
-    if (!(to = find_place(hand)))
+    if (awaits_addresses(hand))
         return;
+    job_worker_begin(&hand->worker, clock_now_us());
+    if (!(to = choose_address(hand, addresses->found))) {
+        job_worker_lose(&hand->worker, addresses->why_not);
+        return;
+    }
     fd = socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 || (connect(fd, to->ai_addr, to->ai_addrlen) != 0 && errno != EINPROGRESS) ||
         !(hand->socket = new_socket(hand->crew, fd, hand->crew->order->places[place_of(hand)].host))) {
@@ -238,27 +266,35 @@ static void note_admitted(struct hand *hand)
 
 /* ---- the command ---- */
 
-static void watch_command(struct hand *hand, pid_t group, uint64_t until_us)
+/* To give the job back would use up one of its own tries, and then the next job's. */
+static void postpone_command(struct hand *hand, const char *why)
 {
-    job_warden_watch(&hand->crew->warden, (unsigned)(hand - hand->crew->hands), group, until_us);
+    if (hand->worker.phase != WORKER_RUNNING)
+        return;
+    if (!hand->start_us)
+        fprintf(hand->crew->ctl->err, "job %" PRIu64 ": its command cannot be started: %s; trying again\n",
+                hand->worker.job, why);
+    hand->start_us = clock_now_us() + AGAIN_MAX_US;
+    if (hand->crew->stopping)
+        job_worker_lose(&hand->worker, "mhactl is being stopped");
 }
 
-/* What it has left running goes with it, while its id cannot be another's yet. */
 static void on_command_end(evutil_socket_t fd, short what, void *context)
 {
     struct hand *hand = context;
+    enum warden_outcome outcome;
+    char how[256];
 
     (void)fd, (void)what;
-    child_kill(&hand->run.child);
-    watch_command(hand, 0, 0);
     loop_free_event(&hand->ended);
-    run_finish(&hand->run);
-    run_stop(&hand->run);
-    hand->kill_us = 0;
-    if (hand->run.result.status != 0) /* the warden's doing is no failure of the job */
+    outcome = job_warden_end(&hand->warden, how, sizeof how);
+    hand->terminated = false;
+    if (outcome != WARDEN_SUCCEEDED) /* the warden's doing is no failure of the job */
         job_worker_step(&hand->worker, clock_now_us());
-    job_worker_finish(&hand->worker, clock_now_us(),
-                      hand->run.result.status == 0 ? NULL : hand->run.result.how);
+    if (outcome == WARDEN_NOT_STARTED)
+        postpone_command(hand, how);
+    else
+        job_worker_finish(&hand->worker, clock_now_us(), outcome == WARDEN_FAILED ? how : NULL);
     step_hand(hand);
 }
 
@@ -267,8 +303,8 @@ static enum error_code start_command(struct hand *hand, struct error *err)
 {
     const struct job_worker *worker = &hand->worker;
     int in = memfd_create("payload", MFD_CLOEXEC);
-    const struct run_order order = {.argv = hand->crew->order->argv, .in = in, .dies_with_parent = true};
     enum error_code code;
+    char how[64];
 
     if (in < 0 ||
         pwrite(in, worker->payload.data, worker->payload.size, 0) != (ssize_t)worker->payload.size ||
@@ -277,17 +313,15 @@ static enum error_code start_command(struct hand *hand, struct error *err)
         setenv("MHA4RDB_TUBE", worker->rules->tube, 1) != 0)
         code = error_set(err, ERR_IO, "cannot pass the job on: %s", strerror(errno));
     else
-        code = run_start(&hand->run, &order, err);
+        code = job_warden_start(&hand->warden, hand->crew->order->argv, in, worker->due_us + GRACE_US, err);
     io_close(&in);
     if (code != ERR_OK)
         return code;
-    watch_command(hand, hand->run.child.pid, worker->due_us + GRACE_US);
-    hand->ended = event_new(hand->crew->base, hand->run.child.pidfd, EV_READ, on_command_end, hand);
+    hand->ended = event_new(hand->crew->base, hand->warden.child.pidfd, EV_READ, on_command_end, hand);
     if (hand->ended && event_add(hand->ended, NULL) == 0)
         return ERR_OK;
-    watch_command(hand, 0, 0);
     loop_free_event(&hand->ended);
-    run_stop(&hand->run);
+    job_warden_end(&hand->warden, how, sizeof how);
     return error_set(err, ERR_NO_MEMORY, "out of memory");
 }
 
@@ -295,20 +329,15 @@ static void keep_command(struct hand *hand, uint64_t now_us)
 {
     struct error err;
 
-    if (hand->worker.phase == WORKER_RUNNING && hand->ended) {
-        watch_command(hand, hand->run.child.pid, hand->worker.due_us + GRACE_US);
-    } else if (hand->worker.phase == WORKER_RUNNING) {
-        if (start_command(hand, &err) == ERR_OK)
-            return;
-        job_worker_lose(&hand->worker, err.text);
-        hand->pause_us = AGAIN_MAX_US;
-    } else if (hand->ended && !hand->kill_us) {
-        hand->kill_us = now_us + GRACE_US;
-        watch_command(hand, hand->run.child.pid, hand->kill_us);
-        child_terminate(&hand->run.child);
-    } else if (hand->ended && now_us >= hand->kill_us) {
-        hand->kill_us = UINT64_MAX;
-        child_kill(&hand->run.child);
+    if (hand->worker.phase != WORKER_RUNNING) {
+        if (hand->ended && !hand->terminated)
+            job_warden_terminate(&hand->warden, now_us + GRACE_US);
+        hand->terminated = hand->ended;
+        hand->start_us = 0;
+    } else if (hand->ended) {
+        job_warden_extend(&hand->warden, hand->worker.due_us + GRACE_US);
+    } else if (now_us >= hand->start_us && start_command(hand, &err) != ERR_OK) {
+        postpone_command(hand, err.text);
     }
 }
 
@@ -330,10 +359,14 @@ static void step_hand(void *context)
 
     if (worker->phase == WORKER_OFFLINE && !worker->trouble[0] && !hand->ended && now_us >= hand->dial_us)
         dial_queue(hand);
+    if (worker->admitted)
+        hand->dialled_us = 0;
     if (hand->dialled_us && now_us >= hand->dialled_us + dial_us)
         job_worker_lose(worker, "it does not answer");
     next_us = job_worker_step(worker, now_us);
     keep_command(hand, now_us);
+    if (hand->start_us && !hand->ended)
+        next_us = MIN(next_us, hand->start_us);
     if (worker->note[0])
         fprintf(hand->crew->ctl->err, "%s\n", worker->note);
     worker->note[0] = '\0';
@@ -341,15 +374,13 @@ static void step_hand(void *context)
         hang_up(hand);
         if (worker->phase == WORKER_OFFLINE && worker->trouble[0])
             note_trouble(hand, now_us);
-        next_us = hand->ended ? hand->kill_us : worker->phase == WORKER_OFFLINE ? MAX(hand->dial_us, 1) : 0;
+        next_us = hand->ended || hand->has_asked || worker->phase == WORKER_DONE ? 0 : MAX(hand->dial_us, 1);
     } else if (bufferevent_write(hand->socket, worker->output.data ?: "", worker->output.size) == 0) {
         text_clear(&worker->output);
         if (worker->admitted)
             note_admitted(hand);
     }
-    timer_set(hand->timer, next_us == UINT64_MAX ? 0
-                           : hand->dialled_us    ? hand->dialled_us + dial_us
-                                                 : next_us);
+    timer_set(hand->timer, hand->dialled_us ? hand->dialled_us + dial_us : next_us);
     if (all_are_done(hand->crew))
         event_base_loopbreak(hand->crew->base);
 }
@@ -382,9 +413,17 @@ static void on_patience_end(void *context)
 
 static enum error_code start_crew(struct crew *crew, struct error *err)
 {
+    const struct evutil_addrinfo numeric = {.ai_socktype = SOCK_STREAM,
+                                            .ai_flags = EVUTIL_AI_NUMERICHOST | EVUTIL_AI_NUMERICSERV};
     bool ready;
 
-    TRY(job_warden_start(&crew->warden, crew->order->workers, err));
+    for (unsigned i = 0; i < crew->order->place_count; i++) {
+        const struct crew_place *place = &crew->order->places[i];
+
+        crew->addresses[i].crew = crew;
+        crew->addresses[i].numeric = evutil_getaddrinfo(place->host, SPRINTF("%u", place->port), &numeric,
+                                                        &crew->addresses[i].found) == 0;
+    }
     signal(SIGPIPE, SIG_IGN);
     crew->base = event_base_new();
     crew->hands = calloc(crew->order->workers, sizeof *crew->hands);
@@ -410,18 +449,21 @@ enum ctl_exit job_crew_run(const struct ctl *ctl, const struct crew_order *order
         event_base_dispatch(crew.base);
     else
         crew.result = ctl_fail(ctl, CTL_REFUSED, "mhactl job work: %s\n", err.text);
-    job_warden_end(&crew.warden);
     for (unsigned i = 0; crew.hands && i < order->workers; i++) {
         hang_up(&crew.hands[i]);
         timer_free(crew.hands[i].timer);
         job_worker_free(&crew.hands[i].worker);
     }
-    for (unsigned i = 0; i < order->place_count; i++)
-        if (crew.found[i])
-            freeaddrinfo(crew.found[i]);
+    for (unsigned i = 0; i < order->place_count; i++) {
+        names_forget(crew.addresses[i].question);
+        if (crew.addresses[i].found)
+            evutil_freeaddrinfo(crew.addresses[i].found);
+    }
     free(crew.hands);
     timer_free(crew.patience);
     program_forget_signals(&crew.signals);
+    if (crew.base)
+        event_base_dispatch(crew.base); /* until the forgotten questions have ended */
     loop_free_base(crew.base);
     return crew.result;
 }

@@ -121,16 +121,22 @@ static uint32_t read_figure(const char *figures, const char *name)
     return text_parse_number(value + strspn(value, " "), UINT32_MAX, &number) ? (uint32_t)number : 0;
 }
 
-/* Only a command's own failure counts as a try. No figure is ever reset, so a job that was buried and kicked begins
- * its next round of tries. */
+/* The queue counts the failures of a job from mhactl itself, lost connections too, since it was last kicked. Any other
+ * has only figures that are never reset, so a job that was buried and kicked begins its next round of tries. */
+static uint32_t count_failures(const char *figures, uint32_t tries)
+{
+    if (strstr(figures, "\nfailures:"))
+        return MIN(read_figure(figures, "failures"), tries - 1);
+    return (uint32_t)(((uint64_t)read_figure(figures, "releases") + read_figure(figures, "buries")) % tries);
+}
+
 static void take_figures(struct job_worker *worker, const char *bytes, size_t size)
 {
     const char *figures = SPRINTF("%.*s", (int)size, bytes);
-    uint64_t failures = (uint64_t)read_figure(figures, "releases") + read_figure(figures, "buries");
 
     worker->priority = read_figure(figures, "pri");
     worker->ttr_s = MAX(read_figure(figures, "ttr"), 1);
-    worker->attempt = (uint32_t)(failures % worker->rules->tries) + 1;
+    worker->attempt = count_failures(figures, worker->rules->tries) + 1;
     worker->phase = WORKER_RUNNING;
     extend_reservation(worker);
 }
@@ -249,10 +255,13 @@ void job_worker_receive(struct job_worker *worker, uint64_t now_us, const char *
 
 /* ---- time, and the end ---- */
 
-void job_worker_stop(struct job_worker *worker)
+/* A job may be on its way, and to hang up on it would use up one of its own tries. */
+void job_worker_stop(struct job_worker *worker, uint64_t now_us)
 {
     worker->stopping = true;
-    if (!worker->job)
+    if (worker->phase == WORKER_RESERVING)
+        worker->due_us = MIN(worker->due_us, now_us + WORKER_LINGER_S * SECOND_US);
+    else if (!worker->job)
         worker->phase = WORKER_DONE;
 }
 

@@ -12,7 +12,8 @@
  * no longer than this after the last touch that was answered. */
 #define WORKER_SILENCE_S 12
 #define WORKER_TOUCH_S 3
-#define WORKER_WAIT_S 30 /* of one reserve; each costs the members a write */
+#define WORKER_WAIT_S 30  /* of one reserve; each costs the members a write */
+#define WORKER_LINGER_S 1 /* for its reply, after a stop */
 #define WORKER_DELAY_S_MAX 3600
 #define WORKER_PAYLOAD_BYTES_MAX (1024 * 1024)
 
@@ -63,8 +64,8 @@ void job_worker_receive(struct job_worker *worker, uint64_t now_us, const char *
 void job_worker_lose(struct job_worker *worker, const char *why);
 /* `failure`: such as "ended with exit status 2"; NULL: it succeeded. Without effect unless it is WORKER_RUNNING. */
 void job_worker_finish(struct job_worker *worker, uint64_t now_us, const char *failure);
-/* It takes no further job. */
-void job_worker_stop(struct job_worker *worker);
+/* It asks for no further job. */
+void job_worker_stop(struct job_worker *worker, uint64_t now_us);
 /* After each of the above, and at the time that it returns; 0: none. */
 uint64_t job_worker_step(struct job_worker *worker, uint64_t now_us);
 void job_worker_free(struct job_worker *worker);

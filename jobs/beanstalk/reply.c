@@ -35,6 +35,8 @@ static void add_job(const struct queue *queue, const struct job *job, struct tex
     add_number(out, "releases", job->releases);
     add_number(out, "buries", job->buries);
     add_number(out, "kicks", job->kicks);
+    if (job->info)
+        add_number(out, "failures", job->info->failures);
 }
 
 static void add_counts(const struct job_counts *counts, struct text *out)

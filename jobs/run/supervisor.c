@@ -8,13 +8,12 @@
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/param.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/base/child.h"
 #include "common/base/clock.h"
+#include "common/base/descendants.h"
 #include "common/base/io.h"
 #include "common/base/log.h"
 #include "common/base/message.h"
@@ -88,40 +87,6 @@ static void keep_private_output(struct supervisor *supervisor)
 
 /* ---- its end ---- */
 
-/* They have had SIGTERM too, and sudo must live to pass it on. */
-static void wait_for_descendants(uint64_t until_us)
-{
-    sigset_t ended;
-
-    sigemptyset(&ended);
-    sigaddset(&ended, SIGCHLD);
-    sigprocmask(SIG_BLOCK, &ended, NULL);
-    for (uint64_t now_us; (now_us = clock_now_us()) < until_us;) {
-        uint64_t left_us = until_us - now_us;
-        pid_t pid = waitpid(-1, NULL, WNOHANG);
-
-        if (pid < 0)
-            return;
-        if (pid == 0)
-            sigtimedwait(&ended, NULL,
-                         &(struct timespec){(time_t)(left_us / 1000000), (long)(left_us % 1000000 * 1000)});
-    }
-}
-
-/* Orphans become this process's children, so each round reaches one generation further. */
-static void kill_descendants(void)
-{
-    do {
-        FILE *children = fopen("/proc/thread-self/children", "re");
-        int pid;
-
-        while (children && fscanf(children, "%9d", &pid) == 1)
-            kill(pid, SIGKILL);
-        if (children)
-            fclose(children);
-    } while (wait(NULL) > 0 || errno == EINTR);
-}
-
 static void send_ending(struct supervisor *supervisor, Mha__JobEnding *ending)
 {
     struct evbuffer *output = bufferevent_get_output(supervisor->socket);
@@ -148,8 +113,7 @@ static void on_gone(evutil_socket_t fd, short what, void *context)
         child_kill(&supervisor->child); /* its group, before that number can be another's */
     if (!child_reap(&supervisor->child, how, sizeof how, &well))
         return;
-    wait_for_descendants(MIN(supervisor->kill_us, supervisor->until_us));
-    kill_descendants();
+    descendants_end(MIN(supervisor->kill_us, supervisor->until_us));
     while (read_output(supervisor))
         continue;
     if (!supervisor->scripts)
@@ -278,8 +242,7 @@ static enum error_code start_task(struct supervisor *supervisor, const Mha__JobL
         return error_set(err, ERR_TIMEOUT, "its lease ran out before it could be started");
     if (supervisor->scripts)
         TRY(find_script(supervisor->scripts, launch->args[0], script, err));
-    if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 ||
-        timer_create(CLOCK_BOOTTIME, &by_signal, &supervisor->self_kill) != 0)
+    if (!descendants_adopt() || timer_create(CLOCK_BOOTTIME, &by_signal, &supervisor->self_kill) != 0)
         return error_set(err, ERR_IO, "it cannot be supervised: %s", strerror(errno));
     extend_lease(supervisor, launch->until_us);
     TRY(spawn_process(supervisor, launch, supervisor->scripts ? script : launch->args[0], err));

@@ -123,14 +123,45 @@ static void test_a_result_may_follow_a_touch(void)
 static void test_a_stop_lets_the_job_finish(void)
 {
     run_job(60, 0, 0);
-    job_worker_stop(&worker);
+    job_worker_stop(&worker, S);
     CU_ASSERT_EQUAL(worker.phase, WORKER_RUNNING);
     job_worker_finish(&worker, S, NULL);
     hear(S, "DELETED\r\n");
     CU_ASSERT(worker.phase == WORKER_DONE && said("delete 7\r\n"));
-    connect_worker();
-    job_worker_stop(&worker);
+    job_worker_begin(&worker, S);
+    job_worker_stop(&worker, S);
     CU_ASSERT_EQUAL(worker.phase, WORKER_DONE);
+}
+
+static void test_a_stop_awaits_a_job_that_is_on_its_way(void)
+{
+    connect_worker();
+    job_worker_stop(&worker, S);
+    CU_ASSERT_EQUAL(job_worker_step(&worker, S), 2 * S);
+    hear(S, "RESERVED 7 2\r\nhi\r\n");
+    hear_figures(60, 0, 0);
+    job_worker_step(&worker, 3 * S);
+    job_worker_finish(&worker, 3 * S, NULL);
+    hear(3 * S, "DELETED\r\n");
+    CU_ASSERT(worker.phase == WORKER_DONE && said("touch 7\r\nstats-job 7\r\ndelete 7\r\n"));
+
+    connect_worker();
+    job_worker_stop(&worker, S);
+    CU_ASSERT(job_worker_step(&worker, 2 * S) == 0 && worker.phase == WORKER_DONE && !worker.note[0]);
+}
+
+static void test_the_queues_count_of_failures_goes_first(void)
+{
+    static const unsigned failures[] = {0, 1, 7}, attempts[] = {1, 2, 3};
+
+    for (size_t i = 0; i < sizeof failures / sizeof failures[0]; i++) {
+        const char *figures =
+            SPRINTF("---\nttr: 60\nreleases: 1\nburies: 1\nkicks: 1\nfailures: %u\n", failures[i]);
+
+        connect_worker();
+        hear(S, SPRINTF("RESERVED 7 0\r\n\r\nTOUCHED\r\nOK %zu\r\n%s\r\n", strlen(figures), figures));
+        CU_ASSERT_EQUAL(worker.attempt, attempts[i]);
+    }
 }
 
 static void test_a_new_connection_watches_again(void)
@@ -171,6 +202,8 @@ int main(void)
         !CU_ADD_TEST(suite, test_a_reservation_counts_from_the_touch) ||
         !CU_ADD_TEST(suite, test_a_result_may_follow_a_touch) ||
         !CU_ADD_TEST(suite, test_a_stop_lets_the_job_finish) ||
+        !CU_ADD_TEST(suite, test_a_stop_awaits_a_job_that_is_on_its_way) ||
+        !CU_ADD_TEST(suite, test_the_queues_count_of_failures_goes_first) ||
         !CU_ADD_TEST(suite, test_a_new_connection_watches_again) ||
         !CU_ADD_TEST(suite, test_other_replies_end_the_connection))
         return 2;

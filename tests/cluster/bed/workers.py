@@ -15,10 +15,10 @@ def is_alive(pid):
 
 
 class Workers:
-    def __init__(self, host, *arguments):
+    def __init__(self, host, *arguments, before=()):
         self.dir = tempfile.mkdtemp(dir=host.dir)
         with open(self.dir + "/said", "w") as said:
-            self.process = host.run.spawn(host.enter(host.run.program("mhactl"), "job", "work", *arguments), cwd=self.dir,
+            self.process = host.run.spawn(host.enter(*before, host.run.program("mhactl"), "job", "work", *arguments), cwd=self.dir,
                                           stdin=subprocess.DEVNULL, stdout=said, stderr=said)
 
     def read(self, name):

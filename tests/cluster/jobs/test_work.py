@@ -1,18 +1,22 @@
 """`mhactl job work`: a command for each job, seen from the queue and from the commands themselves."""
 
 import os
+import resource
 import signal
+import socket
 import subprocess
 
 import pytest
 
+from bed import wire
 from bed.host import wait_for
-from bed.jobs import SERVICE, Queue
+from bed.jobs import ALLOW, SERVICE, Queue
 from bed.settings import new_authority
 from bed.workers import Workers
 
-# Its child would go on, and both ignore SIGTERM if the payload says so.
-STAYS = 'if [ "$(cat)" = stubborn ]; then trap "" TERM; fi; sleep 600 & echo $$ $! >>pids; wait'
+# Its descendants would go on: one in its group, two in that of `timeout`, and a daemon. The first two ignore SIGTERM if the payload says so.
+STAYS = """if [ "$(cat)" = stubborn ]; then trap "" TERM; fi; sleep 600 & all="$$ $! $(setsid sleep 600 >&- & echo $!)"
+timeout 600 sh -c 'echo $1 $PPID $$ >>pids; exec sleep 600' - "$all" & wait"""
 
 
 @pytest.fixture
@@ -47,6 +51,53 @@ def test_each_job_gets_its_command(queue):
     workers.wait_lines("pids", 1)
     workers.process.kill()
     workers.wait_gone("pids")
+
+    workers = work(queue, "--until-empty", "--", "sh", "-c", "setsid sleep 600 & echo $! >pids; until grep -q sleep /proc/$!/comm; do :; done")
+    assert "job 1: done" in workers.end()
+    workers.wait_gone("pids", 0.1)
+
+
+@pytest.mark.full
+def test_a_command_that_cannot_start_keeps_its_job(queue):
+    client, workers = queue.client(), work(queue, "--", "true")
+    wait_for("it waits", lambda: client.stats()["current-waiting"] == 1)
+    before = resource.prlimit(workers.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(workers.process.pid, resource.RLIMIT_NOFILE, (3, before[1]))
+    client.put(b"")
+    wait_for("it says so", lambda: "cannot be started" in workers.said())
+    assert client.stats("stats-job 1")["state"] == "reserved"
+    resource.prlimit(workers.process.pid, resource.RLIMIT_NOFILE, before)
+    wait_for("it is done", lambda: "job 1: done" in workers.said())
+    assert "reservation is lost" not in workers.stop()
+
+
+@pytest.mark.full
+def test_a_hung_address_is_passed_over(queue):
+    with wire.socket_in(queue.app.pid, socket.AF_INET) as hung:
+        hung.bind(("127.0.0.1", 11300))
+        hung.listen()
+        workers = Workers(queue.app, "--address", "localhost", "--address", queue.hosts[0].address, "--timeout", "8000",
+                          "--until-empty", "--", "true")
+        assert "at " + queue.hosts[0].address in workers.end()
+        assert hung.accept()[0].recv(100) == b"watch default\r\n"
+
+
+@pytest.mark.full
+def test_a_silent_name_server_holds_up_no_touch(run):
+    """The port takes one worker, so the other goes on to the name."""
+    queue = Queue.on_new_hosts(run, 1, port=ALLOW + "max_connections = 1;").start()
+    client = queue.client()
+    client.put(b"", ttr_s=2)
+    client.close()
+    resolver = queue.app.file("resolv.conf", "nameserver 127.0.0.1\n")
+    with wire.socket_in(queue.app.pid, socket.AF_INET, socket.SOCK_DGRAM) as silent:
+        silent.bind(("127.0.0.1", 53))
+        workers = Workers(queue.app, "--address", queue.hosts[0].address, "--address", "queue.example", "--workers", "2", "--", "sleep", "4",
+                          before=["unshare", "-m", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', resolver])
+        wait_for("it ends", lambda: "job 1:" in workers.said())
+        assert "job 1: done" in workers.stop() and "reservation is lost" not in workers.said()
+        assert b"queue" in silent.recv(512, socket.MSG_DONTWAIT).lower()
+    queue.stop()
 
 
 @pytest.mark.full
