@@ -5,6 +5,7 @@
 
 #include "agent/cluster/brake.h"
 #include "agent/settings_warnings.h"
+#include "common/status/no_database.h"
 #include "db/server_place.h"
 
 #define GALERA_NODE_NAME_MAX 31
@@ -85,7 +86,7 @@ static void check_rebuild(struct config_file *file, const config_setting_t *root
 
     if (out->database.kind->queue_only) {
         if (group || out->rejoin_auto)
-            config_fail(file, at, DB_NO_DATABASE ", which catches up by itself; remove \"%s\"",
+            config_fail(file, at, NO_DATABASE ", which catches up by itself; remove \"%s\"",
                         group ? "rebuild" : "rejoin");
         return;
     }
@@ -227,7 +228,7 @@ static void check_across_keys(const struct setting_reading *at)
         setting_fail_at(at, "durability", "durability = \"available\" has no meaning for %s; remove it",
                         out->database.kind->queue_only ? out->database.kind->words.product : "Galera");
     if (out->vips.readers.count && out->database.kind->queue_only)
-        setting_fail_at(at, "vip", DB_NO_DATABASE ", and so no readers; remove \"readers\"");
+        setting_fail_at(at, "vip", NO_DATABASE ", and so no readers; remove \"readers\"");
     if (out->database.kind->galera && strlen(out->group.node) > GALERA_NODE_NAME_MAX)
         setting_fail_at(at, "node", "Galera cuts a node's name after %d characters; choose a shorter one",
                         GALERA_NODE_NAME_MAX);

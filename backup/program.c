@@ -21,6 +21,7 @@
 #include "backup/verify.h"
 #include "common/base/program.h"
 #include "common/base/program_path.h"
+#include "common/status/no_database.h"
 #include "common/usage/backup_usage.h"
 #include "common/usage/command_line.h"
 
@@ -277,7 +278,7 @@ static enum error_code prepare_command(struct command *command, const char *path
         return ask_repository(settings, err);
     }
     if (settings->member && settings->database.kind->queue_only)
-        return error_set(err, ERR_REFUSED, DB_NO_DATABASE ", which backups do not include");
+        return error_set(err, ERR_REFUSED, NO_DATABASE ", which backups do not include");
     if (!settings->member)
         return error_set(err, ERR_REFUSED,
                          "%s does not exist; run this on a database host of the cluster, or read backups "

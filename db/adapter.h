@@ -387,8 +387,8 @@ struct adapter_kind {
 
     /* ---- fence connection ---- */
 
-    /* Be connected, so that the next fence is quick. NULL: `fence` neither blocks nor fails, so the main
-     * thread calls it, and the server is never killed for being late. */
+    /* Be connected, so that the next fence is quick. Only a db_kind that is `queue_only` needs none: its
+     * `fence` neither blocks nor fails, so the main thread calls it, and nothing is killed for being late. */
     enum error_code (*prepare_fence)(struct adapter *adapter, struct error *err);
     /* Read-only, then all clients' sessions and our own ops connection ended and seen gone by
      * `deadline_us`. ERR_TIMEOUT or ERR_IO: not in time, the server must be killed. No session is killed

@@ -62,7 +62,7 @@ struct db_kind {
     struct db_words words;
 };
 
-#define DB_NO_DATABASE "this cluster has no database, only the job queue"
+/* Where the kind is `queue_only`, refusals begin as common/status/no_database.h says. */
 
 /* NULL: none of that name. */
 const struct db_kind *db_kind_find(const char *name);

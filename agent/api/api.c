@@ -13,6 +13,7 @@
 #include "agent/api/tries/arrival.h"
 #include "agent/api/tries/verify_record.h"
 #include "common/base/clock.h"
+#include "common/status/no_database.h"
 
 #define FORWARD_TIMEOUT_US 3000000u
 /* For the longest preflight: the leader checks itself and the target, and asks the hooks of its host. */
@@ -284,7 +285,7 @@ static void on_request(void *context, const struct requester *requester, Mha__Co
     const struct request_kind *kind = request_kind_of(asked);
 
     if (kind->needs_database && api->agent->settings->database.kind->queue_only)
-        requester_reply_text(api->agent, requester, SPRINTF(DB_NO_DATABASE ", %s", kind->needs_database), "");
+        requester_reply_text(api->agent, requester, SPRINTF(NO_DATABASE ", %s", kind->needs_database), "");
     else if (kind->answer)
         kind->answer(&api->parts, requester, asked);
     else if (!defer_command(api, requester, asked))

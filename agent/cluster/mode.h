@@ -29,6 +29,8 @@ struct policy_mode {
     const char *(*stops_without)(const struct policy_input *input, const struct policy_node *node);
     /* What clients notice if a node outside the sync set fails. The member is NULL where that is nothing. */
     const char *(*stalls_without)(const struct policy_input *input, const struct policy_node *node);
+    /* Says so if a majority other than the agents' has no vote to spare. The member may be NULL. */
+    bool (*lacks_spare_vote)(const struct policy_input *input, char *text, size_t size);
     const char *takeover;
     /* What a rebuild of that node that has begun costs the clients: static text; NULL: nothing. The member may be NULL. */
     const char *(*rebuild_costs)(const struct policy_input *input, uint64_t node);

@@ -378,6 +378,8 @@ static void describe_failures(const struct assessment *all, const struct takeove
 /* Every outcome that is not harmless has one of these reasons. */
 static void describe_redundancy(const struct assessment *all, char *text, size_t size)
 {
+    char why[512];
+
     if (!all->primary)
         append_on_one_line(text, size, "there is no primary");
     else if (all->input->state->pause.id)
@@ -390,6 +392,8 @@ static void describe_redundancy(const struct assessment *all, char *text, size_t
                            all->heard, all->voters);
     else if (all->successors == 0)
         append_on_one_line(text, size, "no node could take over from %s", all->primary->name);
+    else if (all->mode->lacks_spare_vote && all->mode->lacks_spare_vote(all->input, why, sizeof why))
+        append_on_one_line(text, size, "%s", why);
     else if (has_fault(all) && !is_endangered(all, NULL))
         append_on_one_line(text, size, "a rebuild after a failover may fail");
     else if (!without_primary(all).harmless)

@@ -46,6 +46,11 @@ bool admission_gives_full_key(const struct admission *admission, const struct ad
            (admission->full_key && !asked->knows_arbiter_key);
 }
 
+static const char *name_host(const struct admission_cluster *cluster)
+{
+    return cluster->queue_only ? "queue host" : "database host";
+}
+
 /* Is the code good for who comes with it? */
 static bool judge_code(const struct admission *admission, const struct admission_cluster *cluster,
                        const Mha__JoinRequest *asked, const char *host, uint64_t now_us, char *error)
@@ -66,13 +71,12 @@ static bool judge_code(const struct admission *admission, const struct admission
         snprintf(error, ADMISSION_TEXT_BYTES, INVITATION_EXPIRED "; " ANOTHER_CODE, cluster->self, options);
     else if (admission->arbiter && !asked->arbiter)
         snprintf(error, ADMISSION_TEXT_BYTES,
-                 "this code is for an arbiter: add --arbiter, or create one for a database host on %s: "
-                 "mhactl invite",
-                 cluster->self);
+                 "this code is for an arbiter: add --arbiter, or create one for a %s on %s: mhactl invite",
+                 name_host(cluster), cluster->self);
     else if (!admission->arbiter && asked->arbiter)
         snprintf(error, ADMISSION_TEXT_BYTES,
-                 "this code is for a database host; create one for an arbiter on %s: mhactl invite --arbiter",
-                 cluster->self);
+                 "this code is for a %s; create one for an arbiter on %s: mhactl invite --arbiter",
+                 name_host(cluster), cluster->self);
     else if (named && !asked->takes_over)
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "mhactl %.20s cannot replace a member; install the version that %s runs",
@@ -207,8 +211,8 @@ static bool judge_room(const struct admission_cluster *cluster, const struct gro
                  "--replace %s",
                  other_arbiter->name, cluster->self, other_arbiter->name);
     else if (!arbiter && data >= cluster->data_max)
-        snprintf(error, ADMISSION_TEXT_BYTES,
-                 "it would be one database host too many: a cluster has at most %u", cluster->data_max);
+        snprintf(error, ADMISSION_TEXT_BYTES, "it would be one %s too many: a cluster has at most %u",
+                 name_host(cluster), cluster->data_max);
     else if (!arbiter && data >= 2 && !cluster->accounts_per_node)
         snprintf(error, ADMISSION_TEXT_BYTES,
                  "with a third database host each needs a replication account of its own, but all share one; "
@@ -280,8 +284,8 @@ bool admission_replace(struct admission *admission, const struct admission_clust
         return false;
     if (member->self)
         return text_refuse(error, ADMISSION_TEXT_BYTES,
-                           "%s cannot invite its own replacement; run this on a database host that stays",
-                           name);
+                           "%s cannot invite its own replacement; run this on a %s that stays", name,
+                           name_host(cluster));
     /* With an even number, the new host may be among the members already. */
     if (cluster->count % 2 == 1 &&
         !judge_room(cluster, goes_first(member, admission->arbiter) ? member : NULL, admission->arbiter,

@@ -176,9 +176,14 @@ static void give_settings(const struct invited *invited, struct net_conn *conn, 
     if (reply.error[0]) {
         answer_text(conn, reply.error, reply.again);
     } else {
+        bool queue_only = invited->join->agent->settings->database.kind->queue_only;
+
         log_notice("%s (%s) gets the %s key%s, by a code for %s", admission->name, admission->host,
-                   full_key ? "cluster's" : "arbiter's", admission->arbiter ? "" : " and passwords",
-                   admission->arbiter ? "an arbiter" : "a database host");
+                   full_key ? "cluster's" : "arbiter's",
+                   admission->arbiter || queue_only ? "" : " and passwords",
+                   admission->arbiter ? "an arbiter"
+                   : queue_only       ? "a queue host"
+                                      : "a database host");
         reply.replaces = (char *)admission->replaces;
         char host[GROUP_ADDRESS_BYTES];
         if (place.predecessor && !place.predecessor->arbiter && !admission->arbiter &&
@@ -551,6 +556,15 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
         requester_reply_text(agent, requester, error, "");
         return;
     }
+    describe_address(agent, address, sizeof address);
+    if (cluster.queue_only && strcmp(address, "127.0.0.1") == 0) {
+        requester_reply_text(
+            agent, requester,
+            "no other host can reach this cluster at 127.0.0.1; let the workers finish its jobs, "
+            "run `mhactl leave`, and set it up again with --address or --vip",
+            "");
+        return;
+    }
     invited = find_slot(join);
     if (!invited) {
         requester_reply_text(agent, requester, "too many codes are in use; they expire after 15 minutes", "");
@@ -563,7 +577,6 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
         return;
     }
     forget_old(join); /* sets the timer */
-    describe_address(agent, address, sizeof address);
     invitation.code = text;
     invitation.replaces = admission.replaces;
     invitation.no_database = cluster.queue_only;

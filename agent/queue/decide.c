@@ -6,6 +6,7 @@
 #include "agent/cluster/mode.h"
 #include "agent/cluster/vip.h"
 #include "agent/queue/queue.h"
+#include "common/status/no_database.h"
 
 /* After so many elections without a promotion, a better node may be one that cannot win any. */
 #define PREFERRED_TERMS 2u
@@ -242,25 +243,12 @@ static bool refuse_choice(const struct policy_input *input, uint64_t node, bool 
                           struct cluster_command *command, char *error, size_t size)
 {
     (void)input, (void)node, (void)sure, (void)command;
-    return text_refuse(error, size, DB_NO_DATABASE);
+    return text_refuse(error, size, NO_DATABASE);
 }
 
 static void explain_force(const struct policy_input *input, uint64_t to, char *text, size_t size)
 {
     refuse_choice(input, to, false, NULL, text, size);
-}
-
-/* An arbiter does not report on its mha4rdb-jobs; `mhactl check` does. */
-static const char *stops_without(const struct policy_input *input, const struct policy_node *lost)
-{
-    unsigned voters = 0, left = 0;
-
-    for (const struct policy_node *node = input->nodes; node < input->nodes + input->node_count; node++) {
-        voters += !node->learner;
-        left += !node->learner && node != lost &&
-                (node->arbiter ? policy_node_reachable(input, node) : queue_node_serves(input, node));
-    }
-    return left > voters / 2 ? NULL : "the queue stops, because it needs mha4rdb-jobs on most members";
 }
 
 static const char *stalls_without(const struct policy_input *input, const struct policy_node *node)
@@ -279,7 +267,8 @@ const struct policy_mode queue_mode = {
     .summary = queue_summarise,
     .node_health = queue_node_health,
     .in_sync = queue_node_serves,
-    .stops_without = stops_without,
+    .stops_without = queue_stops_without,
+    .lacks_spare_vote = queue_lacks_spare_vote,
     .stalls_without = stalls_without,
     .takeover = "another host takes over, no acknowledged job is lost",
 };

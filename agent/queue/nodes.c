@@ -1,4 +1,4 @@
-/* nodes.c - who may be the primary, and sentences for the operator. */
+/* nodes.c - who may be the primary, and how well each node is. */
 #include <stdio.h>
 #include <string.h>
 
@@ -69,31 +69,4 @@ const struct policy_node *queue_best_other(const struct policy_input *input)
             best = node;
     }
     return best;
-}
-
-void queue_summarise(const struct policy_input *input, char *text, size_t size)
-{
-    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
-    unsigned voters = 0, reachable = 0;
-
-    for (unsigned i = 0; i < input->node_count; i++) {
-        voters += !input->nodes[i].learner;
-        reachable += !input->nodes[i].learner && policy_node_reachable(input, &input->nodes[i]);
-    }
-    if (input->cannot_apply)
-        policy_summary(input, text, size);
-    else if (reachable <= voters / 2)
-        snprintf(text, size,
-                 "No quorum: %u of %u members are reachable from here, so this side has no primary.",
-                 reachable, voters);
-    else if (!input->state->primary.node)
-        snprintf(text, size, "Waiting for the job queue to start.");
-    else if (!primary || !queue_node_serves(input, primary) ||
-             strcmp(policy_node_role(input, primary), "primary") != 0)
-        snprintf(text, size, "No primary serves the job queue; the last one was %s.",
-                 policy_node_name(input, input->state->primary.node));
-    else
-        snprintf(text, size, "%s serves the job queue; %s.", primary->name,
-                 voters == 1 ? "an acknowledged job may be on its disk only"
-                             : "an acknowledged job is on most members' disks");
 }

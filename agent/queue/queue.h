@@ -4,7 +4,8 @@
  * A node's observation is of its mha4rdb-jobs (db/queue/queue.c). The queue keeps its jobs safe by itself, so any
  * host on which it serves may be the primary, and no position is compared.
  *
- *   nodes.c    who may be the primary, and sentences for the operator
+ *   nodes.c    who may be the primary, and how well each node is
+ *   voters.c   what the queue's own majority can bear, and the summary
  *   decide.c   the decision */
 #ifndef MHA_AGENT_QUEUE_H
 #define MHA_AGENT_QUEUE_H
@@ -19,6 +20,10 @@ unsigned queue_node_rank(const struct policy_input *input, const struct policy_n
 const struct policy_node *queue_best_other(const struct policy_input *input);
 
 struct node_health queue_node_health(const struct policy_input *input, const struct policy_node *node);
+
+/* By input->jobs, since the queue has members of its own, and an arbiter does not report on its mha4rdb-jobs. */
+const char *queue_stops_without(const struct policy_input *input, const struct policy_node *lost);
+bool queue_lacks_spare_vote(const struct policy_input *input, char *text, size_t size);
 void queue_summarise(const struct policy_input *input, char *text, size_t size);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "common/base/ip_address.h"
 #include "common/base/quote.h"
+#include "common/status/no_database.h"
 #include "db/kind.h"
 #include "db/pooler_list.h"
 
@@ -209,7 +210,7 @@ enum error_code client_config_render(const struct client_cluster *cluster, const
     if (strcmp(wishes->kind, "haproxy") == 0)
         return client_haproxy_render(cluster, wishes, out, err);
     if (cluster->protocol == CLIENT_QUEUE_ONLY)
-        return error_set(err, ERR_REFUSED, DB_NO_DATABASE "; `mhactl client-config haproxy` leads to that");
+        return error_set(err, ERR_REFUSED, NO_DATABASE "; `mhactl client-config haproxy` leads to that");
     if (cluster->protocol != CLIENT_POSTGRESQL) {
         if (!is_jdbc)
             return error_set(err, ERR_REFUSED, "%s is for PostgreSQL, and this cluster runs %s", wishes->kind,

@@ -13,24 +13,6 @@ struct request {
     bool delete_data;
 };
 
-/* "a, b" becomes ["a", "b"]. mha4rdb-jobs judges each network; here it only must not break the file. */
-static bool list_networks(const char *networks, struct text *list)
-{
-    for (const char *at = networks;; at++) {
-        size_t size;
-
-        at += strspn(at, " ");
-        if ((size = strspn(at, "0123456789abcdefABCDEF.:/")) == 0)
-            return false;
-        text_add(list, "%s\"%.*s\"", list->size ? ", " : "[", (int)size, at);
-        at += size + strspn(at + size, " ");
-        if (*at != ',') {
-            text_add(list, "]");
-            return !*at && !list->failed;
-        }
-    }
-}
-
 void job_say_what_is_next(const struct jobs_host *host, const char *allow, struct text *said)
 {
     char value[4096];
@@ -69,10 +51,11 @@ enum error_code job_switch_on(const char *cluster, const char *networks, const c
 
     if (port && !ctl_parse_number(port, 65535, &number))
         code = error_set(err, ERR_INVALID, "--port takes a number from 1 to 65535");
-    else if (networks && !list_networks(networks, &allow))
-        code = error_set(err, ERR_INVALID,
-                         "--allow takes networks, separated by commas: 192.0.2.0/24,198.51.100.7");
-    else if ((code = jobs_host_find(cluster, host, err)) == ERR_OK)
+    else if (networks && jobs_host_list_networks(networks, false, &allow, err) != ERR_OK)
+        code = ERR_INVALID;
+    else if ((code = jobs_host_find(cluster, host, err)) == ERR_OK && networks && host->no_database)
+        code = jobs_host_list_networks(networks, true, &allow, err);
+    if (code == ERR_OK)
         code = jobs_host_switch_on(host, host->arbiter ? NULL : allow.data, number, err);
     text_free(&allow);
     return code;

@@ -5,6 +5,7 @@
 #include "client/ctl/outcome.h"
 #include "client/ctl/verbs.h"
 #include "client/setup/encryption.h"
+#include "client/setup/find.h"
 #include "client/setup/from_backup.h"
 #include "client/setup/galera/galera.h"
 #include "client/setup/notice.h"
@@ -13,6 +14,7 @@
 #include "client/setup/tls/tls.h"
 #include "client/setup/vip/vips.h"
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "common/base/run.h"
 #include "common/base/shell.h"
 #include "common/status/node_health.h"
@@ -140,6 +142,13 @@ static enum error_code carry_out_plan(struct ctl *ctl, const struct setup_plan *
     return setup_do(plan, ctl->out, err);
 }
 
+static bool is_for_one_host(const struct setup_host *host)
+{
+    struct ip_address address;
+
+    return ip_address_parse(host->address, &address) && ip_address_is_loopback(&address);
+}
+
 static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const struct choices *choices)
 {
     const struct galera_choices galera = {choices->galera, choices->several_writers, choices->no_tls};
@@ -147,7 +156,10 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
     struct setup_plan *plan;
     struct error err;
     bool replicates;
-    enum error_code code = setup_find(SETUP_FIRST, spec->no_vip ? SETUP_ANYWHERE : spec->vips[0].address,
+    enum error_code code = setup_find(SETUP_FIRST,
+                                      spec->no_balancer ? FIND_ALONE
+                                      : spec->no_vip    ? SETUP_ANYWHERE
+                                                        : spec->vips[0].address,
                                       choices->address, choices->server, &host, &err);
 
     if (code == ERR_OK && host.agent_configured)
@@ -174,7 +186,11 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
     if (!host.agent_configured && host.server->queue_only && !spec->allow[0])
         plan_notice(plan,
                     "Only programs on the cluster's own hosts may use the queue, at 127.0.0.1:11300. For "
-                    "others, run later: mhactl job on --allow 127.0.0.1,NETWORK");
+                    "others, run later: mhactl job on --allow NETWORK");
+    if (!host.agent_configured && is_for_one_host(&host))
+        plan_notice(plan,
+                    "This host uses the address 127.0.0.1, so no other can ever join it. To allow that, "
+                    "give --address with the one at which they reach it.");
     if (!host.agent_configured && replicates)
         plan_notice(plan,
                     "Applications should connect to %s, because this server will not always be the primary. "

@@ -9,6 +9,7 @@
 #include "client/ctl/verify_nodes.h"
 #include "common/base/clock.h"
 #include "common/base/private.h"
+#include "common/status/no_database.h"
 #include "common/status/span.h"
 #include "db/kind.h"
 #include "db/tuple.h"
@@ -552,8 +553,8 @@ static enum ctl_exit verify_copies(struct ctl *ctl, const struct command_line *l
     if (getrandom(&run.nodes.run, sizeof run.nodes.run, 0) > 0)
         srandom((unsigned)run.nodes.run);
     run.record = verify_exchange_record(&run.nodes, NULL);
-    if (!run.record && strstr(run.nodes.why, DB_NO_DATABASE))
-        return ctl_fail(ctl, CTL_REFUSED, "mhactl verify: %s\n", strstr(run.nodes.why, DB_NO_DATABASE));
+    if (!run.record && strstr(run.nodes.why, NO_DATABASE))
+        return ctl_fail(ctl, CTL_REFUSED, "mhactl verify: %s\n", strstr(run.nodes.why, NO_DATABASE));
     if (!run.record)
         return ctl_fail(ctl, CTL_UNREACHABLE, "mhactl verify: %s; run it as root on a database host\n",
                         run.nodes.why);

@@ -93,7 +93,7 @@ static enum error_code take_vips(struct joining *joining, const Mha__JoinReply *
     if (joining->no_vip && !spec->no_vip)
         return error_set(
             err, ERR_INVALID,
-            "the cluster has the virtual IP %.*s, which every database host must be able to take; "
+            "the cluster has the virtual IP %.*s, which every host but the arbiter must be able to take; "
             "leave out --no-vip",
             (int)strcspn(reply->vip, "/"), reply->vip);
     if (!spec->no_vip)

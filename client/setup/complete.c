@@ -194,7 +194,7 @@ static enum error_code check_node(const struct setup_spec *spec, const struct se
         return ERR_OK;
     if (strcmp(spec->node, "standby") == 0)
         return error_set(err, ERR_INVALID,
-                         "a database host cannot be called \"standby\": choose another name with --node");
+                         "this host cannot be called \"standby\": choose another name with --node");
     if (host->server == &db_mysql && strlen("mha4rdb_") + strlen(spec->node) > MYSQL_ACCOUNT_MAX)
         return error_set(err, ERR_INVALID,
                          "the name \"%s\" is too long for MySQL, as part of the account name mha4rdb_%s: "

@@ -62,7 +62,7 @@ static enum error_code find_package(enum setup_role role, struct error *err)
                            "the package mha4rdb-arbiter is not installed here; the command with --arbiter is "
                            "for the arbiter's host")
                : error_set(err, ERR_REFUSED,
-                           "the package mha4rdb is not installed here, so this is not a database host; on "
+                           "the package mha4rdb is not installed here; on "
                            "the arbiter's host, use the command with --arbiter");
 }
 

@@ -14,6 +14,8 @@ enum error_code find_choose(const struct find_candidate *candidates, unsigned co
                             unsigned *chosen, struct error *err);
 /* ERR_REFUSED: too old. */
 enum error_code find_check_version(const struct db_profile *server, const char *version, struct error *err);
+/* For `toward`: as SETUP_ANYWHERE, but no other host may ever come, so the loopback will do. */
+#define FIND_ALONE "-"
 /* The address and interface of this host: `own`; with "", one that lasts (network.h) in the subnet of `toward`,
  * or else where it would send there. ERR_REFUSED: no way there; ERR_INVALID. */
 enum error_code find_address(enum setup_role role, const char *toward, const char *own,

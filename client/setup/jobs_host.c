@@ -12,6 +12,7 @@
 #include "client/setup/host/units.h"
 #include "common/base/data_dir.h"
 #include "common/base/io.h"
+#include "common/base/ip_address.h"
 #include "common/base/run.h"
 #include "common/group/membership.h"
 #include "common/status/jobs.h"
@@ -48,6 +49,7 @@ static bool take_cluster(const char *settings, bool arbiter, const char *wanted,
         (wanted && strcmp(cluster, wanted) != 0))
         return false;
     name_parts(host, cluster, arbiter);
+    host->no_database = conf_get(settings, "database.kind", name, sizeof name) && strcmp(name, "none") == 0;
     conf_get(settings, "node", self, sizeof self);
     while (conf_next_element(settings, "nodes", &node))
         if (conf_get(settings + node.begin + 1, "name", name, sizeof name) && strcmp(name, self) != 0)
@@ -97,11 +99,49 @@ void jobs_host_data_dir(const struct jobs_host *host, char *path, size_t size)
                  host->arbiter ? host->cluster : "");
 }
 
+enum error_code jobs_host_list_networks(const char *networks, bool no_database, struct text *list,
+                                        struct error *err)
+{
+    text_clear(list);
+    text_add(list, "[%s", no_database ? "\"" JOBS_HOST_LOOPBACK "\"" : "");
+    for (const char *at = networks; !list->failed; at++) {
+        struct ip_address address;
+        unsigned prefix;
+        const char *network = at + strspn(at, " ");
+        int size = (int)strspn(network, "0123456789abcdefABCDEF.:/");
+
+        at = network + size + strspn(network + size, " ");
+        if (!size || (*at && *at != ',') ||
+            (no_database && !ip_address_parse_prefix(SPRINTF("%.*s", size, network), &address, &prefix)))
+            return error_set(err, ERR_INVALID,
+                             "--allow takes networks, separated by commas: 192.0.2.0/24,198.51.100.7");
+        if (!strstr(list->data, SPRINTF("\"%.*s\"", size, network)))
+            text_add(list, "%s\"%.*s\"", list->size > 1 ? ", " : "", size, network);
+        if (!*at)
+            break;
+    }
+    text_add(list, "]");
+    return list->failed ? error_set(err, ERR_NO_MEMORY, "out of memory") : ERR_OK;
+}
+
+void jobs_host_open_port(struct text *text, const char *allow)
+{
+    char value[8192];
+
+    if (!conf_get(text->data, "beanstalk", value, sizeof value))
+        conf_set(text, "beanstalk", "{\n    listen = \"*:11300\";\n    ranges_cover_members = false;\n}");
+    /* As an earlier version wrote it. */
+    if (strchr(allow, ':') && conf_get(text->data, "beanstalk.listen", value, sizeof value) &&
+        strcmp(value, "0.0.0.0:11300") == 0)
+        conf_set_string(text, "beanstalk.listen", "*:11300");
+    conf_set(text, "beanstalk.allow", allow);
+}
+
 static enum error_code render_file(const struct jobs_host *host, const char *allow, unsigned port,
                                    struct text *text, struct error *err)
 {
     const char *source = path_exists(host->file) ? host->file : path_exists(host->aside) ? host->aside : NULL;
-    char value[8192];
+    char value[16];
 
     TRY(source ? file_read(source, text, err) : file_read_sample(JOBS_FILE_NAME, text, err));
     if (host->arbiter)
@@ -109,14 +149,8 @@ static enum error_code render_file(const struct jobs_host *host, const char *all
     snprintf(value, sizeof value, "%u", port);
     if (port)
         conf_set(text, "port", value);
-    if (allow && !conf_get(text->data, "beanstalk", value, sizeof value))
-        conf_set(text, "beanstalk", "{\n    listen = \"*:11300\";\n    ranges_cover_members = false;\n}");
-    /* As an earlier version wrote it. */
-    if (allow && strchr(allow, ':') && conf_get(text->data, "beanstalk.listen", value, sizeof value) &&
-        strcmp(value, "0.0.0.0:11300") == 0)
-        conf_set_string(text, "beanstalk.listen", "*:11300");
     if (allow)
-        conf_set(text, "beanstalk.allow", allow);
+        jobs_host_open_port(text, allow);
     return text->failed ? error_set(err, ERR_NO_MEMORY, "out of memory for %s", host->file) : ERR_OK;
 }
 

@@ -4,10 +4,14 @@
 #define MHA_CLIENT_SETUP_JOBS_HOST_H
 
 #include "client/setup/setup.h"
+#include "common/base/text.h"
+
+#define JOBS_HOST_LOOPBACK "127.0.0.1" /* where `mhactl job work` connects */
 
 struct jobs_host {
     char cluster[SETUP_NAME_BYTES];
     bool arbiter;
+    bool no_database; /* false on an arbiter */
     char file[SETUP_PATH_BYTES];
     char aside[SETUP_PATH_BYTES]; /* the file while jobs are off */
     char unit[SETUP_PATH_BYTES];
@@ -17,6 +21,13 @@ struct jobs_host {
 /* By agent.conf and arbiter.conf. `cluster` NULL: the only one. ERR_INVALID: there are several, or none of
  * that name; ERR_REFUSED: there is none at all. */
 enum error_code jobs_host_find(const char *cluster, struct jobs_host *host, struct error *err);
+
+/* "a, b" becomes ["a", "b"], in place of what `list` has. On a host with `no_database` the list always begins with
+ * the loopback, and each network is judged here; otherwise mha4rdb-jobs does that. ERR_INVALID, ERR_NO_MEMORY. */
+enum error_code jobs_host_list_networks(const char *networks, bool no_database, struct text *list,
+                                        struct error *err);
+/* Opens the applications' port to such a list, in the text of a jobs.conf. */
+void jobs_host_open_port(struct text *text, const char *allow);
 
 /* `allow` is a list as the file has it. NULL, and `port` 0, keep that setting. A service that already runs
  * with this file is not restarted. After an error the file and the unit are as they were. */

@@ -7,6 +7,7 @@
 #include "common/base/cron.h"
 #include "common/group/unapplied.h"
 #include "common/net/control.h"
+#include "common/status/no_database.h"
 #include "jobs/desk/audit.h"
 #include "jobs/desk/summary.h"
 #include "jobs/desk/views.h"
@@ -112,9 +113,7 @@ static enum error_code check_verb(const struct desk *desk, const Mha__JobOrder *
     enum jobs_verb verb = order ? jobs_verb_of(order->verb) : JOBS_VERBS;
 
     if (verb < JOBS_VERBS && jobs_verbs[verb].needs_database && desk->cluster->settings->no_database)
-        return error_set(err, ERR_REFUSED,
-                         "this cluster has no database, only the job queue, so it has no job \"%s\"",
-                         order->verb);
+        return error_set(err, ERR_REFUSED, NO_DATABASE ", so it has no job \"%s\"", order->verb);
     return ERR_OK;
 }
 

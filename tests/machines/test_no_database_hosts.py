@@ -50,6 +50,9 @@ def test_three_commands(hosts):
     refused(q1, "mhactl backup init /srv/backups", "no database")
     assert q1.shell("mhactl check; ls /etc/mha4rdb; ss -Hltn sport 8008").count("password") == 0
 
+    assert '["127.0.0.1", "192.0.2.0/24"]' in q1.shell("mhactl job on --allow 192.0.2.0/24")
+    wait_for("it serves again", lambda: not q1.try_("mhactl", "status").returncode, 60, 0.5)
+
     q1.shell("head -c 60000 /dev/urandom >/tmp/in; mhactl job put - </tmp/in")
     q1.shell("mhactl job work --until-empty -- cp /dev/stdin /tmp/out; cmp /tmp/in /tmp/out")
     q1.shell("mhactl job put --tube mail kept")
@@ -59,6 +62,15 @@ def test_three_commands(hosts):
     assert "kept" in q1.shell(commands[2][1])
     assert "database" not in q1.shell("mhactl leave")
     assert not q1.shell("pgrep -l mha4rdb || :; systemctl -q --failed list-units 'mha4rdb*'")
+
+
+def test_three_commands_with_two_addresses(hosts):
+    q1 = add_bare(hosts, "q1", 11)
+    q1.shell("ip link add docker0 type bridge; ip address add 198.51.100.1/24 dev docker0; ip link set docker0 up")
+    screen = type_commands(hosts, "Without a database")
+    assert "no other can ever join" in " ".join(screen.split()) and "hello" in screen.split("-- cat")[-1]
+    assert "nothing was changed" in q1.shell("mhactl setup --no-database")
+    refused(q1, "mhactl invite", "--address")
 
 
 def test_several_hosts(hosts):

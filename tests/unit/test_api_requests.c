@@ -14,7 +14,7 @@ static const struct {
     {"key", "a change of the cluster's keys", 0},
     {"backup", "an update of the backup status", 0},
     {"jobs", "a change of schedule ", 0},
-    {"invite", "a code for a new database host", 0},
+    {"invite", "a code for a new host", 0},
     {"member", "a change of member ", 0},
     {"init", "the first start with ", 0},
     {"switchover", "a switchover", 0},

@@ -131,6 +131,12 @@ static void test_options_stand_anywhere_before_the_dashes(void)
     answer_job(&job, "ready", 1);
     CU_ASSERT_EQUAL_FATAL(RUN("job", "run", "switchover", "--to", "db2"), CTL_OK);
     CU_ASSERT_STRING_EQUAL(job_title(agent.requests[0]->jobs->orders[0]).text, "switchover db2");
+    answer_job(&job, "ready", 1);
+    CU_ASSERT_EQUAL_FATAL(RUN("job", "put", "--tube", "mail", "--", "--help"), CTL_OK);
+    sent = agent.requests[0]->jobs->orders[0];
+    CU_ASSERT(strcmp(sent->tube, "mail") == 0 && sent->payload.len == 6 &&
+              memcmp(sent->payload.data, "--help", 6) == 0);
+    CU_ASSERT_EQUAL(RUN("job", "put", "--", "one", "two"), CTL_USAGE);
 }
 
 static bool is_mistake(enum ctl_exit result, const char *says)
@@ -313,6 +319,21 @@ static void test_job_on_says_what_a_range_covers(void)
     CU_ASSERT(!job_on_says(false, "", "A range") && !job_on_says(true, ALLOW, "A range"));
 }
 
+static void test_a_host_without_a_database_keeps_its_loopback(void)
+{
+    static const char *const wrong[] = {"", "everybody", "192.0.2.1,", "192.0.2.1 192.0.2.2", "192.0.2.1\"]"};
+    struct text list = {0};
+
+    CU_ASSERT_EQUAL(jobs_host_list_networks(" 192.0.2.0/24 , ::1", false, &list, NULL), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(list.data, "[\"192.0.2.0/24\", \"::1\"]");
+    CU_ASSERT_EQUAL(jobs_host_list_networks("192.0.2.0/24,127.0.0.1", true, &list, NULL), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(list.data, "[\"127.0.0.1\", \"192.0.2.0/24\"]");
+    CU_ASSERT_EQUAL(jobs_host_list_networks("192.0.2.0/33", true, &list, NULL), ERR_INVALID);
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+        CU_ASSERT_EQUAL(jobs_host_list_networks(wrong[i], false, &list, NULL), ERR_INVALID);
+    text_free(&list);
+}
+
 int main(void)
 {
     char folder[] = "/tmp/mha-jobs-XXXXXX";
@@ -325,6 +346,7 @@ int main(void)
         !CU_ADD_TEST(suite, test_mistakes_are_not_sent) || !CU_ADD_TEST(suite, test_users_text_stays_text) ||
         !CU_ADD_TEST(suite, test_a_watch_outlasts_a_silence) ||
         !CU_ADD_TEST(suite, test_job_on_says_what_a_range_covers) ||
+        !CU_ADD_TEST(suite, test_a_host_without_a_database_keeps_its_loopback) ||
         !CU_ADD_TEST(suite, test_when_a_restart_is_refused) ||
         !CU_ADD_TEST(suite, test_a_schedule_has_this_hosts_zone))
         return 2;

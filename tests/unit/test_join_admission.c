@@ -109,6 +109,8 @@ static void as_what_the_code_says(void)
 
     request.arbiter = true;
     is_refused(&admission, "is for a database host");
+    cluster.queue_only = true;
+    is_refused(&admission, "is for a queue host");
     admission = begin(true);
     request.arbiter = false;
     is_refused(&admission, "is for an arbiter");

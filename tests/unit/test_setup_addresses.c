@@ -75,13 +75,16 @@ static void test_own_address_without_a_vip(void)
     has("127.0.0.1/8", "lo", OWN_STATIC);
     has("fe80::1/64", "eth0", OWN_PASSING);
     CU_ASSERT(!network_choose_only(&network, several, sizeof several) && !several[0]);
+    CU_ASSERT(network_choose_alone(&network) == &addresses[0]);
     has("2001:db8::11/64", "eth0", OWN_AUTOMATIC);
     CU_ASSERT(network_choose_only(&network, several, sizeof several) == &addresses[2]);
     has("10.0.1.5/32", "eth0", OWN_STATIC);
     CU_ASSERT(network_choose_only(&network, several, sizeof several) == &addresses[3]);
+    CU_ASSERT(network_choose_alone(&network) == &addresses[3]);
     has("203.0.113.5/24", "eth1", OWN_STATIC);
     CU_ASSERT(!network_choose_only(&network, several, sizeof several));
     CU_ASSERT_STRING_EQUAL(several, "10.0.1.5 on eth0, 203.0.113.5 on eth1");
+    CU_ASSERT(network_choose_alone(&network) == &addresses[0]);
 }
 
 /* As `mhactl setup` on a host with two interfaces and both families. */

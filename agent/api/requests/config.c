@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/api/requests/table.h"
+#include "common/status/no_database.h"
 
 /* For so many election times a replica may take to join the sync set before the answer does without it. */
 #define JOIN_ELECTIONS 5
@@ -57,7 +58,7 @@ static bool judge_change(const struct agent *agent, const Mha__ConfigRequest *as
         return false;
     if ((change.to.values[DYNAMIC_DURABILITY] || change.to.values[DYNAMIC_REJOIN]) &&
         file->database.kind->queue_only)
-        return text_refuse(error, size, DB_NO_DATABASE ", for which durability and rejoin have no meaning");
+        return text_refuse(error, size, NO_DATABASE ", for which durability and rejoin have no meaning");
     if (change.to.values[DYNAMIC_DURABILITY] && file->database.kind->galera)
         return text_refuse(
             error, size,

@@ -6,7 +6,7 @@
 
 static void describe_invite(const Mha__ControlRequest *asked, char *text, size_t size)
 {
-    snprintf(text, size, "a code for a new %s%s%s%.64s", asked->invite->arbiter ? "arbiter" : "database host",
+    snprintf(text, size, "a code for a new %s%s%s%.64s", asked->invite->arbiter ? "arbiter" : "host",
              asked->invite->full_key ? " that may have the cluster's key" : "",
              asked->invite->replace[0] ? " to replace " : "", asked->invite->replace);
 }

@@ -49,7 +49,7 @@ struct request_kind {
     /* Makes it a report by a program of this host, which is not audited, and is refused with this text
      * anywhere but on control_socket. */
     const char *report_refusal;
-    /* Makes a cluster without a database refuse it. It follows DB_NO_DATABASE: "so there is nothing to rebuild". */
+    /* Makes a cluster without a database refuse it. It follows NO_DATABASE: "so there is nothing to rebuild". */
     const char *needs_database;
 
     /* Both reply to the requester, now or later: a client of this agent, or another agent. `asked` is valid

@@ -72,9 +72,9 @@ static void fill_node(const struct policy_input *input, const struct policy_node
         out->failing = report->failing;
 }
 
-static void fill_verdict(const struct agent *agent, uint64_t asked_us, struct status_storage *storage)
+static void fill_verdict(const struct agent *agent, const struct policy_input *input, uint64_t asked_us,
+                         struct status_storage *storage)
 {
-    const struct policy_input *input = &agent->step.input;
     size_t used = 0;
 
     verdict_make(input, &agent->findings, asked_us, &storage->verdict);
@@ -182,6 +182,7 @@ Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
 {
     struct status_storage *storage = calloc(1, sizeof *storage);
     const struct policy_input *input = &agent->step.input;
+    struct policy_input with_jobs;
     unsigned reachable = 0, voters = 0;
 
     if (!storage)
@@ -221,13 +222,15 @@ Mha__StatusReply *api_status_make(struct agent *agent, uint64_t asked_us)
             storage->reply.leader = (char *)node->name;
     }
     storage->reply.has_quorum = reachable > voters / 2;
-    fill_verdict(agent, asked_us, storage);
+    fill_host(agent, &storage->reply);
+    with_jobs = *input;
+    with_jobs.jobs = storage->reply.jobs;
+    fill_verdict(agent, &with_jobs, asked_us, storage);
     fill_doubts(input, storage);
     fill_tries(agent, storage);
     fill_members(agent, storage);
     fill_backups(agent, storage);
-    fill_host(agent, &storage->reply);
-    policy_mode(input)->summary(input, storage->summary, sizeof storage->summary);
+    policy_mode(input)->summary(&with_jobs, storage->summary, sizeof storage->summary);
     correct_summary(storage);
     if (group_is_unreachable(agent->group, storage->summary, sizeof storage->summary) ||
         group_removed(agent->group)[0])

@@ -28,7 +28,9 @@ static enum error_code choose_toward(const struct network *network, const char *
 {
     struct ip_address to, source;
 
-    if (strcmp(toward, SETUP_ANYWHERE) == 0)
+    if (strcmp(toward, FIND_ALONE) == 0 && (*chosen = network_choose_alone(network)))
+        return ERR_OK;
+    if (strcmp(toward, FIND_ALONE) == 0 || strcmp(toward, SETUP_ANYWHERE) == 0)
         return choose_only(network, chosen, err);
     if (!ip_address_parse(toward, &to))
         return error_set(err, ERR_INVALID, "%s is not " IP_ADDRESS_WANTED, toward);
@@ -51,7 +53,7 @@ static enum error_code choose_toward(const struct network *network, const char *
                      toward);
 }
 
-static enum error_code choose_named(const struct network *network, const char *own,
+static enum error_code choose_named(const struct network *network, const char *own, bool alone,
                                     const struct own_address **chosen, struct error *err)
 {
     struct ip_address address;
@@ -61,7 +63,7 @@ static enum error_code choose_named(const struct network *network, const char *o
         return error_set(err, ERR_INVALID, "--address %s is not " IP_ADDRESS_WANTED, own);
     if (!(*chosen = network_find(network, &address)))
         return error_set(err, ERR_INVALID, "this host does not have the address %s; see: ip address", own);
-    if ((*chosen)->kind > OWN_AUTOMATIC || ip_address_is_loopback(&address))
+    if ((*chosen)->kind > OWN_AUTOMATIC || (ip_address_is_loopback(&address) && !alone))
         return error_set(err, ERR_INVALID, "%s is a %s address: the members need a static one of this host",
                          own,
                          (*chosen)->kind == OWN_VIRTUAL   ? "virtual"
@@ -71,7 +73,7 @@ static enum error_code choose_named(const struct network *network, const char *o
 }
 
 /* A member keeps its address: the virtual IP may be of the other family, or on its loopback by now. */
-static const struct own_address *choose_previous_address(const struct network *network)
+static const struct own_address *choose_previous_address(const struct network *network, bool alone)
 {
     char value[SETUP_ADDRESS_BYTES] = "";
     const struct own_address *chosen;
@@ -80,19 +82,20 @@ static const struct own_address *choose_previous_address(const struct network *n
     if (file_read(FILES_AGENT, &conf, NULL) == ERR_OK)
         conf_get(conf.data, "database.host", value, sizeof value);
     text_free(&conf);
-    return choose_named(network, value, &chosen, NULL) == ERR_OK ? chosen : NULL;
+    return choose_named(network, value, alone, &chosen, NULL) == ERR_OK ? chosen : NULL;
 }
 
 enum error_code find_address(enum setup_role role, const char *toward, const char *own,
                              struct setup_host *host, struct error *err)
 {
     const struct own_address *chosen = NULL;
+    const bool alone = strcmp(toward, FIND_ALONE) == 0;
     struct network network;
     enum error_code code = network_read(&network, err);
 
     if (code == ERR_OK && own[0])
-        code = choose_named(&network, own, &chosen, err);
-    else if (code == ERR_OK && !(role == SETUP_FIRST && (chosen = choose_previous_address(&network))))
+        code = choose_named(&network, own, alone, &chosen, err);
+    else if (code == ERR_OK && !(role == SETUP_FIRST && (chosen = choose_previous_address(&network, alone))))
         code = choose_toward(&network, toward, &chosen, err);
     if (code == ERR_OK) {
         ip_address_print(&chosen->address, host->address);

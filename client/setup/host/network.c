@@ -86,6 +86,14 @@ const struct own_address *network_choose_only(const struct network *network, cha
     return count == 1 ? found : NULL;
 }
 
+const struct own_address *network_choose_alone(const struct network *network)
+{
+    char several[400];
+
+    return network_choose_only(network, several, sizeof several)
+               ?: network_find(network, &(struct ip_address){.family = AF_INET, .bytes = {127, 0, 0, 1}});
+}
+
 void network_name_interface(const char *label, char *out, size_t size)
 {
     snprintf(out, size, "%.*s", (int)strcspn(label, ":"), label);

@@ -34,7 +34,7 @@ void network_free(struct network *network);
 /* The source address that the kernel would choose; nothing is sent. No address: there is no route. */
 struct ip_address network_source(const struct ip_address *toward);
 
-/* All four return a pointer into `network`, or NULL. */
+/* All five return a pointer into `network`, or NULL. */
 
 const struct own_address *network_find(const struct network *network, const struct ip_address *address);
 /* Another address whose subnet contains `address`; not a virtual one, and not on the loopback. */
@@ -45,6 +45,8 @@ const struct own_address *network_choose(const struct network *network, const st
 /* The only lasting address of IPv4; without any, of IPv6. `others` gets all that qualify, if there are several: the
  * default route is no guide, since it often leads to a public network. */
 const struct own_address *network_choose_only(const struct network *network, char *others, size_t size);
+/* For a host that needs no others: that one, or else 127.0.0.1. */
+const struct own_address *network_choose_alone(const struct network *network);
 
 /* "eth0" for the alias "eth0:1", which only labels an IPv4 address: vipd would wait for it forever. */
 void network_name_interface(const char *label, char *out, size_t size);

@@ -5,14 +5,13 @@
 
 #include "client/setup/find.h"
 #include "client/setup/host/units.h"
+#include "client/setup/jobs_host.h"
 #include "common/base/edit.h"
-#include "common/base/ip_address.h"
 #include "common/base/run.h"
 #include "common/status/jobs.h"
 
 #define JOBS_FILE FILES_CONFIGURATION "/" JOBS_FILE_NAME
 #define QUEUE_PORT 11300
-#define LOOPBACK "\"127.0.0.1\"" /* where `mhactl job work` connects */
 
 static enum error_code refuse_options(const struct command_line *line, const char *const *names,
                                       struct error *err)
@@ -40,26 +39,14 @@ void queue_find(struct setup_host *host)
 
 enum error_code queue_allow_networks(struct setup_spec *spec, const char *networks, struct error *err)
 {
-    snprintf(spec->allow, sizeof spec->allow, "[" LOOPBACK);
-    for (const char *at = networks;; at++) {
-        struct ip_address address;
-        unsigned prefix;
-        char network[SETUP_NAME_BYTES];
+    struct text list = {0};
+    enum error_code code = jobs_host_list_networks(networks, true, &list, err);
 
-        at += strspn(at, " ");
-        snprintf(network, sizeof network, "%.*s", (int)strcspn(at, ","), at);
-        if (!ip_address_parse_prefix(network, &address, &prefix))
-            return error_set(err, ERR_INVALID,
-                             "--allow takes networks, separated by commas: 192.0.2.0/24,198.51.100.7");
-        if (strlen(spec->allow) + strlen(network) + sizeof ", \"\"]" > sizeof spec->allow)
-            return error_set(err, ERR_INVALID, "--allow has too many networks; add them later with job on");
-        if (!strstr(spec->allow, SPRINTF("\"%s\"", network)))
-            text_append(spec->allow, sizeof spec->allow, ", \"%s\"", network);
-        if (!*(at += strcspn(at, ",")))
-            break;
-    }
-    text_append(spec->allow, sizeof spec->allow, "]");
-    return ERR_OK;
+    if (code == ERR_OK &&
+        (size_t)snprintf(spec->allow, sizeof spec->allow, "%s", list.data) >= sizeof spec->allow)
+        code = error_set(err, ERR_INVALID, "--allow has too many networks; add them later with job on");
+    text_free(&list);
+    return code;
 }
 
 /* The same command may be run again. */
@@ -93,10 +80,9 @@ static enum error_code check_queue_host(const struct rendering *rendering, struc
 
 static void render_jobs_file(const struct rendering *rendering, bool sample, struct text *text)
 {
-    if (!sample)
-        return;
-    conf_set(text, "beanstalk", "{\n    listen = \"*:11300\";\n    ranges_cover_members = false;\n}");
-    conf_set(text, "beanstalk.allow", rendering->spec->allow[0] ? rendering->spec->allow : "[" LOOPBACK "]");
+    if (sample)
+        jobs_host_open_port(text, rendering->spec->allow[0] ? rendering->spec->allow
+                                                            : "[\"" JOBS_HOST_LOOPBACK "\"]");
 }
 
 /* A host that joins gets the settings of its inviter, once it is a member. */

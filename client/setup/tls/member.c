@@ -12,6 +12,7 @@
 #include "common/base/config.h"
 #include "common/base/edit.h"
 #include "common/base/note.h"
+#include "common/status/no_database.h"
 #include "db/host_name.h"
 #include "db/kind.h"
 
@@ -77,7 +78,7 @@ enum error_code tls_member_open(const struct tls_options *options, struct tls_me
         return error_set(err, ERR_REFUSED, "there is no " FILES_AGENT ": run this on a database host");
     TRY(setup_find(SETUP_DATABASE, "", "", "", &member->host, err));
     if (member->host.server->queue_only)
-        return error_set(err, ERR_REFUSED, DB_NO_DATABASE);
+        return error_set(err, ERR_REFUSED, NO_DATABASE);
     TRY(galera_ask(&member->host, err));
     note_read(GALERA_DESCRIPTION_FILE, description, sizeof description);
     galera_read_description(description, &member->spec.galera);

@@ -42,6 +42,38 @@ def test_one_host(make_cluster):
     for command in (["rebuild", "--node", "db1"], ["job", "run", "backup"], ["restart"]):
         assert "has no database" in queue.mhactl(*command, status=1)
 
+    job = str(queue.json("job", "put", "--tries", "1", "--", "--fails")["jobs"][0]["id"])
+    for _ in range(2):
+        assert "try 1 ended" in Workers(node.host, "-s", node.control, "--until-empty", "--", "false").end()
+        queue.mhactl("job", "retry", job)
+
+
+@pytest.mark.full
+def test_one_host_on_its_loopback(make_cluster):
+    """As `mhactl setup` writes it on a host with several addresses, or none."""
+    cluster = make_cluster(QueueCluster, data=("db1",), arbiter=None, profile="fast")
+    node, queue = cluster.data[0], cluster.queue
+    with open(node.host.dir + "/etc/agent.conf") as f:
+        text = re.sub(r"(?ms)^vip = \{.*?\};\n", "", f.read())
+    node.host.file("etc/agent.conf", re.sub(re.escape(node.host.address) + r"\b", "127.0.0.1", text))
+    cluster.start()
+    wait_for("it serves", lambda: cluster.mhactl("status", node=node).returncode == 0)
+    queue.mhactl("job", "put", "hello")
+    assert "hellojob 1: done" in Workers(node.host, "-s", node.control, "--until-empty", "--", "cat").end()
+    assert "none configured" in read_all(cluster, node) and "--address" in queue.mhactl("invite", status=1)
+
+
+@pytest.mark.full
+def test_an_arbiter_without_its_queue_is_no_spare(make_cluster):
+    cluster, queue, _ = begin(make_cluster)
+    primary = cluster.wait_redundant()
+    cluster.arbiter.host.stop(SERVICE)
+    wait_for("the status knows", lambda: "arb: its mha4rdb-jobs" in cluster.mhactl("status", "--redundant", node=primary).stdout)
+    queue.mhactl("status", "--redundant", node=primary, status=1)
+    assert "fails: the queue stops" in read_all(cluster, primary)
+    queue.start(cluster.arbiter.host)
+    cluster.wait_redundant()
+
 
 @contextlib.contextmanager
 def producing(cluster):
