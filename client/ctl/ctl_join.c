@@ -130,7 +130,10 @@ static enum ctl_exit enter_and_seed(const struct joining *joining)
 static enum ctl_exit enter_with_code(struct joining *joining)
 {
     enum ctl_exit result = CTL_OK;
+    char pending[SETUP_NAME_BYTES];
+    struct error err;
 
+    join_note_find_predecessor(joining, pending);
     if (joining->replaces[0])
         fprintf(joining->ctl->err, "This host will replace the member %s.\n", joining->replaces);
     if (joining->spec.galera.on)
@@ -141,10 +144,13 @@ static enum ctl_exit enter_with_code(struct joining *joining)
         result = join_get_services(joining);
     if (result == CTL_OK)
         result = set_up_host(joining);
+    if (result == CTL_OK && !joining->dry_run &&
+        join_note_write(joining, joining->replaces[0] ? joining->replaces : pending, &err) != ERR_OK)
+        result = join_fail(joining, &err);
     if (result == CTL_OK)
-        join_bring_services(joining, false);
+        result = join_bring_services(joining, false);
     if (result == CTL_OK && joining->dry_run)
-        join_bring_services(joining, true);
+        result = join_bring_services(joining, true);
     if (result != CTL_OK || joining->dry_run)
         return result;
     return joining->source.from && !has_joined(joining) ? enter_and_seed(joining) : join_enter(joining);
@@ -171,6 +177,7 @@ static enum ctl_exit join_cluster(struct ctl *ctl, const struct command_line *li
     struct error err;
     enum ctl_exit result;
 
+    outcome_add(ctl, json_pack("{s:[]}", "not_brought"));
     if (join_take_code(&joining, line, &err) != ERR_OK ||
         (no_database && queue_check_options(line, ARGV("keep-settings"), &err) != ERR_OK) ||
         source_check_options(&joining.source, &err) != ERR_OK ||

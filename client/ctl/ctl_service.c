@@ -37,23 +37,59 @@ static enum error_code check_options(const struct switching *switching, struct e
     return ERR_OK;
 }
 
-static bool backs_up_to(const struct switching *switching, const char *repository)
+/* From the service's file, and not from one that was set aside. "": it is off, or has none. */
+static void get_setting(const struct switching *switching, const char *name, char *value, size_t size)
 {
     struct text conf = {0};
-    char own[sizeof switching->offer.repository];
-    bool same = service_is_on(switching->service, &switching->host) &&
-                file_read(switching->service->daemon.file, &conf, NULL) == ERR_OK &&
-                conf_get(conf.data, "repository", own, sizeof own) &&
-                (!repository || strcmp(own, repository) == 0);
 
+    if (!service_is_on(switching->service, &switching->host) ||
+        file_read(service_daemon(switching->service, &switching->host).file, &conf, NULL) != ERR_OK ||
+        !conf_get(conf.data, name, value, size))
+        value[0] = '\0';
     text_free(&conf);
-    return same;
+}
+
+/* `kept` has lost the slashes at its end. */
+static bool is_same_value(const char *kept, const char *typed)
+{
+    const char *rest = kept[0] ? text_after(typed, kept) : NULL;
+
+    return rest && !rest[strspn(rest, "/")];
+}
+
+/* Whether that option is given, and differs from the setting of the same name. */
+static bool changes_setting(const struct switching *switching, const char *name)
+{
+    const char *typed = option_value(switching->line, name);
+    char own[sizeof switching->offer.repository];
+
+    get_setting(switching, name, own, sizeof own);
+    return typed && !is_same_value(own, typed);
+}
+
+static bool changes_remotes(const struct switching *switching)
+{
+    const char *typed = option_value(switching->line, "rclone-config");
+    struct service_offer own = {0};
+    struct text new = {0};
+    bool same =
+        !typed ||
+        (service_is_on(switching->service, &switching->host) &&
+         service_make_offer(switching->service, &switching->host, &own, &(struct error){0}) == ERR_OK &&
+         file_read(typed, &new, NULL) == ERR_OK && strcmp(own.rclone_config.data ?: new.data, new.data) == 0);
+
+    if (new.data)
+        explicit_bzero(new.data, new.size);
+    text_free(&new);
+    service_offer_free(&own);
+    return !same;
 }
 
 /* With our terminal: it asks whether the new key has been saved. */
 static enum error_code begin_backups(struct switching *switching, struct error *err)
 {
-    const char *repository = option_value(switching->line, "repository"),
+    char own[sizeof switching->offer.repository];
+    const char *repository = option_value(switching->line, "repository") ?: own,
                *remotes = option_value(switching->line, "rclone-config");
     const struct run_order order = {.argv = ARGV("/usr/sbin/mha4rdb-backup", "for-cluster", repository,
                                                  remotes ? "--rclone-config" : NULL, remotes),
@@ -61,9 +97,10 @@ static enum error_code begin_backups(struct switching *switching, struct error *
                                     .shares_session = true};
     struct run run;
 
-    if (backs_up_to(switching, repository))
-        return ERR_OK;
-    if (!repository)
+    get_setting(switching, "repository", own, sizeof own);
+    if (is_same_value(own, repository) && !changes_remotes(switching))
+        return service_refresh(switching->service, &switching->host, &switching->changed, err);
+    if (!repository[0])
         return error_set(
             err, ERR_INVALID,
             "backups are off here, so name their place: --repository /mnt/backups, or rclone:REMOTE:BUCKET");
@@ -76,12 +113,13 @@ static enum error_code begin_backups(struct switching *switching, struct error *
 
 static enum error_code begin_jobs(struct switching *switching, struct error *err)
 {
-    const char *file = switching->host.member.file;
+    const struct daemon daemon = service_daemon(switching->service, &switching->host);
+    const char *file = daemon.file;
     struct text before = {0}, after = {0};
     struct jobs_host host;
     enum error_code code;
 
-    if (service_is_on(switching->service, &switching->host))
+    if (daemon_is_current(&daemon))
         file_read(file, &before, NULL);
     code = job_switch_on(switching->host.member.cluster, option_value(switching->line, "allow"),
                          option_value(switching->line, "port"), &host, err);
@@ -102,7 +140,7 @@ static enum error_code begin_with_defaults(struct switching *switching, struct e
     enum error_code code;
 
     if (service_is_on(service, &switching->host))
-        return ERR_OK;
+        return service_refresh(service, &switching->host, &switching->changed, err);
     if (service->add_secrets)
         TRY(access(FILES_CLIENT_KEY, F_OK) == 0 ? file_read_line(FILES_CLIENT_KEY, key, sizeof key, err)
                                                 : key_generate(key, err));
@@ -168,27 +206,88 @@ static void report_node(struct switching *switching, const char *node, bool chan
     text_free(&by_hand);
 }
 
-static void offer_to(struct switching *switching, const Mha__NodeStatus *node)
+static bool gets_offer(const struct switching *switching, const Mha__NodeStatus *node)
+{
+    return !node->self && (switching->service->on_arbiter || node->kind != MHA__MEMBER_KIND__MEMBER_ARBITER);
+}
+
+/* ERR_REFUSED: why it has not taken it. */
+static enum error_code offer_to(const struct switching *switching, const Mha__NodeStatus *node,
+                                Mha__ServiceOffer *offer, bool *changed, struct error *err)
 {
     Mha__ServicesRequest request = MHA__SERVICES_REQUEST__INIT;
     Mha__ControlReply *reply = NULL;
+    enum error_code code;
 
-    if (!node->reachable) {
-        report_node(switching, node->name, false, "it is unreachable");
-        return;
-    }
-    if (node->program_version[0] && strverscmp(node->program_version, "0.4.0") < 0) {
-        report_node(switching, node->name, false, SPRINTF("its agent runs %.20s", node->program_version));
-        return;
-    }
+    *changed = false;
+    if (!node->reachable)
+        return error_set(err, ERR_REFUSED, "it is unreachable");
+    if (node->program_version[0] && strverscmp(node->program_version, "0.4.0") < 0)
+        return error_set(err, ERR_REFUSED, "its agent runs %.20s", node->program_version);
     request.node = node->name;
-    request.offer = &switching->offer.message;
-    if (ctl_ask_whole(switching->ctl, &request.base, ANSWER_MS, &reply) == CTL_UNREACHABLE || !reply) {
-        report_node(switching, node->name, false, "the agent here did not respond");
-        return;
-    }
-    report_node(switching, node->name, strcmp(reply->message, SERVICE_CHANGED) == 0, reply->error);
+    request.offer = offer;
+    if (ctl_ask_whole(switching->ctl, &request.base, ANSWER_MS, &reply) == CTL_UNREACHABLE || !reply)
+        return error_set(err, ERR_REFUSED, "the agent here did not respond");
+    *changed = strcmp(reply->message, SERVICE_CHANGED) == 0;
+    code = reply->error[0] ? error_set(err, ERR_REFUSED, "%s", reply->error) : ERR_OK;
     control_client_reply_free(reply);
+    return code;
+}
+
+/* ---- before anything is changed ---- */
+
+#define ONE_BY_ONE "run this with --here on each host"
+
+/* Root there, and no offer, changes where and how a host backs up. */
+static enum error_code check_backups_of(const struct switching *switching, const Mha__NodeStatus *node,
+                                        struct error *err)
+{
+    const char *repository = option_value(switching->line, "repository");
+
+    if (!node->backup || !node->backup->repository[0])
+        return ERR_OK;
+    if (changes_setting(switching, "repository") && !is_same_value(node->backup->repository, repository))
+        return error_set(err, ERR_REFUSED,
+                         "nothing was changed: %s backs up to %.200s; to move the backups, " ONE_BY_ONE,
+                         node->name, node->backup->repository);
+    if (service_is_on(switching->service, &switching->host) && changes_remotes(switching))
+        return error_set(err, ERR_REFUSED,
+                         "nothing was changed: %s would keep its rclone.conf; to replace it, " ONE_BY_ONE,
+                         node->name);
+    return ERR_OK;
+}
+
+/* All hosts must agree on the repository and the port, so none gets a new one unless all can follow. */
+static enum error_code check_others(const struct switching *switching, const Mha__StatusReply *status,
+                                    struct error *err)
+{
+    const struct jobs_host *member = &switching->host.member;
+    const char *lapses = switching->service->lapses;
+    Mha__ServiceOffer question = MHA__SERVICE_OFFER__INIT;
+    bool moves = changes_setting(switching, "repository") || changes_setting(switching, "port"), changed;
+    char stale[16];
+
+    if (lapses && status->n_nodes > 1 && !option_is_given(switching->line, lapses) &&
+        access(member->file, F_OK) != 0 && jobs_host_get(member, lapses, stale, sizeof stale))
+        return error_set(err, ERR_REFUSED,
+                         "nothing was changed: all members would get %s %s, from %s; run this where jobs are "
+                         "on, or add --%s",
+                         lapses, stale, member->aside, lapses);
+    question.name = (char *)SERVICE_QUESTION;
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        const Mha__NodeStatus *node = status->nodes[i];
+        struct error why;
+
+        if (!gets_offer(switching, node))
+            continue;
+        TRY(check_backups_of(switching, node, err));
+        if (moves && offer_to(switching, node, &question, &changed, &why) != ERR_OK)
+            return error_set(
+                err, ERR_REFUSED,
+                "nothing was changed, because %s could not follow: %s\nCorrect that, or " ONE_BY_ONE,
+                node->name, why.text);
+    }
+    return ERR_OK;
 }
 
 static enum error_code switch_all(struct switching *switching, const Mha__StatusReply *status,
@@ -200,15 +299,22 @@ static enum error_code switch_all(struct switching *switching, const Mha__Status
     TRY(service_host_find(status->cluster, &switching->host, err));
     if (switching->host.member.arbiter)
         return error_set(err, ERR_REFUSED, "an arbiter gives no orders: run this on a database host");
+    if (!here)
+        TRY(check_others(switching, status, err));
     TRY(begin_here(switching, err));
     report_node(switching, status->self, switching->changed, "");
     if (here)
         return ERR_OK;
     TRY(service_make_offer(service, &switching->host, &switching->offer, err));
-    for (size_t i = 0; i < status->n_nodes; i++)
-        if (!status->nodes[i]->self &&
-            (service->on_arbiter || status->nodes[i]->kind != MHA__MEMBER_KIND__MEMBER_ARBITER))
-            offer_to(switching, status->nodes[i]);
+    for (size_t i = 0; i < status->n_nodes; i++) {
+        struct error why;
+        bool changed, taken;
+
+        if (!gets_offer(switching, status->nodes[i]))
+            continue;
+        taken = offer_to(switching, status->nodes[i], &switching->offer.message, &changed, &why) == ERR_OK;
+        report_node(switching, status->nodes[i]->name, changed, taken ? "" : why.text);
+    }
     return ERR_OK;
 }
 
@@ -225,7 +331,7 @@ static enum ctl_exit print_outcome(const struct switching *switching)
     else if (left_out[0])
         fprintf(ctl->out,
                 "These settings in %s name this host's own files or addresses, and stayed here: %s.\n",
-                service->daemon.file, left_out);
+                service_daemon(service, &switching->host).file, left_out);
     if (!switching->incomplete)
         return CTL_OK;
     return ctl_fail(

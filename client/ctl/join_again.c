@@ -98,7 +98,7 @@ void join_foresee(const struct joining *joining)
 {
     Mha__ControlReply *reply = ctl_try_status(joining->ctl, joining->spec.cluster);
     const Mha__StatusReply *status = reply ? reply->status : NULL;
-    char ignored[8];
+    char ignored[8], pending[SETUP_NAME_BYTES];
 
     if (!status || !status->formed || !status_find_name(status, status->self))
         changes_note(JOIN_NOTE_ENTER);
@@ -108,6 +108,11 @@ void join_foresee(const struct joining *joining)
                                              status_find_name(status, joining->replaces))))
         changes_note(JOIN_NOTE_TAKE_OVER, joining->replaces);
     control_client_reply_free(reply);
+    join_note_find_predecessor(joining, pending);
+    if (pending[0] && !joining->replaces[0])
+        changes_note(JOIN_NOTE_TAKE_OVER, pending);
+    if (joining->is_member)
+        join_bring_services(joining, true);
     if (!changes_exist())
         fputs(JOIN_UNCHANGED, joining->ctl->out);
 }

@@ -231,8 +231,7 @@ enum ctl_exit join_get_services(struct joining *joining)
     if (joining->gives_services &&
         request_step(joining, MHA__JOIN_STEP__JOIN_STEP_SERVICES, &joining->services, &err) != ERR_OK)
         return join_fail(joining, &err);
-    joining->spec.gate_is_offered = join_has_offers(joining);
-    return CTL_OK;
+    return join_choose_gate(joining);
 }
 
 /* Asks until the inviting agent says that the step is done. false: `err` has its last word. A step that

@@ -206,23 +206,23 @@ static void mention_subnet(const struct joining *joining)
 
 enum ctl_exit join_become_member(const struct joining *joining)
 {
-    enum ctl_exit result = wait_until_ready(joining, joining->is_member);
+    enum ctl_exit result = wait_until_ready(joining, false);
     bool has_account = !joining->arbiter && setup_profile(&joining->spec, &joining->here)->replication_user;
     struct error err;
 
-    if (joining->is_member)
-        return result;
     if (result == CTL_OK && joining->runs_garbd && garbd_wait(&joining->spec, &err) != ERR_OK)
         return join_fail(joining, &err);
     if (result == CTL_OK && has_account && !primary_defers_accounts(joining))
         result = wait_for_account(joining->ctl);
-    if (result != CTL_OK && has_account)
+    if (result != CTL_OK && has_account && !joining->is_member)
         mention_subnet(joining);
     /* Before a take-over, which may make this host the primary. */
     if (result == CTL_OK)
-        join_bring_services(joining, true);
+        result = join_bring_services(joining, true);
     if (result == CTL_OK && joining->replaces[0])
         result = join_take_over(joining);
+    if (result == CTL_OK)
+        result = join_note_close(joining);
     /* Its part may have changed meanwhile. */
     return result == CTL_OK ? wait_until_ready(joining, true) : result;
 }

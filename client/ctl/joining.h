@@ -65,9 +65,23 @@ void join_remind(const struct joining *joining);
 
 /* ---- services (join_services.c) ---- */
 
-bool join_has_offers(const struct joining *joining);
-/* Twice: once the host is set up, and once it is a member. What it cannot bring is printed, and is no failure. */
-void join_bring_services(const struct joining *joining, bool is_member);
+/* Before anything is changed: sets spec.gate_is_offered, and refuses if a host that needs the gate could not run it. */
+enum ctl_exit join_choose_gate(struct joining *joining);
+/* Twice: once the host is set up, and once it is a member. What it cannot bring is printed, and is no failure,
+ * except for the gate of a host without a virtual IP. */
+enum ctl_exit join_bring_services(const struct joining *joining, bool is_member);
+/* Whether the inviting host has told this run that it has that service. */
+bool join_knows_of_service(const struct joining *joining, const char *name);
+
+/* ---- what an interrupted join has still to do, which a run without a valid code is not told (join_note.c) ---- */
+
+/* Once the host is set up. `replaces` "": nobody. */
+enum error_code join_note_write(const struct joining *joining, const char *replaces, struct error *err);
+bool join_note_has_service(const struct joining *joining, const char *name);
+/* The member that this host was to replace, if that is still one; or else "". */
+void join_note_find_predecessor(const struct joining *joining, char name[SETUP_NAME_BYTES]);
+/* Refuses while there is such a member, and otherwise deletes the note. */
+enum ctl_exit join_note_close(const struct joining *joining);
 
 /* ---- waiting (join_wait.c) ---- */
 

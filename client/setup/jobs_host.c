@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "client/setup/arbiter.h"
-#include "client/setup/host/daemon.h"
 #include "client/setup/host/files.h"
 #include "client/setup/host/units.h"
 #include "common/base/data_dir.h"
@@ -156,11 +155,17 @@ static enum error_code render_file(const struct jobs_host *host, const char *all
 
 /* ---- on ---- */
 
+struct daemon jobs_host_daemon(const struct jobs_host *host)
+{
+    return (struct daemon){
+        .file = host->file, .unit = host->unit, .user = "mha4rdb", .program = "/usr/sbin/mha4rdb-jobs"};
+}
+
 /* `old` NULL: there is no file. */
 static enum error_code put_into_force(const struct jobs_host *host, const char *old, const char *text,
                                       struct error *err)
 {
-    const struct daemon daemon = {host->file, host->unit, "mha4rdb", "/usr/sbin/mha4rdb-jobs", NULL};
+    const struct daemon daemon = jobs_host_daemon(host);
     enum error_code code = daemon_put_into_force(&daemon, old, text, err);
 
     if (code != ERR_OK)

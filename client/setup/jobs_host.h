@@ -3,6 +3,7 @@
 #ifndef MHA_CLIENT_SETUP_JOBS_HOST_H
 #define MHA_CLIENT_SETUP_JOBS_HOST_H
 
+#include "client/setup/host/daemon.h"
 #include "client/setup/setup.h"
 #include "common/base/text.h"
 
@@ -28,6 +29,9 @@ enum error_code jobs_host_list_networks(const char *networks, bool no_database, 
                                         struct error *err);
 /* Opens the applications' port to such a list, in the text of a jobs.conf. */
 void jobs_host_open_port(struct text *text, const char *allow);
+
+/* It points into `host`. */
+struct daemon jobs_host_daemon(const struct jobs_host *host);
 
 /* `allow` is a list as the file has it. NULL, and `port` 0, keep that setting. A service that already runs
  * with this file is not restarted. After an error the file and the unit are as they were. */

@@ -11,6 +11,7 @@
 #include "client/setup/kind.h"
 #include "client/setup/mysql/settings.h"
 #include "client/setup/render.h"
+#include "client/setup/services/gate.h"
 #include "client/setup/tls/tls.h"
 #include "common/base/edit.h"
 #include "common/base/run.h"
@@ -71,7 +72,6 @@ static enum error_code plan_secrets(struct setup_plan *plan, const struct setup_
 
 /* ---- the gate, by which a balancer finds the primary ---- */
 
-/* Status codes only, since nobody logs in. On all addresses: some balancers send their checks to their own. */
 static void render_gate_file(const struct rendering *rendering, bool sample, struct text *text)
 {
     struct conf_element element = {0};
@@ -80,24 +80,21 @@ static void render_gate_file(const struct rendering *rendering, bool sample, str
     if (sample)
         conf_set_string(text, "listeners.0.routes", "health");
     else if (!conf_next_element(text->data, "listeners", &element))
-        conf_set(text, "listeners", "( { listen = \":8008\"; routes = \"health\"; } )");
+        conf_set(text, "listeners", GATE_LISTENERS);
 }
 
 static enum error_code plan_gate(struct setup_plan *plan, const struct rendering *rendering,
                                  struct error *err)
 {
-    static const char *const gate[] = {"mha4rdb-gate.service", NULL};
+    struct text text = {0};
+    enum error_code code = plan_file(plan, rendering, FILES_GATE, "gate.conf", render_gate_file,
+                                     "health checks for a load balancer", &text, err);
 
-    if (access(FILES_GATE, F_OK) != 0 && !find_port_is_free(SETUP_GATE_PORT))
-        return error_set(
-            err, ERR_REFUSED,
-            "port %d is in use, and the gate is to answer a balancer's health checks there: stop "
-            "that program (ss -ltnp shows it), or first write " FILES_GATE " with another port",
-            SETUP_GATE_PORT);
-    TRY(plan_file(plan, rendering, FILES_GATE, "gate.conf", render_gate_file,
-                  "health checks for a load balancer", NULL, err));
-    plan_enable(plan, gate, "start the gate, now and at each boot");
-    return ERR_OK;
+    if (code == ERR_OK && text.data)
+        code = gate_check_ports(text.data, err);
+    text_free(&text);
+    plan_enable(plan, ARGV(GATE_UNIT), "start the gate, now and at each boot");
+    return code;
 }
 
 /* ---- all of it ---- */

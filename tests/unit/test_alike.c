@@ -133,6 +133,31 @@ static bool compares_as(const char *on_db1, const char *on_db2, const char *end)
     return right;
 }
 
+static void test_a_gate_is_vital_without_a_virtual_ip(void)
+{
+    static const char *const states[] = {"mha4rdb-gate=disabled\n",
+                                         "mha4rdb-gate=enabled\nmha4rdb-gate=stopped\n"};
+    Mha__CheckFacts facts[] = {MHA__CHECK_FACTS__INIT, MHA__CHECK_FACTS__INIT};
+    Mha__ControlReply replies[] = {MHA__CONTROL_REPLY__INIT, MHA__CONTROL_REPLY__INIT};
+    const struct compare_node nodes[] = {{.name = "db1", .reply = &replies[0]},
+                                         {.name = "db2", .reply = &replies[1]}};
+
+    replies[0].facts = &facts[0];
+    replies[1].facts = &facts[1];
+    facts[0].services = (char *)"mha4rdb-gate=enabled\n";
+    for (unsigned i = 0; i < 4; i++) {
+        const char *vip = i < 2 ? "" : "192.0.2.10";
+        struct findings found = {0};
+
+        facts[1].services = (char *)states[i % 2];
+        compare_alike(&(struct compare_input){.count = 2, .nodes = nodes, .primary = "db1", .vip = vip},
+                      &found);
+        CU_ASSERT(found.count == 1 && strcmp(found.items[0]->node, "db2") == 0 &&
+                  found.items[0]->fatal == !vip[0]);
+        findings_free(&found);
+    }
+}
+
 static void test_rules_that_differ(void)
 {
     struct text many = {0}, more = {0};
@@ -183,7 +208,9 @@ int main(void)
         !CU_ADD_TEST(suite, test_text_stays_text_and_secrets_are_not_shown) ||
         !CU_ADD_TEST(suite, test_alter_system_cannot_keep_an_empty_server_archiving) ||
         !CU_ADD_TEST(suite, test_memory) || !CU_ADD_TEST(suite, test_rules) ||
-        !CU_ADD_TEST(suite, test_rules_that_differ) || !CU_ADD_TEST(suite, test_options_in_force))
+        !CU_ADD_TEST(suite, test_rules_that_differ) ||
+        !CU_ADD_TEST(suite, test_a_gate_is_vital_without_a_virtual_ip) ||
+        !CU_ADD_TEST(suite, test_options_in_force))
         return 2;
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();

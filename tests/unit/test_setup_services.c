@@ -1,7 +1,10 @@
 /* What one host's offer of a service can put into another's files. */
 #include <CUnit/Basic.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "client/setup/services/gate.h"
 #include "client/setup/services/service.h"
 #include "common/base/edit.h"
 
@@ -53,6 +56,35 @@ static void test_nobody_is_unrevoked(void)
     ASSERT_HAS(file, "revoked = (\"bob\",  \"ann\" );");
     take_offer("remote", "revoked = ( );\n", "revoked = (\"bob\");");
     ASSERT_HAS(file, "revoked = (\"bob\" );");
+    take_offer("remote", "revoked = (\n# \"bob\"\n);\n", "revoked = (\"bob\");");
+    ASSERT_HAS(file, "revoked = (\"bob\"\n# \"bob\"\n);");
+    take_offer("remote", "revoked = [ \"ann\" /* , \"bob\" */ ];\n", "revoked = (\"bob\");");
+    ASSERT_HAS(file, "revoked = [\"bob\",  \"ann\"");
+}
+
+static void test_a_port_that_was_set_aside_lapses(void)
+{
+    static const char old[] = "port = 7999;\nmax_jobs = 5;\n";
+    char aside[] = "/tmp/jobs-XXXXXX.off";
+    int fd = mkstemps(aside, 4);
+    Mha__ServiceOffer offer = MHA__SERVICE_OFFER__INIT;
+    struct service_host host = {0};
+
+    CU_ASSERT_FATAL(fd >= 0 && write(fd, old, strlen(old)) > 0 && close(fd) == 0);
+    memcpy(host.member.file, aside, strlen(aside) - 4);
+    text_free(&file);
+    CU_ASSERT_EQUAL(service_foresee(service_named("jobs"), &offer, &host, &file, &(struct error){0}), ERR_OK);
+    ASSERT_HAS(file, "max_jobs = 5;");
+    ASSERT_LACKS(file, "7999");
+    unlink(aside);
+}
+
+static void test_a_gate_needs_a_listener(void)
+{
+    struct error err;
+
+    take_offer("gate", "", "listeners = ({listen = \":8443\"; certificate = \"/c\"; key = \"/k\"});");
+    CU_ASSERT(gate_check_ports(file.data, &err) == ERR_REFUSED && strstr(err.text, "first write"));
 }
 
 static void test_no_path_or_command_passes(void)
@@ -104,6 +136,8 @@ int main(void)
     CU_ADD_TEST(suite, test_listeners_move_to_the_takers_address);
     CU_ADD_TEST(suite, test_a_port_does_not_come_without_its_protection);
     CU_ADD_TEST(suite, test_nobody_is_unrevoked);
+    CU_ADD_TEST(suite, test_a_port_that_was_set_aside_lapses);
+    CU_ADD_TEST(suite, test_a_gate_needs_a_listener);
     CU_ADD_TEST(suite, test_no_path_or_command_passes);
     CU_ADD_TEST(suite, test_what_a_host_does_not_take);
     CU_basic_run_tests();

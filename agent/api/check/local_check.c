@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "agent/api/check/address_check.h"
@@ -366,6 +367,15 @@ static void judge_rebuild(struct local_check *check)
     rebuild_check(check->agent->settings, db ? db->version : "", &check->findings);
 }
 
+/* systemd keeps a link for each unit that runs. false also where that cannot be told. */
+static bool unit_is_stopped(const char *unit)
+{
+    struct stat link;
+
+    return lstat("/run/systemd/units/invocation:mha4rdb-agent.service", &link) == 0 &&
+           lstat(SPRINTF("/run/systemd/units/invocation:%s.service", unit), &link) != 0;
+}
+
 /* By the links that `systemctl enable` makes: asking systemd could block. */
 static void report_services(struct text *out)
 {
@@ -376,6 +386,8 @@ static void report_services(struct text *out)
         snprintf(link, sizeof link, "/etc/systemd/system/multi-user.target.wants/%s.service", units[i]);
         text_add(out, "%s=%s\n", units[i], access(link, F_OK) == 0 ? "enabled" : "disabled");
     }
+    if (unit_is_stopped("mha4rdb-gate"))
+        text_add(out, "mha4rdb-gate=stopped\n");
 }
 
 static void answer_check(struct local_check *check)

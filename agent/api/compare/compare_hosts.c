@@ -74,13 +74,13 @@ static void compare_rules(const struct compare_input *input, const struct compar
 
 static const struct service {
     const char *unit, *files, *why; /* files NULL: the host has them */
-    bool fatal;
+    enum { NEVER, WITHOUT_VIP, ALWAYS } fatal;
 } services[] = {
-    {"mha4rdb-agent", NULL, "neither the agent nor its server starts when this host boots", true},
-    {"mha4rdb-gate", "gate.conf", "load balancers and monitoring get no answer from this host", false},
-    {"mha4rdb-hooks", "hooks.conf and the hooks' programs", "no hooks run on this host", false},
+    {"mha4rdb-agent", NULL, "neither the agent nor its server starts when this host boots", ALWAYS},
+    {"mha4rdb-gate", "gate.conf", "load balancers and monitoring get no answer from this host", WITHOUT_VIP},
+    {"mha4rdb-hooks", "hooks.conf and the hooks' programs", "no hooks run on this host", NEVER},
     {"mha4rdb-remote", "client.key and gate.conf",
-     "mhactl and applications on other machines cannot ask this host", false},
+     "mhactl and applications on other machines cannot ask this host", NEVER},
 };
 
 static bool reports_unit_state(const struct compare_node *node, const char *unit, const char *state)
@@ -91,6 +91,9 @@ static bool reports_unit_state(const struct compare_node *node, const char *unit
 static void compare_service(const struct compare_input *input, const struct service *service,
                             struct findings *out)
 {
+    /* Without a virtual IP, clients would not find that host after a failover. */
+    bool fatal =
+        !input->switchover && (service->fatal == ALWAYS || (service->fatal == WITHOUT_VIP && !input->vip[0]));
     const char *other = NULL;
     char remedy[REMEDY_BYTES];
 
@@ -103,12 +106,17 @@ static void compare_service(const struct compare_input *input, const struct serv
     if (service->files)
         text_append(remedy, sizeof remedy, "   (first copy %s from %s, with the same owners and modes)",
                     service->files, other);
-    for (unsigned i = 0; i < input->count; i++)
+    for (unsigned i = 0; i < input->count; i++) {
+        const struct finding found = {FINDING_SERVICE_MISSING, input->nodes[i].name, service->unit, fatal};
+
         if (reports_unit_state(&input->nodes[i], service->unit, "disabled"))
-            finding_add(out,
-                        FOUND(FINDING_SERVICE_MISSING, .node = input->nodes[i].name, .subject = service->unit,
-                              .fatal = service->fatal && !input->switchover),
-                        remedy, "it is enabled on %s, but not here: %s", other, service->why);
+            finding_add(out, &found, remedy, "it is enabled on %s, but not here: %s", other, service->why);
+        else if (reports_unit_state(&input->nodes[i], service->unit, "stopped"))
+            finding_add(out, &found,
+                        SPRINTF("systemctl restart %s   (if it does not start, journalctl -u %s says why)",
+                                service->unit, service->unit),
+                        "it is enabled, but does not run: %s", service->why);
+    }
 }
 
 void compare_hosts(const struct compare_input *input, struct findings *out)

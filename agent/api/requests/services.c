@@ -66,8 +66,7 @@ static void take_offer(struct api_parts *parts, const struct requester *requeste
 
 static void on_answered(void *context, const Mha__ControlReply *reply)
 {
-    end_waiting(context, reply ? reply->error : "it did not respond; it may run a release before 0.4.0",
-                reply ? reply->message : "");
+    end_waiting(context, reply ? reply->error : "it did not respond", reply ? reply->message : "");
 }
 
 static void send_offer(struct api_parts *parts, const struct requester *requester,
@@ -77,13 +76,24 @@ static void send_offer(struct api_parts *parts, const struct requester *requeste
     Mha__ControlRequest request = *asked;
     Mha__ServicesRequest services = *asked->services;
     const struct policy_node *node;
+    struct group_member member;
     struct waiting *waiting;
     Mha__ServiceOffer offer;
 
+    /* An rclone.conf can name commands, which an admin of the cluster has no right to run. */
+    if (asked->visitor || control_request_uid(requester->request) != 0) {
+        requester_reply_text(agent, requester, "only root on a database host may offer a service", "");
+        return;
+    }
     agent_gather(agent);
     node = policy_find_named(&agent->step.input, services.node);
     if (!services.offer || !node || node->self) {
         requester_reply_text(agent, requester, "the request must name a service and another member", "");
+        return;
+    }
+    /* It would not answer, and reports no version. Both came with the same release. */
+    if (agent_member_named(agent, node->name, &member) && member.takes_no_arbiter_key) {
+        requester_reply_text(agent, requester, "it runs a release before 0.4.0", "");
         return;
     }
     offer = *services.offer;

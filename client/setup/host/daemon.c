@@ -34,14 +34,28 @@ static int64_t to_us(struct timespec time)
 static bool runs_with_file(const struct daemon *daemon)
 {
     struct timespec wall, monotonic;
-    struct stat file;
+    struct stat file, key;
     char started_us[32];
+    int64_t since_us;
 
     unit_property(daemon->unit, "ExecMainStartTimestampMonotonic", started_us, sizeof started_us);
     clock_gettime(CLOCK_REALTIME, &wall);
     clock_gettime(CLOCK_MONOTONIC, &monotonic);
+    since_us = to_us(wall) - to_us(monotonic) + strtoll(started_us, NULL, 10);
     return unit_is(daemon->unit, "ActiveState", "active") && stat(daemon->file, &file) == 0 &&
-           to_us(wall) - to_us(file.st_ctim) > to_us(monotonic) - strtoll(started_us, NULL, 10);
+           to_us(file.st_ctim) < since_us &&
+           (!daemon->key || stat(daemon->key, &key) != 0 || to_us(key.st_ctim) < since_us);
+}
+
+bool daemon_is_up(const struct daemon *daemon)
+{
+    return unit_is(daemon->unit, "ActiveState", "active") &&
+           unit_is(daemon->unit, "UnitFileState", "enabled");
+}
+
+bool daemon_is_current(const struct daemon *daemon)
+{
+    return runs_with_file(daemon) && unit_is(daemon->unit, "UnitFileState", "enabled");
 }
 
 static enum error_code run_systemctl(const char *verb, const struct daemon *daemon, struct error *err)
@@ -66,17 +80,22 @@ static void take_cause(const struct daemon *daemon, time_t begun, struct error *
     text_free(&said);
 }
 
-static enum error_code start_unit(const struct daemon *daemon, struct error *err)
+static enum error_code start_unit(const struct daemon *daemon, bool afresh, struct error *err)
 {
     time_t begun = time(NULL);
 
-    if (!runs_with_file(daemon) && run_systemctl("restart", daemon, err) != ERR_OK) {
+    if (afresh && run_systemctl("restart", daemon, err) != ERR_OK) {
         run_systemctl("stop", daemon, NULL); /* or it keeps trying */
         run_systemctl("reset-failed", daemon, NULL);
         take_cause(daemon, begun, err);
         return err->code;
     }
     return unit_is(daemon->unit, "UnitFileState", "enabled") ? ERR_OK : run_systemctl("enable", daemon, err);
+}
+
+enum error_code daemon_start(const struct daemon *daemon, struct error *err)
+{
+    return start_unit(daemon, !unit_is(daemon->unit, "ActiveState", "active"), err);
 }
 
 enum error_code daemon_put_into_force(const struct daemon *daemon, const char *old, const char *text,
@@ -87,7 +106,7 @@ enum error_code daemon_put_into_force(const struct daemon *daemon, const char *o
 
     if (changes)
         TRY(file_write(daemon->file, text, FILE_PUBLIC, err));
-    if (check_file(daemon, err) == ERR_OK && start_unit(daemon, err) == ERR_OK) {
+    if (check_file(daemon, err) == ERR_OK && start_unit(daemon, !runs_with_file(daemon), err) == ERR_OK) {
         if (!old)
             unlink(aside);
         return ERR_OK;

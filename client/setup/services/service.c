@@ -24,7 +24,7 @@ enum error_code service_host_find(const char *cluster, struct service_host *host
     struct text conf = {0};
     unsigned port;
 
-    host->address[0] = '\0';
+    *host = (struct service_host){0};
     TRY(jobs_host_find(cluster, &host->member, err));
     if (!host->member.arbiter && file_read(FILES_AGENT, &conf, NULL) == ERR_OK) {
         conf_get(conf.data, "node", spec.node, sizeof spec.node);
@@ -37,21 +37,15 @@ enum error_code service_host_find(const char *cluster, struct service_host *host
     return ERR_OK;
 }
 
-/* An arbiter has a file and a unit for each of its clusters. */
-static struct daemon daemon_of(const struct service *service, const struct service_host *host)
+/* Only jobs run on an arbiter, which has a file and a unit for each of its clusters. */
+struct daemon service_daemon(const struct service *service, const struct service_host *host)
 {
-    struct daemon daemon = service->daemon;
-
-    if (host->member.arbiter) {
-        daemon.file = host->member.file;
-        daemon.unit = host->member.unit;
-    }
-    return daemon;
+    return service->on_arbiter ? jobs_host_daemon(&host->member) : service->daemon;
 }
 
 bool service_is_on(const struct service *service, const struct service_host *host)
 {
-    const struct daemon daemon = daemon_of(service, host);
+    const struct daemon daemon = service_daemon(service, host);
 
     if (host->member.arbiter && !service->on_arbiter)
         return false;
@@ -66,7 +60,7 @@ static enum error_code read_settings(const struct service *service, const struct
     const struct service_move move = {&service->keys, host->address, host->address, &offer->settings,
                                       &offer->left_out};
     struct config_file file;
-    enum error_code code = config_file_open(&file, daemon_of(service, host).file, err);
+    enum error_code code = config_file_open(&file, service_daemon(service, host).file, err);
 
     text_add(&offer->settings, HEADING);
     if (code == ERR_OK)
@@ -140,26 +134,66 @@ static enum error_code add_settings(const struct service *service, const Mha__Se
     return code;
 }
 
+enum error_code service_foresee(const struct service *service, const Mha__ServiceOffer *offer,
+                                const struct service_host *host, struct text *text, struct error *err)
+{
+    const char *file = service_daemon(service, host).file;
+    const char *aside = SPRINTF("%s.off", file); /* from when it was switched off */
+    bool there = access(file, F_OK) == 0;
+
+    if (there || access(aside, F_OK) == 0)
+        TRY(file_read(there ? file : aside, text, err));
+    if (!there && text->size && service->lapses)
+        conf_remove(text, service->lapses);
+    return add_settings(service, offer, host, text, err);
+}
+
+/* `old` NULL: there is no file. */
+static enum error_code bring_into_line(const struct service *service, const struct daemon *daemon,
+                                       const char *old, const char *text, bool *changed, struct error *err)
+{
+    if (old && strcmp(old, text) == 0 && (service->spared ? daemon_is_up : daemon_is_current)(daemon))
+        return ERR_OK;
+    TRY(daemon->program ? daemon_put_into_force(daemon, old, text, err) : daemon_start(daemon, err));
+    *changed = true;
+    return ERR_OK;
+}
+
+enum error_code service_refresh(const struct service *service, const struct service_host *host, bool *changed,
+                                struct error *err)
+{
+    const struct daemon daemon = service_daemon(service, host);
+    int lock = file_lock(FILES_CONFIGURATION);
+    struct text text = {0};
+    enum error_code code = file_read(daemon.file, &text, err);
+
+    *changed = false;
+    if (code == ERR_OK)
+        code = bring_into_line(service, &daemon, text.data, text.data, changed, err);
+    text_free(&text);
+    io_close(&lock);
+    return code;
+}
+
 static enum error_code take_locked(const struct service *service, const Mha__ServiceOffer *offer,
                                    const struct service_host *host, bool *changed, struct error *err)
 {
-    const struct daemon daemon = daemon_of(service, host);
-    const char *aside = SPRINTF("%s.off", daemon.file); /* from when it was switched off */
-    bool there = access(daemon.file, F_OK) == 0, is_on = service_is_on(service, host);
+    const struct daemon daemon = service_daemon(service, host);
+    bool is_on = service_is_on(service, host);
     struct text old = {0}, text = {0};
-    enum error_code code =
-        there || access(aside, F_OK) == 0 ? file_read(there ? daemon.file : aside, &old, err) : ERR_OK;
+    enum error_code code = access(daemon.file, F_OK) == 0 ? file_read(daemon.file, &old, err) : ERR_OK;
 
-    text_add(&text, "%s", old.data ?: "");
     if (code == ERR_OK)
-        code = add_settings(service, offer, host, &text, err);
+        code = service_foresee(service, offer, host, &text, err);
     if (code == ERR_OK && service->prepare)
-        code = service->prepare(offer, err);
+        code = service->prepare(offer, host, err);
     if (code == ERR_OK && service->start)
         code = service->start(offer, text.data, is_on, err);
+    if (code == ERR_OK && service->start && !is_on)
+        *changed = true;
     else if (code == ERR_OK)
-        code = daemon_put_into_force(&daemon, there ? old.data : NULL, text.data, err);
-    *changed = code == ERR_OK && (!is_on || (!service->start && strcmp(old.data, text.data) != 0));
+        code =
+            bring_into_line(service, &daemon, old.data, service->start ? old.data : text.data, changed, err);
     text_free(&old);
     text_free(&text);
     return code;
@@ -173,6 +207,8 @@ enum error_code service_take(const Mha__ServiceOffer *offer, const struct servic
     int lock;
 
     *changed = false;
+    if (strcmp(offer->name, SERVICE_QUESTION) == 0)
+        return ERR_OK;
     if (!service)
         return error_set(err, ERR_REFUSED, "mha4rdb " MHA_VERSION " does not know that service; upgrade it");
     if (service->stays)

@@ -118,6 +118,27 @@ static char *copy_value(struct text *target, const char *name)
     return NULL;
 }
 
+/* `own` is a list as the file has it, with its comments. Returns its length; -1: it has `entry`, or is no list. */
+static int length_without(const char *own, const char *entry)
+{
+    const config_setting_t *list = NULL;
+    struct text setting = {0};
+    config_t parsed;
+    int length;
+
+    config_init(&parsed);
+    text_add(&setting, "list = %s;", own);
+    if (!setting.failed && (own[0] == '(' || own[0] == '[') && config_read_string(&parsed, setting.data))
+        list = config_lookup(&parsed, "list");
+    length = list ? config_setting_length(list) : -1;
+    for (int i = 0; i < length; i++)
+        if (strcmp(config_setting_get_string_elem(list, i) ?: "", entry) == 0)
+            length = -1;
+    config_destroy(&parsed);
+    text_free(&setting);
+    return length;
+}
+
 static void grow_list(struct text *target, const config_setting_t *list)
 {
     const char *name = config_setting_name(list);
@@ -125,12 +146,13 @@ static void grow_list(struct text *target, const config_setting_t *list)
     for (int i = 0; i < config_setting_length(list); i++) {
         const char *entry = config_setting_get_string_elem(list, i);
         char *own = copy_value(target, name);
+        int length = entry && own ? length_without(own, entry) : -1;
         struct text more = {0};
 
-        if (entry && own && own[0] && strchr("([", own[0]) && !strstr(own, QUOTED(CONFIG, entry))) {
+        if (length >= 0) {
             text_add(&more, "%c", own[0]);
             quote_add(&more, QUOTE_CONFIG, entry);
-            text_add(&more, "%s%s", strchr(own, '"') ? ", " : "", own + 1);
+            text_add(&more, "%s%s", length ? ", " : "", own + 1);
             target->failed |= more.failed;
             if (!more.failed)
                 conf_set(target, name, more.data);

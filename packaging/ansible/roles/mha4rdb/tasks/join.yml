@@ -40,3 +40,11 @@
     - name: Show what the join said
       ansible.builtin.debug:
         msg: "{{ _mha4rdb_join.stderr_lines }}"
+
+    - name: Name the services that did not come along
+      ansible.builtin.debug:
+        msg: "{{ _step.host }} lacks {{ _lacking.service }}: {{ _lacking.problem }} ({{ _lacking.remedy }})"
+      loop: "{{ (_mha4rdb_join.stdout | from_json).not_brought | default([]) }}"
+      loop_control:
+        loop_var: _lacking
+        label: "{{ _lacking.service }}"
