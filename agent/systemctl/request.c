@@ -81,6 +81,15 @@ void systemctl_word_request(const struct systemctl_request *request,
     argv[count] = NULL;
 }
 
+/* `paths` has blanks between them. One must be `end`, or unless `whole`, end with it. */
+static bool has_path(const char *paths, const char *end, bool whole)
+{
+    for (const char *at = paths; (at = strstr(at, end)); at++)
+        if ((!whole || at == paths || at[-1] == ' ') && strchr(" \n", at[strlen(end)]))
+            return true;
+    return false;
+}
+
 bool systemctl_is_allowed(const struct systemctl_request *request, const char *drop_ins)
 {
     if (strcmp(request->unit, "mha4rdb-mariadb-follow.service") == 0)
@@ -88,6 +97,6 @@ bool systemctl_is_allowed(const struct systemctl_request *request, const char *d
     /* A host may have several PostgreSQL servers. Only the agent's has the generator's drop-in. */
     return ONE_OF(request->unit, "mariadb.service", "mysql.service", "mysqld.service",
                   "mha4rdb-opengauss.service", "mha4rdb-opengauss-promote.service") ||
-           strstr(drop_ins, ".service.d/50-mha4rdb.conf") ||
-           strstr(drop_ins, ".service.d/" SYSTEMCTL_ALLOWING_DROP_IN);
+           has_path(drop_ins, SPRINTF("/run/systemd/generator/%s.d/50-mha4rdb.conf", request->unit), true) ||
+           has_path(drop_ins, ".service.d/" SYSTEMCTL_ALLOWING_DROP_IN, false);
 }

@@ -77,6 +77,15 @@ static void test_which_units(void)
     CU_ASSERT(is_allowed("stop db", "/etc/systemd/system/db.service.d/60-mha4rdb-allow.conf\n"));
     CU_ASSERT_FALSE(
         is_allowed("stop postgresql@15-other", "/etc/systemd/system/postgresql@.service.d/own.conf\n"));
+    CU_ASSERT(is_allowed("stop postgresql@15-main",
+                         "/etc/systemd/system/service.d/own.conf "
+                         "/run/systemd/generator/postgresql@15-main.service.d/50-mha4rdb.conf /x.conf\n"));
+    CU_ASSERT_FALSE(is_allowed("stop ssh", "/etc/systemd/system/ssh.service.d/50-mha4rdb.conf\n"));
+    CU_ASSERT_FALSE(is_allowed("stop db", "/srv/run/systemd/generator/db.service.d/50-mha4rdb.conf\n"));
+    CU_ASSERT_FALSE(is_allowed("stop db", "/run/systemd/generator/db.service.d/50-mha4rdb.conf.old.conf\n"));
+    CU_ASSERT_FALSE(is_allowed("stop db@a", "/run/systemd/generator/db@.service.d/50-mha4rdb.conf\n"));
+    CU_ASSERT_FALSE(
+        is_allowed("stop db", "/etc/systemd/system/db.service.d/60-mha4rdb-allow.conf.no.conf\n"));
     CU_ASSERT_FALSE(is_allowed("kill mha4rdb-mariadb-follow", ""));
     CU_ASSERT_FALSE(is_allowed("stop mha4rdb-vipd", ""));
     CU_ASSERT_FALSE(is_allowed("start mariadb.socket", ""));
