@@ -94,6 +94,11 @@ def test_apparmor_takes_the_guides_line(tmp_path):
     assert "/etc/mha4rdb/{ca,server}.pem r," in run(*parser, "--preprocess", profile)
 
 
+def test_root_builds_nothing():
+    """It would leave build/ to root."""
+    assert set(re.findall(r"sudo make ([\w-]+)", GUIDE)) == {"deps"}
+
+
 # ---- dnf ----
 
 
@@ -123,9 +128,11 @@ class Host:
         run("createrepo_c", "--quiet", "--no-database", top / "RPMS")
         (self.repositories / (name + ".repo")).write_text("[%s]\nname=x\nbaseurl=file://%s/RPMS\ngpgcheck=0\nenabled=%d\n" % (name, top, enabled))
 
-    def make(self, *arguments):
-        return attempt("unshare", "--map-root-user", "make", "-C", ROOT, "OS_RELEASE=%s/os-release" % self.dir, "DNF=" + " ".join(self.dnf),
-                       "RPM=rpm --root %s" % self.root, *arguments)
+    def make(self, target, *arguments):
+        """As the user that the guide names."""
+        user = 0 if "sudo make " + target in GUIDE else 1000
+        return attempt("unshare", "--map-user=%d" % user, "--map-group=%d" % user, "make", "-C", ROOT, "OS_RELEASE=%s/os-release" % self.dir,
+                       "DNF=" + " ".join(self.dnf), "RPM=rpm --root %s" % self.root, *arguments, target)
 
     def packages(self):
         return set(run("rpm", "--root", self.root, "-qa", "--queryformat", "%{NAME}\n").split()) - {"gpg-pubkey"}
@@ -162,7 +169,7 @@ def test_the_guard_is_built_of_headers_that_cannot_be_installed(tmp_path, packag
     for name in ("Makefile", "LICENSE", "packaging", "db", "client"):
         (source / name).symlink_to(ROOT / name)
     here = ("-C", source, "PG_CONFIG_PLACES=/%s/bin/%s" % (prefix, program))
-    done = host.make(*here, "guard-headers", "PG_PACKAGES=" + package)
+    done = host.make("guard-headers", *here, "PG_PACKAGES=" + package)
     assert done.returncode == 0 and host.packages() == {"libpq-devel"}, done.stdout
     run("make", *here, "rpm-guards")
     assert "/usr/lib/postgresql/15/lib/mha4rdb_guard.so" in query(binary_packages(source / "build/rpm")["mha4rdb-postgresql-15-guard"], "--list")
