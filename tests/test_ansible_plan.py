@@ -5,11 +5,13 @@ import json
 import pathlib
 import re
 import runpy
+import subprocess
 
 import pytest
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-ROLE = runpy.run_path(str(ROOT / "packaging/ansible/roles/mha4rdb/filter_plugins/mha4rdb.py"))
+FOLDER = ROOT / "packaging/ansible/roles/mha4rdb"
+ROLE = runpy.run_path(str(FOLDER / "filter_plugins/mha4rdb.py"))
 NAMES = ("db1", "db2", "arb")
 VARIABLES = {"group": "mha4rdb", "upgrade": False, "wait_s": 300, "cluster": "shop", "server": "mariadb", "vip": "192.0.2.10", "arbiter": "arb"}
 
@@ -30,14 +32,15 @@ def blank(name, lines="server mariadb\n", status="", manager="apt"):
     return {"item": name, "stdout": text.replace("\n", "\r\n")}
 
 
-def stopped(name, status=""):
-    return blank(name, "server mariadb\npackage mha4rdb\nmhactl 0.4.0\n%s shop\n" % ("arbiter" if name == "arb" else "agent"), status)
+def stopped(name, status="", lines="", version="0.4.0"):
+    return blank(name, "server mariadb\npackage mha4rdb\nmhactl %s\n%s shop\n%s" % (version, "arbiter" if name == "arb" else "agent", lines), status)
 
 
-def member(name, primary="db2", members=NAMES, identity="", **status):
-    nodes = [{"name": node, "id": node + identity, "role": "replica", "health": "ok", "database": None} for node in members]
+def member(name, primary="db2", members=NAMES, identity="", lines="", version="0.4.0", runs=None, **status):
+    nodes = [{"name": node, "id": node + identity, "role": "replica", "health": "ok", "database": None, "program_version": runs or version}
+             for node in members]
     return stopped(name, json.dumps({"self": name, "formed": True, "leader": primary, "primary": {"node": primary}, "nodes": nodes,
-                                     "vip": {"address": "192.0.2.10"}, **status}, indent=2))
+                                     "vip": {"address": "192.0.2.10"}, "redundant": True, **status}, indent=2), lines, version)
 
 
 def leaderless(name):
@@ -139,6 +142,81 @@ def test_what_clients_depend_on_is_not_restarted_on_the_primary():
     assert moves("agent") and moves("gate") and moves("agent", vip=vip) and moves("vipd", vip=vip)
     assert not (moves("hooks") or moves("gate", vip=vip) or moves("gate", "db2") or moves("agent", "db2"))
     assert not ROLE["mha4rdb_must_switch_over"]({}, ["mha4rdb-agent"])
+
+
+def test_a_server_in_use_does_not_join_an_empty_one():
+    def server(name, data):
+        return blank(name, "server mariadb\n" + data)
+
+    kinds = ("data 0\n", "", "data 1\n")
+    for first, second in itertools.product(kinds, repeat=2):
+        refused = kinds.index(second) > kinds.index(first)
+        for batch in (NAMES, ("db1",)):
+            assert bool(plan(server("db1", first), server("db2", second), server("arb", kinds[2]), batch=batch)["refusals"]) == refused
+        assert bool(plan(member("db1", "db1", ["db1"], lines=first), server("db2", second), blank("arb"))["refusals"]) == refused
+    wrong = (server("db1", kinds[0]), server("db2", kinds[2]), blank("arb"))
+    assert "list the host with your data first" in plan(*wrong)["refusals"][0]
+    assert not plan(*wrong, own={"db2": {"host_options": ["--server", "mysql.service"]}})["refusals"]
+
+
+def test_a_shared_arbiter_is_not_upgraded():
+    results = (member("db1"), member("db2"), member("arb", lines="arbiter_as shop arb\narbiter_as wiki arb\n"))
+    refusal, = plan(*results, upgrade=True)["refusals"]
+    assert "also the arbiter of wiki," in refusal and not plan(*results)["refusals"]
+    assert hosts_of(plan(*results, upgrade=True, batch=NAMES[:2])["upgrades"]) == ["db1", "db2"]
+
+
+def test_an_upgrade_comes_before_the_joins():
+    def with_new(name, upgrade, batch=None, **options):
+        return plan(*(member(old, **options) for old in NAMES if old != name), blank(name), upgrade=upgrade, batch=batch)
+
+    made = with_new("db3", True, version="0.2.0")
+    assert hosts_of(made["upgrades"]) == ["arb", "db1", "db2"] and not made["late_upgrades"] and not made["refusals"]
+    for made in (with_new("db3", False, version="0.2.0"), with_new("db3", False, runs="0.2.0"),
+                 with_new("db3", True, ("db3", "db1"), version="0.2.0"), with_new("db3", True, version="0.2.0", redundant=False)):
+        assert "db3 can only join once" in made["refusals"][0]
+    made = with_new("arb", True, version="0.3.0", redundant=False)
+    assert hosts_of(made["late_upgrades"]) == ["db1", "db2"] and not made["upgrades"] and not made["refusals"]
+    assert "arb gets the cluster's key" in made["warnings"][0]
+    assert not with_new("arb", True, version="0.3.0")["warnings"] and not with_new("arb", False)["warnings"]
+
+
+def test_a_stopped_member_keeps_its_name():
+    members = ("one", "db2", "third")
+    results = (stopped("db1", lines="agent_as shop one\n"), member("db2", members=members),
+               stopped("arb", lines="arbiter_as shop third\narbiter_as wiki arb\n"))
+    assert not plan(*results)["joins"]
+    assert "cannot rename" in plan(*results, own={"db1": {"node": "db1"}})["refusals"][0]
+
+
+@pytest.mark.parametrize("text, members", [
+    ((ROOT / "packaging/samples/agent.conf").read_text(), ["shop db1"]),
+    ((ROOT / "packaging/samples/arbiter.conf").read_text(), ["shop arb"]),
+    ('\ufeffcluster: "shop" // node = "old"\r\n', ["shop "]),
+    ('clusters = ({ node="a"; nodes = ({ name = "b"; }); cluster = "shop"; },\n# { cluster = "gone"; }\n{ cluster = "wiki"; node = "c"; });',
+     ["shop a", "wiki c"]),
+], ids=("agent", "arbiter", "no-node", "shared"))
+def test_the_survey_reads_the_names(tmp_path, text, members):
+    function, = re.findall(r"(?ms)^members_in\(\) \{.*?^\}$", (FOLDER / "files/survey.sh").read_text())
+    (tmp_path / "conf").write_bytes(text.encode())
+    said = subprocess.check_output(["sh", "-c", function + "\nmembers_in as conf"], cwd=tmp_path, env={"LC_ALL": "C"}, text=True)
+    assert said.splitlines() == ["as " + member for member in members]
+
+
+def test_what_the_queue_lacks():
+    def lacks(state, connected):
+        return ROLE["mha4rdb_queue_lacks"]({"stdout": json.dumps({"jobs": state and {"state": state, "members": [
+            {"name": "db1", "connected": True}, {"name": "arb", "connected": connected}]}})})
+
+    assert lacks("serving", False) == ["arb"] and lacks("starting", True) and ROLE["mha4rdb_queue_lacks"]({"stdout": ""})
+    assert not lacks("serving", True) and not lacks(None, False)
+
+
+def test_a_confined_mysql_gets_the_guides_commands():
+    results = (blank("db1", "server mysql\n"), *(blank(name, "server mysql\nconfined mysql\n") for name in NAMES[1:]))
+    assert hosts_of(plan(*results, server="mysql")["confined"]) == ["db2"]
+    commands, = re.findall(r"echo '(include .*)' >>(\S+)\n(apparmor_parser .*)", (ROOT / "docs/install.md").read_text())
+    assert all(": %s\n" % part in (FOLDER / "tasks/apparmor.yml").read_text() for part in commands)
 
 
 def test_the_queue_alone():

@@ -30,15 +30,15 @@ class Playbook:
                                   ansible_ssh_args="-F /dev/null -o IdentitiesOnly=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null "
                                                    "-o KexAlgorithms=curve25519-sha256")
 
-    def add(self, name, **variables):
+    def add(self, name, number=None, **variables):
         """A host with its server and Python, and without our packages."""
-        server = None if name == "arb" or self.server == "none" else self.server
+        server = None if name.startswith("arb") or self.server == "none" else self.server
         needed = "--no-install-recommends python3-apt" + (" openssh-server sudo" if self.ssh else "")
         if server not in self.indexes:
             systems.download(base(server), needed)
             self.indexes[server] = subprocess.run(["dpkg-scanpackages", "."], cwd=base(server) + MIRROR, check=True, text=True,
                                                   capture_output=True).stdout
-        host = self.hosts.add(name, server, packages=False)
+        host = self.hosts.add(name, server, number, packages=False)
         host.write(MIRROR + "/Packages", self.indexes[server])
         host.write("/etc/apt/sources.list", "deb [trusted=yes] file:%s ./\n" % MIRROR)
         host.shell("apt-get update; apt-get install -q -y " + needed)
@@ -59,7 +59,7 @@ class Playbook:
         inventory = self.folder / "inventory.json"
         inventory.write_text(json.dumps({"mha4rdb": group}))
         environment = {"PATH": os.environ["PATH"], "HOME": str(self.folder), "LC_ALL": "C.UTF-8", "PYTHONDONTWRITEBYTECODE": "1",
-                       "ANSIBLE_CONNECTION_PLUGINS": HERE + "/connection_plugins", "ANSIBLE_PIPELINING": "1"}
+                       "ANSIBLE_CONNECTION_PLUGINS": HERE + "/connection_plugins"}
         done = subprocess.run(["ip", "netns", "exec", self.hosts.switch, "ansible-playbook", "-vvv", "--diff", "-i", inventory, *options,
                                ROOT + "/packaging/ansible/mha4rdb.yml"], env=environment, text=True, stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)

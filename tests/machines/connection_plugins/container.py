@@ -1,5 +1,6 @@
 """Ansible's connection to the machines of hosts.py. A host's address is the process of its systemd-nspawn."""
 
+import re
 import shlex
 import subprocess
 
@@ -11,6 +12,8 @@ name: container
 short_description: enters a container of the tests
 description: Runs commands in the namespaces of the container's init.
 author: mha4rdb
+extends_documentation_fragment:
+  - connection_pipelining
 options:
   nspawn:
     description: The process of systemd-nspawn; 0 if the host is off.
@@ -41,7 +44,10 @@ class Connection(ConnectionBase):
 
     def put_file(self, in_path, out_path):
         with open(in_path, "rb") as f:
-            status, _, said = self.exec_command("cat >" + shlex.quote(out_path), f.read())
+            content = f.read()
+        if re.search(rb"\b([0-9a-z]{4}-){6}[0-9a-z]{4}\b", content):
+            raise AnsibleError("a code would be written to the host's disk")
+        status, _, said = self.exec_command("cat >" + shlex.quote(out_path), content)
         if status:
             raise AnsibleError(said.decode())
 

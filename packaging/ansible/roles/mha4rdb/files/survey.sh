@@ -1,8 +1,19 @@
 #!/bin/sh
-# survey.sh CLUSTER: what this host has, as lines of "KEY VALUE"; last its status. It changes nothing.
+# survey.sh CLUSTER [SERVER]: what this host has, as lines of "KEY VALUE"; last its status. It changes nothing.
 set -u
 export LC_ALL=C PATH="$PATH:/usr/sbin:/usr/bin"
 cluster=$1
+
+# members_in KEY FILE: "KEY CLUSTER NODE" for each cluster in that configuration. The program that reads it may be old, or removed.
+members_in() {
+	sed 's/#.*//; s,//.*,,' "$2" 2>/dev/null | grep -aoE '[{}]|\<(cluster|node)[[:space:]]*[=:][[:space:]]*"[^"]*"' | awk -F '"' -v key="$1" -v depth=0 '
+		function end() { if (cluster[depth] != "") print key, cluster[depth], node[depth]; cluster[depth] = node[depth] = "" }
+		/^[{]/ { depth++ }
+		/^[}]/ { end(); depth-- }
+		/^cluster/ { cluster[depth] = $2 }
+		/^node/ { node[depth] = $2 }
+		END { end() }'
+}
 
 echo "user $(id -u)"
 echo "hostname $(uname -n)"
@@ -31,6 +42,24 @@ for tool in mariadb-backup garbd; do
 	! command -v $tool >/dev/null || echo "tool $tool"
 done
 ! command -v mhactl >/dev/null || mhactl --version
+! grep -qs '^/usr/sbin/mysqld ' /sys/kernel/security/apparmor/profiles || [ ! -e /etc/apparmor.d/usr.sbin.mysqld ] || echo "confined mysql"
+
+# "data 1" if the server has a user's data, "data 0" if not, and nothing if it cannot be asked. mhactl is not there yet.
+case ${2:-} in
+mariadb | galera | mysql)
+	client=mariadb
+	[ "$2" != mysql ] || client=mysql
+	timeout 30 $client --host=localhost --protocol=socket --local-infile=0 --batch --skip-column-names -e "SELECT CONCAT('data ',
+		EXISTS (SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'test') OR
+		EXISTS (SELECT 1 FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT LIKE '#mysql50#%' AND
+			SCHEMA_NAME NOT IN ('mysql', 'sys', 'test', 'mha4rdb', 'information_schema', 'performance_schema')))"
+	;;
+postgresql)
+	timeout 30 runuser -u postgres -- env -i --chdir=/ PATH="$PATH" PGOPTIONS=-csearch_path=pg_catalog psql -XAtqw -d postgres -c "SELECT 'data ' || (
+		EXISTS (SELECT FROM pg_database WHERE datname NOT IN ('postgres', 'template0', 'template1')) OR
+		EXISTS (SELECT FROM pg_class WHERE oid >= 16384 AND relkind IN ('r', 'p', 'm') AND relnamespace::regnamespace::text <> 'mha4rdb'))::int"
+	;;
+esac </dev/null 2>/dev/null
 
 # Any sign of a cluster counts, also where its programs are stopped or removed.
 agent=
@@ -44,6 +73,9 @@ if [ -e "/var/lib/mha4rdb/arbiter/$cluster" ] || tr -d ' \t' 2>/dev/null </etc/m
 	echo "arbiter $cluster"
 fi
 [ ! -e "/etc/mha4rdb/$cluster.key" ] || echo "key $cluster"
+members_in agent_as /etc/mha4rdb/agent.conf
+members_in arbiter_as /etc/mha4rdb/arbiter.conf
+systemctl list-units --plain --no-legend --state=active,activating 'mha4rdb-jobs*.service' | awk '{ print "queue", $1 }'
 
 # These still run a program that a package has replaced.
 for unit in arbiter vipd agent gate remote hooks; do

@@ -16,6 +16,8 @@ OF_HOST = ("node", "address", "replaces", "host_options", "packages")
 LISTS = ("setup_options", "host_options", "packages")
 NAME = re.compile(r"(?!\.\.?$)[A-Za-z0-9_.-]{1,63}")
 FIRST_RELEASE = (0, 4)  # whose mhactl reports changes, and reads a code from standard input
+JOINABLE_RELEASE = (0, 3)  # docs/upgrades.md: an older cluster is upgraded before it gets a database host
+DATA = ("is empty", "cannot be asked by root", "has data")
 TRUTH = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
 
@@ -33,6 +35,10 @@ def ip_of(text):
         return ipaddress.ip_interface(text).ip
     except ValueError:
         return None
+
+
+def release_of(version):
+    return tuple(map(int, re.findall(r"\d+", version)[:2]))
 
 
 # ---- the inventory ----
@@ -109,11 +115,22 @@ def mha4rdb_inventory(variables, host, hostvars, groups, batch):
 def mha4rdb_survey(result):
     """Each key's values, and "status", which is {} if no program responds."""
     lines, _, status = result["stdout"].replace("\r", "").partition("\nstatus\n")
-    found = {key: [] for key in "user hostname address manager package server major tool mhactl agent arbiter key stale".split()}
+    keys = "user hostname address manager package server major tool mhactl confined data agent arbiter key agent_as arbiter_as queue stale"
+    found = {key: [] for key in keys.split()}
     for key, _, value in (line.partition(" ") for line in lines.splitlines()):
         if key in found:
             found[key].append(value)
     return {**found, "status": json.loads(status) if status.strip() else {}}
+
+
+def mha4rdb_queue_lacks(result):
+    """What the job queue lacks, by the result of `mhactl -o json status`."""
+    if not result.get("stdout"):
+        return ["a status"]
+    jobs = json.loads(result["stdout"]).get("jobs")
+    if jobs and jobs["state"] != "serving":
+        return ["a leader"]
+    return [member["name"] for member in jobs["members"] if not member["connected"]] if jobs else []
 
 
 def members_of(status):
@@ -128,10 +145,21 @@ class Host:
         self.is_queue = inventory["server"] == "none" and not self.is_arbiter
         self.in_batch = name in inventory["batch"]
         self.has_traces = inventory["cluster"] in found["agent"] + found["arbiter"] + found["key"]
-        self.node = self.status.get("self") or str(self.wanted.get("node") or found["hostname"][0].split(".")[0])
+        self.configured = dict(line.partition(" ")[::2] for line in found["arbiter_as" if self.is_arbiter else "agent_as"])  # cluster -> node
+        wanted_node = str(self.wanted.get("node") or found["hostname"][0].split(".")[0])
+        self.node = self.status.get("self") or self.configured.get(inventory["cluster"]) or wanted_node
         self.identity = members_of(self.status).get(self.node)  # None: it is not known to be a member
         self.replaces = str(self.wanted.get("replaces", ""))
-        self.is_old = any(tuple(map(int, re.findall(r"\d+", version)[:2])) < FIRST_RELEASE for version in found["mhactl"])
+        self.is_old = any(release_of(version) < FIRST_RELEASE for version in found["mhactl"])
+
+    def runs_before(self, release):
+        """Its agent may be older than its packages."""
+        running = [node.get("program_version") for node in self.status.get("nodes", []) if node["name"] == self.node]
+        return any(release_of(version) < release for version in running + self.found["mhactl"] if version)
+
+    def data(self):
+        """An index of DATA."""
+        return {"0": 0, "1": 2}.get("".join(self.found["data"]), 1)
 
     def options(self):
         return ["--node", self.node, *(["--address", str(self.wanted["address"])] if "address" in self.wanted else []),
@@ -172,6 +200,10 @@ def check_host(host, inventory, others):
         yield "%s belongs to the cluster %s, not to %s" % (name, found["agent"][0], cluster)
     elif not host.is_arbiter and SERVERS[server] and SERVERS[server] not in found["server"]:
         yield "%s has no %s server: install it first, or correct mha4rdb_server" % (name, SERVERS[server])
+    shared = sorted(set(host.configured) - {cluster})
+    if host.is_arbiter and shared and host.has_traces and host.in_batch and inventory["upgrade"]:
+        yield ("%s is also the arbiter of %s, which may need its vote: upgrade it by hand, and leave it out with --limit '!%s'"
+               % (name, ", ".join(shared), name))
     if str(host.wanted.get("node", host.node)) != host.node:
         yield "%s is the node %s, and mha4rdb_node cannot rename it" % (name, host.node)
     for other in others:
@@ -223,6 +255,17 @@ def check_founding(inventory, hosts, founder):
             yield "%s is to replace %s, but no host is a member of %s" % (host.name, host.replaces, cluster)
 
 
+def check_data(hosts, source, is_founder):
+    """A join makes a server read-only. If the data are there and not in the cluster, that is probably the server in use."""
+    for host in hosts:
+        names_server = any(option.startswith("--server") for one in (host, source) for option in one.options())  # the survey asks the default one
+        if not (host.is_arbiter or host.has_traces or names_server) and (is_founder or host.in_batch) and host.data() > source.data():
+            yield "the server of %s %s, and that of %s %s; a join would make %s read-only: %s" % (
+                host.name, DATA[host.data()], source.name, DATA[source.data()], host.name,
+                "start the servers, and see that root can log in" if 1 in (host.data(), source.data()) else
+                "list the host with your data first" if is_founder else "begin the cluster there, or run mhactl join by hand")
+
+
 # ---- the plan ----
 
 
@@ -240,6 +283,11 @@ def join_of(host, members):
         return None
     kind = ["--arbiter"] if host.is_arbiter else []
     return {"host": host.name, "invite": kind + (["--replace", host.replaces] if replaces else []), "options": kind + host.options()}
+
+
+def upgrade_of(host):
+    return {"host": host.name, "manager": host.found["manager"][0], "packages": host.found["package"], "state": "latest",
+            "is_arbiter": host.is_arbiter, "queues": host.found["queue"]}
 
 
 def is_primary(host):
@@ -267,18 +315,31 @@ def mha4rdb_plan(inventory, results):
     old = [host for host in hosts if host.in_batch and host.has_traces and inventory["upgrade"] and inviter]
     # The arbiter, the replicas, the primary.
     old.sort(key=lambda host: (not host.is_arbiter, is_primary(host)))
+    # Before the joins, unless only they make the cluster redundant.
+    early = [host for host in old if host not in new and inviter.status.get("redundant")]
+    behind = [host for host in hosts if host.has_traces and not host.is_arbiter and host not in early + new]
+    too_old = ", ".join(host.name for host in behind if host.runs_before(JOINABLE_RELEASE))
+
+    refusals += check_data(hosts, inviter or founder, not inviter)
+    refusals += ["%s has mha4rdb %s, and the role needs %d.%d there: set mha4rdb_upgrade" % (host.name, host.found["mhactl"][0], *FIRST_RELEASE)
+                 for host in new if host.is_old and not inventory["upgrade"]]
+    refusals += ["%s can only join once %s run %d.%d or later: set mha4rdb_upgrade, or upgrade by hand if the cluster is not redundant"
+                 % (host.name, too_old, *JOINABLE_RELEASE) for host in new if too_old and not host.is_arbiter]
     return {
-        "refusals": ["%s has mha4rdb %s, and the role needs %d.%d there: set mha4rdb_upgrade" % (host.name, host.found["mhactl"][0], *FIRST_RELEASE)
-                     for host in new if host.is_old and not inventory["upgrade"]],
+        "refusals": refusals,
+        "warnings": ["%s gets the cluster's key, and so is an admin, because a database host runs a release before %d.%d. After the upgrade, "
+                     "run mhactl key rotate." % (host.name, *FIRST_RELEASE)
+                     for host in new if host.is_arbiter and any(other.runs_before(FIRST_RELEASE) for other in behind)],
         "unreachable": unreachable,
         "inviter": (inviter or founder).name,
         "installs": [{"host": host.name, "manager": host.found["manager"][0], "packages": host.packages(inventory["server"]),
                       "state": "latest" if host.is_old else "present"} for host in new],
+        "confined": [{"host": host.name} for host in new if inventory["server"] in host.found["confined"] and not host.is_arbiter],
         "setups": [{"host": founder.name, "arguments": setup_arguments(inventory, founder),
                     "can_try": "mha4rdb" in founder.found["package"] and not founder.is_old}] if founder else [],
+        "upgrades": [upgrade_of(host) for host in early],
         "joins": [join for join in joins.values() if join],
-        "upgrades": [{"host": host.name, "manager": host.found["manager"][0], "packages": host.found["package"], "state": "latest",
-                      "is_arbiter": host.is_arbiter} for host in old],
+        "late_upgrades": [upgrade_of(host) for host in old if host not in early],
         # Then the cluster must be redundant at the end.
         "completes": bool(new) and not unreachable and len(hosts) >= 3 and all(host.identity or host in new for host in hosts),
     }
@@ -292,4 +353,5 @@ def mha4rdb_must_switch_over(status, units):
 
 class FilterModule:
     def filters(self):
-        return {function.__name__: function for function in (mha4rdb_inventory, mha4rdb_survey, mha4rdb_plan, mha4rdb_must_switch_over)}
+        functions = (mha4rdb_inventory, mha4rdb_survey, mha4rdb_queue_lacks, mha4rdb_plan, mha4rdb_must_switch_over)
+        return {function.__name__: function for function in functions}

@@ -17,7 +17,7 @@
 
 - name: Survey all hosts of the cluster, also those outside the limit
   ansible.builtin.script:
-    cmd: survey.sh {{ _mha4rdb.cluster }}
+    cmd: survey.sh {{ _mha4rdb.cluster }} {{ _mha4rdb.server }}
     executable: /bin/sh
   delegate_to: "{{ item }}"
   loop: "{{ _mha4rdb.names }}"
@@ -42,9 +42,19 @@
     loop_var: _step
     label: "{{ _step.host }}"
 
+- name: Let a confined server use their files
+  ansible.builtin.include_tasks: apparmor.yml
+  loop: "{{ _mha4rdb_plan.confined }}"
+  loop_control: *step
+
 - name: Begin the cluster
   ansible.builtin.include_tasks: setup.yml
   loop: "{{ _mha4rdb_plan.setups }}"
+  loop_control: *step
+
+- name: Upgrade one host at a time
+  ansible.builtin.include_tasks: upgrade.yml
+  loop: "{{ _mha4rdb_plan.upgrades }}"
   loop_control: *step
 
 - name: Add hosts
@@ -56,12 +66,17 @@
   ansible.builtin.import_tasks: redundant.yml
   vars:
     _asked: "{{ _mha4rdb_plan.inviter }}"
-  when: _mha4rdb_plan.completes or _mha4rdb_plan.upgrades | length > 0
+  when: _mha4rdb_plan.completes
 
-- name: Upgrade one host at a time
+- name: Upgrade a cluster that was not redundant
   ansible.builtin.include_tasks: upgrade.yml
-  loop: "{{ _mha4rdb_plan.upgrades }}"
+  loop: "{{ _mha4rdb_plan.late_upgrades }}"
   loop_control: *step
+
+- name: Warn
+  ansible.builtin.debug:
+    msg: "{{ _mha4rdb_plan.warnings }}"
+  when: _mha4rdb_plan.warnings | length > 0
 
 - name: Finish
   ansible.builtin.set_fact:

@@ -27,6 +27,10 @@
         argv: "{{ ['mhactl', '-o', 'json', 'join', (_mha4rdb_join.stdout | from_json).address, '--code-file', '-'] + _step.options }}"
         stdin: "{{ (_mha4rdb_join.stdout | from_json).code }}"
       delegate_to: "{{ _step.host }}"
+      # Otherwise the task, with the code, is copied to the host as a file.
+      vars:
+        ansible_pipelining: true
+        ansible_ssh_pipelining: true
       register: _mha4rdb_join
       no_log: true
       changed_when: (_mha4rdb_join.stdout | default('{}', true) | from_json).changed | default(false)

@@ -1,6 +1,24 @@
 # As docs/upgrades.md says. What is restarted follows from what runs, so a run that was stopped can be repeated.
+- name: Wait until the cluster can spare {{ _step.host }}
+  vars:
+    _asked: "{{ _mha4rdb_plan.inviter }}"
+  block:
+    - name: Wait for the cluster
+      ansible.builtin.import_tasks: redundant.yml
+
+    - name: Wait for its job queue
+      ansible.builtin.import_tasks: queue.yml
+
 - name: Upgrade the packages
   ansible.builtin.import_tasks: packages.yml
+
+# The packages only order that restart. A start waits for it.
+- name: Wait until the job queue has restarted on {{ _step.host }}
+  ansible.builtin.command:
+    argv: "{{ ['systemctl', 'start'] + _step.queues }}"
+  delegate_to: "{{ _step.host }}"
+  changed_when: false
+  when: _step.queues | length > 0
 
 - name: Look for replaced programs on {{ _step.host }}
   ansible.builtin.script:
@@ -63,3 +81,9 @@
 
     - name: Wait after the restart
       ansible.builtin.import_tasks: redundant.yml
+
+- name: Wait until the job queue is whole again
+  ansible.builtin.import_tasks: queue.yml
+  vars:
+    _asked: "{{ _mha4rdb_plan.inviter if _step.is_arbiter else _step.host }}"
+  when: _step.queues | length > 0
