@@ -154,6 +154,8 @@ client_files() {
 		/usr/lib/systemd/system/mha4rdb-jobs@.service
 		/usr/lib/systemd/system/mha4rdb-nodes.path
 		/usr/lib/systemd/system/mha4rdb-nodes.service
+		/usr/lib/systemd/system/mha4rdb-services.socket
+		/usr/lib/systemd/system/mha4rdb-services@.service
 		/usr/sbin/mha4rdb-jobs
 		/usr/share/bash-completion/completions/mhactl
 		/usr/share/doc/mha4rdb-client/LICENSE
@@ -428,7 +430,7 @@ for sample in "$host"/usr/share/doc/mha4rdb/samples/*.conf "$arbiter"/usr/share/
 	sed -e "s|/etc/mha4rdb/|$work/|" -e "s|peer_user = \"mha4rdb\"|peer_user = \"$(id -u)\"|" "$sample" >"$work/sample.conf"
 	name=$(basename "$sample" .conf)
 	[ "$name" != bird ] || continue # tests/cluster/test_bgp.py runs it
-	program=$host/usr/sbin/mha4rdb-${name%-galera}
+	program=$host/usr/sbin/mha4rdb-${name%-*}
 	[ "$name" != arbiter ] || program=$arbiter/usr/sbin/mha4rdb-arbiter
 	[ "$name" != jobs ] || program=$client/usr/sbin/mha4rdb-jobs
 	"$program" -t -c "$work/sample.conf" || fail "$sample: its program does not accept it"
