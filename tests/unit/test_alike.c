@@ -155,6 +155,16 @@ static void test_a_gate_is_vital_without_a_virtual_ip(void)
         CU_ASSERT(found.count == 1 && strcmp(found.items[0]->node, "db2") == 0 &&
                   found.items[0]->fatal == !vip[0]);
         findings_free(&found);
+
+        for (unsigned from = 0; from < 2;
+             from++) { /* a switchover: only to a gate that has stopped is refused */
+            compare_alike(
+                &(struct compare_input){
+                    .count = 2, .nodes = nodes, .primary = nodes[from].name, .vip = vip, .switchover = true},
+                &found);
+            CU_ASSERT(found.count == 1 && found.items[0]->fatal == (i == 1 && from == 0));
+            findings_free(&found);
+        }
     }
 }
 

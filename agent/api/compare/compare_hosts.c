@@ -92,8 +92,7 @@ static void compare_service(const struct compare_input *input, const struct serv
                             struct findings *out)
 {
     /* Without a virtual IP, clients would not find that host after a failover. */
-    bool fatal =
-        !input->switchover && (service->fatal == ALWAYS || (service->fatal == WITHOUT_VIP && !input->vip[0]));
+    bool leads_clients = service->fatal == WITHOUT_VIP && !input->vip[0];
     const char *other = NULL;
     char remedy[REMEDY_BYTES];
 
@@ -107,11 +106,16 @@ static void compare_service(const struct compare_input *input, const struct serv
         text_append(remedy, sizeof remedy, "   (first copy %s from %s, with the same owners and modes)",
                     service->files, other);
     for (unsigned i = 0; i < input->count; i++) {
+        bool stopped = reports_unit_state(&input->nodes[i], service->unit, "stopped");
+        /* One that was never enabled there may serve only monitoring, so it refuses no switchover. */
+        bool fatal = input->switchover
+                         ? leads_clients && stopped && strcmp(input->nodes[i].name, input->primary) != 0
+                         : leads_clients || service->fatal == ALWAYS;
         const struct finding found = {FINDING_SERVICE_MISSING, input->nodes[i].name, service->unit, fatal};
 
         if (reports_unit_state(&input->nodes[i], service->unit, "disabled"))
             finding_add(out, &found, remedy, "it is enabled on %s, but not here: %s", other, service->why);
-        else if (reports_unit_state(&input->nodes[i], service->unit, "stopped"))
+        else if (stopped)
             finding_add(out, &found,
                         SPRINTF("systemctl restart %s   (if it does not start, journalctl -u %s says why)",
                                 service->unit, service->unit),
