@@ -56,13 +56,16 @@ static const char *choose_programs(const struct cluster *cluster)
 
 static long long choose_defaults(const struct cluster *cluster)
 {
-    if (cluster->plan)
-        return object_number(cluster->plan, "defaults");
+    long long defaults = object_number(cluster->plan, "defaults");
+    bool is_new = !cluster->plan;
+
     EACH_INSTANCE (instance, cluster) {
-        if (!instance->arbiter && instance_has_joined(instance))
-            return atoll(object_annotation(instance->claim, KUBE_DEFAULTS));
+        if (!instance->arbiter && instance_has_joined(instance)) {
+            defaults = MAX(defaults, atoll(object_annotation(instance->claim, KUBE_DEFAULTS)));
+            is_new = false;
+        }
     }
-    return PLAN_DEFAULTS_NEWEST;
+    return is_new ? PLAN_DEFAULTS_NEWEST : defaults;
 }
 
 /* The plan keeps it while the StatefulSet is recreated for larger volumes. NULL: none was asked for. */

@@ -235,6 +235,10 @@ static void test_a_cluster_keeps_its_default_image(void)
     forget("ConfigMap", "shop-plan");
     CU_ASSERT(runs_image("mariadb:11.8"));
 
+    json_object_del(plan, "defaults"); /* 0.3.0's operator ran meanwhile */
+    object_put(stored("ConfigMap", "shop-plan"), "data.plan", object_dump(plan));
+    CU_ASSERT(runs_image("mariadb:11.8"));
+
     /* as 0.3.0 left them */
     json_object_del(stored("PersistentVolumeClaim", "data-shop-0.metadata.annotations"), KUBE_DEFAULTS);
     forget("ConfigMap", "shop-plan");
