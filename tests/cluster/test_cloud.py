@@ -203,7 +203,7 @@ def test_haproxy_accepts_what_is_printed(tmp_path):
     """Of the unit test's clusters: one has no database, and one has names that no cluster can have today."""
     with open(os.path.join(REPOSITORY, "tests/unit/client_golden/client_config_haproxy.txt")) as f:
         texts = re.findall(r"(?ms)^# HAProxy.*?(?=^note|^----)", f.read())
-    assert len(texts) == 3
+    assert len(texts) == 4
     for text in texts:
         (tmp_path / "haproxy.cfg").write_text(text.replace("verify required ca-file /etc/haproxy/gate.pem", "verify none"))
         checked = subprocess.run(["/usr/sbin/haproxy", "-c", "-dW", "-f", tmp_path / "haproxy.cfg"], text=True, capture_output=True)
