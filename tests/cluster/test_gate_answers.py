@@ -62,8 +62,15 @@ def test_the_gate_tells_what_is(make_cluster):
     wait_for("it replicates", lambda: code(replica.host, "/sync") == 200, 20)
 
     # mhactl's own words
-    told, known = document(primary, "/status"), json.loads(cluster.mhactl("status", "-o", "json", node=primary).stdout)
-    assert shape(told) == shape(known)
+    def asked():
+        return json.loads(cluster.mhactl("status", "-o", "json", node=primary).stdout)
+
+    def at_one_moment():
+        """Just after the start, lists such as `tries` still grow."""
+        before, told, after = asked(), document(primary, "/status"), asked()
+        return shape(before) == shape(told) == shape(after) and (told, after)
+
+    told, known = wait_for("the gate's status has the same shape as mhactl's", at_one_moment, 20)
     assert [told[name] for name in ("cluster", "self", "vip", "summary")] == [known[name] for name in ("cluster", "self", "vip", "summary")]
 
     # as patronictl and monitoring for Patroni read it
