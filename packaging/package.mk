@@ -267,15 +267,15 @@ source_files = if [ -e .git ]; then git -c safe.directory='*' ls-files -z; else 
 
 srpm: ## make the source RPMs, for rpmbuild --rebuild or mock (build/srpm)
 	@rm -rf $(SRPM)
-	@mkdir -p $(SRPM)/work
-	$(Q){ $(source_files); } >$(SRPM)/work/files
-	$(Q)tar -czf $(SRPM)/work/mha4rdb-$(VERSION).tar.gz --owner=0 --group=0 --transform 's,^,mha4rdb-$(VERSION)/,S' --exclude='tests/*' \
-		--null -T $(SRPM)/work/files
+	@mkdir -p $(SRPM)/staging
+	$(Q){ $(source_files); } >$(SRPM)/staging/files
+	$(Q)tar -czf $(SRPM)/staging/mha4rdb-$(VERSION).tar.gz --owner=0 --group=0 --transform 's,^,mha4rdb-$(VERSION)/,S' --exclude='tests/*' \
+		--null -T $(SRPM)/staging/files
 	$(Q)set -e; for spec in mha4rdb.spec mha4rdb-guard.spec; do \
 		sed -e '1i %global mha_version $(VERSION)' -e 's/^# BuildRequires$$/BuildRequires: $(strip $(call red_hat_names,packages))/' \
-			packaging/rpm/$$spec >$(SRPM)/work/$$spec; \
-		rpmbuild -bs --quiet --define "_topdir $(abspath $(SRPM))/work" --define "_dbpath $(abspath $(SRPM))/work/db" \
-			--define "_sourcedir $(abspath $(SRPM))/work" --define "_srcrpmdir $(abspath $(SRPM))" $(SRPM)/work/$$spec; \
+			packaging/rpm/$$spec >$(SRPM)/staging/$$spec; \
+		rpmbuild -bs --quiet --define "_topdir $(abspath $(SRPM))/staging" --define "_dbpath $(abspath $(SRPM))/staging/db" \
+			--define "_sourcedir $(abspath $(SRPM))/staging" --define "_srcrpmdir $(abspath $(SRPM))" $(SRPM)/staging/$$spec; \
 	done
-	@rm -rf $(SRPM)/work
+	@rm -rf $(SRPM)/staging
 	@ls $(SRPM)/*.rpm
