@@ -38,6 +38,11 @@ static void extend_reservation(struct job_worker *worker)
     worker->due_us = worker->touched_us + MIN(worker->ttr_s, WORKER_SILENCE_S) * SECOND_US;
 }
 
+static bool is_connected(const struct job_worker *worker)
+{
+    return worker->phase != WORKER_OFFLINE && worker->phase != WORKER_DONE;
+}
+
 void job_worker_begin(struct job_worker *worker, uint64_t now_us)
 {
     text_clear(&worker->input);
@@ -50,7 +55,7 @@ void job_worker_begin(struct job_worker *worker, uint64_t now_us)
 
 void job_worker_lose(struct job_worker *worker, const char *why)
 {
-    if (worker->phase == WORKER_OFFLINE || worker->phase == WORKER_DONE)
+    if (!is_connected(worker))
         return;
     snprintf(worker->trouble, sizeof worker->trouble, "%s", why);
     text_make_printable(worker->trouble, '?');
@@ -233,11 +238,6 @@ static size_t take_reply(struct job_worker *worker, uint64_t now_us, const char 
         return used;
     refuse_reply(worker, line);
     return 0;
-}
-
-static bool is_connected(const struct job_worker *worker)
-{
-    return worker->phase != WORKER_OFFLINE && worker->phase != WORKER_DONE;
 }
 
 void job_worker_receive(struct job_worker *worker, uint64_t now_us, const char *bytes, size_t size)
