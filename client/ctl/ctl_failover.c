@@ -88,7 +88,8 @@ void failover_explain(const struct ctl *ctl, const Mha__StatusReply *status, con
 }
 
 /* What would be lost, on ctl->err: from the state that the agent here knows, and in the words of the leader,
- * which knows all positions. CTL_OK: it was told, and the leader would do it. *applies: the cluster has a database. */
+ * which knows all positions. CTL_OK: that was printed, and the leader would fail over.
+ * *applies: the cluster has a database. */
 static enum ctl_exit explain_loss(struct ctl *ctl, const Mha__FailoverRequest *asked, bool *applies)
 {
     Mha__FailoverRequest failover = *asked;

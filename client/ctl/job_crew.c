@@ -57,7 +57,7 @@ struct crew {
     const struct crew_order *order;
     struct event_base *base;
     struct program_signals signals;
-    struct timer *patience;
+    struct timer *start_timeout;
     struct hand *hands;
     struct addresses addresses[CREW_PLACES_MAX];
     bool has_worked, stopping, said_lost;
@@ -169,7 +169,8 @@ static void on_addresses(void *context, struct evutil_addrinfo *found, const cha
     step_all(addresses->crew);
 }
 
-/* A name may follow the primary, so each dial asks anew, but goes by the last answer. true: there is none yet. */
+/* A name may follow the primary, so each dial resolves it again, but uses the previous answer.
+ * true: there is no answer yet. */
 static bool awaits_addresses(struct hand *hand)
 {
     const struct crew_place *place = &hand->crew->order->places[place_of(hand)];
@@ -400,7 +401,7 @@ static void on_signal(evutil_socket_t number, short what, void *context)
     stop_crew(crew);
 }
 
-static void on_patience_end(void *context)
+static void on_start_timeout(void *context)
 {
     struct crew *crew = context;
 
@@ -428,14 +429,14 @@ static enum error_code start_crew(struct crew *crew, struct error *err)
     crew->base = event_base_new();
     crew->hands = calloc(crew->order->workers, sizeof *crew->hands);
     ready = crew->base && crew->hands && program_watch_signals(&crew->signals, crew->base, on_signal, crew) &&
-            (crew->patience = timer_new_light(crew->base, on_patience_end, crew));
+            (crew->start_timeout = timer_new_light(crew->base, on_start_timeout, crew));
     for (unsigned i = 0; ready && i < crew->order->workers; i++) {
         crew->hands[i] = (struct hand){.crew = crew, .worker.rules = &crew->order->rules};
         ready = (crew->hands[i].timer = timer_new_light(crew->base, step_hand, &crew->hands[i]));
     }
     if (!ready)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    timer_set(crew->patience, clock_now_us() + MS_TO_US(crew->ctl->timeout_ms ?: CTL_TIMEOUT_MS));
+    timer_set(crew->start_timeout, clock_now_us() + MS_TO_US(crew->ctl->timeout_ms ?: CTL_TIMEOUT_MS));
     step_all(crew);
     return ERR_OK;
 }
@@ -460,7 +461,7 @@ enum ctl_exit job_crew_run(const struct ctl *ctl, const struct crew_order *order
             evutil_freeaddrinfo(crew.addresses[i].found);
     }
     free(crew.hands);
-    timer_free(crew.patience);
+    timer_free(crew.start_timeout);
     program_forget_signals(&crew.signals);
     if (crew.base)
         event_base_dispatch(crew.base); /* until the forgotten questions have ended */

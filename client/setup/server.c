@@ -131,9 +131,9 @@ static bool is_primary_at(const struct setup_host *host, const struct setup_node
 }
 
 enum error_code server_find_primary(const struct setup_host *host, const struct setup_spec *spec,
-                                    unsigned patience_ms, struct server_login *login, struct error *err)
+                                    unsigned retry_ms, struct server_login *login, struct error *err)
 {
-    for (uint64_t deadline_us = clock_now_us() + patience_ms * 1000ull;; usleep(READY_POLL_MS * 1000)) {
+    for (uint64_t deadline_us = clock_now_us() + retry_ms * 1000ull;; usleep(READY_POLL_MS * 1000)) {
         struct text said = {0};
         bool answers = false, found = false;
 

@@ -44,9 +44,9 @@ struct server_login {
  * that, if it is one of the spec's database hosts. */
 void server_name_primary(const struct setup_spec *spec, struct server_login *login);
 /* Without a virtual IP: asks the spec's other database hosts, and sets `address` to the one that is no standby.
- * It goes on for `patience_ms` while some server lets it in, as during a failover. ERR_REFUSED: what each said. */
+ * It goes on for `retry_ms` while some server lets it in, as during a failover. ERR_REFUSED: what each said. */
 enum error_code server_find_primary(const struct setup_host *host, const struct setup_spec *spec,
-                                    unsigned patience_ms, struct server_login *login, struct error *err);
+                                    unsigned retry_ms, struct server_login *login, struct error *err);
 /* As server_ask, and takes replication commands too. */
 enum error_code server_ask_primary(const struct setup_host *host, const struct server_login *login,
                                    const char *statements, struct text *rows, struct error *err);

@@ -120,15 +120,15 @@ def test_the_address_follows_the_queue(make_cluster, members):
               (lambda node: queue.mhactl("switchover", node=node), lambda node: None, "an operator asked"),
               (lambda node: node.power_off(), lambda node: node.power_on(), "its agent is unreachable"))
     with producing(cluster) as acknowledged:
-        for harm, mend, reason in faults:
+        for inject, repair, reason in faults:
             old = cluster.wait_redundant()
             wait_more(acknowledged)
-            harm(old)
+            inject(old)
             new = cluster.wait_primary(but=old)
             wait_more(acknowledged)
             assert reason in read_all(cluster, new)
             assert "on " + new.name in queue.mhactl("job", "run", "script", "where", "--wait", node=new)
-            mend(old)
+            repair(old)
     wait_for("every job is done", lambda: set(acknowledged) <= set(workers.lines("done")), 60)
     workers.stop()
 
