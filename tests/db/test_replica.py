@@ -56,8 +56,9 @@ def test_a_filter_is_seen(make_server, make_worker, kind, how):
         second.server.query(f"STOP {second.server.WORDS[1]}")
         second.server.query("CHANGE REPLICATION FILTER REPLICATE_IGNORE_TABLE = (shop.other)" if kind == "mysql"
                             else "SET GLOBAL replicate_ignore_table = 'shop.other'")
-        second.server.query(f"START {second.server.WORDS[1]}")
-    seen = second.wait(lambda o: o["filtered"] and "filters out part" in o["trouble"])
+        account = f" USER = 'mha4rdb_n2' PASSWORD = '{REPLICATION_PASSWORD}'" if kind == "mysql" else ""  # MySQL has stored none
+        second.server.query(f"START {second.server.WORDS[1]}{account}")
+    seen = second.wait(lambda o: o["filtered"] and "filters out part" in o["trouble"] and o["receiving"])
     assert "shop.other" in seen["trouble"]
 
 
