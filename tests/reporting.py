@@ -3,7 +3,7 @@ continuous integration, a skipped test has failed.
 
 Skipping is for those without root, whose user namespace has a single user.
 
-Where MHA_RESULTS names a file, each test adds a line of JSON to it as it ends: id, outcome, seconds, scenario.
+Where MHA_RESULTS names a file, each test adds a line of JSON to it as it ends: id, outcome, seconds, scenario, and why it failed.
 """
 
 import json
@@ -12,14 +12,17 @@ import os
 import pytest
 
 
+def cause_of(report):
+    return str(getattr(report.longrepr, "reprcrash", None) or report.longreprtext)
+
+
 class AtOnce:
     def __init__(self, reporter):
         self.reporter = reporter
 
     def pytest_runtest_logreport(self, report):
-        crash = getattr(report.longrepr, "reprcrash", None)
         if report.failed:
-            self.reporter.write_line("\n%s: %s" % (report.nodeid, crash or report.longreprtext), red=True)
+            self.reporter.write_line("\n%s: %s" % (report.nodeid, cause_of(report)), red=True)
 
 
 class Results:
@@ -31,7 +34,7 @@ class Results:
         test["seconds"] = round(test["seconds"] + report.duration, 2)
         test["scenario"] = dict(report.user_properties).get("scenario")
         if not report.passed and test["outcome"] != "failed":
-            test["outcome"] = report.outcome
+            test["outcome"], test["why"] = report.outcome, cause_of(report)
         if report.when not in ("setup", "call"):  # the teardown, or the crash of a worker
             with open(self.path, "a") as f:
                 print(json.dumps(self.running.pop(report.nodeid)), file=f)

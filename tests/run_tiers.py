@@ -14,6 +14,7 @@ import shlex
 import signal
 import subprocess
 import sys
+import textwrap
 import threading
 import time
 
@@ -317,6 +318,7 @@ def summary(name, parts, state, results, budget_s=SLICE_S, took_s=None):
         for test in tests_of(name, [part] if result and not result["passed"] else []):
             if test["outcome"] != "passed":
                 print("      %s: %s" % (test["outcome"], test["id"]))
+                print(textwrap.indent(textwrap.fill(test.get("why", ""), 140, max_lines=8), " " * 8))
         good &= word == "passed"
     return good
 
@@ -338,7 +340,7 @@ def check(options):
     if options.command == "plan":
         print("\n".join("  make " + arguments for arguments in parts.values()))
         return True
-    results = run("check", parts, state, {}, {"MHA_TURN": turn}, BACKGROUND)
+    results = run("check", parts, state, {}, {"MHA_TURN": turn, "MHA_IN_MEMORY": "1"}, BACKGROUND)
     print("\n".join(["", *header]))
     budget_s = EVERY_SUITE_S if set(tiers.SUITES) - set(tiers.NEED_ROOT) <= set(suites) else CHECK_S
     return summary("check", parts, state, results, budget_s, round(time.monotonic() - began))

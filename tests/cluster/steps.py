@@ -13,7 +13,7 @@ import time
 from bed import wire
 from bed.cluster import KINDS, sleep_ms
 from bed.faults import halted
-from bed.host import wait_for
+from bed.host import scratch, wait_for
 from bed.server import ERRORS
 
 ELECTION_MS = 1000  # of the profile `lan`
@@ -34,7 +34,7 @@ class Stalls(threading.Thread):
         self.start()
 
     def run(self):
-        with tempfile.TemporaryFile(dir="/tmp") as f:
+        with tempfile.TemporaryFile(dir=scratch()) as f:
             due = time.monotonic() + 0.02
             while not self.over.wait(0.02):
                 os.pwrite(f.fileno(), bytes(4096), 0)

@@ -16,11 +16,22 @@ REPOSITORY = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.
 NETWORK = network.DEFAULT.prefix
 PROGRAMS = ("mha4rdb-agent", "mha4rdb-dbworker", "mha4rdb-rebuild", "mha4rdb-vipd", "mha4rdb-arbiter", "mhactl",
             "mariadb-trim-binlog")
+MEMORY, MEMORY_BYTES_MIN = "/dev/shm", 6 << 30
 ENDING_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 class BedError(Exception):
     """The bed itself failed, not what it tests."""
+
+
+def scratch():
+    """The folder for the hosts' files: socket paths must be short, and the hosts' users must get there. With MHA_IN_MEMORY it is in memory
+    if that has room and runs programs, so that one host's syncs do not hold up all others."""
+    if os.environ.get("MHA_IN_MEMORY") and os.access(MEMORY, os.W_OK):
+        found = os.statvfs(MEMORY)
+        if found.f_blocks * found.f_frsize >= MEMORY_BYTES_MIN and not found.f_flag & os.ST_NOEXEC:
+            return MEMORY
+    return "/tmp"
 
 
 def single_user():
@@ -78,8 +89,7 @@ class Run:
         self.network = network.DEFAULT  # of each new host
         self.packages = Packages(REPOSITORY, variant)  # what each new host has
         self.build = self.packages.build
-        # /tmp: socket paths must be short, and the hosts' users must get there
-        self.dir = tempfile.mkdtemp(prefix="mha4rdb-%s-" % name, dir="/tmp")
+        self.dir = tempfile.mkdtemp(prefix="mha-%s-" % name, dir=scratch())
         os.chmod(self.dir, 0o755)
         self.users = Users()
         self.hosts = {}
