@@ -187,7 +187,9 @@ static void judge_read_only(const struct probe *probe, struct probe_result *prob
     probed->half_closed = probe->read_only && !probed->read_only;
 }
 
-/* Whether the write that the session `id` has begun is held up by somebody's lock; adapter->probe_waits. */
+/* Whether the write that the session `id` has begun is held up by somebody's lock; adapter->probe_waits.
+ * The lock on the accounts does not count: it keeps out every login and every order of ours, which is a hang.
+ * 9.7 holds up the whole probe there, but 8.0 and 8.4 answer it. */
 static enum error_code held_by_lock(struct adapter *adapter, struct session *session, unsigned long id,
                                     bool *out, struct error *err)
 {
@@ -196,7 +198,7 @@ static enum error_code held_by_lock(struct adapter *adapter, struct session *ses
 
     snprintf(text, sizeof text, "%lu", id);
     code = session_ask_text(session, STATEMENT_STATE_OF, ARGUMENTS(text), state, sizeof state, err);
-    *out = code == ERR_OK && session_state_is_lock_wait(state);
+    *out = code == ERR_OK && session_state_is_lock_wait(state) && !strstr(state, "acl cache lock");
     if (*out)
         strcpy(adapter->probe_waits, state);
     return code == ERR_INVALID ? ERR_OK : code;
