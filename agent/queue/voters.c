@@ -14,7 +14,7 @@ static bool holds_queue(const struct policy_input *input, const struct policy_no
         const Mha__JobsMember *member = input->jobs->members[i];
 
         if (strcmp(member->name, node->name) == 0)
-            return member->voter && member->connected &&
+            return member->voter && member->connected && !member->troubled &&
                    (node->arbiter ? policy_node_reachable(input, node) : queue_node_serves(input, node));
     }
     return false;

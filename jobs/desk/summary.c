@@ -88,6 +88,7 @@ static void add_members(Mha__JobsSummary *summary, const struct summary_input *i
         owned_set(&shown->name, member.name);
         shown->voter = member.voter;
         shown->connected = member.self || member.connected;
+        shown->troubled = health_trouble_of(&input->cluster->health, &member)[0];
         OWNED_ADD(summary, members, shown);
         judge_member(summary, input, &member);
     }

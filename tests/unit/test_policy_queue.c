@@ -58,6 +58,11 @@ static void test_the_queues_voters_count(void)
               strstr(verdict.if_one_fails, "If b fails: the queue stops") &&
               strstr(verdict.if_one_fails, "If arb fails: the queue goes on"));
 
+    queue_is_well(2);
+    members[ARB - 1].troubled = true; /* its disk is full */
+    judge();
+    CU_ASSERT(strstr(verdict.redundancy_lost, "2 of the 3 votes") != NULL);
+
     queue_is_well(5);
     members[E - 1].connected = false;
     judge();
