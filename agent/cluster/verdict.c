@@ -182,10 +182,9 @@ static void add_broken_promises(const struct policy_input *input, const struct v
             append_on_one_line(all, size, "%s%s: %s", all[0] ? "; " : "", node->name, text);
         if (health->cause == HEALTH_OK)
             health->text[0] = '\0';
-        if (finding->fatal && health->cause == HEALTH_CERTIFICATE)
+        if (finding->fatal && health->cause == HEALTH_WARNING)
             health->cause = HEALTH_PROMISE_BROKEN;
-        /* The cause of all such warnings has the name of the first of them. */
-        add_cause(health, finding->fatal ? HEALTH_PROMISE_BROKEN : HEALTH_CERTIFICATE, text);
+        add_cause(health, finding->fatal ? HEALTH_PROMISE_BROKEN : HEALTH_WARNING, text);
     }
 }
 

@@ -181,6 +181,18 @@ bool text_has_any(const char *text, const char *const *parts)
     return *parts != NULL;
 }
 
+bool text_has_word(const char *words, const char *word)
+{
+    while (words && *(words += strspn(words, " ,"))) {
+        size_t length = strcspn(words, " ,");
+
+        if (length == strlen(word) && memcmp(words, word, length) == 0)
+            return true;
+        words += length;
+    }
+    return false;
+}
+
 const char *text_next_line(const char *line)
 {
     line += strcspn(line, "\n");

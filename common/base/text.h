@@ -45,6 +45,8 @@ const char *text_after(const char *text, const char *prefix);
 bool text_ends_with(const char *text, const char *end);
 /* Whether it contains one of `parts`, which ends with NULL. */
 bool text_has_any(const char *text, const char *const *parts);
+/* Whether `word` is one of `words`, which spaces or commas separate. NULL has none. */
+bool text_has_word(const char *words, const char *word);
 /* After the last line this is the end of the text. */
 const char *text_next_line(const char *line);
 /* The rest of the first line that begins with `name` and `separator`, cut to fit. false, with `value` unchanged:

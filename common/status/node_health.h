@@ -51,7 +51,7 @@ enum health_level {
     CAUSE(FATAL_FINDING, "fatal-finding", FAULT, NULL) \
     CAUSE(REBUILD_TOOL, "rebuild-tool", NOTE, NULL) \
     CAUSE(PROMISE_BROKEN, "promise-broken", NOTE, NULL) /* one on which no takeover depends */ \
-    CAUSE(CERTIFICATE, "certificate", NOTE, NULL) /* a warning */ \
+    CAUSE(WARNING, "warning", NOTE, NULL) /* about a certificate or a pooler */ \
     /* the virtual IP */ \
     CAUSE(VIP_TROUBLE, "vip-trouble", FAULT, NULL) \
     CAUSE(VIP_DIFFERS, "vip-differs", FAULT, NULL) \

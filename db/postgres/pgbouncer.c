@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 
 #include "common/base/clock.h"
+#include "common/base/text.h"
 #include "db/password.h"
 
 #define LOGINS_US 250000u
@@ -17,7 +18,7 @@ enum error_code pgbouncer_try(struct pg_session *session, struct error *err)
     TRY(pg_query(session, "SHOW CONFIG", NULL, &rows, err));
     for (int i = 0; PQnfields(rows) >= 2 && i < PQntuples(rows); i++)
         is_admin |= strcmp(PQgetvalue(rows, i, 0), "admin_users") == 0 &&
-                    strstr(PQgetvalue(rows, i, 1), POOLER_USER) != NULL;
+                    text_has_word(PQgetvalue(rows, i, 1), POOLER_USER);
     PQclear(rows);
     return is_admin ? ERR_OK : error_set(err, ERR_REFUSED, "add " POOLER_USER " to its admin_users");
 }

@@ -274,14 +274,6 @@ void poolers_observe(struct poolers *poolers, enum poolers_server server)
     pthread_mutex_unlock(&poolers->lock);
 }
 
-static bool all_were_well(struct poolers *poolers)
-{
-    EACH_POOLER (pooler, poolers)
-        if (!pooler->tried_us || pooler->trouble.code != ERR_OK || pooler->unresumed.code != ERR_OK)
-            return false;
-    return true;
-}
-
 static void report_pooler(const struct pooler *pooler, uint64_t asked_us, struct findings *out)
 {
     static const char remedy[] = "start it, with " POOLER_USER " among its admin_users and the password of "
@@ -307,7 +299,7 @@ void poolers_check(struct poolers *poolers, const struct check_request *request,
     /* What is left of the last switchover must not end the pause of the next. */
     if (request->switchover && poolers->server == POOLERS_SERVER_FOLLOWS)
         resume_after(poolers, 0, false);
-    if (!(request->regular && all_were_well(poolers)) && try_all(poolers, waiter))
+    if (try_all(poolers, waiter))
         EACH_POOLER (pooler, poolers)
             report_pooler(pooler, asked_us, out);
     pthread_mutex_unlock(&poolers->lock);

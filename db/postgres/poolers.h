@@ -32,8 +32,7 @@ void poolers_observe(struct poolers *poolers, enum poolers_server server);
 void poolers_pause(struct poolers *poolers, struct pg_session *waiter);
 /* The switchover will not happen. */
 void poolers_give_up(struct poolers *poolers);
-/* A warning for each one whose last RESUME has failed, or that could not be paused now. A regular check logs in
- * only at first, and while something is wrong. */
+/* A warning for each one whose last RESUME has failed, or that could not be paused now. */
 void poolers_check(struct poolers *poolers, const struct check_request *request, struct pg_session *waiter,
                    struct findings *out);
 

@@ -245,6 +245,17 @@ def test_the_status_names_a_pooler_that_is_left_paused(make_cluster):
     wait_for("the metrics no longer have it", lambda: not is_reported(), 60, 1)
 
 
+def test_the_status_notices_a_changed_password_before_a_switchover_does(make_cluster):
+    cluster = make_cluster(kind="postgresql")
+    list_poolers(cluster)
+    primary = cluster.begin(writer=False)
+    start_pgbouncer(cluster, printed(cluster, "pgbouncer"))
+    wait_for("all is well", lambda: not look(cluster, primary).keys() & {("pooler", node.name, "poolers") for node in cluster.data}
+             and "paused" not in cluster.mhactl("status", node=primary).stdout, 90, 1)
+    primary.host.file("etc/pooler.password", "another", cluster.run.users.agent, 0o600)
+    wait_for("the status names it", lambda: "cannot be paused" in cluster.mhactl("status", node=primary).stdout, 90, 1)
+
+
 def test_check_names_a_pooler_that_cannot_be_paused(make_cluster):
     """Also, the former primary resumes a pooler if the new one cannot."""
     cluster = make_cluster(kind="postgresql", profile="wan")
@@ -261,7 +272,7 @@ def test_check_names_a_pooler_that_cannot_be_paused(make_cluster):
 
     expect("Connection refused", old, new)
     text = printed(cluster, "pgbouncer")
-    start_pgbouncer(cluster, text.replace("admin_users", "stats_users"))
+    start_pgbouncer(cluster, text.replace("admin_users", "admin_users = mha4rdb_pooler2\nstats_users"))
     expect("add mha4rdb_pooler to its admin_users", old, new)
     cluster.client.stop("pgbouncer")
     start_pgbouncer(cluster, text)
