@@ -10,6 +10,7 @@
 #include "agent/api/requests/table.h"
 #include "agent/join/steps.h"
 #include "common/base/clock.h"
+#include "common/base/ip_address.h"
 #include "common/base/log.h"
 #include "common/base/message.h"
 #include "common/base/timer.h"
@@ -557,11 +558,12 @@ void join_invite(struct join *join, const struct requester *requester, const Mha
         return;
     }
     describe_address(agent, address, sizeof address);
-    if (cluster.queue_only && strcmp(address, "127.0.0.1") == 0) {
+    if (cluster.queue_only && ip_host_is_loopback(address)) {
         requester_reply_text(
             agent, requester,
-            "no other host can reach this cluster at 127.0.0.1; let the workers finish its jobs, "
-            "run `mhactl leave`, and set it up again with --address or --vip",
+            SPRINTF("no other host can reach this cluster at %s; let the workers finish its jobs, "
+                    "run `mhactl leave`, and set it up again with --address or --vip",
+                    address),
             "");
         return;
     }

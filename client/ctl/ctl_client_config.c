@@ -26,11 +26,6 @@ static const struct {
     {"no-check", "haproxy"},
 };
 
-static bool is_among(const char *word, const char *words)
-{
-    return !strchr(word, ' ') && strstr(SPRINTF(" %s ", words), SPRINTF(" %s ", word));
-}
-
 static enum error_code read_place(const struct command_line *line, const char *name, struct client_place *out,
                                   struct error *err)
 {
@@ -54,13 +49,13 @@ static enum error_code read_wishes(const struct command_line *line, struct clien
                                   .driver = option_text(line, "driver"),
                                   .gate_port = SETUP_GATE_PORT,
                                   .readers = option_is_given(line, "readers")};
-    if (!is_among(out->kind, CLIENT_CONFIG_KINDS))
+    if (!text_has_word(CLIENT_CONFIG_KINDS, out->kind))
         return error_set(err, ERR_INVALID, "%s", line->usage->lacking);
     for (size_t i = 0; i < sizeof uses / sizeof uses[0]; i++)
-        if (option_is_given(line, uses[i].option) && !is_among(out->kind, uses[i].kinds))
+        if (option_is_given(line, uses[i].option) && !text_has_word(uses[i].kinds, out->kind))
             return error_set(err, ERR_INVALID, "--%s has no meaning for %s; omit it", uses[i].option,
                              out->kind);
-    if (out->driver[0] && !is_among(out->driver, "mariadb mysql"))
+    if (out->driver[0] && !text_has_word("mariadb mysql", out->driver))
         return error_set(err, ERR_INVALID, "--driver %s: write mariadb or mysql", out->driver);
     if (gate_port && !ctl_parse_number(gate_port, 65535, &out->gate_port))
         return error_set(err, ERR_INVALID, "--gate-port %s: give a number from 1 to 65535", gate_port);
@@ -108,8 +103,7 @@ static enum error_code check_gates(const struct client_cluster *cluster, const s
             return error_set(
                 err, ERR_REFUSED,
                 "HAProxy needs the gate of %s: %s\n"
-                "If it is off, write /etc/mha4rdb/gate.conf there and run: systemctl enable --now "
-                "mha4rdb-gate\n"
+                "If it is off, run: mhactl service on gate\n"
                 "For another port add --gate-port, and if only the balancer may reach it, --no-check",
                 CLIENT_WORD(it->name), why.text);
     }

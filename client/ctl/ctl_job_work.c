@@ -82,19 +82,15 @@ static enum error_code check_command(const char *name, struct error *err)
 
 static enum error_code add_place(struct crew_order *order, const char *text, struct error *err)
 {
-    struct crew_place *place = &order->places[order->place_count];
-    bool has_port = text[0] == '[' ? strstr(text, "]:") != NULL
-                                   : strchr(text, ':') && strchr(text, ':') == strrchr(text, ':');
-    const char *whole = has_port                              ? text
-                        : text[0] != '[' && strchr(text, ':') ? SPRINTF("[%s]:%d", text, PORT)
-                                                              : SPRINTF("%s:%d", text, PORT);
+    struct client_place *place = &order->places[order->place_count];
 
     if (order->place_count++ == CREW_PLACES_MAX)
         return error_set(err, ERR_INVALID, "--address can be given %d times", CREW_PLACES_MAX);
-    if (!config_parse_address(whole, place->host, sizeof place->host, &place->port) || !place->port)
+    if (!client_place_parse(text, place) || !place->host[0])
         return error_set(err, ERR_INVALID,
                          "--address %s: give a host, with or without a port, as in 192.0.2.10:%d", text,
                          PORT);
+    place->port = place->port ?: PORT;
     return ERR_OK;
 }
 
@@ -102,7 +98,7 @@ static enum error_code add_place(struct crew_order *order, const char *text, str
 static enum ctl_exit find_own_port(struct ctl *ctl, struct crew_order *order)
 {
     const Mha__JobsRequest request = MHA__JOBS_REQUEST__INIT;
-    struct crew_place *place = &order->places[order->place_count++];
+    struct client_place *place = &order->places[order->place_count++];
     struct ip_address address;
     Mha__ControlReply *reply;
     enum ctl_exit result;

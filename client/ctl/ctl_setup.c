@@ -142,13 +142,6 @@ static enum error_code carry_out_plan(struct ctl *ctl, const struct setup_plan *
     return setup_do(plan, ctl->out, err);
 }
 
-static bool is_for_one_host(const struct setup_host *host)
-{
-    struct ip_address address;
-
-    return ip_address_parse(host->address, &address) && ip_address_is_loopback(&address);
-}
-
 static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const struct choices *choices)
 {
     const struct galera_choices galera = {choices->galera, choices->several_writers, choices->no_tls};
@@ -187,10 +180,11 @@ static enum ctl_exit set_up_host(struct ctl *ctl, struct setup_spec *spec, const
         plan_notice(plan,
                     "Only programs on the cluster's own hosts may use the queue, at 127.0.0.1:11300. For "
                     "others, run later: mhactl job on --allow NETWORK");
-    if (!host.agent_configured && is_for_one_host(&host))
+    if (!host.agent_configured && ip_host_is_loopback(host.address))
         plan_notice(plan,
-                    "This host uses the address 127.0.0.1, so no other can ever join it. To allow that, "
-                    "give --address with the one at which they reach it.");
+                    "This host uses the address %s, so no other can ever join it. To allow that, "
+                    "give --address with the one at which they reach it.",
+                    host.address);
     if (!host.agent_configured && replicates)
         plan_notice(plan,
                     "Applications should connect to %s, because this server will not always be the primary. "

@@ -43,7 +43,7 @@ struct hand {
     uint64_t start_us; /* the job's command could not be started, and is tried again then; 0: no */
 };
 
-/* Of a crew_place. */
+/* Of a client_place. */
 struct addresses {
     struct crew *crew;
     bool numeric;
@@ -90,7 +90,7 @@ static unsigned place_of(const struct hand *hand)
 
 static const char *name_place(const struct hand *hand, char text[300])
 {
-    const struct crew_place *place = &hand->crew->order->places[place_of(hand)];
+    const struct client_place *place = &hand->crew->order->places[place_of(hand)];
 
     ip_host_print_port(place->host, place->port, text, 300);
     return text;
@@ -173,7 +173,7 @@ static void on_addresses(void *context, struct evutil_addrinfo *found, const cha
  * true: there is no answer yet. */
 static bool awaits_addresses(struct hand *hand)
 {
-    const struct crew_place *place = &hand->crew->order->places[place_of(hand)];
+    const struct client_place *place = &hand->crew->order->places[place_of(hand)];
     struct addresses *addresses = &hand->crew->addresses[place_of(hand)];
 
     if (!hand->has_asked && !addresses->numeric && !addresses->question)
@@ -419,7 +419,7 @@ static enum error_code start_crew(struct crew *crew, struct error *err)
     bool ready;
 
     for (unsigned i = 0; i < crew->order->place_count; i++) {
-        const struct crew_place *place = &crew->order->places[i];
+        const struct client_place *place = &crew->order->places[i];
 
         crew->addresses[i].crew = crew;
         crew->addresses[i].numeric = evutil_getaddrinfo(place->host, SPRINTF("%u", place->port), &numeric,

@@ -4,24 +4,20 @@
 
 #include <openssl/ssl.h>
 
+#include "client/ctl/client_config.h"
 #include "client/ctl/ctl.h"
 #include "client/ctl/job_worker.h"
 
 #define CREW_WORKERS_MAX 256
 #define CREW_PLACES_MAX 8
 
-struct crew_place {
-    char host[256];
-    unsigned port;
-};
-
 struct crew_order {
     struct worker_rules rules;
     unsigned workers;
     const char *const *argv;
     unsigned place_count;
-    struct crew_place places[CREW_PLACES_MAX]; /* of one cluster; tried in turn */
-    SSL_CTX *tls;                              /* NULL: none */
+    struct client_place places[CREW_PLACES_MAX]; /* of one cluster; tried in turn */
+    SSL_CTX *tls;                                /* NULL: none */
 };
 
 /* Until a signal has ended it, or the tube is empty if that was asked for. All that it says goes to ctl->err.

@@ -199,6 +199,13 @@ bool ip_host_equal(const char *a, const char *b)
     return strcmp(a, b) == 0;
 }
 
+bool ip_host_is_loopback(const char *host)
+{
+    struct ip_address address;
+
+    return ip_address_parse(host, &address) && ip_address_is_loopback(&address);
+}
+
 bool ip_host_is_plain(const char *host)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_";

@@ -60,6 +60,8 @@ bool ip_address_is_unicast(const struct ip_address *address);
 
 /* The same address in any spelling, or else the same text. */
 bool ip_host_equal(const char *a, const char *b);
+/* false for every name. */
+bool ip_host_is_loopback(const char *host);
 /* An address, or a name of letters, digits, dots, dashes and underscores: it needs no quotes anywhere. */
 bool ip_host_is_plain(const char *host);
 /* "host:port", or "[host]:port" for IPv6; cut to fit. Returns `out`. */

@@ -170,11 +170,6 @@ static enum error_code list_tables(struct reader *reader, struct text *out, stru
     return ERR_OK;
 }
 
-static bool is_among(const char *types, const char *type)
-{
-    return strstr(types, SPRINTF(" %s ", type)) != NULL;
-}
-
 static enum error_code name_table(const char *tuple, struct table *table, struct error *err)
 {
     struct text part = {0};
@@ -202,10 +197,10 @@ static bool add_key_part(struct table *table, MYSQL_RES *columns, const char *na
     mysql_data_seek(columns, 0);
     while ((row = mysql_fetch_row(columns)) && strcmp(row[0], name) != 0)
         ;
-    if (!row || table->part_count == KEY_PARTS_MAX || !is_among(NUMBERS STRINGS, row[1]))
+    if (!row || table->part_count == KEY_PARTS_MAX || !text_has_word(NUMBERS STRINGS, row[1]))
         return false;
     quote_add(&part->name, QUOTE_MYSQL_NAME, name);
-    if (is_among(STRINGS, row[1]))
+    if (text_has_word(STRINGS, row[1]))
         text_append(part->charset, sizeof part->charset, "%s",
                     row[2]
                         ?: strstr(row[1], "binary") ? "binary"
@@ -230,7 +225,7 @@ static enum error_code describe_columns(struct table *table, struct error *err)
     while ((row = mysql_fetch_row(columns))) {
         text_add(&table->values, "%s", table->values.size ? ", " : "");
         quote_add(&table->values, QUOTE_MYSQL_NAME, row[0]);
-        text_add(&table->values, "%s", is_among(" float double ", row[1]) ? " + 0e0" : "");
+        text_add(&table->values, "%s", text_has_word(" float double ", row[1]) ? " + 0e0" : "");
         table->key_columns += row[3][0] == '1';
     }
     code = query_ask(

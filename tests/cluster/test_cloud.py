@@ -116,7 +116,7 @@ def test_gates_that_haproxy_could_not_use(make_cluster):
         return result.stderr
 
     other.host.stop("gate")
-    assert "the gate of %s" % other.name in refused() and "systemctl enable --now mha4rdb-gate" in refused()
+    assert "the gate of %s" % other.name in refused() and "mhactl service on gate" in refused()
     told = json.loads(printed(cluster, "haproxy", "--no-check", "-o", "json"))
     assert told == {"kind": "haproxy", "text": printed(cluster, "haproxy", "--no-check"), "notes": []}
     assert "not answer in HTTP" in refused("--gate-port", "8010")

@@ -9,11 +9,6 @@
 
 #define DEPTH_MAX 3 /* a list in a group in a list */
 
-static bool is_among(const char *names, const char *name)
-{
-    return names && strlen(name) < 64 && strstr(names, SPRINTF(" %s ", name));
-}
-
 /* false: the taker does not have that address. */
 static bool add_listen(const struct service_move *move, const char *listen, struct text *out)
 {
@@ -47,7 +42,8 @@ static bool add_group(const struct service_move *move, const config_setting_t *g
     text_add(out, "{ ");
     for (unsigned i = 0; (member = config_setting_get_elem(group, i)); i++) {
         text_add(out, "%s = ", config_setting_name(member));
-        if (!is_among(move->keys->inner, config_setting_name(member)) || !add_value(move, member, depth, out))
+        if (!text_has_word(move->keys->inner, config_setting_name(member)) ||
+            !add_value(move, member, depth, out))
             return false;
         text_add(out, "; ");
     }
@@ -183,16 +179,16 @@ static bool move_setting(const struct service_move *move, const config_setting_t
     bool there = own, is_group = own && own[0] == '{';
 
     free(own);
-    if (!there || is_among(move->keys->follows, name))
+    if (!there || text_has_word(move->keys->follows, name))
         return set_value(move, name, setting, 0);
-    if (is_among(move->keys->grows, name))
+    if (text_has_word(move->keys->grows, name))
         grow_list(move->target, setting);
     for (unsigned i = 0;
          is_group && config_setting_is_group(setting) && (member = config_setting_get_elem(setting, i));
          i++) {
         const char *path = SPRINTF("%s.%.64s", name, config_setting_name(member));
 
-        if (is_among(move->keys->follows, path) && !set_value(move, path, member, 1))
+        if (text_has_word(move->keys->follows, path) && !set_value(move, path, member, 1))
             return false;
     }
     return true;
@@ -205,8 +201,8 @@ void service_settings_move(const config_t *source, const struct service_move *mo
     for (unsigned i = 0; (setting = config_setting_get_elem(config_root_setting(source), i)); i++) {
         const char *name = config_setting_name(setting);
 
-        if (!is_among(move->keys->own, name) &&
-            !(is_among(move->keys->shared, name) && move_setting(move, setting)))
+        if (!text_has_word(move->keys->own, name) &&
+            !(text_has_word(move->keys->shared, name) && move_setting(move, setting)))
             leave_out(move, name, "");
     }
 }

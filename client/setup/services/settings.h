@@ -8,7 +8,7 @@
 
 #include "common/base/config.h"
 
-/* Each is names with a blank before and after them; NULL: none. */
+/* Each is names with blanks between them; NULL: none. */
 struct service_keys {
     const char *shared;  /* at the top of the file. The taker keeps those that it has, except: */
     const char *follows; /* paths whose values are replaced */
