@@ -20,6 +20,11 @@ def says_master(kind):
     return kind != "mysql" or of(kind) < (8, 2)
 
 
+def next_gtid_tagged(tag):
+    """For MySQL, which has had tags since 8.3: before that, an ordinary GTID."""
+    return "SET gtid_next = 'AUTOMATIC%s'" % (":" + tag if of("mysql") >= (8, 3) else "")
+
+
 def reset_log(kind):
     return "RESET MASTER" if says_master(kind) else "RESET BINARY LOGS AND GTIDS"
 

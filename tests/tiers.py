@@ -242,7 +242,8 @@ def slice_of(test):
     if test.startswith("tests/cluster/galera/"):
         return next((name for name, files in GALERA_SLICES.items() if begins(test, files)), "galera")
     if test.startswith("tests/cluster/backup/"):
-        return "backup-" + (server_of(test) or "postgresql")
+        # A file that is named after MySQL has MariaDB's cases too.
+        return "backup-" + (server_of(test.partition("::")[2]) or server_of(test) or "postgresql")
     named = re.search("|".join(CASES), case)
     return named[0] if named else server_of(test) or "tools"
 

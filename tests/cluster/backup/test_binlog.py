@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+import series
 from bed import mysql
 from bed.backup import SERVICE, Backups
 
@@ -64,7 +65,7 @@ def test_every_kind_of_transaction_is_archived_once(make_cluster, kind):
     query("XA START 'a'", insert("prepared"), "XA END 'a'", "XA PREPARE 'a'")
     backups.wait_archived()
     query("XA COMMIT 'a'", "XA START 'b'", insert("one_phase"), "XA END 'b'", "XA COMMIT 'b' ONE PHASE")
-    query("SET gtid_domain_id = 7" if kind == "mariadb" else "SET gtid_next = 'AUTOMATIC:my_tag'", insert("apart"))
+    query("SET gtid_domain_id = 7" if kind == "mariadb" else series.next_gtid_tagged("my_tag"), insert("apart"))
     query("CREATE TABLE shop.other (k INT PRIMARY KEY) SELECT 1 AS k")
     query("SET GLOBAL log_bin_compress = 1, GLOBAL log_bin_compress_min_len = 10" if kind == "mariadb" else "SET binlog_transaction_compression = 1",
           insert("compressed"), "DELETE FROM shop.other", "DROP TABLE shop.other")

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 
+import series
 from bed import binlog_server, mariadb, mysql, rows
 from bed.backup import Backups
 from bed.cluster import KINDS
@@ -154,7 +155,7 @@ def test_odd_settings_and_data(make_cluster, monkeypatch, kind):
         server.query("CREATE USER odd", "SET gtid_domain_id = 7", "INSERT INTO d.in_aria VALUES (2)")
     else:
         server.query("CREATE USER odd IDENTIFIED WITH auth_socket", "GRANT SELECT ON *.* TO odd", "REVOKE SELECT ON d.* FROM odd",
-                     "SET gtid_next = 'AUTOMATIC:tag'", "INSERT INTO d.item VALUES (2, '')")
+                     series.next_gtid_tagged("tag"), "INSERT INTO d.item VALUES (2, '')")
     expected = contents(server)
     backups.wait_archived()
     directory = backups.new_directory()
