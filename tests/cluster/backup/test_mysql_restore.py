@@ -219,7 +219,7 @@ def test_failures_name_their_cause_and_no_password_is_needed(make_cluster, kind)
     server.query("UPDATE mysql.global_priv SET Priv = JSON_SET(Priv, '$.plugin', 'mysql_native_password', '$.authentication_string', PASSWORD('x')) "
                  "WHERE User = 'root'" if kind == "mariadb" else "UPDATE mysql.user SET account_locked = 'Y' WHERE User = 'root'")
     backups.begin()
-    server.query("ALTER USER root@localhost IDENTIFIED BY '' ACCOUNT UNLOCK")
+    server.query("ALTER USER root@localhost " + ("IDENTIFIED BY ''" if kind == "mariadb" else "ACCOUNT UNLOCK"))
     server.query("INSERT INTO d.item VALUES (1, '')")
     moment = backups.moment().isoformat()
     backups.wait_archived()

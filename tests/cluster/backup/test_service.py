@@ -217,7 +217,7 @@ def test_rebuilt_node_is_promoted_while_the_repository_is_away(run, make_cluster
     with story.unmounted():
         story.wait_told(story.replica, "mounted")
         story.writes_go_on()
-        story.mhactl("rebuild", "--node", story.replica.name)
+        story.mhactl("rebuild", "--node", story.replica.name, "--watch")
         story.cluster.wait_in_sync(120)
         story.primary.power_off()
         story.failed_over()

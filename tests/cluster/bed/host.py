@@ -1,5 +1,6 @@
 """Hosts: namespaces with a first process (hostd), joined by a switch that has a namespace of its own."""
 
+import contextlib
 import glob
 import os
 import shutil
@@ -32,6 +33,12 @@ def scratch():
         if found.f_blocks * found.f_frsize >= MEMORY_BYTES_MIN and not found.f_flag & os.ST_NOEXEC:
             return MEMORY
     return "/tmp"
+
+
+def pid_inside(pid):
+    """The number that a process has on its host; None: it has ended."""
+    with contextlib.suppress(OSError), open("/proc/%d/status" % pid) as f:
+        return int(next(line for line in f if line.startswith("NSpid:")).split()[-1])
 
 
 def single_user():

@@ -246,9 +246,8 @@ max_connections = 400
         """The postmaster's number on this machine: its children have its name for a moment."""
         inside = self.host.status(SERVICE).split()[1]
         for pid in self.host.processes("postgres"):
-            with contextlib.suppress(OSError), open("/proc/%d/status" % pid) as f:
-                if re.search(r"(?m)^NSpid:.*\t%s$" % inside, f.read()):
-                    return pid
+            if str(hosts.pid_inside(pid)) == inside:
+                return pid
         raise hosts.BedError("%s has no server" % self.host.name)
 
     def processes(self):

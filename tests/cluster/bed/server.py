@@ -189,6 +189,10 @@ class Server:
     def pid(self):
         """Its number on this machine."""
         found = self.host.processes(os.path.basename(self.program()[0]))
+        if len(found) > 1:  # the product runs that program too: to ask for its version, or to try a backup
+            with open(os.path.join(self.datadir, "server.pid")) as f:
+                inside = int(f.read())
+            found = [pid for pid in found if hosts.pid_inside(pid) == inside]
         if len(found) != 1:
             raise hosts.BedError("%s has %d servers" % (self.host.name, len(found)))
         return found[0]
