@@ -147,6 +147,7 @@ def join_line(output):
 class Hosts:
     def __init__(self):
         self.switch = "mha-%d-switch" % os.getpid()
+        os.makedirs(systems.PLACE, exist_ok=True)
         self.notes = os.path.join(systems.PLACE, self.switch + ".notes")
         self.all, self.application = [], None
         self.families = (4,)  # of the hosts that are added
