@@ -159,7 +159,9 @@ const struct catalogue_group catalogue_mysql[] = {
      .remedy = "load the same plugins on all members   (plugin_load_add in their option files, and a restart)"},
     {MYSQL, EQUAL,
      .names = "mysql_native_password",
-     .why = "a client that can log in now might be refused after a change of the primary"},
+     .why = "a client that can log in now might be refused after a change of the primary",
+     .remedy = "set mysql_native_password = ON in the option files of all members that run MySQL 8.4   (and a restart; "
+               "8.0 has no such option)"},
     /* These have no option of the same name. */
     {BOTH, EQUAL,
      .names = "time_zone",

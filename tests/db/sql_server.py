@@ -165,7 +165,8 @@ class Server:
                 return self
             except pymysql.Error:
                 if self.process.poll() is not None or time.monotonic() > deadline:
-                    raise RuntimeError(open(self.log).read()[-3000:]) from None
+                    said = open(self.log).readlines()
+                    raise RuntimeError("".join([line for line in said if "[ERROR]" in line] or said)[-3000:]) from None
                 time.sleep(0.02)
 
     def before_start(self, *options):
