@@ -51,7 +51,8 @@ def make_switch(switch=None):
     """The machines' network, with an address for their clients."""
     switch = switch or SWITCH
     sh("ip", "netns", "add", switch)
-    sh("ip", "-n", switch, "link", "add", "br0", "type", "bridge")
+    # Without a MAC address of its own a bridge takes its lowest port's, so a new host would cut the others off from their router.
+    sh("ip", "-n", switch, "link", "add", "br0", "address", "02:00:00:00:00:64", "type", "bridge")
     sh("ip", "-n", switch, "address", "add", "192.0.2.100/24", "dev", "br0")
     sh("ip", "-n", switch, "link", "set", "br0", "up")
 

@@ -68,9 +68,10 @@ def test_a_failover_during_a_join(hosts):
     hosts.without_vip()
     db1, db2, arb = hosts.cluster("postgresql")
     db3 = hosts.add("db3", "postgresql")
-    line = join_line(db2.shell("mhactl invite --replace db1"))
+    line = join_line(db2.shell("mhactl invite"))
     db1.power_off()
     db3.shell(line)
+    db2.shell("mhactl member remove db1")
     assert hosts.wait_redundant() is db2
     hosts.assert_nothing_lost()
     assert CLIENT in db3.read(db3.sql("SHOW hba_file"))
