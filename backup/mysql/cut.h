@@ -23,8 +23,8 @@ struct cut {
 };
 
 /* Appends those of the unpacked piece `plain` to the file `relay`. Before the first it writes the piece's format
- * event and, in an empty file, all else that a relay log begins with. Without any it writes nothing. ERR_CORRUPT,
- * ERR_IO. */
+ * event, what else an applier needs at a new file of its source's and, in an empty file, all that a relay log begins
+ * with. Without any it writes nothing. ERR_CORRUPT, ERR_IO. */
 enum error_code cut_piece(struct cut *cut, const struct piece_head *head, int plain, int relay,
                           struct error *err);
 

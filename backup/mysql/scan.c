@@ -175,21 +175,45 @@ static enum error_code put_range(struct walk *walk, uint64_t at, uint64_t end, i
     return ERR_OK;
 }
 
-/* MySQL wants a set of previous GTIDs in each file. An empty one will do. */
+/* `event` is complete but for its size and checksum, for which it has room. */
+static enum error_code put_event(const struct walk *walk, uint8_t *event, uint32_t room, int relay,
+                                 struct error *err)
+{
+    uint32_t size = room - (walk->parser.checksums ? 0 : EVENT_CHECKSUM_BYTES);
+
+    event_put(event + EVENT_AT_SIZE, size);
+    if (walk->parser.checksums)
+        event_set_checksum(event);
+    return write_relay_log(relay, event, size, err);
+}
+
+/* The logical clock starts again in each of the source's files, and MySQL 8.0 allows that only after the source's
+ * rotate event. */
+static enum error_code put_rotation(struct walk *walk, int relay, struct error *err)
+{
+    static const char name[] = "archive.000001";
+    uint8_t rotate[EVENT_HEADER_BYTES + 8 + sizeof name - 1 + EVENT_CHECKSUM_BYTES] = {
+        [EVENT_AT_TYPE] = EVENT_ROTATE, [EVENT_HEADER_BYTES] = BINLOG_MAGIC_BYTES};
+    struct span format = {0};
+
+    TRY(peek_bytes(walk, BINLOG_MAGIC_BYTES, walk->format_end, &format, err));
+    event_put(rotate + EVENT_AT_SERVER, event_get(format.data + EVENT_AT_SERVER));
+    memcpy(rotate + EVENT_HEADER_BYTES + 8, name, sizeof name - 1);
+    return put_event(walk, rotate, sizeof rotate, relay, err);
+}
+
 static enum error_code put_head(struct walk *walk, int relay, struct error *err)
 {
     uint8_t previous[EVENT_HEADER_BYTES + 8 + EVENT_CHECKSUM_BYTES] = {
         [EVENT_AT_TYPE] = EVENT_PREVIOUS_GTIDS, [EVENT_AT_SERVER] = 1, [EVENT_AT_FLAGS] = FLAG_IGNORABLE};
-    uint32_t size = sizeof previous - (walk->parser.checksums ? 0 : EVENT_CHECKSUM_BYTES);
     bool empty = lseek(relay, 0, SEEK_END) == 0;
 
     TRY(put_range(walk, empty ? 0 : BINLOG_MAGIC_BYTES, walk->format_end, relay, err));
-    if (!empty || walk->parser.mariadb)
+    if (walk->parser.mariadb)
         return ERR_OK;
-    event_put(previous + EVENT_AT_SIZE, size);
-    if (walk->parser.checksums)
-        event_set_checksum(previous);
-    return write_relay_log(relay, previous, size, err);
+    if (empty) /* MySQL wants a set of previous GTIDs in each file. An empty one will do. */
+        TRY(put_event(walk, previous, sizeof previous, relay, err));
+    return put_rotation(walk, relay, err);
 }
 
 enum error_code cut_piece(struct cut *cut, const struct piece_head *head, int plain, int relay,
