@@ -20,6 +20,11 @@ def says_master(kind):
     return kind != "mysql" or of(kind) < (8, 2)
 
 
+def dial_ms(kind):
+    """What a failover from a silent primary takes longer on this series: docs/limits.md#a-second-more-on-118."""
+    return 1000 if kind == "mariadb" and of(kind) > (10, 11) else 0
+
+
 def next_gtid_tagged(tag):
     """For MySQL, which has had tags since 8.3: before that, an ordinary GTID."""
     return "SET gtid_next = 'AUTOMATIC%s'" % (":" + tag if of("mysql") >= (8, 3) else "")

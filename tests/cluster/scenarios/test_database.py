@@ -7,6 +7,7 @@ import threading
 
 import pytest
 
+import series
 from bed import rows, wire
 from bed.cluster import ONE_DISK, sleep_ms
 from bed.faults import stands_still
@@ -76,7 +77,7 @@ def test_09_a_stopped_database_is_seen_sooner(cluster):
 def test_09_a_disk_that_does_nothing_is_seen_sooner(cluster):
     cluster.begin()
     old, _new, gap = fail_over(cluster, freeze_disk)
-    assert gap < PROBE_MS
+    assert gap < PROBE_MS + series.dial_ms(cluster.kind)
     old.disk.thaw()
     cluster.wait_in_sync(90)
     assert cluster.judge() == []

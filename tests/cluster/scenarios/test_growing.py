@@ -13,6 +13,7 @@ def restart_agent(cluster, node):
     node.host.start("agent")
     wait_for("it is heard again", lambda: any(
         n["reachable"] for n in (cluster.status(cluster.primary()) or {"nodes": []})["nodes"] if n["name"] == node.name), 20)
+    wait_for("it knows the leader", lambda: (cluster.status(node) or {}).get("quorum"), 20)
     cluster.wait_in_sync(60)
 
 
