@@ -99,6 +99,8 @@ RuntimeDirectoryMode=755
 TimeoutSec=120
 """
     OPTIONS = "datadir = /var/lib/mysql\nsocket = /run/mysqld/mysqld.sock\nbind-address = 127.0.0.1\n[client]\nsocket = /run/mysqld/mysqld.sock\n"
+    # A distribution compiles these in; conda-forge's build reads them from its own folder.
+    BUILT_IN = "[mysqld]\ndatadir = /var/lib/mysql\nsocket = /run/mysqld/mysqld.sock\n[client]\nsocket = /run/mysqld/mysqld.sock\n"
 
     def install_server(self):
         self.install_on(self.machine)
@@ -112,8 +114,9 @@ TimeoutSec=120
         shutil.copytree(programs, one.root + programs, symlinks=True)
         with open(programs + "/server.cnf") as f:
             own = "".join(line for line in f if "plugin_load" not in line)
+        os.makedirs(one.root + programs + "/etc", exist_ok=True)
         for path, text in (("/etc/systemd/system/mysql.service", cls.UNIT), ("/etc/mysql/mysql.conf.d/mysqld.cnf", own + cls.OPTIONS),
-                           ("/etc/mysql/mysql.cnf", "!includedir /etc/mysql/mysql.conf.d/\n")):
+                           ("/etc/mysql/mysql.cnf", "!includedir /etc/mysql/mysql.conf.d/\n"), (programs + "/etc/my.cnf", cls.BUILT_IN)):
             with open(one.root + path, "w") as f:
                 f.write(text)
         one.shell("""ln -sf %s/usr/sbin/mysqld /usr/sbin/mysqld; ln -sf %s/usr/bin/mysql /usr/bin/mysql
