@@ -81,6 +81,8 @@ static enum error_code choose_options(const struct server_options *options,
     if (code != ERR_OK && !bootstrap)
         return code;
     extra_options_add(extra, "--read-only");
+    /* 11.8 loads it by itself, and then refuses SET GLOBAL wsrep_provider_options: an eviction, new certificates. */
+    extra_options_add(extra, "--loose-plugin-wsrep-provider=OFF");
     extra_options_add(extra, "--wsrep-new-cluster=%d", bootstrap);
     extra_options_add(extra, "--wsrep-cluster-address=%s", address);
     extra_options_add(extra, "--wsrep-start-position=%s:%" PRId64 "%s",

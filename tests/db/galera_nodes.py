@@ -36,6 +36,7 @@ class Node(mariadb_server.Server):
                          "ist.recv_addr": f"127.0.0.1:{free_port()}"}
         self.settings = {"wsrep_node_name": f"n{number}", "wsrep_node_address": self.address, "wsrep_cluster_address": "gcomm://",
                          "wsrep_sst_receive_address": f"127.0.0.1:{free_port()}", "wsrep_sst_auth": "root:",
+                         "loose_plugin_wsrep_provider": "OFF",  # as the launcher has it
                          "innodb_log_file_size": "8M", "innodb_buffer_pool_size": "16M"}
         self.arbitrators = []
 
