@@ -27,10 +27,11 @@ static void server_check_forget(struct server_check *check)
     check->error[0] = '\0';
 }
 
-static bool is_fatal(const struct server_check *check)
+/* A pooler counts too: it is away for a moment whenever it restarts. */
+static bool has_fault(const struct server_check *check)
 {
     for (size_t i = 0; check->reply && i < check->reply->n_findings; i++)
-        if (check->reply->findings[i]->fatal)
+        if (check->reply->findings[i]->fatal || finding_is(check->reply->findings[i]->name, FINDING_POOLER))
             return true;
     return check->error[0] != '\0';
 }
@@ -50,9 +51,9 @@ void server_check_keep(struct server_check *check, enum error_code code, const c
     if (check->reply)
         evidence_take_check(&check->agent->step.evidence, &check->agent->step.input, check->reply->findings,
                             check->reply->n_findings);
-    if (!is_fatal(check) && check->fatal_since_us)
+    if (!has_fault(check) && check->fatal_since_us)
         check->passed_us = now_us;
-    if (!is_fatal(check))
+    if (!has_fault(check))
         check->fatal_since_us = 0;
     else if (!check->fatal_since_us)
         check->fatal_since_us = now_us;
