@@ -19,7 +19,8 @@ bool client_place_parse(const char *text, struct client_place *out)
         ip_address_print(&address, out->host);
         return true;
     }
-    if (strlen(text) >= 100 || (colon && (!text_parse_number(colon + 1, 65535, &port) || port == 0)))
+    if (strlen(text) >= sizeof out->host ||
+        (colon && (!text_parse_number(colon + 1, 65535, &port) || port == 0)))
         return false;
     place_split(text, out->host, sizeof out->host);
     out->port = (unsigned)port;

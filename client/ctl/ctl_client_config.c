@@ -31,7 +31,7 @@ static enum error_code read_place(const struct command_line *line, const char *n
 {
     const char *text = option_value(line, name);
 
-    if (!text || client_place_parse(text, out))
+    if (!text || (strlen(text) < 100 && client_place_parse(text, out)))
         return ERR_OK;
     return error_set(err, ERR_INVALID, "--%s %s: write 192.0.2.50, 192.0.2.50:5432 or [2001:db8::50]:5432",
                      name, text);

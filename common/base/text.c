@@ -183,8 +183,8 @@ bool text_has_any(const char *text, const char *const *parts)
 
 bool text_has_word(const char *words, const char *word)
 {
-    while (words && *(words += strspn(words, " ,"))) {
-        size_t length = strcspn(words, " ,");
+    while (words && *(words += strspn(words, " \t,"))) {
+        size_t length = strcspn(words, " \t,");
 
         if (length == strlen(word) && memcmp(words, word, length) == 0)
             return true;

@@ -211,7 +211,7 @@ static void test_reading_strings(void)
     CU_ASSERT(!text_after("a", "ab") && !text_after(NULL, ""));
     CU_ASSERT(text_has_any("abc", (const char *[]){"x", "b", NULL}));
     CU_ASSERT_FALSE(text_has_any("abc", (const char *[]){"x", NULL}));
-    CU_ASSERT(text_has_word("ab", "ab") && text_has_word(" a,b, c ", "b") && text_has_word("a, bc", "bc"));
+    CU_ASSERT(text_has_word("ab", "ab") && text_has_word(" a,b, c ", "b") && text_has_word("a,\tbc", "bc"));
     CU_ASSERT(!text_has_word("abc cab", "ab") && !text_has_word("a b", "a b") && !text_has_word(" a ", ""));
     CU_ASSERT_FALSE(text_has_word(NULL, "a"));
     CU_ASSERT(!text_find_value(lines, "ort", '=', value, sizeof value) && strcmp(value, "none") == 0);
