@@ -57,7 +57,7 @@ done
 
 # A table that has lost its DATA DIRECTORY must be copied, or a later ALTER TABLE crashes the server.
 [[ $kind != mariadb ]] || sql -Nr --default-character-set=utf8mb4 <<'SQL' | sql --default-character-set=utf8mb4
-SELECT 'SET foreign_key_checks = 0, system_versioning_alter_history = KEEP;';
+SELECT 'SET foreign_key_checks = 0, system_versioning_alter_history = KEEP, sql_mode = NO_DIR_IN_CREATE;';
 SELECT DISTINCT BINARY CONCAT('ALTER TABLE `', CONVERT(CONVERT(BINARY REPLACE(REPLACE(SUBSTRING_INDEX(NAME, '#', 1), '@0060', '@0060@0060'),
     '/', '@0060@002e@0060') USING filename) USING utf8mb4), '` FORCE, ALGORITHM = COPY;')
     FROM information_schema.INNODB_SYS_TABLES WHERE FLAG & 64 AND NAME NOT RLIKE '/(#|FTS_0)';

@@ -260,12 +260,14 @@ static enum error_code allow_for_memory_tables(const struct replay *replay, stru
 }
 
 /* A table that has lost its DATA DIRECTORY keeps a flag for it, and crashes MariaDB 10.11 when it is next rebuilt
- * in place. Copying it clears the flag. One that a prepared XA transaction has locked is skipped. */
+ * in place. Copying it clears the flag. One that a prepared XA transaction has locked is skipped.
+ * 11.8 would put a partition back into the live server's directory, whatever skip_symbolic_links says. */
 static enum error_code adopt_outside_tables(struct scratch *scratch, struct error *err)
 {
     static const char statement[] =
         "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1205 DO 0; "
-        "SET foreign_key_checks = 0, innodb_lock_wait_timeout = 1, system_versioning_alter_history = KEEP; "
+        "SET foreign_key_checks = 0, innodb_lock_wait_timeout = 1, system_versioning_alter_history = KEEP, "
+        "sql_mode = 'NO_DIR_IN_CREATE'; "
         "FOR t IN (SELECT DISTINCT BINARY REPLACE(REPLACE(SUBSTRING_INDEX(NAME, '#', 1), "
         "'@0060', '@0060@0060'), '/', '@0060@002e@0060') AS name "
         "FROM information_schema.INNODB_SYS_TABLES WHERE FLAG & 64 AND NAME NOT RLIKE '/(#|FTS_0)') DO "
