@@ -416,15 +416,18 @@ const char *trouble(const struct node *node, const char *name, bool *connected)
 void propose_many(struct node *nodes, unsigned count, unsigned how_many)
 {
     CU_ASSERT_FATAL(wait_until(has_leader, nodes, count, WAIT_MS));
-    struct node *lead = leader(nodes, count);
-    for (unsigned i = 0; i < how_many; i++) {
-        char what = (char)('a' + i % 26);
-        uint64_t index;
-        struct error err;
-        CU_ASSERT_EQUAL(group_propose(lead->group, &what, 1, &index, &err), ERR_OK);
+    /* The members share this thread, so a leader that proposes for a whole election time loses its lease. */
+    for (unsigned i = 0; i < how_many;) {
+        struct node *lead = leader(nodes, count);
+        uint64_t until_us = clock_now_us() + ELECTION_US / 3, index;
+
+        for (; i < how_many && clock_now_us() < until_us; i++, expected++) {
+            char what = (char)('a' + i % 26);
+
+            CU_ASSERT_EQUAL(group_propose(lead->group, &what, 1, &index, NULL), ERR_OK);
+        }
+        CU_ASSERT_FATAL(wait_until(all_applied, nodes, count, WAIT_MS));
     }
-    expected += how_many;
-    CU_ASSERT(wait_until(all_applied, nodes, count, WAIT_MS));
 }
 
 void fixture_begin(const char *program)

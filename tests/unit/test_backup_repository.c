@@ -355,7 +355,7 @@ static void test_keys(void)
 {
     begin("keys");
     OK(try_key("printf '\\357\\273\\277%s ' $(tail -n 1)"));
-    OK(try_key("sed 's/$/\\r/' | iconv -t UTF-16"));
+    OK(try_key("sed 's/$/\\r/' | env -u GCONV_PATH iconv -t UTF-16"));
     FAILS(try_key("age-keygen"), ERR_REFUSED, "wrong key");
     FAILS(try_key("age-keygen -y"), ERR_INVALID, "not a key");
     FAILS(try_key("cat; age-keygen"), ERR_INVALID, "several keys");
