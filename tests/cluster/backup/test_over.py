@@ -149,9 +149,10 @@ def test_restored_and_undone(make_cluster, kind):
 
     other, began = story.replica(), wire.now_ns()
     os.write(keyboard, b"shop\n")
-    output = subprocess.run(story.command(other, "restore", "--to", "latest", "--line", "2", "--over"), stdin=terminal, check=True,
-                            text=True, capture_output=True).stdout
-    assert node.name + " keeps the end of that line" in output  # so this one replays the archive
+    result = subprocess.run(story.command(other, "restore", "--to", "latest", "--line", "2", "--over"), stdin=terminal, text=True,
+                            capture_output=True)
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert node.name + " keeps the end of that line" in result.stdout  # so this one replays the archive
     story.was_restored(owed, began)
     os.close(keyboard)
     os.close(terminal)
