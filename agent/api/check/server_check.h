@@ -1,9 +1,9 @@
 /* server_check.h - the regular check of this node's own server, and what it found last.
  *
- * The dbworker is asked every SERVER_CHECK_US, and sooner after a change of role and after a new fatal
- * finding. Nothing waits for it: it has a place of its own beside the agent's operations, and an operator's
- * check interrupts it. What an operator's check finds is kept in the same way. Nothing is kept of a server
- * that is down: the status says that by itself. */
+ * The dbworker is asked every SERVER_CHECK_US, and sooner after a change of role and after a new finding
+ * that is fatal or about a pooler. Nothing waits for it: it has a place of its own beside the agent's
+ * operations, and an operator's check interrupts it. What an operator's check finds is kept in the same way.
+ * Nothing is kept of a server that is down: the status says that by itself. */
 #ifndef MHA_API_CHECK_SERVER_CHECK_H
 #define MHA_API_CHECK_SERVER_CHECK_H
 
