@@ -12,11 +12,13 @@
 #include "common/base/moment.h"
 #include "common/net/control_client.h"
 #include "common/status/backup.h"
+#include "common/status/finding.h"
 #include "common/status/status.h"
 
 #define SWITCHOVER_MS 120000u
 #define POLL_US 50000u
 #define FOLLOW_US 20000000u
+#define COPY_LOCK_US 60000000u
 #define SPARE_BYTES 64000000u
 
 /* NULL: none accepts writes, whether or not it has the address. */
@@ -81,9 +83,9 @@ static enum error_code check_repository(const struct over *over, struct error *e
                      over->command->settings.repository);
 }
 
-/* `to` "": the best replica. */
-static enum error_code ask_for_switchover(const struct over *over, const char *to, bool only_check,
-                                          struct error *err)
+/* *locked: a check has found a backup's lock. */
+static enum error_code request_switchover(const struct over *over, const char *to, bool only_check,
+                                          bool *locked, struct error *err)
 {
     Mha__SwitchoverRequest request = MHA__SWITCHOVER_REQUEST__INIT;
     Mha__ControlReply *reply;
@@ -92,16 +94,50 @@ static enum error_code ask_for_switchover(const struct over *over, const char *t
     request.to = (char *)to;
     request.check = only_check;
     code = command_ask_agent(over->command, &request.base, SWITCHOVER_MS, &reply, err);
+    *locked = false;
     for (size_t i = 0; code == ERR_OK && only_check && i < reply->n_findings; i++)
-        if (reply->findings[i]->fatal)
+        if (reply->findings[i]->fatal) {
+            *locked = finding_is(reply->findings[i]->name, FINDING_BACKUP_LOCK);
             code = error_set(err, ERR_REFUSED, "%s: %s", reply->findings[i]->subject,
                              reply->findings[i]->problem);
+        }
     control_client_reply_free(reply);
     return code;
 }
 
+/* NULL: no host is making or verifying a copy. */
+static const Mha__NodeStatus *find_copier(const struct over *over)
+{
+    for (size_t i = 0; i < over->status->n_nodes; i++)
+        if (over->status->nodes[i]->backup && over->status->nodes[i]->backup->phase[0])
+            return over->status->nodes[i];
+    return NULL;
+}
+
+/* A restore begins a line, and that a copy, so the next restore often meets the lock of our own. `to` "": the
+ * best replica. */
+static enum error_code ask_for_switchover(struct over *over, const char *to, bool only_check,
+                                          struct error *err)
+{
+    uint64_t until_us = clock_now_us() + COPY_LOCK_US;
+
+    for (bool waited = false;; waited = true) {
+        bool locked, copied = over_read_status(over, NULL) == ERR_OK && find_copier(over);
+        enum error_code code = request_switchover(over, to, true, &locked, err);
+        const Mha__NodeStatus *copier = over_read_status(over, NULL) == ERR_OK ? find_copier(over) : NULL;
+
+        if (!locked || !(copied || copier))
+            return only_check ? code : request_switchover(over, to, false, &locked, err);
+        if (copier && clock_now_us() > until_us)
+            return error_prefix(err, "%s is still making a copy; see mhactl status", copier->name);
+        if (!waited)
+            task_phase("waiting for the lock of a copy that is under way", 0);
+        TRY(task_pause(POLL_US * 4, err));
+    }
+}
+
 /* So the old data serves until the restored server is known to run. */
-static enum error_code switch_to_replica(const struct over *over, struct error *err)
+static enum error_code switch_to_replica(struct over *over, struct error *err)
 {
     task_phase("switching over to a replica", 0);
     if (ask_for_switchover(over, "", false, err) != ERR_OK)
@@ -123,7 +159,7 @@ static enum error_code switch_to_this_node(struct over *over, struct error *err)
     uint64_t until_us;
 
     task_phase("switching over to this node", 0);
-    if (ask_for_switchover(over, over->self->name, false, err) != ERR_OK)
+    if (ask_for_switchover(over, over->command->settings.database.node, false, err) != ERR_OK)
         return refuse_taking_over(over, err);
     until_us = clock_now_us() + FOLLOW_US;
     while (over_read_status(over, err) == ERR_OK && task_pause(POLL_US, err) == ERR_OK)
@@ -243,7 +279,8 @@ static enum error_code prepare_keeping(struct over *over, struct error *err)
     over->keeps = !over->command->options.no_undo && (open_primary(over) || shelf_lacks_data(over->shelf));
     if (takes_over_first(over))
         TRY(check_archiver(over->self, false, err));
-    if (takes_over_first(over) && ask_for_switchover(over, over->self->name, true, err) != ERR_OK)
+    if (takes_over_first(over) &&
+        ask_for_switchover(over, over->command->settings.database.node, true, err) != ERR_OK)
         return refuse_taking_over(over, err);
     if (over->keeps && shelf_prepare(over->shelf, err) != ERR_OK)
         return error_prefix(err, "the present data cannot be kept (--no-undo does without)");
