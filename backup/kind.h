@@ -66,6 +66,9 @@ struct feed;
 
 /* As repository_get_stream. */
 enum error_code feed_stream(struct feed *feed, unsigned stream, int out, struct error *err);
+/* As repository_get_files, and part_reader_next for the part with that index. unpack.h uses these. */
+enum error_code feed_files(struct feed *feed, int *plain, struct error *err);
+enum error_code feed_part(struct feed *feed, size_t index, int *plain, struct error *err);
 /* As piece_reader_next. The first piece may begin before the copy does, and the last end after the target. */
 enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plain, struct error *err);
 
@@ -75,7 +78,7 @@ struct restore_order {
     struct position until; /* the result holds exactly this */
     const char *skip;      /* except for these transactions (base/ids.h), which the copy lacks */
     uint64_t log_bytes;    /* roughly, between the copy and `until` */
-    const char *directory; /* absolute, empty, and this user's */
+    const char *directory; /* absolute, and this user's; empty, but for what unpack.h goes on with */
     /* It is DATADIR/.mha4rdb-new, and will replace the local server's files. PostgreSQL's tablespaces are
      * staged as a rebuild stages them. Otherwise nothing outside `directory` is touched, now or when it runs. */
     bool in_place;
@@ -87,6 +90,12 @@ struct restore_order {
     bool trial;      /* the result is thrown away (restore/trial.h), so it need not be synced */
     bool only_check; /* an error says why this host cannot make that trial; nothing is unpacked */
 };
+
+/* What an interrupted attempt has unpacked stays for the next. */
+static inline bool restore_can_go_on(const struct restore_order *order)
+{
+    return !order->in_place && !order->trial;
+}
 
 /* The running agents must be able to log in to the result, so their accounts get this host's passwords. */
 static inline bool restore_sets_passwords(const struct restore_order *order)

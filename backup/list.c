@@ -22,8 +22,16 @@ static json_t *moment_json(uint64_t time_us)
     return time_us ? json_string(moment_format(time_us - time_us % SECOND_US).text) : json_null();
 }
 
-static json_t *describe_copy(struct repository *repository, const struct listed_copy *copy,
-                             const struct manifest *manifest)
+static bool is_continued(const struct inventory *inventory, const struct listed_copy *copy)
+{
+    for (size_t i = 0; copy->state == COPY_UNFINISHED && i < inventory->copy_count; i++)
+        if (inventory_uses(&inventory->copies[i], copy))
+            return true;
+    return false;
+}
+
+static json_t *describe_copy(struct repository *repository, const struct inventory *inventory,
+                             const struct listed_copy *copy, const struct manifest *manifest)
 {
     const struct copy_entry *entry = copy->entry;
     const char *failure = NULL;
@@ -36,16 +44,18 @@ static json_t *describe_copy(struct repository *repository, const struct listed_
     if (entry->failed_us)
         failure =
             repository_read_failure(repository, copy->line->name, entry, cause, &error) ? error.text : cause;
-    return json_pack(
-        "{ss ss so so sI sI so so so? ss? ss? ss? so? sb}", "name", entry->name, "state", states[copy->state],
-        "began", moment_json(entry->began_us), "ended", moment_json(entry->whole ? copy->ended_us : 0),
-        "bytes", (json_int_t)copy->bytes, "stored_bytes", (json_int_t)copy->stored_bytes, "verified",
-        moment_json(entry->verified_us), "failed", moment_json(entry->failed_us), "failure",
-        json_string(failure), "server_version", manifest->server_version[0] ? manifest->server_version : NULL,
-        "uncovered", manifest->uncovered[0] ? manifest->uncovered : NULL, "outcome",
-        entry->verified_us ? backup_outcome(outcome.restored) : NULL, "why_only_read",
-        json_string(outcome.why_only_read[0] ? outcome.why_only_read : NULL), "unsigned",
-        manifest->is_unsigned);
+    return json_pack("{ss ss so so sI sI so so so? ss? ss? ss? so? sb ss? sb}", "name", entry->name, "state",
+                     states[copy->state], "began", moment_json(entry->began_us), "ended",
+                     moment_json(entry->whole ? copy->ended_us : 0), "bytes", (json_int_t)copy->bytes,
+                     "stored_bytes", (json_int_t)copy->stored_bytes, "verified",
+                     moment_json(entry->verified_us), "failed", moment_json(entry->failed_us), "failure",
+                     json_string(failure), "server_version",
+                     manifest->server_version[0] ? manifest->server_version : NULL, "uncovered",
+                     manifest->uncovered[0] ? manifest->uncovered : NULL, "outcome",
+                     entry->verified_us ? backup_outcome(outcome.restored) : NULL, "why_only_read",
+                     json_string(outcome.why_only_read[0] ? outcome.why_only_read : NULL), "unsigned",
+                     manifest->is_unsigned, "base", manifest->base[0] ? manifest->base : NULL, "continued",
+                     is_continued(inventory, copy));
 }
 
 /* What one usable copy can restore, or several that overlap. */
@@ -110,7 +120,8 @@ static enum error_code describe_copies(struct repository *repository, const stru
             continue;
         if (copy->state >= COPY_WITHOUT_LOG)
             code = repository_read_manifest(repository, line->name, copy->entry->name, &manifest, err);
-        json_array_append_new(json_object_get(out, "copies"), describe_copy(repository, copy, &manifest));
+        json_array_append_new(json_object_get(out, "copies"),
+                              describe_copy(repository, inventory, copy, &manifest));
         if (copy->state == COPY_USABLE) {
             struct range range = range_of(copy, &manifest, &gaps);
 
@@ -160,6 +171,10 @@ static void print_copy(const json_t *copy)
     if (number_of(copy, "bytes"))
         printf(", %.0f MB (%.1f MB stored)", number_of(copy, "bytes") / 1e6,
                number_of(copy, "stored_bytes") / 1e6);
+    if (*text_of(copy, "base"))
+        printf(", changes since %s", text_of(copy, "base"));
+    if (json_is_true(json_object_get(copy, "continued")))
+        printf(", continued by a later copy");
     if (json_is_true(json_object_get(copy, "unsigned")))
         printf(", unsigned");
     if (*text_of(copy, "failed"))

@@ -155,6 +155,8 @@ static enum error_code read_options(const struct verb *verb, int argc, char **ar
         .rclone_config = value_if_taken(&line, "rclone-config"),
         .since = value_if_taken(&line, "since"),
         .table = value_if_taken(&line, "table"),
+        .database = value_if_taken(&line, "database"),
+        .as = value_if_taken(&line, "as"),
         .reason = value_if_taken(&line, "reason"),
         .over = value_if_taken(&line, "over") != NULL,
         .no_undo = value_if_taken(&line, "no-undo") != NULL,
@@ -163,6 +165,8 @@ static enum error_code read_options(const struct verb *verb, int argc, char **ar
         .check = value_if_taken(&line, "check") != NULL,
         .take_over = value_if_taken(&line, "take-over") != NULL,
         .allow_unsigned = value_if_taken(&line, "allow-unsigned") != NULL,
+        .full = value_if_taken(&line, "full") != NULL,
+        .replace = value_if_taken(&line, "replace") != NULL,
         .json = output && strcmp(output, "json") == 0,
     };
     if (output && !out->json && strcmp(output, "table") != 0)

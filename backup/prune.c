@@ -45,13 +45,13 @@ static bool pick_gap(void *context, uint64_t number)
     return line != &inventory->lines[inventory->line_count - 1];
 }
 
-/* Copies go first, so that an interruption leaves none without its log. */
+/* Copies go first, and the newest first, so that an interruption leaves none without its log or its layers. */
 static enum error_code prune_line(struct pruning *pruning, const struct line *line, struct error *err)
 {
     const struct inventory *inventory = pruning->retention.inventory;
     const char *verb = pruning->check ? "Would remove" : "Removed";
 
-    for (size_t i = 0; i < inventory->copy_count; i++) {
+    for (size_t i = inventory->copy_count; i-- > 0;) {
         const struct copy_entry *copy = inventory->copies[i].entry;
 
         if (inventory->copies[i].line != line || pruning->retention.copies[i] != KEEP_NOT)

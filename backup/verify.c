@@ -9,7 +9,7 @@
 #include "backup/base/task.h"
 #include "backup/repository/gaps.h"
 #include "backup/repository/inventory.h"
-#include "backup/repository/names.h"
+#include "backup/repository/layers.h"
 #include "backup/restore/target.h"
 #include "backup/restore/trial.h"
 #include "common/base/clock.h"
@@ -61,17 +61,35 @@ static enum error_code choose_copy(struct verification *work, struct error *err)
     return error_set(err, ERR_REFUSED, "the current line has no full copy yet; run `mhactl backup now`");
 }
 
+static enum error_code read_layers(struct verification *work, struct error *err)
+{
+    const struct manifest *manifest = &work->manifest;
+    struct part_reader *reader = part_reader_new(work->repository, work->line.name, manifest, 0);
+    size_t parts = layers_count_parts(manifest);
+    int plain = -1;
+    enum error_code code =
+        reader ? repository_get_files(work->repository, work->line.name, manifest, &plain, err)
+               : error_set(err, ERR_NO_MEMORY, "out of memory");
+
+    for (size_t i = 0; io_close(&plain), code == ERR_OK && i < parts; i++) {
+        code = part_reader_next(reader, &plain, err);
+        task_advance(manifest_bytes(manifest) / parts);
+    }
+    part_reader_free(reader);
+    return code;
+}
+
 static enum error_code read_copy(struct verification *work, struct error *err)
 {
     const struct manifest *manifest = &work->manifest;
-    enum error_code code =
-        repository_read_manifest(work->repository, work->line.name, work->copy->name, &work->manifest, err);
-    int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    uint64_t bytes = 0;
+    enum error_code code = ERR_OK;
+    int nowhere;
 
-    for (unsigned i = 0; code == ERR_OK && i < manifest->stream_count; i++)
-        bytes += manifest->streams[i].bytes;
-    task_phase("verifying the copy", bytes);
+    TRY(repository_read_manifest(work->repository, work->line.name, work->copy->name, &work->manifest, err));
+    task_phase("verifying the copy", manifest_bytes(manifest));
+    if (manifest->layer_count)
+        return read_layers(work, err);
+    nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
     for (unsigned i = 0; code == ERR_OK && i < manifest->stream_count; i++)
         code = repository_get_stream(work->repository, work->line.name, manifest, i, nowhere, err);
     io_close(&nowhere);

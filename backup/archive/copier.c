@@ -1,12 +1,16 @@
 #include "backup/archive/copier.h"
 
+#include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/param.h>
 
+#include "backup/archive/pace.h"
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
 #include "backup/kind.h"
 #include "backup/repository/inventory.h"
+#include "backup/repository/layers.h"
 #include "common/base/clock.h"
 #include "common/net/control_client.h"
 
@@ -19,6 +23,8 @@ struct copier {
     struct manifest manifest;
     struct piece_head head;
     bool hopeless; /* the chain will never cover the copy */
+    bool by_blocks;
+    struct pacer pacer;
 };
 
 static enum error_code take_lock(const struct backup_settings *settings, struct error *err)
@@ -97,6 +103,33 @@ static enum error_code choose_name(struct copier *copier, const struct line *lin
     return ERR_OK;
 }
 
+/* While release 0.3.0 may still prune here, it must be able to read every manifest. */
+static enum error_code choose_layers(struct copier *copier, const struct line *line, struct error *err)
+{
+    const struct command *command = copier->command;
+    const struct layer_wishes wishes = {command->options.full, !command->kind->log->logical};
+    struct manifest *manifest = &copier->manifest;
+    const char *why_full;
+    enum error_code code;
+
+    copier->by_blocks = command->settings.full_days && repository_is_signed_only(copier->repository);
+    if (!copier->by_blocks)
+        return ERR_OK;
+    TRY(layers_choose(copier->repository, line, wishes, manifest, &why_full, err));
+    if (manifest->layer_count)
+        task_phase("reading which blocks are stored already", 0);
+    code = repository_begin_blocks(copier->repository, line->name, manifest, err);
+    if (code == ERR_CORRUPT) {
+        printf("This copy is a full one: %s.\n", err->text);
+        manifest->layer_count = 0;
+        manifest->base[0] = '\0';
+        return repository_begin_blocks(copier->repository, line->name, manifest, err);
+    }
+    if (why_full)
+        printf("This copy is a full one: %s.\n", why_full);
+    return code;
+}
+
 static enum error_code choose_line(struct copier *copier, struct error *err)
 {
     struct line line;
@@ -110,6 +143,8 @@ static enum error_code choose_line(struct copier *copier, struct error *err)
         code = await_replica(copier, err);
     if (code == ERR_OK)
         code = choose_name(copier, &line, err);
+    if (code == ERR_OK)
+        code = choose_layers(copier, &line, err);
     line_free(&line);
     return code;
 }
@@ -181,14 +216,42 @@ static enum error_code await_covering_log(struct copier *copier, struct error *e
     }
 }
 
+/* The next copy goes on from its parts, unless the log needs their room. */
+static bool is_worth_keeping(const struct copier *copier, const struct error *err)
+{
+    const char *const no_room[] = {"nearly full", strerror(ENOSPC), "quota", "Quota", NULL};
+
+    return copier->by_blocks && !copier->hopeless && !text_has_any(err->text, no_room);
+}
+
+static void print_result(const struct copier *copier)
+{
+    const struct manifest *manifest = &copier->manifest;
+    uint64_t stored_bytes = 0;
+
+    for (unsigned i = 0; i < manifest->stream_count; i++)
+        stored_bytes += manifest->streams[i].stored_bytes;
+    printf("copy %s is complete in line %u: %.1f MB, stored as %.1f MB", manifest->name, copier->line.number,
+           (double)manifest_bytes(manifest) / 1e6, (double)stored_bytes / 1e6);
+    if (manifest->base[0])
+        printf(" of changes since %s", manifest->base);
+    if (manifest->layer_count > 1 &&
+        strcmp(manifest->layers[manifest->layer_count - 2].copy, manifest->base) != 0)
+        printf(", going on from the interrupted %s", manifest->layers[manifest->layer_count - 2].copy);
+    if (copier->pacer.pace.yielded_us >= SECONDS(1))
+        printf("; it gave way to other work for %.0f s", (double)copier->pacer.pace.yielded_us / 1e6);
+    putchar('\n');
+}
+
 static enum error_code make_copy(struct copier *copier, struct error *err)
 {
     const struct command *command = copier->command;
     struct manifest *manifest = &copier->manifest;
-    uint64_t bytes = 0, stored_bytes = 0;
-    enum error_code code =
-        command->kind->copy(&command->settings, copier->repository, copier->line, manifest, err);
+    enum error_code code;
 
+    repository_set_pace(copier->repository, pacer_wait, &copier->pacer);
+    code = command->kind->copy(&command->settings, copier->repository, copier->line, manifest, err);
+    code = repository_finish_blocks(copier->repository, code, err);
     manifest->ended_us = clock_wall_us();
     if (code == ERR_OK)
         code = await_covering_log(copier, err);
@@ -196,22 +259,18 @@ static enum error_code make_copy(struct copier *copier, struct error *err)
         struct error ignored;
 
         task_clean_up();
-        if (repository_check_owner(copier->repository, &ignored) == ERR_OK)
+        if (!is_worth_keeping(copier, err) && repository_check_owner(copier->repository, &ignored) == ERR_OK)
             repository_remove_copy(copier->repository, copier->line, manifest->name, &ignored);
         return code;
     }
-    for (unsigned i = 0; i < manifest->stream_count; i++) {
-        bytes += manifest->streams[i].bytes;
-        stored_bytes += manifest->streams[i].stored_bytes;
-    }
-    printf("copy %s is complete in line %u: %.1f MB, stored as %.1f MB\n", manifest->name,
-           copier->line.number, (double)bytes / 1e6, (double)stored_bytes / 1e6);
+    print_result(copier);
     return ERR_OK;
 }
 
 enum error_code copier_run(struct command *command, struct error *err)
 {
-    struct copier copier = {.command = command};
+    struct copier copier = {.command = command,
+                            .pacer = {command, .pace.rate_mb = command->settings.copy_rate_mb}};
     enum error_code code;
 
     TRY(take_lock(&command->settings, err));

@@ -15,6 +15,9 @@
 #include "common/base/foreign.h"
 #include "common/base/message.h"
 #include "common/net/control_client.h"
+#include "common/status/status.h"
+
+#define GLANCE_MS 200
 
 enum error_code command_ask_agent(const struct command *command, const ProtobufCMessage *body,
                                   uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err)
@@ -33,6 +36,25 @@ enum error_code command_ask_agent(const struct command *command, const ProtobufC
     control_client_reply_free(*reply);
     *reply = NULL;
     return ERR_REFUSED;
+}
+
+uint64_t command_commits_wait_ms(const struct command *command)
+{
+    Mha__StatusRequest request = MHA__STATUS_REQUEST__INIT;
+    Mha__ControlReply *reply = NULL;
+    const Mha__NodeStatus *primary;
+    struct error ignored;
+    uint64_t wait_ms = 0;
+
+    if (command_ask_agent(command, &request.base, GLANCE_MS, &reply, &ignored) != ERR_OK)
+        return 0;
+    primary = reply->status ? status_primary(reply->status) : NULL;
+    if (primary && primary->reachable && !primary->self && primary->database)
+        for (size_t i = 0; i < reply->status->n_nodes; i++)
+            if (reply->status->nodes[i]->self && reply->status->nodes[i]->in_sync)
+                wait_ms = primary->database->acknowledgement_wait_ms;
+    control_client_reply_free(reply);
+    return wait_ms;
 }
 
 static enum error_code become_user(struct command_user user, struct error *err)

@@ -14,8 +14,8 @@ struct backup_kind;
 struct command_options {
     const char *argument, *datadir;
     const char *to, *skip, *into, *line, *from, *key, *cluster, *rclone_config;
-    const char *since, *table, *reason;
-    bool over, no_undo, old_primary_is_off, yes, check, take_over, json, allow_unsigned;
+    const char *since, *table, *database, *as, *reason;
+    bool over, no_undo, old_primary_is_off, yes, check, take_over, json, allow_unsigned, full, replace;
 };
 
 struct command {
@@ -32,6 +32,8 @@ typedef enum error_code command_run(struct command *command, struct error *err);
  * control_client_reply_free. */
 enum error_code command_ask_agent(const struct command *command, const ProtobufCMessage *body,
                                   uint32_t timeout_ms, Mha__ControlReply **reply, struct error *err);
+/* For how long the oldest commit on another host has waited, if it can be waiting for this node; otherwise 0. */
+uint64_t command_commits_wait_ms(const struct command *command);
 /* Root becomes the owner of the agent's data_dir for good, so that the service can use what it writes.
  * Nothing happens to other users, or on a host without an agent. */
 enum error_code command_become_service(const struct command *command, struct error *err);

@@ -10,6 +10,7 @@
 #define BACKUP_RCLONE "rclone:"
 #define BACKUP_VERIFY_AUTO "auto"
 #define BACKUP_PATH_BYTES 512
+#define BACKUP_THREADS_MAX 64
 #define BACKUP_IDENTITY_BYTES 33
 
 struct backup_settings {
@@ -29,8 +30,11 @@ struct backup_settings {
     char copy_at_text[256];
     struct cron copy_at; /* local time; only if backup.conf exists */
     unsigned keep_days, keep_monthly;
-    unsigned verify_days; /* 0: never */
-    unsigned timeout_s;   /* without any progress */
+    unsigned full_days;    /* between full copies; 0: each is one, and is stored as the server sent it */
+    unsigned threads;      /* that pack or unpack a copy */
+    unsigned copy_rate_mb; /* read from the server per second; 0: no limit */
+    unsigned verify_days;  /* 0: never */
+    unsigned timeout_s;    /* without any progress */
     char state_dir[BACKUP_PATH_BYTES];
     char verify_dir[BACKUP_PATH_BYTES];    /* as given */
     char verify_in[BACKUP_PATH_BYTES + 8]; /* where that makes a verification restore; "": it only reads */

@@ -21,6 +21,7 @@
 #include "backup/mysql/coverage.h"
 #include "backup/mysql/numbers.h"
 #include "backup/mysql/replay.h"
+#include "backup/restore/unpack.h"
 #include "common/base/clock.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
@@ -74,7 +75,7 @@ static enum error_code remove_matching(const struct scratch *scratch, const char
     return code;
 }
 
-static enum error_code unpack_copy(const struct scratch *scratch, struct feed *feed, struct error *err)
+static enum error_code unpack_stream(const struct scratch *scratch, struct feed *feed, struct error *err)
 {
     const char *directory = scratch->order->directory;
     char program[PATH_MAX];
@@ -368,7 +369,9 @@ static enum error_code check_trial(const struct scratch *scratch, struct error *
 static enum error_code build_directory(struct scratch *scratch, struct feed *feed, struct text *advice,
                                        struct error *err)
 {
-    TRY(unpack_copy(scratch, feed, err));
+    TRY(scratch->order->manifest->layer_count
+            ? unpack_blocks(scratch->order, &(struct unpack_places){0}, feed, err)
+            : unpack_stream(scratch, feed, err));
     if (scratch->mariadb)
         TRY(prepare_copy(scratch, advice, err));
     TRY(scratch_start(scratch, err));

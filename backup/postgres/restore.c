@@ -12,6 +12,7 @@
 #include "backup/postgres/history.h"
 #include "backup/postgres/server.h"
 #include "backup/restore/local.h"
+#include "backup/restore/unpack.h"
 #include "common/base/file.h"
 #include "common/base/io.h"
 #include "common/base/shell.h"
@@ -37,7 +38,9 @@ static enum error_code read_order(struct pg_restore *restore, struct error *err)
 
 /* ---- the copy ---- */
 
-/* Leaves out what made it a member, and what would lead to the live tablespaces. */
+/* What made it a member, and what would lead to the live tablespaces. */
+static const char *const left_out[] = {".mha4rdb-*", "mha4rdb.pgpass*", "*.signal", "tablespace_map", NULL};
+
 static enum error_code unpack_stream(struct feed *feed, unsigned stream, const char *folder,
                                      struct error *err)
 {
@@ -50,10 +53,14 @@ static enum error_code unpack_stream(struct feed *feed, unsigned stream, const c
                           "--touch",
                           "--no-same-owner",
                           "--preserve-permissions",
-                          "--exclude=.mha4rdb-*",
-                          "--exclude=mha4rdb.pgpass*",
-                          "--exclude=*.signal",
-                          "--exclude=tablespace_map",
+                          "--exclude",
+                          left_out[0],
+                          "--exclude",
+                          left_out[1],
+                          "--exclude",
+                          left_out[2],
+                          "--exclude",
+                          left_out[3],
                           "--directory",
                           folder,
                           NULL};
@@ -78,21 +85,23 @@ static enum error_code unpack_stream(struct feed *feed, unsigned stream, const c
 static enum error_code unpack_copy(struct pg_restore *restore, struct feed *feed, struct error *err)
 {
     const struct manifest *manifest = restore->order->manifest;
-    uint64_t bytes = 0;
+    struct unpack_places places = {.left_out = left_out, .keeps_modes = true};
+    char folders[COPY_STREAMS_MAX][32];
 
-    for (unsigned i = 0; i < manifest->stream_count; i++)
-        bytes += manifest->streams[i].bytes;
-    task_phase("unpacking the copy", bytes);
     for (unsigned i = 0, oid; i < manifest->stream_count; i++) {
         const char *name = manifest->streams[i].name;
-        char folder[32] = ".";
 
         if (sscanf(name, PG_STREAM_TABLESPACE "%u", &oid) == 1) {
-            snprintf(folder, sizeof folder, "pg_tblspc/%u", oid);
+            snprintf(folders[i], sizeof folders[i], "pg_tblspc/%u", oid);
+            places.folders[i] = folders[i];
             TRY(pg_places_add_tablespace(restore, oid, words_find(&restore->detail, name) ?: "", err));
         }
-        TRY(unpack_stream(feed, i, folder, err));
     }
+    if (manifest->layer_count)
+        return unpack_blocks(restore->order, &places, feed, err);
+    task_phase("unpacking the copy", manifest_bytes(manifest));
+    for (unsigned i = 0; i < manifest->stream_count; i++)
+        TRY(unpack_stream(feed, i, places.folders[i] ?: ".", err));
     return ERR_OK;
 }
 

@@ -5,32 +5,19 @@
 #include <sys/param.h>
 
 #define PASSWORD_FILE "mha4rdb.pgpass"
-#define NAME_BYTES 100
-#define AT_SIZE 124
-#define SIZE_BYTES 12
-
-/* Octal, or from 8 GB on binary after a byte 0x80. */
-static uint64_t read_size(const unsigned char *field)
-{
-    bool binary = field[0] & 0x80;
-    uint64_t size = 0;
-
-    for (unsigned i = binary; i < SIZE_BYTES && (binary || (field[i] >= '0' && field[i] <= '7')); i++)
-        size = binary ? size << 8 | field[i] : size << 3 | (uint64_t)(field[i] - '0');
-    return size;
-}
 
 /* In any folder: data that a restore has kept can lie inside the data directory. */
 static void begin_entry(struct pg_secrets *secrets)
 {
-    uint64_t size = read_size((const unsigned char *)secrets->header + AT_SIZE);
-    char name[NAME_BYTES + 1];
+    const struct tar_header *header = (const struct tar_header *)secrets->header;
+    uint64_t size = TAR_NUMBER(header->size);
+    char name[sizeof header->name + 1];
 
-    snprintf(name, sizeof name, "%.*s", NAME_BYTES, secrets->header);
+    snprintf(name, sizeof name, "%.*s", (int)sizeof header->name, header->name);
     if (secrets->see)
         secrets->see(secrets->see_context, name);
     secrets->drops = strncmp(basename(name), PASSWORD_FILE, strlen(PASSWORD_FILE)) == 0;
-    secrets->left_bytes = size + -size % PG_TAR_BLOCK_BYTES;
+    secrets->left_bytes = size + tar_padding(size);
     secrets->header_bytes = 0;
 }
 

@@ -6,16 +6,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "backup/base/tar.h"
 #include "common/base/error.h"
-
-#define PG_TAR_BLOCK_BYTES 512
 
 /* Zeroed at the beginning of each archive, but for `see`. */
 struct pg_secrets {
     void (*see)(void *context, const char *name); /* each entry; may be NULL */
     void *see_context;
 
-    char header[PG_TAR_BLOCK_BYTES];
+    char header[TAR_BLOCK_BYTES];
     size_t header_bytes; /* so far */
     uint64_t left_bytes; /* of the entry's content and padding */
     bool drops;          /* this entry */

@@ -99,6 +99,10 @@ valid() {
     *:kind) form='mariadb|galera|mysql|postgresql' ;;
     *:path) form='line-[-0-9oe]+/copy/[^/[:cntrl:]]+' ;;
     *:name) form='base|tablespace-[0-9]+' ;;
+    *:format) form='[12]?' ;;
+    *:layer) form="[0-9]{8}T[0-9]{6}Z-[^/[:cntrl:]]+ $number" ;;
+    *:extent) form="[0-9a-f]{32} $number $number" ;;
+    *:file) form="[fd] [0-9a-f]{1,32} $number [0-7]{1,3}" ;;
     *:server_version) form='[[:print:]]*' ;;
     *_us | *:major | *:segment_bytes | *:max_prepared_transactions) form=$number ;;
     *:redo) form=$lsn ;;
@@ -128,6 +132,61 @@ stream() {
         admit "$copy/$1.0000" "$opening"
         cat "$opening" - | decrypt | zstd -qcd
     fi
+}
+
+# sealed FILE: the content of a part or of the list of files
+sealed() {
+    decrypt <"$repository/$1" | {
+        [[ $(head -c 96 | tail -c 83) == "$(echo part | signature "$1")" ]] || forged "$1"
+        zstd -qcd
+    }
+}
+
+# Writes the extents of all layers in turn, each into the file that is named after its key.
+gather_blocks() {
+    local name count number part key offset length
+    mkdir "$blocks"
+    sealed "$copy/files" >"$work/files"
+    sed -n 's/^      "\(copy\|count\)": "\?\([^"]*\)"\?,$/\2/p' "$work/manifest" | while read -r name && read -r count; do
+        valid "$copy" layer "$name $count"
+        for ((number = 0; number < count; number++)); do
+            printf -v part '%s/%s/parts/%06d' "${copy%/*}" "$name" "$number"
+            [[ -f $repository/$part ]] || fail "$part is missing"
+            sealed "$part" | while read -r key offset length; do
+                valid "$part" extent "$key $offset $length"
+                dd "of=$blocks/$key" "seek=$offset" "count=$length" bs=1M iflag=fullblock,count_bytes oflag=seek_bytes conv=notrunc status=none
+            done
+        done
+    done
+}
+
+# place STREAM DIRECTORY [NAMES]: moves its files there, but for those whose path has one of NAMES, a regular expression
+place() {
+    local type key size mode path left_out="/(${3:-\.\.})/"
+    while read -r type key size mode path; do
+        valid "$copy/files" file "$type $key $size $mode"
+        printf -v path %b "$path"
+        [[ $path == "$1"/* && $path/ != */../* && ! $path/ =~ $left_out ]] || continue
+        path=$2/${path#*/}
+        [[ -d ${path%/*} ]] || mkdir -p "${path%/*}"
+        if [[ $type == d ]]; then
+            mkdir -p "$path"
+        else
+            truncate -s "$size" "$blocks/$key"
+            mv "$blocks/$key" "$path"
+        fi
+    done <"$work/files"
+}
+
+# unpack STREAM DIRECTORY NAMES COMMAND...: COMMAND unpacks a stream that was stored as it came. "base" is the last.
+unpack() {
+    if [[ $format != 2 ]]; then
+        stream "$1" | "${@:4}"
+        return
+    fi
+    [[ -d $blocks ]] || gather_blocks
+    place "${@:1:3}"
+    [[ $1 != base ]] || rm -r "$blocks"
 }
 
 # with_piece PIECE COMMAND...: checks it, and runs the command with its head in the file $own and its log as input
@@ -217,6 +276,8 @@ if ! check "$copy/manifest.json" "$work/manifest"; then
     admit "$copy/manifest.json" "$work/manifest"
 fi
 for key in from to ended_us server_version; do valid "$copy" $key "$(manifest $key)"; done
+format=$(manifest format) blocks=$into/.mha4rdb-blocks
+valid "$copy" format "$format"
 while IFS= read -r name; do valid "$copy" name "$name"; done < <(streams)
 detail=$(manifest detail)
 if [[ $kind == postgresql ]]; then

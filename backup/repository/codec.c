@@ -22,12 +22,12 @@ static enum error_code damage_error(struct error *err)
     return error_set(err, ERR_CORRUPT, "damaged: a field is missing or invalid");
 }
 
-static enum error_code check_format(uint64_t format, struct error *err)
+static enum error_code check_format(uint64_t format, int newest, struct error *err)
 {
-    if (format > REPOSITORY_FORMAT)
+    if (format > (uint64_t)newest)
         return error_set(err, ERR_NEWER,
                          "it has format %" PRIu64 ", but this release reads only format %d; upgrade mha4rdb",
-                         format, REPOSITORY_FORMAT);
+                         format, newest);
     return format ? ERR_OK : damage_error(err);
 }
 
@@ -79,7 +79,7 @@ enum error_code codec_parse_head(char *text, struct piece_head *out, struct erro
             text_parse_number(value_of(text, end, "bytes"), UINT64_MAX, &out->bytes) &&
             text_parse_number(value_of(text, end, "transactions"), UINT64_MAX, &out->transactions) &&
             copy_text(out->detail, sizeof out->detail, value_of(text, end, "detail"));
-    TRY(check_format(format, err));
+    TRY(check_format(format, REPOSITORY_FORMAT, err));
     return sound ? ERR_OK : damage_error(err);
 }
 
@@ -94,14 +94,14 @@ static char *dump_json(json_t *object)
     return text;
 }
 
-static enum error_code load_json(const char *text, json_t **object, struct error *err)
+static enum error_code load_json(const char *text, int newest, json_t **object, struct error *err)
 {
     json_error_t problem;
 
     *object = json_loads(text, JSON_REJECT_DUPLICATES, &problem);
     if (!*object)
         return error_set(err, ERR_CORRUPT, "damaged: line %d is not valid JSON", problem.line);
-    return check_format((uint64_t)json_integer_value(json_object_get(*object, "format")), err);
+    return check_format((uint64_t)json_integer_value(json_object_get(*object, "format")), newest, err);
 }
 
 static bool get_text(const json_t *object, const char *key, char *to, size_t size)
@@ -122,6 +122,28 @@ static bool get_position(const json_t *object, const char *key, struct position 
     const char *text = json_string_value(json_object_get(object, key));
 
     return text && position_parse(text, out);
+}
+
+/* Takes `object` over. */
+static json_t *with_layers(json_t *object, const struct manifest *manifest)
+{
+    json_t *layers = json_array();
+    int failed = 0;
+
+    for (const struct copy_layer *layer = manifest->layers; layer < manifest->layers + manifest->layer_count;
+         layer++)
+        failed |= json_array_append_new(layers, json_pack("{ss sI sI}", "copy", layer->copy, "count",
+                                                          (json_int_t)layer->parts, "stored_bytes",
+                                                          (json_int_t)layer->stored_bytes));
+    if (manifest->layer_count)
+        failed |= json_object_update_new(
+            object, json_pack("{si ss sI sI sO}", "format", LAYERS_FORMAT, "base", manifest->base,
+                              "full_bytes", (json_int_t)manifest->full_bytes, "files_bytes",
+                              (json_int_t)manifest->files_bytes, "layers", layers));
+    json_decref(layers);
+    if (failed)
+        json_decref(object);
+    return failed ? NULL : object;
 }
 
 char *codec_format_manifest(const struct manifest *manifest)
@@ -145,13 +167,36 @@ char *codec_format_manifest(const struct manifest *manifest)
         }
     }
     /* The mark may need all 64 bits, which JSON's numbers lack. */
-    return dump_json(json_pack("{si ss ss sI sI ss ss ss ss ss sb si si so}", "format", REPOSITORY_FORMAT,
-                               "node", manifest->node, "server_version", manifest->server_version, "began_us",
-                               (json_int_t)manifest->began_us, "ended_us", (json_int_t)manifest->ended_us,
-                               "from", from, "to", to, "mark", path_format("%" PRIu64, manifest->mark).text,
-                               "detail", manifest->detail, "uncovered", manifest->uncovered, "incomplete",
-                               manifest->incomplete, "keep_days", (int)manifest->keep_days, "keep_monthly",
-                               (int)manifest->keep_monthly, "streams", streams));
+    return dump_json(with_layers(
+        json_pack("{si ss ss sI sI ss ss ss ss ss sb si si so}", "format", REPOSITORY_FORMAT, "node",
+                  manifest->node, "server_version", manifest->server_version, "began_us",
+                  (json_int_t)manifest->began_us, "ended_us", (json_int_t)manifest->ended_us, "from", from,
+                  "to", to, "mark", path_format("%" PRIu64, manifest->mark).text, "detail", manifest->detail,
+                  "uncovered", manifest->uncovered, "incomplete", manifest->incomplete, "keep_days",
+                  (int)manifest->keep_days, "keep_monthly", (int)manifest->keep_monthly, "streams", streams),
+        manifest));
+}
+
+static bool get_layers(const json_t *object, struct manifest *out)
+{
+    const json_t *layers = json_object_get(object, "layers");
+
+    if (json_integer_value(json_object_get(object, "format")) < LAYERS_FORMAT)
+        return true;
+    for (; out->layer_count < json_array_size(layers); out->layer_count++) {
+        const json_t *item = json_array_get(layers, out->layer_count);
+        struct copy_layer *layer = &out->layers[out->layer_count];
+        uint64_t parts, began_us;
+
+        if (out->layer_count == COPY_LAYERS_MAX || !get_text(item, "copy", layer->copy, sizeof layer->copy) ||
+            !name_parse_copy(layer->copy, &began_us) || !get_number(item, "count", &parts) ||
+            parts > INT32_MAX || !get_number(item, "stored_bytes", &layer->stored_bytes))
+            return false;
+        layer->parts = (unsigned)parts;
+    }
+    return out->layer_count && get_text(object, "base", out->base, sizeof out->base) &&
+           get_number(object, "full_bytes", &out->full_bytes) &&
+           get_number(object, "files_bytes", &out->files_bytes);
 }
 
 static bool get_streams(const json_t *streams, struct manifest *out)
@@ -164,8 +209,8 @@ static bool get_streams(const json_t *streams, struct manifest *out)
         uint64_t parts;
 
         if (!get_text(object, "name", stream->name, sizeof stream->name) || !name_is_stream(stream->name) ||
-            !get_number(object, "parts", &parts) || parts == 0 || parts > INT32_MAX ||
-            !get_number(object, "bytes", &stream->bytes) ||
+            !get_number(object, "parts", &parts) || (parts == 0) != (out->layer_count > 0) ||
+            parts > INT32_MAX || !get_number(object, "bytes", &stream->bytes) ||
             !get_number(object, "stored_bytes", &stream->stored_bytes))
             return false;
         stream->parts = (unsigned)parts;
@@ -176,7 +221,7 @@ static bool get_streams(const json_t *streams, struct manifest *out)
 enum error_code codec_parse_manifest(const char *text, struct manifest *out, struct error *err)
 {
     json_t *object;
-    enum error_code code = load_json(text, &object, err);
+    enum error_code code = load_json(text, LAYERS_FORMAT, &object, err);
 
     memset(out, 0, sizeof *out);
     if (code == ERR_OK &&
@@ -185,7 +230,7 @@ enum error_code codec_parse_manifest(const char *text, struct manifest *out, str
           get_number(object, "began_us", &out->began_us) && get_number(object, "ended_us", &out->ended_us) &&
           get_position(object, "from", &out->from) && get_position(object, "to", &out->to) &&
           text_parse_number(json_string_value(json_object_get(object, "mark")), UINT64_MAX, &out->mark) &&
-          get_text(object, "detail", out->detail, sizeof out->detail) &&
+          get_text(object, "detail", out->detail, sizeof out->detail) && get_layers(object, out) &&
           get_streams(json_object_get(object, "streams"), out)))
         code = damage_error(err);
     get_text(object, "uncovered", out->uncovered, sizeof out->uncovered);
@@ -211,7 +256,7 @@ char *codec_format_gap(const struct gap *gap)
 enum error_code codec_parse_gap(const char *text, struct gap *out, struct error *err)
 {
     json_t *object;
-    enum error_code code = load_json(text, &object, err);
+    enum error_code code = load_json(text, REPOSITORY_FORMAT, &object, err);
 
     if (code == ERR_OK &&
         !(get_position(object, "before", &out->before) && get_number(object, "time_us", &out->time_us) &&
@@ -235,7 +280,7 @@ enum error_code codec_parse_owner(const char *text, struct repository_owner *out
                                   struct error *err)
 {
     json_t *object;
-    enum error_code code = load_json(text, &object, err);
+    enum error_code code = load_json(text, REPOSITORY_FORMAT, &object, err);
 
     if (code == ERR_OK && !(get_text(object, "identity", out->identity, sizeof out->identity) &&
                             out->identity[0] && get_text(object, "kind", out->kind, sizeof out->kind) &&

@@ -6,6 +6,7 @@
 #include "backup/repository/repository.h"
 
 #define REPOSITORY_FORMAT 1
+#define LAYERS_FORMAT 2 /* of a manifest that has layers */
 #define HEAD_BYTES_MAX (128 << 10)
 #define KEY_BYTES 80
 #define KEY_SIGNED_ONLY "# signed-only"

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "backup/repository/layers.h"
 #include "backup/repository/trust.h"
 #include "common/base/clock.h"
 #include "common/base/text.h"
@@ -33,6 +34,8 @@ enum error_code repository_check_parts(struct repository *repository, struct lin
     struct path folder = path_in_copy(line, manifest->name, "");
     struct tally tally = {.manifest = manifest};
 
+    if (manifest->layer_count)
+        return layers_check(repository, line, manifest, err);
     TRY(storage_list(&repository->storage, folder.text, 1, see_part, &tally, err));
     for (unsigned i = 0; i < manifest->stream_count; i++)
         if (tally.bytes[i] != manifest->streams[i].stored_bytes)

@@ -288,6 +288,50 @@ static enum error_code get_file(const struct storage *storage, const char *path,
     return get_beginning(storage, path, out, JOB_ALL, err);
 }
 
+static enum error_code get_many(const struct storage *storage, int names, const char *directory,
+                                struct error *err)
+{
+    FILE *file = fdopen(names, "r");
+    enum error_code code = ERR_OK;
+    struct path name;
+
+    if (!file)
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    while (code == ERR_OK && fgets(name.text, sizeof name.text, file)) {
+        struct path to;
+        int out;
+
+        name.text[strcspn(name.text, "\n")] = '\0';
+        to = path_join(directory, name.text);
+        job_set_subject(path_join(storage->root.text, name.text).text);
+        for (char *slash = to.text + strlen(directory); (slash = strchr(slash + 1, '/')); *slash = '/') {
+            *slash = '\0';
+            mkdir(to.text, 0700);
+        }
+        out = open(to.text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        code = out < 0 ? directory_error(SPRINTF("copy it to %s", directory), err)
+                       : get_file(storage, name.text, out, err);
+        io_close(&out);
+    }
+    fclose(file);
+    return code;
+}
+
+enum error_code storage_take_local(const struct storage *storage, const char *path, int *file,
+                                   struct error *err)
+{
+    int folder = open_folder(storage, folder_of(path), false);
+    enum error_code code = ERR_OK;
+
+    *file = folder < 0 ? -1 : open_file(folder, basename(path));
+    if (*file >= 0)
+        unlinkat(folder, basename(path), 0);
+    else if (errno != ENOENT)
+        code = directory_error(SPRINTF("read %s", path_join(storage->root.text, path).text), err);
+    io_close(&folder);
+    return code;
+}
+
 static enum error_code get_openings(const struct storage *storage, const char *folder, int names, int out,
                                     struct error *err)
 {
@@ -329,4 +373,5 @@ const struct storage_kind storage_directory = {.prepare = prepare_root,
                                                .put = put_file,
                                                .get = get_file,
                                                .get_openings = get_openings,
+                                               .get_many = get_many,
                                                .remove = remove_files};

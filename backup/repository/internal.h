@@ -10,7 +10,11 @@ struct repository {
     struct storage storage;
     struct pack_key key;
     struct signer signer;
-    uint64_t part_bytes;
+    uint64_t part_bytes;             /* of a stream that is stored as it came */
+    size_t part_content_bytes;       /* of a copy with layers */
+    struct part_writer *part_writer; /* NULL: streams are stored as they come */
+    copy_pace *pace;
+    void *pace_context;
     bool sifts; /* repository_sift_chains */
 
     /* trust.h */

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "backup/repository/names.h"
@@ -171,6 +172,10 @@ static enum error_code examine_copy(struct repository *repository, struct listed
             copy->bytes += manifest.streams[i].bytes;
             copy->stored_bytes += manifest.streams[i].stored_bytes;
         }
+        if (!(copy->layers = calloc(manifest.layer_count + 1, sizeof *copy->layers)))
+            return error_set(err, ERR_NO_MEMORY, "out of memory");
+        for (; copy->layer_count < manifest.layer_count; copy->layer_count++)
+            strcpy(copy->layers[copy->layer_count], manifest.layers[copy->layer_count].copy);
         code = repository_check_parts(repository, copy->line->name, &manifest, err);
     }
     if (code == ERR_OK && !copy->entry->damaged) {
@@ -210,8 +215,18 @@ enum error_code inventory_read(struct repository *repository, struct inventory *
     return code;
 }
 
+bool inventory_uses(const struct listed_copy *copy, const struct listed_copy *other)
+{
+    for (unsigned i = 0; copy->line == other->line && i < copy->layer_count; i++)
+        if (strcmp(copy->layers[i], other->entry->name) == 0)
+            return true;
+    return false;
+}
+
 void inventory_free(struct inventory *inventory)
 {
+    for (size_t i = 0; i < inventory->copy_count; i++)
+        free(inventory->copies[i].layers);
     for (size_t i = 0; i < inventory->line_count; i++)
         line_free(&inventory->lines[i]);
     free(inventory->lines);

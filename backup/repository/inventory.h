@@ -18,7 +18,9 @@ struct listed_copy {
     enum copy_state state;
     uint64_t ended_us; /* without a manifest: when it began */
     uint64_t bytes, stored_bytes;
-    struct piece_range needs; /* of a usable one: the pieces without which it cannot start */
+    struct piece_range needs;        /* of a usable one: the pieces without which it cannot start */
+    char (*layers)[COPY_NAME_BYTES]; /* the folders of its line that have its blocks, oldest first */
+    unsigned layer_count;
 };
 
 /* Oldest first, by line. */
@@ -32,6 +34,8 @@ struct inventory {
 /* Reads each manifest and a few heads. Free it in every case. */
 enum error_code inventory_read(struct repository *repository, struct inventory *out, struct error *err);
 void inventory_free(struct inventory *inventory);
+/* Whether some of the blocks of `copy` are in the folder of `other`. Pure. */
+bool inventory_uses(const struct listed_copy *copy, const struct listed_copy *other);
 
 struct found_piece {
     bool exists;

@@ -1,12 +1,12 @@
 #include "backup/repository/keep.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 #include <time.h>
 
 #include "backup/repository/names.h"
 
-#define LONGEST_COPY_US (7 * DAY_US)
 #define REPLICA_LAG_US (DAY_US / 4) /* how far before its beginning a copy under way may need the log */
 
 static uint64_t time_before(uint64_t time_us, uint64_t span_us)
@@ -47,9 +47,15 @@ static int month_of(const struct listed_copy *copy)
     return parts.tm_year * 12 + parts.tm_mon;
 }
 
-/* Only such a copy makes up for an older one. */
-static bool is_sound(const struct listed_copy *copy)
+/* Only such a copy makes up for an older one. The damage to another copy may lie in a layer that they share. */
+static bool is_sound(const struct inventory *inventory, const struct listed_copy *copy)
 {
+    for (const struct listed_copy *other = inventory->copies;
+         copy->layer_count && other < inventory->copies + inventory->copy_count; other++)
+        if (other->line == copy->line && other->layer_count && other->entry->damaged &&
+            strcmp(other->layers[0], copy->layers[0]) == 0 &&
+            copy->entry->verified_us <= other->entry->failed_us)
+            return false;
     return copy->state == COPY_USABLE && !copy->entry->failed_us;
 }
 
@@ -64,10 +70,10 @@ static void keep_recent(struct retention *retention, uint64_t now_us)
         bool recent = copy->ended_us > retention->horizon_us, stays = recent || !superseded;
 
         if (copy->state == COPY_UNFINISHED) /* it may be under way */
-            stays = copy->entry->began_us > time_before(now_us, superseded ? DAY_US : LONGEST_COPY_US);
+            stays = copy->entry->began_us > time_before(now_us, superseded ? DAY_US : COPY_RESUMABLE_US);
         if (copy->state == COPY_USABLE)
             stays |= covered != copy->line && end_of(copy->line) >= retention->horizon_us;
-        if (is_sound(copy)) {
+        if (is_sound(inventory, copy)) {
             covered = recent ? covered : copy->line;
             superseded = true;
             if (!verified && copy->entry->verified_us) {
@@ -88,7 +94,7 @@ static void keep_recent(struct retention *retention, uint64_t now_us)
 static bool is_first_of_month(const struct inventory *inventory, size_t index)
 {
     for (size_t i = 0; i < index; i++)
-        if (is_sound(&inventory->copies[i]) &&
+        if (is_sound(inventory, &inventory->copies[i]) &&
             month_of(&inventory->copies[i]) == month_of(&inventory->copies[index]))
             return false;
     return inventory->copies[index].state == COPY_USABLE;
@@ -101,6 +107,18 @@ static void keep_monthly(struct retention *retention, unsigned count)
             retention->copies[i] = KEEP_ALONE;
             count--;
         }
+}
+
+/* A copy lists all its layers, also those that it has from its base. */
+static void keep_layers(struct retention *retention)
+{
+    const struct inventory *inventory = retention->inventory;
+
+    for (size_t i = inventory->copy_count; i-- > 0;)
+        for (size_t k = 0; retention->copies[i] != KEEP_NOT && k < i; k++)
+            if (retention->copies[k] == KEEP_NOT &&
+                inventory_uses(&inventory->copies[i], &inventory->copies[k]))
+                retention->copies[k] = KEEP_ALONE;
 }
 
 static size_t first_kept_piece(const struct retention *retention, const struct line *line)
@@ -137,6 +155,7 @@ bool keep_decide(const struct inventory *inventory, uint64_t now_us, unsigned da
     out->horizon_us = MIN(time_before(now_us, days * DAY_US), find_horizon(inventory, days * DAY_US));
     keep_recent(out, now_us);
     keep_monthly(out, monthly);
+    keep_layers(out);
     for (size_t i = 0; i < inventory->line_count; i++)
         out->log_from[i] = first_kept_piece(out, &inventory->lines[i]);
     return true;
@@ -157,8 +176,8 @@ bool keep_piece(const struct retention *retention, const struct line *line, cons
     for (size_t i = 0; i < inventory->copy_count; i++) {
         const struct listed_copy *copy = &inventory->copies[i];
 
-        if (retention->copies[i] == KEEP_ALONE && copy->line == line && copy->needs.first <= index &&
-            index <= copy->needs.last)
+        if (retention->copies[i] == KEEP_ALONE && copy->state == COPY_USABLE && copy->line == line &&
+            copy->needs.first <= index && index <= copy->needs.last)
             return true;
     }
     return index >= retention->log_from[line - inventory->lines];

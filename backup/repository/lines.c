@@ -123,7 +123,7 @@ static void see_copy_file(void *context, const char *name, uint64_t bytes)
     struct copy_file file = {0};
 
     (void)bytes;
-    if (!*slash || path_is_folder(name) || !name_parse_copy(folder.text, &file.began_us))
+    if (!*slash || !slash[1] || !name_parse_copy(folder.text, &file.began_us))
         return;
     snprintf(file.copy, sizeof file.copy, "%s", folder.text);
     file.is_manifest = strcmp(slash + 1, MANIFEST_FILE) == 0;

@@ -48,6 +48,8 @@ enum error_code pack_read_key(const char *path, struct pack_key *out, struct err
         code = codec_parse_key(text, size, out->secret, &out->signed_only, err);
     if (code == ERR_OK)
         code = derive_public(out, err);
+    if (code == ERR_OK && !age_parse_identity(out->secret, &out->identity))
+        code = error_set(err, ERR_INVALID, "the key is mistyped or damaged");
     explicit_bzero(text, sizeof text);
     close(file);
     return code ? error_prefix(err, "%s", path) : ERR_OK;
@@ -58,7 +60,7 @@ enum error_code pack_start(struct run *tool, enum pack_step step, const struct p
 {
     const char *const commands[][5] = {
         [PACK_COMPRESS] = {"zstd", "-qc", "-1", "--single-thread"},
-        [PACK_COMPRESS_IN_PARALLEL] = {"zstd", "-qc", "-1", "-T2"},
+        [PACK_COMPRESS_IN_PARALLEL] = {"zstd", "-qc", "-1", SPRINTF("-T%u", key->threads)},
         [PACK_ENCRYPT] = {"age", "-r", key->public},
         [PACK_DECRYPT] = {"age", "-d", "-i", "/dev/fd/3"},
         [PACK_EXPAND] = {"zstd", "-qcd"},

@@ -3,10 +3,13 @@
 #define MHA_BACKUP_REPOSITORY_PACK_H
 
 #include "backup/base/tool.h"
+#include "backup/repository/age.h"
 #include "backup/repository/codec.h"
 
 struct pack_key {
     char secret[KEY_BYTES], public[KEY_BYTES];
+    struct age_identity identity; /* the same secret */
+    unsigned threads;             /* for PACK_COMPRESS_IN_PARALLEL */
     bool signed_only; /* its file says that no unsigned backup was made with it, except those on record */
     bool proven;      /* it is the repository's, so a file that it does not open is damaged */
 };

@@ -1,4 +1,4 @@
-/* records.h - what describes a piece of the log and a full copy. Times are microseconds since 1970. */
+/* records.h - what describes a piece of the log and a copy. Times are microseconds since 1970. */
 #ifndef MHA_BACKUP_REPOSITORY_RECORDS_H
 #define MHA_BACKUP_REPOSITORY_RECORDS_H
 
@@ -10,6 +10,8 @@
 #define RECORD_DETAIL_BYTES 32768
 #define COPY_STREAMS_MAX 128
 #define COPY_NAME_BYTES 96
+#define COPY_LAYERS_MAX 256
+#define COPY_RESUMABLE_US (UINT64_C(7) * 24 * 3600 * 1000000) /* an unfinished copy is of use for so long */
 #define CLAIMS_MAX 128
 
 /* What a piece's file name says. */
@@ -36,9 +38,16 @@ struct piece_head {
 };
 
 struct copy_stream {
-    char name[32]; /* letters, digits and hyphens */
-    unsigned parts;
+    char name[32];  /* letters, digits and hyphens */
+    unsigned parts; /* 0 in a copy with layers, whose first stream counts all that it has stored itself */
     uint64_t bytes, stored_bytes;
+};
+
+/* The first so many parts in the folder of that copy (layers.h). */
+struct copy_layer {
+    char copy[COPY_NAME_BYTES];
+    unsigned parts;
+    uint64_t stored_bytes;
 };
 
 struct manifest {
@@ -52,11 +61,25 @@ struct manifest {
     unsigned keep_days, keep_monthly; /* its host's settings, for `backup init` on new hosts */
     struct copy_stream streams[COPY_STREAMS_MAX];
     unsigned stream_count;
-    char detail[RECORD_DETAIL_BYTES]; /* the kind's own, as words; not encrypted */
-    char uncovered[4096];             /* the data that it does not cover, for people (uncovered.h) */
-    bool incomplete;                  /* some of that is ordinary data, which the server itself would keep */
-    bool is_unsigned;                 /* as it was read (trust.h) */
+    struct copy_layer layers[COPY_LAYERS_MAX]; /* oldest first, and its own last */
+    unsigned layer_count;                      /* 0: each stream is stored as it came */
+    char base[COPY_NAME_BYTES];                /* the copy whose layers it builds on; "": it is a full one */
+    uint64_t full_bytes;                       /* stored in the layers of the last full one */
+    uint64_t files_bytes;                      /* the stored list of its files */
+    char detail[RECORD_DETAIL_BYTES];          /* the kind's own, as words; not encrypted */
+    char uncovered[4096];                      /* the data that it does not cover, for people (uncovered.h) */
+    bool incomplete;  /* some of that is ordinary data, which the server itself would keep */
+    bool is_unsigned; /* as it was read (trust.h) */
 };
+
+static inline uint64_t manifest_bytes(const struct manifest *manifest)
+{
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; i < manifest->stream_count; i++)
+        bytes += manifest->streams[i].bytes;
+    return bytes;
+}
 
 /* A place where the log is whole, but not every copy can replay it (gaps.h). */
 struct gap {

@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include "backup/repository/internal.h"
+#include "backup/repository/layers.h"
+#include "backup/repository/part_writer.h"
 #include "common/base/file.h"
 
 #define PART_BYTES (256u << 20)
@@ -48,7 +50,9 @@ enum error_code repository_open(const struct backup_settings *settings, struct r
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     repository->storage = storage_of(settings, settings->cluster);
     repository->part_bytes = PART_BYTES;
+    repository->part_content_bytes = PART_CONTENT_BYTES;
     code = pack_read_key(settings->key_file, &repository->key, err);
+    repository->key.threads = settings->threads;
     if (code == ERR_OK && !signature_derive(repository->key.secret, settings->cluster, &repository->signer))
         code = error_set(err, ERR_IO, "OpenSSL cannot compute HMAC-SHA256");
     if (code != ERR_OK) {
@@ -64,6 +68,7 @@ void repository_close(struct repository *repository)
 {
     if (!repository)
         return;
+    part_writer_free(repository->part_writer);
     free(repository->list);
     explicit_bzero(repository, sizeof *repository);
     free(repository);
@@ -75,6 +80,12 @@ enum error_code repository_blame(const struct repository *repository, const char
     if (code && code != ERR_BUSY)
         error_prefix(err, "%s", path_join(repository->storage.root.text, path).text);
     return code;
+}
+
+void repository_set_pace(struct repository *repository, copy_pace *pace, void *context)
+{
+    repository->pace = pace;
+    repository->pace_context = context;
 }
 
 void repository_sift_chains(struct repository *repository)

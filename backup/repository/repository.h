@@ -142,6 +142,18 @@ void piece_reader_free(struct piece_reader *reader); /* NULL is allowed */
 
 /* ---- copies ---- */
 
+/* Called with the size of each addition to a stream. It may pause. */
+typedef enum error_code copy_pace(void *context, size_t bytes, struct error *err);
+void repository_set_pace(struct repository *repository, copy_pace *pace, void *context);
+
+/* From now on streams are stored by blocks, on top of the layers that `manifest` has (layers.h). ERR_CORRUPT: their
+ * sums are damaged, and it can be called again with fewer. Call repository_finish_blocks in every case. */
+enum error_code repository_begin_blocks(struct repository *repository, struct line_name line,
+                                        struct manifest *manifest, struct error *err);
+/* Returns `code` unless that is ERR_OK. Otherwise it waits until all is stored, and adds the copy's own layer. */
+enum error_code repository_finish_blocks(struct repository *repository, enum error_code code,
+                                         struct error *err);
+
 struct stream_writer;
 
 /* Adds a stream to the copy manifest->name; `manifest` outlives the writer. */
@@ -155,7 +167,21 @@ enum error_code stream_writer_add(struct stream_writer *writer, const void *data
 enum error_code stream_writer_finish(struct stream_writer *writer, struct error *err);
 void stream_writer_free(struct stream_writer *writer); /* NULL is allowed */
 
-/* Writes the unpacked stream to the pipe or file `out`, as progress; ERR_OK only if it was whole. Every byte
+/* Of a copy with layers: the list of its files (file_list.h). *plain has no name, and is for the caller to close. */
+enum error_code repository_get_files(struct repository *repository, struct line_name line,
+                                     const struct manifest *manifest, int *plain, struct error *err);
+
+/* Reads the parts (extents.h) of all its layers in order, from the index `first` on. */
+struct part_reader;
+
+/* `manifest` outlives it. NULL: no memory. */
+struct part_reader *part_reader_new(struct repository *repository, struct line_name line,
+                                    const struct manifest *manifest, size_t first);
+/* *plain is as above; -1 after the last part. An error is final. */
+enum error_code part_reader_next(struct part_reader *reader, int *plain, struct error *err);
+void part_reader_free(struct part_reader *reader); /* NULL is allowed */
+
+/* Of a copy without layers: writes the unpacked stream to the pipe or file `out`, as progress; ERR_OK only if it was whole. Every byte
  * that it writes is ours, even before an error. */
 enum error_code repository_get_stream(struct repository *repository, struct line_name line,
                                       const struct manifest *manifest, unsigned stream, int out,

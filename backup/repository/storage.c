@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "backup/repository/pack.h"
 #include "common/base/io.h"
 
 #define TEXT_BYTES_MAX (1 << 20)
@@ -146,11 +147,22 @@ enum error_code storage_get(const struct storage *storage, const char *path, int
     return job_bytes() > before ? ERR_OK : error_set(err, ERR_CORRUPT, "the file is missing or empty");
 }
 
-static enum error_code get_text(const void *context, int file, struct error *err)
+static enum error_code get_file(const void *context, int file, struct error *err)
 {
     const struct request *request = context;
 
-    TRY(storage_get(request->storage, request->path, file, err));
+    return storage_get(request->storage, request->path, file, err);
+}
+
+enum error_code storage_fetch(const struct storage *storage, const char *path, int *file, struct error *err)
+{
+    TRY(pack_scratch_file(storage->settings, file, err));
+    return run_request(get_file, (struct request){storage, .path = path}, *file, err);
+}
+
+static enum error_code get_text(const void *context, int file, struct error *err)
+{
+    TRY(get_file(context, file, err));
     return job_bytes() > TEXT_BYTES_MAX ? error_set(err, ERR_CORRUPT, "damaged: it is too large") : ERR_OK;
 }
 

@@ -24,7 +24,7 @@ struct storage_kind {
     /* Writes the opening (job.h) of each. The order is that of the names, as a rule, if those are sorted. */
     enum error_code (*get_openings)(const struct storage *storage, const char *folder, int names, int out,
                                     struct error *err);
-    /* Optional. Copies those that exist to the same paths under the local `directory`. */
+    /* Copies them to the same paths under the local `directory`. One that is missing is left out, or empty. */
     enum error_code (*get_many)(const struct storage *storage, int names, const char *directory,
                                 struct error *err);
     /* Also removes the folders that become empty. */
@@ -69,6 +69,11 @@ enum error_code storage_put_text(const struct storage *storage, const char *path
 /* The caller frees *text. ERR_CORRUPT: it is missing, far too large, or not text. */
 enum error_code storage_get_text(const struct storage *storage, const char *path, char **text,
                                  struct error *err);
+/* Into a local file without a name. Close *file in every case. ERR_CORRUPT: it is missing. */
+enum error_code storage_fetch(const struct storage *storage, const char *path, int *file, struct error *err);
+/* Opens a file in a directory on this host's own disk, and removes its name. *file is -1 if it is missing. */
+enum error_code storage_take_local(const struct storage *storage, const char *path, int *file,
+                                   struct error *err);
 /* Inside a job. ERR_CORRUPT: it is missing. */
 enum error_code storage_get(const struct storage *storage, const char *path, int out, struct error *err);
 /* As a kind's get_openings, into the file `out`. `names` has one on each line. */

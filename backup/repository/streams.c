@@ -1,4 +1,5 @@
-/* A copy's streams: this process | zstd | age | a job that stores the parts, and the same way back.
+/* A copy's streams. They go to part_writer.h, or are stored as they come:
+ * this process | zstd | age | a job that stores the parts, and the same way back.
  * A skippable frame with the signature comes before what zstd writes. */
 #include <errno.h>
 #include <fcntl.h>
@@ -9,6 +10,7 @@
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "backup/repository/part_writer.h"
 #include "backup/repository/trust.h"
 #include "common/base/io.h"
 
@@ -204,7 +206,10 @@ enum error_code stream_writer_open(struct repository *repository, struct line_na
     writer->pipeline.repository = repository;
     writer->pipeline.folder = path_in_copy(line, manifest->name, "");
     strcpy(writer->pipeline.stream.name, stream);
-    code = start_pipeline(&writer->pipeline, true, err);
+    writer->pipeline.plain = -1;
+    if (repository->part_writer)
+        part_writer_begin_stream(repository->part_writer, writer->pipeline.stream.name);
+    code = repository->part_writer ? ERR_OK : start_pipeline(&writer->pipeline, true, err);
     if (code != ERR_OK) {
         stream_writer_free(writer);
         return code;
@@ -246,12 +251,17 @@ static enum error_code flush_writer(struct stream_writer *writer, struct error *
 enum error_code stream_writer_add(struct stream_writer *writer, const void *data, size_t size,
                                   struct error *err)
 {
+    const struct repository *repository = writer->pipeline.repository;
     bool large = size >= BUFFER_BYTES / 4;
 
-    if (large || writer->buffered + size > BUFFER_BYTES)
-        TRY(flush_writer(writer, err));
+    if (repository->pace)
+        TRY(repository->pace(repository->pace_context, size, err));
     writer->pipeline.stream.bytes += size;
     task_advance(size);
+    if (repository->part_writer)
+        return part_writer_add(repository->part_writer, data, size, err);
+    if (large || writer->buffered + size > BUFFER_BYTES)
+        TRY(flush_writer(writer, err));
     if (large || size == 0)
         return send_bytes(&writer->pipeline, data, size, err);
     memcpy(writer->buffer + writer->buffered, data, size);
@@ -266,9 +276,13 @@ enum error_code stream_writer_finish(struct stream_writer *writer, struct error 
 
     if (manifest->stream_count == COPY_STREAMS_MAX)
         return error_set(err, ERR_REFUSED, "a copy can have at most %d streams", COPY_STREAMS_MAX);
-    TRY(flush_writer(writer, err));
-    TRY(finish_pipeline(&writer->pipeline, err));
-    stream->parts = (unsigned)((stream->stored_bytes - 1) / writer->pipeline.repository->part_bytes + 1);
+    if (writer->pipeline.repository->part_writer) {
+        TRY(part_writer_end_stream(writer->pipeline.repository->part_writer, err));
+    } else {
+        TRY(flush_writer(writer, err));
+        TRY(finish_pipeline(&writer->pipeline, err));
+        stream->parts = (unsigned)((stream->stored_bytes - 1) / writer->pipeline.repository->part_bytes + 1);
+    }
     manifest->streams[manifest->stream_count++] = *stream;
     return ERR_OK;
 }

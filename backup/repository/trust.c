@@ -26,7 +26,7 @@ static struct path list_beside(const char *path)
     return path_format("%.*s" TRUST_LIST_FILE, (int)(basename(path) - path), path);
 }
 
-bool trust_is_prepared(const struct repository *repository, const char *path)
+static bool trust_is_prepared(const struct repository *repository, const char *path)
 {
     return admits_all(repository) || strcmp(repository->list_path.text, list_beside(path).text) == 0;
 }

@@ -16,13 +16,11 @@
 /* ERR_CORRUPT unless it is good or missing. The text does not name the file. */
 enum error_code trust_check_signature(enum signature signature, struct error *err);
 
-/* Whether trust_admit can answer for that file. */
-bool trust_is_prepared(const struct repository *repository, const char *path);
-/* Makes it so, by reading a list. Only one is held at a time. */
+/* Reads the list that trust_admit needs for that file. Only one is held at a time. */
 enum error_code trust_prepare(struct repository *repository, const char *path, struct error *err);
 /* repository->list is NULL afterwards if the one at `path` is missing or not ours. */
 enum error_code trust_load_list(struct repository *repository, struct path path, struct error *err);
-/* For an unsigned file. Reads nothing, so a job can ask. ERR_CORRUPT, with a text that does not name the file. */
+/* For an unsigned file. ERR_CORRUPT, with a text that does not name the file. */
 enum error_code trust_admit(const struct repository *repository, const char *path, struct hash_text hash,
                             struct error *err);
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -18,6 +19,7 @@
 #include "backup/base/task.h"
 #include "backup/restore/feed.h"
 #include "backup/restore/target.h"
+#include "backup/restore/unpack.h"
 #include "common/base/foreign.h"
 #include "common/base/io.h"
 #include "common/base/moment.h"
@@ -99,6 +101,7 @@ static enum error_code take_directory(struct build *build, int *fd, struct error
 {
     const struct file_owner owner = {build->user.uid, build->user.gid};
     char real[PATH_MAX], *directory = build->directory;
+    enum unpacked found;
     struct stat facts;
 
     if (build->order.in_place && lstat(directory, &facts) == 0 && S_ISLNK(facts.st_mode))
@@ -108,7 +111,10 @@ static enum error_code take_directory(struct build *build, int *fd, struct error
         TRY(backup_absolute_path(real, directory, err));
     if (flock(*fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return error_set(err, ERR_BUSY, "another restore is writing to %s; wait for it to end", directory);
-    if (build->order.in_place)
+    found = unpack_look(*fd, &build->plan.manifest, NULL);
+    if (found == UNPACKED_SOME && restore_can_go_on(&build->order))
+        return ERR_OK;
+    if (build->order.in_place || found != UNPACKED_NOTHING)
         TRY(command_work_as(build->user, empty_directory, directory, err));
     if (!file_folder_is_empty(*fd))
         return error_set(err, ERR_REFUSED, "%s is not empty; name a new or empty directory", directory);
@@ -124,9 +130,13 @@ uint64_t restore_needed_bytes(const struct restore_plan *plan)
 enum error_code restore_check_room(const struct restore_plan *plan, const char *directory,
                                    uint64_t spare_bytes, struct error *err)
 {
-    uint64_t needed = restore_needed_bytes(plan) + spare_bytes;
+    int folder = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    uint64_t needed = restore_needed_bytes(plan) + spare_bytes, unpacked;
     struct statvfs disk;
 
+    unpack_look(folder, &plan->manifest, &unpacked);
+    needed -= MIN(unpacked, restore_copy_bytes(plan));
+    io_close(&folder);
     if (statvfs(directory, &disk) != 0)
         return error_set(
             err, ERR_IO,
@@ -187,6 +197,7 @@ static enum error_code attempt_build(struct build *build, struct repository *rep
 {
     struct command_child child;
     enum error_code code;
+    uint64_t unpacked;
 
     *damage = (struct feed_damage){0};
     build->order.log_bytes = build->plan.log_bytes;
@@ -200,7 +211,11 @@ static enum error_code attempt_build(struct build *build, struct repository *rep
     io_close(&build->sockets[0]);
     if (code == ERR_OK)
         code = command_join(&child, err);
-    if (code != ERR_OK)
+    if (code != ERR_OK && !damage->in_copy && restore_can_go_on(&build->order) &&
+        unpack_look(build->lock, &build->plan.manifest, &unpacked) == UNPACKED_SOME && unpacked)
+        text_append(err->text, sizeof err->text,
+                    "; %.0f MB are unpacked, and the same command goes on from there", unpacked / 1e6);
+    else if (code != ERR_OK)
         command_work_as(build->user, empty_directory, build->directory, NULL);
     return code;
 }

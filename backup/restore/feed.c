@@ -8,9 +8,14 @@
 #include "common/base/clock.h"
 #include "common/base/io.h"
 
-#define NEXT_PIECE (-1) /* a request is this, or the number of a stream */
 #define STEP_BYTES (32u << 20)
+#define SIGN_OF_LIFE_US 100000u
 #define REST_MAX_US 5000000u
+
+struct feed_request {
+    enum { FEED_STREAM, FEED_FILES, FEED_PART, FEED_PIECE } what;
+    size_t index;
+};
 
 struct answer {
     bool final;        /* otherwise only `advanced` is sent */
@@ -60,15 +65,15 @@ static enum error_code receive_message(int socket, void *data, size_t size, int 
     return ERR_OK;
 }
 
-static enum error_code ask_feeder(const struct feed *feed, int request, int *fd, struct answer *answer,
-                                  struct error *err)
+static enum error_code ask_feeder(const struct feed *feed, struct feed_request request, int *fd,
+                                  struct answer *answer, struct error *err)
 {
     enum error_code code;
 
     send_message(feed->socket, &request, sizeof request, *fd);
     while ((code = receive_message(feed->socket, answer, sizeof *answer, fd, err)) == ERR_OK &&
            !answer->final)
-        task_advance(request == NEXT_PIECE ? 0 : answer->advanced);
+        task_advance(request.what == FEED_STREAM ? answer->advanced : 0);
     if (code != ERR_OK || answer->result.code == ERR_OK)
         return code;
     return error_set(err, answer->result.code, "%s", answer->result.text);
@@ -78,7 +83,23 @@ enum error_code feed_stream(struct feed *feed, unsigned stream, int out, struct 
 {
     struct answer answer;
 
-    return ask_feeder(feed, (int)stream, &out, &answer, err);
+    return ask_feeder(feed, (struct feed_request){FEED_STREAM, stream}, &out, &answer, err);
+}
+
+enum error_code feed_files(struct feed *feed, int *plain, struct error *err)
+{
+    struct answer answer;
+
+    *plain = -1;
+    return ask_feeder(feed, (struct feed_request){FEED_FILES, 0}, plain, &answer, err);
+}
+
+enum error_code feed_part(struct feed *feed, size_t index, int *plain, struct error *err)
+{
+    struct answer answer;
+
+    *plain = -1;
+    return ask_feeder(feed, (struct feed_request){FEED_PART, index}, plain, &answer, err);
 }
 
 enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plain, struct error *err)
@@ -87,7 +108,7 @@ enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plai
     enum error_code code;
 
     *plain = -1;
-    code = ask_feeder(feed, NEXT_PIECE, plain, &answer, err);
+    code = ask_feeder(feed, (struct feed_request){FEED_PIECE, 0}, plain, &answer, err);
     if (*plain >= 0)
         *head = answer.head;
     return code;
@@ -109,7 +130,11 @@ static void keep_pace(uint64_t bytes)
 static void pass_progress(uint64_t bytes)
 {
     static struct answer answer;
+    static uint64_t sent_us;
 
+    if (bytes == 0 && clock_now_us() < sent_us + SIGN_OF_LIFE_US)
+        return;
+    sent_us = clock_now_us();
     answer.advanced = bytes;
     send_message(progress_socket, &answer, offsetof(struct answer, result), -1);
     keep_pace(bytes);
@@ -125,6 +150,25 @@ static enum error_code check_signed(const struct restore_plan *plan, bool is_uns
     return ERR_OK;
 }
 
+/* Parts are asked for in order, from any index on. */
+static enum error_code serve_copy(struct repository *repository, const struct restore_plan *plan,
+                                  struct feed_request request, struct part_reader **parts, int out,
+                                  int *plain, struct error *err)
+{
+    const struct manifest *manifest = &plan->manifest;
+
+    TRY(check_signed(plan, manifest->is_unsigned, err));
+    if (request.what == FEED_STREAM && request.index < manifest->stream_count)
+        return repository_get_stream(repository, plan->line.name, manifest, (unsigned)request.index, out,
+                                     err);
+    if (request.what == FEED_FILES)
+        return repository_get_files(repository, plan->line.name, manifest, plain, err);
+    if (!*parts && !(*parts = part_reader_new(repository, plan->line.name, manifest, request.index)))
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    keep_pace(STEP_BYTES);
+    return part_reader_next(*parts, plain, err);
+}
+
 void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan, int paced,
                 struct feed_damage *damage)
 {
@@ -132,7 +176,9 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
         piece_reader_new(repository, &plan->line, plan->first_piece, plan->piece_count);
     struct answer answer = {.final = true};
     struct error *result = &answer.result;
-    int request, out;
+    struct part_reader *parts = NULL;
+    struct feed_request request;
+    int out;
 
     progress_socket = socket;
     paced_file = paced;
@@ -140,11 +186,8 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
     while (reader && receive_message(socket, &request, sizeof request, &out, NULL) == ERR_OK) {
         int plain = -1;
 
-        if ((unsigned)request < plan->manifest.stream_count) {
-            result->code = check_signed(plan, plan->manifest.is_unsigned, result);
-            if (result->code == ERR_OK)
-                result->code = repository_get_stream(repository, plan->line.name, &plan->manifest,
-                                                     (unsigned)request, out, result);
+        if (request.what != FEED_PIECE) {
+            result->code = serve_copy(repository, plan, request, &parts, out, &plain, result);
             damage->in_copy |= result->code == ERR_CORRUPT;
         } else {
             result->code = piece_reader_next(reader, &answer.head, &plain, result);
@@ -160,5 +203,6 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
         io_close(&plain);
     }
     task_divert_progress(NULL);
+    part_reader_free(parts);
     piece_reader_free(reader);
 }

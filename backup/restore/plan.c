@@ -216,11 +216,7 @@ void restore_free_plan(struct restore_plan *plan)
 
 uint64_t restore_copy_bytes(const struct restore_plan *plan)
 {
-    uint64_t bytes = 0;
-
-    for (unsigned i = 0; i < plan->manifest.stream_count; i++)
-        bytes += plan->manifest.streams[i].bytes;
-    return bytes;
+    return manifest_bytes(&plan->manifest);
 }
 
 void restore_warn_unsigned(void)

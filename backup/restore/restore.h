@@ -44,7 +44,7 @@ void restore_warn_unsigned(void);
 
 /* As in struct restore_order. */
 struct restore_place {
-    const char *directory; /* missing or empty; an earlier attempt in place is removed */
+    const char *directory; /* missing or empty, but for an earlier attempt */
     bool in_place, as_replica, trial, only_check;
     bool this_copy_only;            /* otherwise a damaged copy gives way to an earlier one */
     const struct position *running; /* the running cluster's position; may be NULL */

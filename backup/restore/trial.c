@@ -15,14 +15,11 @@
 #include "backup/repository/names.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
-#include "common/net/control_client.h"
-#include "common/status/status.h"
 #include "db/space.h"
 
 #define WORK_FOLDER "mha4rdb-verify"
 #define LOOK_US 100000u
 #define LOOKS_PER_STATUS 5
-#define AGENT_MS 200
 #define COMMITS_WAIT_MS 1000
 #define RESERVE_BYTES 1000000000u
 #define SERVER_FILES_BYTES 150000000u /* a redo log, temporary tables */
@@ -115,25 +112,6 @@ static enum error_code check_host(const struct trial *trial, struct floors floor
 
 /* ---- while it runs ---- */
 
-static bool commits_wait_for_us(const struct command *command)
-{
-    Mha__StatusRequest request = MHA__STATUS_REQUEST__INIT;
-    Mha__ControlReply *reply = NULL;
-    const Mha__NodeStatus *primary;
-    struct error ignored;
-    bool wait = false;
-
-    if (command_ask_agent(command, &request.base, AGENT_MS, &reply, &ignored) != ERR_OK)
-        return false;
-    primary = reply->status ? status_primary(reply->status) : NULL;
-    if (primary && primary->reachable && !primary->self && primary->database &&
-        primary->database->acknowledgement_wait_ms >= COMMITS_WAIT_MS)
-        for (size_t i = 0; i < reply->status->n_nodes; i++)
-            wait |= reply->status->nodes[i]->self && reply->status->nodes[i]->in_sync;
-    control_client_reply_free(reply);
-    return wait;
-}
-
 static enum error_code check_harm(const struct trial *trial, struct floors floors, unsigned looks,
                                   struct error *err)
 {
@@ -145,7 +123,8 @@ static enum error_code check_harm(const struct trial *trial, struct floors floor
         return error_set(err, ERR_REFUSED,
                          "the restore was stopped, because less than %" PRIu64 " MB of memory were left",
                          floors.memory_mb);
-    if (!trial->demanded && looks % LOOKS_PER_STATUS == 0 && commits_wait_for_us(trial->command))
+    if (!trial->demanded && looks % LOOKS_PER_STATUS == 0 &&
+        command_commits_wait_ms(trial->command) >= COMMITS_WAIT_MS)
         return error_set(err, ERR_REFUSED,
                          "the restore was stopped, because commits were waiting for this node");
     return ERR_OK;

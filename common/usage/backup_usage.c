@@ -27,9 +27,13 @@ const struct usage backup_init_usage = {
     .examples = {"backup init /mnt/backups", "backup init /mnt/backups --key backup.key"},
 };
 
+static const struct usage_option now_options[] = {
+    {"full", .help = "store everything, and not only what has changed since the last copy"}, {0}};
+
 const struct usage backup_now_usage = {
     .name = "backup now",
-    .purpose = "make a full copy of this host's server; prefer a replica",
+    .purpose = "make a copy of this host's server; prefer a replica",
+    .options = now_options,
     .examples = {"backup now"},
 };
 

@@ -65,12 +65,12 @@ static enum error_code collect(void *text, const void *data, size_t size, struct
 static void check_secrets(const uint8_t *data, size_t size, size_t portion)
 {
     static const char *const names[] = {"first", "kept/mha4rdb.pgpass", "last"};
-    static const char padding[PG_TAR_BLOCK_BYTES];
+    static const char padding[TAR_BLOCK_BYTES];
     struct text archive = {0}, expected = {0}, out = {0};
     struct pg_secrets secrets = {0};
 
     for (unsigned i = 0; i < 3; i++) {
-        char header[PG_TAR_BLOCK_BYTES] = "";
+        char header[TAR_BLOCK_BYTES] = "";
         size_t before = archive.size;
 
         strcpy(header, names[i]);

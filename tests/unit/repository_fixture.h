@@ -14,7 +14,8 @@
 #define OK(call) CU_ASSERT_FATAL(is(call, ERR_OK, ""))
 
 static char top[] = "/tmp/mha4rdb-repository-XXXXXX";
-static struct backup_settings settings = {.key_file = "key", .identity = "aa", .timeout_s = 60};
+static struct backup_settings settings = {
+    .key_file = "key", .identity = "aa", .timeout_s = 60, .threads = 2, .full_days = 7};
 static struct repository *repository;
 static struct error err;
 

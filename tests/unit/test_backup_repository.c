@@ -136,7 +136,7 @@ static void test_copies(void)
     FAILS(get(&again, "out"), ERR_CORRUPT, "base.0000: the file is missing");
     SHELL("rm copies/*/copy/*/base.0000");
     OK(trust_put_record(repository, path_in_copy(first, manifest.name, MANIFEST_FILE).text,
-                        strdup("{\n  \"format\": 2\n}\n"), &err));
+                        strdup("{\n  \"format\": 3\n}\n"), &err));
     FAILS(repository_read_manifest(repository, first, manifest.name, &again, &err), ERR_NEWER, "upgrade");
     FAILS(repository_remove_copy(repository, first, "", &err), ERR_INVALID, "");
     OK(repository_remove_copy(repository, first, manifest.name, &err));

@@ -85,7 +85,7 @@ def test_verify_finds_damage_and_records_it(make_cluster):
     backups.mhactl("backup", "verify", "--from", backups.repository, "--key", backups.key)
     assert not copy()["verified"] and not copy()["failed"]
 
-    part, piece = backups.files("line-*/copy/*/*.0000")[0], backups.pieces()[-2]
+    part, piece = backups.parts()[0], backups.pieces()[-2]
     for path, state in (part, "damaged"), (piece, "complete"):
         flip(path)
         assert path + ": damaged" in refused(backups, "verify")
@@ -135,7 +135,7 @@ def test_the_service_notices_a_lost_file_and_makes_a_new_copy(make_cluster, kind
         os.unlink(piece)
         outlast(backups, "piece %d of line 1 is missing" % int(os.path.basename(piece)[:9]))
     else:
-        os.unlink(backups.files("line-*/copy/*/*.0000")[0])
+        os.unlink(backups.parts()[0])
         primary.host.signal(SERVICE, signal.SIGHUP)  # saves a minute
         outlast(backups, "a part is missing")
     backups.wait("a new copy is verified", lambda: backups.time_of("verified") > lost_at and backups.state()["ok"], 120)
@@ -145,7 +145,7 @@ def test_the_service_notices_a_lost_file_and_makes_a_new_copy(make_cluster, kind
 @pytest.mark.parametrize("kind", SERVERS)
 def test_what_retention_keeps_can_be_restored(make_cluster, kind):
     cluster = make_cluster(kind=kind, clocks=True)
-    backups = Backups(cluster, keep_days=3000, keep_monthly=1, verify_days=0)
+    backups = Backups(cluster, keep_days=3000, keep_monthly=1, full_days=1, verify_days=0)
     primary = begin(cluster)
     primary.server.query("CREATE TABLE shop.item (i INT PRIMARY KEY)", "INSERT INTO shop.item VALUES (0)")
     backups.begin()
@@ -247,7 +247,7 @@ def test_what_is_not_ours_to_remove(make_cluster):
     directory = cluster.client.directory("disk", cluster.run.users.database)
     cluster.client.directory("disk/lost+found", cluster.run.users.database)
     found = cluster.client.file("disk/lost+found/#12", "recovered")
-    flip(max(backups.files("line-*/copy/*/*.0000"), key=os.path.getsize))
+    flip(max(backups.parts(), key=os.path.getsize))
     assert "damaged" in backups.mhactl("restore", "--to", "latest", "--into", directory, *source, check=False).stderr
     assert os.listdir(directory) == ["lost+found"] and os.path.exists(found)
 
@@ -327,7 +327,7 @@ def test_s3(make_cluster, kind):
     assert verify_on_a_bare_host().returncode == 0
     s3.rclone("rcat", "s3:backups/" + pieces[-1])
     assert pieces[-1] + ": damaged" in verify_on_a_bare_host().stderr
-    part = [path for path in s3.files() if path.endswith(".0000")][-1]
+    part = [path for path in s3.files() if path.endswith("/parts/000000")][-1]
     s3.rclone("deletefile", "s3:backups/" + part)
     assert part + ": the file is missing" in verify_on_a_bare_host().stderr
     s3.host.kill("weed")

@@ -95,7 +95,7 @@ def test_the_promise_breaks_and_heals(make_cluster):
     signal_copiers(signal.SIGCONT)
     expect_whole()
 
-    next(pathlib.Path(backups.copies()[-1]).glob("base*")).unlink()
+    next(pathlib.Path(backups.copies()[-1]).glob("parts/*")).unlink()
     expect_broken("a part is missing")
     backups.mhactl("backup", "now", node=replica)  # after two bad copies in a row, the service waits for hours
     expect_whole()

@@ -11,9 +11,9 @@ import pytest
 from bed.backup import SERVICE, Backups
 
 
-def begin(make_cluster, kind, **layout):
+def begin(make_cluster, kind, full_days=None, **layout):
     cluster = make_cluster(kind=kind, profile="wan", **layout)
-    backups = Backups(cluster, verify_days=0)
+    backups = Backups(cluster, verify_days=0, full_days=full_days)
     primary = cluster.begin(writer=False)
     primary.server.query("CREATE TABLE shop.item (name VARCHAR(40) PRIMARY KEY)")
     backups.wait_all_sign()
@@ -44,8 +44,9 @@ def strip(path):
     pathlib.Path(path).write_text("".join(line for line in lines if '"signature"' not in line))
 
 
-def test_nothing_forged_is_restored(make_cluster):
-    backups, primary = begin(make_cluster, "mariadb", data=("db1",), arbiter=None)
+@pytest.mark.parametrize("full_days", [0, None])
+def test_nothing_forged_is_restored(make_cluster, full_days):
+    backups, primary = begin(make_cluster, "mariadb", full_days, data=("db1",), arbiter=None)
     primary.server.query("INSERT INTO shop.item VALUES ('kept')")
     backups.wait_archived()
     primary.host.stop(SERVICE)
@@ -70,13 +71,17 @@ def test_nothing_forged_is_restored(make_cluster):
     def script_refuses():
         directory, result = backups.by_hand(stopped=True)
         assert result.returncode == 1 and "forged" in result.stderr, result.stderr
-        assert not (os.path.exists(directory) and os.listdir(directory))
+        assert not [path for path in pathlib.Path(directory).rglob("*") if path.is_file()]
 
-    for path in backups.pieces()[-1], *backups.files("line-*/copy/*/base.0000"):
+    of_the_copy = backups.files("line-*/copy/*/base.0000") or [*backups.files("line-*/copy/*/files"), backups.parts()[0]]
+    for path in backups.pieces()[-1], *of_the_copy:
         forge(backups, path)
         refused()
         script_refuses()
         shutil.copy(path.replace(backups.folder, backups.folder + ".whole"), path)
+
+    if backups.parts():  # 0.3.0 made none
+        return
 
     # All of it is made to look like the work of 0.3.0. The key knows better.
     for path in backups.pieces() + backups.files("line-*/copy/*/base.0000"):
@@ -128,6 +133,6 @@ def test_copies_hold_none_of_our_passwords(make_cluster, kind):
         return {name for name, password in passwords.items() if password in data}
 
     assert not any(found(unpack(backups, path)) for path in backups.pieces())
-    assert not found(unpack(backups, *backups.files("line-*/copy/*/base.*")))
+    assert backups.parts() and not any(found(unpack(backups, path)) for path in backups.parts())
     with backups.restored() as server:
         assert not server.query("SELECT * FROM shop.item")

@@ -122,7 +122,7 @@ def test_a_failing_repository(make_cluster):
     cure(backups)
 
     copy = pathlib.Path(backups.copies()[0])
-    part = next(copy.glob("base*"))
+    part = next(copy.glob("parts/*"))
     part.write_bytes(part.read_bytes()[::-1])
     copy.parent.chmod(0o555)
     assert backups.mhactl("backup", "verify", check=False).returncode == 1

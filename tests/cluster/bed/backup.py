@@ -98,10 +98,14 @@ class Backups:
             node.helpers.append(SERVICE)
         node.host.start(SERVICE)
 
-    def begin(self, *options, wait=True):
-        """`options` are for `backup init`."""
+    def begin(self, *options, wait=True, young=False):
+        """`options` are for `backup init`. In a cluster's first seconds, a new repository stays open to release 0.3.0, and gets
+        no copies by blocks. Unless that is wanted (`young`), the key is marked as it would be a little later."""
         first, *others = self.cluster.data
         self.mhactl("backup", "init", self.repository, *options, node=first)
+        if not young and "# signed-only" not in pathlib.Path(self.key).read_text():
+            with open(self.key, "a") as f:
+                f.write("# signed-only\n")
         self.start(first)
         for node in others:
             self.wait("%s may use the repository" % node.name, lambda: self.mhactl(
@@ -121,6 +125,13 @@ class Backups:
 
     def copies(self):
         return [os.path.dirname(path) for path in self.files("line-*/copy/*/manifest.json")]
+
+    def parts(self):
+        return self.files("line-*/copy/*/parts/??????")
+
+    def listed(self, *options):
+        """The copies of the current line, by name."""
+        return {copy["name"]: copy for copy in json.loads(self.mhactl("backup", "list", "-o", "json", *options).stdout)["lines"][-1]["copies"]}
 
     def rewrite(self, path, to=None, **changes):
         """Changes a record in JSON as a host with the key could, by the repository's README."""
@@ -173,10 +184,11 @@ class Backups:
         return os.path.join(self.run.dir, "r%d" % next(self.numbers))
 
     def environment(self):
-        return {"PATH": (mysql.prefix() + "/bin:") * (self.cluster.kind == "mysql") + os.environ["PATH"]}
+        return {"PATH": (mysql.prefix() + "/bin:") * (self.cluster.kind == "mysql") +
+                (postgresql.prefix() + "/bin:") * (self.cluster.kind == "postgresql") + os.environ["PATH"]}
 
     def by_hand(self, *stop, stopped=False):
-        """Not for PostgreSQL. `stopped`: no service runs. Returns the directory and the script's result."""
+        """`stopped`: no service runs. Returns the directory and the script's result."""
         folder = self.new_directory()
         os.mkdir(folder)
         with contextlib.ExitStack() as stack:
@@ -185,7 +197,7 @@ class Backups:
                 stack.callback(node.host.start, SERVICE)
             subprocess.run(["cp", "-r", self.folder, self.key, SCRIPT, folder], check=True)
         subprocess.run(["chown", "-R", str(self.run.users.database), folder], check=True)
-        return folder + "/data", subprocess.run([*as_user(self.run), "bash", "restore-by-hand.sh", "--from", "shop", "backup.key", "data", *stop],
+        return folder + "/data", subprocess.run([*self.with_names, *as_user(self.run), "bash", "restore-by-hand.sh", "--from", "shop", "backup.key", "data", *stop],
                                                 cwd=folder, env=self.environment(), text=True, capture_output=True)
 
     @contextlib.contextmanager

@@ -28,7 +28,7 @@ class Story(Backups):
         self.after, self.running, self.acknowledged, self.done = {}, Running(cluster), set(), threading.Event()
         self.writer = threading.Thread(target=self.write, daemon=True)
         self.writer.start()
-        self.begin()
+        self.begin(young=True)
 
     def write(self):
         """The bed's writer measures outages, and is too impatient for a machine that is busy with copies."""
