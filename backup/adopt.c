@@ -74,6 +74,8 @@ void adopt_settings(struct text *text, struct backup_settings *settings, struct 
         keeping = (struct keeping){settings->keep_days, settings->keep_monthly};
     set_unless_given(text, "keep_days", keeping.days, &settings->keep_days);
     set_unless_given(text, "keep_monthly", keeping.monthly, &settings->keep_monthly);
+    if (settings->add_only)
+        conf_set(text, "add_only", "true");
     conf_set_string(text, "repository", settings->repository);
     conf_set_string(text, "identity", settings->identity);
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "backup/adopt.h"
+#include "backup/archive/service.h"
 #include "backup/base/task.h"
 #include "backup/base/tool.h"
 #include "backup/host.h"
@@ -50,6 +51,7 @@ struct init {
     struct command_user service;
     struct secret key, remotes;
     bool made_key;
+    struct command *second;              /* its repository is to become the first; NULL: no such thing */
     char earlier[BACKUP_PATH_BYTES + 8]; /* the file that the settings came from */
     Mha__ControlReply *reply;            /* the status */
     struct found *found;                 /* shared with the child that asks the repository */
@@ -171,9 +173,9 @@ static enum error_code check_server(void *context, struct error *err)
 static enum error_code stage_secrets(struct init *init, struct error *err)
 {
     const struct command_options *options = &init->command->options;
-    const char *key = options->key                         ? options->key
-                      : access(init->key.place, F_OK) == 0 ? init->key.place
-                                                           : NULL;
+    const char *key = options->key                                              ? options->key
+                      : !options->new_key && access(init->key.place, F_OK) == 0 ? init->key.place
+                                                                                : NULL;
     enum error_code code = stage_secret(init, &init->key, key, err);
 
     init->made_key = !key;
@@ -194,6 +196,10 @@ static enum error_code read_repository(void *context, struct error *err)
     if (code == ERR_OK && init->found->owner.identity[0])
         code = adopt_from_repository(repository, &init->found->keeping, err);
     repository_close(repository);
+    if (code == ERR_REFUSED && init->command->options.new_key)
+        return error_set(err, code,
+                         "%s already has backups of %s, and a repository keeps its key; name a new one",
+                         init->settings->repository, init->settings->cluster);
     if (code == ERR_REFUSED && init->made_key)
         return error_set(err, code,
                          "%s already has backups of %s; add --key FILE with their key, which is %s on the "
@@ -225,7 +231,8 @@ static enum error_code choose_identity(struct init *init, struct error *err)
     struct backup_settings *settings = init->settings;
     const Mha__StatusReply *status = init->reply->status;
     const char *owner = init->found->owner.identity, *user = NULL;
-    bool take_over = init->command->options.take_over, shared = false;
+    bool take_over = init->command->options.take_over;
+    bool shared = init->second && strcmp(init->second->settings.identity, owner) == 0;
     uint64_t random[2];
 
     for (size_t i = 0; i < status->n_nodes; i++) {
@@ -347,19 +354,23 @@ static enum error_code start_service(struct init *init, struct error *err)
     const char *argv[] = {"systemctl", "enable", "mha4rdb-backup.service", NULL};
     enum error_code code;
 
-    if (strcmp(init->settings->path, BACKUP_FILE) != 0 || access("/run/systemd/system", F_OK) != 0) {
+    if (init->settings->second) { /* the first repository's service starts it, also again */
+        code = service_stop(init->settings, err);
+    } else if (strcmp(init->settings->path, BACKUP_FILE) != 0 || access("/run/systemd/system", F_OK) != 0) {
         printf("Now start the service, as the agent's user: mha4rdb-backup -c %s\n", init->settings->path);
         return ERR_OK;
-    }
-    code = tool_run(&(struct run_order){.argv = argv}, until_us, err);
-    argv[1] = "restart";
-    if (code == ERR_OK)
+    } else {
         code = tool_run(&(struct run_order){.argv = argv}, until_us, err);
+        argv[1] = "restart";
+        if (code == ERR_OK)
+            code = tool_run(&(struct run_order){.argv = argv}, until_us, err);
+    }
     while (code == ERR_OK && (code = ask_status(init, err)) == ERR_OK) {
         for (size_t i = 0; i < init->reply->status->n_nodes; i++)
             if (init->reply->status->nodes[i]->self &&
                 node_shares_repository(init, init->reply->status->nodes[i])) {
-                printf("Backups are on for this host; `mhactl status` shows how they are doing.\n");
+                printf("Backups%s are on for this host; `mhactl status` shows how they are doing.\n",
+                       init->settings->second ? " to the second repository" : "");
                 return ERR_OK;
             }
         code =
@@ -383,9 +394,17 @@ static void tell_other_hosts(const struct init *init)
             text_add(&names, "%s%s", names.size ? ", " : "", node->name);
     }
     shell_add_word(&repository, "", init->settings->repository);
-    if (names.size)
-        printf("For the other hosts, run `mhactl service on backups` here.\n"
-               "Or copy %s%s%s to %s, and run there:\n  mhactl backup init %s --key %s%s%s\n",
+    if (init->settings->second)
+        text_add(&repository, " --second");
+    if (init->settings->add_only)
+        text_add(&repository, " --add-only");
+    if (names.size && init->second)
+        printf("Run the same command on %s.\n", names.data);
+    else if (names.size)
+        printf("%s %s%s%s to %s, and run there:\n  mhactl backup init %s --key %s%s%s\n",
+               init->settings->second || init->settings->add_only
+                   ? "Copy"
+                   : "For the other hosts, run `mhactl service on backups` here.\nOr copy",
                init->key.place, is_remote(init) ? " and " : "", is_remote(init) ? init->remotes.place : "",
                names.data, repository.data, PASTED(SHELL, basename(init->key.place)),
                is_remote(init) ? " --rclone-config " : "",
@@ -394,11 +413,47 @@ static void tell_other_hosts(const struct init *init)
     text_free(&repository);
 }
 
+/* The second repository can become the first, which is how the key is changed without a gap. */
+static enum error_code meet_other(struct init *init, struct command *other, struct error *err)
+{
+    struct command_options *options = &init->command->options;
+    const struct backup_settings *settings = init->settings;
+
+    *other = *init->command;
+    TRY(backup_settings_read_other(settings, "", &other->settings, err));
+    if (settings->second && !other->settings.configured)
+        return error_set(err, ERR_REFUSED, "this host has no first repository; leave out --second");
+    if (settings->second && !signing_is_general(init->reply->status))
+        return error_set(
+            err, ERR_REFUSED,
+            "a second repository needs feature level 6, which comes once all members are upgraded; "
+            "see mhactl status");
+    if (!other->settings.configured || strcmp(other->settings.repository, settings->repository) != 0)
+        return ERR_OK;
+    if (settings->second)
+        return error_set(err, ERR_REFUSED, "%s is this host's first repository; name another",
+                         settings->repository);
+    init->second = other;
+    options->key = options->key ?: other->settings.key_file;
+    options->rclone_config = options->rclone_config ?: other->settings.rclone_config;
+    options->add_only |= other->settings.add_only;
+    return ERR_OK;
+}
+
+static enum error_code end_second(void *second, struct error *err)
+{
+    return backup_off(second, err);
+}
+
 static enum error_code run_steps(struct init *init, struct error *err)
 {
+    static struct command other;
+
     TRY(backup_settings_set_repository(init->settings, init->command->options.argument, err));
-    TRY(check_host(init, err));
     TRY(ask_status(init, err));
+    TRY(meet_other(init, &other, err));
+    init->settings->add_only |= init->command->options.add_only;
+    TRY(check_host(init, err));
     TRY(command_work_as(init->service, check_server, init->command, err));
     TRY(stage_secrets(init, err));
     TRY(command_work_as(init->service, read_repository, init, err));
@@ -419,6 +474,8 @@ static enum error_code run_steps(struct init *init, struct error *err)
     TRY(command_work_as(init->service, claim_repository, init, err));
     TRY(install_secret(&init->key, err));
     TRY(install_secret(&init->remotes, err));
+    if (init->second)
+        TRY(command_work_as((struct command_user){geteuid(), getegid()}, end_second, init->second, err));
     TRY(write_settings(init, err));
     TRY(start_service(init, err));
     if (init->purpose == FOR_HOST)
@@ -440,6 +497,8 @@ static enum error_code init_for(enum purpose purpose, struct command *command, s
     if (!command->options.argument)
         return error_set(err, ERR_INVALID,
                          "a repository is needed: mhactl backup init /mnt/backups, or rclone:REMOTE:BUCKET");
+    if (command->options.key && command->options.new_key)
+        return error_set(err, ERR_INVALID, "give either --key FILE or --new-key");
     TRY(read_earlier_settings(&init, err));
     init.found = mmap(NULL, sizeof *init.found, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (init.found == MAP_FAILED)

@@ -79,6 +79,7 @@ struct restore_order {
     const char *skip;      /* except for these transactions (base/ids.h), which the copy lacks */
     uint64_t log_bytes;    /* roughly, between the copy and `until` */
     const char *directory; /* absolute, and this user's; empty, but for what unpack.h goes on with */
+    const char *top;       /* the same, or above it if the kind works in a folder of its own */
     /* It is DATADIR/.mha4rdb-new, and will replace the local server's files. PostgreSQL's tablespaces are
      * staged as a rebuild stages them. Otherwise nothing outside `directory` is touched, now or when it runs. */
     bool in_place;
@@ -91,10 +92,10 @@ struct restore_order {
     bool only_check; /* an error says why this host cannot make that trial; nothing is unpacked */
 };
 
-/* What an interrupted attempt has unpacked stays for the next. */
+/* What an interrupted attempt has unpacked stays for the next, unless some of it lies outside the directory. */
 static inline bool restore_can_go_on(const struct restore_order *order)
 {
-    return !order->in_place && !order->trial;
+    return !order->trial && (!order->in_place || order->manifest->stream_count == 1);
 }
 
 /* The running agents must be able to log in to the result, so their accounts get this host's passwords. */

@@ -21,6 +21,7 @@
 #include "backup/verify.h"
 #include "common/base/program.h"
 #include "common/base/program_path.h"
+#include "common/base/quote.h"
 #include "common/status/no_database.h"
 #include "common/usage/backup_usage.h"
 #include "common/usage/command_line.h"
@@ -158,6 +159,11 @@ static enum error_code read_options(const struct verb *verb, int argc, char **ar
         .database = value_if_taken(&line, "database"),
         .as = value_if_taken(&line, "as"),
         .reason = value_if_taken(&line, "reason"),
+        .keep_days = value_if_taken(&line, "keep-days"),
+        .keep_monthly = value_if_taken(&line, "keep-monthly"),
+        .second = value_if_taken(&line, "second") != NULL,
+        .add_only = value_if_taken(&line, "add-only") != NULL,
+        .new_key = value_if_taken(&line, "new-key") != NULL,
         .over = value_if_taken(&line, "over") != NULL,
         .no_undo = value_if_taken(&line, "no-undo") != NULL,
         .old_primary_is_off = value_if_taken(&line, "old-primary-is-off") != NULL,
@@ -274,9 +280,17 @@ static enum error_code prepare_command(struct command *command, const char *path
     char absolute[BACKUP_PATH_BYTES];
 
     TRY(backup_absolute_path(path, absolute, err));
+    if (command->options.second)
+        snprintf(basename(absolute), sizeof absolute - (size_t)(basename(absolute) - absolute),
+                 BACKUP_SECOND_NAME);
     TRY(backup_settings_read(absolute, settings, err));
+    if (settings->second && command->options.over)
+        return error_set(err, ERR_REFUSED,
+                         "--over uses the first repository; to make this one the first, run on each database "
+                         "host: mhactl backup init %s",
+                         settings->configured ? PASTED(SHELL, settings->repository) : "REPOSITORY");
     TRY(apply_options(command, err));
-    log_open("mha4rdb-backup", settings->log_level);
+    log_open(settings->second ? "mha4rdb-backup (second)" : "mha4rdb-backup", settings->log_level);
     if (command->options.from) {
         TRY(check_source(command, err));
         return ask_repository(settings, err);
@@ -288,6 +302,9 @@ static enum error_code prepare_command(struct command *command, const char *path
                          "%s does not exist; run this on a database host of the cluster, or read backups "
                          "from here with --from REPOSITORY --key FILE",
                          settings->agent_path);
+    if (!settings->configured && !works_when_off && settings->second)
+        return error_set(err, ERR_REFUSED,
+                         "this host has no second repository; run `mhactl backup init REPOSITORY --second`");
     if (!settings->configured && !works_when_off)
         return error_set(err, ERR_REFUSED,
                          "backups are not set up on this host; run `mhactl backup init REPOSITORY`");

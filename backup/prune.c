@@ -7,6 +7,9 @@
 #include "backup/repository/keep.h"
 #include "backup/signing.h"
 #include "common/base/clock.h"
+#include "common/base/quote.h"
+
+#define OVERDUE_DAYS 7
 
 struct pruning {
     struct repository *repository;
@@ -77,44 +80,105 @@ static enum error_code prune_line(struct pruning *pruning, const struct line *li
     return ERR_OK;
 }
 
-static enum error_code check_right(const struct backup_settings *settings, struct repository *repository,
+/* From elsewhere, it goes by its own clock and its own command line: whoever has the key can forge all the rest. */
+static enum error_code check_right(const struct command *command, struct repository *repository,
                                    struct error *err)
 {
-    TRY(repository_check_owner(repository, err));
-    if (rival_is_alive(settings, repository_claims(repository), clock_wall_us()))
+    TRY((command->options.from ? repository_check_present : repository_check_owner)(repository, err));
+    if (rival_is_alive(&command->settings, repository_claims(repository), clock_wall_us()))
         return error_set(err, ERR_REFUSED, "%s", rival_warning);
     return ERR_OK;
 }
 
-enum error_code backup_prune(struct command *command, struct error *err)
+static enum error_code take_number(const char *option, const char *typed, unsigned min, unsigned max,
+                                   unsigned *out, struct error *err)
+{
+    uint64_t number;
+
+    if (!text_parse_number(typed, max, &number) || number < min)
+        return error_set(err, ERR_INVALID, "with --from, give %s and a number from %u to %u", option, min,
+                         max);
+    *out = (unsigned)number;
+    return ERR_OK;
+}
+
+/* A default would remove what the cluster's own settings keep. */
+static enum error_code take_retention(struct command *command, struct error *err)
+{
+    const struct command_options *options = &command->options;
+    struct backup_settings *settings = &command->settings;
+
+    if (!options->from && (options->keep_days || options->keep_monthly))
+        return error_set(err, ERR_INVALID, "--keep-days and --keep-monthly need --from; this host goes by %s",
+                         settings->path);
+    if (!options->from)
+        return command_become_service(command, err);
+    settings->add_only = false;
+    TRY(take_number("--keep-days", options->keep_days, 1, KEEP_DAYS_MAX, &settings->keep_days, err));
+    return take_number("--keep-monthly", options->keep_monthly, 0, KEEP_MONTHLY_MAX, &settings->keep_monthly,
+                       err);
+}
+
+/* Such a repository would otherwise grow without anybody noticing. */
+static enum error_code check_pruned_elsewhere(const struct backup_settings *settings,
+                                              const struct retention *retention, struct error *err)
+{
+    for (size_t i = 0; i < retention->inventory->copy_count; i++)
+        if (retention->copies[i] == KEEP_NOT && retention->inventory->copies[i].entry->whole)
+            return error_set(
+                err, ERR_REFUSED,
+                "the copy %s has been due for more than %d days, and this host only adds; on another, "
+                "run: mhactl backup prune --from %s --key FILE --keep-days %u --keep-monthly %u",
+                retention->inventory->copies[i].entry->name, OVERDUE_DAYS,
+                PASTED(SHELL, settings->repository), settings->keep_days, settings->keep_monthly);
+    printf("This host only adds to the repository, so it removes nothing.\n");
+    return ERR_OK;
+}
+
+static enum error_code prune_lines(const struct command *command, struct pruning *pruning, struct error *err)
+{
+    const struct inventory *inventory = pruning->retention.inventory;
+
+    for (size_t i = 0; i < inventory->line_count; i++) {
+        TRY(check_right(command, pruning->repository, err));
+        TRY(prune_line(pruning, &inventory->lines[i], err));
+    }
+    if (command->options.from && !pruning->check) /* a locked bucket may refuse */
+        repository_tidy_records(pruning->repository, &(struct error){0});
+    if (pruning->refusal.code)
+        return error_set(err, pruning->refusal.code, "%s", pruning->refusal.text);
+    if (!pruning->found)
+        printf("Nothing to remove.\n");
+    return ERR_OK;
+}
+
+static enum error_code prune_repository(const struct command *command, struct pruning *pruning,
+                                        struct inventory *inventory, struct error *err)
 {
     const struct backup_settings *settings = &command->settings;
+    bool only_looks = settings->add_only && !pruning->check;
+
+    TRY(repository_open(settings, &pruning->repository, err));
+    TRY(check_right(command, pruning->repository, err));
+    if (!pruning->check && !command->options.from)
+        TRY(signing_conclude(command, pruning->repository, err));
+    repository_sift_chains(pruning->repository);
+    TRY(inventory_read(pruning->repository, inventory, err));
+    if (!keep_decide(inventory, clock_wall_us(), settings->keep_days + (only_looks ? OVERDUE_DAYS : 0),
+                     settings->keep_monthly, &pruning->retention))
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    return only_looks ? check_pruned_elsewhere(settings, &pruning->retention, err)
+                      : prune_lines(command, pruning, err);
+}
+
+enum error_code backup_prune(struct command *command, struct error *err)
+{
     struct pruning pruning = {.check = command->options.check};
     struct inventory inventory = {0};
-    enum error_code code = command_become_service(command, err);
+    enum error_code code = take_retention(command, err);
 
     if (code == ERR_OK)
-        code = repository_open(settings, &pruning.repository, err);
-    if (code == ERR_OK)
-        code = check_right(settings, pruning.repository, err);
-    if (code == ERR_OK && !pruning.check)
-        code = signing_conclude(command, pruning.repository, err);
-    if (code == ERR_OK) {
-        repository_sift_chains(pruning.repository);
-        code = inventory_read(pruning.repository, &inventory, err);
-    }
-    if (code == ERR_OK && !keep_decide(&inventory, clock_wall_us(), settings->keep_days,
-                                       settings->keep_monthly, &pruning.retention))
-        code = error_set(err, ERR_NO_MEMORY, "out of memory");
-    for (size_t i = 0; code == ERR_OK && i < inventory.line_count; i++) {
-        code = check_right(settings, pruning.repository, err);
-        if (code == ERR_OK)
-            code = prune_line(&pruning, &inventory.lines[i], err);
-    }
-    if (code == ERR_OK && pruning.refusal.code)
-        code = error_set(err, pruning.refusal.code, "%s", pruning.refusal.text);
-    if (code == ERR_OK && !pruning.found)
-        printf("Nothing to remove.\n");
+        code = prune_repository(command, &pruning, &inventory, err);
     keep_free(&pruning.retention);
     inventory_free(&inventory);
     repository_close(pruning.repository);

@@ -1,8 +1,10 @@
 #include "backup/archive/copier.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/param.h>
 
 #include "backup/archive/pace.h"
@@ -12,6 +14,7 @@
 #include "backup/repository/inventory.h"
 #include "backup/repository/layers.h"
 #include "common/base/clock.h"
+#include "common/base/io.h"
 #include "common/net/control_client.h"
 
 #define PAUSE_US 50000u
@@ -38,6 +41,19 @@ static enum error_code take_lock(const struct backup_settings *settings, struct 
         code = state_dir_lock(settings, LOCK_OF_COPY, err);
     }
     return code;
+}
+
+/* A server gives one copy at a time, and the other repository may be due too. *lock is for the caller to close. */
+static enum error_code take_server(const struct backup_settings *settings, int *lock, struct error *err)
+{
+    *lock = open(settings->host_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    for (bool waited = false; flock(*lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; waited = true) {
+        if (!waited)
+            task_phase("waiting for the other repository's copy", 0);
+        TRY(task_pause(PAUSE_US, err));
+        task_advance(0);
+    }
+    return ERR_OK;
 }
 
 static enum error_code read_log(const struct copier *copier, struct line *line, struct error *err)
@@ -221,7 +237,8 @@ static bool is_worth_keeping(const struct copier *copier, const struct error *er
 {
     const char *const no_room[] = {"nearly full", strerror(ENOSPC), "quota", "Quota", NULL};
 
-    return copier->by_blocks && !copier->hopeless && !text_has_any(err->text, no_room);
+    return copier->command->settings.add_only ||
+           (copier->by_blocks && !copier->hopeless && !text_has_any(err->text, no_room));
 }
 
 static void print_result(const struct copier *copier)
@@ -247,10 +264,13 @@ static enum error_code make_copy(struct copier *copier, struct error *err)
 {
     const struct command *command = copier->command;
     struct manifest *manifest = &copier->manifest;
-    enum error_code code;
+    int lock;
+    enum error_code code = take_server(&command->settings, &lock, err);
 
     repository_set_pace(copier->repository, pacer_wait, &copier->pacer);
-    code = command->kind->copy(&command->settings, copier->repository, copier->line, manifest, err);
+    if (code == ERR_OK)
+        code = command->kind->copy(&command->settings, copier->repository, copier->line, manifest, err);
+    io_close(&lock);
     code = repository_finish_blocks(copier->repository, code, err);
     manifest->ended_us = clock_wall_us();
     if (code == ERR_OK)

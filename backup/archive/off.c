@@ -43,8 +43,7 @@ static enum error_code set_settings_aside(const struct backup_settings *settings
     return ERR_OK;
 }
 
-/* One that systemd did not start. */
-static enum error_code stop_service(const struct backup_settings *settings, struct error *err)
+enum error_code service_stop(const struct backup_settings *settings, struct error *err)
 {
     uint64_t until_us = clock_now_us() + STOP_US;
     pid_t service = state_dir_holder(settings, LOCK_OF_SERVICE);
@@ -52,7 +51,7 @@ static enum error_code stop_service(const struct backup_settings *settings, stru
     if (service && kill(service, SIGTERM) != 0 && errno != ESRCH)
         return error_set(err, ERR_IO, "cannot stop the service, process %d: %s", (int)service,
                          strerror(errno));
-    while (state_dir_holder(settings, LOCK_OF_SERVICE)) {
+    while (service && state_dir_holder(settings, LOCK_OF_SERVICE) == service) {
         if (clock_now_us() > until_us)
             return error_set(err, ERR_TIMEOUT, "the service, process %d, has not stopped", (int)service);
         TRY(task_pause(PAUSE_US, err));
@@ -83,10 +82,11 @@ enum error_code backup_off(struct command *command, struct error *err)
     enum error_code told;
     struct error cause;
 
+    off.second = settings->second;
     TRY(disable_unit(settings, err));
     TRY(set_settings_aside(settings, err));
     TRY(command_become_service(command, err));
-    TRY(stop_service(settings, err));
+    TRY(service_stop(settings, err));
     told = command_ask_agent(command, &off.base, AGENT_MS, &reply, err);
     control_client_reply_free(reply);
     if (release_log(command, &cause) != ERR_OK)
@@ -96,7 +96,9 @@ enum error_code backup_off(struct command *command, struct error *err)
             cause.text);
     if (told != ERR_OK)
         return error_prefix(err, "backups are off, but the agent has not been told");
-    printf("Backups are off on %s. Run mhactl backup off on the other database hosts too.\n",
-           settings->database.node);
+    if (!command->options.argument) /* or `backup init` goes on */
+        printf("%s off on %s. Run mhactl backup off%s on the other database hosts too.\n",
+               settings->second ? "The second repository is" : "Backups are", settings->database.node,
+               settings->second ? " --second" : "");
     return ERR_OK;
 }

@@ -48,8 +48,9 @@ uint64_t pace_decide(struct pace *pace, const struct pace_sample *sample)
                              (int64_t)((sample->bytes - last->bytes) / pace->rate_mb);
     if (pace->processors > 0 && sample->own_us > FREE_US)
         pace->share_debt_us =
-            MIN(MAX(pace->share_debt_us - passed_us, 0) +
-                    (int64_t)((double)(sample->own_us - last->own_us) / OWN_SHARE / pace->processors),
+            MIN(MAX(pace->share_debt_us - passed_us +
+                        (int64_t)((double)(sample->own_us - last->own_us) / OWN_SHARE / pace->processors),
+                    0),
                 SHARE_DEBT_MAX_US);
     else
         pace->share_debt_us = 0;

@@ -1,6 +1,7 @@
 #include "backup/archive/service.h"
 
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 
@@ -8,6 +9,7 @@
 #include "backup/archive/copier.h"
 #include "backup/archive/report.h"
 #include "backup/archive/rival.h"
+#include "backup/archive/second.h"
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
 #include "backup/kind.h"
@@ -19,6 +21,7 @@
 #include "common/base/memory.h"
 #include "common/base/notify.h"
 #include "common/base/program.h"
+#include "common/status/backup.h"
 #include "common/status/watch.h"
 #include "db/password.h"
 
@@ -32,6 +35,7 @@ struct service {
     struct status_watch *watch;
     struct report report;
     struct next next;
+    struct second_service second;
     struct backup_worker workers[DUTY_COUNT];
     struct repeat complaints[DUTY_COUNT];
     unsigned timeouts[DUTY_COUNT];
@@ -196,6 +200,7 @@ static void tell_agent(struct service *service, uint64_t now_us)
     Mha__BackupState state = MHA__BACKUP_STATE__INIT;
     struct next *next = &service->next;
 
+    state.second = settings->second;
     state.repository = settings->repository;
     state.identity = settings->identity;
     state.interval_s = settings->interval_s;
@@ -291,6 +296,10 @@ static void on_tick(evutil_socket_t fd, short what, void *context)
     (void)what;
     loop_add_after(service->tick, TICK_US);
     status_watch_view(service->watch, &view);
+    if (service->command->settings.second)
+        backup_turn_to_second(view.status);
+    if (!service->next.stop_us)
+        second_supervise(&service->second, &service->command->settings, view.now_us);
     if (view.now_us >= service->looked_us + TICK_US)
         look_at_host(service, &view);
     next_observe(&service->next, &view);
@@ -325,6 +334,7 @@ static void on_signal(evutil_socket_t number, short what, void *context)
         service->next.duties[DUTY_SURVEY].prompted = service->recount = true;
     } else if (!service->next.stop_us) {
         notify_manager("STOPPING=1");
+        second_ask_to_stop(&service->second);
         service->next.stop_us = clock_now_us();
         service->owes_round = service->next.epoch != 0;
     }
@@ -354,6 +364,7 @@ static void run_service(struct service *service)
     for (enum duty duty = 0; duty < DUTY_COUNT; duty++)
         worker_close(&workers[duty]);
     report_close(&service->report);
+    second_stop(&service->second);
 }
 
 enum error_code backup_serve(struct command *command, struct error *err)
@@ -364,6 +375,8 @@ enum error_code backup_serve(struct command *command, struct error *err)
     enum error_code code;
 
     TRY(command_become_service(command, err));
+    if (command->settings.second) /* systemd listens to the first */
+        unsetenv("NOTIFY_SOCKET");
     log_never_wait();
     if (!(service.base = event_base_new()))
         return error_set(err, ERR_NO_MEMORY, "out of memory");

@@ -14,5 +14,7 @@ command_run backup_off;
 
 /* Makes this host's service, if it runs, read the repository again. */
 void service_notify(const struct backup_settings *settings);
+/* Ends the service, if it runs, and waits for that. For one that systemd did not start. */
+enum error_code service_stop(const struct backup_settings *settings, struct error *err);
 
 #endif

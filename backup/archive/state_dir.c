@@ -44,7 +44,8 @@ enum error_code state_dir_lock(const struct backup_settings *settings, const cha
     enum error_code code;
     int fd;
 
-    if (!file_make_folder(settings->state_dir, 0700, NULL))
+    if (!file_make_folder(settings->host_dir, 0700, NULL) ||
+        !file_make_folder(settings->state_dir, 0700, NULL))
         return state_file_error(settings, "", err);
     fd = open(PATH_OF(settings, lock), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)

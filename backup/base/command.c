@@ -15,7 +15,7 @@
 #include "common/base/foreign.h"
 #include "common/base/message.h"
 #include "common/net/control_client.h"
-#include "common/status/status.h"
+#include "common/status/backup.h"
 
 #define GLANCE_MS 200
 
@@ -30,6 +30,8 @@ enum error_code command_ask_agent(const struct command *command, const ProtobufC
         request.reason = (char *)command->options.reason;
     *reply = NULL;
     TRY(control_client_ask_once(command->settings.control_socket, &request, timeout_ms, reply, err));
+    if (command->settings.second)
+        backup_turn_to_second((*reply)->status);
     if (!(*reply)->error[0])
         return ERR_OK;
     error_set(err, ERR_REFUSED, "%s", (*reply)->error);

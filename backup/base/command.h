@@ -16,6 +16,8 @@ struct command_options {
     const char *to, *skip, *into, *line, *from, *key, *cluster, *rclone_config;
     const char *since, *table, *database, *as, *reason;
     bool over, no_undo, old_primary_is_off, yes, check, take_over, json, allow_unsigned, full, replace;
+    bool second, add_only, new_key;
+    const char *keep_days, *keep_monthly;
 };
 
 struct command {

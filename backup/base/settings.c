@@ -127,11 +127,12 @@ static const struct setting rows[] = {
     {"ca_file", SETTING_TEXT, AT(ca_file), .check = check_optional_path},
     {"copy_at", SETTING_TEXT, AT(copy_at_text), .text = "02:00", .check = take_copy_at},
     {"interval_s", SETTING_NUMBER, AT(interval_s), .fallback = 10, .min = 1, .max = 3600},
-    {"keep_days", SETTING_NUMBER, AT(keep_days), .fallback = 14, .min = 1, .max = 3660},
-    {"keep_monthly", SETTING_NUMBER, AT(keep_monthly), .max = 1200},
+    {"keep_days", SETTING_NUMBER, AT(keep_days), .fallback = 14, .min = 1, .max = KEEP_DAYS_MAX},
+    {"keep_monthly", SETTING_NUMBER, AT(keep_monthly), .max = KEEP_MONTHLY_MAX},
     {"full_days", SETTING_NUMBER, AT(full_days), .fallback = 7, .max = 366},
     {"threads", SETTING_NUMBER, AT(threads), .fallback = 2, .min = 1, .max = BACKUP_THREADS_MAX},
     {"copy_rate_mb", SETTING_NUMBER, AT(copy_rate_mb), .max = 100000},
+    {"add_only", SETTING_BOOL, AT(add_only)},
     {"verify_days", SETTING_NUMBER, AT(verify_days), .fallback = 7, .max = 366},
     {"timeout_s", SETTING_NUMBER, AT(timeout_s), .fallback = 60, .min = 1, .max = 86400},
     {"state_dir", SETTING_TEXT, AT(state_dir), .text = "/var/lib/mha4rdb/backup", .check = check_path},
@@ -178,6 +179,32 @@ enum error_code backup_settings_check_owner(const char *path, struct error *err)
                      path, PASTED(SHELL, path));
 }
 
+enum error_code backup_settings_read_other(const struct backup_settings *settings, const char *suffix,
+                                           struct backup_settings *out, struct error *err)
+{
+    char path[BACKUP_PATH_BYTES];
+
+    backup_settings_beside(
+        settings, SPRINTF("%s%s", settings->second ? "backup.conf" : BACKUP_SECOND_NAME, suffix), path);
+    return backup_settings_read(path, out, err);
+}
+
+/* What describes the host, and not a repository, is said once. */
+static enum error_code inherit_from_first(struct backup_settings *out, struct error *err)
+{
+    struct backup_settings first;
+
+    TRY(backup_settings_read_other(out, "", &first, err));
+    if (strcmp(out->verify_dir, BACKUP_VERIFY_AUTO) == 0)
+        strcpy(out->verify_dir, first.verify_dir);
+    strcpy(out->host_dir, first.state_dir);
+    strcpy(out->clone_dir, first.clone_dir);
+    strcpy(out->donate, first.donate);
+    strcpy(out->server_programs, first.server_programs);
+    strcpy(out->server_user, first.server_user);
+    return join_path(first.state_dir, "second", out->state_dir, err);
+}
+
 enum error_code backup_settings_read(const char *path, struct backup_settings *out, struct error *err)
 {
     enum error_code code = ERR_OK;
@@ -187,17 +214,21 @@ enum error_code backup_settings_read(const char *path, struct backup_settings *o
     settings_default(agent_rows, out);
     snprintf(out->path, sizeof out->path, "%s", path);
     backup_settings_beside(out, "agent.conf", out->agent_path);
-    backup_settings_beside(out, "backup.key", out->key_file);
-    backup_settings_beside(out, "rclone.conf", out->rclone_config);
+    out->second = text_after(basename(path), BACKUP_SECOND_NAME);
+    backup_settings_beside(out, out->second ? "backup-second.key" : "backup.key", out->key_file);
+    backup_settings_beside(out, out->second ? "rclone-second.conf" : "rclone.conf", out->rclone_config);
     if (path_may_exist(path)) {
         TRY(backup_settings_check_owner(path, err));
         code = settings_read_file(path, rows, out, err);
     }
+    config_show(NULL); /* -T is about backup.conf */
+    strcpy(out->host_dir, out->state_dir);
+    if (code == ERR_OK && out->second)
+        code = inherit_from_first(out, err);
     if (strcmp(out->verify_dir, BACKUP_VERIFY_AUTO) == 0) /* not state_dir itself, which a copy may lock */
         snprintf(out->verify_in, sizeof out->verify_in, "%s/verify", out->state_dir);
     else
         strcpy(out->verify_in, out->verify_dir);
-    config_show(NULL); /* -T is about backup.conf */
     out->member = path_may_exist(out->agent_path);
     if (code == ERR_OK && out->member)
         code = settings_read_file(out->agent_path, agent_rows, out, err);

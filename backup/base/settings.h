@@ -7,9 +7,12 @@
 #include "db/rebuild_settings.h"
 
 #define BACKUP_FILE "/etc/mha4rdb/backup.conf"
+#define BACKUP_SECOND_NAME "backup-second.conf" /* beside it, with the same keys */
 #define BACKUP_RCLONE "rclone:"
 #define BACKUP_VERIFY_AUTO "auto"
 #define BACKUP_PATH_BYTES 512
+#define KEEP_DAYS_MAX 3660
+#define KEEP_MONTHLY_MAX 1200
 #define BACKUP_THREADS_MAX 64
 #define BACKUP_IDENTITY_BYTES 33
 
@@ -18,6 +21,7 @@ struct backup_settings {
     char agent_path[BACKUP_PATH_BYTES]; /* of agent.conf, which lies beside it */
     bool configured;                    /* backup.conf names a repository */
     bool member;                        /* agent.conf exists */
+    bool second;                        /* these are the second repository's */
     bool allows_unsigned;               /* --allow-unsigned */
 
     /* backup.conf */
@@ -33,9 +37,11 @@ struct backup_settings {
     unsigned full_days;    /* between full copies; 0: each is one, and is stored as the server sent it */
     unsigned threads;      /* that pack or unpack a copy */
     unsigned copy_rate_mb; /* read from the server per second; 0: no limit */
+    bool add_only;         /* this host never removes or replaces a file there */
     unsigned verify_days;  /* 0: never */
     unsigned timeout_s;    /* without any progress */
     char state_dir[BACKUP_PATH_BYTES];
+    char host_dir[BACKUP_PATH_BYTES];      /* the first repository's state_dir */
     char verify_dir[BACKUP_PATH_BYTES];    /* as given */
     char verify_in[BACKUP_PATH_BYTES + 8]; /* where that makes a verification restore; "": it only reads */
     char clone_dir[BACKUP_PATH_BYTES];     /* MySQL; "": the default */
@@ -62,6 +68,9 @@ enum error_code backup_settings_check_owner(const char *path, struct error *err)
 /* The path of a file in backup.conf's folder. */
 void backup_settings_beside(const struct backup_settings *settings, const char *name,
                             char out[BACKUP_PATH_BYTES]);
+/* Those of the other repository on this host; `suffix` follows the file's name. */
+enum error_code backup_settings_read_other(const struct backup_settings *settings, const char *suffix,
+                                           struct backup_settings *out, struct error *err);
 /* From the command line. ERR_INVALID. */
 enum error_code backup_settings_set_repository(struct backup_settings *settings, const char *typed,
                                                struct error *err);

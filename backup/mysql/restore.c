@@ -427,7 +427,7 @@ enum error_code copy_restore_mysql(const struct restore_order *order, struct fee
         return restore_copy(order, false, feed, advice, err);
     snprintf(path, sizeof path, "%s/mha4rdb-data", order->directory);
     below.directory = path;
-    if (mkdir(path, 0700) != 0)
+    if (mkdir(path, 0700) != 0 && errno != EEXIST)
         return error_set(err, ERR_IO, "%s cannot be created: %s", path, strerror(errno));
     TRY(restore_copy(&below, false, feed, advice, err));
     return move_entries_up(path, err);

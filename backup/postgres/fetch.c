@@ -55,29 +55,41 @@ static struct log_source *open_source(const struct backup_settings *settings)
 /* ---- the slot ---- */
 
 /* Nobody streams from it. The dbworker drops it on a standby, once it is lost, and if its bound is lifted. */
-#define THE_SLOT "FROM pg_get_replication_slots() WHERE slot_name = '" PG_BACKUP_SLOT "'"
-#define DROP_SLOT "SELECT pg_drop_replication_slot(slot_name) " THE_SLOT
-#define ADVANCE_SLOT                                              \
-    "SELECT pg_replication_slot_advance(slot_name, $1) " THE_SLOT \
-    " AND restart_lsn < $1 AND wal_status <> 'lost'"
+#define SLOTS "FROM pg_get_replication_slots() WHERE slot_name "
+#define DROP_SLOTS(names) "SELECT pg_drop_replication_slot(slot_name) " SLOTS "IN ('" names "')"
+#define ADVANCE_SLOT(name)                                                \
+    "SELECT pg_replication_slot_advance(slot_name, $1) " SLOTS "= '" name \
+    "' AND restart_lsn < $1 AND wal_status <> 'lost'"
 /* The last free one is left for a standby. */
-#define CREATE_SLOT                                                                                        \
-    "SELECT pg_create_physical_replication_slot('" PG_BACKUP_SLOT "', true) WHERE NOT pg_is_in_recovery()" \
-    " AND current_setting('max_slot_wal_keep_size') <> '-1' AND NOT EXISTS (SELECT " THE_SLOT ")"          \
+#define CREATE_SLOT(name)                                                                                  \
+    "SELECT pg_create_physical_replication_slot('" name "', true) WHERE NOT pg_is_in_recovery()"           \
+    " AND current_setting('max_slot_wal_keep_size') <> '-1' AND NOT EXISTS (SELECT " SLOTS "= '" name "')" \
     " AND (SELECT count(*) + 1 FROM pg_get_replication_slots()) < "                                        \
     "current_setting('max_replication_slots')::int"
+
+/* For the first repository and the second, which is off whenever the first is. */
+static const struct {
+    const char *create, *advance, *drop;
+} slots[] = {
+    {CREATE_SLOT(PG_BACKUP_SLOT), ADVANCE_SLOT(PG_BACKUP_SLOT),
+     DROP_SLOTS(PG_BACKUP_SLOT "', '" PG_SECOND_BACKUP_SLOT)},
+    {CREATE_SLOT(PG_SECOND_BACKUP_SLOT), ADVANCE_SLOT(PG_SECOND_BACKUP_SLOT),
+     DROP_SLOTS(PG_SECOND_BACKUP_SLOT)},
+};
 
 static enum error_code release_log(struct log_source *source, const struct position *stored,
                                    struct error *err)
 {
     char ignored[1];
-    enum error_code code = pg_server_value(&source->server, stored ? CREATE_SLOT : DROP_SLOT, NULL, ignored,
-                                           sizeof ignored, err);
+    bool second = source->server.settings->second;
+    enum error_code code =
+        pg_server_value(&source->server, stored ? slots[second].create : slots[second].drop, NULL, ignored,
+                        sizeof ignored, err);
 
     if (code == ERR_OK && stored) {
         struct lsn_text end = lsn_text(history_end(stored).lsn);
 
-        code = pg_run(&source->server.sql, ADVANCE_SLOT, PG_PARAMETERS(end.text), err);
+        code = pg_run(&source->server.sql, slots[second].advance, PG_PARAMETERS(end.text), err);
     }
     pg_server_disconnect(&source->server);
     return code == ERR_OK ? ERR_OK : error_prefix(err, "the archive's replication slot");
@@ -105,7 +117,9 @@ static enum error_code begin_line(struct log_source *source, const struct positi
     char redo[24];
     uint64_t lsn;
     enum error_code code = pg_server_value(
-        server, CREATE_SLOT "; SELECT redo_lsn FROM pg_control_checkpoint()", NULL, redo, sizeof redo, err);
+        server,
+        SPRINTF("%s; SELECT redo_lsn FROM pg_control_checkpoint()", slots[server->settings->second].create),
+        NULL, redo, sizeof redo, err);
 
     if (code == ERR_OK)
         code = identify_server(server, settled, err);

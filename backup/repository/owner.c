@@ -437,6 +437,11 @@ static bool is_superseded(void *context, const char *name, uint64_t bytes)
            !(claim.refused && claim.owner >= repository->owner_number);
 }
 
+enum error_code repository_tidy_records(struct repository *repository, struct error *err)
+{
+    return storage_remove(&repository->storage, OWNER_FOLDER, is_superseded, repository, err);
+}
+
 /* A locked bucket may refuse all but the record, which has a new name. */
 enum error_code repository_renew(struct repository *repository, struct error *err)
 {
@@ -450,7 +455,7 @@ enum error_code repository_renew(struct repository *repository, struct error *er
     repository_put_texts(repository, &ignored);
     strcpy(owner.identity, storage->settings->identity);
     TRY(put_owner(repository, repository->owner_number, &owner, wall_us, err));
-    storage_remove(storage, OWNER_FOLDER, is_superseded, repository, &ignored);
+    repository_tidy_records(repository, &ignored);
     return repository_check_present(repository, err);
 }
 

@@ -44,6 +44,8 @@ enum error_code repository_check_owner(struct repository *repository, struct err
 /* Once a day, writes the owner's record, the README and the script again, so that no rule by age removes them.
  * A lost owner becomes settings->identity. Read the owner first. */
 enum error_code repository_renew(struct repository *repository, struct error *err);
+/* Removes the owner's records and the claims that have been renewed since. */
+enum error_code repository_tidy_records(struct repository *repository, struct error *err);
 /* Rewrites the README and the script if they are not this release's. *differed: one was there, but was another. */
 enum error_code repository_correct_texts(struct repository *repository, bool *differed, struct error *err);
 

@@ -245,8 +245,11 @@ enum error_code storage_remove(const struct storage *storage, const char *folder
                                void *context, struct error *err)
 {
     struct removal removal = {.request = {storage, .path = folder}, .picks = picks, .context = context};
-    enum error_code code = storage_list(storage, folder, DEPTH_ALL, consider_removal, &removal, err);
+    enum error_code code;
 
+    if (storage->settings->add_only)
+        return ERR_OK;
+    code = storage_list(storage, folder, DEPTH_ALL, consider_removal, &removal, err);
     remove_batch(&removal);
     text_free(&removal.names);
     return removal.error.code ? error_set(err, removal.error.code, "%s", removal.error.text) : code;

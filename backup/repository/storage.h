@@ -80,7 +80,7 @@ enum error_code storage_get(const struct storage *storage, const char *path, int
 enum error_code storage_get_openings(const struct storage *storage, const char *folder, const char *names,
                                      int out, struct error *err);
 
-/* Removes the files under `folder` for which `picks` is true; NULL picks all. */
+/* Removes the files under `folder` for which `picks` is true; NULL picks all. With add_only it does nothing. */
 typedef bool storage_pick(void *context, const char *name, uint64_t bytes);
 enum error_code storage_remove(const struct storage *storage, const char *folder, storage_pick *picks,
                                void *context, struct error *err);

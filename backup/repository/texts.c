@@ -12,6 +12,10 @@ static const struct {
 
 enum error_code repository_put_texts(struct repository *repository, struct error *err)
 {
+    bool differed;
+
+    if (repository->storage.settings->add_only)
+        return repository_correct_texts(repository, &differed, err);
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         TRY(storage_put_text(&repository->storage, texts[i].file, texts[i].text, err));
     return ERR_OK;
@@ -23,7 +27,8 @@ enum error_code repository_correct_texts(struct repository *repository, bool *di
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         char *stored;
         enum error_code code = storage_get_text(&repository->storage, texts[i].file, &stored, err);
-        bool same = code == ERR_OK && strcmp(stored, texts[i].text) == 0;
+        bool same =
+            code == ERR_OK && (repository->storage.settings->add_only || strcmp(stored, texts[i].text) == 0);
 
         free(stored);
         if (code != ERR_OK && code != ERR_CORRUPT)

@@ -18,6 +18,7 @@
 
 #include "backup/base/task.h"
 #include "backup/restore/feed.h"
+#include "backup/restore/links.h"
 #include "backup/restore/target.h"
 #include "backup/restore/unpack.h"
 #include "common/base/foreign.h"
@@ -131,11 +132,13 @@ enum error_code restore_check_room(const struct restore_plan *plan, const char *
                                    uint64_t spare_bytes, struct error *err)
 {
     int folder = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int staged = openat(folder, "." LINKS_STAGED, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     uint64_t needed = restore_needed_bytes(plan) + spare_bytes, unpacked;
     struct statvfs disk;
 
-    unpack_look(folder, &plan->manifest, &unpacked);
+    unpack_look(staged < 0 ? folder : staged, &plan->manifest, &unpacked);
     needed -= MIN(unpacked, restore_copy_bytes(plan));
+    io_close(&staged);
     io_close(&folder);
     if (statvfs(directory, &disk) != 0)
         return error_set(
@@ -214,7 +217,8 @@ static enum error_code attempt_build(struct build *build, struct repository *rep
     if (code != ERR_OK && !damage->in_copy && restore_can_go_on(&build->order) &&
         unpack_look(build->lock, &build->plan.manifest, &unpacked) == UNPACKED_SOME && unpacked)
         text_append(err->text, sizeof err->text,
-                    "; %.0f MB are unpacked, and the same command goes on from there", unpacked / 1e6);
+                    "; the same command goes on from the %.0f MB in %s, which you can also remove",
+                    unpacked / 1e6, build->directory);
     else if (code != ERR_OK)
         command_work_as(build->user, empty_directory, build->directory, NULL);
     return code;
@@ -253,6 +257,7 @@ enum error_code restore_build(const struct command *command, struct repository *
                                          .until = plan->until,
                                          .skip = plan->skip,
                                          .directory = build.directory,
+                                         .top = build.directory,
                                          .in_place = place->in_place,
                                          .as_replica = place->as_replica,
                                          .trial = place->trial,

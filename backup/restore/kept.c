@@ -500,6 +500,7 @@ enum error_code kept_stage(struct shelf *shelf, struct kept *kept, const struct 
                            size_t end_count, struct error *err)
 {
     task_phase("preparing the kept data", 0);
+    TRY(restore_remove(shelf->swap->command, shelf->swap->staged, err)); /* an interrupted restore's */
     return restore_as_server(shelf->swap->command, stage_kept_data,
                              &(struct kept_job){shelf, kept, ends, end_count}, err);
 }

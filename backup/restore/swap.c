@@ -21,6 +21,7 @@
 #include "backup/base/task.h"
 #include "backup/base/tool.h"
 #include "backup/restore/restore.h"
+#include "backup/restore/unpack.h"
 #include "common/base/clock.h"
 #include "common/base/data_dir.h"
 #include "common/base/foreign.h"
@@ -269,6 +270,15 @@ static enum error_code take_turn(struct swap *swap, struct error *err)
     return take_lock(turn.text, 0, O_CREAT, "another restore", &swap->lock, err);
 }
 
+/* A copy that was being unpacked stays for the next attempt. */
+static enum error_code clear_staged(const struct swap *swap, struct error *err)
+{
+    struct stat facts;
+
+    return lstat(SPRINTF("%s/" UNPACK_NOTE, swap->staged), &facts) == 0 ? ERR_OK
+                                                                        : run_script(swap, "clear", err);
+}
+
 enum error_code swap_open(const struct command *command, struct swap *swap, struct error *err)
 {
     *swap = (struct swap){.command = command, .lock = -1};
@@ -280,7 +290,7 @@ enum error_code swap_open(const struct command *command, struct swap *swap, stru
     TRY(find_places(swap, err));
     TRY(take_turn(swap, err));
     snprintf(swap->staged, sizeof swap->staged, "%s/.mha4rdb-new", swap->places.datadir);
-    return run_script(swap, "clear", err);
+    return clear_staged(swap, err);
 }
 
 /* The server may be down, and its next start goes by its option files. */
@@ -323,7 +333,7 @@ void swap_close(struct swap *swap)
     if (swap->lock < 0)
         return;
     task_clean_up();
-    run_script(swap, "clear", &ignored);
+    clear_staged(swap, &ignored);
     io_close(&swap->lock);
 }
 

@@ -260,7 +260,7 @@ enum error_code unpack_blocks(const struct restore_order *order, const struct un
 {
     struct unpacking work = {.order = order,
                              .places = places,
-                             .directory = open(order->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
+                             .directory = open(order->top, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
                              .note_file = -1,
                              .note = new_note(order->manifest),
                              .current_file = -1};
@@ -268,7 +268,7 @@ enum error_code unpack_blocks(const struct restore_order *order, const struct un
         work.directory < 0 ? write_error(&work, order->directory, err) : write_files(&work, feed, err);
 
     /* A full disk must be freed. A note that outlived a crash would vouch for files that a server has changed. */
-    if ((code == ERR_OK || work.cannot_write) && !file_remove(SPRINTF("%s/" UNPACK_NOTE, order->directory)) &&
+    if ((code == ERR_OK || work.cannot_write) && !file_remove(SPRINTF("%s/" UNPACK_NOTE, order->top)) &&
         code == ERR_OK)
         code = write_error(&work, UNPACK_NOTE, err);
     io_close(&work.current_file);

@@ -256,6 +256,25 @@ static void show_verdict(struct table *facts, const char *title, const char *tex
     table_set(facts, 1, faulty ? CTL_YELLOW : CTL_PLAIN, "%s%s", text, faulty ? "; see the notes" : "");
 }
 
+static void show_second_repository(struct table *facts, const Mha__StatusReply *both)
+{
+    struct backup_second_view view;
+    const Mha__StatusReply *status = backup_view_second(both, &view);
+    struct backup_summary summary;
+    char text[BACKUP_LINE_BYTES];
+
+    if (!backup_summarise(status, &summary))
+        return;
+    backup_describe_ages(&summary, text);
+    add_heading(facts, "second");
+    table_set(facts, 1, CTL_PLAIN, "%s: %s", summary.reference->backup->repository, text);
+    for (size_t i = 0; i < status->n_nodes; i++)
+        if (backup_describe_task(status->nodes[i], text)) {
+            add_heading(facts, "second's task");
+            table_set(facts, 1, CTL_PLAIN, "%s: %s", status->nodes[i]->name, text);
+        }
+}
+
 static void show_backups(struct table *facts, const Mha__StatusReply *status)
 {
     struct findings faults = {0};
@@ -286,6 +305,7 @@ static void show_backups(struct table *facts, const Mha__StatusReply *status)
             add_heading(facts, "backup task");
             table_set(facts, 1, CTL_PLAIN, "%s: %s", status->nodes[i]->name, text);
         }
+    show_second_repository(facts, status);
 }
 
 static void show_jobs(struct table *facts, const Mha__JobsSummary *jobs)

@@ -286,7 +286,7 @@ static void judge_coverage(struct search *search)
                     "the backups do not cover %s", state->uncovered);
 }
 
-void backup_find_faults(const Mha__StatusReply *status, struct findings *out)
+static void judge_repository(const Mha__StatusReply *status, struct findings *out)
 {
     struct search search = {.status = status, .out = out};
 
@@ -302,4 +302,63 @@ void backup_find_faults(const Mha__StatusReply *status, struct findings *out)
     judge_archive(&search);
     judge_schedule(&search);
     judge_coverage(&search);
+}
+
+/* ---- the second repository ---- */
+
+void backup_turn_to_second(const Mha__StatusReply *status)
+{
+    for (size_t i = 0; status && i < status->n_nodes; i++) {
+        Mha__NodeStatus *node = status->nodes[i];
+        Mha__BackupState *first = node->backup;
+
+        if (first ? first->second : !node->second_backup || !node->second_backup->second)
+            continue;
+        node->backup = node->second_backup;
+        node->second_backup = first;
+    }
+}
+
+const Mha__StatusReply *backup_view_second(const Mha__StatusReply *status, struct backup_second_view *out)
+{
+    out->status = *status;
+    out->status.n_nodes = MIN(status->n_nodes, BACKUP_NODES_MAX);
+    out->status.nodes = out->pointers;
+    for (size_t i = 0; i < out->status.n_nodes; i++) {
+        out->nodes[i] = *status->nodes[i];
+        out->pointers[i] = &out->nodes[i];
+    }
+    backup_turn_to_second(&out->status);
+    return &out->status;
+}
+
+/* They have one name, so that a script or an alert for the first repository's goes on meaning that. */
+static void judge_second(const Mha__StatusReply *status, struct findings *out)
+{
+    struct backup_second_view view;
+    struct findings found = {0};
+
+    judge_repository(backup_view_second(status, &view), &found);
+    for (size_t i = 0; i < found.count; i++) {
+        const Mha__Finding *fault = found.items[i];
+        const char *command = text_after(fault->remedy, "mhactl backup ");
+        int verb = command ? (int)strcspn(command, " ") : 0;
+        bool is_first = true;
+
+        for (size_t k = 0; k < i; k++)
+            is_first &= strcmp(found.items[k]->node, fault->node) != 0;
+        if (is_first)
+            finding_add(out, FOUND(FINDING_BACKUP_SECOND, .node = fault->node),
+                        command ? SPRINTF("mhactl backup %.*s --second%s", verb, command, command + verb)
+                                : fault->remedy,
+                        "the second repository: %s", fault->problem);
+    }
+    out->incomplete |= found.incomplete;
+    findings_free(&found);
+}
+
+void backup_find_faults(const Mha__StatusReply *status, struct findings *out)
+{
+    judge_repository(status, out);
+    judge_second(status, out);
 }

@@ -28,8 +28,19 @@ struct backup_summary {
 
 /* false: no host makes backups. */
 bool backup_summarise(const Mha__StatusReply *status, struct backup_summary *out);
-/* Adds them to `out`. A node has at most one of each name; one without a node is the cluster's. */
+/* Adds them to `out`, also those of the second repository. A node has at most one of each name; one without a node is the cluster's. */
 void backup_find_faults(const Mha__StatusReply *status, struct findings *out);
+
+/* Exchanges the nodes' two reports, so that `backup` is about the second repository. It can be repeated. */
+void backup_turn_to_second(const Mha__StatusReply *status);
+
+#define BACKUP_NODES_MAX 32
+/* The same on a shallow copy, which leaves `status` as it is. */
+struct backup_second_view {
+    Mha__StatusReply status;
+    Mha__NodeStatus nodes[BACKUP_NODES_MAX], *pointers[BACKUP_NODES_MAX];
+};
+const Mha__StatusReply *backup_view_second(const Mha__StatusReply *status, struct backup_second_view *out);
 
 /* The command that switches on a further host's backups, with the files of the host `from`. */
 void backup_suggest_init(const char *repository, const char *from, char remedy[REMEDY_BYTES]);

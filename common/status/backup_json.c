@@ -52,7 +52,7 @@ static json_t *tasks_to_json(const Mha__StatusReply *status)
     return tasks;
 }
 
-json_t *backup_to_json(const Mha__StatusReply *status)
+static json_t *repository_to_json(const Mha__StatusReply *status)
 {
     struct backup_summary summary;
     char ages[BACKUP_LINE_BYTES];
@@ -76,4 +76,16 @@ json_t *backup_to_json(const Mha__StatusReply *status)
                      moment_to_json(summary.copied), "verified", verification_to_json(&summary), "running",
                      tasks_to_json(status), "faults", faults, "uncovered", text_or_null(uncovered),
                      "unsigned", summary.reference->backup->copy_unsigned);
+}
+
+/* The second repository's faults are among the first's too, so that `ok` speaks for both. */
+json_t *backup_to_json(const Mha__StatusReply *status)
+{
+    struct backup_second_view view;
+    json_t *json = repository_to_json(status),
+           *second = repository_to_json(backup_view_second(status, &view));
+
+    if (json_is_object(second))
+        json_object_set_new(json, "second", second);
+    return json;
 }

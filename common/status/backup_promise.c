@@ -61,7 +61,8 @@ static bool breaks_promise(const Mha__StatusReply *status, const Mha__Finding *f
 {
     const Mha__NodeStatus *primary = status_primary(status);
 
-    if (finding_is(fault->name, FINDING_BACKUP_PRUNE) || finding_is(fault->name, FINDING_BACKUP_DIFFERS))
+    if (finding_is(fault->name, FINDING_BACKUP_PRUNE) || finding_is(fault->name, FINDING_BACKUP_DIFFERS) ||
+        finding_is(fault->name, FINDING_BACKUP_SECOND))
         return false;
     if (!fault->node[0]) /* an overdue verification shows in the result's age */
         return !finding_is(fault->name, FINDING_BACKUP_VERIFY) &&

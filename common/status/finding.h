@@ -60,6 +60,7 @@
     FINDING(BACKUP_UNCOVERED, "backup-uncovered", "backups", WARNING) \
     FINDING(BACKUP_VERIFY, "backup-verify", "backups", WARNING) \
     FINDING(BACKUP_PRUNE, "backup-prune", "backups", WARNING) \
+    FINDING(BACKUP_SECOND, "backup-second", "backups", WARNING) \
     /* jobs: jobs/desk/summary.c and common/status/jobs_verdict.c */ \
     FINDING(JOBS_SILENT, "jobs-silent", "jobs", WARNING) \
     FINDING(JOBS_STOPPED, "jobs-stopped", "jobs", WARNING) \

@@ -1,5 +1,10 @@
 #include "common/usage/backup_usage.h"
 
+#define SECOND_OPTION                                                                                \
+    {                                                                                                \
+        "second", .help = "this host's second repository, instead of the first", .spelled_out = true \
+    }
+
 const struct usage_option backup_source_options[] = {
     {"from", "REPOSITORY", .help = "read this repository, even on a host outside the cluster",
      .offers = OFFER_FILES},
@@ -7,11 +12,15 @@ const struct usage_option backup_source_options[] = {
     {"cluster", "NAME", .help = "with --from: whose backups, if it holds several clusters"},
     {"rclone-config", "FILE", .help = "with --from: the configuration of an rclone remote",
      .offers = OFFER_FILES},
+    SECOND_OPTION,
     {0}};
 
 static const struct usage_option init_options[] = {
     {"key", "FILE", .help = "the key that the first host created; all others need it", .offers = OFFER_FILES},
     {"rclone-config", "FILE", .help = "the configuration of the rclone remote", .offers = OFFER_FILES},
+    {"new-key", .help = "make a key for this new repository, although the host has one", .spelled_out = true},
+    {"second", .help = "keep it beside the first repository", .spelled_out = true},
+    {"add-only", .help = "never remove or replace a file there; pruning runs elsewhere", .spelled_out = true},
     {"take-over", .help = "write to another cluster's repository, which stops its backups"},
     {"yes", .help = "do not wait until the new key has been saved"},
     {0}};
@@ -28,7 +37,10 @@ const struct usage backup_init_usage = {
 };
 
 static const struct usage_option now_options[] = {
-    {"full", .help = "store everything, and not only what has changed since the last copy"}, {0}};
+    {"full", .help = "store everything, and not only what has changed since the last copy",
+     .spelled_out = true},
+    SECOND_OPTION,
+    {0}};
 
 const struct usage backup_now_usage = {
     .name = "backup now",
@@ -37,9 +49,12 @@ const struct usage backup_now_usage = {
     .examples = {"backup now"},
 };
 
+static const struct usage_option off_options[] = {SECOND_OPTION, {0}};
+
 const struct usage backup_off_usage = {
     .name = "backup off",
     .purpose = "switch backups off on this host; the repository and the key are kept",
+    .options = off_options,
     .examples = {"backup off"},
 };
 
@@ -55,14 +70,20 @@ const struct usage backup_list_usage = {
     .examples = {"backup list", "backup list --from /mnt/backups --key backup.key"},
 };
 
-static const struct usage_option prune_options[] = {{"check", .help = "only show what would be removed"},
-                                                    {0}};
+static const struct usage_option prune_options[] = {
+    {"check", .help = "only show what would be removed"},
+    {"keep-days", "DAYS", .help = "with --from: every moment of so many days stays", .spelled_out = true},
+    {"keep-monthly", "COPIES", .help = "with --from: so many older copies stay, one for each month",
+     .spelled_out = true},
+    {0}};
 
 const struct usage backup_prune_usage = {
     .name = "backup prune",
     .purpose = "remove the backups that are no longer needed",
     .options = prune_options,
-    .examples = {"backup prune --check"},
+    .shared = backup_source_options,
+    .examples = {"backup prune --check",
+                 "backup prune --from /mnt/backups --key backup.key --keep-days 14 --keep-monthly 0"},
 };
 
 static const struct usage_option release_options[] = {

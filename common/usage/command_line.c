@@ -43,7 +43,7 @@ static const char *complete_name(const struct usage *const *commands, const char
 
     for (; commands && *commands; commands++)
         for (unsigned i = 0; (option = usage_option_at(*commands, i)); i++) {
-            if (strncmp(option->name, text, length) != 0)
+            if (option->spelled_out || strncmp(option->name, text, length) != 0)
                 continue;
             if (found[0] && strcmp(found, option->name) != 0)
                 return "";

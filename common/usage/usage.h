@@ -26,6 +26,7 @@ struct usage_option {
     char letter;       /* 0: none */
     bool needed;       /* shown without brackets; the command itself says why it cannot do without */
     bool repeats;      /* every value counts, not only the last */
+    bool spelled_out;  /* it has no abbreviation, which could make one that was released ambiguous */
     enum usage_offer offers;
     const char *choices; /* separated by spaces; NULL: none */
     /* Judges each value as it is read; NULL: the command does. */

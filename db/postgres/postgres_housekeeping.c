@@ -81,7 +81,8 @@ enum error_code pg_drop_slots(struct pg_session *session, bool all, struct error
                   "SELECT pg_drop_replication_slot(slot_name) FROM pg_get_replication_slots() "
                   "WHERE slot_type = 'physical' AND NOT active AND NOT temporary "
                   "AND slot_name LIKE 'mha4rdb\\_%' AND ($1 OR wal_status = 'lost' OR "
-                  "slot_name = '" PG_BACKUP_SLOT "' AND current_setting('max_slot_wal_keep_size') = '-1')",
+                  "slot_name IN ('" PG_BACKUP_SLOT "', '" PG_SECOND_BACKUP_SLOT
+                  "') AND current_setting('max_slot_wal_keep_size') = '-1')",
                   PG_PARAMETERS(all ? "true" : "false"), err);
 }
 

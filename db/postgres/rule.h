@@ -39,5 +39,6 @@ void pg_slot_name(const char *node, char name[DB_NODE_BYTES]);
  * space, and its slot's name is shorter or ends in a hash. */
 #define PG_BACKUP_NAME "mha4rdb backup"
 #define PG_BACKUP_SLOT "mha4rdb_archive_keeps_the_wal_that_is_not_backed_up_yet"
+#define PG_SECOND_BACKUP_SLOT PG_BACKUP_SLOT "_2"
 
 #endif

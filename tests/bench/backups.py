@@ -108,7 +108,7 @@ class Bench:
     def check(self, directory):
         counts = "SELECT (SELECT COUNT(*) FROM shop.commits) AS commits, (SELECT COUNT(*) FROM shop.bulk) AS bulk"
         with self.backups.serving(directory) as server:
-            if server.query(counts, timeout_s=120) != self.primary.server.query(counts, timeout_s=120):
+            if server.query(counts, timeout_s=600) != self.primary.server.query(counts, timeout_s=600):
                 raise BedError("the restored server has other rows than the primary")
         shutil.rmtree(directory)
 
@@ -121,14 +121,14 @@ class Bench:
     def copy_and_restore(self):
         self.fill(range(BATCHES // 10))
         self.backups.begin()
-        self.note("peak_small_mb", max(self.timed("backup", "now")[1], self.restore()[1]))
+        self.note("peak_small_mb", max(self.timed("backup", "now", "--full")[1], self.restore()[1]))
         self.fill(range(BATCHES // 10, BATCHES))
         rival, peaks = PgBackRest(self.primary) if self.cluster.kind == "postgresql" else None, []
         self.calm()
         for _ in self.rounds:
             if rival:
                 self.note("pgbackrest_copy_s", rival.copy())
-            seconds, peak = self.timed("backup", "now")
+            seconds, peak = self.timed("backup", "now", "--full")
             self.note("copy_s", seconds)
             peaks.append(peak)
         self.transact()
@@ -222,9 +222,9 @@ def bench_archive(kind, rounds):
         return bench.found
 
 
-def print_backups(found):
+def print_backups(found, titles=FIGURES, heading="backups"):
     def cell(values):
         return "%.1f" % statistics.median(values) + " (%.1f to %.1f)" % (min(values), max(values)) * (len(values) > 1) if values else "-"
-    print("\n| backups | %s |\n| --- |%s" % (" | ".join(KINDS[kind].NAME for kind in found), " --- |" * len(found)))
-    for name, title in FIGURES.items():
-        print("| %s | %s |" % (title, " | ".join(cell(figures[name]) for figures in found.values())))
+    print("\n| %s | %s |\n| --- |%s" % (heading, " | ".join(KINDS[kind].NAME for kind in found), " --- |" * len(found)))
+    for name, title in titles.items():
+        print("| %s | %s |" % (title, " | ".join(cell(figures.get(name)) for figures in found.values())))

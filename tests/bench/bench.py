@@ -30,6 +30,8 @@ import gate  # noqa: E402
 import jobs  # noqa: E402
 import kubernetes  # noqa: E402
 import peers  # noqa: E402
+import large_copies  # noqa: E402
+import pieces  # noqa: E402
 import probe  # noqa: E402
 import replicated_log  # noqa: E402
 import verify  # noqa: E402
@@ -116,8 +118,9 @@ def main():
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
                            help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera, "
-                                "balancer, busy, peers, verify, unsynced (a part of cost), addresses (which is ipv6 and readers)")
+                                "large, pieces, balancer, busy, peers, verify, unsynced (a part of cost), addresses (which is ipv6 and readers)")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
+    arguments.add_argument("--gigabytes", type=lambda s: [int(size) for size in s.split(",")], default=[1, 10], help="the sizes of `large`")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None,
                            help="of `probe`, some of %s; of `busy`, some of %s" % (", ".join(probe.LOADS), ", ".join(busy.LOADS)))
     arguments.add_argument("--record", metavar="FOLDER", help="`busy` keeps the probes before each lost host there, with the outage")
@@ -134,7 +137,7 @@ def main():
     balanced = balancer.Bench(options.events, options.rounds, drivers)
     under_load = busy.Bench(options.loads, options.events, options.rounds, options.record)
     costs, rests, probes, requests, restores = [], [], {}, {}, {}
-    unsynced = {}
+    unsynced, large, many = {}, {size: {} for size in options.gigabytes}, {}
     try:
         for server in options.servers:
             for profile in options.profiles if "events" in options.parts else ():
@@ -164,6 +167,10 @@ def main():
                 restores[server] = backups.bench_backups(server, options.rounds)
             elif "archive" in options.parts:
                 restores[server] = backups.bench_archive(server, options.rounds)
+            for size in options.gigabytes * ("large" in options.parts):
+                large[size][server] = large_copies.bench_large(server, options.rounds, size)
+            if "pieces" in options.parts:
+                many[server] = pieces.bench_pieces(server, options.rounds)
             if "probe" in options.parts and server != "postgresql":  # its loads are statements of MariaDB and MySQL
                 probes[SERVERS[server].NAME] = probe.bench_probe(server, options.rounds, options.seconds, options.rows, options.loads or probe.LOADS)
         if "log" in options.parts:
@@ -201,6 +208,11 @@ def main():
         cost.print_rests(rests)
     if restores:
         backups.print_backups(restores)
+    for size, found in large.items():
+        if found:
+            backups.print_backups(found, large_copies.FIGURES, "%d GB" % size)
+    if many:
+        backups.print_backups(many, pieces.FIGURES, "8,640 pieces")
     if probes:
         probe.print_probes(probes, options.rows)
     if requests:

@@ -1,5 +1,6 @@
 """Debian's pgBackRest on a server of the bed, doing the same work as ours: zstd, encryption, and all processors."""
 
+import json
 import os
 import shutil
 import time
@@ -13,7 +14,7 @@ repo1-path={folder}/repository
 repo1-cipher-type=aes-256-cbc
 repo1-cipher-pass=bench
 repo1-bundle=y
-repo1-retention-full=99
+repo1-retention-full={keep}
 compress-type=zst
 process-max={processors}
 start-fast=y
@@ -30,12 +31,13 @@ pg1-user={user}
 class PgBackRest:
     SETTINGS = "archive_mode = on\narchive_command = 'true'\n"
 
-    def __init__(self, node):
+    def __init__(self, node, keep=99):
         if not shutil.which("pgbackrest"):
             raise BedError("pgBackRest is not installed; run `apt install pgbackrest`")
         self.node, self.user = node, node.host.run.users.database
         self.folder = node.host.directory("pgbackrest", self.user)
-        conf = node.host.file("etc/pgbackrest.conf", CONF.format(folder=self.folder, processors=os.cpu_count(), server=node.server, user=SUPERUSER))
+        conf = node.host.file("etc/pgbackrest.conf", CONF.format(folder=self.folder, processors=os.cpu_count(), server=node.server, user=SUPERUSER,
+                                                                 keep=keep))
         self.program = [shutil.which("pgbackrest"), "--config=" + conf, "--stanza=shop"]
         self.run(*self.program, "stanza-create")
         self.archive_by(" ".join(self.program) + " archive-push %p")
@@ -45,16 +47,22 @@ class PgBackRest:
         result = self.node.host.run_command(*as_user(self.node.host.run), *command, cwd="/")
         if result.returncode != 0:
             raise BedError("%s: %s" % (" ".join(command), result.stdout + result.stderr))
+        return result.stdout
 
     def archive_by(self, command):
         self.node.server.configure("archive_command = '%s'\n" % command)
         self.node.server.query("SELECT pg_reload_conf()")
 
-    def copy(self):
+    def copy(self, kind="full"):
         os.sync()
         begun = time.monotonic()
-        self.run(*self.program, "--type=full", "backup")
+        self.run(*self.program, "--type=" + kind, "backup")
         return time.monotonic() - begun
+
+    def last_percent(self):
+        """What the last copy stored, against the one before."""
+        *_, full, last = json.loads(self.run(*self.program, "--output=json", "info"))[0]["backup"]
+        return 100 * last["info"]["repository"]["delta"] / full["info"]["repository"]["delta"]
 
     def finish_archive(self):
         self.run(*self.program, "check")  # waits for the last segment

@@ -364,11 +364,11 @@ class Chaos:
         return found
 
     def judge_backups(self, primary, final):
-        """Unless a fault has caused another copy, this replays the archive of the whole run."""
+        """Unless a fault has caused another copy, the first restore replays the archive of the whole run. The second comes from a chain of
+        copies, whose first is from before or among the faults wherever that can be built on."""
         backups = self.backups
-        try:
-            backups.wait_archived(IN_SYNC_S)
-            backups.wait("the backups have no fault", lambda: backups.state().get("ok"), IN_SYNC_S)
+
+        def judge_restore():
             directory = backups.new_directory()
             backups.mhactl("restore", "--to", "latest", "--into", directory, timeout_s=240 + self.options.seconds)
             with backups.serving(directory) as server:
@@ -377,6 +377,15 @@ class Chaos:
                     self.problem("the restored backup in %s does not hold the same rows as %s" % (directory, primary.name))
             self.log("restored %d of %d inserts; lines: %d, copies: %d, pieces: %d"
                      % (len(restored.inserts), len(final.inserts), len(backups.files("line-*")), len(backups.copies()), len(backups.pieces())))
+
+        try:
+            backups.wait_archived(IN_SYNC_S)
+            backups.wait("the backups have no fault", lambda: backups.state().get("ok"), IN_SYNC_S)
+            judge_restore()
+            copier = next((node for node in self.cluster.data if backups.copies()[-1].endswith("-" + node.name)), primary)
+            if not any("changes since" in backups.mhactl("backup", "now", node=copier).stdout for _ in range(2)):
+                self.problem("two more copies on %s were both full ones" % copier.name)
+            judge_restore()
         except (BedError, *ERRORS) as e:
             self.problem("backups: %s" % e)
 

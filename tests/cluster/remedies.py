@@ -322,6 +322,7 @@ ELSEWHERE = {
     **dict.fromkeys(("backup-archive", "backup-behind", "backup-copy", "backup-verify", "backup-prune"),
                     "cluster/backup/test_visibility.py::test_a_failing_repository"),
     "cannot-restore": "cluster/backup/test_restorable.py::test_the_promise_breaks_and_heals",
+    "backup-second": "cluster/backup/test_second.py::test_a_repository_that_is_away_does_not_hold_up_the_other",
     "backup-gap": "cluster/backup/test_replay.py::test_an_import_makes_a_gap_until_the_next_copy",
     "backup-uncovered": "cluster/backup/test_replay.py::test_what_mariadb_backup_leaves_out_is_named",
     **dict.fromkeys(("jobs-silent", "jobs-member"), "cluster/jobs/test_status.py::test_a_stopped_process"),

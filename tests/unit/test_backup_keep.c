@@ -1,6 +1,7 @@
 /* The chain and retention. */
 #include <CUnit/Basic.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "backup/repository/keep.h"
 #include "backup/repository/names.h"
@@ -68,7 +69,20 @@ static void add_copy(unsigned day, enum copy_state state)
     size_t i = inventory.copy_count++, at = day - line->pieces[0].number;
 
     entries[i] = (struct copy_entry){.began_us = DAY(day)};
+    snprintf(entries[i].name, sizeof entries[i].name, "%u", day);
     copies[i] = (struct listed_copy){line, &entries[i], state, DAY(day), .needs = {at, at}};
+}
+
+/* Its layers are the `earlier` copies before it, and its own. */
+static void add_layered(unsigned day, enum copy_state state, unsigned earlier)
+{
+    static char layers[16][16][COPY_NAME_BYTES];
+    size_t i = inventory.copy_count;
+
+    add_copy(day, state);
+    copies[i].layers = layers[i];
+    for (size_t k = i - earlier; state != COPY_UNFINISHED && k <= i; k++)
+        strcpy(layers[i][copies[i].layer_count++], entries[k].name);
 }
 
 /* The days of the copies that stay, then those of the pieces. */
@@ -177,6 +191,28 @@ static void test_unfinished_and_damaged_copies(void)
     expect(100, 0, "100 100 | 86-100");
 }
 
+static void test_no_chain_is_broken(void)
+{
+    begin();
+    add_line(0, 100);
+    add_layered(20, COPY_USABLE, 0);
+    add_layered(31, COPY_USABLE, 1);
+    add_layered(50, COPY_USABLE, 0);
+    add_layered(70, COPY_UNFINISHED, 0);
+    add_layered(71, COPY_USABLE, 1);
+    add_layered(80, COPY_USABLE, 2);
+    add_layered(100, COPY_USABLE, 3);
+    expect(100, 0, "70 71 80 100 | 71-71 80-100");
+    expect(100, 2, "20 31 70 71 80 100 | 20-20 31-31 71-71 80-100");
+
+    /* The damage may be in any layer, so the chain before is the last that is known to be good. */
+    copies[6].state = COPY_DAMAGED;
+    entries[6].damaged = true;
+    entries[6].failed_us = DAY(100);
+    entries[4].verified_us = DAY(72);
+    expect(100, 0, "50 70 71 80 100 | 50-100");
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -189,6 +225,7 @@ int main(void)
     CU_ADD_TEST(suite, test_old_lines);
     CU_ADD_TEST(suite, test_a_copy_that_failed_replaces_no_other);
     CU_ADD_TEST(suite, test_unfinished_and_damaged_copies);
+    CU_ADD_TEST(suite, test_no_chain_is_broken);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

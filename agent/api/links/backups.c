@@ -22,7 +22,9 @@ struct kept {
 
 struct backups {
     struct agent *agent;
-    char path[PATH_MAX]; /* of backup.conf */
+    struct backups *second; /* the same for the second repository; NULL: this is that */
+    char path[PATH_MAX];    /* of backup.conf, or backup-second.conf */
+    bool is_on;
     uint64_t looked_us;
     uint64_t on_since_us, primary_since_us, failing_since_us, unverified_since_us; /* 0: not so */
     struct kept own, members[POLICY_NODES_MAX];
@@ -65,6 +67,7 @@ static uint64_t seconds_since(uint64_t since_us)
 static void own_state(const struct backups *backups, Mha__BackupState *out)
 {
     *out = backups->own.state;
+    out->second = !backups->second;
     out->now_us = clock_wall_us();
     out->unverified_s = seconds_since(backups->unverified_since_us);
     out->silent_s = seconds_since(backups->own.taken_us ? backups->own.taken_us : backups->on_since_us);
@@ -85,12 +88,16 @@ static void look_for_file(struct backups *backups)
     struct agent *agent = backups->agent;
     bool reports = backups->own.taken_us && seconds_since(backups->own.taken_us) < GONE_S;
 
-    agent->makes_backups = reports || access(backups->path, F_OK) == 0;
-    if (!agent->makes_backups)
+    backups->is_on =
+        (backups->second || agent->makes_backups) && (reports || access(backups->path, F_OK) == 0);
+    if (!backups->is_on)
         forget_own_state(backups);
+    track_condition(&backups->on_since_us, backups->is_on);
+    if (!backups->second)
+        return;
+    agent->makes_backups = backups->is_on;
     agent->archived = agent->makes_backups ? backups->archived : NULL;
     agent->archive_error = agent->makes_backups ? backups->own.state.archive_error : NULL;
-    track_condition(&backups->on_since_us, agent->makes_backups);
 }
 
 static void tell_members(const struct backups *backups)
@@ -109,23 +116,36 @@ static void tell_members(const struct backups *backups)
         agent_send(agent, 0, bytes, mha__agent_message__pack(&message, bytes));
 }
 
-void backups_step(struct backups *backups)
+static void step_repository(struct backups *backups)
 {
     const struct agent *agent = backups->agent;
     const struct policy_input *input = &agent->step.input;
 
     track_condition(&backups->primary_since_us,
-                    agent->makes_backups && strcmp(policy_node_role(input, input->self), "primary") == 0);
+                    backups->is_on && strcmp(policy_node_role(input, input->self), "primary") == 0);
     if (input->now_us < backups->looked_us + SECOND_US)
         return;
     backups->looked_us = input->now_us;
     look_for_file(backups);
-    if (agent->makes_backups && group_formed(agent->group))
+    /* Release 0.3.0 would take the second repository for the first. */
+    if (backups->is_on && group_formed(agent->group) && (backups->second || backups->own.taken_us))
         tell_members(backups);
 }
 
-void backups_take_own(struct backups *backups, const Mha__BackupState *state)
+void backups_step(struct backups *backups)
 {
+    step_repository(backups);
+    step_repository(backups->second);
+}
+
+static struct backups *repository_of(struct backups *backups, const Mha__BackupState *state)
+{
+    return state->second ? backups->second : backups;
+}
+
+void backups_take_own(struct backups *both, const Mha__BackupState *state)
+{
+    struct backups *backups = repository_of(both, state);
     Mha__BackupState *own = &backups->own.state;
     uint64_t archived_us = strcmp(own->identity, state->identity) == 0 ? own->archived_us : 0;
 
@@ -147,8 +167,9 @@ void backups_take_own(struct backups *backups, const Mha__BackupState *state)
     agent_wake(backups->agent);
 }
 
-void backups_take_member(struct backups *backups, uint64_t from, const Mha__BackupState *state)
+void backups_take_member(struct backups *both, uint64_t from, const Mha__BackupState *state)
 {
+    struct backups *backups = repository_of(both, state);
     struct kept *kept = &backups->members[0];
 
     for (unsigned i = 1; i < POLICY_NODES_MAX && kept->node != from; i++)
@@ -175,23 +196,43 @@ bool backups_state(const struct backups *backups, const struct policy_node *node
     return true;
 }
 
+/* No report of the agents says who has one, so a member has it for as long as it keeps telling. */
+bool backups_second_state(const struct backups *backups, const struct policy_node *node,
+                          Mha__BackupState *out)
+{
+    bool has = node->self && backups->second->is_on;
+
+    for (const struct kept *kept = backups->second->members;
+         kept < backups->second->members + POLICY_NODES_MAX; kept++)
+        has |= kept->node == node->id && kept->taken_us && seconds_since(kept->taken_us) < GONE_S;
+    return has && backups_state(backups->second, node, out);
+}
+
 struct backup_promise *backups_promise(struct backups *backups)
 {
     return &backups->promise;
 }
 
+static void begin_repository(struct backups *backups, struct agent *agent, const char *file)
+{
+    const char *slash = strrchr(agent->config_path, '/');
+
+    backups->agent = agent;
+    snprintf(backups->path, sizeof backups->path, "%.*s%s", slash ? (int)(slash - agent->config_path) + 1 : 0,
+             agent->config_path, file);
+    forget_own_state(backups);
+    look_for_file(backups);
+}
+
 struct backups *backups_new(struct agent *agent)
 {
-    struct backups *backups = calloc(1, sizeof *backups);
-    const char *slash = strrchr(agent->config_path, '/');
+    struct backups *backups = calloc(2, sizeof *backups);
 
     if (!backups)
         return NULL;
-    backups->agent = agent;
-    snprintf(backups->path, sizeof backups->path, "%.*sbackup.conf",
-             slash ? (int)(slash - agent->config_path) + 1 : 0, agent->config_path);
-    forget_own_state(backups);
-    look_for_file(backups);
+    backups->second = backups + 1;
+    begin_repository(backups, agent, "backup.conf");
+    begin_repository(backups->second, agent, "backup-second.conf");
     return backups;
 }
 

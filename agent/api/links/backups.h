@@ -18,6 +18,9 @@ void backups_take_member(struct backups *backups, uint64_t from, const Mha__Back
 void backups_step(struct backups *backups);
 /* NodeStatus.backup, valid until the next of the calls above. false: that host makes no backups. */
 bool backups_state(const struct backups *backups, const struct policy_node *node, Mha__BackupState *out);
+/* Likewise NodeStatus.second_backup. */
+bool backups_second_state(const struct backups *backups, const struct policy_node *node,
+                          Mha__BackupState *out);
 /* What the try `restore` remembers. */
 struct backup_promise *backups_promise(struct backups *backups);
 

@@ -29,7 +29,7 @@ struct status_storage {
     struct verdict verdict;
     Mha__Verdict verdict_message;
     Mha__Finding *findings[LASTING_MAX]; /* those of one node stand together */
-    Mha__BackupState backups[POLICY_NODES_MAX];
+    Mha__BackupState backups[POLICY_NODES_MAX], second_backups[POLICY_NODES_MAX];
     struct doubt_words doubt_words[POLICY_NODES_MAX];
     Mha__Finding doubts[POLICY_NODES_MAX];
     char settled[VERIFY_POSITION_BYTES];
@@ -157,9 +157,12 @@ static void fill_backups(struct agent *agent, struct status_storage *storage)
     settled_update(&agent->settled, &agent->step.tracker, input);
     if (position_format(&agent->settled.position, storage->settled, sizeof storage->settled))
         storage->reply.settled = storage->settled;
-    for (unsigned i = 0; i < input->node_count; i++)
+    for (unsigned i = 0; i < input->node_count; i++) {
         if (backups_state(agent->backups, &input->nodes[i], &storage->backups[i]))
             storage->nodes[i].backup = &storage->backups[i];
+        if (backups_second_state(agent->backups, &input->nodes[i], &storage->second_backups[i]))
+            storage->nodes[i].second_backup = &storage->second_backups[i];
+    }
 }
 
 static void fill_host(struct agent *agent, Mha__StatusReply *out)

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -92,6 +93,7 @@ def test_a_chain_restores_exactly(make_cluster, kind):
         assert server.query("SELECT i FROM shop.less") == [{"i": 7}]
 
 
+@pytest.mark.separate_users
 @pytest.mark.parametrize("kind", KINDS[:3])
 def test_an_interrupted_copy_and_restore_go_on(make_cluster, kind):
     shop = Shop(make_cluster, kind, batches=1)
@@ -112,22 +114,23 @@ def test_an_interrupted_copy_and_restore_go_on(make_cluster, kind):
     shop.mhactl("backup", "prune")
     assert shop.listed()[interrupted]["continued"]
 
-    # The repository fails at the last part. Then the first is gone, which the second attempt must not need.
+    # The repository fails at the last layer. Then the first part is spoilt, which the second attempt must not need.
     shop.wait_archived()
-    shop.copier.host.stop(SERVICE)
-    first, last = min(path for path in shop.parts() if interrupted in path), max(shop.parts())
-    directory = shop.new_directory()
-    os.rename(os.path.dirname(last), os.path.dirname(last) + ".away")
-    os.symlink("parts.away", os.path.dirname(last))
-    said = shop.mhactl("restore", "--to", "latest", "--into", directory, check=False).stderr
-    assert "the same command goes on" in said, said
-    os.unlink(os.path.dirname(last))
-    os.rename(os.path.dirname(last) + ".away", os.path.dirname(last))
-    flip(first)
-    said = shop.mhactl("restore", "--to", "latest", "--into", directory)
-    assert "from the last attempt" in said.stdout and "earlier copy" not in said.stderr
+    first, last = min(path for path in shop.parts() if interrupted in path), os.path.dirname(max(shop.parts()))
+    directory, content = shop.new_directory(), shop.content(shop.primary.server)
+    for place in ("--into", directory), ("--over", "--yes"):
+        os.rename(last, last + ".away")
+        os.symlink("parts.away", last)
+        said = shop.mhactl("restore", "--to", "latest", *place, check=False).stderr
+        assert "the same command goes on" in said, said
+        os.unlink(last)
+        os.rename(last + ".away", last)
+        flip(first)
+        said = shop.mhactl("restore", "--to", "latest", *place)
+        assert "from the last attempt" in said.stdout and "earlier copy" not in said.stderr
+        flip(first)
     with shop.serving(directory) as server:
-        assert shop.content(server) == shop.content(shop.primary.server)
+        assert shop.content(server) == content == shop.content(shop.cluster.wait_primary().server)
 
 
 @pytest.mark.parametrize("kind", ["mariadb", "postgresql"])
@@ -197,7 +200,7 @@ def test_a_copy_keeps_its_rate_and_yields_while_commits_wait(make_cluster):
     copier = shop.spawn("backup", "now")
     while "copying" not in copier.stdout.readline():
         assert copier.poll() is None
-    receiver = shop.copier.server.value("pid FROM pg_stat_wal_receiver")
+    receiver, = (pid for pid in shop.copier.host.processes("postgres") if b"walreceiver" in pathlib.Path("/proc/%d/cmdline" % pid).read_bytes())
     with contextlib.closing(shop.primary.server.connect(timeout_s=60)) as connection:
         os.kill(receiver, signal.SIGSTOP)
         waker = shop.run.spawn(["sh", "-c", "sleep 3; kill -CONT %d" % receiver])

@@ -1,0 +1,79 @@
+/* The pace of a copy, on a host with two processors whose copy costs 4 ms for each MB. */
+#include <CUnit/Basic.h>
+
+#include "backup/archive/pace.h"
+
+#define COST_US 4000
+
+static struct pace pace;
+static struct pace_sample sample;
+
+/* MB/s over so many MB, while others use that share of the processors. */
+static double speed(unsigned mb, double others)
+{
+    uint64_t began_us = sample.now_us;
+
+    for (unsigned i = 0; i < mb; i++) {
+        uint64_t took_us = COST_US + pace_decide(&pace, &sample);
+
+        sample.now_us += took_us;
+        sample.bytes += 1000000;
+        sample.own_us += COST_US;
+        sample.all_us += 2 * took_us;
+        sample.busy_us += COST_US + (uint64_t)(others * 2 * (double)took_us);
+    }
+    return mb * 1e6 / (double)(sample.now_us - began_us);
+}
+
+static void begin(unsigned rate_mb)
+{
+    pace = (struct pace){.rate_mb = rate_mb};
+    sample = (struct pace_sample){.now_us = 1};
+}
+
+static void test_the_rate(void)
+{
+    begin(0);
+    CU_ASSERT_DOUBLE_EQUAL(speed(2000, 0.5), 250, 1);
+    begin(20);
+    CU_ASSERT_DOUBLE_EQUAL(speed(2000, 0), 20, 0.1);
+    sample.now_us += 60000000; /* the repository stalled */
+    CU_ASSERT(speed(100, 0) < 22 && pace.yielded_us == 0);
+}
+
+static void test_a_busy_host(void)
+{
+    begin(0);
+    CU_ASSERT(speed(200, 0.9) > 240); /* a small copy */
+    speed(500, 0.9);
+    CU_ASSERT_DOUBLE_EQUAL(speed(1000, 0.9), 25, 1);
+    speed(100, 0.1);
+    CU_ASSERT(speed(1000, 0.1) > 240 && pace.yielded_us > 30000000);
+}
+
+static void test_commits_that_wait(void)
+{
+    begin(0);
+    speed(10, 0);
+    sample.commits_wait = true;
+    CU_ASSERT_DOUBLE_EQUAL(speed(10, 0), 4, 0.1);
+    sample.commits_wait = false;
+    CU_ASSERT(speed(10, 0) > 240);
+}
+
+int main(void)
+{
+    CU_pSuite suite;
+    unsigned failures;
+
+    CU_initialize_registry();
+    suite = CU_add_suite("backup: pace", NULL, NULL);
+    CU_ADD_TEST(suite, test_the_rate);
+    CU_ADD_TEST(suite, test_a_busy_host);
+    CU_ADD_TEST(suite, test_commits_that_wait);
+    CU_basic_set_mode(CU_BRM_VERBOSE);
+    CU_basic_run_tests();
+    failures = CU_get_number_of_failures();
+    CU_cleanup_registry();
+    return failures != 0;
+}
