@@ -1,8 +1,7 @@
 """Copies that store only what has changed, go on after an interruption, and keep their pace."""
 
-import contextlib
+import concurrent.futures
 import os
-import pathlib
 import re
 import shutil
 import signal
@@ -200,11 +199,9 @@ def test_a_copy_keeps_its_rate_and_yields_while_commits_wait(make_cluster):
     copier = shop.spawn("backup", "now")
     while "copying" not in copier.stdout.readline():
         assert copier.poll() is None
-    receiver, = (pid for pid in shop.copier.host.processes("postgres") if b"walreceiver" in pathlib.Path("/proc/%d/cmdline" % pid).read_bytes())
-    with contextlib.closing(shop.primary.server.connect(timeout_s=60)) as connection:
-        os.kill(receiver, signal.SIGSTOP)
-        waker = shop.run.spawn(["sh", "-c", "sleep 3; kill -CONT %d" % receiver])
-        connection.cursor().execute("UPDATE shop.item SET v = 1 WHERE id = 1")
-        waker.wait()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool, shop.copier.server.stopped("walreceiver"):
+        waiting = pool.submit(shop.query, "UPDATE shop.item SET v = 1 WHERE id = 1", timeout_s=60)
+        assert not concurrent.futures.wait([waiting], 3).done
+    waiting.result()
     said = copier.stdout.read()
     assert copier.wait() == 0 and "it gave way to other work" in said, said

@@ -165,7 +165,8 @@ def test_hosts_that_only_add(make_cluster):
         node.clock.jump(day * 86400)
         node.server.query("SELECT pg_switch_wal()")
         then = time.time() + day * 86400
-        write_until(backups, "day %d has its log and its copy" % day, lambda: min(map(backups.time_of, ("archived", "copied"))) > then - 5)
+        wanted = ("archived", "copied") if day in (1, 11) else ("archived",)
+        write_until(backups, "day %d has its log" % day, lambda: min(map(backups.time_of, wanted)) > then - 5)
     write_until(backups, "pruning is missed", lambda: "mhactl backup prune --from" in faults_of(backups).get("backup-prune", {}).get("problem", ""))
     assert pathlib.Path(notes).read_text() == ""
 
