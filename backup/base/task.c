@@ -5,19 +5,28 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
+#include "common/base/text.h"
 
 #define SHOW_EVERY_US 1000000u
-#define PRINT_EVERY_US 10000000u /* where lines cannot be overwritten */
+#define PRINT_EVERY_US 10000000u
+/* On a terminal, lines come often at first, and then seldom enough to leave earlier ones in sight. */
+#define TERMINAL_MIN_US 2000000u
+#define TERMINAL_MAX_US 60000000u
+/* Less says more about starting up, or about the cost of each file, than about the pace. */
+#define BASIS_US 3000000u
+#define BASIS_BYTES 10000000u
 
 static const int ending_signals[] = {SIGINT, SIGTERM, SIGHUP};
 static volatile sig_atomic_t cancelled;
 
 static struct {
     struct progress now;
-    uint64_t began_us, shown_us;
+    uint64_t shown_us;
+    uint64_t first_us, first_bytes; /* the first that were done; the pace is measured from there */
     void (*show)(const struct progress *progress);
     void (*divert)(uint64_t bytes);
 } phase;
@@ -133,38 +142,56 @@ void task_divert_progress(void (*divert)(uint64_t bytes))
     phase.divert = divert;
 }
 
+static void format_progress(const struct progress *progress, char *line, size_t size)
+{
+    snprintf(line, size, "%s", progress->phase);
+    if (progress->done_bytes >= 1000000 && progress->total_bytes)
+        text_append(line, size, ": %.0f of %.0f MB", progress->done_bytes / 1e6, progress->total_bytes / 1e6);
+    else if (progress->done_bytes >= 1000000)
+        text_append(line, size, ": %.0f MB", progress->done_bytes / 1e6);
+    if (progress->left_s >= 120)
+        text_append(line, size, ", about %" PRIu64 " min left", progress->left_s / 60);
+    else if (progress->left_s)
+        text_append(line, size, ", about %" PRIu64 " s left", progress->left_s);
+}
+
+/* It only ever adds whole lines: no process can know that the last one on the terminal is still its own. */
 void task_print_progress(const struct progress *progress)
 {
-    static const char *printed;
-    static uint64_t printed_us;
-    uint64_t now_us = clock_now_us();
+    static const char *printed_phase;
+    static char printed[256];
+    static uint64_t began_us, printed_us;
+    uint64_t now_us = clock_now_us(), pause_us = PRINT_EVERY_US;
+    char line[sizeof printed];
 
-    if (printed == progress->phase) {
-        if (isatty(STDERR_FILENO))
-            fputs("\033[A\033[K", stderr);
-        else if (now_us - printed_us < PRINT_EVERY_US)
-            return;
-    }
-    printed = progress->phase;
+    format_progress(progress, line, sizeof line);
+    if (isatty(STDERR_FILENO))
+        pause_us = MIN(MAX((printed_us - began_us) / 2, TERMINAL_MIN_US), TERMINAL_MAX_US);
+    if (printed_phase != progress->phase)
+        began_us = now_us;
+    else if (now_us - printed_us < pause_us || strcmp(line, printed) == 0)
+        return;
+    printed_phase = progress->phase;
     printed_us = now_us;
-    fputs(progress->phase, stderr);
-    if (progress->done_bytes && progress->total_bytes)
-        fprintf(stderr, ": %.0f of %.0f MB", progress->done_bytes / 1e6, progress->total_bytes / 1e6);
-    else if (progress->done_bytes)
-        fprintf(stderr, ": %.0f MB", progress->done_bytes / 1e6);
-    if (progress->left_s >= 120)
-        fprintf(stderr, ", about %" PRIu64 " min left", progress->left_s / 60);
-    else if (progress->left_s)
-        fprintf(stderr, ", about %" PRIu64 " s left", progress->left_s);
-    fputc('\n', stderr);
+    fprintf(stderr, "%s\n", strcpy(printed, line));
 }
 
 void task_phase(const char *name, uint64_t total_bytes)
 {
     phase.now = (struct progress){.phase = name, .total_bytes = total_bytes};
-    phase.began_us = phase.shown_us = clock_now_us();
+    phase.shown_us = clock_now_us();
     if (phase.show)
         phase.show(&phase.now);
+}
+
+static uint64_t estimate_left_s(uint64_t now_us)
+{
+    const struct progress *now = &phase.now;
+    uint64_t us = now_us - phase.first_us, bytes = now->done_bytes - phase.first_bytes;
+
+    if (now->total_bytes <= now->done_bytes || us < BASIS_US || bytes < BASIS_BYTES)
+        return 0;
+    return 1 + (uint64_t)(us / 1e6 * (now->total_bytes - now->done_bytes) / bytes);
 }
 
 void task_advance(uint64_t bytes)
@@ -176,15 +203,16 @@ void task_advance(uint64_t bytes)
         phase.divert(bytes);
         return;
     }
+    if (!now->done_bytes) {
+        phase.first_us = now_us;
+        phase.first_bytes = bytes;
+    }
     now->done_bytes += bytes;
     if (!phase.show || !now->phase || now_us - phase.shown_us < SHOW_EVERY_US)
         return;
     if (now->done_bytes > now->total_bytes) /* it was an estimate */
         now->total_bytes = 0;
-    now->left_s = 0;
-    if (now->done_bytes && now->total_bytes > now->done_bytes)
-        now->left_s = 1 + (uint64_t)((now_us - phase.began_us) / 1e6 * (now->total_bytes - now->done_bytes) /
-                                     now->done_bytes);
+    now->left_s = estimate_left_s(now_us);
     phase.shown_us = now_us;
     phase.show(now);
 }

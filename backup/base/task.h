@@ -31,12 +31,12 @@ enum error_code task_read(int fd, void *data, size_t size, size_t *got, struct e
 struct progress {
     const char *phase;                /* "unpacking the copy" */
     uint64_t done_bytes, total_bytes; /* total 0: unknown */
-    uint64_t left_s;                  /* 0: unknown */
+    uint64_t left_s;                  /* 0: unknown, as until a pace has been measured */
 };
 
 /* `show` is called at the start of each phase, then about once a second. */
 void task_show_progress(void (*show)(const struct progress *progress));
-/* A `show` for people, on standard error. */
+/* A `show` for people, on standard error. It overwrites nothing, and repeats nothing. */
 void task_print_progress(const struct progress *progress);
 /* `phase` is a literal. */
 void task_phase(const char *phase, uint64_t total_bytes);

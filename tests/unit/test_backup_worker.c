@@ -98,9 +98,10 @@ static void test_it_can_be_cancelled_at_once(void)
 static enum error_code do_a_tenth(void *context, struct error *err)
 {
     (void)context;
-    task_phase("copying", 1000);
-    task_pause(1000000, err); /* progress is reported once a second */
-    task_advance(100);
+    task_phase("copying", 1000000001);
+    task_advance(1);
+    task_pause(3000000, err); /* an estimate needs so long */
+    task_advance(100000000);
     return task_poll(NULL, 0, TASK_FOR_EVER, err);
 }
 
@@ -111,8 +112,8 @@ static void test_it_reports_progress_and_the_time_left(void)
     begin(do_a_tenth, 60000000);
     while (worker.running && !worker.progress.done_bytes)
         event_base_loop(worker.base, EVLOOP_ONCE);
-    CU_ASSERT(worker.progress.done_bytes == 100 && worker.progress.total_bytes == 1000);
-    CU_ASSERT(worker.progress.left_s >= 9 &&
+    CU_ASSERT(worker.progress.done_bytes == 100000001 && worker.progress.total_bytes == 1000000001);
+    CU_ASSERT(worker.progress.left_s >= 27 &&
               worker.progress.left_s <= 1 + 9 * (clock_now_us() - began_us) / 1000000);
     worker_cancel(&worker, "enough");
     await();
