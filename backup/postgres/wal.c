@@ -8,8 +8,8 @@
 
 enum { PAGE_CONTINUES = 1, PAGE_LONG_HEADER = 2, PAGE_OVERWRITES = 8 };
 enum { PART_TOP_XID = 252, PART_ORIGIN, PART_MAIN_LONG, PART_MAIN_SHORT };
-enum { BLOCK_HAS_IMAGE = 0x10, BLOCK_SAME_RELATION = 0x80 };
-enum { IMAGE_HAS_HOLE = 0x01, IMAGE_COMPRESSED = 0x1c };
+enum { BLOCK_FORK = 0x0f, BLOCK_HAS_IMAGE = 0x10, BLOCK_SAME_RELATION = 0x80 };
+enum { IMAGE_COMPRESSED = IMAGE_PGLZ | IMAGE_LZ4 | IMAGE_ZSTD };
 
 uint64_t wal_take_number(struct span *bytes, size_t size)
 {
@@ -179,35 +179,35 @@ enum error_code wal_walk_add(struct wal_walk *walk, const void *data, size_t siz
 
 /* ---- inside a record ---- */
 
-struct block {
-    uint64_t data_bytes, image_bytes, image_flags, tablespace;
-};
-
-static struct block take_block_header(struct span *rest)
+/* `block` is the one before, and becomes this one. Its spans get only their sizes. */
+static void take_block_header(struct span *rest, struct wal_block *block)
 {
     uint64_t flags = wal_take_number(rest, 1);
-    struct block block = {.data_bytes = wal_take_number(rest, 2)};
+    bool has_image = flags & BLOCK_HAS_IMAGE;
 
-    if (flags & BLOCK_HAS_IMAGE) {
-        block.image_bytes = wal_number_at(span_take(rest, 4), 0, 2);
-        block.image_flags = wal_take_number(rest, 1);
-        if ((block.image_flags & IMAGE_HAS_HOLE) && (block.image_flags & IMAGE_COMPRESSED))
-            span_take(rest, 2);
+    block->fork = flags & BLOCK_FORK;
+    block->data.size = wal_take_number(rest, 2);
+    block->image.size = has_image ? wal_take_number(rest, 2) : 0;
+    block->hole_at = has_image ? (unsigned)wal_take_number(rest, 2) : 0;
+    block->image_flags = has_image ? (unsigned)wal_take_number(rest, 1) : 0;
+    if ((block->image_flags & IMAGE_HAS_HOLE) && (block->image_flags & IMAGE_COMPRESSED))
+        span_take(rest, 2);
+    if (!(flags & BLOCK_SAME_RELATION)) {
+        block->tablespace = (uint32_t)wal_take_number(rest, 4);
+        block->database = (uint32_t)wal_take_number(rest, 4);
+        block->file = (uint32_t)wal_take_number(rest, 4);
     }
-    if (!(flags & BLOCK_SAME_RELATION))
-        block.tablespace = wal_number_at(span_take(rest, 12), 0, 4);
-    span_take(rest, 4);
-    return block;
+    block->number = (uint32_t)wal_take_number(rest, 4);
 }
 
 /* The headers of all parts come first, then their contents in the same order. */
-struct wal_parts wal_record_parts(const struct wal_record *record)
+void wal_record_blocks(const struct wal_record *record, struct wal_blocks *out)
 {
-    struct span rest = record->bytes, blocks;
+    struct span rest = record->bytes, contents;
     uint64_t not_kept = record->length - rest.size, block_bytes = 0, main_bytes = 0;
-    struct wal_parts parts = {0};
-    struct block first = {0};
+    struct wal_block block = {0};
 
+    out->count = 0;
     span_take(&rest, WAL_HEADER_BYTES);
     while (!rest.overrun && rest.size + not_kept > block_bytes + main_bytes) {
         uint64_t id = wal_take_number(&rest, 1);
@@ -217,22 +217,31 @@ struct wal_parts wal_record_parts(const struct wal_record *record)
         } else if (id >= PART_TOP_XID) {
             span_take(&rest, id == PART_ORIGIN ? 2 : 4);
         } else {
-            struct block block = take_block_header(&rest);
-
-            block_bytes += block.image_bytes + block.data_bytes;
-            if (id == 0)
-                first = block;
+            take_block_header(&rest, &block);
+            block_bytes += block.image.size + block.data.size;
+            if (out->count < WAL_BLOCKS_MAX)
+                out->list[out->count++] = block;
         }
     }
-    blocks = span_take(&rest, block_bytes);
-    parts.main = span_take(&rest, main_bytes);
-    parts.image = span_take(&blocks, first.image_bytes);
-    parts.block = span_take(&blocks, first.data_bytes);
-    parts.tablespace = (uint32_t)first.tablespace;
-    parts.has_hole = first.image_flags & IMAGE_HAS_HOLE;
+    contents = span_take(&rest, block_bytes);
+    out->main = span_take(&rest, main_bytes);
+    for (struct wal_block *each = out->list; each < out->list + out->count; each++) {
+        each->image = span_take(&contents, each->image.size);
+        each->data = span_take(&contents, each->data.size);
+    }
+}
+
+struct wal_parts wal_record_parts(const struct wal_record *record)
+{
+    struct wal_blocks blocks;
+    struct wal_block first;
+
+    wal_record_blocks(record, &blocks);
+    first = blocks.count ? blocks.list[0] : (struct wal_block){0};
     if (first.image_flags & IMAGE_COMPRESSED)
-        parts.image.size = 0;
-    return parts;
+        first.image.size = 0;
+    return (struct wal_parts){blocks.main, first.tablespace, first.data, first.image,
+                              first.image_flags & IMAGE_HAS_HOLE};
 }
 
 uint32_t wal_record_crc(const uint8_t *bytes, size_t size)

@@ -28,6 +28,9 @@ enum wal_type {
     WAL_COMMIT_PREPARED = 0x0130,
     WAL_ABORT_PREPARED = 0x0140,
     WAL_CREATE_TABLESPACE = 0x0500,
+    WAL_FILE_MAP = 0x0700,
+    WAL_MULTI_INSERT = 0x0950, /* its highest bit may be set too */
+    WAL_INSERT = 0x0a00,
     WAL_DELETE = 0x0a10,
     WAL_UPDATE = 0x0a20,
     WAL_HOT_UPDATE = 0x0a40,
@@ -78,7 +81,27 @@ enum error_code wal_walk_begin(struct wal_walk *walk, const struct wal_format *f
 /* The next bytes, in portions of any size. A record that a crash cut short is skipped. ERR_CORRUPT. */
 enum error_code wal_walk_add(struct wal_walk *walk, const void *data, size_t size, struct error *err);
 
+#define WAL_BLOCKS_MAX 33
+
+enum { IMAGE_HAS_HOLE = 0x01, IMAGE_PGLZ = 0x04, IMAGE_LZ4 = 0x08, IMAGE_ZSTD = 0x10 };
+
+/* A page that a record changes. */
+struct wal_block {
+    uint32_t tablespace, database, file, fork, number;
+    unsigned image_flags, hole_at; /* the hole is the page's free space, which the image lacks */
+    struct span image, data;
+};
+
 /* What is absent, or was not kept, is empty. */
+struct wal_blocks {
+    struct span main;
+    unsigned count;
+    struct wal_block list[WAL_BLOCKS_MAX];
+};
+
+void wal_record_blocks(const struct wal_record *record, struct wal_blocks *out);
+
+/* The same in short. */
 struct wal_parts {
     struct span main;
     /* Of its first block. */
