@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "backup/base/task.h"
+#include "backup/postgres/harvest.h"
 #include "backup/postgres/history.h"
 #include "backup/postgres/omitted.h"
 #include "backup/postgres/parts.h"
 #include "backup/postgres/secrets.h"
 #include "backup/postgres/server.h"
+#include "backup/repository/table_names.h"
 #include "db/postgres/timeline.h"
 
 /* TABLESPACE_MAP keeps links to the live tablespaces out of the archive. */
@@ -22,6 +24,7 @@ struct copy {
     struct text detail;
     struct pg_omitted omitted;
     struct pg_secrets secrets;
+    struct harvest harvest;
 };
 
 static enum error_code unexpected_answer(struct error *err)
@@ -95,6 +98,30 @@ static enum error_code finish_stream(struct copy *copy, struct error *err)
     return code;
 }
 
+static void see_file(void *context, const char *name)
+{
+    struct copy *copy = context;
+
+    pg_omitted_see(&copy->omitted, name);
+    harvest_begin_file(&copy->harvest, name);
+}
+
+static void read_file(void *context, const char *data, size_t size)
+{
+    harvest_add(&((struct copy *)context)->harvest, data, size);
+}
+
+static enum error_code store_names(struct copy *copy, struct error *err)
+{
+    struct text names = {0};
+    enum error_code code;
+
+    harvest_finish(&copy->harvest, copy->server.format.major, &names);
+    code = table_names_put(copy->repository, copy->line, copy->manifest->name, &names, err);
+    text_free(&names);
+    return code;
+}
+
 /* `file` is "base.tar" or "OID.tar". */
 static enum error_code begin_stream(struct copy *copy, const char *file, const char *location,
                                     struct error *err)
@@ -102,7 +129,7 @@ static enum error_code begin_stream(struct copy *copy, const char *file, const c
     char name[sizeof copy->manifest->streams[0].name] = PG_STREAM_BASE;
 
     TRY(finish_stream(copy, err));
-    copy->secrets = (struct pg_secrets){.see = pg_omitted_see, .see_context = &copy->omitted};
+    copy->secrets = (struct pg_secrets){.see = see_file, .read = read_file, .see_context = copy};
     if (location[0]) {
         snprintf(name, sizeof name, PG_STREAM_TABLESPACE "%lu", strtoul(file, NULL, 10));
         add_word(copy, name, location);
@@ -208,7 +235,8 @@ static enum error_code make_copy(struct copy *copy, struct error *err)
     if (copy->detail.failed || copy->detail.size > sizeof manifest->detail)
         return error_set(err, ERR_NO_MEMORY, "the tablespaces' locations do not fit into the manifest");
     memcpy(manifest->detail, copy->detail.data + 1, copy->detail.size);
-    return finish_stream(copy, err);
+    TRY(finish_stream(copy, err));
+    return store_names(copy, err);
 }
 
 enum error_code pg_backup_copy(const struct backup_settings *settings, struct repository *repository,
@@ -224,5 +252,6 @@ enum error_code pg_backup_copy(const struct backup_settings *settings, struct re
     stream_writer_free(copy.writer);
     text_free(&copy.detail);
     pg_omitted_free(&copy.omitted);
+    harvest_free(&copy.harvest);
     return code;
 }

@@ -28,6 +28,8 @@ enum error_code pg_secrets_filter(struct pg_secrets *secrets, const char *data, 
         if (secrets->left_bytes) {
             taken = (size_t)MIN(size, secrets->left_bytes);
             secrets->left_bytes -= taken;
+            if (secrets->read)
+                secrets->read(secrets->see_context, data, taken);
             if (!secrets->drops)
                 TRY(emit(context, data, taken, err));
             continue;

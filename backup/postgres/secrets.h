@@ -9,9 +9,11 @@
 #include "backup/base/tar.h"
 #include "common/base/error.h"
 
-/* Zeroed at the beginning of each archive, but for `see`. */
+/* Zeroed at the beginning of each archive, but for the first three members. */
 struct pg_secrets {
     void (*see)(void *context, const char *name); /* each entry; may be NULL */
+    void (*read)(void *context, const char *data,
+                 size_t size); /* then its content and padding; may be NULL */
     void *see_context;
 
     char header[TAR_BLOCK_BYTES];
