@@ -280,9 +280,9 @@ PERMIT_O := $(patsubst %,$(BUILD)/dbworker/%.o,write_permit lease timeouts)
 POSTGRES_VALUES_O := $(patsubst %,$(BUILD)/db/postgres/%.o,rule timeline)
 $(BUILD)/tests/unit/test_postgres_values: %: %.o $(POSTGRES_VALUES_O) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit
-WAL_READER_O := $(patsubst %,$(BUILD)/backup/postgres/%.o,wal entries names history) $(BUILD)/db/postgres/timeline.o $(BUILD)/tests/unit/wal_stream.o
+WAL_READER_O := $(patsubst %,$(BUILD)/backup/postgres/%.o,wal entries names history page catalogue harvest deeds account) $(BUILD)/backup/changes.o $(BUILD)/db/postgres/timeline.o $(BUILD)/tests/unit/wal_stream.o
 $(BUILD)/tests/unit/test_postgres_wal: %: %.o $(WAL_READER_O) $(DB_LIB) $(COMMON_LIB)
-	$(link) -lcunit
+	$(link) -lcunit -lzstd
 $(BUILD)/tests/unit/test_postgres_poolers.o: ALL_CFLAGS += $(PQ_CFLAGS)
 $(BUILD)/tests/unit/test_backup_kept $(BUILD)/tests/unit/test_postgres_poolers: %: %.o $(POSTGRES_LIB) $(BACKUP_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) -lcunit $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) $(PQ_LIBS) -ljansson -lz -pthread

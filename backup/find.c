@@ -7,6 +7,8 @@
 
 #include "backup/base/task.h"
 #include "backup/repository/chain.h"
+#include "backup/repository/inventory.h"
+#include "backup/repository/table_names.h"
 #include "backup/suspects.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
@@ -20,6 +22,7 @@ struct search {
     uint64_t from_us, until_us; /* what the pieces that were searched span */
     uint64_t missing;           /* pieces within that: pruned, lost or damaged */
     struct error damage;        /* the first */
+    struct log_names *names;    /* of the line, where its log has none */
     struct suspects suspects;
 };
 
@@ -56,8 +59,18 @@ static bool visit_entry(void *context, const struct log_entry *entry)
     return true;
 }
 
-/* Searches consecutive pieces from *next on. A damaged one must not hide those after it. */
-static enum error_code search_run(struct search *search, const struct line *line, size_t *next,
+static enum error_code scan_piece(struct search *search, const struct piece_head *head, int plain,
+                                  struct error *err)
+{
+    const struct log_kind *log = search->command->kind->log;
+
+    return search->names ? log->names->scan(search->names, head, plain, visit_entry, search, err)
+                         : log->scan(head, plain, true, visit_entry, search, err);
+}
+
+/* Searches consecutive pieces from *next on. A damaged one must not hide those after it. Those before `first` are
+ * read only for names. */
+static enum error_code search_run(struct search *search, const struct line *line, size_t first, size_t *next,
                                   struct error *err)
 {
     struct piece_reader *reader;
@@ -75,13 +88,15 @@ static enum error_code search_run(struct search *search, const struct line *line
 
         code = piece_reader_next(reader, &head, &plain, err);
         if (code == ERR_OK)
-            code = search->command->kind->log->scan(&head, plain, true, visit_entry, search, err);
+            code = scan_piece(search, &head, plain, err);
         io_close(&plain);
         task_advance(line->pieces[(*next)++].stored_bytes);
     }
     piece_reader_free(reader);
     if (code != ERR_CORRUPT)
         return code;
+    if (*next <= first)
+        return ERR_OK;
     if (!search->damage.code)
         search->damage = *err;
     search->missing++;
@@ -99,22 +114,67 @@ static size_t first_piece(const struct line *line, uint64_t since_us)
     return first;
 }
 
+/* Moves *next back to the piece in which that copy begins. */
+static enum error_code reach_back(struct search *search, const struct line *line, const char *copy,
+                                  size_t *next, struct error *err)
+{
+    struct manifest manifest;
+    struct found_piece found = {0};
+    enum error_code code = repository_read_manifest(search->repository, line->name, copy, &manifest, err);
+
+    if (code == ERR_OK)
+        code = inventory_first_piece(search->repository, line, &manifest, *next, &found, err);
+    if (code == ERR_OK && found.exists)
+        *next = found.index;
+    return code == ERR_CORRUPT ? ERR_OK : code;
+}
+
+/* From the last copy before the search, and the log since then. Later copies fill in what that misses. */
+static enum error_code load_names(struct search *search, const struct line *line, size_t *next,
+                                  struct error *err)
+{
+    const struct names_kind *kind = search->command->kind->log->names;
+    const struct copy_entry *before = NULL;
+
+    kind->close(search->names);
+    if (!(search->names = kind->open()))
+        return error_set(err, ERR_NO_MEMORY, "out of memory");
+    for (size_t i = 0; i < line->copy_count; i++)
+        if (line->copies[i].whole && (!before || line->copies[i].began_us <= search->suspects.since_us))
+            before = &line->copies[i];
+    for (const struct copy_entry *copy = before; copy && copy < line->copies + line->copy_count; copy++) {
+        struct text saved = {0};
+        enum error_code code =
+            copy->whole ? table_names_get(search->repository, line->name, copy->name, &saved, err) : ERR_OK;
+
+        if (code == ERR_OK)
+            kind->load(search->names, saved.data, saved.size);
+        text_free(&saved);
+        TRY(code == ERR_CORRUPT ? ERR_OK : code);
+    }
+    return before ? reach_back(search, line, before->name, next, err) : ERR_OK;
+}
+
 static enum error_code search_line(struct search *search, const struct line *line, struct error *err)
 {
-    size_t next = first_piece(line, search->suspects.since_us);
-    const struct piece_name *first = &line->pieces[next], *last = &line->pieces[line->piece_count - 1];
+    size_t start = first_piece(line, search->suspects.since_us), next = start;
+    const struct piece_name *first = &line->pieces[start], *last = &line->pieces[line->piece_count - 1];
+    bool reaches = last->time_us >= search->suspects.since_us;
     uint64_t bytes = 0;
 
     search->line = line->name.number;
     search->from_us = MIN(search->from_us, MAX(first->time_us, search->suspects.since_us));
     search->until_us = MAX(search->until_us, last->time_us);
     search->missing += last->number - first->number - (uint64_t)(last - first);
-    for (const struct piece_name *piece = first; piece <= last; piece++)
-        bytes += piece->stored_bytes;
-    if (last->time_us >= search->suspects.since_us)
+    /* A line that ended long before is not worth a day of its log. */
+    if (search->command->kind->log->names)
+        TRY(load_names(search, reaches ? line : &(struct line){0}, &next, err));
+    for (size_t i = next; i < line->piece_count; i++)
+        bytes += line->pieces[i].stored_bytes;
+    if (reaches)
         task_phase("searching the log", bytes);
     while (next < line->piece_count)
-        TRY(search_run(search, line, &next, err));
+        TRY(search_run(search, line, start, &next, err));
     return ERR_OK;
 }
 
@@ -154,6 +214,11 @@ static enum error_code search_lines(struct search *search, struct error *err)
                      "the repository has no backups; `mhactl status` shows whether any are being made");
 }
 
+static uint64_t count_alike(const struct suspect *suspect)
+{
+    return suspect->group ? suspect->group->found : 1;
+}
+
 static enum error_code print_json(const struct search *search, struct error *err)
 {
     const struct suspects *suspects = &search->suspects;
@@ -162,13 +227,15 @@ static enum error_code print_json(const struct search *search, struct error *err
 
     for (const struct suspect *each = suspects->list; each < suspects->list + suspects->count; each++)
         failed |= json_array_append_new(
-            list, json_pack("{s:s+, s:i, s:I, s:I, s:b, s:s}", "target", "before:", each->id, "line",
-                            (int)each->line, "time_us", (json_int_t)each->time_us, "bytes",
-                            (json_int_t)each->bytes, "destroys", each->destroys, "summary", each->summary));
-    all =
-        json_pack("{s:I, s:I, s:I, s:I, s:o}", "from_us", (json_int_t)search->from_us, "until_us",
-                  (json_int_t)search->until_us, "missing_pieces", (json_int_t)search->missing, "omitted",
-                  (json_int_t)(suspects->drops + suspects->changes - suspects->count), "transactions", list);
+            list, json_pack("{s:s+, s:i, s:I, s:I, s:b, s:s, s:s?, s:I, s:I}", "target", "before:", each->id,
+                            "line", (int)each->line, "time_us", (json_int_t)each->time_us, "bytes",
+                            (json_int_t)each->bytes, "destroys", each->destroys, "summary", each->summary,
+                            "table", each->table[0] ? each->table : NULL, "rows", (json_int_t)each->rows,
+                            "alike", (json_int_t)count_alike(each)));
+    all = json_pack("{s:I, s:I, s:I, s:I, s:b, s:o}", "from_us", (json_int_t)search->from_us, "until_us",
+                    (json_int_t)search->until_us, "missing_pieces", (json_int_t)search->missing, "omitted",
+                    (json_int_t)(suspects->drops + suspects->changes - suspects->count), "names_missing",
+                    suspects->unnamed, "transactions", list);
     failed = failed || json_dumpf(all, stdout, JSON_INDENT(2)) != 0 || putchar('\n') == EOF;
     json_decref(all);
     return failed ? error_set(err, ERR_IO, "cannot write the result") : ERR_OK;
@@ -189,13 +256,14 @@ static void print_rows(const struct search *search)
 
     for (const struct suspect *each = list; each < end; each++)
         width = MAX(width, format_target(search, each, target, sizeof target));
-    printf("%-20s  %-*s  %9s  WHAT\n", "TIME", width, "TARGET", "SIZE");
+    printf("%-20s  %-*s  %9s  %6s  WHAT\n", "TIME", width, "TARGET", "SIZE", "ALIKE");
     for (const struct suspect *each = list; each < end; each++) {
         bool large = each->bytes >= 1000000;
 
         format_target(search, each, target, sizeof target);
-        printf("%s  %-*s  %6.1f %s  %s\n", moment_format(each->time_us - each->time_us % SECOND_US).text,
-               width, target, (double)each->bytes / (large ? 1e6 : 1e3), large ? "MB" : "kB", each->summary);
+        printf("%s  %-*s  %6.1f %s  %6s  %s\n", moment_format(each->time_us - each->time_us % SECOND_US).text,
+               width, target, (double)each->bytes / (large ? 1e6 : 1e3), large ? "MB" : "kB",
+               count_alike(each) > 1 ? SPRINTF("%" PRIu64, count_alike(each)) : "-", each->summary);
     }
     printf("\nTo go back: mhactl restore --to TARGET, with --into DIRECTORY or --over\n");
 }
@@ -203,23 +271,33 @@ static void print_rows(const struct search *search)
 static void print_table(const struct search *search)
 {
     const struct suspects *suspects = &search->suspects;
+    uint64_t shown = suspects->count - MIN(suspects->drops, SUSPECT_DROPS_MAX);
 
     if (suspects->count)
         print_rows(search);
     else if (suspects->table)
         printf("Nothing was found for %s.\n", suspects->table);
     else
-        printf("No drops, truncates or large transactions were found.\n");
-    if (suspects->unnamed)
+        printf("No drops, truncates or changes of %d rows or more were found. To see smaller ones, add "
+               "--table.\n",
+               SUSPECT_MANY_ROWS);
+    if (suspects->table && search->command->kind->log->logical)
         printf(
-            "This log identifies a table only when it is created, altered, truncated or dropped, and not its "
-            "schema.\nTo see large deletes and updates, leave out --table.\n");
+            "Rows that a foreign key changes, as by ON DELETE CASCADE, may not be in the log. Search for the "
+            "parent table too.\n");
+    else if (suspects->table && !suspects->count)
+        printf("Rows are listed under their partition, and those of an unlogged table are not in the log.\n");
+    if (suspects->unnamed)
+        printf("No copy has the names of some tables, so --table misses their deletes and updates.%s\n",
+               suspects->table ? " Leave it out to see them." : "");
     if (suspects->drops > SUSPECT_DROPS_MAX)
         printf("Only the first %d of %" PRIu64 " drops are shown; use a later --since.\n", SUSPECT_DROPS_MAX,
                suspects->drops);
-    if (suspects->changes > SUSPECT_CHANGES_MAX)
-        printf("Only the largest %d of %" PRIu64 " changes are shown; use a later --since.\n",
-               SUSPECT_CHANGES_MAX, suspects->changes);
+    if (suspects->changes > shown)
+        printf("Only %" PRIu64 " of %" PRIu64
+               " changes are shown: the rarest, and the largest of those that are "
+               "alike. To see others, %suse a later --since.\n",
+               shown, suspects->changes, suspects->table ? "" : "add --table or ");
     if (search->missing)
         printf("Pieces of the log that are pruned, missing or damaged, and were not searched: %" PRIu64 ".\n",
                search->missing);
@@ -241,12 +319,15 @@ enum error_code backup_find(struct command *command, struct error *err)
         code = repository_open(&command->settings, &search->repository, err);
     if (code == ERR_OK)
         code = search_lines(search, err);
+    suspects_finish(&search->suspects);
     if (code == ERR_OK && command->options.json)
         code = print_json(search, err);
     else if (code == ERR_OK)
         print_table(search);
     if (code == ERR_OK && search->damage.code)
         code = error_set(err, ERR_CORRUPT, "the search is incomplete: %s", search->damage.text);
+    if (search->names)
+        command->kind->log->names->close(search->names);
     repository_close(search->repository);
     free(search);
     return code;

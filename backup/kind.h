@@ -6,6 +6,18 @@
 
 /* ---- the log ---- */
 
+/* What a transaction does to the existing rows of one table. */
+struct log_change {
+    const char *table;
+    bool deletes; /* else it updates */
+    enum rows_count {
+        ROWS_EXACT,
+        ROWS_AT_LEAST,
+        ROWS_ALL, /* the log has only a statement, which has no WHERE */
+    } count;
+    uint64_t rows;
+};
+
 /* A transaction; in WAL, the record that commits or prepares it. Valid during the visit. */
 struct log_entry {
     const char *id; /* as in a target: a GTID, or the LSN where the record begins */
@@ -14,17 +26,35 @@ struct log_entry {
     uint64_t bytes;
     const char *why_no_replay; /* what keeps it from being replayed, as a literal; NULL: nothing */
     /* Only from a scan that describes. */
-    bool destroys;       /* a DROP, a TRUNCATE, removed files */
+    bool destroys;       /* a DROP, a TRUNCATE, removed files that nothing else explains */
+    bool notable;        /* it replaces files without destroying rows, as a REINDEX does */
+    bool unnamed;        /* it changes a table whose name is not known */
     const char *summary; /* for people */
-    const char *tables;  /* "database.table\n" for each one that it is known to touch */
-    /* Where the log has no names, else NULL: whether it may create, alter, truncate or drop `table`, as typed. */
+    /* "database.table\n" for each way to write each one that it is known to touch. Either part may be "*". */
+    const char *tables;
+    const char *rewritten;            /* those of them whose existing rows or definition it changes */
+    const struct log_change *changes; /* the largest first */
+    size_t change_count;
+    /* Where names are missing, else NULL: whether it may create, alter, truncate or drop `table`, as typed. */
     bool (*may_redefine)(const struct log_entry *entry, const char *table);
-    const char *rewritten; /* those of them whose existing rows it changes; NULL: not known */
-    uint64_t unnamed_rows; /* updated or deleted, where the log has no names */
 };
 
 /* false ends the scan. */
 typedef bool log_visit(void *context, const struct log_entry *entry);
+
+/* For a log that has only the numbers of tables. Their names come from copies (repository/table_names.h), and
+ * from the pieces since a copy began. */
+struct log_names;
+
+struct names_kind {
+    struct log_names *(*open)(void);        /* NULL: no memory */
+    void (*close)(struct log_names *names); /* NULL is allowed */
+    /* Adds those of a copy, where none is known yet. */
+    void (*load)(struct log_names *names, const void *saved, size_t size);
+    /* As log_kind's, and it describes. It takes the pieces of one line in order. */
+    enum error_code (*scan)(struct log_names *names, const struct piece_head *head, int plain,
+                            log_visit *visit, void *context, struct error *err);
+};
 
 /* Reads the local server's log, and remembers its place between rounds. */
 struct log_source;
@@ -51,6 +81,7 @@ struct log_kind {
     /* Visits the entries of the unpacked piece `plain`, in bounded memory. Needs no server. ERR_CORRUPT. */
     enum error_code (*scan)(const struct piece_head *head, int plain, bool describe, log_visit *visit,
                             void *context, struct error *err);
+    const struct names_kind *names; /* NULL: the log has them */
     /* Whether `position` holds the entry `id`. ERR_INVALID, with an example: that is not an id of this kind. */
     enum error_code (*holds)(const struct position *position, const char *id, bool *held, struct error *err);
     /* Only where a stamp is not the time of the commit (base/sightings.h): a number that grows along the log. */

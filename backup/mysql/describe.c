@@ -7,12 +7,16 @@
 #include <zlib.h>
 #include <zstd.h>
 
+#include "backup/changes.h"
+#include "backup/mysql/rows.h"
 #include "backup/mysql/statement.h"
 #include "common/base/text.h"
 
 #define TABLES_MAX 1024
 #define SUMMARY_BYTES 400
 #define STATEMENT_BYTES (32u << 10)
+#define COLUMNS_MAX 65536 /* of the tables of one statement */
+#define ENDS_STATEMENT 1
 #define NO_TABLE_ID UINT64_MAX
 
 enum change { INSERTS = 1, UPDATES = 2, DELETES = 4, NAMED = 8 /* by a statement that rewrites it */ };
@@ -20,6 +24,8 @@ enum change { INSERTS = 1, UPDATES = 2, DELETES = 4, NAMED = 8 /* by a statement
 struct table {
     uint64_t id; /* by which row events refer to it */
     unsigned changes;
+    struct log_change updates, deletes;
+    size_t first_column, column_count;
     char name[2 * SQL_NAME_BYTES];
 };
 
@@ -29,6 +35,9 @@ struct description {
     struct span database;          /* of the statement that is being read */
     unsigned table_count;
     struct table tables[TABLES_MAX];
+    struct table *named; /* first by that statement */
+    size_t column_count;
+    struct row_column columns[COLUMNS_MAX];
 
     ZSTD_DCtx *unpacker;
     bool unpacking;
@@ -38,6 +47,7 @@ struct description {
 
     char summary[SUMMARY_BYTES];
     struct text touched, rewritten;
+    struct log_change changes[2 * TABLES_MAX];
 };
 
 struct description *describe_new(void)
@@ -60,10 +70,10 @@ void describe_free(struct description *description)
     free(description);
 }
 
-static void note_table(struct description *description, struct span database, struct span name, uint64_t id,
-                       unsigned changes)
+/* NULL: there are too many. */
+static struct table *note_table(struct description *description, struct span database, struct span name)
 {
-    struct table table = {id, changes, ""};
+    struct table table = {.id = NO_TABLE_ID, .deletes.deletes = true};
     unsigned i = 0;
 
     snprintf(table.name, sizeof table.name, "%.*s.%.*s", (int)database.size, database.data, (int)name.size,
@@ -73,12 +83,10 @@ static void note_table(struct description *description, struct span database, st
     while (i < description->table_count && strcmp(description->tables[i].name, table.name) != 0)
         i++;
     if (i == TABLES_MAX)
-        return;
-    if (i < description->table_count)
-        table.changes |= description->tables[i].changes;
-    else
-        description->table_count++;
-    description->tables[i] = table;
+        return NULL;
+    if (i == description->table_count)
+        description->tables[description->table_count++] = table;
+    return &description->tables[i];
 }
 
 static struct span span_of(const char *text)
@@ -89,16 +97,27 @@ static struct span span_of(const char *text)
 static void note_named(void *context, const char *database, const char *table)
 {
     struct description *description = context;
+    struct table *named =
+        note_table(description, database[0] ? span_of(database) : description->database, span_of(table));
 
-    note_table(description, database[0] ? span_of(database) : description->database, span_of(table),
-               NO_TABLE_ID, NAMED);
+    if (named)
+        named->changes |= NAMED;
+    description->named = description->named ?: named;
 }
 
 /* Other statements are never shown: some hold passwords. */
 static void note_statement(struct description *description, struct span text, statement_table *found)
 {
-    enum statement_effect effect = statement_read(text, found, description);
+    enum statement_effect effect;
 
+    description->named = NULL;
+    effect = statement_read(text, found, description);
+    if (description->named && text.size < STATEMENT_BYTES) { /* or its WHERE may be out of sight */
+        if (effect == EFFECT_UPDATES_ALL)
+            description->named->updates.count = ROWS_ALL;
+        if (effect == EFFECT_DELETES_ALL)
+            description->named->deletes.count = ROWS_ALL;
+    }
     if (effect < EFFECT_REWRITES || effect <= description->effect)
         return;
     description->effect = effect;
@@ -140,22 +159,49 @@ static void note_map(struct description *description, struct span body)
 {
     uint64_t id = span_number(&body, 6);
     struct span database, name;
+    struct table *table;
 
     span_take(&body, 2); /* flags */
     database = span_take(&body, span_number(&body, 1));
     span_take(&body, 1);
     name = span_take(&body, span_number(&body, 1));
-    if (!body.overrun)
-        note_table(description, database, name, id, 0);
+    if (body.overrun || !(table = note_table(description, database, name)))
+        return;
+    span_take(&body, 1);
+    table->id = id;
+    table->first_column = description->column_count;
+    table->column_count = rows_read_columns(body, description->columns + table->first_column,
+                                            COLUMNS_MAX - table->first_column);
+    description->column_count += table->column_count;
 }
 
-static void note_rows(struct description *description, struct span body, enum change change)
+static void count_rows(struct description *description, struct table *table, const struct event *event,
+                       bool updates)
 {
+    struct log_change *change = updates ? &table->updates : &table->deletes;
+    bool exact = true;
+
+    change->rows +=
+        rows_count(event, updates, description->columns + table->first_column, table->column_count, &exact);
+    if (!exact && change->count == ROWS_EXACT)
+        change->count = ROWS_AT_LEAST;
+}
+
+static void note_rows(struct description *description, const struct event *event, enum change change)
+{
+    struct span body = event->body;
     uint64_t id = span_number(&body, 6);
 
-    for (unsigned i = 0; i < description->table_count; i++)
-        if (description->tables[i].id == id)
-            description->tables[i].changes |= change;
+    for (struct table *table = description->tables; table < description->tables + description->table_count;
+         table++) {
+        if (table->id != id)
+            continue;
+        table->changes |= change;
+        if (change != INSERTS)
+            count_rows(description, table, event, change == UPDATES);
+    }
+    if (span_number(&body, 2) & ENDS_STATEMENT) /* the next maps its tables again */
+        description->column_count = 0;
 }
 
 static void note_event(struct description *description, const struct event *event)
@@ -180,20 +226,20 @@ static void note_event(struct description *description, const struct event *even
     case EVENT_WRITE_V1:
     case EVENT_COMPRESSED_WRITE:
     case EVENT_COMPRESSED_WRITE_V1:
-        note_rows(description, body, INSERTS);
+        note_rows(description, event, INSERTS);
         break;
     case EVENT_UPDATE:
     case EVENT_UPDATE_V1:
     case EVENT_PARTIAL_UPDATE:
     case EVENT_COMPRESSED_UPDATE:
     case EVENT_COMPRESSED_UPDATE_V1:
-        note_rows(description, body, UPDATES);
+        note_rows(description, event, UPDATES);
         break;
     case EVENT_DELETE:
     case EVENT_DELETE_V1:
     case EVENT_COMPRESSED_DELETE:
     case EVENT_COMPRESSED_DELETE_V1:
-        note_rows(description, body, DELETES);
+        note_rows(description, event, DELETES);
         break;
     }
 }
@@ -250,12 +296,25 @@ void describe_event(struct description *description, const struct event *event)
     describe_more_payload(description, body);
 }
 
-static void summarise_change(struct description *description, enum change change, const char *verb)
+static void summarise_changes(struct description *description, struct log_entry *entry)
 {
-    for (unsigned i = 0; i < description->table_count; i++)
-        if (description->tables[i].changes & change)
-            text_append(description->summary, SUMMARY_BYTES, "%s%s %s", description->summary[0] ? ", " : "",
-                        verb, description->tables[i].name);
+    const struct table *end = description->tables + description->table_count;
+    size_t count = 0;
+
+    for (const struct table *table = description->tables; table < end; table++) {
+        const struct log_change both[] = {table->updates, table->deletes};
+
+        for (unsigned i = 0; i < 2; i++)
+            if (both[i].rows || both[i].count == ROWS_ALL) {
+                description->changes[count] = both[i];
+                description->changes[count++].table = table->name;
+            }
+    }
+    changes_describe(description->changes, count, entry, description->summary, SUMMARY_BYTES);
+    for (const struct table *table = description->tables; table < end; table++)
+        if (table->changes & INSERTS)
+            text_append(description->summary, SUMMARY_BYTES, "%sinserts into %s",
+                        description->summary[0] ? ", " : "", table->name);
 }
 
 void describe_finish(struct description *description, struct log_entry *entry)
@@ -269,9 +328,7 @@ void describe_finish(struct description *description, struct log_entry *entry)
             text_add(&description->rewritten, "%s\n", table->name);
     }
     description->summary[0] = '\0';
-    summarise_change(description, DELETES, "deletes from");
-    summarise_change(description, UPDATES, "updates");
-    summarise_change(description, INSERTS, "inserts into");
+    summarise_changes(description, entry);
     if (description->effect)
         text_append(description->summary, SUMMARY_BYTES, "%s%s", description->summary[0] ? ": " : "",
                     description->statement);
@@ -282,5 +339,6 @@ void describe_finish(struct description *description, struct log_entry *entry)
     entry->rewritten = description->rewritten.size ? description->rewritten.data : "";
     description->effect = EFFECT_OTHER;
     description->table_count = 0;
+    description->column_count = 0;
     description->unpacked = 0;
 }

@@ -145,11 +145,22 @@ static enum statement_effect read_drop(struct reader *reader)
 {
     if (take_keyword(reader, "TEMPORARY"))
         return EFFECT_OTHER;
-    if (take_keyword(reader, "VIEW") || (take_keyword(reader, "INDEX") && take_later(reader, "ON")))
+    if (take_keyword(reader, "INDEX") && take_later(reader, "ON")) {
+        take_tables(reader);
+        return EFFECT_REWRITES;
+    }
+    if (take_keyword(reader, "VIEW"))
         take_tables(reader);
     else
         take_object(reader);
     return EFFECT_DESTROYS;
+}
+
+/* After DROP in an ALTER TABLE. All but PERIOD are reserved words, so no column has such a name without quotes. */
+static bool drops_no_data(struct reader *reader)
+{
+    return take_keyword(reader, "DEFAULT INDEX KEY PRIMARY FOREIGN CONSTRAINT CHECK") ||
+           (take_keyword(reader, "PERIOD") && take_keyword(reader, "FOR IF"));
 }
 
 static enum statement_effect read_alter(struct reader *reader)
@@ -158,7 +169,32 @@ static enum statement_effect read_alter(struct reader *reader)
     if (!take_keyword(reader, "TABLE"))
         return EFFECT_OTHER;
     take_tables(reader);
-    return take_later(reader, "DROP TRUNCATE DISCARD") ? EFFECT_DESTROYS : EFFECT_REWRITES;
+    while (!reader->ended) {
+        if (take_keyword(reader, "DROP")) {
+            if (!drops_no_data(reader))
+                return EFFECT_DESTROYS;
+        } else if (take_keyword(reader, "TRUNCATE DISCARD")) {
+            if (take_keyword(reader, "PARTITION TABLESPACE"))
+                return EFFECT_DESTROYS;
+        } else {
+            next_token(reader);
+        }
+    }
+    return EFFECT_REWRITES;
+}
+
+/* `unlimited` is its effect if nothing outside parentheses limits it. */
+static enum statement_effect read_change(struct reader *reader, enum statement_effect unlimited)
+{
+    take_keywords(reader, "LOW_PRIORITY QUICK IGNORE FROM");
+    take_tables(reader);
+    for (int depth = 0; !reader->ended; next_token(reader)) {
+        if (depth == 0 && take_keyword(reader, "WHERE LIMIT JOIN"))
+            return EFFECT_REWRITES;
+        if (!reader->quoted)
+            depth += (reader->token[0] == '(') - (reader->token[0] == ')');
+    }
+    return unlimited;
 }
 
 enum statement_effect statement_read(struct span text, statement_table *found, void *context)
@@ -183,11 +219,10 @@ enum statement_effect statement_read(struct span text, statement_table *found, v
         take_tables(&reader);
         return EFFECT_DESTROYS;
     }
-    if (take_keyword(&reader, "DELETE UPDATE")) {
-        take_keywords(&reader, "LOW_PRIORITY QUICK IGNORE FROM");
-        take_tables(&reader);
-        return EFFECT_REWRITES;
-    }
+    if (take_keyword(&reader, "DELETE"))
+        return read_change(&reader, EFFECT_DELETES_ALL);
+    if (take_keyword(&reader, "UPDATE"))
+        return read_change(&reader, EFFECT_UPDATES_ALL);
     return take_keyword(&reader, "FLUSH ANALYZE OPTIMIZE REPAIR") ? EFFECT_MAINTAINS : EFFECT_OTHER;
 }
 

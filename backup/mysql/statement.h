@@ -8,9 +8,11 @@
 
 enum statement_effect {
     EFFECT_OTHER,
-    EFFECT_MAINTAINS, /* FLUSH, ANALYZE, OPTIMIZE, REPAIR */
-    EFFECT_REWRITES,  /* DELETE, UPDATE, ALTER TABLE, RENAME TABLE */
-    EFFECT_DESTROYS,  /* DROP, TRUNCATE, either within ALTER TABLE, CREATE OR REPLACE */
+    EFFECT_MAINTAINS,   /* FLUSH, ANALYZE, OPTIMIZE, REPAIR */
+    EFFECT_REWRITES,    /* DELETE, UPDATE, ALTER TABLE, RENAME TABLE, DROP INDEX */
+    EFFECT_UPDATES_ALL, /* without WHERE or LIMIT */
+    EFFECT_DELETES_ALL,
+    EFFECT_DESTROYS, /* DROP, TRUNCATE, CREATE OR REPLACE, an ALTER TABLE that removes data */
 };
 
 /* `database` is "" where the statement names none, and `table` is "*" for a whole database. */

@@ -145,8 +145,8 @@ void catalogue_forget(struct catalogue *catalogue, uint32_t database, const stru
 
 /* ---- asking ---- */
 
-const struct catalogue_row *catalogue_find(const struct catalogue *catalogue, uint32_t database,
-                                           uint32_t table, uint32_t oid)
+const struct catalogue_row *catalogue_find_object(const struct catalogue *catalogue, uint32_t database,
+                                                  uint32_t table, uint32_t oid)
 {
     const struct known *entry = find_entry(catalogue, (struct key){BY_OID, database, {table, oid}});
 

@@ -53,8 +53,8 @@ void catalogue_forget(struct catalogue *catalogue, uint32_t database, const stru
                       bool dropped);
 
 /* Each result lasts until the next change. NULL: it is not known. */
-const struct catalogue_row *catalogue_find(const struct catalogue *catalogue, uint32_t database,
-                                           uint32_t table, uint32_t oid);
+const struct catalogue_row *catalogue_find_object(const struct catalogue *catalogue, uint32_t database,
+                                                  uint32_t table, uint32_t oid);
 const struct catalogue_row *catalogue_find_file(const struct catalogue *catalogue, uint32_t database,
                                                 uint32_t file);
 /* Which of the three tables the file holds; 0: none. */

@@ -18,7 +18,14 @@
 #define CONNECTION_LIMIT_OFFSET 80
 #define BEING_DROPPED (-2)
 
-enum { HAS_DATABASE = 1, HAS_CHILDREN = 2, HAS_FILES = 4, HAS_INVALIDATIONS = 8, HAS_STATISTICS = 256 };
+enum {
+    HAS_DATABASE = 1,
+    HAS_CHILDREN = 2,
+    HAS_FILES = 4,
+    HAS_INVALIDATIONS = 8,
+    HAS_PREPARED = 16,
+    HAS_STATISTICS = 256
+};
 
 /* ---- open transactions ---- */
 
@@ -99,32 +106,41 @@ static struct span take_list(struct span *rest, bool present, size_t item_bytes)
     return list;
 }
 
-static void read_outcome(struct wal_entries *entries, struct span rest, struct wal_entry *entry)
+static void read_outcome(unsigned major, struct span rest, struct wal_entry *entry)
 {
     uint64_t flags = wal_take_number(&rest, 4);
-    struct span children;
 
     span_take(&rest, flags & HAS_DATABASE ? 8 : 0);
-    children = take_list(&rest, flags & HAS_CHILDREN, 4);
-    while (children.size > 0)
-        collect_work(entries, (uint32_t)wal_take_number(&children, 4), &entry->work);
+    entry->children = take_list(&rest, flags & HAS_CHILDREN, 4);
     if ((flags & HAS_FILES) && entry->type != WAL_ABORT_PREPARED)
         entry->removed = rest.size >= 4 ? wal_number_at(rest, 0, 4) : 1;
     take_list(&rest, flags & HAS_FILES, 12);
-    take_list(&rest, flags & HAS_STATISTICS, entries->major >= 18 ? 16 : 12);
+    take_list(&rest, flags & HAS_STATISTICS, major >= 18 ? 16 : 12);
     entry->invalidations = take_list(&rest, flags & HAS_INVALIDATIONS, 16);
+    if (flags & HAS_PREPARED)
+        entry->xid = (uint32_t)wal_take_number(&rest, 4);
 }
 
-static bool end_transaction(struct wal_entries *entries, const struct wal_record *record)
+struct wal_entry wal_entry_read(unsigned major, const struct wal_record *record)
 {
     struct span rest = wal_record_parts(record).main;
     struct wal_entry entry = entry_at(record);
 
-    collect_work(entries, record->xid, &entry.work);
+    entry.xid = record->xid;
     span_take(&rest, record->type == WAL_PREPARE ? PREPARE_TIME_OFFSET : 0);
     entry.time_us = wal_take_number(&rest, 8) + YEAR_2000_US;
     if (record->info & INFO_HAS_FLAGS)
-        read_outcome(entries, rest, &entry);
+        read_outcome(major, rest, &entry);
+    return entry;
+}
+
+static bool end_transaction(struct wal_entries *entries, const struct wal_record *record)
+{
+    struct wal_entry entry = wal_entry_read(entries->major, record);
+
+    collect_work(entries, record->xid, &entry.work);
+    for (struct span children = entry.children; children.size > 0;)
+        collect_work(entries, (uint32_t)wal_take_number(&children, 4), &entry.work);
     return record->type == WAL_ABORT ||
            (wal_entries_flush(entries, entry.time_us) && entries->visit(entries->context, &entry));
 }

@@ -21,9 +21,10 @@ struct wal_entry {
     unsigned type; /* WAL_UPDATE_IN_PLACE: a DROP DATABASE */
     uint64_t time_us;
     struct wal_work work;
-    uint64_t removed;          /* relations whose files it removes */
-    struct span invalidations; /* valid during the visit */
-    char database[64];         /* that is dropped; "": the record is compressed, and may also be a VACUUM's */
+    uint64_t removed;                    /* relations whose files it removes */
+    uint32_t xid;                        /* of the transaction that it ends, also a prepared one */
+    struct span children, invalidations; /* valid during the visit */
+    char database[64]; /* that is dropped; "": the record is compressed, and may also be a VACUUM's */
 };
 
 /* The owner sets the first three members, and zeroes the rest. */
@@ -35,6 +36,8 @@ struct wal_entries {
     struct wal_work open[ENTRIES_OPEN_MAX]; /* if they do not fit, small ones are forgotten */
 };
 
+/* A record from WAL_COMMIT to WAL_ABORT_PREPARED, without the work that went before it. */
+struct wal_entry wal_entry_read(unsigned major, const struct wal_record *record);
 /* Its context is a struct wal_entries. */
 wal_visit wal_entries_add;
 /* Visits an entry that still waits for its time. false: the visitor has stopped. */

@@ -317,5 +317,6 @@ const struct log_kind log_postgresql = {
     .fetch = fetch_piece,
     .release = release_log,
     .scan = pg_piece_scan,
+    .names = &names_postgresql,
     .holds = pg_position_holds,
 };

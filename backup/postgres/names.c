@@ -89,3 +89,16 @@ bool wal_entry_may_redefine(const struct wal_entry *entry, const char *table)
            lists_name(entry->invalidations, hash_last_part(table, true)) ||
            lists_name(entry->invalidations, hash_last_part(table, false));
 }
+
+bool wal_next_redefined(struct span *invalidations, uint32_t *database, uint32_t *oid)
+{
+    while (invalidations->size > 0) {
+        struct span message = span_take(invalidations, MESSAGE_BYTES);
+
+        *database = (uint32_t)wal_number_at(message, 4, 4);
+        *oid = (uint32_t)wal_number_at(message, 8, 4);
+        if (wal_number_at(message, 0, 1) == RELATION_CACHE)
+            return true;
+    }
+    return false;
+}

@@ -26,6 +26,7 @@ enum error_code pg_piece_read(const struct piece_head *head, int plain, uint64_t
                               void *context, const bool *stopped, struct error *err);
 enum error_code pg_piece_scan(const struct piece_head *head, int plain, bool describe, log_visit *visit,
                               void *context, struct error *err);
+extern const struct names_kind names_postgresql;
 enum error_code pg_position_holds(const struct position *position, const char *id, bool *held,
                                   struct error *err);
 

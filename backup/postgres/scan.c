@@ -6,16 +6,22 @@
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "backup/postgres/account.h"
 #include "backup/postgres/history.h"
 #include "backup/postgres/names.h"
 #include "backup/postgres/parts.h"
 #include "backup/postgres/server.h"
+
+struct log_names {
+    struct account account;
+};
 
 struct scan {
     struct log_entry shown; /* first, so that it leads to the rest */
     const struct wal_entry *entry;
     const struct piece_head *head;
     bool describe;
+    struct account *account; /* NULL: it describes without names */
     log_visit *visit;
     void *context;
     struct lsn_text id;
@@ -58,7 +64,7 @@ static bool show_entry(void *context, const struct wal_entry *entry)
 
     history_cut(&scan->head->to, entry->before, &scan->before);
     history_cut(&scan->head->to, entry->end, &scan->after);
-    if (scan->describe)
+    if (scan->describe && !scan->account)
         wal_entry_describe(entry, scan->summary, sizeof scan->summary);
     scan->id = lsn_text(entry->begin);
     scan->entry = entry;
@@ -70,9 +76,19 @@ static bool show_entry(void *context, const struct wal_entry *entry)
                                      .destroys = wal_entry_destroys(entry),
                                      .summary = scan->summary,
                                      .tables = "",
-                                     .unnamed_rows = entry->work.updates + entry->work.deletes,
                                      .may_redefine = may_redefine};
+    if (scan->account)
+        account_give(scan->account, entry, &scan->shown);
     return scan->visit(scan->context, &scan->shown);
+}
+
+static bool take_record(void *context, const struct wal_record *record)
+{
+    struct scan *scan = context;
+
+    if (scan->account)
+        deeds_add(&scan->account->deeds, record);
+    return wal_entries_add(&scan->entries, record);
 }
 
 static enum error_code feed_walk(void *walk, const void *data, size_t size, struct error *err)
@@ -88,10 +104,12 @@ static enum error_code walk_piece(struct scan *scan, const struct words *detail,
 
     fields_read(detail, "", wal_format_fields, &format);
     scan->entries.major = format.major;
+    if (scan->account)
+        scan->account->deeds.catalogue.major = format.major;
     scan->entries.visit = show_entry;
     scan->entries.context = scan;
     wal_entries_load(&scan->entries, words_find(detail, PG_PIECE_OPEN) ?: "");
-    TRY(wal_walk_begin(walk, &format, from, wal_entries_add, &scan->entries, err));
+    TRY(wal_walk_begin(walk, &format, from, take_record, scan, err));
     TRY(pg_piece_read(scan->head, plain, from, to, feed_walk, walk, &walk->stopped, err));
     if (walk->stopped)
         return ERR_OK;
@@ -101,8 +119,8 @@ static enum error_code walk_piece(struct scan *scan, const struct words *detail,
     return ERR_OK;
 }
 
-enum error_code pg_piece_scan(const struct piece_head *head, int plain, bool describe, log_visit *visit,
-                              void *context, struct error *err)
+static enum error_code scan_piece(const struct piece_head *head, int plain, bool describe,
+                                  struct account *account, log_visit *visit, void *context, struct error *err)
 {
     struct words detail = {0};
     enum error_code code;
@@ -114,6 +132,7 @@ enum error_code pg_piece_scan(const struct piece_head *head, int plain, bool des
         return error_set(err, ERR_NO_MEMORY, "no memory to read a piece");
     scan->head = head;
     scan->describe = describe;
+    scan->account = account;
     scan->visit = visit;
     scan->context = context;
     code = words_read(&detail, head->detail) ? walk_piece(scan, &detail, plain, err)
@@ -122,6 +141,37 @@ enum error_code pg_piece_scan(const struct piece_head *head, int plain, bool des
     free(scan);
     return code;
 }
+
+enum error_code pg_piece_scan(const struct piece_head *head, int plain, bool describe, log_visit *visit,
+                              void *context, struct error *err)
+{
+    return scan_piece(head, plain, describe, NULL, visit, context, err);
+}
+
+static struct log_names *open_names(void)
+{
+    return calloc(1, sizeof(struct log_names));
+}
+
+static void close_names(struct log_names *names)
+{
+    if (names)
+        account_free(&names->account);
+    free(names);
+}
+
+static void load_names(struct log_names *names, const void *saved, size_t size)
+{
+    catalogue_load(&names->account.deeds.catalogue, (struct span){saved, size, false});
+}
+
+static enum error_code scan_with_names(struct log_names *names, const struct piece_head *head, int plain,
+                                       log_visit *visit, void *context, struct error *err)
+{
+    return scan_piece(head, plain, true, &names->account, visit, context, err);
+}
+
+const struct names_kind names_postgresql = {open_names, close_names, load_names, scan_with_names};
 
 enum error_code pg_position_holds(const struct position *position, const char *id, bool *held,
                                   struct error *err)

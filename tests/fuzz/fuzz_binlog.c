@@ -10,6 +10,7 @@
 
 #include "backup/mysql/cut.h"
 #include "backup/mysql/gather.h"
+#include "backup/mysql/rows.h"
 #include "backup/mysql/scan.h"
 #include "backup/suspects.h"
 #include "db/mysql/trim/binlog_end.h"
@@ -30,7 +31,9 @@ static bool visit(void *context, const struct log_entry *entry)
 
     FUZZ_CHECK(position_parse(entry->id, &gtid) && position_contains(entry->after, &gtid),
                "an id is a target");
-    suspects.count = suspects.drops = suspects.changes = 0;
+    if (suspects.pooled)
+        *suspects.list[0].group = (struct suspect_group){0};
+    suspects.count = suspects.pooled = suspects.drops = suspects.changes = 0;
     suspects_consider(&suspects, 1, entry);
     summary = json_string(suspects.list[0].summary);
     FUZZ_CHECK(summary && !strpbrk(suspects.list[0].summary, "\033\n"), "a summary is printable");
@@ -64,6 +67,24 @@ static void check_gathered(const uint8_t *data, size_t size, const struct positi
     close(relay);
 }
 
+/* As a table's columns, and as rows of them in each type of event. */
+static void check_rows(const uint8_t *data, size_t size)
+{
+    static const uint8_t types[] = {EVENT_UPDATE_V1, EVENT_DELETE, EVENT_PARTIAL_UPDATE,
+                                    EVENT_COMPRESSED_UPDATE_V1};
+    struct span body = {data, size, false};
+    struct row_column columns[16];
+    size_t count = rows_read_columns(span_take(&body, 32), columns, 16);
+
+    for (unsigned i = 0; i < sizeof types; i++) {
+        struct event event = {data, (uint32_t)size, types[i], body};
+        bool exact = true;
+
+        FUZZ_CHECK(rows_count(&event, types[i] != EVENT_DELETE, columns, count, &exact) > 0,
+                   "an event has a row");
+    }
+}
+
 static void read_printed(const uint8_t *data, size_t size)
 {
     static const struct errant errant = {.kind = POSITION_GTID_LIST};
@@ -85,6 +106,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fflush(file);
     FUZZ_CHECK(binlog_end_find(fileno(file), &end, &err) != ERR_OK || end <= size, "a log ends in its file");
     read_printed(data, size);
+    check_rows(data, size);
     scan_binlog(&(struct piece_head){.bytes = size}, fileno(file), true, visit, &tally, &err);
     /* So that gathering goes on where the scan gave up. */
     for (unsigned i = 0; i < tally.end.count; i++)

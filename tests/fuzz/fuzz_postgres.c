@@ -1,4 +1,5 @@
-/* PostgreSQL's WAL, as a backup reads it (backup/postgres/wal.h, entries.h, names.h), and its copies (secrets.h).
+/* PostgreSQL's WAL, as a backup reads it (backup/postgres/wal.h, entries.h, names.h, account.h), and its copies
+ * (secrets.h, harvest.h).
  * fuzz: runs=4000 max_len=600
  *
  * The input describes records, which get valid checksums and tiny pages. All of them are found, however the
@@ -6,6 +7,8 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "backup/postgres/account.h"
+#include "backup/postgres/harvest.h"
 #include "backup/postgres/names.h"
 #include "backup/postgres/secrets.h"
 #include "tests/fuzz/fuzz.h"
@@ -14,11 +17,13 @@
 #define RECORDS_MAX 64
 
 static struct wal_entries entries;
+static struct account account;
 static uint64_t begins[RECORDS_MAX], ends[RECORDS_MAX], last_entry;
 static unsigned written, found;
 
 static bool see_entry(void *context, const struct wal_entry *entry)
 {
+    struct log_entry shown = {0};
     char text[128];
 
     (void)context;
@@ -27,6 +32,11 @@ static bool see_entry(void *context, const struct wal_entry *entry)
     last_entry = entry->end;
     wal_entry_describe(entry, text, sizeof text);
     wal_entry_may_redefine(entry, text);
+    account_give(&account, entry, &shown);
+    FUZZ_CHECK(shown.summary[0], "an entry has a summary");
+    for (size_t i = 0; i < shown.change_count; i++)
+        FUZZ_CHECK(shown.changes[i].rows && !strchr(shown.changes[i].table, '\n'),
+                   "a change has rows and a name");
     return true;
 }
 
@@ -37,6 +47,7 @@ static bool see_record(void *context, const struct wal_record *record)
     FUZZ_CHECK(found < written && record->begin == begins[found] && record->end == ends[found],
                "a record is found where it was written");
     found++;
+    deeds_add(&account.deeds, record);
     return wal_entries_add(&entries, record);
 }
 
@@ -51,6 +62,8 @@ static bool read_all(const struct wal_stream *stream, size_t portion, bool damag
     for (size_t at = 0; at < stream->bytes.size && code == ERR_OK; at += portion)
         code = wal_walk_add(&walk, stream->bytes.data + at, MIN(portion, stream->bytes.size - at), NULL);
     wal_entries_flush(&entries, 1);
+    account_free(&account);
+    account = (struct account){0};
     return code == ERR_OK && found == written && walk.whole == ends[written - 1];
 }
 
@@ -91,6 +104,39 @@ static void check_secrets(const uint8_t *data, size_t size, size_t portion)
     text_free(&out);
 }
 
+/* The input is an image in each compression, both ends of a page of pg_class, a map of files, and saved names. */
+static void check_names(const uint8_t *data, size_t size, size_t portion)
+{
+    static struct harvest harvest;
+    uint8_t page[PAGE_BYTES];
+    size_t part = MIN(size, PAGE_BYTES / 2);
+    struct text saved = {0};
+    struct catalogue loaded = {0};
+
+    for (unsigned flag = IMAGE_PGLZ; flag <= IMAGE_ZSTD; flag *= 2)
+        page_restore(&(struct wal_block){.image_flags = flag | IMAGE_HAS_HOLE,
+                                         .hole_at = (unsigned)portion,
+                                         .image = {data, size, false}},
+                     page);
+    memset(page, 0, sizeof page);
+    memcpy(page, data, part);
+    memcpy(page + PAGE_BYTES - part, data, part);
+    harvest = (struct harvest){0};
+    harvest_begin_file(&harvest, "base/5/1259");
+    for (size_t at = 0; at < PAGE_BYTES; at += portion)
+        harvest_add(&harvest, page + at, MIN(portion, PAGE_BYTES - at));
+    harvest_begin_file(&harvest, "base/5/pg_filenode.map");
+    harvest_add(&harvest, page, sizeof page);
+    harvest_finish(&harvest, 15, &saved);
+    catalogue_load(&loaded, (struct span){(uint8_t *)saved.data, saved.size, false});
+    FUZZ_CHECK(loaded.count == harvest.catalogue.count, "all names that are saved are loaded");
+    text_add_bytes(&saved, (const char *)data, size);
+    catalogue_load(&loaded, (struct span){(uint8_t *)saved.data, saved.size, false});
+    catalogue_free(&loaded);
+    text_free(&saved);
+    harvest_free(&harvest);
+}
+
 static void load_open_transactions(const uint8_t *data, size_t size)
 {
     char *text = fuzz_string(data, size);
@@ -102,15 +148,29 @@ static void load_open_transactions(const uint8_t *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const unsigned types[] = {
-        WAL_COMMIT | 0x80,          WAL_COMMIT, WAL_PREPARE,         WAL_ABORT | 0x80,
-        WAL_COMMIT_PREPARED | 0x80, WAL_DELETE, WAL_UPDATE_IN_PLACE, WAL_SWITCH};
+    static const unsigned types[] = {WAL_COMMIT | 0x80,
+                                     WAL_COMMIT,
+                                     WAL_PREPARE,
+                                     WAL_ABORT | 0x80,
+                                     WAL_COMMIT_PREPARED | 0x80,
+                                     WAL_DELETE,
+                                     WAL_UPDATE_IN_PLACE,
+                                     WAL_SWITCH,
+                                     WAL_INSERT,
+                                     WAL_UPDATE,
+                                     WAL_MULTI_INSERT,
+                                     WAL_FILE_MAP,
+                                     WAL_COMMIT | 0x80,
+                                     WAL_DELETE,
+                                     WAL_ABORT_PREPARED | 0x80,
+                                     WAL_SHUTDOWN};
     struct fuzz_input input = {data, size};
     unsigned shape = fuzz_u8(&input), portion = fuzz_u8(&input) + 1u, place = fuzz_u16(&input),
              change = fuzz_u8(&input);
     struct wal_stream stream = {.format = {15 + shape % 4, 64u << shape / 4 % 2, 256}};
 
     check_secrets(data, size, portion);
+    check_names(data, size, portion);
     load_open_transactions(data, size);
     for (written = 0; input.left > 0 && written < RECORDS_MAX; written++) {
         unsigned control = fuzz_u8(&input);
@@ -119,8 +179,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
         if (control & 8)
             wal_stream_crash(&stream);
-        begins[written] =
-            wal_stream_add(&stream, types[control % 8], control / 16 * ENTRIES_OPEN_MAX, body, length);
+        begins[written] = wal_stream_add(&stream, types[control % 8 + control / 128 * 8],
+                                         control / 16 % 8 * ENTRIES_OPEN_MAX, body, length);
         ends[written] = wal_stream_end(&stream);
     }
     if (written > 0) {

@@ -7,6 +7,7 @@
 #include "backup/mysql/cut.h"
 #include "backup/mysql/gather.h"
 #include "backup/mysql/gtid.h"
+#include "backup/mysql/rows.h"
 #include "backup/mysql/scan.h"
 #include "backup/mysql/statement.h"
 #include "backup/suspects.h"
@@ -267,6 +268,34 @@ static void test_statements(void)
     CU_ASSERT(does("CREATE OR REPLACE USER u IDENTIFIED BY 'secret'", EFFECT_OTHER, ""));
     CU_ASSERT(does("RENAME TABLE a TO b, c TO a", EFFECT_REWRITES, ".a;.b;.c;.a;"));
     CU_ASSERT(does("DELETE QUICK FROM s.t WHERE 1", EFFECT_REWRITES, "s.t;"));
+    CU_ASSERT(does("DELETE FROM s.t", EFFECT_DELETES_ALL, "s.t;"));
+    CU_ASSERT(does("UPDATE t SET v = (SELECT 1 FROM u WHERE k), w = 'WHERE'", EFFECT_UPDATES_ALL, ".t;"));
+    CU_ASSERT(does("UPDATE t SET v = f(')') WHERE k", EFFECT_REWRITES, ".t;"));
+    CU_ASSERT(
+        does("ALTER TABLE t ALTER v DROP DEFAULT, DROP FOREIGN KEY f, DROP INDEX i", EFFECT_REWRITES, ".t;"));
+    CU_ASSERT(does("ALTER TABLE t ADD discard INT AS (TRUNCATE(v, 0))", EFFECT_REWRITES, ".t;"));
+    CU_ASSERT(does("DROP INDEX i ON t", EFFECT_REWRITES, ".t;"));
+    CU_ASSERT(does("ALTER TABLE t DROP KEY k, DROP `key`", EFFECT_DESTROYS, ".t;"));
+    CU_ASSERT(does("ALTER TABLE t DROP period", EFFECT_DESTROYS, ".t;"));
+    CU_ASSERT(does("ALTER TABLE t TRUNCATE PARTITION p", EFFECT_DESTROYS, ".t;"));
+}
+
+static void test_rows(void)
+{
+    static const uint8_t map[] = {2, 1, 15, 2, 9, 0}, unknown[] = {1, 99, 2, 0, 0}; /* TINYINT, VARCHAR(9) */
+    static const uint8_t body[] = {[8] = 2, 3, 0, 7, 2, 'a', 'b', 2, 7, 3};
+    struct event event = {.size = 50, .type = EVENT_DELETE_V1, .body = {body, sizeof body, false}};
+    struct row_column columns[2];
+    bool exact = true;
+
+    CU_ASSERT_EQUAL(rows_read_columns((struct span){unknown, sizeof unknown, false}, columns, 2), 0);
+    CU_ASSERT_EQUAL(rows_read_columns((struct span){map, sizeof map, false}, columns, 1), 0);
+    CU_ASSERT_EQUAL(rows_read_columns((struct span){map, sizeof map, false}, columns, 2), 2);
+    CU_ASSERT(rows_count(&event, false, columns, 2, &exact) == 3 && exact);
+    event.body.size -= 2;
+    CU_ASSERT(rows_count(&event, false, columns, 2, &exact) == 2 && !exact);
+    exact = true;
+    CU_ASSERT(rows_count(&event, false, columns, 0, &exact) == 1 && !exact);
 }
 
 static void test_suspects(void)
@@ -290,8 +319,30 @@ static void test_suspects(void)
         update.bytes = update.time_us == 7 ? 9000 : 200;
         suspects_consider(&found, 1, &update);
     }
+    suspects_finish(&found);
     CU_ASSERT(found.count == 1 + SUSPECT_CHANGES_MAX && found.changes == 1000 && found.list[0].destroys);
     CU_ASSERT(found.list[1].time_us == 7 && found.list[2].time_us == 1002 - SUSPECT_CHANGES_MAX);
+}
+
+static void consider_rows(struct suspects *found, const char *table, uint64_t rows)
+{
+    struct log_change change = {.table = table, .rows = rows};
+
+    suspects_consider(found, 1, &(struct log_entry){.id = table, .changes = &change, .change_count = 1});
+}
+
+static void test_routine_does_not_hide_a_mistake(void)
+{
+    static struct suspects found;
+
+    consider_rows(&found, "one.row", 1);
+    consider_rows(&found, "routine.7", 20);
+    for (unsigned i = 0; i < 10000; i++)
+        consider_rows(&found, SPRINTF("routine.%u", i % 500), 300 + i % 700);
+    consider_rows(&found, "late", 50);
+    suspects_finish(&found);
+    CU_ASSERT(found.count == SUSPECT_CHANGES_MAX && found.changes == 10002);
+    CU_ASSERT(found.list[0].rows == 20 && found.list[found.count - 1].rows == 50);
 }
 
 int main(void)
@@ -309,7 +360,9 @@ int main(void)
     CU_ADD_TEST(suite, test_cut);
     CU_ADD_TEST(suite, test_ids);
     CU_ADD_TEST(suite, test_statements);
+    CU_ADD_TEST(suite, test_rows);
     CU_ADD_TEST(suite, test_suspects);
+    CU_ADD_TEST(suite, test_routine_does_not_hide_a_mistake);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "backup/postgres/account.h"
 #include "backup/postgres/history.h"
 #include "backup/postgres/names.h"
 #include "tests/unit/wal_stream.h"
@@ -184,6 +185,101 @@ static void test_drop_database(void)
     CU_ASSERT_STRING_EQUAL(text, "DROP DATABASE a?b");
 }
 
+/* ---- names ---- */
+
+static struct account account;
+static char told[1024];
+
+static bool tell(void *context, const struct wal_entry *entry)
+{
+    struct log_entry shown = {0};
+
+    (void)context;
+    account_give(&account, entry, &shown);
+    text_append(told, sizeof told, "%s%s\n", shown.destroys ? "! " : "", shown.summary);
+    return true;
+}
+
+static bool follow(void *context, const struct wal_record *record)
+{
+    deeds_add(&account.deeds, record);
+    return wal_entries_add(context, record);
+}
+
+/* A record for block 0 of that file in database 5. Every slot in it is 1. */
+static void change_row(unsigned type, uint32_t xid, uint32_t file, uint8_t flags, const void *data,
+                       uint8_t size)
+{
+    const uint16_t main[7] = {1, [2] = 1, [6] = 1}, length = size;
+    uint8_t body[22 + UINT8_MAX + sizeof main] = {0, 0x20, [20] = 255, sizeof main};
+
+    memcpy(body + 2, &length, 2);
+    memcpy(body + 4, (uint32_t[]){1663, 5, file}, 12);
+    memcpy(body + 22, data, size);
+    memcpy(body + 22 + size, main, sizeof main);
+    body[22 + size + 7] = flags;
+    wal_stream_add(&stream, type, xid, body, 22 + size + sizeof main);
+}
+
+/* As an update within a page logs it: without the bytes at either end. */
+static void update_class(uint32_t xid, uint16_t at, const void *bytes, uint8_t size)
+{
+    uint8_t data[32] = {[8] = ROW_HEADER_BYTES};
+
+    memcpy(data, &at, 2);
+    memcpy(data + 9, bytes, size);
+    change_row(WAL_HOT_UPDATE, xid, PG_CLASS, 0x60, data, 9 + size);
+}
+
+static void check_names(unsigned major)
+{
+    struct catalogue_row row = {20000, "item", 2200, .file = 20000};
+    uint8_t inserted[5 + sizeof row] = {[4] = ROW_HEADER_BYTES};
+
+    start();
+    memcpy(row.later + (major >= 18 ? 22 : 18), "pr", 2);
+    memcpy(inserted + 5, &row, sizeof row);
+    change_row(WAL_INSERT, 5, PG_CLASS, 0, inserted, sizeof inserted);
+    ADD_MAIN(WAL_COMMIT, 5, 1, 0);
+    for (uint32_t xid = 6; xid <= 8; xid++)
+        change_row(WAL_DELETE, xid, 20000, 0, zeros, 0);
+    change_row(WAL_UPDATE, 6, 30000, 0, zeros, 0);
+    ADD_MAIN(WAL_ABORT, 7, 1, 0);
+    ADD_MAIN(WAL_COMMIT | 0x80, 6, 1, 0, 2, 1, 8); /* with one child */
+    update_class(9, offsetof(struct catalogue_row, name), "cart", 4);
+    ADD_MAIN(WAL_COMMIT, 9, 1, 0);
+    update_class(10, offsetof(struct catalogue_row, file), &(uint32_t){20001}, 4);
+    ADD_MAIN(WAL_COMMIT | 0x80, 10, 1, 0, 4, 1, 1663, 5, 20000);
+    change_row(WAL_UPDATE, 11, 20001, 0, zeros, 0);
+    change_row(WAL_DELETE, 11, PG_CLASS, 0, zeros, 0);
+    ADD_MAIN(WAL_PREPARE, 11, 0, 0, 0, 0, 1, 0);
+    ADD_MAIN(WAL_COMMIT_PREPARED | 0x80, 0, 1, 0, 4 | 16, 1, 1663, 5, 20001, 11);
+    ADD_MAIN(WAL_COMMIT | 0x80, 12, 1, 0, 4, 1, 1663, 5, 30000);
+
+    account = (struct account){.deeds.catalogue.major = major};
+    catalogue_learn(&account.deeds.catalogue, 0, PG_DATABASE,
+                    &(struct catalogue_row){.oid = 5, .name = "shop"}, CERTAINTY_LIVE);
+    entries = (struct wal_entries){.major = major, .visit = tell};
+    told[0] = '\0';
+    CU_ASSERT_EQUAL(wal_walk_begin(&walk, &stream.format, WAL_STREAM_START, follow, &entries, &err), ERR_OK);
+    CU_ASSERT_EQUAL(wal_walk_add(&walk, stream.bytes.data, stream.bytes.size, &err), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(told, "CREATE TABLE shop.item\n"
+                                 "deletes from shop.item (2 rows), updates file 5/30000 (1 row)\n"
+                                 "renames shop.item to shop.cart\n"
+                                 "! TRUNCATE shop.cart\n"
+                                 "PREPARE TRANSACTION: updates shop.cart (1 row)\n"
+                                 "! COMMIT PREPARED: DROP TABLE shop.cart\n"
+                                 "! COMMIT: drops, truncates or rewrites 1 relation\n");
+    CU_ASSERT_EQUAL(account.deeds.open_bytes, 0);
+    account_free(&account);
+}
+
+static void test_names(void)
+{
+    check_names(15);
+    check_names(18);
+}
+
 static void test_history(void)
 {
     struct position whole, cut;
@@ -223,6 +319,7 @@ int main(void)
     CU_add_test(suite, "a transaction's size across pieces", test_size_across_pieces);
     CU_add_test(suite, "a commit that is not all kept", test_commit_that_is_not_all_kept);
     CU_add_test(suite, "DROP DATABASE", test_drop_database);
+    CU_add_test(suite, "the names of tables", test_names);
     CU_add_test(suite, "histories", test_history);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();

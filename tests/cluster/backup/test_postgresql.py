@@ -146,7 +146,7 @@ def test_find_knows_tables_and_dropped_databases(make_cluster):
     backups.wait_archived()
 
     found = find(backups)
-    assert {"COMMIT: 0 updated, %d deleted" % count for count in (100, 30000)} <= {each["summary"] for each in found}
+    assert {"deletes from postgres.shop.%s (%d rows)" % each for each in (("a", 100), ("item", 30000))} <= {each["summary"] for each in found}
     *tables, one, two = [each for each in found if each["destroys"]]
     assert (one["summary"], two["summary"]) == ("DROP DATABASE one", "DROP DATABASE two")
     for name, expected in zip(["ITEM"] + names, tables, strict=True):
