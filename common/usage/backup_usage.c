@@ -102,7 +102,7 @@ static const struct usage_option find_options[] = {
 
 const struct usage backup_find_usage = {
     .name = "backup find",
-    .purpose = "list drops, truncates and large transactions, with the target before each",
+    .purpose = "list drops, truncates and changes of many rows, with the target before each",
     .options = find_options,
     .shared = backup_source_options,
     .examples = {"backup find --since 2h --table shop.orders"},
