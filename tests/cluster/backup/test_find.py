@@ -17,7 +17,8 @@ ALONE = {"data": ("db1",), "arbiter": None}
 COLUMNS = {"TINYINT": "1", "SMALLINT": "NULL", "MEDIUMINT": "3", "BIGINT": "4", "FLOAT": "5", "DOUBLE": "6", "DECIMAL(23, 11)": "7.5", "BIT(11)": "8",
            "YEAR": "2001", "DATE": "'2001-02-03'", "TIME(3)": "'04:05:06'", "DATETIME(6)": "'2001-02-03'", "TIMESTAMP(1) NULL": "'2001-02-03'",
            "CHAR(3)": "'a'", "CHAR(200) CHARSET utf8mb4": "'b'", "VARCHAR(9)": "'c'", "VARCHAR(300)": "'d'", "ENUM('a', 'b')": "'b'",
-           "SET('a', 'b')": "'a'", "TINYBLOB": "'e'", "MEDIUMTEXT": "'f'", "POINT": "POINT(1, 2)", "JSON": "JSON_OBJECT('a', 1, 'b', REPEAT('x', 99))"}
+           "SET('a', 'b')": "'a'", "TINYBLOB": "'e'", "MEDIUMTEXT": "'f'", "POINT": "POINT(1, 2)",
+           "JSON": "JSON_OBJECT('a', 1, 'b', REPEAT('x', 99))"}
 
 
 def find(backups, *options, since="1h"):
@@ -94,7 +95,8 @@ def test_a_forgotten_where_is_found_in_a_busy_log(make_cluster, kind):
           fill("customer", 5000), fill("address", 30), fill("tax", 20), fill("queue", 300), fill("price", 50, ", " + ", ".join(columns.values())))
     backups.begin()
     routine = ["UPDATE shop.queue SET v = v + 1 WHERE k < %d" % count for n in range(60) for count in (1, 100 + n)]
-    query("UPDATE shop.tax SET v = 0", *routine, "UPDATE shop.price SET v = 0", "DELETE FROM shop.customer", "ALTER TABLE shop.tax ALTER v DROP DEFAULT")
+    query("UPDATE shop.tax SET v = 0", *routine, "UPDATE shop.price SET v = 0", "DELETE FROM shop.customer",
+          "ALTER TABLE shop.tax ALTER v DROP DEFAULT")
     if kind == "mysql":
         query("SET binlog_row_value_options = PARTIAL_JSON, binlog_row_image = MINIMAL", "UPDATE shop.price SET c22 = JSON_SET(c22, '$.a', 2)")
     query(*[compress("mysql" if kind == "mysql" else "mariadb")] * binlog, "DELETE FROM shop.price", *routine)
@@ -105,7 +107,8 @@ def test_a_forgotten_where_is_found_in_a_busy_log(make_cluster, kind):
     print(backups.mhactl("backup", "find", "--since", "1h").stdout)
     found = find(backups)
     expected = ["updates %stax (20 rows)", "updates %sprice (50 rows)", "deletes from %scustomer (5000 rows)",
-                *["updates %sprice (50 rows)"] * (kind == "mysql"), "deletes from %sprice (50 rows)", *["deletes from %stax (no WHERE)"] * (kind == "mariadb")]
+                *["updates %sprice (50 rows)"] * (kind == "mysql"), "deletes from %sprice (50 rows)",
+                *["deletes from %stax (no WHERE)"] * (kind == "mariadb")]
     mistakes = [each for each in found if each["rows"] < 100 or each["rows"] > 160 if "inserts" not in each["summary"]]
     assert [each["summary"].split(":")[0].split(",")[0] for each in mistakes] == [text % prefix for text in expected]
     assert (mistakes[0]["table"], mistakes[0]["rows"], mistakes[0]["alike"]) == (prefix + "tax", 20, 1)
@@ -130,14 +133,17 @@ def test_postgresql_names_follow_the_catalogues(make_cluster, compression):
         return "CREATE TABLE %s AS SELECT generate_series(1, 20) AS k" % name
 
     def summaries(*options, since="1h"):
-        return [each["summary"] for each in find(backups, *options, since=since) if each["table"] or each["destroys"] or "REINDEX" in each["summary"]]
+        return [each["summary"] for each in find(backups, *options, since=since)
+                if each["table"] or each["destroys"] or "REINDEX" in each["summary"]]
 
     server.set(wal_compression=compression)
     run("postgres", "CREATE DATABASE crm")
-    run("crm", "CREATE SCHEMA old", *map(table, ("a", "b", "old.c")), "CREATE INDEX by_k ON b (k)", "CREATE TABLE decoy AS SELECT oid, nspname, 1 x, 2 y "
-        "FROM pg_namespace", "VACUUM FULL pg_class, pg_namespace, pg_database", "SELECT pg_switch_wal()", "CHECKPOINT")
+    run("crm", "CREATE SCHEMA old", *map(table, ("a", "b", "old.c")), "CREATE INDEX by_k ON b (k)",
+        "CREATE TABLE decoy AS SELECT oid, nspname, 1 x, 2 y FROM pg_namespace",
+        "VACUUM FULL pg_class, pg_namespace, pg_database", "SELECT pg_switch_wal()", "CHECKPOINT")
     backups.begin()
-    run("crm", "ALTER TABLE a RENAME TO lead", "BEGIN", "ALTER TABLE lead RENAME TO never", "DELETE FROM b", "ROLLBACK", "VACUUM FULL pg_class, pg_namespace")
+    run("crm", "ALTER TABLE a RENAME TO lead", "BEGIN", "ALTER TABLE lead RENAME TO never", "DELETE FROM b", "ROLLBACK",
+        "VACUUM FULL pg_class, pg_namespace")
     run("postgres", "CREATE DATABASE later")
     run("later", "CREATE SCHEMA s", table("s.d"))
     for _ in range(2):
@@ -156,8 +162,8 @@ def test_postgresql_names_follow_the_catalogues(make_cluster, compression):
     print(backups.mhactl("backup", "find", "--since", "1h").stdout)
     bare = ("--from", backups.repository, "--key", backups.key)
     assert summaries(*bare, since=since) == [
-        "deletes from crm.lead (20 rows)", "REINDEX crm.by_k", "TRUNCATE crm.b", "updates crm.b (20 rows)", "DROP TABLE crm.b", "DROP TABLE crm.old.c",
-        "deletes from later.s.d (20 rows)"]
+        "deletes from crm.lead (20 rows)", "REINDEX crm.by_k", "TRUNCATE crm.b", "updates crm.b (20 rows)", "DROP TABLE crm.b",
+        "DROP TABLE crm.old.c", "deletes from later.s.d (20 rows)"]
     for name in ("lead", "crm.lead", "public.lead", "crm.public.lead"):
         assert summaries("--table", name, since=since) == ["deletes from crm.lead (20 rows)"]
     assert not summaries("--table", "later.lead")
