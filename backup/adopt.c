@@ -79,3 +79,16 @@ void adopt_settings(struct text *text, struct backup_settings *settings, struct 
     conf_set_string(text, "repository", settings->repository);
     conf_set_string(text, "identity", settings->identity);
 }
+
+void adopt_from_second(struct text *text, struct backup_settings *settings,
+                       const struct backup_settings *second)
+{
+    settings->keep_days = MAX(settings->keep_days, second->keep_days);
+    settings->keep_monthly = MAX(settings->keep_monthly, second->keep_monthly);
+    conf_set(text, "keep_days", SPRINTF("%u", settings->keep_days));
+    conf_set(text, "keep_monthly", SPRINTF("%u", settings->keep_monthly));
+    if (second->ca_file[0])
+        conf_set_string(text, "ca_file", second->ca_file);
+    else
+        conf_remove(text, "ca_file");
+}

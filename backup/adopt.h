@@ -19,5 +19,8 @@ void adopt_from_cluster(const Mha__StatusReply *status, struct keeping *keeping)
 /* Edits the text of backup.conf, which may be empty. Its own retention comes before `keeping`, and `settings`
  * gets the outcome. */
 void adopt_settings(struct text *text, struct backup_settings *settings, struct keeping keeping);
+/* For the second repository, as it becomes the first: its storage's certificates, and the longer retention. */
+void adopt_from_second(struct text *text, struct backup_settings *settings,
+                       const struct backup_settings *second);
 
 #endif

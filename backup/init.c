@@ -284,13 +284,18 @@ static void make_folder(const struct init *init)
         rmdir(path);
 }
 
+static void tell_to_save_key(const struct init *init)
+{
+    printf("The backups are encrypted with %s. Nobody can read them without it,\nso save a copy away from "
+           "the database hosts.\n",
+           init->key.place);
+}
+
 static enum error_code insist_on_copy(const struct init *init, struct error *err)
 {
     char answer[64] = "";
 
-    printf("The backups are encrypted with %s. Nobody can read them without it,\nso save a copy away from "
-           "the database hosts.\n",
-           init->key.place);
+    tell_to_save_key(init);
     if (init->command->options.yes || !isatty(STDIN_FILENO))
         return ERR_OK;
     printf("Type \"saved\" once you have: ");
@@ -321,6 +326,8 @@ static enum error_code write_settings(const struct init *init, struct error *err
     struct text text = {0};
     enum error_code code = access(init->earlier, F_OK) == 0 ? read_file(init->earlier, &text, err) : ERR_OK;
 
+    if (init->second)
+        adopt_from_second(&text, settings, &init->second->settings);
     adopt_from_cluster(init->reply->status, &init->found->keeping);
     adopt_settings(&text, settings, init->found->keeping);
     if (code == ERR_OK && (text.failed || !note_write_public(settings->path, text.data)))
@@ -437,6 +444,7 @@ static enum error_code meet_other(struct init *init, struct command *other, stru
     options->key = options->key ?: other->settings.key_file;
     options->rclone_config = options->rclone_config ?: other->settings.rclone_config;
     options->add_only |= other->settings.add_only;
+    strcpy(init->settings->ca_file, other->settings.ca_file);
     return ERR_OK;
 }
 
@@ -465,7 +473,8 @@ static enum error_code run_steps(struct init *init, struct error *err)
     if (host_holds_repository(init->settings))
         printf("Warning: %s is on this host's own disk, so the backups would be lost with the host.\n",
                init->settings->repository);
-    if (!init->found->owner.identity[0] && !init->command->options.key) {
+    /* A key that is in use stays until its successor has a repository. */
+    if (!init->found->owner.identity[0] && !init->command->options.key && !init->command->options.new_key) {
         TRY(install_secret(&init->key, err));
         TRY(insist_on_copy(init, err));
     }
@@ -477,6 +486,8 @@ static enum error_code run_steps(struct init *init, struct error *err)
     if (init->second)
         TRY(command_work_as((struct command_user){geteuid(), getegid()}, end_second, init->second, err));
     TRY(write_settings(init, err));
+    if (init->command->options.new_key)
+        tell_to_save_key(init);
     TRY(start_service(init, err));
     if (init->purpose == FOR_HOST)
         tell_other_hosts(init);

@@ -1,20 +1,18 @@
 #include "backup/archive/copier.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/param.h>
 
 #include "backup/archive/pace.h"
 #include "backup/archive/state_dir.h"
 #include "backup/archive/survey.h"
+#include "backup/archive/turn.h"
 #include "backup/kind.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/layers.h"
 #include "common/base/clock.h"
-#include "common/base/io.h"
 #include "common/net/control_client.h"
 
 #define PAUSE_US 50000u
@@ -28,6 +26,7 @@ struct copier {
     bool hopeless; /* the chain will never cover the copy */
     bool by_blocks;
     struct pacer pacer;
+    struct turn turn;
 };
 
 static enum error_code take_lock(const struct backup_settings *settings, struct error *err)
@@ -41,19 +40,6 @@ static enum error_code take_lock(const struct backup_settings *settings, struct 
         code = state_dir_lock(settings, LOCK_OF_COPY, err);
     }
     return code;
-}
-
-/* A server gives one copy at a time, and the other repository may be due too. *lock is for the caller to close. */
-static enum error_code take_server(const struct backup_settings *settings, int *lock, struct error *err)
-{
-    *lock = open(settings->host_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    for (bool waited = false; flock(*lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; waited = true) {
-        if (!waited)
-            task_phase("waiting for the other repository's copy", 0);
-        TRY(task_pause(PAUSE_US, err));
-        task_advance(0);
-    }
-    return ERR_OK;
 }
 
 static enum error_code read_log(const struct copier *copier, struct line *line, struct error *err)
@@ -260,17 +246,25 @@ static void print_result(const struct copier *copier)
     putchar('\n');
 }
 
+static enum error_code pace_copy(void *context, size_t bytes, struct error *err)
+{
+    struct copier *copier = context;
+
+    TRY(turn_check(&copier->turn, err));
+    return pacer_wait(&copier->pacer, bytes, err);
+}
+
 static enum error_code make_copy(struct copier *copier, struct error *err)
 {
     const struct command *command = copier->command;
     struct manifest *manifest = &copier->manifest;
-    int lock;
-    enum error_code code = take_server(&command->settings, &lock, err);
+    enum error_code code =
+        command->kind->log->logical ? turn_take(&copier->turn, &command->settings, err) : ERR_OK;
 
-    repository_set_pace(copier->repository, pacer_wait, &copier->pacer);
+    repository_set_pace(copier->repository, pace_copy, copier);
     if (code == ERR_OK)
         code = command->kind->copy(&command->settings, copier->repository, copier->line, manifest, err);
-    io_close(&lock);
+    turn_end(&copier->turn);
     code = repository_finish_blocks(copier->repository, code, err);
     manifest->ended_us = clock_wall_us();
     if (code == ERR_OK)
@@ -290,6 +284,7 @@ static enum error_code make_copy(struct copier *copier, struct error *err)
 enum error_code copier_run(struct command *command, struct error *err)
 {
     struct copier copier = {.command = command,
+                            .turn = TURN_NONE,
                             .pacer = {command, .pace.rate_mb = command->settings.copy_rate_mb}};
     enum error_code code;
 

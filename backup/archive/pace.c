@@ -84,9 +84,8 @@ static void sample_host(struct pace_sample *sample)
     sample->all_us = sample->busy_us + (idle + disk) * tick_us;
 }
 
-enum error_code pacer_wait(void *context, size_t bytes, struct error *err)
+enum error_code pacer_wait(struct pacer *pacer, size_t bytes, struct error *err)
 {
-    struct pacer *pacer = context;
     struct pace_sample *sample = &pacer->sample;
     uint64_t pause_us;
 

@@ -36,7 +36,7 @@ struct pacer {
     uint64_t asked_us;
 };
 
-/* For repository_set_pace. */
-enum error_code pacer_wait(void *pacer, size_t bytes, struct error *err);
+/* After so many more bytes. */
+enum error_code pacer_wait(struct pacer *pacer, size_t bytes, struct error *err);
 
 #endif

@@ -8,6 +8,7 @@
 #include "backup/base/version.h"
 #include "backup/repository/gaps.h"
 #include "backup/repository/inventory.h"
+#include "backup/repository/layers.h"
 #include "backup/uncovered.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
@@ -15,6 +16,8 @@
 #include "common/net/control_client.h"
 
 #define AGENT_MS 3000
+#define CHEAP_LAYERS 8
+#define CHEAP_PARTS 4000
 
 enum error_code survey_newest_line(struct repository *repository, struct line *out, struct error *err)
 {
@@ -83,7 +86,7 @@ static void examine_copy(struct repository *repository, struct line_name line, c
         snprintf(out->gap, sizeof out->gap, "%s", code ? err.text : "");
 }
 
-/* This is cheap, so it need not wait for the next count. */
+/* Where this is cheap, it need not wait for the next count. */
 static bool lacks_parts(struct repository *repository, const struct line *line, uint64_t copied_us)
 {
     struct manifest manifest;
@@ -93,6 +96,7 @@ static bool lacks_parts(struct repository *repository, const struct line *line, 
         if (line->copies[i].whole && line->copies[i].began_us == copied_us)
             return (repository_read_manifest(repository, line->name, line->copies[i].name, &manifest,
                                              &ignored) == ERR_OK &&
+                    manifest.layer_count <= CHEAP_LAYERS && layers_count_parts(&manifest) <= CHEAP_PARTS &&
                     repository_check_parts(repository, line->name, &manifest, &ignored) == ERR_CORRUPT);
     return false;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#define STAGED ".mha4rdb-new/" /* what a restore or a rebuild is unpacking */
 #define PASSWORD_FILE "mha4rdb.pgpass"
 
 /* In any folder: data that a restore has kept can lie inside the data directory. */
@@ -16,7 +17,8 @@ static void begin_entry(struct pg_secrets *secrets)
     snprintf(name, sizeof name, "%.*s", (int)sizeof header->name, header->name);
     if (secrets->see)
         secrets->see(secrets->see_context, name);
-    secrets->drops = strncmp(basename(name), PASSWORD_FILE, strlen(PASSWORD_FILE)) == 0;
+    secrets->drops = strncmp(basename(name), PASSWORD_FILE, strlen(PASSWORD_FILE)) == 0 ||
+                     strncmp(name, STAGED, strlen(STAGED)) == 0;
     secrets->left_bytes = size + tar_padding(size);
     secrets->header_bytes = 0;
 }

@@ -23,7 +23,7 @@ struct pg_secrets {
 };
 
 typedef enum error_code pg_secrets_emit(void *context, const void *data, size_t size, struct error *err);
-/* Passes on all whole headers and all content, except those of a file whose name begins with mha4rdb.pgpass. Errors
+/* Passes on all whole headers and all content, except those of a file whose name begins with mha4rdb.pgpass, or that is staged. Errors
  * are those of `emit`. */
 enum error_code pg_secrets_filter(struct pg_secrets *secrets, const char *data, size_t size,
                                   pg_secrets_emit *emit, void *context, struct error *err);

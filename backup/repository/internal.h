@@ -13,6 +13,7 @@ struct repository {
     uint64_t part_bytes;             /* of a stream that is stored as it came */
     size_t part_content_bytes;       /* of a copy with layers */
     struct part_writer *part_writer; /* NULL: streams are stored as they come */
+    struct text *whole_layers;       /* found whole during one inventory; NULL: each check lists them */
     copy_pace *pace;
     void *pace_context;
     bool sifts; /* repository_sift_chains */

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "backup/repository/names.h"
+#include "backup/repository/internal.h"
 
 enum error_code inventory_search(struct repository *repository, const struct line *line,
                                  struct piece_range range, piece_test *test, const void *context,
@@ -188,6 +188,7 @@ static enum error_code examine_copy(struct repository *repository, struct listed
 enum error_code inventory_read(struct repository *repository, struct inventory *out, struct error *err)
 {
     struct line_name *names;
+    struct text whole_layers = {0};
     size_t lines, copies = 0;
     enum error_code code = repository_list_lines(repository, &names, &lines, err);
 
@@ -199,6 +200,7 @@ enum error_code inventory_read(struct repository *repository, struct inventory *
         copies += out->lines[i].copy_count;
     }
     free(names);
+    repository->whole_layers = &whole_layers;
     if (code == ERR_OK && !(out->copies = calloc(copies + 1, sizeof *out->copies)))
         code = error_set(err, ERR_NO_MEMORY, "out of memory");
     for (size_t i = 0; code == ERR_OK && i < lines; i++)
@@ -209,6 +211,8 @@ enum error_code inventory_read(struct repository *repository, struct inventory *
             *copy = (struct listed_copy){.line = &out->lines[i], .entry = entry, .ended_us = entry->began_us};
             code = entry->whole ? examine_copy(repository, copy, err) : ERR_OK;
         }
+    repository->whole_layers = NULL;
+    text_free(&whole_layers);
     /* A share that went away meanwhile would make everything look missing. */
     if (code == ERR_OK)
         code = repository_check_present(repository, err);

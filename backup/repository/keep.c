@@ -47,16 +47,26 @@ static int month_of(const struct listed_copy *copy)
     return parts.tm_year * 12 + parts.tm_mon;
 }
 
-/* Only such a copy makes up for an older one. The damage to another copy may lie in a layer that they share. */
+/* The damage to `other` may lie in a layer that they share. */
+static bool casts_doubt(const struct listed_copy *other, const struct listed_copy *copy)
+{
+    return other->line == copy->line && other->layer_count && copy->layer_count && other->entry->damaged &&
+           strcmp(other->layers[0], copy->layers[0]) == 0 &&
+           copy->entry->verified_us <= other->entry->failed_us;
+}
+
+static bool is_in_doubt(const struct inventory *inventory, const struct listed_copy *copy)
+{
+    for (size_t i = 0; i < inventory->copy_count; i++)
+        if (casts_doubt(&inventory->copies[i], copy))
+            return true;
+    return false;
+}
+
+/* Only such a copy makes up for an older one. */
 static bool is_sound(const struct inventory *inventory, const struct listed_copy *copy)
 {
-    for (const struct listed_copy *other = inventory->copies;
-         copy->layer_count && other < inventory->copies + inventory->copy_count; other++)
-        if (other->line == copy->line && other->layer_count && other->entry->damaged &&
-            strcmp(other->layers[0], copy->layers[0]) == 0 &&
-            copy->entry->verified_us <= other->entry->failed_us)
-            return false;
-    return copy->state == COPY_USABLE && !copy->entry->failed_us;
+    return copy->state == COPY_USABLE && !copy->entry->failed_us && !is_in_doubt(inventory, copy);
 }
 
 static void keep_recent(struct retention *retention, uint64_t now_us)
@@ -105,15 +115,19 @@ static void keep_monthly(struct retention *retention, unsigned count)
     for (size_t i = retention->inventory->copy_count; count > 0 && i-- > 0;)
         if (retention->copies[i] != KEEP_WITH_LOG && is_first_of_month(retention->inventory, i)) {
             retention->copies[i] = KEEP_ALONE;
-            count--;
+            count -= !is_in_doubt(retention->inventory, &retention->inventory->copies[i]);
         }
 }
 
-/* A copy lists all its layers, also those that it has from its base. */
+/* A copy lists all its layers, also those that it has from its base. A verdict stays while it casts doubt on one. */
 static void keep_layers(struct retention *retention)
 {
     const struct inventory *inventory = retention->inventory;
 
+    for (size_t i = 0; i < inventory->copy_count; i++)
+        for (size_t k = 0; retention->copies[i] == KEEP_NOT && k < inventory->copy_count; k++)
+            if (retention->copies[k] != KEEP_NOT && casts_doubt(&inventory->copies[i], &inventory->copies[k]))
+                retention->copies[i] = KEEP_ALONE;
     for (size_t i = inventory->copy_count; i-- > 0;)
         for (size_t k = 0; retention->copies[i] != KEEP_NOT && k < i; k++)
             if (retention->copies[k] == KEEP_NOT &&

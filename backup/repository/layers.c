@@ -1,5 +1,6 @@
 #include "backup/repository/layers.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -129,11 +130,18 @@ enum error_code layers_check(struct repository *repository, struct line_name lin
     for (const struct copy_layer *layer = manifest->layers; layer < manifest->layers + manifest->layer_count;
          layer++) {
         struct copy_layer found = *layer;
+        struct text *known = repository->whole_layers;
+        struct path row = path_format("<%s %u %" PRIu64 ">", path_in_copy(line, layer->copy, "").text,
+                                      layer->parts, layer->stored_bytes);
 
+        if (known && known->size && strstr(known->data, row.text))
+            continue;
         TRY(measure_layer(repository, line, LAYER_PARTS, &found, err));
         if (found.parts != layer->parts || found.stored_bytes != layer->stored_bytes)
             return error_set(err, ERR_CORRUPT, "%s/%s/*: a part is missing or has the wrong size", root,
                              path_in_copy(line, layer->copy, LAYER_PARTS).text);
+        if (known)
+            text_add(known, "%s", row.text);
     }
     return ERR_OK;
 }

@@ -29,7 +29,7 @@ static enum error_code unpack_file(const void *context, int plain, struct error 
 
     TRY(pack_scratch_file(storage->settings, &packed, err));
     TRY(storage_get(storage, fetch->path.text, packed, err));
-    return sealed_read_bare(fetch->repository, fetch->path.text, packed, plain, err);
+    return sealed_unpack_bare(fetch->repository, fetch->path.text, packed, plain, err);
 }
 
 static enum error_code start_fetch(struct fetch *fetch, const struct repository *repository, struct path path,

@@ -59,7 +59,7 @@ static enum error_code store_sealed(const struct part_writer *writer, const char
     job_set_subject(path_join(storage->root.text, path).text);
     if (plain < 0 || packed < 0)
         return error_set(err, ERR_NO_MEMORY, "out of memory");
-    TRY(sealed_write(writer->repository, path, SEALED_BARE_HEAD, plain, packed, err));
+    TRY(sealed_pack(writer->repository, path, SEALED_BARE_HEAD, plain, packed, err));
     job_advance(0);
     size = (uint64_t)lseek(packed, 0, SEEK_END);
     lseek(packed, 0, SEEK_SET);

@@ -17,7 +17,7 @@ enum error_code repository_pack_piece(struct repository *repository, struct line
                                       int packed, struct error *err)
 {
     char *text = codec_format_head(head);
-    enum error_code code = sealed_write(repository, path_of_piece(line, name).text, text, plain, packed, err);
+    enum error_code code = sealed_pack(repository, path_of_piece(line, name).text, text, plain, packed, err);
 
     free(text);
     return code ? error_prefix(err, "cannot pack a piece of the log") : ERR_OK;
@@ -95,7 +95,7 @@ enum error_code piece_unpack(struct repository *repository, const char *path, in
 {
     struct unpacking work = {repository, path, packed, head, plain};
 
-    return repository_blame(repository, path, sealed_read(repository, path, packed, take_head, &work, err),
+    return repository_blame(repository, path, sealed_unpack(repository, path, packed, take_head, &work, err),
                             err);
 }
 

@@ -13,8 +13,8 @@
 
 #define EXPANDED_BYTES (256 << 10)
 
-enum error_code sealed_write(const struct repository *repository, const char *path, const char *head,
-                             int plain, int packed, struct error *err)
+enum error_code sealed_pack(const struct repository *repository, const char *path, const char *head,
+                            int plain, int packed, struct error *err)
 {
     const struct pack_key *key = &repository->key;
     struct run zstd = {0}, age = {0};
@@ -138,8 +138,8 @@ static enum error_code unseal_file(struct unsealing *work, const struct reposito
     return ERR_OK;
 }
 
-enum error_code sealed_read(const struct repository *repository, const char *path, int packed,
-                            sealed_take *take, void *context, struct error *err)
+enum error_code sealed_unpack(const struct repository *repository, const char *path, int packed,
+                              sealed_take *take, void *context, struct error *err)
 {
     struct unsealing *work;
     enum error_code code;
@@ -164,8 +164,8 @@ static enum error_code take_bare_head(void *context, char *head, bool is_signed,
         is_signed && strcmp(head, SEALED_BARE_HEAD) == 0 ? SIGNATURE_GOOD : SIGNATURE_WRONG, err);
 }
 
-enum error_code sealed_read_bare(const struct repository *repository, const char *path, int packed, int plain,
-                                 struct error *err)
+enum error_code sealed_unpack_bare(const struct repository *repository, const char *path, int packed,
+                                   int plain, struct error *err)
 {
-    return sealed_read(repository, path, packed, take_bare_head, &plain, err);
+    return sealed_unpack(repository, path, packed, take_bare_head, &plain, err);
 }

@@ -71,7 +71,7 @@ static enum error_code load_next(struct sums *sums, const struct repository *rep
         code = fetcher_next(fetcher, &packed, err);
     if (code == ERR_OK)
         code = repository_blame(repository, path.text,
-                                sealed_read_bare(repository, path.text, packed, plain, err), err);
+                                sealed_unpack_bare(repository, path.text, packed, plain, err), err);
     if (code == ERR_OK)
         code = extents_read(plain, write_sums, sums, err);
     io_close(&packed);

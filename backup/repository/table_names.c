@@ -18,7 +18,7 @@ enum error_code table_names_put(struct repository *repository, struct line_name 
                                : task_write(plain, names->data, names->size, err);
 
     if (code == ERR_OK)
-        code = sealed_write(repository, path.text, SEALED_BARE_HEAD, plain, packed, err);
+        code = sealed_pack(repository, path.text, SEALED_BARE_HEAD, plain, packed, err);
     if (code == ERR_OK) {
         lseek(packed, 0, SEEK_SET);
         code = storage_put_file(&repository->storage, path.text, packed, err);
@@ -38,7 +38,7 @@ enum error_code table_names_get(struct repository *repository, struct line_name 
                                      : storage_fetch(&repository->storage, path.text, &packed, err);
 
     if (code == ERR_OK)
-        code = sealed_read_bare(repository, path.text, packed, plain, err);
+        code = sealed_unpack_bare(repository, path.text, packed, plain, err);
     for (size_t got = sizeof buffer; code == ERR_OK && got == sizeof buffer;)
         if ((code = task_read(plain, buffer, sizeof buffer, &got, err)) == ERR_OK)
             text_add_bytes(names, buffer, got);

@@ -108,9 +108,13 @@ static enum error_code request_switchover(const struct over *over, const char *t
 /* NULL: no host is making or verifying a copy. */
 static const Mha__NodeStatus *find_copier(const struct over *over)
 {
-    for (size_t i = 0; i < over->status->n_nodes; i++)
-        if (over->status->nodes[i]->backup && over->status->nodes[i]->backup->phase[0])
-            return over->status->nodes[i];
+    for (size_t i = 0; i < over->status->n_nodes; i++) {
+        const Mha__NodeStatus *node = over->status->nodes[i];
+
+        if ((node->backup && node->backup->phase[0]) ||
+            (node->second_backup && node->second_backup->phase[0]))
+            return node;
+    }
     return NULL;
 }
 
@@ -461,7 +465,7 @@ static enum error_code restore_cluster(struct over *over, struct error *err)
     if (takes_over_first(over))
         TRY(switch_to_this_node(over, err));
     TRY(over_switch(over, err));
-    task_show_progress(NULL); /* it would overwrite the last line */
+    task_show_progress(NULL); /* the result is the last line */
     printf("Restored: %s is the primary (epoch %" PRIu64 ").%s\n", status_primary(over->status)->name,
            status_epoch(over->status),
            over->status->n_nodes > 1

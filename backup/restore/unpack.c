@@ -138,8 +138,17 @@ static enum error_code create_file(struct unpacking *work, const struct listed_f
 {
     bool is_folder = file->type == LISTED_FOLDER, made;
     mode_t mode = work->places->keeps_modes ? file->mode : is_folder ? 0700 : 0600;
+    struct stat facts;
     int fd;
 
+    /* Somebody has removed files since the last attempt, and a sparse one in their place would pass for data. */
+    if (!is_folder && work->note.written &&
+        (lstat(path, &facts) != 0 || (uint64_t)facts.st_size != file->size)) {
+        work->note.written = work->note.synced = work->note.bytes = 0;
+        TRY(write_note(work, err));
+        if (fsync(work->note_file) != 0)
+            return write_error(work, UNPACK_NOTE, err);
+    }
     if (is_folder)
         return (mkdir(path, 0700) == 0 || errno == EEXIST) && chmod(path, mode | 0700) == 0
                    ? ERR_OK
@@ -239,8 +248,7 @@ static enum error_code write_files(struct unpacking *work, struct feed *feed, st
     enum error_code code;
     int list = -1;
 
-    if (read_note(work->directory, &work->note) == UNPACKED_SOME && work->note.written)
-        printf("%zu of the copy's %zu parts are there from the last attempt.\n", work->note.written, parts);
+    read_note(work->directory, &work->note);
     task_phase("unpacking the copy", bytes - MIN(bytes, work->note.bytes));
     work->note_file = openat(work->directory, UNPACK_NOTE, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     TRY(write_note(work, err));
@@ -250,6 +258,8 @@ static enum error_code write_files(struct unpacking *work, struct feed *feed, st
     io_close(&list);
     TRY(code);
     TRY(create_files(work, err));
+    if (work->note.written)
+        printf("%zu of the copy's %zu parts are there from the last attempt.\n", work->note.written, parts);
     while (work->note.written < parts)
         TRY(write_part(work, feed, err));
     return ERR_OK;

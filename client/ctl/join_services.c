@@ -81,7 +81,7 @@ static void remind_of_services(const struct joining *joining)
         fprintf(joining->ctl->out, "No services came along from %s: %s\n", joining->host,
                 joining->services->error);
     }
-    backup_suggest_init(joining->backups, joining->host, remedy);
+    backup_suggest_init(joining->backups, joining->host, false, remedy);
     if (join_knows_of_service(joining, "backups") && !is_on_here(joining, service_named("backups")))
         name_missing(
             joining, "backups",

@@ -63,10 +63,8 @@ static void forget_group(struct setup_plan *plan)
 }
 
 /* Or this host's next cluster could write to this one's backups. The key stays: they are useless without it. */
-static void forget_repository(struct setup_plan *plan)
+static void forget_repository(struct setup_plan *plan, const char *path, const char *aside)
 {
-    static const char path[] = FILES_CONFIGURATION "/backup.conf";
-    static const char aside[] = FILES_CONFIGURATION "/backup.conf.off";
     struct text text = {0};
     bool on = file_read(path, &text, NULL) == ERR_OK;
 
@@ -193,7 +191,9 @@ static enum error_code plan_undo(struct setup_plan *plan, const char *conf, stru
     if (code == ERR_OK && kind)
         code = kind->release(plan, conf, err);
     forget_group(plan);
-    forget_repository(plan);
+    forget_repository(plan, FILES_CONFIGURATION "/backup.conf", FILES_CONFIGURATION "/backup.conf.off");
+    forget_repository(plan, FILES_CONFIGURATION "/backup-second.conf",
+                      FILES_CONFIGURATION "/backup-second.conf.off");
     if (code == ERR_OK && access(SETUP_UNDO_LOG, F_OK) == 0)
         code = undo_log_visit(&visitor, err);
     /* Also where setup came later, and kept only what it has changed then. */

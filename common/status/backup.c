@@ -177,12 +177,15 @@ static void judge_errors(struct search *search, const Mha__NodeStatus *node)
 }
 
 /* A name that a shell would change, or with hidden credentials, is left for the operator to fill in. */
-void backup_suggest_init(const char *repository, const char *from, char remedy[REMEDY_BYTES])
+void backup_suggest_init(const char *repository, const char *from, bool second, char remedy[REMEDY_BYTES])
 {
     bool plain = repository[0] && !strpbrk(repository, " !\"#$&'()*;<>?[\\]`{|}~");
+    const char *which = second ? "-second" : "";
 
-    snprintf(remedy, REMEDY_BYTES, "mhactl backup init %s --key backup.key%s   (with the %s copied from %s)",
-             plain ? repository : "REPOSITORY", repository[0] == 'r' ? " --rclone-config rclone.conf" : "",
+    snprintf(remedy, REMEDY_BYTES,
+             "mhactl backup init %s --key backup%s.key%s   (with the %s copied from %s)",
+             plain ? repository : "REPOSITORY", which,
+             repository[0] == 'r' ? SPRINTF(" --rclone-config rclone%s.conf", which) : "",
              repository[0] == 'r' ? "files" : "key", from);
 }
 
@@ -192,7 +195,7 @@ static void judge_host(struct search *search, const Mha__NodeStatus *node)
     const Mha__BackupState *state = node->backup;
     char remedy[REMEDY_BYTES];
 
-    backup_suggest_init(reference->backup->repository, reference->name, remedy);
+    backup_suggest_init(reference->backup->repository, reference->name, reference->backup->second, remedy);
     if (!state) {
         finding_add(
             search->out, FOUND(FINDING_BACKUP_MISSING, .node = node->name), remedy,

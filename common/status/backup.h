@@ -43,7 +43,7 @@ struct backup_second_view {
 const Mha__StatusReply *backup_view_second(const Mha__StatusReply *status, struct backup_second_view *out);
 
 /* The command that switches on a further host's backups, with the files of the host `from`. */
-void backup_suggest_init(const char *repository, const char *from, char remedy[REMEDY_BYTES]);
+void backup_suggest_init(const char *repository, const char *from, bool second, char remedy[REMEDY_BYTES]);
 
 /* "restored" or "read": how far a verification went. These names are released. */
 const char *backup_outcome(bool restored);

@@ -185,9 +185,12 @@ static void test_interruptions(void)
     SHELL("cd interrupted/*/copy/%s/parts && mv 000001 away && cp 000000 000001", plan.manifest.name);
     FAILS(unpack(), ERR_CORRUPT, "parts/000001: damaged or forged");
     SHELL("cd interrupted/*/copy/%s/parts && mv away 000001 && rm ../../*/parts/000000", plan.manifest.name);
-    SHELL("cp -a out crashed");
+    SHELL("cp -a out crashed && cp -a out emptied");
     OK(unpack());
     SHELL("diff -rq data out");
+
+    SHELL("rm -r out && mv emptied out && rm out/*");
+    FAILS(unpack(), ERR_CORRUPT, "parts/000000: the file is missing");
 
     /* After a crash of the host, only what was synced counts. */
     SHELL("rm -r out && mv crashed out && sed -i 's/ [0-9a-f-]\\{36\\} / another-boot /' out/" UNPACK_NOTE);

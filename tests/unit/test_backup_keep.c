@@ -211,6 +211,19 @@ static void test_no_chain_is_broken(void)
     entries[6].failed_us = DAY(100);
     entries[4].verified_us = DAY(72);
     expect(100, 0, "50 70 71 80 100 | 50-100");
+
+    /* Such a chain takes no month's place, and its verdict stays with it. */
+    begin();
+    add_line(0, 100);
+    add_layered(10, COPY_USABLE, 0);
+    add_layered(32, COPY_USABLE, 0);
+    add_layered(33, COPY_USABLE, 1);
+    add_layered(34, COPY_DAMAGED, 2);
+    add_layered(35, COPY_USABLE, 0);
+    add_layered(85, COPY_USABLE, 0);
+    entries[3].damaged = true;
+    entries[3].failed_us = DAY(34);
+    expect(100, 2, "10 32 33 34 35 85 | 10-10 32-33 35-35 85-100");
 }
 
 int main(void)

@@ -188,7 +188,8 @@ const struct service services[] = {
     {.name = "backups",
      .daemon = {.file = BACKUP_CONF, .unit = BACKUP_UNIT},
      .spared = true, /* a copy may be under way */
-     .keys = {.shared = " copy_at interval_s keep_days keep_monthly verify_days timeout_s ",
+     .keys = {.shared = " copy_at interval_s keep_days keep_monthly verify_days timeout_s "
+                        "full_days threads copy_rate_mb add_only ",
               .own = " repository identity key_file rclone_config log_level "},
      .needs_member = true,
      .by_hand = "copy backup.key to it, then: mhactl backup init REPOSITORY --key backup.key",

@@ -31,7 +31,8 @@ def add_second(backups, repository):
     key = os.path.join(first.host.dir, "etc/backup-second.key")
     for node in others:
         assert "mhactl backup init %s --second --key backup-second.key" % repository in said
-        backups.wait("%s is missed" % node.name, lambda: "--second" in faults_of(backups).get("backup-second", {}).get("remedy", ""))
+        backups.wait("%s is missed" % node.name, lambda: faults_of(backups).get("backup-second", {}).get("remedy", "").startswith(
+            "mhactl backup init --second %s --key backup-second.key" % repository))
         backups.mhactl("backup", "init", repository, "--second", "--key", key, node=node)
     backups.wait("both have a copy", lambda: second(backups).get("ok") and backups.state()["ok"], 120)
     return key
@@ -98,10 +99,12 @@ def test_the_key_is_changed_without_a_gap(make_cluster, kind):
     backups.begin()
     old, new = backups.repository, cluster.client.directory("new", 0)
     assert "keeps its key" in refused(backups, "init", old, "--new-key")
+    for node in cluster.data:
+        node.host.file("etc/backup-second.conf.off", "keep_days = 90;\ninterval_s = 1;\nverify_days = 0;\n")
     add_second(backups, new)
     for node in cluster.other(primary), primary:
         write(cluster)
-        backups.mhactl("backup", "init", new, node=node)
+        assert "keep_days 90" in backups.mhactl("backup", "init", new, node=node).stdout
         node.host.stop(SERVICE)  # as systemd would be asked to
         node.host.start(SERVICE)
     write_until(backups, "it is the only one", lambda: backups.state()["repository"] == new and backups.state()["ok"] and not second(backups))
