@@ -1,4 +1,4 @@
-/* local.h - what swap.h and kept.h need to know about each kind of server. */
+/* local.h - what swap.h, kept.h and table.h need to know about each kind of server. */
 #ifndef MHA_BACKUP_RESTORE_LOCAL_H
 #define MHA_BACKUP_RESTORE_LOCAL_H
 
@@ -7,6 +7,7 @@
 #include "backup/base/settings.h"
 
 struct restore_order;
+struct table_kind;
 struct text;
 
 struct local_places {
@@ -30,6 +31,7 @@ struct local_kind {
     bool has_launcher;  /* which locks the data directory while it runs */
     /* With the agent's account. ERR_IO: the server is down, or still starting. */
     enum error_code (*ask)(const struct db_settings *settings, struct local_places *out, struct error *err);
+    const struct table_kind *table; /* table_job.h */
 
     /* ---- keeping the old data ---- */
 
