@@ -6,6 +6,7 @@
 
 #include "backup/base/task.h"
 #include "backup/mysql/kept.h"
+#include "backup/mysql/table.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "db/launcher_socket.h"
@@ -48,6 +49,7 @@ static enum error_code ask_for_places(const struct db_settings *settings, struct
 const struct local_kind local_galera = {.script = "mariadb-receive",
                                         .has_launcher = true,
                                         .ask = ask_for_places,
+                                        .table = &table_mysqld,
                                         .key = "ib_logfile0",
                                         .shelf = ".mha4rdb-kept.sst", /* the SST script spares that ending */
                                         MYSQLD_KEEPS};

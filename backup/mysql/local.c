@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "backup/mysql/kept.h"
+#include "backup/mysql/table.h"
 #include "db/mysql/query.h"
 
 #define READ_S 30
@@ -36,12 +37,14 @@ static enum error_code ask_for_places(const struct db_settings *settings, struct
 
 const struct local_kind local_mariadb = {.script = "mariadb-receive",
                                          .ask = ask_for_places,
+                                         .table = &table_mysqld,
                                          .key = "ib_logfile0",
                                          .shelf = ".mha4rdb-kept",
                                          MYSQLD_KEEPS};
 const struct local_kind local_mysql = {.script = "mariadb-receive",
                                        .option = "--mysql",
                                        .ask = ask_for_places,
+                                       .table = &table_mysqld,
                                        .key = "mysql.ibd",
                                        .shelf = ".mha4rdb-kept",
                                        .confined = true,
