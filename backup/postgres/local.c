@@ -1,6 +1,7 @@
 #include "backup/restore/local.h"
 
 #include "backup/postgres/kept.h"
+#include "backup/postgres/table.h"
 #include "common/base/clock.h"
 #include "db/postgres/session.h"
 
@@ -25,6 +26,7 @@ static enum error_code ask_for_places(const struct db_settings *settings, struct
 const struct local_kind local_postgresql = {
     .script = "postgresql-receive",
     .ask = ask_for_places,
+    .table = &table_postgresql,
     .key = PG_CONTROL_FILE,
     .shelf = ".mha4rdb-kept/pgsql_tmp", /* pg_basebackup and pg_rewind copy nothing of that name */
     .unkept = "unlogged tables are emptied",
