@@ -79,6 +79,9 @@ enum error_code pod_check_command(const char *verb, const struct command_options
         why = "backups are switched on and off with the resource's spec.backup";
     else if (options->over || strcmp(verb, "release") == 0)
         why = "a backup cannot replace a running cluster's data; create a new cluster with spec.restore";
+    else if (strcmp(verb, "restore") == 0 && (options->table || options->database))
+        why = "one table or database cannot be restored; create a second cluster with spec.restore, and dump "
+              "it there";
     else if (strcmp(verb, "for-rebuild") == 0)
         why = "a node is always rebuilt from another; leave out --from-backup";
     else if (!options->from && access(BACKUP_FILE, F_OK) != 0)

@@ -18,6 +18,7 @@
 #include "backup/restore/over.h"
 #include "backup/restore/restore.h"
 #include "backup/restore/seed.h"
+#include "backup/restore/table.h"
 #include "backup/verify.h"
 #include "common/base/program.h"
 #include "common/base/program_path.h"
@@ -34,19 +35,24 @@ struct verb {
 static enum error_code run_restore(struct command *command, struct error *err)
 {
     const struct command_options *options = &command->options;
+    bool is_part = options->table || options->database || options->as || options->replace;
 
     if (!options->to)
         return error_set(err, ERR_INVALID,
                          "a target is needed: --to latest, a time, or one from `mhactl backup find`");
-    if (options->over == (options->into != NULL))
-        return error_set(err, ERR_INVALID,
-                         "give either --into DIRECTORY, or --over to replace the cluster's data");
+    if (!is_part && options->over == (options->into != NULL))
+        return error_set(
+            err, ERR_INVALID,
+            "give either --into DIRECTORY, or --over to replace the cluster's data, or --table or "
+            "--database to bring one back");
     if (!options->over && strstr(options->to, KEPT_PREFIX) == options->to)
         return error_set(
             err, ERR_INVALID,
             "%s is a data directory already, and mhactl status shows where; to read it, copy it and start "
             "a server on the copy",
             options->to);
+    if (is_part)
+        return restore_table(command, err);
     return options->over ? restore_over(command, err) : restore_into(command, err);
 }
 
