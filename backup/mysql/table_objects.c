@@ -49,6 +49,7 @@ static size_t find_table(const struct load *load, const char *name)
 
 static enum error_code load_sequence(struct load *load, const char *name, struct error *err)
 {
+    enum { STATEMENT = 1, NEXT, INCREMENT, CACHE, COLUMNS };
     const char *quoted = QUOTED(MYSQL_NAME, name);
     bool exists = name_list_has(&load->present, name);
     struct name_list found = {0};
@@ -56,18 +57,22 @@ static enum error_code load_sequence(struct load *load, const char *name, struct
     enum error_code code = load_ask_source(load, &found, err, "SHOW CREATE SEQUENCE %s", quoted);
 
     if (code == ERR_OK)
-        code = load_ask_source(load, &found, err, "SELECT next_not_cached_value FROM %s", quoted);
-    if (code == ERR_OK && found.count == 3 && !exists) {
-        text_add(&statement, "%s", found.names[1]);
+        code = load_ask_source(load, &found, err,
+                               "SELECT next_not_cached_value, increment, cache_size FROM %s", quoted);
+    if (code == ERR_OK && found.count == COLUMNS && !exists) {
+        text_add(&statement, "%s", found.names[STATEMENT]);
         code = load_change(load, NULL, &statement, err);
         text_clear(&statement);
-        text_add(&statement, "ALTER SEQUENCE %s RESTART WITH %s", quoted, found.names[2]);
+        /* Galera judges the cache by this statement alone. */
+        text_add(&statement, "ALTER SEQUENCE %s INCREMENT BY %s CACHE %s RESTART WITH %s", quoted,
+                 found.names[INCREMENT], found.names[CACHE], found.names[NEXT]);
         text_append(load->job->outcome->stays, TABLE_SHOWN_BYTES, "%sthe sequence %s",
                     load->job->outcome->stays[0] ? ", " : "", PASTED(MYSQL_NAME, name));
         if (code == ERR_OK)
             code = try_change(load, TOPIC_SEQUENCES, "created as at the target", name, NULL, &statement, err);
-    } else if (code == ERR_OK && found.count == 3 && (table_is_back(load->job) || !load->from->table[0])) {
-        text_add(&statement, "DO SETVAL(%s, %s, 0)", quoted, found.names[2]); /* it never goes back */
+    } else if (code == ERR_OK && found.count == COLUMNS &&
+               (table_is_back(load->job) || !load->from->table[0])) {
+        text_add(&statement, "DO SETVAL(%s, %s, 0)", quoted, found.names[NEXT]); /* it never goes back */
         code =
             try_change(load, TOPIC_SEQUENCES, "still there, and not set back", name, NULL, &statement, err);
     } else if (code == ERR_OK) {
