@@ -67,8 +67,9 @@ static enum error_code start_client(struct load *load, struct table_client *clie
     enum error_code code;
 
     TRY(table_client_start(client, argv, ARGV(SPRINTF("HOME=%s", getenv("HOME") ?: "/root")), err));
+    /* With its annotations, MariaDB's log would have each row twice. */
     text_add(&text, "%sSET SESSION %s;\n", session,
-             load->mariadb ? "max_statement_time = 0"
+             load->mariadb ? "max_statement_time = 0, binlog_annotate_row_events = 0"
                            : "max_execution_time = 0, information_schema_stats_expiry = 0");
     if (in_database)
         text_add(&text, "USE %s;\n", QUOTED(MYSQL_NAME, load->to->database));
