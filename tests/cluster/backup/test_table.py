@@ -344,7 +344,7 @@ def filler(megabytes):
         story.sql("CREATE DATABASE d", database=None)
         story.sql("CREATE TABLE digit (n INT PRIMARY KEY)", "INSERT INTO digit VALUES " + ", ".join("(%d)" % n for n in range(100)),
                   "CREATE TABLE big (id INT PRIMARY KEY, t VARCHAR(500))",
-                  *("INSERT INTO big SELECT %d + a.n * 100 + b.n, REPEAT(MD5(CONCAT(a.n, b.n)), 14) FROM digit a, digit b" % (n * 10000)
+                  *("INSERT INTO big SELECT %d + a.n * 100 + b.n, REPEAT(CONCAT(100 + a.n, 10000 + b.n), 56) FROM digit a, digit b" % (n * 10000)
                     for n in range(megabytes // 5)))
     return fill
 
