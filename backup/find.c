@@ -265,7 +265,8 @@ static void print_rows(const struct search *search)
                width, target, (double)each->bytes / (large ? 1e6 : 1e3), large ? "MB" : "kB",
                count_alike(each) > 1 ? SPRINTF("%" PRIu64, count_alike(each)) : "-", each->summary);
     }
-    printf("\nTo go back: mhactl restore --to TARGET, with --into DIRECTORY or --over\n");
+    printf("\nTo go back: mhactl restore --to TARGET, with --table DATABASE.TABLE, --into DIRECTORY or "
+           "--over\n");
 }
 
 static void print_table(const struct search *search)
