@@ -69,8 +69,11 @@ enum error_code feed_stream(struct feed *feed, unsigned stream, int out, struct 
 /* As repository_get_files, and part_reader_next for the part with that index. unpack.h uses these. */
 enum error_code feed_files(struct feed *feed, int *plain, struct error *err);
 enum error_code feed_part(struct feed *feed, size_t index, int *plain, struct error *err);
+/* Called at least ten times a second while a piece is awaited. Its error ends the wait, and the feed. */
+typedef enum error_code feed_meanwhile(void *context, struct error *err);
 /* As piece_reader_next. The first piece may begin before the copy does, and the last end after the target. */
-enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plain, struct error *err);
+enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plain, feed_meanwhile *meanwhile,
+                           void *context, struct error *err);
 
 struct restore_order {
     const struct backup_settings *settings;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -16,7 +17,8 @@
 #include "common/base/file.h"
 #include "common/base/io.h"
 
-#define BATCH_FILES 1000
+#define BATCH_FILES_MIN 16u
+#define BATCH_FILES_MAX 1000u
 #define BATCH_BYTES (64u << 20)
 #define CACHE_PREFIX "mha4rdb-pieces-"
 
@@ -68,11 +70,13 @@ static enum error_code fetch_batch(const void *context, int file, struct error *
     return fetcher->storage->kind->get_many(fetcher->storage, names, fetcher->cache.root.text, err);
 }
 
+/* None of a batch can be used before all of it is there, so the first ones are small. */
 static enum error_code request_batch(struct fetcher *fetcher, struct error *err)
 {
+    size_t files = MIN(MAX(BATCH_FILES_MIN, 8 * fetcher->fetched), BATCH_FILES_MAX);
     uint64_t total = 0, bytes;
 
-    while (fetcher->requested < fetcher->count && fetcher->requested - fetcher->fetched < BATCH_FILES &&
+    while (fetcher->requested < fetcher->count && fetcher->requested - fetcher->fetched < files &&
            total < BATCH_BYTES) {
         fetcher->name(fetcher->context, fetcher->requested++, &bytes);
         total += bytes;

@@ -18,7 +18,7 @@ struct feed_request {
 };
 
 struct answer {
-    bool final;        /* otherwise only `advanced` is sent */
+    bool final;        /* first, for a peek; without it only `advanced` is sent */
     uint64_t advanced; /* bytes of progress */
     struct error result;
     struct piece_head head;
@@ -31,8 +31,8 @@ union descriptor_room {
 
 static int progress_socket = -1, paced_file = -1;
 
-/* A failure shows at the next receive. */
-static void send_message(int socket, void *data, size_t size, int fd)
+/* A failure also shows at the next receive. */
+static bool send_message(int socket, void *data, size_t size, int fd)
 {
     union descriptor_room room = {
         .header = {.cmsg_len = CMSG_LEN(sizeof fd), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS}};
@@ -42,8 +42,10 @@ static void send_message(int socket, void *data, size_t size, int fd)
                              .msg_controllen = fd < 0 ? 0 : sizeof room};
 
     memcpy(CMSG_DATA(&room.header), &fd, sizeof fd);
-    if (sendmsg(socket, &message, MSG_NOSIGNAL) < 0)
-        shutdown(socket, SHUT_RDWR);
+    if (sendmsg(socket, &message, MSG_NOSIGNAL) >= 0)
+        return true;
+    shutdown(socket, SHUT_RDWR);
+    return false;
 }
 
 static enum error_code receive_message(int socket, void *data, size_t size, int *fd, struct error *err)
@@ -65,18 +67,24 @@ static enum error_code receive_message(int socket, void *data, size_t size, int 
     return ERR_OK;
 }
 
-static enum error_code ask_feeder(const struct feed *feed, struct feed_request request, int *fd,
-                                  struct answer *answer, struct error *err)
+static enum error_code receive_answer(const struct feed *feed, bool counts_bytes, int *fd,
+                                      struct answer *answer, struct error *err)
 {
     enum error_code code;
 
-    send_message(feed->socket, &request, sizeof request, *fd);
     while ((code = receive_message(feed->socket, answer, sizeof *answer, fd, err)) == ERR_OK &&
            !answer->final)
-        task_advance(request.what == FEED_STREAM ? answer->advanced : 0);
+        task_advance(counts_bytes ? answer->advanced : 0);
     if (code != ERR_OK || answer->result.code == ERR_OK)
         return code;
     return error_set(err, answer->result.code, "%s", answer->result.text);
+}
+
+static enum error_code ask_feeder(const struct feed *feed, struct feed_request request, int *fd,
+                                  struct answer *answer, struct error *err)
+{
+    send_message(feed->socket, &request, sizeof request, *fd);
+    return receive_answer(feed, request.what == FEED_STREAM, fd, answer, err);
 }
 
 enum error_code feed_stream(struct feed *feed, unsigned stream, int out, struct error *err)
@@ -102,13 +110,37 @@ enum error_code feed_part(struct feed *feed, size_t index, int *plain, struct er
     return ask_feeder(feed, (struct feed_request){FEED_PART, index}, plain, &answer, err);
 }
 
-enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plain, struct error *err)
+/* Until the final answer can be received. Signs of life are taken on the way. */
+static enum error_code await_piece(const struct feed *feed, feed_meanwhile *meanwhile, void *context,
+                                   struct error *err)
+{
+    for (;;) {
+        enum error_code code = task_wait(feed->socket, POLLIN, clock_now_us() + SIGN_OF_LIFE_US, err);
+        bool final;
+
+        if (code != ERR_TIMEOUT) {
+            if (code != ERR_OK || recv(feed->socket, &final, sizeof final, MSG_PEEK) <= 0 || final)
+                return code;
+            recv(feed->socket, &final, sizeof final, 0);
+            task_advance(0);
+        }
+        TRY(meanwhile(context, err));
+    }
+}
+
+enum error_code feed_piece(struct feed *feed, struct piece_head *head, int *plain, feed_meanwhile *meanwhile,
+                           void *context, struct error *err)
 {
     struct answer answer;
     enum error_code code;
 
     *plain = -1;
-    code = ask_feeder(feed, (struct feed_request){FEED_PIECE, 0}, plain, &answer, err);
+    send_message(feed->socket, &(struct feed_request){FEED_PIECE, 0}, sizeof(struct feed_request), -1);
+    code = await_piece(feed, meanwhile, context, err);
+    if (code == ERR_OK)
+        code = receive_answer(feed, false, plain, &answer, err);
+    else
+        shutdown(feed->socket, SHUT_RDWR);
     if (*plain >= 0)
         *head = answer.head;
     return code;
@@ -194,12 +226,13 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
             if (plain >= 0 && (result->code = check_signed(plan, answer.head.is_unsigned, result)))
                 io_close(&plain);
             keep_pace(plain >= 0 ? answer.head.bytes : 0);
-            damage->in_log |= result->code == ERR_CORRUPT;
             if (plain >= 0 && position_contains(&answer.head.to, &plan->manifest.to))
                 damage->whole_until_us = answer.head.time_us;
         }
         io_close(&out);
-        send_message(socket, &answer, sizeof answer, plain);
+        /* A replay that has stopped meanwhile has its own cause, and an earlier last target. */
+        if (send_message(socket, &answer, sizeof answer, plain) && request.what == FEED_PIECE)
+            damage->in_log |= result->code == ERR_CORRUPT;
         io_close(&plain);
     }
     task_divert_progress(NULL);
