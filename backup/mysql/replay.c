@@ -1,262 +1,51 @@
-/* The relay log belongs to a channel of its own, whose index the server reads only when the channel is created. So
- * it can be written while the server starts, and one start is enough. */
+/* Pieces are cut into the next batch while the server starts, and then while it applies the batch before. Only the
+ * end of the feed ends a replay, however long the applier has had nothing to do. */
 #include "backup/mysql/replay.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "backup/mysql/applier.h"
 #include "backup/mysql/cut.h"
-#include "backup/mysql/gtid.h"
 #include "backup/mysql/numbers.h"
 #include "backup/mysql/plugins.h"
-#include "backup/mysql/stop.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/base/quote.h"
 #include "db/mysql/connection.h"
 
-#define CHANNEL "mha4rdb_restore"
-#define RELAY "./" SCRATCH_RELAY "-" CHANNEL
-#define POSITION_TEXT_BYTES (QUERY_TEXT_BYTES / 2)
-#define POLL_US 100000u
-#define IDLE_US 30000000u
+#define BATCH SCRATCH_FOLDER "/batch"
+#define BATCH_BYTES (256u << 20) /* then the fetch waits for the applier */
+#define BATCH_US 1000000u        /* between batches that are not full, since each restarts the applier */
+#define POLL_US 50000u
 #define CRASH_US 5000000u
-
-struct dialect_words {
-    const char *attach, *start, *status, *stop, *forget, *exec_mode;
-};
-
-/* The receiver is never started, so the host is never dialled. Without MASTER_LOG_FILE, MariaDB's parallel applier
- * crashes. */
-static const struct dialect_words mariadb_words = {
-    .attach = "CHANGE MASTER '" CHANNEL
-              "' TO MASTER_HOST = 'localhost', MASTER_USE_GTID = no, MASTER_LOG_FILE = 'archive.000001', "
-              "MASTER_LOG_POS = 4, RELAY_LOG_FILE = '" RELAY ".000001', RELAY_LOG_POS = 4",
-    .start = "START SLAVE '" CHANNEL "' SQL_THREAD",
-    .status = "SHOW SLAVE '" CHANNEL "' STATUS",
-    .stop = "STOP SLAVE '" CHANNEL "'",
-    .forget = "RESET SLAVE '" CHANNEL "' ALL",
-    .exec_mode = "slave_exec_mode",
-};
-
-static const struct dialect_words mysql_words = {
-    .attach = "CHANGE REPLICATION SOURCE TO SOURCE_HOST = 'localhost', RELAY_LOG_FILE = '" RELAY
-              ".000001', RELAY_LOG_POS = 4 "
-              "FOR CHANNEL '" CHANNEL "'",
-    .start = "START REPLICA SQL_THREAD FOR CHANNEL '" CHANNEL "'",
-    .status = "SHOW REPLICA STATUS FOR CHANNEL '" CHANNEL "'",
-    .stop = "STOP REPLICA",
-    .forget = "RESET REPLICA ALL",
-    .exec_mode = "replica_exec_mode",
-};
 
 struct replay {
     struct scratch *scratch;
-    const struct dialect_words *words;
+    struct applier applier;
     struct cut cut;
-    struct position until; /* where the server ends */
-    int relay;             /* the file that is being written */
-    uint64_t *starts;      /* for each file, the bytes of those before it */
-    unsigned files;
-    struct text index, plugins;
-    uint64_t bytes, done_bytes;
+    struct position until;    /* where the server ends */
+    struct position gathered; /* where it is after the batch */
+    int batch;                /* -1: none is begun */
+    uint64_t batch_bytes;
+    struct text plugins;
+    size_t installed_bytes; /* of that list */
+    uint64_t looked_us, given_us;
 };
 
-/* ---- writing the relay log ---- */
-
-static enum error_code next_file(struct replay *replay, struct error *err)
-{
-    uint64_t *starts = reallocarray(replay->starts, replay->files + 1, sizeof *starts);
-
-    if (!starts)
-        return error_set(err, ERR_NO_MEMORY, "no memory for the relay log");
-    replay->starts = starts;
-    starts[replay->files++] = replay->bytes;
-    io_close(&replay->relay);
-    replay->relay = openat(replay->scratch->directory, SPRINTF(RELAY ".%06u", replay->files),
-                           O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (replay->relay < 0)
-        return error_set(err, ERR_IO, "cannot write to %s: %s", replay->scratch->order->directory,
-                         strerror(errno));
-    return ERR_OK;
-}
-
-/* Pieces share files, for the server rewrites its index after each file. */
-static enum error_code add_piece(struct replay *replay, const struct piece_head *head, int plain,
-                                 struct error *err)
-{
-    uint64_t start, size;
-
-    if (!replay->files || replay->bytes - replay->starts[replay->files - 1] >= PIECE_BYTES)
-        TRY(next_file(replay, err));
-    TRY(cut_piece(&replay->cut, head, plain, replay->relay, err));
-    plugins_collect(&replay->plugins, head);
-    start = replay->starts[replay->files - 1];
-    size = (uint64_t)lseek(replay->relay, 0, SEEK_END);
-    if (size && replay->bytes == start)
-        text_add(&replay->index, RELAY ".%06u\n", replay->files);
-    task_advance(start + size - replay->bytes);
-    replay->bytes = start + size;
-    return scratch_pause(replay->scratch, 0, err);
-}
-
-static enum error_code write_relay_log(struct replay *replay, struct feed *feed, struct error *err)
-{
-    struct piece_head head;
-    enum error_code code;
-    int plain;
-
-    task_phase("fetching the log", replay->scratch->order->log_bytes);
-    while ((code = feed_piece(feed, &head, &plain, err)) == ERR_OK && plain >= 0) {
-        code = add_piece(replay, &head, plain, err);
-        io_close(&plain);
-        if (code != ERR_OK)
-            break;
-    }
-    io_close(&replay->relay);
-    return code == ERR_OK ? scratch_write(replay->scratch, RELAY ".index", &replay->index, err) : code;
-}
-
-/* ---- applying it ---- */
+/* ---- preparing the server ---- */
 
 enum error_code replay_set_applied(struct scratch *scratch, const struct position *state, struct error *err)
 {
-    char text[POSITION_TEXT_BYTES];
+    char text[QUERY_TEXT_BYTES / 2];
     struct position newest;
 
     numbers_newest(state, &newest);
     position_format(&newest, text, sizeof text);
     return query_run(&scratch->sql, err, "SET GLOBAL gtid_slave_pos = '%s'", text);
-}
-
-static enum error_code read_applied(struct scratch *scratch, char text[POSITION_TEXT_BYTES],
-                                    struct error *err)
-{
-    return query_text(&scratch->sql, text, POSITION_TEXT_BYTES, err,
-                      "SELECT LEFT(REPLACE(@@global.%s, '\\n', ''), %zu)",
-                      scratch->mariadb ? "gtid_slave_pos" : "gtid_executed", (size_t)POSITION_TEXT_BYTES - 1);
-}
-
-/* ERR_CORRUPT: the server holds more or less than the target. */
-static enum error_code check_position(const struct replay *replay, struct error *err)
-{
-    struct scratch *scratch = replay->scratch;
-    char text[POSITION_TEXT_BYTES];
-    struct position now;
-
-    TRY(read_applied(scratch, text, err));
-    if (position_parse(text, &now) &&
-        (scratch->mariadb ? numbers_level(&now, &replay->until)
-                          : position_compare(&now, &replay->until) == POSITION_EQUAL))
-        return ERR_OK;
-    return error_set(err, ERR_CORRUPT, "the replay ended at %.200s instead of %s", text,
-                     gtid_format(&replay->until).text);
-}
-
-static const char *column_value(MYSQL_RES *result, MYSQL_ROW row, const char *name)
-{
-    for (unsigned i = 0; row && i < mysql_num_fields(result); i++)
-        if (row[i] && strcmp(mysql_fetch_field_direct(result, i)->name, name) == 0)
-            return row[i];
-    return "";
-}
-
-static void show_progress(struct replay *replay, const char *file, const char *offset)
-{
-    const char *dot = strrchr(file, '.');
-    unsigned long number = dot ? strtoul(dot + 1, NULL, 10) : 0;
-    uint64_t done =
-        number >= 1 && number <= replay->files ? replay->starts[number - 1] + strtoull(offset, NULL, 10) : 0;
-
-    if (done > replay->done_bytes) {
-        task_advance(done - replay->done_bytes);
-        replay->done_bytes = done;
-    }
-}
-
-static enum error_code explain_stop(struct scratch *scratch, MYSQL_RES *result, MYSQL_ROW row,
-                                    struct error *err)
-{
-    char text[POSITION_TEXT_BYTES];
-    struct position applied;
-
-    TRY(read_applied(scratch, text, err));
-    if (!position_parse(text, &applied)) /* it has too many holes */
-        applied = scratch->order->manifest->from;
-    return stop_explain(scratch, &applied, column_value(result, row, "Last_SQL_Errno"),
-                        column_value(result, row, "Last_SQL_Error"), err);
-}
-
-static enum error_code check_applier(struct replay *replay, struct error *err)
-{
-    MYSQL_RES *result;
-    MYSQL_ROW row;
-    enum error_code code = ERR_OK;
-
-    TRY(query_ask(&replay->scratch->sql, false, &result, err, "%s", replay->words->status));
-    row = mysql_fetch_row(result);
-    if (strcmp(
-            column_value(result, row, replay->scratch->mariadb ? "Slave_SQL_Running" : "Replica_SQL_Running"),
-            "Yes") != 0)
-        code = explain_stop(replay->scratch, result, row, err);
-    show_progress(replay, column_value(result, row, "Relay_Log_File"),
-                  column_value(result, row, "Relay_Log_Pos"));
-    mysql_free_result(result);
-    return code;
-}
-
-/* One statement can take hours, so there is no timeout while any thread works. */
-static enum error_code note_work(const struct replay *replay, uint64_t *busy_us, struct error *err)
-{
-    MYSQL_RES *result;
-    MYSQL_ROW row;
-    enum error_code code = query_ask(&replay->scratch->sql, false, &result, err, "SHOW PROCESSLIST");
-
-    while (code == ERR_OK && (row = mysql_fetch_row(result))) {
-        const char *state = column_value(result, row, "State");
-
-        if (strcmp(column_value(result, row, "User"), "system user") == 0 &&
-            !strstr(state, "has read all relay log") && !strstr(state, "Waiting for work from") &&
-            !strstr(state, "Waiting for an event from"))
-            *busy_us = clock_now_us();
-    }
-    mysql_free_result(result);
-    return code;
-}
-
-static enum error_code wait_for_target(struct replay *replay, struct error *err)
-{
-    uint64_t busy_us = clock_now_us();
-    enum error_code code;
-
-    while ((code = check_position(replay, err)) == ERR_CORRUPT && clock_now_us() < busy_us + IDLE_US) {
-        code = scratch_pause(replay->scratch, POLL_US, err);
-        if (code == ERR_OK)
-            code = check_applier(replay, err);
-        if (code == ERR_OK)
-            code = note_work(replay, &busy_us, err);
-        if (code != ERR_OK)
-            break;
-    }
-    return code;
-}
-
-/* No copy has the rows of MEMORY tables, and the log may change them. */
-static enum error_code allow_for_memory_tables(const struct replay *replay, struct error *err)
-{
-    struct query *sql = &replay->scratch->sql;
-    char found[8];
-
-    TRY(query_text(sql, found, sizeof found, err,
-                   "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA NOT IN ('information_schema', "
-                   "'performance_schema', 'sys') AND ENGINE = 'MEMORY' LIMIT 1"));
-    return found[0] ? query_run(sql, err, "SET GLOBAL %s = IDEMPOTENT", replay->words->exec_mode) : ERR_OK;
 }
 
 /* A table that has lost its DATA DIRECTORY keeps a flag for it, and crashes MariaDB 10.11 when it is next rebuilt
@@ -289,86 +78,168 @@ static enum error_code adopt_outside_tables(struct scratch *scratch, struct erro
 }
 
 /* MySQL's position must have no holes, so empty transactions take their place. */
-static enum error_code settle_skipped(struct replay *replay, struct error *err)
+static enum error_code fill_skipped(struct scratch *scratch, struct error *err)
 {
-    struct scratch *scratch = replay->scratch;
     char id[ID_BYTES];
 
-    for (const char *list = replay->cut.skip; ids_next(&list, id);) {
-        if (!ids_have(replay->cut.skipped.data, id))
-            return error_set(err, ERR_REFUSED, "the log between the copy and the target has no %s to skip",
-                             id);
-        if (!scratch->mariadb) {
-            TRY(query_run(&scratch->sql, err, "SET gtid_next = %s", QUOTED(MYSQL_STRING, id)));
-            TRY(query_run(&scratch->sql, err, "COMMIT"));
-            TRY(query_run(&scratch->sql, err, "SET gtid_next = AUTOMATIC"));
-        }
-    }
-    if (replay->cut.skip && scratch->mariadb) {
-        replay->until = scratch->order->manifest->from;
-        position_merge(&replay->until, &replay->cut.written);
+    for (const char *list = scratch->order->skip; ids_next(&list, id);) {
+        TRY(query_run(&scratch->sql, err, "SET gtid_next = %s", QUOTED(MYSQL_STRING, id)));
+        TRY(query_run(&scratch->sql, err, "COMMIT"));
+        TRY(query_run(&scratch->sql, err, "SET gtid_next = AUTOMATIC"));
     }
     return ERR_OK;
 }
 
-static enum error_code apply_relay_log(struct replay *replay, struct error *err)
+static enum error_code prepare_server(struct scratch *scratch, struct error *err)
 {
-    struct query *sql = &replay->scratch->sql;
-    enum error_code code = plugins_install(sql, &replay->plugins, err);
+    if (scratch->mariadb) {
+        TRY(replay_set_applied(scratch, &scratch->order->manifest->from, err));
+        TRY(adopt_outside_tables(scratch, err));
+    } else {
+        TRY(query_run(&scratch->sql, err, "RESET REPLICA ALL")); /* a clone remembers its donor's source */
+        TRY(fill_skipped(scratch, err));
+    }
+    task_phase("replaying the log", scratch->order->log_bytes);
+    return ERR_OK;
+}
 
-    if (code == ERR_OK)
-        code = allow_for_memory_tables(replay, err);
-    task_phase("replaying the log", replay->bytes);
-    if (code == ERR_OK)
-        code = query_run(sql, err, "%s", replay->words->attach);
-    if (code == ERR_OK)
-        code = query_run(sql, err, "%s", replay->words->start);
-    if (code == ERR_OK)
-        code = wait_for_target(replay, err);
-    if (code == ERR_OK)
-        code = query_run(sql, err, "%s", replay->words->stop);
-    return code == ERR_OK ? query_run(sql, err, "%s", replay->words->forget) : code;
+/* ---- batches ---- */
+
+static enum error_code add_piece(struct replay *replay, const struct piece_head *head, int plain,
+                                 struct error *err)
+{
+    const struct restore_order *order = replay->scratch->order;
+
+    if (replay->batch < 0 && (replay->batch = openat(replay->scratch->directory, BATCH,
+                                                     O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600)) < 0)
+        return error_set(err, ERR_IO, "cannot write to %s: %s", order->directory, strerror(errno));
+    TRY(cut_piece(&replay->cut, head, plain, replay->batch, err));
+    replay->batch_bytes = (uint64_t)lseek(replay->batch, 0, SEEK_END);
+    plugins_collect(&replay->plugins, head);
+    if (replay->scratch->mariadb)
+        position_merge(&replay->gathered, &replay->cut.written);
+    else
+        replay->gathered = position_contains(&order->until, &head->to) ? head->to : order->until;
+    return ERR_OK;
+}
+
+static enum error_code install_new_plugins(struct replay *replay, struct error *err)
+{
+    size_t from = replay->installed_bytes;
+
+    if (from == replay->plugins.size)
+        return ERR_OK;
+    replay->installed_bytes = replay->plugins.size;
+    return plugins_install(&replay->scratch->sql, &(struct text){.data = replay->plugins.data + from}, err);
+}
+
+/* Waits until the server can take it. */
+static enum error_code give_batch(struct replay *replay, struct error *err)
+{
+    uint64_t bytes = replay->batch_bytes;
+
+    if (!replay->scratch->sql.mysql) {
+        TRY(scratch_connect(replay->scratch, err));
+        TRY(prepare_server(replay->scratch, err));
+    }
+    TRY(applier_wait(&replay->applier, err));
+    if (replay->cut.transactions)
+        TRY(install_new_plugins(replay, err));
+    if (!bytes)
+        return ERR_OK;
+    io_close(&replay->batch);
+    replay->batch_bytes = 0;
+    replay->given_us = clock_now_us();
+    return applier_give(&replay->applier, BATCH, bytes, &replay->gathered, err);
+}
+
+/* Keeps the server at work, without waiting for it. */
+static enum error_code tend_server(void *context, struct error *err)
+{
+    struct replay *replay = context;
+    struct scratch *scratch = replay->scratch;
+
+    if (clock_now_us() < replay->looked_us + POLL_US)
+        return ERR_OK;
+    TRY(scratch_pause(scratch, 0, err));
+    if (!scratch->sql.mysql) {
+        TRY(scratch_try_to_connect(scratch, err));
+        if (scratch->sql.mysql)
+            TRY(prepare_server(scratch, err));
+    }
+    TRY(applier_look(&replay->applier, err));
+    replay->looked_us = clock_now_us();
+    if (!scratch->sql.mysql || replay->applier.busy || replay->looked_us < replay->given_us + BATCH_US)
+        return ERR_OK;
+    return give_batch(replay, err);
+}
+
+static enum error_code take_pieces(struct replay *replay, struct feed *feed, struct error *err)
+{
+    for (;;) {
+        struct piece_head head;
+        enum error_code code;
+        int plain;
+
+        TRY(feed_piece(feed, &head, &plain, tend_server, replay, err));
+        if (plain < 0)
+            return ERR_OK;
+        code = add_piece(replay, &head, plain, err);
+        io_close(&plain);
+        TRY(code);
+        TRY(replay->batch_bytes < BATCH_BYTES ? tend_server(replay, err) : give_batch(replay, err));
+    }
+}
+
+static enum error_code settle_skipped(struct replay *replay, struct error *err)
+{
+    const char *skip = replay->scratch->order->skip;
+    char id[ID_BYTES];
+
+    for (const char *list = skip; ids_next(&list, id);)
+        if (!ids_have(replay->cut.skipped.data, id))
+            return error_set(err, ERR_REFUSED, "the log between the copy and the target has no %s to skip",
+                             id);
+    if (skip && replay->scratch->mariadb)
+        replay->until = replay->gathered;
+    return ERR_OK;
+}
+
+static enum error_code replay_feed(struct replay *replay, struct feed *feed, struct error *err)
+{
+    task_phase("starting the server", 0);
+    TRY(take_pieces(replay, feed, err));
+    TRY(settle_skipped(replay, err));
+    TRY(give_batch(replay, err));
+    TRY(applier_finish(&replay->applier, err));
+    if (replay->scratch->mariadb) /* those that were locked */
+        TRY(adopt_outside_tables(replay->scratch, err));
+    return applier_check_position(&replay->applier, err);
 }
 
 enum error_code replay_log(struct scratch *scratch, struct feed *feed, struct error *err)
 {
     const struct restore_order *order = scratch->order;
+    /* The cut notes what it has written only if it has a list to skip. */
     struct replay replay = {
         .scratch = scratch,
-        .words = scratch->mariadb ? &mariadb_words : &mysql_words,
-        .cut = {.from = order->manifest->from, .until = &order->until, .skip = order->skip},
+        .applier = {.scratch = scratch, .until = &replay.until},
+        .cut = {.from = order->manifest->from, .until = &order->until, .skip = order->skip ?: ""},
         .until = order->until,
-        .relay = -1};
+        .gathered = order->manifest->from,
+        .batch = -1};
     enum error_code code;
 
     if (scratch->mariadb) /* MySQL itself skips what it has */
         numbers_held(&order->manifest->from, &order->until, &replay.cut.from);
-    code = write_relay_log(&replay, feed, err);
-    if (code == ERR_OK) {
-        task_phase("starting the server", 0);
-        code = scratch_connect(scratch, err);
-    }
-    if (code == ERR_OK) /* a clone remembers its donor's source */
-        code = scratch->mariadb ? replay_set_applied(scratch, &order->manifest->from, err)
-                                : query_run(&scratch->sql, err, "%s", mysql_words.forget);
-    if (code == ERR_OK && scratch->mariadb)
-        code = adopt_outside_tables(scratch, err);
-    if (code == ERR_OK)
-        code = settle_skipped(&replay, err);
-    if (code == ERR_OK && replay.cut.transactions)
-        code = apply_relay_log(&replay, err);
-    if (code == ERR_OK && scratch->mariadb) /* those that were locked */
-        code = adopt_outside_tables(scratch, err);
-    if (code == ERR_OK)
-        code = check_position(&replay, err);
+    code = replay_feed(&replay, feed, err);
     if (code == ERR_IO && scratch->sql.last_errno) { /* if the server has died, it knows why */
         struct error why;
 
         if (scratch_pause(scratch, CRASH_US, &why) == ERR_IO)
             *err = why;
     }
-    free(replay.starts);
-    text_free(&replay.index);
+    io_close(&replay.batch);
     text_free(&replay.plugins);
     text_free(&replay.cut.skipped);
     return code;

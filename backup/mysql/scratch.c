@@ -329,8 +329,13 @@ enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error
     return error_set(err, ERR_IO, "the restoring server was shut down");
 }
 
-/* Leaves sql.mysql NULL while the server is not ready. */
-static enum error_code try_to_connect(struct scratch *scratch, struct error *err)
+void scratch_forget_messages(const struct scratch *scratch)
+{
+    if (ftruncate(scratch->server.kept, 0) == 0)
+        lseek(scratch->server.kept, 0, SEEK_SET);
+}
+
+enum error_code scratch_try_to_connect(struct scratch *scratch, struct error *err)
 {
     MYSQL *mysql = connection_new(5, scratch->order->settings->timeout_s);
     enum error_code code = ERR_OK;
@@ -339,6 +344,7 @@ static enum error_code try_to_connect(struct scratch *scratch, struct error *err
         return error_set(err, ERR_NO_MEMORY, "no memory for a connection");
     if (mysql_real_connect(mysql, "localhost", USER, scratch->password, NULL, 0, SOCKET, 0)) {
         scratch->sql.mysql = mysql;
+        scratch_forget_messages(scratch); /* as about the donor's relay log */
         return ERR_OK;
     }
     if (mysql_errno(mysql) != CR_CONNECTION_ERROR && mysql_errno(mysql) != CR_SERVER_LOST)
@@ -351,11 +357,8 @@ enum error_code scratch_connect(struct scratch *scratch, struct error *err)
 {
     while (!scratch->sql.mysql) {
         TRY(scratch_pause(scratch, CONNECT_US, err));
-        TRY(try_to_connect(scratch, err));
+        TRY(scratch_try_to_connect(scratch, err));
     }
-    /* Errors that it has survived, as about the donor's relay log, would hide a later cause. */
-    if (ftruncate(scratch->server.kept, 0) == 0)
-        lseek(scratch->server.kept, 0, SEEK_SET);
     return ERR_OK;
 }
 

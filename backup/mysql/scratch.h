@@ -57,6 +57,10 @@ enum error_code scratch_finish_tool(const struct scratch *scratch, struct run *t
 /* Does not wait until the server is ready. */
 enum error_code scratch_start(struct scratch *scratch, struct error *err);
 enum error_code scratch_connect(struct scratch *scratch, struct error *err);
+/* Leaves sql.mysql NULL while the server is not ready. */
+enum error_code scratch_try_to_connect(struct scratch *scratch, struct error *err);
+/* Empties the server's log, where errors that it has survived would hide a later cause. */
+void scratch_forget_messages(const struct scratch *scratch);
 /* Fails if the server has ended or the disk is full. */
 enum error_code scratch_pause(struct scratch *scratch, uint64_t us, struct error *err);
 /* Drops our account. A clean shutdown, so that the next start is quick. */
