@@ -1,7 +1,12 @@
 /* Running the server on the restored files.
  *
  * It is never a hot standby, which would stop at a raised limit, and might never let us in. Single-user mode
- * needs no role and starts no worker. Only a future replica gets a postmaster, for the sake of restartpoints. */
+ * needs no role and starts no worker. A future replica gets a postmaster, for the sake of restartpoints.
+ *
+ * So does the early server, which replays while the WAL is being fetched; its restartpoints remove what it has
+ * replayed. It never gets the last record, and so cannot end the recovery. That takes the settings that hold at the
+ * target, and is left to the last server, which goes on from the last restartpoint. */
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -26,7 +31,9 @@
 #define PROGRAM_US 60000000
 #define QUIT_US 10000000
 #define LOOK_US 500000
-#define TIMELINES_SKIPPED 100 /* the old cluster may have used some that we have not heard of */
+#define EARLY_LOOK_US 10000
+#define AHEAD_BYTES (1u << 30) /* of the early server; then the fetch waits */
+#define TIMELINES_SKIPPED 100  /* the old cluster may have used some that we have not heard of */
 #define OVERRIDES "postgresql.auto.conf"
 
 static const struct {
@@ -66,6 +73,15 @@ static const char while_replaying[] = "restore_command = 'exit 1'\n"
                                       "log_line_prefix = ''\n"
                                       "log_min_error_statement = panic\n"
                                       "log_startup_progress_interval = 1s\n";
+
+/* This command fetches nothing either, but waits until the segment is released. A line on descriptor 3 makes it look
+ * again. If we have gone, its status stops the server. */
+static const char while_fetching[] =
+    "restore_command = 'f=%f; case $f in *.history) exit 1;; esac; echo \"" PG_WANTS "$f\" >&2; "
+    "until set -- pg_wal/archive_status/*${f#????????}.done; test -e \"$1\"; "
+    "do read line <&3 || exit 126; done; exit 1'\n"
+    "checkpoint_completion_target = 0\n"
+    "log_checkpoints = off\n";
 
 static const char statements[] =
     "DO $$ BEGIN IF to_regclass('mha4rdb.epoch') IS NOT NULL THEN DELETE FROM mha4rdb.epoch; END IF;"
@@ -171,7 +187,7 @@ static void add_settings(const struct pg_restore *restore, struct text *text)
     }
 }
 
-static void add_overrides(const struct pg_restore *restore, struct text *text)
+static void add_overrides(const struct pg_restore *restore, bool early, struct text *text)
 {
     text_add(text, "%s", while_replaying);
     if (restore->kept) /* it cannot be made again */
@@ -180,18 +196,21 @@ static void add_overrides(const struct pg_restore *restore, struct text *text)
         text_add(text, "recovery_target_timeline = %" PRIu32 "\n", restore->until.timeline);
     if (restore->order->in_place) /* the other nodes are rewound to a checkpoint before the target */
         text_add(text, "wal_keep_size = 1GB\n");
-    if (restore->order->as_replica)
+    if (early) /* a restartpoint at every checkpoint */
+        text_add(text, "%smax_wal_size = %uMB\n", while_fetching, 2 * (restore->format.segment_bytes >> 20));
+    if (early ||
+        restore->order->as_replica) /* without a target, it would take an invalid record for the end */
         text_add(text, "recovery_target_lsn = %s\nrecovery_target_action = shutdown\n",
-                 QUOTED(PG_STRING, lsn_text(restore->last_record).text));
+                 QUOTED(PG_STRING, lsn_text(early ? restore->until.lsn : restore->last_record).text));
 }
 
-static enum error_code write_configuration(const struct pg_restore *restore, struct error *err)
+static enum error_code write_configuration(const struct pg_restore *restore, bool early, struct error *err)
 {
     struct text settings = {0}, overrides = {0}, access = {0}, empty = {0};
     enum error_code code;
 
     add_settings(restore, &settings);
-    add_overrides(restore, &overrides);
+    add_overrides(restore, early, &overrides);
     text_add(&access, "# Only the server's user and root can reach the socket.\nlocal all all trust\n");
     code = pg_restore_write("postgresql.conf", &settings, err);
     if (code == ERR_OK)
@@ -206,63 +225,6 @@ static enum error_code write_configuration(const struct pg_restore *restore, str
     text_free(&overrides);
     text_free(&access);
     return code;
-}
-
-/* ---- the server's log ---- */
-
-struct watch {
-    off_t read;
-    uint64_t replayed;
-    uint64_t failed; /* the record that could not be replayed; 0: none */
-    bool reached;
-    bool in_line;    /* within one that was too long, whose rest can be a user's text */
-    bool explaining; /* the last line was part of `cause` */
-    char cause[ERROR_TEXT_BYTES];
-};
-
-static void take_line(struct pg_restore *restore, struct watch *watch, const char *line)
-{
-    const char *failure = text_after(line, "FATAL:  ") ?: text_after(line, "PANIC:  ");
-    const char *more = text_after(line, "DETAIL:  ") ?: text_after(line, "HINT:  ") ?: text_after(line, "CONTEXT:  ");
-    const char *end = text_after(line, "LOG:  redo done at ")
-                          ?: text_after(line, "LOG:  recovery stopping after WAL location (LSN) \"");
-    uint64_t lsn;
-
-    watch->explaining = failure ? !watch->cause[0] : more && watch->explaining;
-    if (watch->explaining)
-        text_append(watch->cause, sizeof watch->cause, "%s%s", failure ? "" : "; ", failure ?: more);
-    if (watch->explaining && more && text_after(more, "WAL redo at "))
-        lsn_parse(text_after(more, "WAL redo at "), &watch->failed);
-    if (text_after(line, "LOG:  redo in progress") && lsn_parse(strrchr(line, ' '), &lsn) &&
-        lsn > watch->replayed) {
-        task_advance(lsn - watch->replayed);
-        watch->replayed = lsn;
-    }
-    if (end && lsn_parse(end, &watch->replayed))
-        watch->reached = watch->replayed == restore->last_record;
-    if (text_after(line, "LOG:  redo is not required")) /* the WAL ends with the copy's shutdown checkpoint */
-        watch->reached = restore->redo == restore->last_record;
-    sscanf(line, "LOG:  mha4rdb: %u %63[^\n]", &restore->prepared, restore->superuser);
-}
-
-static void read_log(struct pg_restore *restore, struct watch *watch, int log)
-{
-    char line[1024];
-
-    for (ssize_t got; (got = pread(log, line, sizeof line, watch->read)) > 0;) {
-        char *end = memchr(line, '\n', (size_t)got);
-
-        if (!end && got < (ssize_t)sizeof line)
-            break;
-        bool begins = !watch->in_line;
-        watch->in_line = !end;
-        end = end ?: line + got - 1;
-        *end = '\0';
-        watch->read += end + 1 - line;
-        if (begins)
-            take_line(restore, watch, line);
-    }
-    task_advance(0);
 }
 
 /* ---- the replay ---- */
@@ -315,28 +277,43 @@ static int open_statements(const struct pg_restore *restore)
     return file;
 }
 
-static enum error_code start_server(const struct pg_restore *restore, struct run *server, struct error *err)
+/* `gate`: the early server's descriptor 3; else 0. */
+static enum error_code start_server(struct pg_restore *restore, int gate, struct error *err)
 {
+    struct pg_replayer *server = &restore->server;
     char path[PATH_MAX];
     const char *alone[] = {path, "--single", "-D", restore->order->directory, "postgres", NULL};
     const char *postmaster[] = {path, "-D", restore->order->directory, NULL};
-    int in = open_statements(restore), out = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    struct run_order order = {.argv = restore->order->as_replica ? postmaster : alone, .in = in, .out = out};
+    struct run_order order = {.third = gate};
     enum error_code code;
 
+    TRY(write_configuration(restore, gate != 0, err));
+    server->is_postmaster = gate || restore->order->as_replica;
+    server->watch = (struct pg_watch){0};
     snprintf(path, sizeof path, "%s/postgres", restore->programs);
-    code = in < 0 || out < 0 ? pg_restore_failed("start", path, err) : tool_start(server, &order, err);
-    io_close(&in);
-    io_close(&out);
+    order.argv = server->is_postmaster ? postmaster : alone;
+    order.in = open_statements(restore);
+    order.out = open("/dev/null", O_WRONLY | O_CLOEXEC);
+    code = order.in < 0 || order.out < 0 ? pg_restore_failed("start", path, err)
+                                         : tool_start(&server->run, &order, err);
+    if (code == ERR_OK) /* or its processes could overwrite each other's lines */
+        fcntl(server->run.kept, F_SETFL, O_APPEND);
+    io_close(&order.in);
+    io_close(&order.out);
     return code;
 }
 
 /* A postmaster's children have sessions of their own, so it must end them itself. */
-static void quit_server(const struct pg_restore *restore, struct run *server)
+void pg_replay_quit(struct pg_restore *restore)
 {
-    if (restore->order->as_replica && kill(server->child.pid, SIGQUIT) == 0)
-        poll(&(struct pollfd){.fd = server->child.pidfd, .events = POLLIN}, 1, QUIT_US / 1000);
-    run_stop(server);
+    struct pg_replayer *server = &restore->server;
+
+    if (server->run.child.pid > 0 && server->is_postmaster && kill(server->run.child.pid, SIGQUIT) == 0)
+        poll(&(struct pollfd){.fd = server->run.child.pidfd, .events = POLLIN}, 1, QUIT_US / 1000);
+    run_stop(&server->run);
+    if (server->is_early)
+        io_close(&server->wake);
+    server->is_early = false;
 }
 
 /* `lsn`: the first record that is not known to have been replayed. No target lies inside the copy. */
@@ -352,41 +329,111 @@ static enum error_code name_last_target(const struct pg_restore *restore, uint64
         cause.text, lsn_text(lsn).text);
 }
 
-static enum error_code run_server(struct pg_restore *restore, struct error *err)
+static enum error_code ended_error(const struct pg_restore *restore, struct error *err)
 {
-    struct watch watch = {.replayed = restore->redo};
-    struct run server = {0};
+    uint64_t lsn = restore->server.watch.ended ?: restore->redo + restore->shown_bytes;
+
+    error_set(err, ERR_CORRUPT, "the replay ended at %s, before the target %s", lsn_text(lsn).text,
+              lsn_text(restore->until.lsn).text);
+    return name_last_target(restore, lsn, err);
+}
+
+/* ERR_TIMEOUT: it still runs after that time. */
+static enum error_code watch_server(struct pg_restore *restore, uint64_t us, struct error *err)
+{
+    struct pg_replayer *server = &restore->server;
+    const struct pg_watch *watch = &server->watch;
+    enum error_code code = task_wait(server->run.child.pidfd, POLLIN, clock_now_us() + us, err);
+
+    pg_watch_read(restore, &server->watch, server->run.kept);
+    TRY(code);
+    if ((code = tool_finish(&server->run, TASK_FOR_EVER, err)) == ERR_OK)
+        return ERR_OK;
+    if (server->is_early && watch->ended)
+        return ended_error(restore, err);
+    if (watch->cause[0])
+        error_set(err, code, "the restored server has failed: %s", PRIVATE(SPRINTF("%.310s", watch->cause)));
+    return restore->kept ? code : name_last_target(restore, watch->failed, err);
+}
+
+static enum error_code wait_for_end(struct pg_restore *restore, struct error *err)
+{
     enum error_code code;
 
-    TRY(start_server(restore, &server, err));
-    do {
-        code = task_wait(server.child.pidfd, POLLIN, clock_now_us() + LOOK_US, err);
-        read_log(restore, &watch, server.kept);
-    } while (code == ERR_TIMEOUT);
-    if (code != ERR_OK) {
-        quit_server(restore, &server);
-        return code;
-    }
-    if ((code = tool_finish(&server, TASK_FOR_EVER, err)) != ERR_OK) {
-        if (watch.cause[0])
-            error_set(err, code, "the restored server has failed: %s",
-                      PRIVATE(SPRINTF("%.310s", watch.cause)));
-        return restore->kept ? code : name_last_target(restore, watch.failed, err);
-    }
-    if (watch.reached || restore->kept)
-        return ERR_OK;
-    error_set(err, ERR_CORRUPT, "the replay ended at %s, before the target %s", lsn_text(watch.replayed).text,
-              lsn_text(restore->until.lsn).text);
-    return name_last_target(restore, watch.replayed, err);
+    while ((code = watch_server(restore, LOOK_US, err)) == ERR_TIMEOUT)
+        ;
+    pg_replay_quit(restore);
+    return code;
 }
 
 enum error_code pg_replay(struct pg_restore *restore, struct error *err)
 {
-    if (!restore->kept)
-        task_phase("replaying the log", restore->until.lsn - restore->redo);
-    TRY(write_configuration(restore, err));
-    TRY(run_server(restore, err));
+    TRY(start_server(restore, 0, err));
+    TRY(wait_for_end(restore, err));
+    if (!restore->server.watch.reached && !restore->kept)
+        return ended_error(restore, err);
     if (restore->order->as_replica && !file_rename("recovery.signal", "standby.signal"))
         return pg_restore_failed("create", "standby.signal", err);
     return pg_restore_write(OVERRIDES, &(struct text){0}, err);
+}
+
+/* ---- the early server ---- */
+
+static enum error_code start_early(struct pg_restore *restore, struct error *err)
+{
+    enum error_code code;
+    int ends[2];
+
+    TRY(tool_pipe(ends, err));
+    fcntl(ends[1], F_SETFL, O_NONBLOCK);
+    restore->server.is_early = true;
+    restore->server.wake = ends[1];
+    code = start_server(restore, ends[0], err);
+    io_close(&ends[0]);
+    return code;
+}
+
+static enum error_code watch_early(struct pg_restore *restore, uint64_t us, struct error *err)
+{
+    enum error_code code = watch_server(restore, us, err);
+
+    if (code == ERR_OK)
+        return error_set(err, ERR_IO, "the restoring server was shut down");
+    return code == ERR_TIMEOUT ? ERR_OK : code;
+}
+
+enum error_code pg_replay_look(void *context, struct error *err)
+{
+    struct pg_restore *restore = context;
+
+    return restore->server.is_early ? watch_early(restore, 0, err) : ERR_OK;
+}
+
+enum error_code pg_replay_early(struct pg_restore *restore, uint64_t released, struct error *err)
+{
+    struct pg_replayer *server = &restore->server;
+
+    if (!server->is_early)
+        TRY(start_early(restore, err));
+    /* A full pipe wakes it just as well, and a broken one shows that the server has ended. */
+    if (write(server->wake, "\n", 1) < 0 && errno != EAGAIN && errno != EPIPE)
+        return error_set(err, ERR_IO, "cannot wake the restoring server: %s", strerror(errno));
+    TRY(watch_early(restore, 0, err));
+    while (released > (server->watch.wanted ?: restore->redo) + AHEAD_BYTES)
+        TRY(watch_early(restore, EARLY_LOOK_US, err));
+    return ERR_OK;
+}
+
+enum error_code pg_replay_stop_early(struct pg_restore *restore, struct error *err)
+{
+    struct pg_replayer *server = &restore->server;
+
+    if (!server->is_early)
+        return ERR_OK;
+    while (!server->watch.wanted) /* until then the signal might kill it */
+        TRY(watch_early(restore, EARLY_LOOK_US, err));
+    kill(server->run.child.pid, SIGINT);
+    TRY(wait_for_end(restore, err));
+    unlink("postmaster.opts");
+    return ERR_OK;
 }

@@ -206,6 +206,7 @@ static enum error_code restore_postgresql(const struct restore_order *order, str
     struct pg_restore restore = {.order = order};
     enum error_code code = build_directory(&restore, feed, err);
 
+    pg_replay_quit(&restore);
     if (code == ERR_OK)
         add_advice(&restore, advice);
     else

@@ -1,5 +1,5 @@
 /* The WAL from the copy to the target, as the files that a standby would have. Zeros follow the target, so no
- * server can go beyond it. */
+ * server can go beyond it. A segment is released to the early server once all records that touch it have been seen. */
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -27,6 +27,7 @@ struct patch {
 struct segments {
     struct pg_restore *restore;
     struct error *err; /* why the walk has stopped */
+    uint64_t released;
     int file;
     char path[FILE_PATH_BYTES];
     struct piece_head head;
@@ -43,11 +44,23 @@ static void name_segment(const struct pg_restore *restore, uint32_t timeline, ui
                       stpcpy(path, FOLDER));
 }
 
-/* An operator's own archive has the file already, and would refuse one that was cut. */
-static enum error_code mark_archived(const char *path, struct error *err)
+/* Those that begin before `end`. The mark is also for an operator's own archive, which has the file already, and would
+ * refuse one that was cut. */
+static enum error_code release_segments(struct segments *segments, uint64_t end, struct error *err)
 {
-    return pg_restore_write(SPRINTF(FOLDER "archive_status/%s.done", path + strlen(FOLDER)),
-                            &(struct text){0}, err);
+    for (; segments->released < end; segments->released += segments->restore->format.segment_bytes) {
+        char path[FILE_PATH_BYTES];
+
+        name_segment(segments->restore, 0, segments->released, path);
+        TRY(pg_restore_write(SPRINTF(FOLDER "archive_status/%s.done", path + strlen(FOLDER)),
+                             &(struct text){0}, err));
+    }
+    return ERR_OK;
+}
+
+static uint64_t segment_begin(const struct pg_restore *restore, uint64_t lsn)
+{
+    return lsn - lsn % restore->format.segment_bytes;
 }
 
 /* ---- CREATE TABLESPACE ---- */
@@ -119,26 +132,30 @@ enum error_code pg_segments_unpatch(const struct pg_restore *restore, struct err
     return ERR_OK;
 }
 
-/* ---- other records that matter ---- */
+/* ---- records that change what a server reads as it starts, so that the early one must start again ---- */
 
-static void take_parameters(struct pg_restore *restore, struct span values)
+static enum error_code take_parameters(struct pg_restore *restore, struct span values, struct error *err)
 {
     for (unsigned i = 0; i < PG_PARAMETER_COUNT; i++) {
         unsigned value = (unsigned)wal_take_number(&values, i < PG_LOG_HINTS ? 4 : 1);
 
         restore->parameters[i] = i == PG_PREPARED ? MAX(restore->parameters[i], value) : value;
     }
+    return pg_replay_stop_early(restore, err);
 }
 
 /* A checkpoint during the copy may have left the transaction's file in it. Since version 17 the server then
  * loses the transaction; see drop_future_prepared in postgresql-before-start. */
-static void remove_prepared_file(uint32_t xid)
+static enum error_code remove_prepared_file(struct pg_restore *restore, uint32_t xid, struct error *err)
 {
+    enum error_code code = ERR_OK;
     glob_t found;
 
-    if (glob(SPRINTF("pg_twophase/*%08" PRIX32, xid), 0, NULL, &found) == 0)
+    if (glob(SPRINTF("pg_twophase/*%08" PRIX32, xid), 0, NULL, &found) == 0 &&
+        (code = pg_replay_stop_early(restore, err)) == ERR_OK)
         unlink(found.gl_pathv[0]);
     globfree(&found);
+    return code;
 }
 
 static bool take_record(void *context, const struct wal_record *record)
@@ -150,9 +167,9 @@ static bool take_record(void *context, const struct wal_record *record)
     if (record->begin < restore->redo)
         return true;
     if (record->type == WAL_PARAMETERS)
-        take_parameters(restore, wal_record_parts(record).main);
+        return take_parameters(restore, wal_record_parts(record).main, segments->err) == ERR_OK;
     if (record->type == WAL_PREPARE)
-        remove_prepared_file(record->xid);
+        return remove_prepared_file(restore, record->xid, segments->err) == ERR_OK;
     return record->type != WAL_CREATE_TABLESPACE ||
            divert_tablespace(restore, record, segments->err) == ERR_OK;
 }
@@ -170,7 +187,7 @@ static enum error_code open_segment(struct segments *segments, struct error *err
     if (segments->file < 0 ||
         (is_cut && (errno = posix_fallocate(segments->file, 0, restore->format.segment_bytes)) != 0))
         return pg_restore_failed("create", segments->path, err);
-    return is_cut && restore->order->as_replica ? ERR_OK : mark_archived(segments->path, err);
+    return ERR_OK;
 }
 
 static enum error_code take_bytes(void *context, const void *data, size_t size, struct error *err)
@@ -190,7 +207,7 @@ static enum error_code take_bytes(void *context, const void *data, size_t size, 
         if (segments->walk.stopped)
             return err->code;
     }
-    task_advance(size);
+    task_advance(0);
     return ERR_OK;
 }
 
@@ -199,7 +216,7 @@ static enum error_code add_piece(struct segments *segments, struct feed *feed, s
     const struct piece_head *head = &segments->head;
     uint64_t at = segments->walk.at;
     int plain = -1;
-    enum error_code code = feed_piece(feed, &segments->head, &plain, err);
+    enum error_code code = feed_piece(feed, &segments->head, &plain, pg_replay_look, segments->restore, err);
 
     if (code == ERR_OK && (plain < 0 || history_end(&head->from).lsn > at))
         code = error_set(err, ERR_CORRUPT, "the archive lacks the WAL at %s", lsn_text(at).text);
@@ -226,9 +243,31 @@ static enum error_code write_histories(const struct pg_restore *restore, struct 
     return code;
 }
 
+static enum error_code write_segments(struct segments *segments, struct feed *feed, struct error *err)
+{
+    struct pg_restore *restore = segments->restore;
+    uint64_t to = restore->until.lsn;
+
+    TRY(write_histories(restore, err));
+    TRY(wal_walk_begin(&segments->walk, &restore->format, segments->released, take_record, segments, err));
+    while (segments->walk.at < to) {
+        uint64_t whole = segment_begin(restore, segments->walk.whole);
+
+        if (whole > segments->released) {
+            TRY(release_segments(segments, whole, err));
+            TRY(pg_replay_early(restore, whole, err));
+        }
+        TRY(add_piece(segments, feed, err));
+    }
+    if (segments->walk.whole != to)
+        return error_set(err, ERR_CORRUPT, "the target %s lies inside a record", lsn_text(to).text);
+    TRY(pg_replay_stop_early(restore, err));
+    /* A replica will complete the last one. */
+    return release_segments(segments, restore->order->as_replica ? segment_begin(restore, to) : to, err);
+}
+
 enum error_code pg_segments_write(struct pg_restore *restore, struct feed *feed, struct error *err)
 {
-    uint64_t from = restore->redo - restore->redo % restore->format.segment_bytes, to = restore->until.lsn;
     struct segments *segments = calloc(1, sizeof *segments);
     enum error_code code;
 
@@ -236,14 +275,11 @@ enum error_code pg_segments_write(struct pg_restore *restore, struct feed *feed,
         return error_set(err, ERR_NO_MEMORY, "no memory for the WAL");
     segments->restore = restore;
     segments->err = err;
+    segments->released = segment_begin(restore, restore->redo);
     segments->file = -1;
-    task_phase("unpacking the log", to - from);
-    code = wal_walk_begin(&segments->walk, &restore->format, from, take_record, segments, err);
-    while (code == ERR_OK && segments->walk.at < to)
-        code = add_piece(segments, feed, err);
-    if (code == ERR_OK && segments->walk.whole != to)
-        code = error_set(err, ERR_CORRUPT, "the target %s lies inside a record", lsn_text(to).text);
+    task_phase("replaying the log", restore->until.lsn - restore->redo);
+    code = write_segments(segments, feed, err);
     io_close(&segments->file);
     free(segments);
-    return code == ERR_OK ? write_histories(restore, err) : code;
+    return code;
 }
