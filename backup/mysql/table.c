@@ -317,6 +317,32 @@ static enum error_code carry_counter(struct load *load, struct error *err)
     return code;
 }
 
+/* The present table went on giving out numbers between carry_counter and the RENAME. */
+static enum error_code catch_up_counter(struct load *load, struct error *err)
+{
+    struct name_list next = {0};
+    struct text statement = {0};
+    enum error_code code = load_ask_live(
+        load, &next, err,
+        "SELECT MAX(AUTO_INCREMENT) FROM information_schema.TABLES WHERE %s AND CAST(TABLE_NAME AS BINARY) "
+        "IN (%s, %s) "
+        "HAVING COUNT(AUTO_INCREMENT) = 2 AND MAX(AUTO_INCREMENT) > MAX(IF(%s, AUTO_INCREMENT, 0))",
+        LOAD_SAME("TABLE_SCHEMA", load->to->database), QUOTED(MYSQL_STRING, load->to->table),
+        QUOTED(MYSQL_STRING, load->job->outcome->kept), LOAD_SAME("TABLE_NAME", load->to->table));
+
+    if (code == ERR_OK && next.count) {
+        text_add(&statement, "ALTER TABLE %s AUTO_INCREMENT = %s", QUOTED(MYSQL_NAME, load->to->table),
+                 next.names[0]);
+        code = load_change(load, NULL, &statement, err);
+        table_note(load->job, TOPIC_SEQUENCES,
+                   "rows were added during the exchange, so both tables may have numbers just below",
+                   next.names[0]);
+    }
+    text_free(&statement);
+    name_list_free(&next);
+    return code;
+}
+
 static enum error_code rename_tables(struct load *load, struct error *err)
 {
     struct table_outcome *outcome = load->job->outcome;
@@ -388,8 +414,10 @@ static enum error_code load_everything(struct load *load, struct error *err)
     if (outcome->kept[0])
         TRY(carry_counter(load, err));
     TRY(rename_tables(load, err));
-    if (outcome->kept[0])
+    if (outcome->kept[0]) {
+        TRY(catch_up_counter(load, err));
         return free_kept_table(load, err);
+    }
     if (!load->to->table[0] && load_programs(load, err) != ERR_OK)
         return error_prefix(err, "routines, events or views may be missing");
     return ERR_OK;

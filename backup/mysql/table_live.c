@@ -15,7 +15,6 @@
 #define LOCKS_US 60000000u
 #define BETWEEN_TRIES_US 1000000u
 #define CONNECTION_KILLED 1927
-#define DELIMITER "//mha4rdb//"
 
 /* Whatever the server's defaults are, the rows and definitions that it once took must go in as they are. */
 static const char session[] =
@@ -176,13 +175,15 @@ enum error_code load_ask_live(struct load *load, struct name_list *values, struc
 enum error_code load_change(struct load *load, const char *settings, const struct text *statement,
                             struct error *err)
 {
+    const char *random = load->job->work_name + strlen(TABLE_WORK_PREFIX); /* the client takes 15 bytes */
     uint64_t until_us = clock_now_us() + LOCKS_US;
     struct text script = {0};
     enum error_code code;
 
     if (settings)
         text_add(&script, "SET %s;\n", settings);
-    text_add(&script, "DELIMITER " DELIMITER "\n%s\n" DELIMITER "\n", statement->data ?: "");
+    /* The client and the server disagree on what a comment is, so a definition must not be able to hold the delimiter. */
+    text_add(&script, "DELIMITER /%s/\n%s\n/%s/\n", random, statement->data ?: "", random);
     script.failed |= statement->failed;
     while ((code = run_script(load, true, &script, NULL, err)) == ERR_REFUSED &&
            (load->refusal == ER_LOCK_WAIT_TIMEOUT || load->refusal == ER_LOCK_DEADLOCK)) {

@@ -7,7 +7,17 @@
 
 #define IN_A_COPY "left out, as a copy must not act on the live data"
 
-/* Frees the statement. A refusal is noted, and is no error. */
+/* A table that replaces the live one must have all its rules. Otherwise a refusal is noted, and is no error. */
+static enum error_code leave_out(struct load *load, enum table_topic topic, const char *name,
+                                 struct error *err)
+{
+    if (load->job->outcome->kept[0])
+        return error_prefix(err, "%s cannot be restored, so nothing is replaced", name);
+    table_note(load->job, topic, SPRINTF("%s is left out, because of %s", name, err->text), "");
+    return ERR_OK;
+}
+
+/* Frees the statement. */
 static enum error_code try_change(struct load *load, enum table_topic topic, const char *heading,
                                   const char *name, const char *settings, struct text *statement,
                                   struct error *err)
@@ -15,11 +25,9 @@ static enum error_code try_change(struct load *load, enum table_topic topic, con
     enum error_code code = load_change(load, settings, statement, err);
 
     text_free(statement);
-    if (code == ERR_REFUSED)
-        table_note(load->job, topic, SPRINTF("%s is left out, because of %s", name, err->text), "");
-    else if (code == ERR_OK)
+    if (code == ERR_OK)
         table_note(load->job, topic, heading, name);
-    return code == ERR_REFUSED ? ERR_OK : code;
+    return code == ERR_REFUSED ? leave_out(load, topic, name, err) : code;
 }
 
 void load_claim_name(struct load *load, enum table_topic topic, const char *name, struct name_list *taken,
@@ -159,10 +167,8 @@ static enum error_code load_key(struct load *load, size_t index, const struct de
         return ERR_OK;
     }
     code = inner < load->tables.count ? ERR_OK : count_orphans(load, index, key, parent, err);
-    if (code == ERR_REFUSED)
-        table_note(load->job, TOPIC_KEYS, SPRINTF("%s is left out, because of %s", key->name, err->text), "");
     if (code != ERR_OK)
-        return code == ERR_REFUSED ? ERR_OK : code;
+        return code == ERR_REFUSED ? leave_out(load, TOPIC_KEYS, key->name, err) : code;
     load_claim_name(load, TOPIC_KEYS, key->name, &load->constraints, name);
     text_add(&statement, "ALTER TABLE %s ADD CONSTRAINT %s FOREIGN KEY (%.*s) REFERENCES %s (%.*s)%s",
              LOAD_WORK_NAME(load, index), QUOTED(MYSQL_NAME, name), key->columns_length, key->columns, parent,

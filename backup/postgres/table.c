@@ -98,6 +98,13 @@ static enum error_code check_database(struct pg_sides *sides, const struct table
             "the publication %s is for all tables, and a new one would stop its subscribers; restore a "
             "copy of the database with --database %s",
             PASTED(PG_NAME, found), PASTED(SHELL, name->database));
+    TRY(ask_value(sides, PG_LIVE, name->database, pg_script_schema_publications, found, err));
+    if (found[0])
+        return error_set(
+            err, ERR_REFUSED,
+            "the publication %s is for the whole schema, and its subscribers would not get these rows; "
+            "restore a copy of the database with --database %s",
+            PASTED(PG_NAME, found), PASTED(SHELL, name->database));
     if (!replaces)
         return ERR_OK;
     TRY(ask_value(sides, PG_LIVE, name->database, pg_script_dependants, found, err));
@@ -124,6 +131,7 @@ static enum error_code check_live_side(struct pg_sides *sides, struct error *err
     TRY(find_name(sides, PG_LIVE, &present, &missing, err));
     if (missing.code != ERR_OK)
         return ERR_OK;
+    sides->job->outcome->present = present;
     set_original(sides, &present);
     return check_database(sides, &present, sides->job->command->options.replace, err);
 }
@@ -175,6 +183,20 @@ static enum error_code run_script(struct bringing *bringing, enum pg_side side, 
 
 /* ---- the steps ---- */
 
+/* The question has named the live table, and a name of two parts can mean another at the target. */
+static enum error_code check_same_table(const struct table_job *job, struct error *err)
+{
+    const struct table_outcome *outcome = job->outcome;
+    struct table_shown now = table_name_show(job->naming, &outcome->present),
+                       then = table_name_show(job->naming, &outcome->from);
+
+    if (job->command->options.replace && outcome->present.table[0] && strcmp(now.text, then.text) != 0)
+        return error_set(err, ERR_REFUSED,
+                         "that name means %s now, but %s at the target; give DATABASE.SCHEMA.TABLE", now.text,
+                         then.text);
+    return ERR_OK;
+}
+
 static enum error_code choose_names(struct bringing *bringing, struct error *err)
 {
     struct table_outcome *outcome = bringing->job->outcome;
@@ -192,6 +214,7 @@ static enum error_code choose_names(struct bringing *bringing, struct error *err
         code = pg_sides_ask(sides, PG_LIVE, bringing->live, pg_script_neighbours, &neighbours, err);
     table_choose_names(bringing->job, is_table ? &neighbours : &databases);
     pg_sides_set(sides, "name", outcome->to.table);
+    pg_sides_set(sides, "work", SPRINTF("%s_", bringing->job->work_name));
     pg_sides_set(sides, "kept", outcome->kept);
     pg_sides_set(sides, "back", table_is_back(bringing->job) ? "on" : "off");
     name_list_free(&databases);
@@ -275,11 +298,11 @@ static enum error_code rename_work_database(struct bringing *bringing, struct er
 
 static enum error_code load_table(struct bringing *bringing, struct error *err)
 {
-    struct pg_transfer transfer = {
-        .from = bringing->restored,
-        .to = bringing->live,
-        .options = ARGV("--schema=" TABLE_WORK_PREFIX "*", "--no-publications", bringing->tablespaces),
-        .after = pg_scripts_place};
+    struct pg_transfer transfer = {.from = bringing->restored,
+                                   .to = bringing->live,
+                                   .options = ARGV(SPRINTF("--schema=%s_*", bringing->job->work_name),
+                                                   "--no-publications", bringing->tablespaces),
+                                   .after = pg_scripts_place};
     struct name_list rows = {0};
     enum error_code code;
 
@@ -319,6 +342,7 @@ static enum error_code load_everything(struct bringing *bringing, struct error *
     TRY(find_name(&bringing->sides, PG_RESTORED, &outcome->from, &missing, err));
     if (missing.code != ERR_OK)
         return error_set(err, missing.code, "%s", missing.text);
+    TRY(check_same_table(bringing->job, err));
     TRY(choose_names(bringing, err));
     TRY(run_script(bringing, PG_LIVE, pg_script_roles, err));
     TRY(run_script(bringing, PG_RESTORED, pg_script_release, err));

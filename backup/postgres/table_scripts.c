@@ -11,7 +11,7 @@
 #define TABLE "current_setting('restore.table')"
 #define ROOT "format('%I.%I', " SCHEMA ", " TABLE ")::regclass"
 #define BACK "current_setting('restore.back')::bool"
-#define WORK "'" TABLE_WORK_PREFIX "'"
+#define WORK "current_setting('restore.work')"
 #define FAMILY "SELECT " ROOT "::oid AS id UNION SELECT relid FROM pg_partition_tree(" ROOT ")"
 #define IN_FAMILY "IN (SELECT id FROM family)"
 #define IN_A_COPY "'left out, as a copy must not act on the live data'"
@@ -41,6 +41,10 @@ const char pg_script_databases[] =
 const char pg_script_tables[] =
     "SELECT nspname, relname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace\n"
     "WHERE relkind IN ('r', 'p') AND nspname !~ '^pg_' ORDER BY 1, 2;\n";
+
+const char pg_script_schema_publications[] =
+    "SELECT pubname FROM pg_publication p JOIN pg_publication_namespace ON pnpubid = p.oid\n"
+    "JOIN pg_namespace n ON n.oid = pnnspid WHERE nspname = " SCHEMA ";\n";
 
 const char pg_script_roles[] =
     "SELECT 'set', 'roles', json_agg(" ROLE ") FROM pg_roles;\n";
@@ -192,7 +196,7 @@ static const char helpers[] =
     "CREATE TEMP TABLE said (topic text, heading text, item text);\n"
     "CREATE TEMP TABLE unchecked (host regclass, name text);\n"
     "CREATE TEMP VIEW spaces AS SELECT oid AS work, quote_ident(obj_description(oid, 'pg_namespace'))::regnamespace AS home\n"
-    "FROM pg_namespace WHERE starts_with(nspname, " WORK ");\n"
+    "FROM pg_namespace WHERE starts_with(nspname, " WORK ") AND nspowner IN (SELECT oid FROM pg_roles WHERE rolsuper);\n"
     "CREATE FUNCTION pg_temp.family(regclass) RETURNS SETOF oid LANGUAGE sql\n"
     "  AS 'SELECT $1::oid UNION SELECT relid FROM pg_partition_tree($1)';\n"
     /* All that has a name in the schema, apart from the table itself. */

@@ -41,5 +41,7 @@ extern const char pg_script_table_bytes[];
 extern const char pg_script_prepare_database[];
 /* The first cuts the table's ties, and the second moves it and what it needs into the work schemas. */
 extern const char pg_script_detach[], pg_script_gather[];
+/* Those that are for all tables of the original's schema. */
+extern const char pg_script_schema_publications[];
 
 #endif

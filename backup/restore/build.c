@@ -112,7 +112,10 @@ static enum error_code take_directory(struct build *build, int *fd, struct error
         TRY(backup_absolute_path(real, directory, err));
     if (flock(*fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return error_set(err, ERR_BUSY, "another restore is writing to %s; wait for it to end", directory);
-    found = unpack_look(*fd, &build->plan.manifest, NULL);
+    /* In /var/tmp anybody can put a note into a folder of their own. */
+    found = fstat(*fd, &facts) == 0 && facts.st_uid == owner.uid && !(facts.st_mode & (S_IWGRP | S_IWOTH))
+                ? unpack_look(*fd, &build->plan.manifest, NULL)
+                : UNPACKED_NOTHING;
     if (found == UNPACKED_SOME && restore_can_go_on(&build->order))
         return ERR_OK;
     if (build->order.in_place || found != UNPACKED_NOTHING)

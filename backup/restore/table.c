@@ -7,13 +7,13 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mman.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
 #include "backup/restore/local.h"
 #include "backup/restore/restore.h"
 #include "backup/restore/table_job.h"
-#include "common/base/clock.h"
 #include "common/base/io.h"
 #include "common/net/control_client.h"
 #include "common/status/status.h"
@@ -159,7 +159,9 @@ static enum error_code confirm_replacing(const struct table_job *job, struct err
     printf(
         "This replaces %s with what it was at the target. The present table is kept under another name, with "
         "all that is written to it until then.\n",
-        table_name_show(job->naming, &job->wish.exact).text);
+        table_name_show(job->naming,
+                        job->outcome->present.table[0] ? &job->outcome->present : &job->wish.exact)
+            .text);
     if (job->command->options.yes)
         return ERR_OK;
     if (!isatty(STDIN_FILENO))
@@ -222,7 +224,9 @@ static void explain_failure(struct table_restore *restore, struct error *err)
     if (outcome->kept[0] && outcome->stage == TABLE_PLACING)
         fprintf(stderr, "If it is restored, the table that it replaces is kept as %s.\n", outcome->kept);
     if (outcome->unfinished[0] && run_step(restore, restore->kind->tidy, &why) != ERR_OK)
-        fprintf(stderr, "What was loaded so far may be left in %s. The next such restore removes it.\n",
+        fprintf(stderr,
+                "What was loaded so far may be left in %s. Drop it on the primary, as its foreign keys may "
+                "keep rows from being deleted; the next such restore does that too.\n",
                 outcome->unfinished);
     if (outcome->stays[0])
         fprintf(stderr, "This was created, and stays: %s.\n", outcome->stays);
@@ -250,6 +254,7 @@ static enum error_code prepare_and_work(struct table_restore *restore, struct er
 {
     struct table_job *job = &restore->job;
     const struct command_options *options = &job->command->options;
+    uint64_t random;
 
     TRY(check_options(job->command, err));
     TRY(table_name_read(job->naming, options->table, options->database, options->as, &job->wish, err));
@@ -257,7 +262,9 @@ static enum error_code prepare_and_work(struct table_restore *restore, struct er
     TRY(restore_find_server_user(job->command, &job->server_user, err));
     TRY(take_lock(restore, err));
     TRY(choose_directory(restore, err));
-    snprintf(job->work_name, sizeof job->work_name, TABLE_WORK_PREFIX "%013" PRIx64, clock_wall_us());
+    if (getrandom(&random, sizeof random, 0) != sizeof random)
+        return error_set(err, ERR_IO, "the kernel gives no random numbers");
+    snprintf(job->work_name, sizeof job->work_name, TABLE_WORK_PREFIX "%013" PRIx64, random >> 12);
     return work_in_directory(restore, err);
 }
 

@@ -24,6 +24,8 @@ enum table_stage {
 struct table_outcome {
     enum table_stage stage;
     struct table_name from, to;
+    struct table_name
+        present; /* what the wish means on the live server, if that takes a search and finds one */
     char kept[TABLE_NAME_BYTES]; /* the new name of the table that is replaced; "": none is */
     bool was_taken;              /* the name that was asked for */
     uint64_t bytes;
@@ -40,7 +42,7 @@ struct table_job {
     struct restore_order order; /* of the work directory */
     struct command_user server_user;
     char datadir[BACKUP_PATH_BYTES]; /* the live server's */
-    char work_name[40];              /* unique to this run */
+    char work_name[40];              /* random, so that nothing in the data can have it */
     struct table_outcome *outcome;
     struct name_list notes[TOPIC_COUNT]; /* pairs of a heading and an item */
 };

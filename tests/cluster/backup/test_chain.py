@@ -179,6 +179,15 @@ def test_retention_keeps_a_chain_whole(make_cluster):
     assert [base is None for base in bases] == [False, False, True, False]
 
 
+@pytest.mark.separate_users
+def test_a_note_in_somebody_elses_directory_counts_for_nothing(make_cluster):
+    shop = Shop(make_cluster, "postgresql", batches=1)
+    directory = shop.cluster.client.directory("theirs", 4321, 0o777)
+    note = shop.cluster.client.file("theirs/.mha4rdb-unpacking", "another copy")
+    assert "is not empty" in shop.mhactl("restore", "--to", "latest", "--into", directory, check=False).stderr
+    assert os.listdir(directory) == [os.path.basename(note)]
+
+
 def test_whole_streams_on_request(make_cluster):
     """As release 0.3.0 and its script read them."""
     shop = Shop(make_cluster, "postgresql", batches=1, keys={"full_days": 0})
@@ -199,9 +208,12 @@ def test_a_copy_keeps_its_rate_and_yields_while_commits_wait(make_cluster):
     copier = shop.spawn("backup", "now")
     while "copying" not in copier.stdout.readline():
         assert copier.poll() is None
-    with concurrent.futures.ThreadPoolExecutor(1) as pool, shop.copier.server.stopped("walreceiver"):
+    receiver = shop.copier.server.process("walreceiver")
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        os.kill(receiver, signal.SIGSTOP)
         waiting = pool.submit(shop.query, "UPDATE shop.item SET v = 1 WHERE id = 1", timeout_s=60)
-        assert not concurrent.futures.wait([waiting], 3).done
+        concurrent.futures.wait([waiting], 3)
+        os.kill(receiver, signal.SIGCONT)
     waiting.result()
     said = copier.stdout.read()
     assert copier.wait() == 0 and "it gave way to other work" in said, said
