@@ -38,14 +38,14 @@ start=("$server" --no-defaults "${options[@]}" "--user=$(id -u)" "--socket=$work
 sql() { $client "--defaults-file=$work/client.cnf" "--socket=$work/socket" --binary-mode --max-allowed-packet=1G "$@"; }
 
 if [[ $kind == mariadb ]]; then
-    unpack base "$into" '' mbstream -x -C "$into"
+    unpack base "$into" mbstream -x -C "$into"
     rm -f "$into"/*/*.isl # they lead to the original server's files
     mariadb-backup --prepare "--target-dir=$into" --innodb-undo-directory=. \
         "--innodb-data-file-path=$(word innodb_data_file_path "$detail")" 2>log || fail "$(tail log)"
     # This rolls back what had not quite committed, and always exits with an error.
     "${start[@]}" --tc-heuristic-recover=ROLLBACK "--log-bin=$work/unused" 2>log || :
 else
-    unpack base "$into" '' tar -xif - --no-same-owner --no-overwrite-dir -C "$into"
+    unpack base "$into" tar -xif - --no-same-owner --no-overwrite-dir -C "$into"
 fi
 "${start[@]}" >log 2>&1 &
 pid=$!

@@ -9,13 +9,13 @@ lsn() { local text=${1##*@}; echo $((16#${text%/*} << 32 | 16#${text#*/})); }
 cd "$into" || exit
 
 # The copy, without what made it a member of the cluster.
+unpack base . tar -xi -f -
+find . -name .mha4rdb-blocks -prune -o \( -name '.mha4rdb-*' -o -name 'mha4rdb.pgpass*' -o -name '*.signal' -o -name tablespace_map \) -prune -exec rm -r {} +
 for oid in $(streams | sed -n 's/^tablespace-//p'); do
-    mkdir -p pg_tblspc "mha4rdb-tablespaces/$oid"
-    unpack "tablespace-$oid" "mha4rdb-tablespaces/$oid" '' tar -xi -C "mha4rdb-tablespaces/$oid" -f -
+    mkdir -p "mha4rdb-tablespaces/$oid"
+    unpack "tablespace-$oid" "mha4rdb-tablespaces/$oid" tar -xi -C "mha4rdb-tablespaces/$oid" -f -
     ln -sT "../mha4rdb-tablespaces/$oid" "pg_tblspc/$oid"
 done
-unpack base . '(\.mha4rdb-|mha4rdb\.pgpass)[^/]*|[^/]*\.signal|tablespace_map' \
-    tar -xi --exclude='.mha4rdb-*' --exclude='mha4rdb.pgpass*' --exclude='*.signal' --exclude=tablespace_map -f -
 for file in postgresql.conf postgresql.auto.conf pg_hba.conf pg_ident.conf; do
     [[ ! -e $file ]] || mv "$file" "$file.original"
 done

@@ -142,11 +142,25 @@ sealed() {
     }
 }
 
-# Writes the extents of all layers in turn, each into the file that is named after its key.
+# Builds each stream's files in a folder below $blocks: writes the extents of all layers in turn, and cuts each file to its size.
 gather_blocks() {
-    local name count number part key offset length
-    mkdir "$blocks"
+    local type key size mode path name count number part offset length
+    local -A paths=()
     sealed "$copy/files" >"$work/files"
+    mkdir "$work/sizes"
+    while read -r type key size mode path; do
+        valid "$copy/files" file "$type $key $size $mode"
+        printf -v path %b "$path"
+        [[ /$path/ != */../* ]] || fail "$copy/files has an invalid path"
+        path=$blocks/$path
+        [[ -d ${path%/*} ]] || mkdir -p "${path%/*}"
+        if [[ $type == d ]]; then
+            mkdir -p "$path"
+        else
+            paths[$key]=$path
+            printf '%s\0' "$path" >>"$work/sizes/$size"
+        fi
+    done <"$work/files"
     sed -n 's/^      "\(copy\|count\)": "\?\([^"]*\)"\?,$/\2/p' "$work/manifest" | while read -r name && read -r count; do
         valid "$copy" layer "$name $count"
         for ((number = 0; number < count; number++)); do
@@ -154,39 +168,25 @@ gather_blocks() {
             [[ -f $repository/$part ]] || fail "$part is missing"
             sealed "$part" | while read -r key offset length; do
                 valid "$part" extent "$key $offset $length"
-                dd "of=$blocks/$key" "seek=$offset" "count=$length" bs=1M iflag=fullblock,count_bytes oflag=seek_bytes conv=notrunc status=none
+                dd "of=${paths[$key]:-/dev/null}" "seek=$offset" "count=$length" bs=1M iflag=fullblock,count_bytes oflag=seek_bytes \
+                    conv=notrunc status=none
             done
         done
     done
+    for size in "$work"/sizes/*; do xargs -0 truncate -s "${size##*/}" <"$size"; done
 }
 
-# place STREAM DIRECTORY [NAMES]: moves its files there, but for those whose path has one of NAMES, a regular expression
-place() {
-    local type key size mode path left_out="/(${3:-\.\.})/"
-    while read -r type key size mode path; do
-        valid "$copy/files" file "$type $key $size $mode"
-        printf -v path %b "$path"
-        [[ $path == "$1"/* && $path/ != */../* && ! $path/ =~ $left_out ]] || continue
-        path=$2/${path#*/}
-        [[ -d ${path%/*} ]] || mkdir -p "${path%/*}"
-        if [[ $type == d ]]; then
-            mkdir -p "$path"
-        else
-            truncate -s "$size" "$blocks/$key"
-            mv "$blocks/$key" "$path"
-        fi
-    done <"$work/files"
-}
-
-# unpack STREAM DIRECTORY NAMES COMMAND...: COMMAND unpacks a stream that was stored as it came. "base" is the last.
+# unpack STREAM DIRECTORY COMMAND...: COMMAND unpacks a stream that was stored as it came
 unpack() {
     if [[ $format != 2 ]]; then
-        stream "$1" | "${@:4}"
+        stream "$1" | "${@:3}"
         return
     fi
-    [[ -d $blocks ]] || gather_blocks
-    place "${@:1:3}"
-    [[ $1 != base ]] || rm -r "$blocks"
+    [[ -e $work/files ]] || gather_blocks
+    [[ -d $blocks/$1 ]] || return 0
+    find "$blocks/$1" -mindepth 1 -maxdepth 1 -exec mv -t "$2" {} +
+    rmdir "$blocks/$1"
+    rmdir --ignore-fail-on-non-empty "$blocks"
 }
 
 # with_piece PIECE COMMAND...: checks it, and runs the command with its head in the file $own and its log as input

@@ -137,7 +137,7 @@ def test_a_rehearsal_beside_the_cluster(hosts, server):
     assert "the folder above" in refused(db1, setup.replace(REPOSITORY, REPOSITORY + "/shop"))
     assert "nearest" in refused(db1, setup + " --to 2001-01-01T00:00:00Z")
     assert "replace the server's files" in db1.shell(setup + " --dry-run")
-    part = db1.shell("ls -S %s/shop/line-*/copy/*/*.0000*" % REPOSITORY).split()[0]
+    part = db1.shell("find %s/shop -name base.0000 -o -path '*/parts/*' | xargs ls -S" % REPOSITORY).split()[0]
     db1.shell("cp {0} /root/part; truncate -s -100 {0}".format(part))
     assert "the restore did not finish" in refused(db1, setup)
     db1.shell("cp /root/part %s; test ! -e /etc/mha4rdb/agent.conf" % part)

@@ -75,7 +75,8 @@ def test_a_chain_restores_exactly(make_cluster, kind):
     then, at_second = shop.moment().isoformat(), shop.content(shop.primary.server)
     time.sleep(1.1)  # a target has whole seconds on MariaDB
 
-    shop.query("TRUNCATE shop.small", "INSERT INTO shop.small VALUES (7)", "ALTER TABLE shop.small RENAME TO %sless" % ("shop." * (kind != "postgresql")),
+    shop.query("TRUNCATE shop.small", "INSERT INTO shop.small VALUES (7)",
+               "ALTER TABLE shop.small RENAME TO %sless" % ("shop." * (kind != "postgresql")),
                "UPDATE shop.item SET v = 2 WHERE MOD(id, 1000) = 0")
     third = shop.copy()
     assert third["base"] == second["name"]
@@ -146,6 +147,7 @@ def test_damage_to_a_layer_is_seen_and_leads_to_a_full_copy(make_cluster, kind):
     shop.wait("a new copy", lambda: len(shop.copies()) == 3, 120)
     assert list(shop.listed().values())[-1]["base"] is None
     shop.check()
+    shop.mhactl("backup", "verify")
 
     flip(shop.files("line-*/copy/*/sums/*")[-1])
     fourth = shop.copy()

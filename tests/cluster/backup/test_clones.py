@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import pathlib
 import subprocess
 import time
@@ -11,6 +10,7 @@ import pytest
 
 from bed import host as hosts
 from bed.backup import SERVICE, Backups
+from bed.chain import Chain
 from bed.cluster import Cluster
 from tiers import SERVERS
 
@@ -135,7 +135,6 @@ def test_a_twin_in_the_same_epoch_stops_the_archive(make_cluster):
     site.begin()
     site.write("ours")
     site.wait_archived()
-    piece = pathlib.Path(site.pieces()[-1])
-    theirs = piece.with_name("%09d%s" % (int(piece.name[:9]) + 50, piece.name[9:]))
-    os.link(site.pieces()[0], theirs)
+    chain = Chain(site)
+    chain.add(len(chain.pieces) + 50, chain.empty_after(chain.pieces[-1]))
     site.wait_told("nothing is stored from here")

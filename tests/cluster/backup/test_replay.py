@@ -203,7 +203,7 @@ def test_an_import_makes_a_gap_until_the_next_copy(make_cluster, kind):
 
 @full
 def test_the_last_release_reads_backups_of_mariadb_with_a_gap(make_cluster):
-    site = Site(make_cluster, "mariadb")
+    site = Site(make_cluster, "mariadb", {"full_days": 0})  # as they are stored while that release may be a member
     site.sql("CREATE TABLE shop.heap (i INT) ENGINE=MEMORY")
     site.begin()
     import_tablespace(site, "item", "imported")
@@ -214,6 +214,8 @@ def test_the_last_release_reads_backups_of_mariadb_with_a_gap(make_cluster):
     site.wait_archived()
     directory, node = site.new_directory(), site.cluster.data[0]
     old = os.path.join(packages(RELEASES[-1]).build, "mha4rdb-backup")
+    with open(site.conf(node)) as f:
+        node.host.file("etc/backup.conf", f.read().replace("full_days = 0;", ""))
     for command in ["list"], ["verify"], ["prune"], ["restore", "--to", target, "--into", directory]:
         subprocess.run(node.host.enter(old, "-c", site.conf(node), *command), check=True)
     with site.serving(directory) as server:

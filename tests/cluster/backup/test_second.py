@@ -41,7 +41,8 @@ def add_second(backups, repository):
 def check_second(backups):
     write(backups.cluster)
     then = time.monotonic() + 1.5
-    backups.wait("the second catches up", lambda: second(backups).get("archived") and time.monotonic() - second(backups)["archived"]["age_s"] - 1 > then)
+    backups.wait("the second catches up", lambda: second(backups).get("archived") and
+                 time.monotonic() - second(backups)["archived"]["age_s"] - 1 > then)
     with backups.restored("latest", "--second") as server:
         assert server.query(TICKS) == backups.cluster.wait_primary().server.query(TICKS)
 

@@ -279,7 +279,7 @@ def test_now_damage_take_over_and_off(run, make_cluster, kind):
     story.wait("the status shows it", lambda: story.time_of("copied") > first, 3)
 
     verified = story.time_of("verified")
-    os.truncate(next(pathlib.Path(story.copies()[-1]).glob("*.0000")), 1000)
+    os.truncate(next(pathlib.Path(story.copies()[-1]).glob("parts/*")), 1000)
     assert story.mhactl("backup", "verify", check=False).returncode == 1
     story.wait("a new copy is made and verified", lambda: story.time_of("verified") > verified)
 

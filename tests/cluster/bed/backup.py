@@ -197,8 +197,9 @@ class Backups:
                 stack.callback(node.host.start, SERVICE)
             subprocess.run(["cp", "-r", self.folder, self.key, SCRIPT, folder], check=True)
         subprocess.run(["chown", "-R", str(self.run.users.database), folder], check=True)
-        return folder + "/data", subprocess.run([*self.with_names, *as_user(self.run), "bash", "restore-by-hand.sh", "--from", "shop", "backup.key", "data", *stop],
-                                                cwd=folder, env=self.environment(), text=True, capture_output=True)
+        return folder + "/data", subprocess.run([*self.with_names, *as_user(self.run), "bash", "restore-by-hand.sh", "--from", "shop",
+                                                 "backup.key", "data", *stop], cwd=folder, env=self.environment(),
+                                                text=True, capture_output=True)
 
     @contextlib.contextmanager
     def restored(self, target="latest", *options, node=None):

@@ -55,6 +55,8 @@ class Chain:
         first = pathlib.Path(backups.pieces()[0])
         self.folder, self.epoch = first.parents[1], first.name.split(".")[1]
         self.public = subprocess.check_output(["age-keygen", "-y", backups.key], text=True).strip()
+        identity, = (word for word in pathlib.Path(backups.key).read_bytes().split() if word.startswith(b"AGE-SECRET-KEY-"))
+        self.key = hmac.new(b"mha4rdb backup signature 1", identity, "sha256").hexdigest().encode()
         self.magic = b"" if backups.cluster.kind == "postgresql" else BINLOG_MAGIC
         self.pieces = [self.read(path) for path in backups.pieces()]  # as they were archived
 
@@ -83,21 +85,19 @@ class Chain:
                       "latest_us": max(int(head["latest_us"]) for head in heads),
                       "transactions": sum(int(head["transactions"]) for head in heads)}, zstd(log))
 
+    def add(self, number, piece):
+        """Signs it for that place in the chain. Returns its path."""
+        stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(int(piece.head["time_us"]) // 10 ** 6))
+        path = self.folder / ("%04d/%09d.%s.%s.%s.zst.age" % (number // 1000, number, self.epoch, self.epoch if number > 1 else "e0", stamp))
+        text = "".join("%s %s\n" % item for item in {**piece.head, "token": number, "follows": number - 1}.items())
+        signature = hmac.new(self.key, ("shop\n%s\n%s" % (path.relative_to(self.backups.folder), text)).encode(), "sha256").hexdigest()
+        head = text.replace("\n", '\n  "signature": "%s",\n' % signature, 1).encode()
+        path.parent.mkdir(exist_ok=True)
+        path.write_bytes(encrypt(self.public, struct.pack("<II", SKIPPABLE_FRAME, len(head)) + head + piece.packed))
+        return path
+
     def write(self, pieces):
         """In place of all that are there. Returns their paths."""
-        identity, = (word for word in pathlib.Path(self.backups.key).read_bytes().split() if word.startswith(b"AGE-SECRET-KEY-"))
-        key = hmac.new(b"mha4rdb backup signature 1", identity, "sha256").hexdigest().encode()
-
-        def write_one(number, piece):
-            stamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(int(piece.head["time_us"]) // 10 ** 6))
-            path = self.folder / ("%04d/%09d.%s.%s.%s.zst.age" % (number // 1000, number, self.epoch, self.epoch if number > 1 else "e0", stamp))
-            text = "".join("%s %s\n" % item for item in {**piece.head, "token": number, "follows": number - 1}.items())
-            signature = hmac.new(key, ("shop\n%s\n%s" % (path.relative_to(self.backups.folder), text)).encode(), "sha256").hexdigest()
-            head = text.replace("\n", '\n  "signature": "%s",\n' % signature, 1).encode()
-            path.parent.mkdir(exist_ok=True)
-            path.write_bytes(encrypt(self.public, struct.pack("<II", SKIPPABLE_FRAME, len(head)) + head + piece.packed))
-            return path
-
         for path in self.backups.pieces():
             os.remove(path)
-        return [write_one(number, piece) for number, piece in enumerate(pieces, 1)]
+        return [self.add(number, piece) for number, piece in enumerate(pieces, 1)]
