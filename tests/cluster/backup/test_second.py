@@ -171,7 +171,7 @@ def test_hosts_that_only_add(make_cluster):
         then = time.time() + day * 86400
         wanted = ("archived", "copied") if day in (1, 11) else ("archived",)
         write_until(backups, "day %d has its log" % day, lambda: min(map(backups.time_of, wanted)) > then - 5)
-    write_until(backups, "pruning is missed", lambda: "mhactl backup prune --from" in faults_of(backups).get("backup-prune", {}).get("problem", ""))
+    assert "mhactl backup prune --from" in refused(backups, "prune")  # as the service does after its first 15 minutes
     assert pathlib.Path(notes).read_text() == ""
 
     # An intruder has the host's key and credentials.
