@@ -289,6 +289,7 @@ def test_passwords_changed_since_the_target(make_cluster, kind):
     for each in cluster.data:
         each.host.file("etc/db.password", own + "\n", story.run.users.agent, 0o600)
         each.host.file("etc/replication.password", replication + "\n", story.run.users.agent, 0o600)
+    story.wait("the agents have read the files", lambda: story.mhactl("switchover", "--check", node=node, check=False).returncode == 0)
     story.wait_archived()
     output, _ = story.over(node, story.target, story.kept, outage_ms=None)
     assert "password" not in output.replace(story.run.dir, "")  # whose name is the test's
