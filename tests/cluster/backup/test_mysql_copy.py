@@ -35,19 +35,19 @@ sys.exit(zstd.wait())
 
 
 def begin(make_cluster, kind):
-    """mariadb-backup holds its lock while it sends a MyISAM table."""
+    """mariadb-backup holds its lock while it sends a MyISAM table. This one is larger than the two parts that a copy holds in memory."""
     cluster = make_cluster(kind=kind, profile="wan", database_extra=PATIENT)
-    backups = Backups(cluster, verify_days=0)
+    backups = Backups(cluster, verify_days=0, threads=1)
     primary = cluster.begin(writer=False)
     primary.server.query("CREATE TABLE shop.big (i INT PRIMARY KEY, b LONGBLOB) ENGINE=" + ("MyISAM" if kind == "mariadb" else "InnoDB"),
-                         *("INSERT INTO shop.big VALUES (%d, REPEAT(CONCAT('hang here', UUID()), 25000))" % i for i in range(16)), timeout_s=60)
+                         *("INSERT INTO shop.big VALUES (%d, REPEAT(CONCAT('hang here', UUID()), 25000))" % i for i in range(88)), timeout_s=60)
     cluster.wait_settled()
     backups.begin()
     return cluster, backups, primary, cluster.other(primary)
 
 
 def start_copy(backups, node, *variables):
-    command = backups.command(node, "backup", "now")
+    command = backups.command(node, "backup", "now", "--full")
     at = command.index(node.host.program("mhactl"))
     return backups.run.spawn([*command[:at], *variables, *command[at:]], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
