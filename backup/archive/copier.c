@@ -11,7 +11,7 @@
 #include "backup/archive/turn.h"
 #include "backup/kind.h"
 #include "backup/repository/inventory.h"
-#include "backup/repository/layers.h"
+#include "backup/repository/layer_choice.h"
 #include "common/base/clock.h"
 #include "common/net/control_client.h"
 
@@ -295,6 +295,8 @@ enum error_code copier_run(struct command *command, struct error *err)
         code = choose_line(&copier, err);
     if (code == ERR_OK)
         code = make_copy(&copier, err);
+    else if (copier.repository)
+        repository_finish_blocks(copier.repository, code, err);
     repository_close(copier.repository);
     return code;
 }

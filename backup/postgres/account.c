@@ -60,7 +60,7 @@ static struct full_name note_table(struct account *account, uint32_t database_oi
 
     if (!schema.known && row->schema == PUBLIC_SCHEMA)
         schema = (struct name){"public", true};
-    for (unsigned i = 0; i <= rewritten; i++)
+    for (unsigned i = 0; i < (rewritten ? 2u : 1u); i++)
         if (database.known && schema.known)
             text_add(lists[i], "%s.%s.%s\n%s.%s\n", database.text, schema.text, table.text, database.text,
                      table.text);

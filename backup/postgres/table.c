@@ -88,7 +88,7 @@ static void set_original(struct pg_sides *sides, const struct table_name *name)
 static enum error_code check_database(struct pg_sides *sides, const struct table_name *name, bool replaces,
                                       struct error *err)
 {
-    char found[ERROR_TEXT_BYTES];
+    char found[ERROR_TEXT_BYTES], of_schema[ERROR_TEXT_BYTES];
 
     TRY(ask_value(sides, PG_LIVE, name->database, "SELECT pubname FROM pg_publication WHERE puballtables;\n",
                   found, err));
@@ -98,13 +98,13 @@ static enum error_code check_database(struct pg_sides *sides, const struct table
             "the publication %s is for all tables, and a new one would stop its subscribers; restore a "
             "copy of the database with --database %s",
             PASTED(PG_NAME, found), PASTED(SHELL, name->database));
-    TRY(ask_value(sides, PG_LIVE, name->database, pg_script_schema_publications, found, err));
-    if (found[0])
+    TRY(ask_value(sides, PG_LIVE, name->database, pg_script_schema_publications, of_schema, err));
+    if (of_schema[0])
         return error_set(
             err, ERR_REFUSED,
             "the publication %s is for the whole schema, and its subscribers would not get these rows; "
             "restore a copy of the database with --database %s",
-            PASTED(PG_NAME, found), PASTED(SHELL, name->database));
+            PASTED(PG_NAME, of_schema), PASTED(SHELL, name->database));
     if (!replaces)
         return ERR_OK;
     TRY(ask_value(sides, PG_LIVE, name->database, pg_script_dependants, found, err));

@@ -2,7 +2,7 @@
  *
  * A copy stores only the blocks that differ from what its earlier layers give. A layer is the first so many parts in
  * some copy's folder of the same line: a whole copy's, or those that an interrupted one got to store. Any layers are
- * correct, because the sums (sums.h) describe exactly their result. The choice only decides how much is stored. */
+ * correct, because the sums (sums.h) describe exactly their result. */
 #ifndef MHA_BACKUP_REPOSITORY_LAYERS_H
 #define MHA_BACKUP_REPOSITORY_LAYERS_H
 
@@ -11,6 +11,7 @@
 #define LAYER_PARTS "parts"
 #define LAYER_SUMS "sums"
 #define LAYER_FILES "files"
+#define LAYER_PARTS_MAX 10000000
 #define PART_CONTENT_BYTES (32u << 20)
 
 /* ---- pure ---- */
@@ -22,22 +23,12 @@ struct path layer_path(struct line_name line, const char *copy, const char *fold
 /* The same of the part with that index among all the layers'. */
 struct path layers_path(struct line_name line, const struct manifest *manifest, const char *folder,
                         size_t index);
-/* Why the next copy must not build on `base`, which is one of the line's; NULL: it may. */
-const char *layers_why_full(const struct line *line, const struct manifest *base, uint64_t now_us,
-                            unsigned full_days);
 
 /* ---- with the repository ---- */
 
-struct layer_wishes {
-    bool full;     /* it must not need another whole copy */
-    bool any_node; /* the nodes' files are the same, block for block */
-};
-
-/* Fills the manifest's layers, base and full_bytes, for its node and time. *why_full is a literal; NULL: it has a
- * base, or there is none to be had. */
-enum error_code layers_choose(struct repository *repository, const struct line *line,
-                              struct layer_wishes wishes, struct manifest *manifest, const char **why_full,
-                              struct error *err);
+/* Lowers layer->parts to the first number that `folder` lacks, and adds up the sizes before it. */
+enum error_code layer_measure(struct repository *repository, struct line_name line, const char *folder,
+                              struct copy_layer *layer, struct error *err);
 /* From listings. ERR_CORRUPT: a part or the list of files is missing, or has the wrong size. */
 enum error_code layers_check(struct repository *repository, struct line_name line,
                              const struct manifest *manifest, struct error *err);

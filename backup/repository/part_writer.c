@@ -239,12 +239,30 @@ enum error_code part_writer_end_stream(struct part_writer *writer, struct error 
 
 /* ---- the copy ---- */
 
+static void free_writer(struct part_writer *writer)
+{
+    if (!writer)
+        return;
+    for (struct slot *slot = writer->slots; slot < writer->slots + BACKUP_THREADS_MAX + 1; slot++) {
+        job_stop(&slot->job);
+        if (slot->bytes) {
+            munmap(slot->bytes, writer->repository->part_content_bytes);
+            close(slot->file);
+        }
+    }
+    if (writer->stored != MAP_FAILED)
+        munmap(writer->stored, sizeof *writer->stored);
+    sums_free(writer->sums);
+    file_list_free(&writer->files);
+    free(writer);
+}
+
 enum error_code repository_begin_blocks(struct repository *repository, struct line_name line,
                                         struct manifest *manifest, struct error *err)
 {
     struct part_writer *writer;
 
-    part_writer_free(repository->part_writer);
+    free_writer(repository->part_writer);
     if (!(writer = repository->part_writer = calloc(1, sizeof *writer)))
         return error_set(err, ERR_NO_MEMORY, "out of memory");
     writer->repository = repository;
@@ -286,25 +304,7 @@ enum error_code repository_finish_blocks(struct repository *repository, enum err
 {
     if (code == ERR_OK && repository->part_writer)
         code = finish_copy(repository->part_writer, err);
-    part_writer_free(repository->part_writer);
+    free_writer(repository->part_writer);
     repository->part_writer = NULL;
     return code;
-}
-
-void part_writer_free(struct part_writer *writer)
-{
-    if (!writer)
-        return;
-    for (struct slot *slot = writer->slots; slot < writer->slots + BACKUP_THREADS_MAX + 1; slot++) {
-        job_stop(&slot->job);
-        if (slot->bytes) {
-            munmap(slot->bytes, writer->repository->part_content_bytes);
-            close(slot->file);
-        }
-    }
-    if (writer->stored != MAP_FAILED)
-        munmap(writer->stored, sizeof *writer->stored);
-    sums_free(writer->sums);
-    file_list_free(&writer->files);
-    free(writer);
 }

@@ -11,6 +11,5 @@
 void part_writer_begin_stream(struct part_writer *writer, const char *stream);
 enum error_code part_writer_add(struct part_writer *writer, const void *data, size_t size, struct error *err);
 enum error_code part_writer_end_stream(struct part_writer *writer, struct error *err);
-void part_writer_free(struct part_writer *writer); /* NULL is allowed */
 
 #endif

@@ -5,7 +5,6 @@
 
 #include "backup/repository/internal.h"
 #include "backup/repository/layers.h"
-#include "backup/repository/part_writer.h"
 #include "common/base/file.h"
 
 #define PART_BYTES (256u << 20)
@@ -68,7 +67,6 @@ void repository_close(struct repository *repository)
 {
     if (!repository)
         return;
-    part_writer_free(repository->part_writer);
     free(repository->list);
     explicit_bzero(repository, sizeof *repository);
     free(repository);

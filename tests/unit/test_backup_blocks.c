@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include "backup/repository/layers.h"
+#include "backup/repository/layer_choice.h"
 #include "backup/repository/sealed.h"
 #include "backup/restore/feed.h"
 #include "backup/restore/unpack.h"
@@ -201,6 +201,11 @@ static void test_interruptions(void)
 
 static FILE *stream;
 
+static void begin_xbstream(void)
+{
+    stream = fopen("stream", "w");
+}
+
 static void put_number(uint64_t number, unsigned bytes)
 {
     for (; bytes-- > 0; number >>= 8)
@@ -260,7 +265,7 @@ static void test_xbstream(void)
     enum { REWRITE = 2 };
 
     begin("xbstream");
-    stream = fopen("stream", "w");
+    begin_xbstream();
     put_file("log", 0, 50000, 'a');
     put_file("shop/t.MAD", 0, 30000, 'b');
     put_file("holes", 0, 40000, 'c');
@@ -268,7 +273,7 @@ static void test_xbstream(void)
     put_chunk('E', 0, "empty");
     expect_what_mbstream_makes();
 
-    stream = fopen("stream", "w");
+    begin_xbstream();
     put_data("log", 0, 0, 10000, 'a');
     put_file("shop/t.MAD", 0, 30000, 'b');
     put_data("log", 0, 10000, 10000, 'e');
@@ -299,7 +304,7 @@ static void test_streams_that_are_refused(void)
     FAILS(copy_some("db2", SIZE_MAX), ERR_REFUSED, "ends inside a file");
     SHELL("ln -s /etc data/link && tar -c -f stream -C data .");
     FAILS(copy_some("db2", SIZE_MAX), ERR_REFUSED, "link is neither a file nor a folder");
-    stream = fopen("stream", "w");
+    begin_xbstream();
     put_file("shop/../../key", 0, 10, 'a');
     fclose(stream);
     FAILS(copy_some("db2", SIZE_MAX), ERR_REFUSED, "it has the path");
