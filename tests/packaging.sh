@@ -412,7 +412,7 @@ complete_words() {
 [ "$(complete_words mhactl status --end)" = --endpoints ] || fail "completion of common options"
 [ "$(complete_words mhactl --endpoints db1 : 7422 sw)" = switchover ] || fail "completion behind an address, which bash splits"
 [ "$(complete_words mhactl key derive -o Makef)" = Makefile ] || fail "completion of a key's file"
-[ "$(complete_words mhactl backup find --s)" = --since ] || fail "completion of a command's options"
+[ "$(complete_words mhactl backup find --s)" = "--since --second" ] || fail "completion of a command's options"
 [ "$(complete_words mhactl maintenance db1 o)" = "on off" ] || fail "completion of a verb's second word"
 [ "$(complete_words mhactl help job ru)" = run ] || fail "completion behind help"
 for shell in zsh fish; do
