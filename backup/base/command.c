@@ -4,6 +4,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -154,4 +155,20 @@ enum error_code command_work_as(struct command_user user, command_work *work, vo
 
     TRY(command_fork(&child, user, work, context, err));
     return command_join(&child, err);
+}
+
+enum error_code command_confirm(const struct command *command, struct error *err)
+{
+    const char *cluster = command->settings.cluster;
+    char line[256] = "", answer[256] = "";
+
+    if (command->options.yes)
+        return ERR_OK;
+    if (!isatty(STDIN_FILENO))
+        return error_set(err, ERR_REFUSED, "nothing was changed; to confirm without a terminal, add --yes");
+    printf("Type the cluster's name to go on: ");
+    fflush(stdout);
+    if (fgets(line, sizeof line, stdin) && sscanf(line, "%255s", answer) == 1 && strcmp(answer, cluster) == 0)
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED, "nothing was changed, as the answer was not \"%s\"", cluster);
 }

@@ -64,4 +64,7 @@ enum error_code command_join(struct command_child *child, struct error *err);
 enum error_code command_work_as(struct command_user user, command_work *work, void *context,
                                 struct error *err);
 
+/* Asks on the terminal for the cluster's name, unless --yes was given. ERR_REFUSED without it. */
+enum error_code command_confirm(const struct command *command, struct error *err);
+
 #endif

@@ -197,22 +197,6 @@ static void print_course(const struct over *over)
     printf("%s\n", over->status->n_nodes > 1 ? " The other database hosts are then rebuilt from it." : "");
 }
 
-static enum error_code confirm_with_operator(const struct command *command, struct error *err)
-{
-    const char *cluster = command->settings.cluster;
-    char line[256] = "", answer[256] = "";
-
-    if (command->options.yes)
-        return ERR_OK;
-    if (!isatty(STDIN_FILENO))
-        return error_set(err, ERR_REFUSED, "nothing was changed; to confirm without a terminal, add --yes");
-    printf("Type the cluster's name to go on: ");
-    fflush(stdout);
-    if (fgets(line, sizeof line, stdin) && sscanf(line, "%255s", answer) == 1 && strcmp(answer, cluster) == 0)
-        return ERR_OK;
-    return error_set(err, ERR_REFUSED, "nothing was changed, as the answer was not \"%s\"", cluster);
-}
-
 /* ---- the host's files ---- */
 
 static void close_files(struct over *over)
@@ -345,7 +329,7 @@ static enum error_code repair_node(struct over *over, struct error *err)
                ", which is used up: %s has gone on from that data.",
                spare->number, open_primary(over)->name);
     printf("\n");
-    code = confirm_with_operator(over->command, err);
+    code = command_confirm(over->command, err);
     if (code == ERR_OK)
         code = over_take_lock(over, &lock, err);
     if (code == ERR_OK)
@@ -410,7 +394,7 @@ static enum error_code plan_and_confirm(struct over *over, struct error *err)
     TRY((over->source ? plan_undo : plan_restore)(over, err));
     print_course(over);
     over_print_keeping(over);
-    return confirm_with_operator(over->command, err);
+    return command_confirm(over->command, err);
 }
 
 /* Another command may have changed the shelf while this one waited for its answer. */
@@ -520,7 +504,7 @@ static enum error_code release_kept_data(struct over *over, struct error *err)
         "This deletes the data that this host had at %s, %.0f MB in %s. There may be no other copy of it.\n",
         moment_format(kept->time_us).text, kept->bytes / 1e6,
         kept->stage == KEPT_WHOLE ? kept_path(over->shelf, kept).text : over->swap.places.datadir);
-    TRY(confirm_with_operator(over->command, err));
+    TRY(command_confirm(over->command, err));
     TRY(kept_remove(over->shelf, kept, err));
     printf("Released.\n");
     return ERR_OK;

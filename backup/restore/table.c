@@ -153,24 +153,13 @@ static enum error_code check_directory(struct table_restore *restore, struct err
 
 static enum error_code confirm_replacing(const struct table_job *job, struct error *err)
 {
-    const char *cluster = job->command->settings.cluster;
-    char line[256] = "", answer[256] = "";
-
     printf(
         "This replaces %s with what it was at the target. The present table is kept under another name, with "
         "all that is written to it until then.\n",
         table_name_show(job->naming,
                         job->outcome->present.table[0] ? &job->outcome->present : &job->wish.exact)
             .text);
-    if (job->command->options.yes)
-        return ERR_OK;
-    if (!isatty(STDIN_FILENO))
-        return error_set(err, ERR_REFUSED, "nothing was changed; to confirm without a terminal, add --yes");
-    printf("Type the cluster's name to go on: ");
-    fflush(stdout);
-    if (fgets(line, sizeof line, stdin) && sscanf(line, "%255s", answer) == 1 && strcmp(answer, cluster) == 0)
-        return ERR_OK;
-    return error_set(err, ERR_REFUSED, "nothing was changed, as the answer was not \"%s\"", cluster);
+    return command_confirm(job->command, err);
 }
 
 static enum error_code plan_and_confirm(struct table_restore *restore, struct error *err)
