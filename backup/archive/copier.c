@@ -213,7 +213,7 @@ static enum error_code await_covering_log(struct copier *copier, struct error *e
         if (code == ERR_OK || copier->hopeless ||
             waited_us > SECONDS(settings->interval_s) + COPIER_TIMEOUT_FACTOR * SECONDS(settings->timeout_s))
             return code;
-        TRY(task_pause(MIN(PAUSE_US + waited_us / 4, SECONDS(5)), err));
+        TRY(task_pause(MIN(PAUSE_US + waited_us / 8, SECONDS(5)), err));
         task_advance(0);
     }
 }

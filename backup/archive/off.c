@@ -48,6 +48,8 @@ enum error_code service_stop(const struct backup_settings *settings, struct erro
     uint64_t until_us = clock_now_us() + STOP_US;
     pid_t service = state_dir_holder(settings, LOCK_OF_SERVICE);
 
+    if (service == HOLDER_UNSEEN)
+        return error_set(err, ERR_REFUSED, "the service runs in another container; run this command there");
     if (service && kill(service, SIGTERM) != 0 && errno != ESRCH)
         return error_set(err, ERR_IO, "cannot stop the service, process %d: %s", (int)service,
                          strerror(errno));

@@ -66,9 +66,12 @@ pid_t state_dir_holder(const struct backup_settings *settings, const char *lock)
 
     if (fd < 0)
         return 0;
-    fcntl(fd, F_GETLK, &found);
+    if (fcntl(fd, F_GETLK, &found) != 0)
+        found.l_type = F_UNLCK;
     close(fd);
-    return found.l_pid > 0 ? found.l_pid : 0;
+    if (found.l_type == F_UNLCK)
+        return 0;
+    return found.l_pid > 0 ? found.l_pid : HOLDER_UNSEEN;
 }
 
 enum error_code state_dir_scratch(const struct backup_settings *settings, int *fd, struct error *err)

@@ -6,6 +6,8 @@
 
 #include <sys/types.h>
 
+#include <limits.h>
+
 #include "backup/repository/repository.h"
 
 #define LOCK_OF_SERVICE "service.lock"
@@ -14,7 +16,8 @@
 
 /* Held until this process ends, and not by its children. ERR_BUSY: another has it. */
 enum error_code state_dir_lock(const struct backup_settings *settings, const char *lock, struct error *err);
-/* 0: nobody. The holder must not ask, as that would release it. */
+/* 0: nobody; HOLDER_UNSEEN: a process of another PID namespace. The holder must not ask, as that would release it. */
+#define HOLDER_UNSEEN INT_MAX /* no process has that number, so a signal to it reaches nobody */
 pid_t state_dir_holder(const struct backup_settings *settings, const char *lock);
 /* An empty file without a name, for the caller to close. */
 enum error_code state_dir_scratch(const struct backup_settings *settings, int *fd, struct error *err);

@@ -93,6 +93,14 @@ def test_a_chain_restores_exactly(make_cluster, kind):
         assert server.query("SELECT i FROM shop.less") == [{"i": 7}]
 
 
+@pytest.mark.quick
+def test_a_copy_by_hand_does_not_wait_for_the_next_interval(make_cluster):
+    """The bed's commands run outside the service's PID namespace, as in a container next to it."""
+    shop = Shop(make_cluster, "postgresql", batches=0, keys={"interval_s": 60}, data=("db1", "db2"))
+    shop.query("INSERT INTO shop.n VALUES (-1)")
+    shop.mhactl("backup", "now", timeout_s=30)
+
+
 @pytest.mark.separate_users
 @pytest.mark.parametrize("kind", KINDS[:3])
 def test_an_interrupted_copy_and_restore_go_on(make_cluster, kind):
