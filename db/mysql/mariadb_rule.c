@@ -14,11 +14,16 @@
  *   moment every commit waits. For raising that is what counts; a status that had fallen OFF by a timeout of
  *   acks = 0 is thereby on again.
  * - The same sequence where acks = 1 is in force already would release commits that wait: then nothing may be
- *   touched. */
+ *   touched.
+ * - Switching off waits, deaf to KILL, for the acknowledgement receiver to end, and wakes it through a pipe whose
+ *   descriptor is a global variable. A receiver clears that variable after it has reported its end, so a late one
+ *   clears its successor's, and no statement shows when it is gone. The successor then wakes only for a replica's
+ *   socket, on which nothing comes once semi-sync is off: the next switching off hangs until one is shut down. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/clock.h"
+#include "common/base/log.h"
 #include "db/mysql/mariadb.h"
 
 #define RELEASE_US 1000000
@@ -111,6 +116,25 @@ enum error_code mariadb_senders_stuck(struct session *session, bool *out, struct
     enum error_code code = session_ask_number(session, STATEMENT_SENDERS_STUCK, NO_ARGUMENTS, &stuck, err);
 
     *out = stuck != 0;
+    return code;
+}
+
+enum error_code mariadb_wake_ack_receiver(struct session *session, struct error *err)
+{
+    MYSQL_RES *senders;
+    MYSQL_ROW row;
+    enum error_code code = ERR_OK;
+
+    TRY(session_ask(session, STATEMENT_SENDERS_IN_THE_WAY, NO_ARGUMENTS, &senders, err));
+    while (code == ERR_OK && senders && (row = mysql_fetch_row(senders))) {
+        code = session_run(session, STATEMENT_KILL, ARGUMENTS(row[0]), err);
+        if (code == ERR_OK)
+            log_warning("switching semi-sync off hangs in the server: ended dump thread %s to let it finish",
+                        row[0]);
+        else if (code == ERR_REFUSED) /* gone by itself, say: no reason to fail a probe */
+            code = ERR_OK;
+    }
+    mysql_free_result(senders);
     return code;
 }
 

@@ -179,6 +179,12 @@ const struct dialect_row mariadb_statements[] = {
     {STATEMENT_SENDERS_STUCK, ANY,
      "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND = 'Killed' AND TIME_MS > 2000 "
      "AND STATE = 'Waiting to finalize termination'"},
+    /* Of a STATEMENT_SEMI_SYNC_OFF that hangs. Only those that were there before it: so none is named again
+       when it has come back, whatever the statement waits for. */
+    {STATEMENT_SENDERS_IN_THE_WAY, ANY,
+     "SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND TIME_MS > "
+     "(SELECT MAX(TIME_MS) FROM information_schema.PROCESSLIST WHERE TIME_MS > 500 AND "
+     "INFO LIKE 'SET GLOBAL rpl_semi_sync_master_enabled%')"},
     {STATEMENT_RULE_TIMEOUT, ANY, "SET GLOBAL rpl_semi_sync_master_timeout = $1"},
     {STATEMENT_RULE_WAIT_NO_REPLICA, ANY, "SET GLOBAL rpl_semi_sync_master_wait_no_slave = $1"},
     {STATEMENT_RULE_WAIT_POINT, ANY, "SET GLOBAL rpl_semi_sync_master_wait_point = 'AFTER_SYNC'"},
