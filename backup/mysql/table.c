@@ -271,11 +271,17 @@ static enum error_code create_table(struct load *load, size_t index, struct erro
     const char *table = load->tables.names[index], *options = NULL;
     struct name_list shown = {0}, items = {0};
     struct text statement = {0};
-    enum error_code code =
-        load_ask_source(load, &shown, err, "SHOW CREATE TABLE %s", QUOTED(MYSQL_NAME, table));
+    enum error_code code;
 
+    /* Otherwise MySQL turns the characters of four bytes in an expression into question marks. */
+    TRY(query_run(&load->source, err, "SET character_set_results = NULL"));
+    code = load_ask_source(load, &shown, err, "SHOW CREATE TABLE %s", QUOTED(MYSQL_NAME, table));
+    if (code == ERR_OK)
+        code = query_run(&load->source, err, "SET NAMES utf8mb4");
     if (code == ERR_OK && (shown.count != 2 || !(options = definition_split(shown.names[1], &items))))
         code = error_set(err, ERR_CORRUPT, "its definition cannot be read");
+    if (code == ERR_OK)
+        code = load_mend_strings(load, table, &items, err);
     if (code == ERR_OK) {
         text_add(&statement, "CREATE TABLE %s (", LOAD_WORK_NAME(load, index));
         add_items(load, &items, &statement);
