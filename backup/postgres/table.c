@@ -312,7 +312,7 @@ static enum error_code load_table(struct bringing *bringing, struct error *err)
                                err));
         table_note(bringing->job, TOPIC_OTHER, "its database was missing, and was created", "");
     }
-    text_add(&bringing->first, "BEGIN;\n");
+    text_add(&bringing->first, "%s", pg_script_begin);
     TRY(run_script(bringing, PG_LIVE, pg_script_objects, err));
     TRY(run_script(bringing, PG_RESTORED, pg_script_detach, err));
     TRY(run_script(bringing, PG_RESTORED, pg_script_gather, err));

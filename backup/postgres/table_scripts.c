@@ -116,6 +116,9 @@ const char pg_script_detach[] =
     "WHERE inhparent = " ROOT " AND inhrelid NOT " IN_FAMILY ";\n"
     "SELECT 'other', 'empty, as no backup has the rows of unlogged tables', oid::regclass FROM pg_class\n"
     "WHERE oid " IN_FAMILY " AND relpersistence = 'u';\n"
+    "SELECT 'other', 'only --database brings back the large objects that these columns may refer to', attname\n"
+    "FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = " ROOT " AND attnum > 0\n"
+    "  AND 'oid'::regtype IN (t.oid, typbasetype) AND EXISTS (SELECT FROM pg_largeobject_metadata);\n"
     "SELECT 'other', 'it is not added to these publications again', pubname\n"
     "FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid WHERE prrelid = " ROOT ";\n"
     "SELECT DISTINCT 'other', 'these views are not created again', ev_class::regclass::text\n"
@@ -191,6 +194,20 @@ const char pg_script_gather[] =
     "SELECT format('ALTER TABLE %s DROP CONSTRAINT %I', host, name) FROM keys \\gexec\n";
 
 /* ---- on the live server ---- */
+
+/* A dump only adds grants, so the loader's default privileges would come on top. They are back before the commit. */
+const char pg_script_begin[] =
+    "BEGIN;\n"
+    "CREATE TEMP TABLE defaults AS SELECT privilege_type, is_grantable,\n"
+    "  CASE defaclobjtype WHEN 'r' THEN 'TABLES' ELSE 'SEQUENCES' END AS objects,\n"
+    "  CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END AS name\n"
+    "FROM pg_default_acl, aclexplode(defaclacl) WHERE pg_get_userbyid(defaclrole) = current_user\n"
+    "  AND defaclnamespace = 0 AND defaclobjtype IN ('r', 'S') AND grantee <> defaclrole;\n"
+    "SELECT DISTINCT format('ALTER DEFAULT PRIVILEGES REVOKE ALL ON %s FROM %s', objects, name) FROM defaults \\gexec\n";
+
+static const char return_defaults[] =
+    "SELECT format('ALTER DEFAULT PRIVILEGES GRANT %s ON %s TO %s %s', privilege_type, objects, name,\n"
+    "  CASE WHEN is_grantable THEN 'WITH GRANT OPTION' END) FROM defaults \\gexec\n";
 
 static const char helpers[] =
     "CREATE TEMP TABLE said (topic text, heading text, item text);\n"
@@ -358,4 +375,5 @@ static const char commit[] =
 
 /* clang-format on */
 
-const char *const pg_scripts_place[] = {helpers, add_keys, set_aside, move_home, commit, NULL};
+const char *const pg_scripts_place[] = {return_defaults, helpers, add_keys, set_aside,
+                                        move_home,       commit,  NULL};

@@ -30,6 +30,8 @@ extern const char pg_script_roles[], pg_script_objects[];
 extern const char pg_script_neighbours[];
 /* One value for people: what --replace cannot carry over, or "". */
 extern const char pg_script_dependants[];
+/* Begins the transaction in which a table is loaded. */
+extern const char pg_script_begin[];
 /* After the dump of the work schemas, in its transaction, which they commit. NULL at the end. */
 extern const char *const pg_scripts_place[];
 

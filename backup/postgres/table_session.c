@@ -208,5 +208,12 @@ enum error_code pg_sides_transfer(struct pg_sides *sides, const struct pg_transf
     struct table_client client;
     enum error_code code = send_transfer(sides, transfer, &client, err);
 
-    return end_psql(&client, PG_LIVE, code, values, err);
+    code = end_psql(&client, PG_LIVE, code, values, err);
+    /* A dump empties the search_path, so that nobody can slip the superuser a function of their own. */
+    if (code == ERR_IO && strstr(err->text, "does not exist at character"))
+        text_append(
+            err->text, sizeof err->text,
+            "; if a function uses that name without its schema, run ALTER FUNCTION ... SET search_path and "
+            "restore the table with --table, or give --into DIRECTORY alone");
+    return code;
 }
