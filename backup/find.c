@@ -9,6 +9,7 @@
 #include "backup/repository/chain.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/table_names.h"
+#include "backup/restore/table_name.h"
 #include "backup/suspects.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
@@ -30,7 +31,6 @@ static enum error_code read_question(struct search *search, struct error *err)
 {
     const struct command_options *options = &search->command->options;
     uint64_t now_us = clock_wall_us(), span_us, since_us;
-    size_t length = 0;
 
     if (!options->since)
         return error_set(err, ERR_INVALID, "say how far back to search: --since 2h, or a time with its zone");
@@ -42,9 +42,10 @@ static enum error_code read_question(struct search *search, struct error *err)
         return error_set(err, ERR_INVALID, "--since %s is in the future; check its time zone",
                          options->since);
     search->suspects.since_us = since_us - since_us % SECOND_US; /* MariaDB's stamps are whole seconds */
-    for (const char *at = options->table; at && *at && length < sizeof search->table - 1; at++)
-        if (*at != '`' && *at != '"')
-            search->table[length++] = *at;
+    table_name_unquote(options->table ?: "", search->table, sizeof search->table);
+    /* The names that are read from PostgreSQL's catalogues have no quotes in them. */
+    for (char *at = search->table; !search->command->kind->log->logical && (at = strpbrk(at, "`\""));)
+        memmove(at, at + 1, strlen(at));
     search->suspects.table = options->table ? search->table : NULL;
     return ERR_OK;
 }
@@ -286,7 +287,7 @@ static void print_table(const struct search *search)
         printf(
             "Rows that a foreign key changes, as by ON DELETE CASCADE, may not be in the log. Search for the "
             "parent table too.\n");
-    else if (suspects->table && !suspects->count)
+    else if (suspects->table)
         printf("Rows are listed under their partition, and those of an unlogged table are not in the log.\n");
     if (suspects->unnamed)
         printf("No copy has the names of some tables, so --table misses their deletes and updates.%s\n",

@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
@@ -17,6 +18,7 @@
 #include "common/base/io.h"
 #include "common/net/control_client.h"
 #include "common/status/status.h"
+#include "db/space.h"
 
 #define WORK_FOLDER "mha4rdb-table"
 #define STATUS_MS 5000
@@ -151,6 +153,28 @@ static enum error_code check_directory(struct table_restore *restore, struct err
     return restore_remove(command, restore->directory, err);
 }
 
+/* The table's size is known only after the long restore, whose files may lie on the same disk. */
+static enum error_code check_data_directory(const struct table_restore *restore, struct error *err)
+{
+    const char *datadir = restore->job.datadir;
+    uint64_t free_bytes = space_free_bytes(datadir), taken = table_reserve_bytes(datadir), max_bytes;
+    uint64_t all_bytes = restore_needed_bytes(&restore->plan);
+    struct stat live, work;
+
+    if (stat(datadir, &live) == 0 && stat(restore->parent, &work) == 0 && live.st_dev == work.st_dev)
+        taken += all_bytes;
+    if (free_bytes <= taken)
+        return error_set(
+            err, ERR_REFUSED,
+            "the restore needs more than %.1f MB in %s, but only %.1f MB are free; make room first",
+            taken / 1e6, datadir, free_bytes / 1e6);
+    max_bytes = (free_bytes - taken) / TABLE_ROOM_FACTOR;
+    if (max_bytes < all_bytes)
+        printf("%s has room for a %s of up to %.0f MB. If it turns out larger, nothing is restored.\n",
+               datadir, restore->job.wish.exact.table[0] ? "table" : "database", max_bytes / 1e6);
+    return ERR_OK;
+}
+
 static enum error_code confirm_replacing(const struct table_job *job, struct error *err)
 {
     printf(
@@ -181,6 +205,7 @@ static enum error_code plan_and_confirm(struct table_restore *restore, struct er
     TRY(run_step(restore, restore->kind->check, err));
     TRY(check_directory(restore, err));
     restore_print_plan(&restore->plan);
+    TRY(check_data_directory(restore, err));
     return command->options.replace ? confirm_replacing(job, err) : ERR_OK;
 }
 

@@ -48,7 +48,7 @@ uint64_t table_reserve_bytes(const char *folder)
 
 enum error_code table_check_room(struct table_job *job, uint64_t bytes, struct error *err)
 {
-    uint64_t needed = 2 * bytes + table_reserve_bytes(job->datadir),
+    uint64_t needed = TABLE_ROOM_FACTOR * bytes + table_reserve_bytes(job->datadir),
              free_bytes = space_free_bytes(job->datadir);
 
     job->outcome->bytes = bytes;

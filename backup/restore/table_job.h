@@ -13,6 +13,7 @@
 #define TABLE_WORK_PATTERN "^" TABLE_WORK_PREFIX "[0-9a-f]{13}(_[0-9]+)?$"
 #define TABLE_RESTORED "restored"
 #define TABLE_REPLACED "replaced"
+#define TABLE_ROOM_FACTOR 2 /* the rows, and their log */
 
 enum table_stage {
     TABLE_UNTOUCHED, /* nothing has its final name */

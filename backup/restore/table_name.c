@@ -116,6 +116,19 @@ static enum error_code read_parts(const struct table_naming *naming, const char 
     return ERR_OK;
 }
 
+void table_name_unquote(const char *typed, char *out, size_t size)
+{
+    out[0] = '\0';
+    for (const char *at = typed; at && *at;) {
+        char exact[TABLE_NAME_BYTES] = "", folded[TABLE_NAME_BYTES];
+
+        at = read_part(at, true, false, exact, folded);
+        text_append(out, size, "%s%s", exact, at && *at == '.' ? "." : "");
+        if (at && *at == '.')
+            at++;
+    }
+}
+
 static void fill_name(char parts[PARTS_MAX][TABLE_NAME_BYTES], unsigned count, struct table_name *out)
 {
     strcpy(out->database, parts[0]);

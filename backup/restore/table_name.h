@@ -45,6 +45,8 @@ void name_list_free(struct name_list *list);
  * are doubled inside. ERR_INVALID: malformed or too long. ERR_REFUSED: it is the server's own, or ours. */
 enum error_code table_name_read(const struct table_naming *naming, const char *table, const char *database,
                                 const char *as, struct table_wish *out, struct error *err);
+/* The parts with dots between them and without their quotes, as the log has them. */
+void table_name_unquote(const char *typed, char *out, size_t size);
 bool table_name_is_reserved(const struct table_naming *naming, const char *database, const char *schema,
                             const char *table);
 /* `catalogue` has three names for each entry, as in struct table_name. Two typed parts are a database and a table in

@@ -118,11 +118,25 @@ def mistakes(story):
 
 
 def no_room(story):
-    small = story.cluster.client.directory("small", 0, 0o755)
-    command = story.command(story.primary, "restore", "--to", story.target, "--into", small, "--table", "d.item", "--replace")
-    result = subprocess.run(["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=20m none "$0" && exec "$@"', small, *command],
-                            input="", text=True, capture_output=True)
-    assert result.returncode == 1 and "make room first" in result.stderr and "This replaces" not in result.stdout, result
+    def ask(folder, size):
+        """Only the command sees a disk of that size there."""
+        command = story.command(story.primary, *story.arguments("--table", "d.item", "--replace"))
+        result = subprocess.run(["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=%s none "$0" && %s && exec "$@"' % size, folder, *command],
+                                input="", text=True, capture_output=True)
+        assert result.returncode == 1, result
+        return result.stdout + result.stderr
+
+    datadir = story.primary.server.datadir
+    for folder, size in (story.work, ("20m", "true")), (datadir, ("4m", 'fallocate -l 4m "$0/full"')):
+        said = ask(folder, size)
+        assert "in %s" % folder in said and "make room first" in said and "This replaces" not in said, said
+    assert re.search(r"has room for a table of up to 2 MB.*This replaces", ask(datadir, ("4m", "true")), re.S)
+
+
+def found_as_typed(story):
+    said = story.mhactl("backup", "find", "--since", "1h", "--table", typed("d", 'qu"o`te')).stdout
+    assert re.search(r"deletes from d\.qu\S+te \(1 row", said), said
+    assert story.kind != "postgresql" or "under their partition" in said
 
 
 # -- MariaDB, MySQL and Galera --
@@ -147,6 +161,11 @@ def fill_mysqld(story):
         "CREATE TRIGGER `each` AFTER INSERT ON d.item /* for each */ FOR EACH ROW BEGIN INSERT INTO d.audit (what) VALUES ('it''s; new'); END",
         "CREATE FUNCTION two() RETURNS INT DETERMINISTIC RETURN 2", "CREATE VIEW z AS SELECT id FROM parted", "CREATE VIEW a AS SELECT * FROM z",
         "CREATE EVENT tidy ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM d.audit")
+    story.sql("""CREATE TABLE faces (id INT PRIMARY KEY, e ENUM('it''s', '😀', '?', '😎?') DEFAULT '😎?', s SET('a', '😀'),
+                 t VARCHAR(9) DEFAULT '😀''\\\\' COMMENT 'why?', b ENUM('a', x'ff') CHARSET binary,
+                 g VARCHAR(20) AS (CONCAT(t, '😀')) STORED) CHARSET utf8mb4 COLLATE utf8mb4_bin""",
+              "INSERT INTO faces (id, e, s, b) VALUES (1, 2, 3, 2), (2, 3, 2, 1)",
+              'CREATE TABLE `qu"o``te` (id INT PRIMARY KEY)', 'INSERT INTO `qu"o``te` VALUES (1)')
     if story.kind != "mysql":
         story.sql("CREATE SEQUENCE numbers INCREMENT %d NOCACHE" % (story.kind == "mariadb"),
                   "CREATE TABLE drawn (id INT PRIMARY KEY DEFAULT NEXTVAL(numbers), u UUID, a INET6)",
@@ -186,6 +205,14 @@ def mysqld_odd_names(story):
     story.everywhere([(8,)], "SELECT * FROM " + backticks(ODD_DATABASE, ODD_TABLE))
 
 
+def mysqld_characters_that_are_not_shown(story):
+    story.restore("--table", "d.faces")
+    original, copy = (story.sql("INSERT INTO %s (id) VALUES (3)" % name, "SELECT HEX(e), HEX(s), HEX(t), HEX(b), HEX(g) FROM %s ORDER BY id" % name)
+                      for name in ("faces", "faces_restored"))
+    assert copy == original
+    story.everywhere(original, "SELECT HEX(e), HEX(s), HEX(t), HEX(b), HEX(g) FROM faces_restored ORDER BY id")
+
+
 def mysqld_database(story):
     said = story.restore("--database", "d", "--as", "Other one")
     assert "live data: tidy" in said
@@ -217,9 +244,11 @@ def test_tables_and_databases(make_cluster, kind):
     story.items = story.sql(ITEM % "item")
     story.definitions = definitions(story)
     story.drawn = story.try_sql("SELECT * FROM drawn")
+    story.sql("SET binlog_format = ROW", 'DELETE FROM `qu"o``te`')
     story.mark_target()
     story.sql("DELETE FROM item WHERE id > 0", "INSERT INTO item (id, maker) VALUES (500, 1)", "DROP DATABASE " + backticks(ODD_DATABASE))
-    story.go_through(mistakes, no_room, mysqld_copy, mysqld_replace, mysqld_odd_names, mysqld_database)
+    story.go_through(mistakes, no_room, found_as_typed, mysqld_copy, mysqld_replace, mysqld_odd_names,
+                     mysqld_characters_that_are_not_shown, mysqld_database)
 
 
 # -- PostgreSQL --
@@ -250,7 +279,13 @@ def fill_postgresql(story):
         """CREATE TABLE side.parted (id SERIAL PRIMARY KEY, m side.mood CHECK (side.rank(m) = 1), ms side.mood[], s side.small, c side.citext,
            n INT DEFAULT nextval('side.shared'), maker INT REFERENCES maker) PARTITION BY RANGE (id)""",
         "CREATE TABLE side.low PARTITION OF side.parted FOR VALUES FROM (0) TO (2)", "CREATE TABLE high PARTITION OF side.parted DEFAULT",
-        "INSERT INTO side.parted (m, ms, s, c, maker) VALUES ('low', '{high}', 1, 'Ab', 1), ('high', NULL, 2, 'cd', 1)")
+        "INSERT INTO side.parted (m, ms, s, c, maker) VALUES ('low', '{high}', 1, 'Ab', 1), ('high', NULL, 2, 'cd', 1)",
+        "CREATE TABLE paper (id SERIAL, body OID)", "INSERT INTO paper (body) VALUES (lo_from_bytea(0, 'text'))",
+        'CREATE TABLE "qu""o`te" AS SELECT 1 AS id')
+    story.sql("CREATE DATABASE loose", database=None)
+    story.sql("CREATE FUNCTION one() RETURNS INT LANGUAGE sql AS 'SELECT 1'",
+              "CREATE FUNCTION two() RETURNS INT LANGUAGE plpgsql AS 'BEGIN RETURN 2 * one(); END'",
+              "CREATE TABLE checked (n INT CHECK (n < two()))", "INSERT INTO checked VALUES (1)", database="loose")
 
 
 def postgresql_copy(story):
@@ -298,8 +333,26 @@ def postgresql_odd_names(story):
     story.everywhere([(8, "é", "LATIN1")], "SELECT *, current_setting('server_encoding') FROM " + typed(ODD_TABLE), database=ODD_DATABASE)
 
 
+def postgresql_later_default_privileges(story):
+    defaults = "SELECT defaclobjtype, defaclacl::text FROM pg_default_acl ORDER BY 1"
+    before = story.sql("ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO keeper WITH GRANT OPTION",
+                       "ALTER DEFAULT PRIVILEGES GRANT USAGE ON SEQUENCES TO PUBLIC", defaults)
+    said = story.restore("--table", "d.paper")
+    assert story.sql("SELECT has_table_privilege('keeper', 'paper_restored', 'SELECT'), "
+                     "has_sequence_privilege('keeper', pg_get_serial_sequence('paper_restored', 'id'), 'USAGE')") == [(False, False)]
+    assert story.sql(defaults) == before
+    assert re.search("large objects.*: body", said)
+
+
+def postgresql_function_that_needs_a_search_path(story):
+    assert "SET search_path" in story.restore("--table", "loose.checked", status=1)
+    story.sql("ALTER FUNCTION two() SET search_path = public", database="loose")
+    story.restore("--table", "loose.checked")
+
+
 def postgresql_database(story):
     assert "Restored d as d_restored" in story.restore("--database", "d")
+    assert story.value("SELECT lo_get(body) FROM paper", database="d_restored") == b"text"
     story.everywhere(story.items, PG_ITEM % "item", database="d_restored")
     assert story.sql("INSERT INTO item DEFAULT VALUES", "SELECT COUNT(*) FROM audit", database="d_restored") == [(3,)]
     story.sql("DROP DATABASE d WITH (FORCE)", database=None)
@@ -315,11 +368,13 @@ def test_tables_and_databases_of_postgresql(make_cluster):
     story.sql("INSERT INTO item (maker, f, b, at, t) VALUES (1, 1.2345678, '\\x00ff5c', '2026-10-25 02:30:00.5+05:30', E'😀\\n\\\\.\\n\\\\! x')",
               "INSERT INTO item (maker, parent) VALUES (2, 1), (NULL, NULL)")
     story.items, story.parted = story.sql(PG_ITEM % "item"), story.sql(PG_ITEM % "side.parted")
+    story.sql('DELETE FROM "qu""o`te"')
     story.mark_target()
     story.sql("DELETE FROM item WHERE id > 1", "SELECT setval('item_id_seq', 99), setval('item_n_seq', 99)",
               "INSERT INTO item (maker) VALUES (1)", "DROP SCHEMA side CASCADE", "DROP OWNED BY leaver", "DROP ROLE leaver",
               "DROP DATABASE %s WITH (FORCE)" % typed(ODD_DATABASE))
-    story.go_through(mistakes, no_room, postgresql_copy, postgresql_replace, postgresql_dropped_schema, postgresql_odd_names, postgresql_database)
+    story.go_through(mistakes, no_room, found_as_typed, postgresql_copy, postgresql_replace, postgresql_dropped_schema, postgresql_odd_names,
+                     postgresql_later_default_privileges, postgresql_function_that_needs_a_search_path, postgresql_database)
 
 
 # -- all kinds --
