@@ -96,7 +96,7 @@ static void take_request(struct service *service, struct client *client)
 {
     uint8_t packed[LAUNCHER_MESSAGE_BYTES];
     ssize_t got = recv(client->fd, packed, sizeof packed, MSG_TRUNC);
-    struct error err = {ERR_INVALID, "the order is malformed"};
+    struct error err = {ERR_INVALID, .text = "the order is malformed"};
     Mha__LauncherRequest *request;
 
     if (got <= 0) {
@@ -120,7 +120,7 @@ static void take_request(struct service *service, struct client *client)
 static void accept_client(struct service *service)
 {
     struct client client = {.fd = accept4(service->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK)};
-    struct error err = {ERR_BUSY, "mha4rdb-galera has too many connections"};
+    struct error err = {ERR_BUSY, .text = "mha4rdb-galera has too many connections"};
     Mha__LauncherReport report = MHA__LAUNCHER_REPORT__INIT;
     struct ucred peer;
     socklen_t size = sizeof peer;

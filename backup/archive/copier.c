@@ -221,10 +221,7 @@ static enum error_code await_covering_log(struct copier *copier, struct error *e
 /* The next copy goes on from its parts, unless the log needs their room. */
 static bool is_worth_keeping(const struct copier *copier, const struct error *err)
 {
-    const char *const no_room[] = {"nearly full", strerror(ENOSPC), "quota", "Quota", NULL};
-
-    return copier->command->settings.add_only ||
-           (copier->by_blocks && !copier->hopeless && !text_has_any(err->text, no_room));
+    return copier->command->settings.add_only || (copier->by_blocks && !copier->hopeless && !err->no_room);
 }
 
 static void print_result(const struct copier *copier)

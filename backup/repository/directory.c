@@ -19,6 +19,12 @@
 
 #define STEP_BYTES (8 << 20)
 
+/* Straight after the call that gave `code`. */
+static enum error_code mark_if_full(enum error_code code, struct error *err)
+{
+    return room_mark_error(code, errno == ENOSPC || errno == EDQUOT, err);
+}
+
 static enum error_code directory_error(const char *action, struct error *err)
 {
     int cause = errno;
@@ -30,7 +36,7 @@ static enum error_code directory_error(const char *action, struct error *err)
     if (user)
         return error_set(err, ERR_IO, "user %s (uid %u) cannot %s: %s", user->pw_name, user->pw_uid, action,
                          strerror(cause));
-    return error_set(err, ERR_IO, "cannot %s: %s", action, strerror(cause));
+    return mark_if_full(error_set(err, ERR_IO, "cannot %s: %s", action, strerror(cause)), err);
 }
 
 /* The hosts' users may have different ids, so whoever may use a folder may use what is made in it, whatever the
@@ -208,7 +214,7 @@ static enum error_code fill_file(const struct storage *storage, int file, int in
 
     for (uint64_t done = 0; done < limit && job_bytes() - start == done; done += STEP_BYTES) {
         TRY(room_check(storage->settings, storage->root.text, 0, err));
-        TRY(job_copy(in, file, MIN(STEP_BYTES, limit - done), err));
+        TRY(mark_if_full(job_copy(in, file, MIN(STEP_BYTES, limit - done), err), err));
         if (sync_file_range(file, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE) != 0 &&
             errno != ENOSYS)
             return directory_error("write it", err);

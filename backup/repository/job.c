@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "backup/repository/room.h"
 #include "common/base/clock.h"
 
 #define LOOK_MS 500
@@ -104,7 +105,9 @@ enum error_code job_finish(struct storage_job *job, uint64_t *bytes, struct erro
     if (!well)
         code = error_set(err, ERR_IO, "%s: the process that handled it %s", shared->subject, how);
     else if (shared->error.code)
-        code = error_set(err, shared->error.code, "%s: %s", shared->subject, shared->error.text);
+        code =
+            room_mark_error(error_set(err, shared->error.code, "%s: %s", shared->subject, shared->error.text),
+                            shared->error.no_room, err);
     if (bytes)
         *bytes = shared->bytes;
     forget_job(job);

@@ -50,7 +50,7 @@ uint64_t job_bytes(void);
 void job_set_subject(const char *subject);
 /* From now on job_stop cancels it (task.h), and kills it only after JOB_WIND_UP_MS. */
 void job_ask_to_wind_up(void);
-/* Copies up to `limit` bytes, as progress. */
+/* Copies up to `limit` bytes, as progress. After ERR_IO, errno says why. */
 enum error_code job_copy(int in, int out, uint64_t limit, struct error *err);
 
 #endif

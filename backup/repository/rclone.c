@@ -15,6 +15,7 @@
 #include "backup/base/command.h"
 #include "backup/base/task.h"
 #include "backup/base/tool.h"
+#include "backup/repository/room.h"
 #include "backup/repository/storage.h"
 #include "common/base/clock.h"
 #include "common/base/io.h"
@@ -258,6 +259,18 @@ static enum error_code make_call(void *context, struct error *err)
     return finish_rclone(&tool, call, err);
 }
 
+/* Its exit status does not tell, and each kind of remote has its own words. */
+static bool says_full(const char *complaint)
+{
+    static const char *const words[] = {"no space left", "quota", "insufficient storage",
+                                        "insufficient_space", "storagefull"};
+
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (strcasestr(complaint, words[i]))
+            return true;
+    return false;
+}
+
 static enum error_code run_rclone(const struct storage *storage, struct call call, struct error *err)
 {
     const char *config = storage->settings->rclone_config;
@@ -273,7 +286,7 @@ static enum error_code run_rclone(const struct storage *storage, struct call cal
     if (call.third > 0 && call.third != file)
         close(call.third);
     io_close(&file);
-    return code;
+    return room_mark_error(code, code == ERR_IO && says_full(err->text), err);
 }
 
 /* ---- the storage ---- */

@@ -2,7 +2,8 @@
  *
  * Calls block, and can be cancelled (task.h). ERR_IO: the storage or a tool failed. ERR_TIMEOUT: no progress
  * for timeout_s. ERR_CORRUPT: a file is damaged, missing or not ours (trust.h). ERR_REFUSED: the wrong key.
- * ERR_NEWER: a later format. Each error names the file. Descriptors stay the caller's, and `err` is never NULL. */
+ * err->no_room: the storage is full. ERR_NEWER: a later format. Each error names the file.
+ * Descriptors stay the caller's, and `err` is never NULL. */
 #ifndef MHA_BACKUP_REPOSITORY_REPOSITORY_H
 #define MHA_BACKUP_REPOSITORY_REPOSITORY_H
 

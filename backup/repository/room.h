@@ -4,9 +4,11 @@
 
 #include "backup/base/settings.h"
 
-/* ERR_IO: this is a database host, and `bytes` more in `folder` would leave less than 5 % of its file system
+/* ERR_IO, with no_room: this is a database host, and `bytes` more in `folder` would leave less than 5 % of its file system
  * or 1 GB, whichever is smaller. */
 enum error_code room_check(const struct backup_settings *settings, const char *folder, uint64_t bytes,
                            struct error *err);
+/* Returns `code`. If that is ERR_IO, err->no_room becomes `is_full`. */
+enum error_code room_mark_error(enum error_code code, bool is_full, struct error *err);
 
 #endif

@@ -1,5 +1,6 @@
 #include "common/base/error.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,12 +11,14 @@ enum error_code error_set(struct error *err, enum error_code code, const char *f
 {
     if (err) {
         va_list args;
-        int length;
+        int length, cause = errno;
         va_start(args, format);
         length = vsnprintf(err->text, sizeof err->text, format, args);
         va_end(args);
         secret_hide(err->text, length >= (int)sizeof err->text);
         err->code = code;
+        err->no_room = false;
+        errno = cause;
     }
     return code;
 }

@@ -6,6 +6,8 @@
 #ifndef MHA_BASE_ERROR_H
 #define MHA_BASE_ERROR_H
 
+#include <stdbool.h>
+
 enum error_code {
     ERR_OK = 0,
     ERR_INVALID,    /* the input is wrong: a setting, an argument, a message */
@@ -25,13 +27,14 @@ enum error_code {
 struct error {
     enum error_code code;
     char text[ERROR_TEXT_BYTES]; /* NUL-terminated, cut to fit */
+    bool no_room;                /* with ERR_IO from a backup's storage: it is full; error_set clears it */
 };
 
-/* Fill `err` (NULL is allowed) and return `code`, so that `return error_set(...)` reads well. */
+/* Fill `err` (NULL is allowed) and return `code`, so that `return error_set(...)` reads well. errno stays. */
 enum error_code error_set(struct error *err, enum error_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Put "context: " before the text that is there, and return its code. */
+/* Put "context: " before the text that is there, and return its code. The rest stays. */
 enum error_code error_prefix(struct error *err, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -1,5 +1,7 @@
 /* Copies that are stored by blocks, judged against what tar and mbstream make of the same streams. */
 #include <fcntl.h>
+#include <sched.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -197,6 +199,61 @@ static void test_interruptions(void)
     FAILS(unpack(), ERR_CORRUPT, "parts/000000: the file is missing");
 }
 
+/* ---- a full storage ---- */
+
+/* Only this process and its children see it. */
+static bool mount_small_disk(const char *folder)
+{
+    unsigned user = geteuid(), group = getegid();
+
+    if (unshare(CLONE_NEWNS | (user ? CLONE_NEWUSER : 0)) != 0)
+        return false;
+    if (user) {
+        SHELL("cd /proc/%d && echo deny >setgroups && echo %u %u 1 >uid_map && echo %u %u 1 >gid_map",
+              getpid(), user, user, group, group);
+    }
+    return mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 && mkdir(folder, 0700) == 0 &&
+           mount("tmpfs", folder, "tmpfs", 0, "size=1m") == 0;
+}
+
+static void expect_no_room(const char *cluster, const char *words)
+{
+    begin(cluster);
+    FAILS(copy_some("db2", SIZE_MAX), ERR_IO, words);
+    CU_ASSERT(err.no_room);
+    SHELL("rm -r small/*");
+}
+
+static void test_a_full_storage_is_told_from_other_failures(void)
+{
+    if (!mount_small_disk("small")) {
+        printf("skipped, as nothing can be mounted here ");
+        return;
+    }
+    SHELL("rm -rf data && mkdir data && " NOISE("file", 2000000) " && tar -c -f stream -C data .");
+    SHELL("printf '[here]\\ntype = local\\n' >rclone.conf && chmod 600 rclone.conf");
+    snprintf(settings.rclone_config, sizeof settings.rclone_config, "%s/rclone.conf", top);
+    snprintf(settings.repository, sizeof settings.repository, "rclone:here:%s/small", top);
+    expect_no_room("remote", "no space left");
+    snprintf(settings.repository, sizeof settings.repository, "%s/small", top);
+    expect_no_room("share", "No space left");
+
+    begin("reserve");
+    settings.member = true;
+    SHELL("! cat /dev/zero >small/rest 2>/dev/null");
+    FAILS(copy_some("db2", SIZE_MAX), ERR_IO, "nearly full");
+    CU_ASSERT(err.no_room);
+    settings.member = false;
+    SHELL("rm small/rest");
+
+    begin("quota");
+    OK(storage_put_text(&repository->storage, "file", "text", &err));
+    FAILS(storage_put_text(&repository->storage, "file/below", "text", &err), ERR_IO, "quota");
+    CU_ASSERT(!err.no_room);
+    CU_ASSERT(umount("small") == 0);
+    strcpy(settings.repository, top);
+}
+
 /* ---- xbstream ---- */
 
 static FILE *stream;
@@ -367,6 +424,7 @@ int main(void)
     CU_ADD_TEST(suite, test_random_histories);
     CU_ADD_TEST(suite, test_when_a_copy_is_full);
     CU_ADD_TEST(suite, test_interruptions);
+    CU_ADD_TEST(suite, test_a_full_storage_is_told_from_other_failures);
     CU_ADD_TEST(suite, test_xbstream);
     CU_ADD_TEST(suite, test_streams_that_are_refused);
     CU_ADD_TEST(suite, test_what_age_encrypts);
