@@ -294,21 +294,25 @@ static enum error_code get_file(const struct storage *storage, const char *path,
     return get_beginning(storage, path, out, JOB_ALL, err);
 }
 
+/* Takes the next line of the file `names`. false: there is none. */
+static bool take_name(int names, struct path *out)
+{
+    ssize_t got = read(names, out->text, sizeof out->text - 1);
+
+    out->text[MAX(got, 0)] = '\0';
+    out->text[strcspn(out->text, "\n")] = '\0';
+    return got > 0 && lseek(names, (off_t)strlen(out->text) + 1 - got, SEEK_CUR) >= 0;
+}
+
 static enum error_code get_many(const struct storage *storage, int names, const char *directory,
                                 struct error *err)
 {
-    FILE *file = fdopen(names, "r");
     enum error_code code = ERR_OK;
-    struct path name;
 
-    if (!file)
-        return error_set(err, ERR_NO_MEMORY, "out of memory");
-    while (code == ERR_OK && fgets(name.text, sizeof name.text, file)) {
-        struct path to;
+    for (struct path name; code == ERR_OK && take_name(names, &name);) {
+        struct path to = path_join(directory, name.text);
         int out;
 
-        name.text[strcspn(name.text, "\n")] = '\0';
-        to = path_join(directory, name.text);
         job_set_subject(path_join(storage->root.text, name.text).text);
         for (char *slash = to.text + strlen(directory); (slash = strchr(slash + 1, '/')); *slash = '/') {
             *slash = '\0';
@@ -319,7 +323,6 @@ static enum error_code get_many(const struct storage *storage, int names, const 
                        : get_file(storage, name.text, out, err);
         io_close(&out);
     }
-    fclose(file);
     return code;
 }
 
@@ -341,37 +344,18 @@ enum error_code storage_take_local(const struct storage *storage, const char *pa
 static enum error_code get_openings(const struct storage *storage, const char *folder, int names, int out,
                                     struct error *err)
 {
-    FILE *file = fdopen(names, "r");
-    enum error_code code = ERR_OK;
-    struct path name;
-
-    if (!file)
-        return error_set(err, ERR_NO_MEMORY, "out of memory");
-    while (code == ERR_OK && fgets(name.text, sizeof name.text, file)) {
-        name.text[strcspn(name.text, "\n")] = '\0';
-        code = get_beginning(storage, path_join(folder, name.text).text, out, JOB_OPENING_BYTES, err);
-    }
-    fclose(file);
-    return code;
+    for (struct path name; take_name(names, &name);)
+        TRY(get_beginning(storage, path_join(folder, name.text).text, out, JOB_OPENING_BYTES, err));
+    return ERR_OK;
 }
 
 static enum error_code remove_files(const struct storage *storage, const char *folder, int names,
                                     struct error *err)
 {
-    FILE *file = fdopen(names, "r");
-    enum error_code code = ERR_OK;
-    struct path name;
-
-    if (!file)
-        return error_set(err, ERR_NO_MEMORY, "out of memory");
-    while (code == ERR_OK && fgets(name.text, sizeof name.text, file)) {
-        name.text[strcspn(name.text, "\n")] = '\0';
+    for (struct path name; take_name(names, &name); job_advance(0))
         if (!remove_file(storage, path_join(folder, name.text)))
-            code = directory_error("remove its files", err);
-        job_advance(0);
-    }
-    fclose(file);
-    return code;
+            return directory_error("remove its files", err);
+    return ERR_OK;
 }
 
 const struct storage_kind storage_directory = {.prepare = prepare_root,
