@@ -59,7 +59,7 @@ static enum error_code prune_line(struct pruning *pruning, const struct line *li
 
         if (inventory->copies[i].line != line || pruning->retention.copies[i] != KEEP_NOT)
             continue;
-        if (pruning->check || !repository_remove_copy(pruning->repository, line->name, copy->name, err))
+        if (pruning->check || !repository_remove_due_copy(pruning->repository, line, copy->name, err))
             printf("%s the %scopy %s of line %u.\n", verb, copy->whole ? "" : "unfinished ", copy->name,
                    line->name.number);
         else if (copy->whole || err->code != ERR_IO)

@@ -75,16 +75,65 @@ static bool is_manifest(void *context, const char *name, uint64_t bytes)
     return strcmp(name, MANIFEST_FILE) == 0;
 }
 
-enum error_code repository_remove_copy(struct repository *repository, struct line_name line, const char *copy,
-                                       struct error *err)
+struct users {
+    struct repository *repository;
+    const struct line *judged;
+    const char *copy;
+    struct error refusal;
+};
+
+static bool was_judged(const struct line *judged, const char *copy)
 {
-    struct path folder = path_in_copy(line, copy, "");
+    for (size_t i = 0; i < judged->copy_count; i++)
+        if (judged->copies[i].whole && strcmp(judged->copies[i].name, copy) == 0)
+            return true;
+    return false;
+}
+
+/* Only a later copy can build on one, and names begin with the time. */
+static void see_user(void *context, const char *name, uint64_t bytes)
+{
+    struct users *users = context;
+    struct path user = path_format("%.*s", (int)strcspn(name, "/"), name);
+    struct manifest manifest;
+    struct error err;
+    enum error_code code;
+
+    (void)bytes;
+    if (users->refusal.code || strcmp(name, path_join(user.text, MANIFEST_FILE).text) != 0 ||
+        strcmp(user.text, users->copy) < 0 || was_judged(users->judged, user.text))
+        return;
+    code = repository_read_manifest(users->repository, users->judged->name, user.text, &manifest, &err);
+    if (code != ERR_OK && code != ERR_CORRUPT)
+        error_set(&users->refusal, code, "%s", err.text);
+    for (unsigned i = 0; code == ERR_OK && i < manifest.layer_count; i++)
+        if (strcmp(manifest.layers[i].copy, users->copy) == 0)
+            error_set(&users->refusal, ERR_REFUSED,
+                      "the copy %s has just been completed, and needs the blocks of %s", user.text,
+                      users->copy);
+}
+
+enum error_code repository_remove_due_copy(struct repository *repository, const struct line *judged,
+                                           const char *copy, struct error *err)
+{
+    struct path folder = path_in_copy(judged->name, copy, "");
+    struct users users = {repository, judged, .copy = copy};
     uint64_t began_us;
 
     if (!name_parse_copy(copy, &began_us))
         return error_set(err, ERR_INVALID, "\"%s\" is not the name of a copy", copy);
+    TRY(storage_list(&repository->storage, path_in_line(judged->name, "copy").text, 2, see_user, &users,
+                     err));
+    if (users.refusal.code)
+        return error_set(err, users.refusal.code, "%s", users.refusal.text);
     TRY(storage_remove(&repository->storage, folder.text, is_manifest, NULL, err));
     return storage_remove(&repository->storage, folder.text, NULL, NULL, err);
+}
+
+enum error_code repository_remove_copy(struct repository *repository, struct line_name line, const char *copy,
+                                       struct error *err)
+{
+    return repository_remove_due_copy(repository, &(struct line){.name = line}, copy, err);
 }
 
 /* ---- verdicts ---- */

@@ -197,8 +197,12 @@ enum error_code repository_put_manifest(struct repository *repository, struct li
                                         const struct manifest *manifest, struct error *err);
 enum error_code repository_read_manifest(struct repository *repository, struct line_name line,
                                          const char *copy, struct manifest *out, struct error *err);
+/* ERR_REFUSED: a whole copy, which may be this one, has blocks in its folder. */
 enum error_code repository_remove_copy(struct repository *repository, struct line_name line, const char *copy,
                                        struct error *err);
+/* The same, but the copies that are whole in `judged` do not count: retention has seen to those. */
+enum error_code repository_remove_due_copy(struct repository *repository, const struct line *judged,
+                                           const char *copy, struct error *err);
 /* Sets manifest->name from its began_us and node. */
 void manifest_set_name(struct manifest *manifest);
 

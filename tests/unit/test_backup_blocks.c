@@ -199,6 +199,32 @@ static void test_interruptions(void)
     FAILS(unpack(), ERR_CORRUPT, "parts/000000: the file is missing");
 }
 
+/* As on PostgreSQL, where a copy can go on from one that another node is still making. */
+static void test_a_needed_copy_is_not_removed(void)
+{
+    struct path first, second;
+    struct line before;
+
+    begin("needed");
+    SHELL("rm -rf data && mkdir data && " NOISE("file", 4000000) " && tar -c -f stream -C data .");
+    CU_ASSERT(copy_some("db2", 3000000) == ERR_BUSY);
+    first = path_format("%s", plan.manifest.name);
+    OK(repository_read_line(repository, plan.line.name, false, &before, &err));
+    CU_ASSERT(copy() && plan.manifest.layer_count == 2);
+    second = path_format("%s", plan.manifest.name);
+    FAILS(repository_remove_copy(repository, plan.line.name, first.text, &err), ERR_REFUSED, second.text);
+    FAILS(repository_remove_due_copy(repository, &before, first.text, &err), ERR_REFUSED, second.text);
+    FAILS(repository_remove_due_copy(repository, &before, second.text, &err), ERR_REFUSED, second.text);
+    expect_files_of("data");
+    line_free(&before);
+
+    OK(repository_read_line(repository, plan.line.name, false, &before, &err));
+    OK(repository_remove_due_copy(repository, &before, second.text, &err));
+    OK(repository_remove_copy(repository, plan.line.name, first.text, &err));
+    SHELL("test -z \"$(find needed -path '*/copy/*')\"");
+    line_free(&before);
+}
+
 /* ---- a full storage ---- */
 
 /* Only this process and its children see it. */
@@ -424,6 +450,7 @@ int main(void)
     CU_ADD_TEST(suite, test_random_histories);
     CU_ADD_TEST(suite, test_when_a_copy_is_full);
     CU_ADD_TEST(suite, test_interruptions);
+    CU_ADD_TEST(suite, test_a_needed_copy_is_not_removed);
     CU_ADD_TEST(suite, test_a_full_storage_is_told_from_other_failures);
     CU_ADD_TEST(suite, test_xbstream);
     CU_ADD_TEST(suite, test_streams_that_are_refused);

@@ -139,6 +139,8 @@ static void test_copies(void)
                         strdup("{\n  \"format\": 3\n}\n"), &err));
     FAILS(repository_read_manifest(repository, first, manifest.name, &again, &err), ERR_NEWER, "upgrade");
     FAILS(repository_remove_copy(repository, first, "", &err), ERR_INVALID, "");
+    FAILS(repository_remove_copy(repository, first, manifest.name, &err), ERR_NEWER, "format 3");
+    SHELL("echo damaged >copies/%s", path_in_copy(first, manifest.name, MANIFEST_FILE).text);
     OK(repository_remove_copy(repository, first, manifest.name, &err));
     SHELL("test ! -e copies/line-*");
 }
