@@ -158,6 +158,19 @@ enum error_code inventory_check_latest(struct repository *repository, struct lin
     return code;
 }
 
+/* It has all the layers of a copy that it builds on, so it has their damage, unless it was read after that was found. */
+static bool builds_on_damage(const struct listed_copy *copy)
+{
+    const struct line *line = copy->line;
+
+    for (const struct copy_entry *base = line->copies; base < copy->entry; base++)
+        for (unsigned i = 0;
+             base->damaged && copy->entry->verified_us <= base->failed_us && i < copy->layer_count; i++)
+            if (strcmp(copy->layers[i], base->name) == 0)
+                return true;
+    return false;
+}
+
 static enum error_code examine_copy(struct repository *repository, struct listed_copy *copy,
                                     struct error *err)
 {
@@ -178,7 +191,7 @@ static enum error_code examine_copy(struct repository *repository, struct listed
             strcpy(copy->layers[copy->layer_count], manifest.layers[copy->layer_count].copy);
         code = repository_check_parts(repository, copy->line->name, &manifest, err);
     }
-    if (code == ERR_OK && !copy->entry->damaged) {
+    if (code == ERR_OK && !copy->entry->damaged && !builds_on_damage(copy)) {
         code = inventory_locate(repository, copy->line, &manifest, &copy->needs, err);
         copy->state = code ? COPY_WITHOUT_LOG : COPY_USABLE;
     }

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "backup/repository/inventory.h"
 #include "backup/repository/layer_choice.h"
 #include "backup/repository/sealed.h"
 #include "backup/restore/feed.h"
@@ -223,6 +224,38 @@ static void test_a_needed_copy_is_not_removed(void)
     OK(repository_remove_copy(repository, plan.line.name, first.text, &err));
     SHELL("test -z \"$(find needed -path '*/copy/*')\"");
     line_free(&before);
+}
+
+/* A letter for each copy. Without a log, none gets further than COPY_WITHOUT_LOG. */
+static void expect_states(const char *expected)
+{
+    struct inventory inventory;
+    char states[16] = "";
+
+    OK(inventory_read(repository, &inventory, &err));
+    for (size_t i = 0; i < inventory.copy_count; i++)
+        states[i] = inventory.copies[i].state == COPY_DAMAGED ? 'd' : '-';
+    CU_ASSERT_STRING_EQUAL(states, expected);
+    inventory_free(&inventory);
+}
+
+/* The next copy can be made while a verification is still reading. */
+static void test_damage_spoils_what_builds_on_it(void)
+{
+    struct path first, second;
+
+    begin("spoilt");
+    SHELL("rm -rf data && mkdir data && " NOISE("file", 100000));
+    copy_folder();
+    first = path_format("%s", plan.manifest.name);
+    copy();
+    second = path_format("%s", plan.manifest.name);
+    OK(copy_some("db1", SIZE_MAX));
+    expect_states("---");
+    OK(repository_put_verdict(repository, plan.line.name, first.text, VERDICT_DAMAGED, "", &err));
+    expect_states("dd-");
+    OK(repository_put_outcome(repository, plan.line.name, second.text, &(struct outcome){0}, &err));
+    expect_states("d--");
 }
 
 /* ---- a full storage ---- */
@@ -451,6 +484,7 @@ int main(void)
     CU_ADD_TEST(suite, test_when_a_copy_is_full);
     CU_ADD_TEST(suite, test_interruptions);
     CU_ADD_TEST(suite, test_a_needed_copy_is_not_removed);
+    CU_ADD_TEST(suite, test_damage_spoils_what_builds_on_it);
     CU_ADD_TEST(suite, test_a_full_storage_is_told_from_other_failures);
     CU_ADD_TEST(suite, test_xbstream);
     CU_ADD_TEST(suite, test_streams_that_are_refused);
