@@ -50,7 +50,7 @@ enum error_code extents_parse(const uint8_t *bytes, size_t size, extent_visit *v
             memcpy(line, bytes, EXTENT_LINE_BYTES);
         if (sscanf(line, "%32[0-9a-f] %18" SCNu64 " %10zu", extent.key.text, &extent.offset, &extent.size) !=
                 3 ||
-            extent.size > size - EXTENT_LINE_BYTES)
+            extent.size > size - EXTENT_LINE_BYTES || extent.offset > INT64_MAX - extent.size)
             return error_set(err, ERR_CORRUPT, "a part of the copy has an extent that is not understood");
         extent.data = bytes + EXTENT_LINE_BYTES;
         TRY(visit(context, &extent, err));

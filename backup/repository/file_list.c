@@ -115,7 +115,7 @@ enum error_code file_list_parse_line(char **text, struct listed_file *out, struc
     sscanf(line, "%c %32[0-9a-f] %18" SCNu64 " %3o %n", &type, out->key.text, &out->size, &out->mode, &at);
     out->path = line + at;
     if (!*text || !at || (type != LISTED_FILE && type != LISTED_FOLDER) || !unescape_path(out->path) ||
-        leads_out(out->path))
+        leads_out(out->path) || out->size > INT64_MAX || out->mode > 0777)
         return error_set(err, ERR_CORRUPT, "the copy's list of files has a line that is not understood");
     out->type = type == LISTED_FILE ? LISTED_FILE : LISTED_FOLDER;
     return ERR_OK;

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
+#include "backup/repository/file_list.h"
 #include "backup/repository/inventory.h"
 #include "backup/repository/layer_choice.h"
 #include "backup/repository/sealed.h"
@@ -426,6 +427,18 @@ static void test_streams_that_are_refused(void)
     FAILS(copy_some("db2", SIZE_MAX), ERR_REFUSED, "it has the path");
 }
 
+/* sscanf takes a minus, and a mode of -1 would have the set-user-ID bit. */
+static void test_negative_numbers(void)
+{
+    const char *part = SPRINTF("%032d %19d %10d\nabc", 0, -1, 3);
+    char *mode = SPRINTF("f 0 1 -1 base/a\n"), *size = SPRINTF("f 0 -1 600 base/a\n");
+    struct listed_file file;
+
+    FAILS(extents_parse((const uint8_t *)part, strlen(part), NULL, NULL, &err), ERR_CORRUPT, "extent");
+    FAILS(file_list_parse_line(&mode, &file, &err), ERR_CORRUPT, "list of files");
+    FAILS(file_list_parse_line(&size, &file, &err), ERR_CORRUPT, "list of files");
+}
+
 /* ---- age ---- */
 
 static enum error_code decrypt(const char *from)
@@ -488,6 +501,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_full_storage_is_told_from_other_failures);
     CU_ADD_TEST(suite, test_xbstream);
     CU_ADD_TEST(suite, test_streams_that_are_refused);
+    CU_ADD_TEST(suite, test_negative_numbers);
     CU_ADD_TEST(suite, test_what_age_encrypts);
     return fixture_run();
 }
