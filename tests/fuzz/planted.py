@@ -14,6 +14,7 @@ PLANTED = {
     "agent": ("agent/cluster/follow.c", 'policy_shut(input, output, "this node is not the leader");', "policy_db_op(input, output, DB_OP_OPEN);"),
     "beanstalk": ("jobs/beanstalk/parse.c", "if (parser->in_long_line || line_size", "if (line_size"),
     "binlog": ("common/base/span.h", "bool overrun = size > span->size;", "bool overrun = false;"),
+    "blocks": ("backup/repository/extents.c", "extent.size > size - EXTENT_LINE_BYTES", "extent.size > size"),
     "cluster": ("agent/cluster/codec_parts.c", "|| message->n_members > CLUSTER_SYNC_MAX", ""),
     "config": ("common/base/setting.c", "if (strlen(text) >= size)", "if (strlen(text) > size)"),
     "dbworker": ("agent/dbworker.c", "    waiting->id = 0;\n", ""),
