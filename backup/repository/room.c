@@ -3,18 +3,24 @@
 #include <sys/param.h>
 #include <sys/statvfs.h>
 
+#include "db/space.h"
+
 #define RESERVE_BYTES_MAX 1000000000u
+
+uint64_t room_reserve_bytes(const char *folder)
+{
+    struct statvfs disk;
+
+    return statvfs(folder, &disk) == 0 ? MIN((uint64_t)disk.f_blocks * disk.f_frsize / 20, RESERVE_BYTES_MAX)
+                                       : 0;
+}
 
 enum error_code room_check(const struct backup_settings *settings, const char *folder, uint64_t bytes,
                            struct error *err)
 {
-    struct statvfs disk;
-    uint64_t reserve;
+    uint64_t reserve = settings->member ? room_reserve_bytes(folder) : 0;
 
-    if (!settings->member || statvfs(folder, &disk) != 0)
-        return ERR_OK;
-    reserve = MIN((uint64_t)disk.f_blocks * disk.f_frsize / 20, RESERVE_BYTES_MAX);
-    if (!reserve || (uint64_t)disk.f_bavail * disk.f_frsize >= reserve + bytes)
+    if (!reserve || space_free_bytes(folder) >= reserve + bytes)
         return ERR_OK;
     error_set(
         err, ERR_IO,

@@ -4,8 +4,9 @@
 
 #include "backup/base/settings.h"
 
-/* ERR_IO, with no_room: this is a database host, and `bytes` more in `folder` would leave less than 5 % of its file system
- * or 1 GB, whichever is smaller. */
+/* What backups and restores leave free on the disk of `folder`: 5 % of it or 1 GB, whichever is less. 0: unknown. */
+uint64_t room_reserve_bytes(const char *folder);
+/* ERR_IO, with no_room: this is a database host, and `bytes` more in `folder` would leave less than that. */
 enum error_code room_check(const struct backup_settings *settings, const char *folder, uint64_t bytes,
                            struct error *err);
 /* Returns `code`. If that is ERR_IO, err->no_room becomes `is_full`. */

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "backup/repository/room.h"
 #include "backup/restore/local.h"
 #include "backup/restore/restore.h"
 #include "backup/restore/table_job.h"
@@ -144,7 +145,7 @@ static enum error_code check_directory(struct table_restore *restore, struct err
 
     TRY(restore_remove(command, restore->directory, err));
     code = restore_check_room(&restore->plan, restore->parent,
-                              SERVER_FILES_BYTES + table_reserve_bytes(restore->parent), err);
+                              SERVER_FILES_BYTES + room_reserve_bytes(restore->parent), err);
     if (code == ERR_REFUSED)
         text_append(err->text, sizeof err->text, ", or name another directory with --into");
     if (code != ERR_OK)
@@ -157,7 +158,7 @@ static enum error_code check_directory(struct table_restore *restore, struct err
 static enum error_code check_data_directory(const struct table_restore *restore, struct error *err)
 {
     const char *datadir = restore->job.datadir;
-    uint64_t free_bytes = space_free_bytes(datadir), taken = table_reserve_bytes(datadir), max_bytes;
+    uint64_t free_bytes = space_free_bytes(datadir), taken = room_reserve_bytes(datadir), max_bytes;
     uint64_t all_bytes = restore_needed_bytes(&restore->plan);
     struct stat live, work;
 

@@ -2,13 +2,11 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
-#include <sys/statvfs.h>
 
 #include "backup/base/printable.h"
+#include "backup/repository/room.h"
 #include "db/space.h"
 
-#define RESERVE_MAX_BYTES 1000000000u
 #define ITEMS_MAX 20
 
 static const char *last_part(const struct table_name *name)
@@ -38,17 +36,9 @@ bool table_is_back(const struct table_job *job)
     return strcmp(last_part(&job->outcome->from), last_part(&job->outcome->to)) == 0;
 }
 
-uint64_t table_reserve_bytes(const char *folder)
-{
-    struct statvfs disk;
-
-    return statvfs(folder, &disk) == 0 ? MIN((uint64_t)disk.f_blocks * disk.f_frsize / 20, RESERVE_MAX_BYTES)
-                                       : 0;
-}
-
 enum error_code table_check_room(struct table_job *job, uint64_t bytes, struct error *err)
 {
-    uint64_t needed = TABLE_ROOM_FACTOR * bytes + table_reserve_bytes(job->datadir),
+    uint64_t needed = TABLE_ROOM_FACTOR * bytes + room_reserve_bytes(job->datadir),
              free_bytes = space_free_bytes(job->datadir);
 
     job->outcome->bytes = bytes;

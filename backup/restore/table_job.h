@@ -65,8 +65,6 @@ void table_choose_names(struct table_job *job, const struct name_list *taken);
 bool table_is_back(const struct table_job *job);
 /* Notes the size. ERR_REFUSED: the live server's disk could not take it with its log. */
 enum error_code table_check_room(struct table_job *job, uint64_t bytes, struct error *err);
-/* What a restore leaves free on the disk of `folder`. */
-uint64_t table_reserve_bytes(const char *folder);
 /* ERR_REFUSED, for --replace. `dependants` is for people. */
 enum error_code table_refuse_replacing(const struct table_job *job, const struct table_name *name,
                                        const char *dependants, struct error *err);
