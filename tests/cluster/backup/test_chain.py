@@ -1,7 +1,10 @@
 """Copies that store only what has changed, go on after an interruption, and keep their pace."""
 
 import concurrent.futures
+import contextlib
+import glob
 import os
+import pathlib
 import re
 import shutil
 import signal
@@ -11,7 +14,7 @@ import time
 import pytest
 
 from bed.backup import SERVICE, Backups
-from bed.host import wait_for
+from bed.host import BedError, wait_for
 from test_repository import flip
 
 pytestmark = pytest.mark.full
@@ -205,6 +208,35 @@ def test_whole_streams_on_request(make_cluster):
     listing = subprocess.check_output(["sh", "-c", 'cat "$0"/base.* | age -d -i "$1" | zstd -d | tar -t', shop.copies()[-1], shop.key], text=True)
     assert "global/pg_control" in listing
     shop.check()
+
+
+def test_a_copy_packs_as_many_parts_at_once_as_it_has_threads(make_cluster):
+    """Each packer is stopped as soon as it is seen, so they pile up to the limit."""
+    shop = Shop(make_cluster, "postgresql", batches=16)
+
+    def packers(pid):
+        with contextlib.suppress(OSError):
+            if any("memfd:packed" in os.readlink(path) for path in glob.glob("/proc/%d/fd/*" % pid)):
+                return {pid}
+            return set().union(*map(packers, map(int, pathlib.Path("/proc/%d/task/%d/children" % (pid, pid)).read_text().split())))
+        return set()
+
+    def hold(pid):
+        for packer in packers(pid) - held:
+            os.kill(packer, signal.SIGSTOP)
+            held.add(packer)
+        return len(held)
+
+    for threads in 1, 3:
+        conf, held = pathlib.Path(shop.conf(shop.copier)), set()
+        conf.write_text(re.sub("threads = .*\n", "", conf.read_text()) + "threads = %d;\n" % threads)
+        copier = shop.spawn("backup", "now", "--full")
+        wait_for("that many are at work", lambda: hold(copier.pid) >= threads, 60, 0.002)
+        with pytest.raises(BedError):
+            wait_for("one more is at work", lambda: hold(copier.pid) > threads, 2, 0.002)
+        for packer in held:
+            os.kill(packer, signal.SIGCONT)
+        assert copier.wait() == 0, copier.stdout.read()
 
 
 def test_a_copy_keeps_its_rate_and_yields_while_commits_wait(make_cluster):
