@@ -34,6 +34,7 @@ struct build {
     int sockets[2]; /* the feed's: the reader's end, and the builder's */
     int lock;       /* the directory, open */
     int advice;     /* a file in memory */
+    bool urgent;
 };
 
 enum error_code restore_find_server_user(const struct command *command, struct command_user *out,
@@ -212,8 +213,8 @@ static enum error_code attempt_build(struct build *build, struct repository *rep
     code = command_fork(&child, build->user, build_as_server, build, err);
     io_close(&build->sockets[1]);
     if (code == ERR_OK)
-        feed_serve(build->sockets[0], repository, &build->plan, build->order.trial ? build->lock : -1,
-                   damage);
+        feed_serve(build->sockets[0], repository, &build->plan,
+                   (struct feed_pace){build->order.trial ? build->lock : -1, !build->urgent}, damage);
     io_close(&build->sockets[0]);
     if (code == ERR_OK)
         code = command_join(&child, err);
@@ -249,8 +250,11 @@ enum error_code restore_build(const struct command *command, struct repository *
                               struct text *advice, struct error *err)
 {
     struct position *ends = calloc(plan->end_count + 1, sizeof *ends);
-    struct build build = {
-        .kind = command->kind, .plan = *plan, .lock = -1, .advice = io_memory_file("advice", "")};
+    struct build build = {.kind = command->kind,
+                          .plan = *plan,
+                          .lock = -1,
+                          .urgent = place->urgent,
+                          .advice = io_memory_file("advice", "")};
     enum error_code code = ends && build.advice >= 0 ? restore_find_server_user(command, &build.user, err)
                                                      : error_set(err, ERR_NO_MEMORY, "out of memory");
     char bytes[4096];

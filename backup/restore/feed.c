@@ -29,7 +29,8 @@ union descriptor_room {
     char bytes[CMSG_SPACE(sizeof(int))];
 };
 
-static int progress_socket = -1, paced_file = -1;
+static int progress_socket = -1;
+static struct feed_pace disk_pace = {.file = -1};
 
 /* A failure also shows at the next receive. */
 static bool send_message(int socket, void *data, size_t size, int fd)
@@ -151,12 +152,13 @@ static void keep_pace(uint64_t bytes)
     static uint64_t unsynced_bytes;
     uint64_t began_us = clock_now_us(), took_us;
 
-    if (paced_file < 0 || (unsynced_bytes += bytes) < STEP_BYTES)
+    if (disk_pace.file < 0 || (unsynced_bytes += bytes) < STEP_BYTES)
         return;
     unsynced_bytes = 0;
-    syncfs(paced_file);
+    syncfs(disk_pace.file);
     took_us = clock_now_us() - began_us;
-    task_pause(MIN(took_us, REST_MAX_US), NULL);
+    if (disk_pace.rests)
+        task_pause(MIN(took_us, REST_MAX_US), NULL);
 }
 
 static void pass_progress(uint64_t bytes)
@@ -201,8 +203,8 @@ static enum error_code serve_copy(struct repository *repository, const struct re
     return part_reader_next(*parts, plain, err);
 }
 
-void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan, int paced,
-                struct feed_damage *damage)
+void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan,
+                struct feed_pace pace, struct feed_damage *damage)
 {
     struct piece_reader *reader =
         piece_reader_new(repository, &plan->line, plan->first_piece, plan->piece_count);
@@ -213,7 +215,7 @@ void feed_serve(int socket, struct repository *repository, const struct restore_
     int out;
 
     progress_socket = socket;
-    paced_file = paced;
+    disk_pace = pace;
     task_divert_progress(pass_progress);
     while (reader && receive_message(socket, &request, sizeof request, &out, NULL) == ERR_OK) {
         int plain = -1;

@@ -17,10 +17,14 @@ struct feed_damage {
     uint64_t whole_until_us; /* the time of the last piece that could be read; 0: none */
 };
 
-/* Answers until the other end closes, or the task is cancelled. `paced` is -1, or a file on the disk that the
- * other end writes to. That disk is then kept busy for half of the time at most, and in steps so small that a
- * commit does not wait long behind one. */
-void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan, int paced,
-                struct feed_damage *damage);
+/* For the disk that the other end writes to, if a live server may be using it too. */
+struct feed_pace {
+    int file; /* on that disk, which is then written in steps so small that a commit does not wait long; -1: none */
+    bool rests; /* and is kept busy for half of the time at most */
+};
+
+/* Answers until the other end closes, or the task is cancelled. */
+void feed_serve(int socket, struct repository *repository, const struct restore_plan *plan,
+                struct feed_pace pace, struct feed_damage *damage);
 
 #endif

@@ -46,6 +46,7 @@ void restore_warn_unsigned(void);
 struct restore_place {
     const char *directory; /* missing or empty, but for an earlier attempt */
     bool in_place, as_replica, trial, only_check;
+    bool urgent;                    /* somebody is waiting for this trial, so it takes no rests */
     bool this_copy_only;            /* otherwise a damaged copy gives way to an earlier one */
     const struct position *running; /* the running cluster's position; may be NULL */
 };

@@ -116,7 +116,7 @@ static enum error_code run_step(struct table_restore *restore,
 static enum error_code build_target(struct table_restore *restore, bool only_check, struct error *err)
 {
     const struct restore_place place = {
-        .directory = restore->directory, .trial = true, .only_check = only_check};
+        .directory = restore->directory, .trial = true, .urgent = true, .only_check = only_check};
     struct text advice = {0};
     enum error_code code =
         restore_build(restore->job.command, restore->repository, &restore->plan, &place, &advice, err);

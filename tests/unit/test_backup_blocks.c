@@ -83,7 +83,7 @@ static enum error_code unpack(void)
     CU_ASSERT_FATAL(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0);
     if ((feeder = fork()) == 0) {
         close(ends[1]);
-        feed_serve(ends[0], repository, &plan, -1, &(struct feed_damage){0});
+        feed_serve(ends[0], repository, &plan, (struct feed_pace){.file = -1}, &(struct feed_damage){0});
         _exit(0);
     }
     close(ends[0]);
