@@ -14,9 +14,9 @@
 #define WINDOW_US 1000000u
 #define BUSY_SHARE 0.6
 #define OWN_SHARE 0.05
-#define FREE_US 1000000u         /* of processor time: a small copy is over before anybody would gain */
-#define SHARE_PAUSE_MAX_US 60000 /* so it still gets 16 MB/s */
-#define SHARE_DEBT_MAX_US 2000000
+#define FREE_US 1000000u          /* of processor time: a small copy is over before anybody would gain */
+#define SHARE_PAUSE_MAX_US 200000 /* so it still gets about 5 MB/s */
+#define SHARE_DEBT_MAX_US 5000000
 #define COMMITS_WAIT_MS 100
 #define COMMITS_PAUSE_US 250000u
 

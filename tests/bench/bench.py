@@ -118,7 +118,8 @@ def main():
                            help="of the ordinary clients: %s; none: no ordinary clients" % ", ".join(DRIVERS))
     arguments.add_argument("--parts", type=lambda s: s.split(","), default=["events", "cost", "rest", "log", "gate", "backup"],
                            help="events, cost, rest, log, gate, backup, archive, probe, arbiter, kubernetes, jobs, galera, "
-                                "large, pieces, balancer, busy, peers, verify, unsynced (a part of cost), addresses (which is ipv6 and readers)")
+                                "large, polite (a part of large), pieces, balancer, busy, peers, verify, unsynced (a part of cost), "
+                                "addresses (which is ipv6 and readers)")
     arguments.add_argument("--rows", type=int, default=1500000, help="of the table that the loads of `probe` work on")
     arguments.add_argument("--gigabytes", type=lambda s: [int(size) for size in s.split(",")], default=[1, 10], help="the sizes of `large`")
     arguments.add_argument("--loads", type=lambda s: s.split(","), default=None,
@@ -167,8 +168,8 @@ def main():
                 restores[server] = backups.bench_backups(server, options.rounds)
             elif "archive" in options.parts:
                 restores[server] = backups.bench_archive(server, options.rounds)
-            for size in options.gigabytes * ("large" in options.parts):
-                large[size][server] = large_copies.bench_large(server, options.rounds, size)
+            for size in options.gigabytes * bool({"large", "polite"} & set(options.parts)):
+                large[size][server] = large_copies.bench_large(server, options.rounds, size, "large" in options.parts)
             if "pieces" in options.parts:
                 many[server] = pieces.bench_pieces(server, options.rounds)
             if "probe" in options.parts and server != "postgresql":  # its loads are statements of MariaDB and MySQL

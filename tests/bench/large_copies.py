@@ -179,28 +179,32 @@ class Large(Bench):
                 shutil.rmtree(*self.backups.files("line-*/copy/" + name))
         self.calm()
 
-    def measure(self):
+    def copy_and_restore(self):
         self.peak = 0
-        self.load_data()
-        self.backups.begin(wait=False)
-        self.backups.wait_copied(3600)
         rival = PgBackRest(self.primary, keep=1) if self.postgresql else None
         for number in self.rounds:
             self.one_round(number, rival)
         if rival:
             rival.finish_archive()
         self.table_back()
+        self.note("peak_mb", self.peak)
+
+    def measure(self, whole):
+        self.load_data()
+        self.backups.begin(wait=False)
+        self.backups.wait_copied(3600)
+        if whole:
+            self.copy_and_restore()
         self.calm()
         for _ in self.rounds:
             self.commits()
-        self.note("peak_mb", self.peak)
         return self.found
 
 
-def bench_large(kind, rounds, gigabytes):
-    """{figure: [value]}"""
+def bench_large(kind, rounds, gigabytes, whole):
+    """{figure: [value]}; unless `whole`, only what commits lose."""
     missing = [name for name in ("restic", "rdiff") if not shutil.which(name)]
     if missing:
         raise BedError("the comparison needs other programs; run `apt install %s`" % " ".join(missing))
     with host.Run("release", "bench") as run:
-        return Large(run, kind, rounds, gigabytes).measure()
+        return Large(run, kind, rounds, gigabytes).measure(whole)

@@ -3,8 +3,7 @@
 
 #include "backup/archive/pace.h"
 
-#define COST_US 4000
-
+static unsigned cost_us;
 static struct pace pace;
 static struct pace_sample sample;
 
@@ -14,19 +13,20 @@ static double speed(unsigned mb, double others)
     uint64_t began_us = sample.now_us;
 
     for (unsigned i = 0; i < mb; i++) {
-        uint64_t took_us = COST_US + pace_decide(&pace, &sample);
+        uint64_t took_us = cost_us + pace_decide(&pace, &sample);
 
         sample.now_us += took_us;
         sample.bytes += 1000000;
-        sample.own_us += COST_US;
+        sample.own_us += cost_us;
         sample.all_us += 2 * took_us;
-        sample.busy_us += COST_US + (uint64_t)(others * 2 * (double)took_us);
+        sample.busy_us += cost_us + (uint64_t)(others * 2 * (double)took_us);
     }
     return mb * 1e6 / (double)(sample.now_us - began_us);
 }
 
 static void begin(unsigned rate_mb)
 {
+    cost_us = 4000;
     pace = (struct pace){.rate_mb = rate_mb};
     sample = (struct pace_sample){.now_us = 1};
 }
@@ -51,6 +51,14 @@ static void test_a_busy_host(void)
     CU_ASSERT(speed(1000, 0.1) > 240 && pace.yielded_us > 30000000);
 }
 
+static void test_a_slow_processor_keeps_to_the_share(void)
+{
+    begin(0);
+    cost_us = 16000;
+    speed(500, 0.9);
+    CU_ASSERT_DOUBLE_EQUAL(speed(1000, 0.9), 6.25, 0.2);
+}
+
 static void test_commits_that_wait(void)
 {
     begin(0);
@@ -70,6 +78,7 @@ int main(void)
     suite = CU_add_suite("backup: pace", NULL, NULL);
     CU_ADD_TEST(suite, test_the_rate);
     CU_ADD_TEST(suite, test_a_busy_host);
+    CU_ADD_TEST(suite, test_a_slow_processor_keeps_to_the_share);
     CU_ADD_TEST(suite, test_commits_that_wait);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
