@@ -250,6 +250,11 @@ static enum error_code pace_copy(void *context, size_t bytes, struct error *err)
     return pacer_wait(&copier->pacer, bytes, err);
 }
 
+static unsigned choose_rate(void *context, uint64_t total_bytes)
+{
+    return pacer_rate_mb(&((struct copier *)context)->pacer, total_bytes);
+}
+
 static enum error_code make_copy(struct copier *copier, struct error *err)
 {
     const struct command *command = copier->command;
@@ -257,7 +262,7 @@ static enum error_code make_copy(struct copier *copier, struct error *err)
     enum error_code code =
         command->kind->log->logical ? turn_take(&copier->turn, &command->settings, err) : ERR_OK;
 
-    repository_set_pace(copier->repository, pace_copy, copier);
+    repository_set_pace(copier->repository, pace_copy, choose_rate, copier);
     if (code == ERR_OK)
         code = command->kind->copy(&command->settings, copier->repository, copier->line, manifest, err);
     turn_end(&copier->turn);

@@ -19,6 +19,8 @@
 #define SHARE_DEBT_MAX_US 5000000
 #define COMMITS_WAIT_MS 100
 #define COMMITS_PAUSE_US 250000u
+#define SMALL_BYTES 250000000u /* a server copies that in about a second */
+#define SHARE_RATE_MB 8        /* for each processor */
 
 static void judge_load(struct pace *pace, const struct pace_sample *sample)
 {
@@ -60,6 +62,20 @@ uint64_t pace_decide(struct pace *pace, const struct pace_sample *sample)
     return (uint64_t)MAX(yield_us, pace->rate_debt_us);
 }
 
+unsigned pace_decide_rate(struct pace *pace, const struct pace_sample *sample, uint64_t total_bytes)
+{
+    unsigned yield_mb = 0;
+
+    if (!pace->window.now_us)
+        pace->window = *sample;
+    judge_load(pace, sample);
+    if (sample->commits_wait)
+        yield_mb = SECONDS(1) / COMMITS_PAUSE_US;
+    else if (total_bytes > SMALL_BYTES)
+        yield_mb = (unsigned)(pace->processors + 0.5) * SHARE_RATE_MB;
+    return yield_mb && pace->rate_mb ? MIN(yield_mb, pace->rate_mb) : MAX(yield_mb, pace->rate_mb);
+}
+
 static uint64_t used_us(int who)
 {
     struct rusage usage = {0};
@@ -84,6 +100,22 @@ static void sample_host(struct pace_sample *sample)
     sample->all_us = sample->busy_us + (idle + disk) * tick_us;
 }
 
+static void take_sample(struct pacer *pacer)
+{
+    if (clock_now_us() >= pacer->asked_us + COMMITS_PAUSE_US) {
+        pacer->sample.commits_wait = command_commits_wait_ms(pacer->command) >= COMMITS_WAIT_MS;
+        pacer->asked_us = clock_now_us();
+    }
+    sample_host(&pacer->sample);
+    pacer->sample.now_us = clock_now_us();
+}
+
+unsigned pacer_rate_mb(struct pacer *pacer, uint64_t total_bytes)
+{
+    take_sample(pacer);
+    return pace_decide_rate(&pacer->pace, &pacer->sample, total_bytes);
+}
+
 enum error_code pacer_wait(struct pacer *pacer, size_t bytes, struct error *err)
 {
     struct pace_sample *sample = &pacer->sample;
@@ -92,12 +124,7 @@ enum error_code pacer_wait(struct pacer *pacer, size_t bytes, struct error *err)
     sample->bytes += bytes;
     if (sample->bytes < pacer->pace.last.bytes + STEP_BYTES)
         return ERR_OK;
-    if (clock_now_us() >= pacer->asked_us + COMMITS_PAUSE_US) {
-        sample->commits_wait = command_commits_wait_ms(pacer->command) >= COMMITS_WAIT_MS;
-        pacer->asked_us = clock_now_us();
-    }
-    sample_host(sample);
-    sample->now_us = clock_now_us();
+    take_sample(pacer);
     pause_us = pace_decide(&pacer->pace, sample);
     return pause_us ? task_pause(pause_us, err) : ERR_OK;
 }

@@ -27,6 +27,9 @@ struct pace {
 
 /* Pure. How long to pause now. Call it about once for each MB. */
 uint64_t pace_decide(struct pace *pace, const struct pace_sample *sample);
+/* Pure. For a server that copies `total_bytes` by itself, and so cannot be paused: the MB per second that it should keep
+ * to now; 0: any. Call it several times a second. */
+unsigned pace_decide_rate(struct pace *pace, const struct pace_sample *sample, uint64_t total_bytes);
 
 /* Zeroed at first, but for the first two. */
 struct pacer {
@@ -38,5 +41,7 @@ struct pacer {
 
 /* After so many more bytes. */
 enum error_code pacer_wait(struct pacer *pacer, size_t bytes, struct error *err);
+/* pace_decide_rate, for this host. */
+unsigned pacer_rate_mb(struct pacer *pacer, uint64_t total_bytes);
 
 #endif

@@ -1,7 +1,8 @@
-/* MySQL's copy: CLONE LOCAL into clone_dir, then tar. The repository is not involved while the server clones.
+/* MySQL's copy: CLONE LOCAL into clone_dir, then tar. Nothing is stored while the server clones.
  *
  * Only a server that is started on the clone knows its position, so the manifest has those before and after. */
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,7 +27,10 @@ struct cloning {
     const struct backup_settings *settings;
     const char *folder;
     uint64_t bytes, reserve;
+    const struct repository *repository;
+    struct query own;   /* as the agent's account */
     struct query guard; /* holds the lock that keeps two copies out of the folder */
+    unsigned rate_mb;   /* as the server was last told */
 };
 
 /* As the standby account, so that a rebuild can end the clone. */
@@ -114,8 +118,22 @@ static enum error_code no_room(const struct cloning *cloning, uint64_t left, str
                      (cloning->bytes + cloning->reserve) >> 20, cloning->folder, left >> 20);
 }
 
+/* The server looks at it once a second, and counts in MiB. A rebuild sets it too, so one that is left does no harm. */
+static enum error_code limit_clone(struct cloning *cloning, unsigned rate_mb, struct error *err)
+{
+    if (rate_mb == cloning->rate_mb)
+        return ERR_OK;
+    cloning->rate_mb = rate_mb;
+    return query_run(&cloning->own, err, "SET GLOBAL clone_max_data_bandwidth = %u", rate_mb - rate_mb / 21);
+}
+
+static enum error_code pace_clone(struct cloning *cloning, struct error *err)
+{
+    return limit_clone(cloning, repository_copy_rate_mb(cloning->repository, cloning->bytes), err);
+}
+
 /* Progress is judged by the disk: the server reports it only with the performance schema. */
-static enum error_code watch_clone(const struct cloning *cloning, const struct query *sql, uint64_t before,
+static enum error_code watch_clone(struct cloning *cloning, const struct query *sql, uint64_t before,
                                    struct error *err)
 {
     uint64_t last = before, done = 0, moved_us = clock_now_us();
@@ -132,6 +150,7 @@ static enum error_code watch_clone(const struct cloning *cloning, const struct q
         if (clock_now_us() > moved_us + (uint64_t)cloning->settings->timeout_s * 1000000u)
             return error_set(err, ERR_TIMEOUT, "CLONE wrote nothing to %s for %u s", cloning->folder,
                              cloning->settings->timeout_s);
+        TRY(pace_clone(cloning, err));
         task_advance(used - done);
         done = used;
         last = left;
@@ -139,7 +158,7 @@ static enum error_code watch_clone(const struct cloning *cloning, const struct q
     return code;
 }
 
-static enum error_code make_clone(const struct cloning *cloning, struct error *err)
+static enum error_code make_clone(struct cloning *cloning, struct error *err)
 {
     char path[BACKUP_PATH_BYTES + 32], statement[2 * sizeof path + 64] = "CLONE LOCAL DATA DIRECTORY = ";
     uint64_t left = space_free_bytes(cloning->folder);
@@ -148,6 +167,7 @@ static enum error_code make_clone(const struct cloning *cloning, struct error *e
 
     if (left < cloning->bytes + cloning->reserve)
         return no_room(cloning, left, err);
+    TRY(pace_clone(cloning, err));
     TRY(connect_standby(cloning, &sql, err));
     snprintf(path, sizeof path, "%s/" CLONE_LOCAL_NAME, cloning->folder);
     query_quote(&sql, path, statement + strlen(statement), sizeof statement - strlen(statement));
@@ -178,9 +198,11 @@ enum error_code copy_by_clone(const struct backup_settings *settings, struct rep
                               struct line_name line, struct manifest *manifest, struct error *err)
 {
     struct cloning cloning = {.settings = settings,
-                              .folder = settings->clone_dir[0] ? settings->clone_dir : CLONE_DIR};
-    struct query own;
-    enum error_code code = copy_begin(settings, &own, manifest, &cloning.bytes, err);
+                              .folder = settings->clone_dir[0] ? settings->clone_dir : CLONE_DIR,
+                              .repository = repository,
+                              .rate_mb = UINT_MAX};
+    struct error ignored;
+    enum error_code code = copy_begin(settings, &cloning.own, manifest, &cloning.bytes, err);
 
     cloning.reserve = MAX(RESERVE_MIN_BYTES, MIN(cloning.bytes / 10, RESERVE_MAX_BYTES));
     if (code == ERR_OK)
@@ -188,20 +210,21 @@ enum error_code copy_by_clone(const struct backup_settings *settings, struct rep
     if (code == ERR_OK)
         code = clear_clone(&cloning, err);
     if (code == ERR_OK)
-        code = refuse_outside(&own, err);
+        code = refuse_outside(&cloning.own, err);
     if (code == ERR_OK)
         code = check_donor(&cloning, &cloning.guard, err);
     if (code == ERR_OK) {
         code = make_clone(&cloning, err);
+        limit_clone(&cloning, 0, &ignored);
         if (code == ERR_OK)
-            code = copy_end(settings, &own, manifest, err);
+            code = copy_end(settings, &cloning.own, manifest, err);
         if (code == ERR_OK) {
             coverage_finish(&(struct census){0}, &settings->database, manifest);
             code = store_clone(&cloning, repository, line, manifest, err);
         }
         code = clean_up_clone(&cloning, code, err);
     }
-    query_close(&own);
+    query_close(&cloning.own);
     query_close(&cloning.guard);
     return code;
 }

@@ -15,6 +15,7 @@ struct repository {
     struct part_writer *part_writer; /* NULL: streams are stored as they come */
     struct text *whole_layers;       /* found whole during one inventory; NULL: each check lists them */
     copy_pace *pace;
+    copy_rate *rate;
     void *pace_context;
     bool sifts; /* repository_sift_chains */
 

@@ -80,10 +80,16 @@ enum error_code repository_blame(const struct repository *repository, const char
     return code;
 }
 
-void repository_set_pace(struct repository *repository, copy_pace *pace, void *context)
+void repository_set_pace(struct repository *repository, copy_pace *pace, copy_rate *rate, void *context)
 {
     repository->pace = pace;
+    repository->rate = rate;
     repository->pace_context = context;
+}
+
+unsigned repository_copy_rate_mb(const struct repository *repository, uint64_t total_bytes)
+{
+    return repository->rate ? repository->rate(repository->pace_context, total_bytes) : 0;
 }
 
 void repository_sift_chains(struct repository *repository)

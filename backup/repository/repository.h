@@ -147,7 +147,11 @@ void piece_reader_free(struct piece_reader *reader); /* NULL is allowed */
 
 /* Called with the size of each addition to a stream. It may pause. */
 typedef enum error_code copy_pace(void *context, size_t bytes, struct error *err);
-void repository_set_pace(struct repository *repository, copy_pace *pace, void *context);
+/* The MB per second for a server that is copying `total_bytes` by itself, before there is a stream; 0: any. */
+typedef unsigned copy_rate(void *context, uint64_t total_bytes);
+void repository_set_pace(struct repository *repository, copy_pace *pace, copy_rate *rate, void *context);
+/* What that copy_rate says now; 0 without one. */
+unsigned repository_copy_rate_mb(const struct repository *repository, uint64_t total_bytes);
 
 /* From now on streams are stored by blocks, on top of the layers that `manifest` has (layers.h). ERR_CORRUPT: their
  * sums are damaged, and it can be called again with fewer. Call repository_finish_blocks in every case. */

@@ -69,6 +69,33 @@ static void test_commits_that_wait(void)
     CU_ASSERT(speed(10, 0) > 240);
 }
 
+/* After two seconds of that. */
+static unsigned rate_for(uint64_t total_bytes, double others)
+{
+    unsigned rate_mb = 0;
+
+    for (unsigned i = 0; i < 11; i++) {
+        sample.now_us += 200000;
+        sample.all_us += 400000;
+        sample.busy_us += (uint64_t)(others * 400000);
+        rate_mb = pace_decide_rate(&pace, &sample, total_bytes);
+    }
+    return rate_mb;
+}
+
+static void test_a_server_that_copies_by_itself(void)
+{
+    begin(0);
+    CU_ASSERT_EQUAL(rate_for(1000000000, 0.5), 0);
+    CU_ASSERT_EQUAL(rate_for(1000000000, 0.9), 16);
+    CU_ASSERT_EQUAL(rate_for(100000000, 0.9), 0);
+    begin(10);
+    CU_ASSERT_EQUAL(rate_for(1000000000, 0.1), 10);
+    CU_ASSERT_EQUAL(rate_for(1000000000, 0.9), 10);
+    sample.commits_wait = true;
+    CU_ASSERT_EQUAL(rate_for(100000000, 0.1), 4);
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -80,6 +107,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_busy_host);
     CU_ADD_TEST(suite, test_a_slow_processor_keeps_to_the_share);
     CU_ADD_TEST(suite, test_commits_that_wait);
+    CU_ADD_TEST(suite, test_a_server_that_copies_by_itself);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

@@ -239,6 +239,16 @@ def test_a_copy_packs_as_many_parts_at_once_as_it_has_threads(make_cluster):
         assert copier.wait() == 0, copier.stdout.read()
 
 
+def test_the_clone_of_mysql_keeps_to_the_rate(make_cluster):
+    shop = Shop(make_cluster, "mysql", batches=16)
+    shop.set(copy_rate_mb=20)
+    copier, began = shop.spawn("backup", "now"), {}
+    for line in copier.stdout:
+        began.setdefault(re.match(r"\w*", line)[0], time.monotonic())
+    assert copier.wait() == 0 and began["copying"] - began["cloning"] > 6, "over 200 MB, of which the first go through at any speed"
+    assert shop.query("SELECT @@clone_max_data_bandwidth AS rate") == [{"rate": 0}]
+
+
 def test_a_copy_keeps_its_rate_and_yields_while_commits_wait(make_cluster):
     shop = Shop(make_cluster, "postgresql", batches=3, data=("db1", "db2"))
     shop.set(copy_rate_mb=20)
