@@ -142,6 +142,7 @@ struct backup_kind {
     const char *name;        /* database.kind */
     const char *server_user; /* the default */
     unsigned server_mb;      /* about what a restoring server needs beside its buffers */
+    bool races_redo;         /* its copy carries the redo log, and fails if it is too slow for that */
     const struct log_kind *log;
     const struct local_kind *local; /* restore/local.h */
 

@@ -286,7 +286,8 @@ enum error_code copier_run(struct command *command, struct error *err)
 {
     struct copier copier = {.command = command,
                             .turn = TURN_NONE,
-                            .pacer = {command, .pace.rate_mb = command->settings.copy_rate_mb}};
+                            .pacer = {command, .pace = {command->settings.copy_rate_mb,
+                                                        .races_redo = command->kind->races_redo}}};
     enum error_code code;
 
     TRY(take_lock(&command->settings, err));

@@ -16,7 +16,8 @@
 #define OWN_SHARE 0.05
 #define FREE_US 1000000u          /* of processor time: a small copy is over before anybody would gain */
 #define SHARE_PAUSE_MAX_US 200000 /* so it still gets about 5 MB/s */
-#define SHARE_DEBT_MAX_US 5000000
+#define REDO_PAUSE_MAX_US 60000   /* 16 MB/s */
+#define SHARE_DEBT_MAX_PAUSES 32  /* a job's time is counted at its end, for a whole part */
 #define COMMITS_WAIT_MS 100
 #define COMMITS_PAUSE_US 250000u
 #define SMALL_BYTES 250000000u /* a server copies that in about a second */
@@ -38,6 +39,7 @@ uint64_t pace_decide(struct pace *pace, const struct pace_sample *sample)
 {
     const struct pace_sample *last = &pace->last;
     int64_t passed_us = (int64_t)(sample->now_us - last->now_us), yield_us;
+    int64_t pause_max_us = pace->races_redo ? REDO_PAUSE_MAX_US : SHARE_PAUSE_MAX_US;
 
     if (!last->now_us) {
         pace->last = pace->window = *sample;
@@ -53,11 +55,11 @@ uint64_t pace_decide(struct pace *pace, const struct pace_sample *sample)
             MIN(MAX(pace->share_debt_us - passed_us +
                         (int64_t)((double)(sample->own_us - last->own_us) / OWN_SHARE / pace->processors),
                     0),
-                SHARE_DEBT_MAX_US);
+                SHARE_DEBT_MAX_PAUSES * pause_max_us);
     else
         pace->share_debt_us = 0;
     pace->last = *sample;
-    yield_us = sample->commits_wait ? COMMITS_PAUSE_US : MIN(pace->share_debt_us, SHARE_PAUSE_MAX_US);
+    yield_us = sample->commits_wait ? COMMITS_PAUSE_US : MIN(pace->share_debt_us, pause_max_us);
     pace->yielded_us += (uint64_t)MAX(yield_us - MAX(pace->rate_debt_us, 0), 0);
     return (uint64_t)MAX(yield_us, pace->rate_debt_us);
 }

@@ -15,9 +15,10 @@ struct pace_sample {
     bool commits_wait;
 };
 
-/* Zeroed at first, but for the rate. */
+/* Zeroed at first, but for the first two. */
 struct pace {
     unsigned rate_mb; /* per second; 0: any */
+    bool races_redo;  /* as in struct backup_kind */
     struct pace_sample last;
     int64_t rate_debt_us, share_debt_us; /* pauses that are owed */
     struct pace_sample window;           /* the host's load is judged since then */

@@ -88,6 +88,7 @@ const struct backup_kind backup_galera = {
     .name = "galera",
     .server_user = "mysql",
     .server_mb = 150,
+    .races_redo = true,
     .log = &log_galera,
     .local = &local_galera,
     .check_server = check_server,

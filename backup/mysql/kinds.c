@@ -5,6 +5,7 @@ const struct backup_kind backup_mariadb = {
     .name = "mariadb",
     .server_user = "mysql",
     .server_mb = 150,
+    .races_redo = true,
     .log = &log_mariadb,
     .local = &local_mariadb,
     .copy = copy_by_mariadb_backup,

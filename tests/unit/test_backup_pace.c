@@ -57,6 +57,8 @@ static void test_a_slow_processor_keeps_to_the_share(void)
     cost_us = 16000;
     speed(500, 0.9);
     CU_ASSERT_DOUBLE_EQUAL(speed(1000, 0.9), 6.25, 0.2);
+    pace.races_redo = true;
+    CU_ASSERT_DOUBLE_EQUAL(speed(1000, 0.9), 13.2, 0.2);
 }
 
 static void test_commits_that_wait(void)
