@@ -45,7 +45,7 @@ static json_t *describe_copy(struct repository *repository, const struct invento
         failure =
             repository_read_failure(repository, copy->line->name, entry, cause, &error) ? error.text : cause;
     return json_pack("{ss ss so so sI sI so so so? ss? ss? ss? so? sb ss? sb}", "name", entry->name, "state",
-                     states[copy->state], "began", moment_json(entry->began_us), "ended",
+                     states[inventory_shown_state(copy)], "began", moment_json(entry->began_us), "ended",
                      moment_json(entry->whole ? copy->ended_us : 0), "bytes", (json_int_t)copy->bytes,
                      "stored_bytes", (json_int_t)copy->stored_bytes, "verified",
                      moment_json(entry->verified_us), "failed", moment_json(entry->failed_us), "failure",
@@ -122,7 +122,7 @@ static enum error_code describe_copies(struct repository *repository, const stru
             code = repository_read_manifest(repository, line->name, copy->entry->name, &manifest, err);
         json_array_append_new(json_object_get(out, "copies"),
                               describe_copy(repository, inventory, copy, &manifest));
-        if (copy->state == COPY_USABLE) {
+        if (inventory_shown_state(copy) == COPY_USABLE) {
             struct range range = range_of(copy, &manifest, &gaps);
 
             add_range(ranges, listed_gaps, &last, &range);

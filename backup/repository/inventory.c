@@ -171,6 +171,11 @@ static bool builds_on_damage(const struct listed_copy *copy)
     return false;
 }
 
+enum copy_state inventory_shown_state(const struct listed_copy *copy)
+{
+    return builds_on_damage(copy) ? COPY_DAMAGED : copy->state;
+}
+
 static enum error_code examine_copy(struct repository *repository, struct listed_copy *copy,
                                     struct error *err)
 {
@@ -191,7 +196,7 @@ static enum error_code examine_copy(struct repository *repository, struct listed
             strcpy(copy->layers[copy->layer_count], manifest.layers[copy->layer_count].copy);
         code = repository_check_parts(repository, copy->line->name, &manifest, err);
     }
-    if (code == ERR_OK && !copy->entry->damaged && !builds_on_damage(copy)) {
+    if (code == ERR_OK && !copy->entry->damaged) {
         code = inventory_locate(repository, copy->line, &manifest, &copy->needs, err);
         copy->state = code ? COPY_WITHOUT_LOG : COPY_USABLE;
     }

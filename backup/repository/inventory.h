@@ -34,6 +34,8 @@ struct inventory {
 /* Reads each manifest and a few heads. Free it in every case. */
 enum error_code inventory_read(struct repository *repository, struct inventory *out, struct error *err);
 void inventory_free(struct inventory *inventory);
+/* For people: a copy on a damaged base counts as damaged. Retention goes by `state`, since it may still work. Pure. */
+enum copy_state inventory_shown_state(const struct listed_copy *copy);
 /* Whether some of the blocks of `copy` are in the folder of `other`. Pure. */
 bool inventory_uses(const struct listed_copy *copy, const struct listed_copy *other);
 

@@ -234,8 +234,10 @@ static void expect_states(const char *expected)
     char states[16] = "";
 
     OK(inventory_read(repository, &inventory, &err));
-    for (size_t i = 0; i < inventory.copy_count; i++)
-        states[i] = inventory.copies[i].state == COPY_DAMAGED ? 'd' : '-';
+    for (size_t i = 0; i < inventory.copy_count; i++) {
+        states[i] = inventory_shown_state(&inventory.copies[i]) == COPY_DAMAGED ? 'd' : '-';
+        CU_ASSERT_EQUAL(inventory.copies[i].state == COPY_DAMAGED, inventory.copies[i].entry->damaged);
+    }
     CU_ASSERT_STRING_EQUAL(states, expected);
     inventory_free(&inventory);
 }
@@ -261,6 +263,15 @@ static void test_damage_spoils_what_builds_on_it(void)
 
 /* ---- a full storage ---- */
 
+static bool tell_kernel(const char *name, const char *text)
+{
+    FILE *file = fopen(path_join("/proc/self", name).text, "w");
+
+    if (file)
+        fputs(text, file);
+    return file && fclose(file) == 0;
+}
+
 /* Only this process and its children see it. */
 static bool mount_small_disk(const char *folder)
 {
@@ -268,10 +279,10 @@ static bool mount_small_disk(const char *folder)
 
     if (unshare(CLONE_NEWNS | (user ? CLONE_NEWUSER : 0)) != 0)
         return false;
-    if (user) {
-        SHELL("cd /proc/%d && echo deny >setgroups && echo %u %u 1 >uid_map && echo %u %u 1 >gid_map",
-              getpid(), user, user, group, group);
-    }
+    if (user && !(tell_kernel("setgroups", "deny") &&
+                  tell_kernel("uid_map", path_format("%u %u 1", user, user).text) &&
+                  tell_kernel("gid_map", path_format("%u %u 1", group, group).text)))
+        return false;
     return mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 && mkdir(folder, 0700) == 0 &&
            mount("tmpfs", folder, "tmpfs", 0, "size=1m") == 0;
 }
