@@ -14,11 +14,16 @@ struct column {
     struct text mended;
 };
 
-/* What follows the string or name that begins there; `at` if none does. The server doubles a quote in it. */
+/* What follows the string or name that begins there; `at` if none does. A quote in it is doubled, or, in
+ * the default of MariaDB's TEXT, follows a backslash. */
 static const char *skip_quoted(const char *at, char quote)
 {
-    while (*at == quote && strchr(at + 1, quote))
-        at = strchr(at + 1, quote) + 1;
+    for (const char *next = at + 1; *at == quote && *next; next++) {
+        if (*next == quote)
+            at = ++next;
+        else if (*next == '\\' && quote == '\'' && next[1])
+            next++;
+    }
     return at;
 }
 

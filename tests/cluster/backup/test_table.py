@@ -163,6 +163,7 @@ def fill_mysqld(story):
         "CREATE EVENT tidy ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM d.audit")
     story.sql("""CREATE TABLE faces (id INT PRIMARY KEY, e ENUM('it''s', '😀', '?', '😎?') DEFAULT '😎?', s SET('a', '😀'),
                  t VARCHAR(9) DEFAULT '😀''\\\\' COMMENT 'why?', b ENUM('a', x'ff') CHARSET binary,
+                 x TEXT DEFAULT ('why? it''s'),
                  g VARCHAR(20) AS (CONCAT(t, '😀')) STORED) CHARSET utf8mb4 COLLATE utf8mb4_bin""",
               "INSERT INTO faces (id, e, s, b) VALUES (1, 2, 3, 2), (2, 3, 2, 1)",
               'CREATE TABLE `qu"o``te` (id INT PRIMARY KEY)', 'INSERT INTO `qu"o``te` VALUES (1)')
@@ -207,10 +208,10 @@ def mysqld_odd_names(story):
 
 def mysqld_characters_that_are_not_shown(story):
     story.restore("--table", "d.faces")
-    original, copy = (story.sql("INSERT INTO %s (id) VALUES (3)" % name, "SELECT HEX(e), HEX(s), HEX(t), HEX(b), HEX(g) FROM %s ORDER BY id" % name)
+    original, copy = (story.sql("INSERT INTO %s (id) VALUES (3)" % name, "SELECT HEX(e), HEX(s), HEX(t), HEX(b), HEX(g), x FROM %s ORDER BY id" % name)
                       for name in ("faces", "faces_restored"))
     assert copy == original
-    story.everywhere(original, "SELECT HEX(e), HEX(s), HEX(t), HEX(b), HEX(g) FROM faces_restored ORDER BY id")
+    story.everywhere(original, "SELECT HEX(e), HEX(s), HEX(t), HEX(b), HEX(g), x FROM faces_restored ORDER BY id")
 
 
 def mysqld_database(story):
