@@ -19,6 +19,7 @@
 
 #define CLONE_DIR "/var/lib/mha4rdb-clone"
 #define POLL_US 200000u
+#define LIMIT_S 5
 /* The disk may be the server's own, so a tenth of the data's size is left free, within these bounds. */
 #define RESERVE_MIN_BYTES (UINT64_C(64) << 20)
 #define RESERVE_MAX_BYTES (UINT64_C(4) << 30)
@@ -28,7 +29,6 @@ struct cloning {
     const char *folder;
     uint64_t bytes, reserve;
     const struct repository *repository;
-    struct query own;   /* as the agent's account */
     struct query guard; /* holds the lock that keeps two copies out of the folder */
     unsigned rate_mb;   /* as the server was last told */
 };
@@ -118,18 +118,25 @@ static enum error_code no_room(const struct cloning *cloning, uint64_t left, str
                      (cloning->bytes + cloning->reserve) >> 20, cloning->folder, left >> 20);
 }
 
-/* The server looks at it once a second, and counts in MiB. A rebuild sets it too, so one that is left does no harm. */
-static enum error_code limit_clone(struct cloning *cloning, unsigned rate_mb, struct error *err)
+/* The server looks at it once a second, and counts in MiB. A change of role ends sessions, so this has its own. A
+ * failure is not worth the clone, and a limit that is left does no harm: the next copy or rebuild sets its own. */
+static void limit_clone(struct cloning *cloning, unsigned rate_mb)
 {
+    struct query own;
+    struct error ignored;
+
     if (rate_mb == cloning->rate_mb)
-        return ERR_OK;
-    cloning->rate_mb = rate_mb;
-    return query_run(&cloning->own, err, "SET GLOBAL clone_max_data_bandwidth = %u", rate_mb - rate_mb / 21);
+        return;
+    if (query_connect_own(&own, &cloning->settings->database, LIMIT_S, &ignored) == ERR_OK &&
+        query_run(&own, &ignored, "SET GLOBAL clone_max_data_bandwidth = %u", rate_mb - rate_mb / 21) ==
+            ERR_OK)
+        cloning->rate_mb = rate_mb;
+    query_close(&own);
 }
 
-static enum error_code pace_clone(struct cloning *cloning, struct error *err)
+static void pace_clone(struct cloning *cloning)
 {
-    return limit_clone(cloning, repository_copy_rate_mb(cloning->repository, cloning->bytes), err);
+    limit_clone(cloning, repository_copy_rate_mb(cloning->repository, cloning->bytes));
 }
 
 /* Progress is judged by the disk: the server reports it only with the performance schema. */
@@ -150,7 +157,7 @@ static enum error_code watch_clone(struct cloning *cloning, const struct query *
         if (clock_now_us() > moved_us + (uint64_t)cloning->settings->timeout_s * 1000000u)
             return error_set(err, ERR_TIMEOUT, "CLONE wrote nothing to %s for %u s", cloning->folder,
                              cloning->settings->timeout_s);
-        TRY(pace_clone(cloning, err));
+        pace_clone(cloning);
         task_advance(used - done);
         done = used;
         last = left;
@@ -167,7 +174,7 @@ static enum error_code make_clone(struct cloning *cloning, struct error *err)
 
     if (left < cloning->bytes + cloning->reserve)
         return no_room(cloning, left, err);
-    TRY(pace_clone(cloning, err));
+    pace_clone(cloning);
     TRY(connect_standby(cloning, &sql, err));
     snprintf(path, sizeof path, "%s/" CLONE_LOCAL_NAME, cloning->folder);
     query_quote(&sql, path, statement + strlen(statement), sizeof statement - strlen(statement));
@@ -201,8 +208,8 @@ enum error_code copy_by_clone(const struct backup_settings *settings, struct rep
                               .folder = settings->clone_dir[0] ? settings->clone_dir : CLONE_DIR,
                               .repository = repository,
                               .rate_mb = UINT_MAX};
-    struct error ignored;
-    enum error_code code = copy_begin(settings, &cloning.own, manifest, &cloning.bytes, err);
+    struct query own;
+    enum error_code code = copy_begin(settings, &own, manifest, &cloning.bytes, err);
 
     cloning.reserve = MAX(RESERVE_MIN_BYTES, MIN(cloning.bytes / 10, RESERVE_MAX_BYTES));
     if (code == ERR_OK)
@@ -210,21 +217,21 @@ enum error_code copy_by_clone(const struct backup_settings *settings, struct rep
     if (code == ERR_OK)
         code = clear_clone(&cloning, err);
     if (code == ERR_OK)
-        code = refuse_outside(&cloning.own, err);
+        code = refuse_outside(&own, err);
     if (code == ERR_OK)
         code = check_donor(&cloning, &cloning.guard, err);
     if (code == ERR_OK) {
         code = make_clone(&cloning, err);
-        limit_clone(&cloning, 0, &ignored);
+        limit_clone(&cloning, 0);
         if (code == ERR_OK)
-            code = copy_end(settings, &cloning.own, manifest, err);
+            code = copy_end(settings, &own, manifest, err);
         if (code == ERR_OK) {
             coverage_finish(&(struct census){0}, &settings->database, manifest);
             code = store_clone(&cloning, repository, line, manifest, err);
         }
         code = clean_up_clone(&cloning, code, err);
     }
-    query_close(&cloning.own);
+    query_close(&own);
     query_close(&cloning.guard);
     return code;
 }

@@ -233,7 +233,7 @@ def test_a_copy_packs_as_many_parts_at_once_as_it_has_threads(make_cluster):
         copier = shop.spawn("backup", "now", "--full")
         wait_for("that many are at work", lambda: hold(copier.pid) >= threads, 60, 0.002)
         with pytest.raises(BedError):
-            wait_for("one more is at work", lambda: hold(copier.pid) > threads, 2, 0.002)
+            wait_for("one more is at work", lambda: hold(copier.pid) > threads, 10, 0.002)
         for packer in held:
             os.kill(packer, signal.SIGCONT)
         assert copier.wait() == 0, copier.stdout.read()
@@ -245,6 +245,8 @@ def test_the_clone_of_mysql_keeps_to_the_rate(make_cluster):
     copier, began = shop.spawn("backup", "now"), {}
     for line in copier.stdout:
         began.setdefault(re.match(r"\w*", line)[0], time.monotonic())
+        if line == "cloning\n":
+            assert shop.query("SELECT @@clone_max_data_bandwidth AS rate")[0]["rate"] in range(1, 21)
     assert copier.wait() == 0 and began["copying"] - began["cloning"] > 6, "over 200 MB, of which the first go through at any speed"
     assert shop.query("SELECT @@clone_max_data_bandwidth AS rate") == [{"rate": 0}]
 
