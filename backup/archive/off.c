@@ -43,13 +43,19 @@ static enum error_code set_settings_aside(const struct backup_settings *settings
     return ERR_OK;
 }
 
+static enum error_code refuse_unseen_service(const struct backup_settings *settings, struct error *err)
+{
+    if (state_dir_holder(settings, LOCK_OF_SERVICE) == HOLDER_UNSEEN)
+        return error_set(err, ERR_REFUSED, "the service runs in another container; run this command there");
+    return ERR_OK;
+}
+
 enum error_code service_stop(const struct backup_settings *settings, struct error *err)
 {
     uint64_t until_us = clock_now_us() + STOP_US;
     pid_t service = state_dir_holder(settings, LOCK_OF_SERVICE);
 
-    if (service == HOLDER_UNSEEN)
-        return error_set(err, ERR_REFUSED, "the service runs in another container; run this command there");
+    TRY(refuse_unseen_service(settings, err));
     if (service && kill(service, SIGTERM) != 0 && errno != ESRCH)
         return error_set(err, ERR_IO, "cannot stop the service, process %d: %s", (int)service,
                          strerror(errno));
@@ -85,6 +91,7 @@ enum error_code backup_off(struct command *command, struct error *err)
     struct error cause;
 
     off.second = settings->second;
+    TRY(refuse_unseen_service(settings, err));
     TRY(disable_unit(settings, err));
     TRY(set_settings_aside(settings, err));
     TRY(command_become_service(command, err));
