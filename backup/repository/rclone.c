@@ -259,11 +259,13 @@ static enum error_code make_call(void *context, struct error *err)
     return finish_rclone(&tool, call, err);
 }
 
-/* Its exit status does not tell, and each kind of remote has its own words. */
+/* Its exit status does not tell, and each kind of remote has its own words. "Quota" alone may be in a name, or
+ * mean too many requests. */
 static bool says_full(const char *complaint)
 {
-    static const char *const words[] = {"no space left", "quota", "insufficient storage",
-                                        "insufficient_space", "storagefull"};
+    static const char *const words[] = {"no space left", "disk quota",           "storage quota",
+                                        "QuotaExceeded", "insufficient storage", "insufficient_space",
+                                        "storagefull"};
 
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (strcasestr(complaint, words[i]))
