@@ -208,10 +208,10 @@ def mysqld_odd_names(story):
 
 def mysqld_characters_that_are_not_shown(story):
     story.restore("--table", "d.faces")
-    original, copy = (story.sql("INSERT INTO %s (id) VALUES (3)" % name, "SELECT HEX(e), HEX(s), HEX(t), HEX(b), HEX(g), x FROM %s ORDER BY id" % name)
-                      for name in ("faces", "faces_restored"))
+    rows = "SELECT HEX(e), HEX(s), HEX(t), HEX(b), HEX(g), x FROM %s ORDER BY id"
+    original, copy = (story.sql("INSERT INTO %s (id) VALUES (3)" % name, rows % name) for name in ("faces", "faces_restored"))
     assert copy == original
-    story.everywhere(original, "SELECT HEX(e), HEX(s), HEX(t), HEX(b), HEX(g), x FROM faces_restored ORDER BY id")
+    story.everywhere(original, rows % "faces_restored")
 
 
 def mysqld_database(story):
