@@ -281,7 +281,7 @@ static enum error_code create_table(struct load *load, size_t index, struct erro
     if (code == ERR_OK && (shown.count != 2 || !(options = definition_split(shown.names[1], &items))))
         code = error_set(err, ERR_CORRUPT, "its definition cannot be read");
     if (code == ERR_OK)
-        code = load_mend_strings(load, table, &items, err);
+        code = load_correct_strings(load, table, &items, err);
     if (code == ERR_OK) {
         text_add(&statement, "CREATE TABLE %s (", LOAD_WORK_NAME(load, index));
         add_items(load, &items, &statement);

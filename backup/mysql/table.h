@@ -68,8 +68,8 @@ enum error_code load_ask_source(struct load *load, struct name_list *values, str
                                 const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* table_strings.c: `items` are of the definition of `table`. Columns get back what the server could not show. */
-enum error_code load_mend_strings(struct load *load, const char *table, struct name_list *items,
-                                  struct error *err);
+enum error_code load_correct_strings(struct load *load, const char *table, struct name_list *items,
+                                     struct error *err);
 
 /* table_rows.c: fills the tables, which exist under their work names. */
 enum error_code load_rows(struct load *load, struct error *err);

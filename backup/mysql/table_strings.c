@@ -10,8 +10,8 @@ struct column {
     const char *table;
     const char *name; /* in its backticks */
     bool is_binary;
-    const char *done; /* the item is in `mended` up to here */
-    struct text mended;
+    const char *done; /* the item is in `corrected` up to here */
+    struct text corrected;
 };
 
 /* What follows the string or name that begins there; `at` if none does. A quote in it is doubled, or, in
@@ -28,8 +28,8 @@ static const char *skip_quoted(const char *at, char quote)
 }
 
 /* `value` is what an INSERT must give to store the string at `at`. */
-static enum error_code mend_string(struct load *load, struct column *column, const char *at,
-                                   const char *value, struct error *err)
+static enum error_code correct_string(struct load *load, struct column *column, const char *at,
+                                      const char *value, struct error *err)
 {
     const char *end = skip_quoted(at, '\''), *name = column->name, *probe = load->job->work_name;
     struct name_list bytes = {0};
@@ -42,30 +42,30 @@ static enum error_code mend_string(struct load *load, struct column *column, con
     TRY(query_run(&load->source, err, "INSERT INTO %s (%s) VALUES (%s)", probe, name, value));
     code = load_ask_source(load, &bytes, err, "SELECT HEX(%s) FROM %s", name, probe);
     if (bytes.count) {
-        text_add(&column->mended, "%.*sx", (int)(at - column->done), column->done);
-        quote_add(&column->mended, QUOTE_MYSQL_STRING, bytes.names[0]);
+        text_add(&column->corrected, "%.*sx", (int)(at - column->done), column->done);
+        quote_add(&column->corrected, QUOTE_MYSQL_STRING, bytes.names[0]);
         column->done = end;
     }
     name_list_free(&bytes);
     return code == ERR_OK ? query_run(&load->source, err, "DROP TEMPORARY TABLE %s", probe) : code;
 }
 
-static enum error_code mend_column(struct load *load, struct column *column, const char *type,
-                                   struct error *err)
+static enum error_code correct_column(struct load *load, struct column *column, const char *type,
+                                      struct error *err)
 {
     const char *set = text_after(type, "set("), *member = set ?: text_after(type, "enum(");
     const char *preset = text_after(definition_find_word(type, "DEFAULT"), "DEFAULT ");
 
     column->is_binary = member && definition_find_word(type, "binary");
     for (unsigned i = 0; member; member = text_after(skip_quoted(member, '\''), ","), i++)
-        TRY(mend_string(load, column, member, SPRINTF("%llu", set ? 1ull << i : i + 1ull), err));
-    return preset ? mend_string(load, column, preset, "DEFAULT", err) : ERR_OK;
+        TRY(correct_string(load, column, member, SPRINTF("%llu", set ? 1ull << i : i + 1ull), err));
+    return preset ? correct_string(load, column, preset, "DEFAULT", err) : ERR_OK;
 }
 
-enum error_code load_mend_strings(struct load *load, const char *table, struct name_list *items,
-                                  struct error *err)
+enum error_code load_correct_strings(struct load *load, const char *table, struct name_list *items,
+                                     struct error *err)
 {
-    struct name_list mended = {.failed = items->failed};
+    struct name_list corrected = {.failed = items->failed};
     enum error_code code = ERR_OK;
 
     for (size_t i = 0; code == ERR_OK && i < items->count; i++) {
@@ -74,13 +74,13 @@ enum error_code load_mend_strings(struct load *load, const char *table, struct n
             .table = table, .name = SPRINTF("%.*s", (int)(end - item), item), .done = item};
 
         if (end != item && *end == ' ')
-            code = mend_column(load, &column, end + 1, err);
-        text_add(&column.mended, "%s", column.done);
-        mended.failed |= column.mended.failed;
-        name_list_add(&mended, column.mended.data ?: "");
-        text_free(&column.mended);
+            code = correct_column(load, &column, end + 1, err);
+        text_add(&column.corrected, "%s", column.done);
+        corrected.failed |= column.corrected.failed;
+        name_list_add(&corrected, column.corrected.data ?: "");
+        text_free(&column.corrected);
     }
     name_list_free(items);
-    *items = mended;
+    *items = corrected;
     return code;
 }
