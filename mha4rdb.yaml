@@ -67,6 +67,11 @@ spec:
               message: writers and readers need separate Services; change masterService or slaveService
             - rule: "!(self.metadata.name + '-members' in [(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary'), (has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')])"
               message: the pods use the Service NAME-members; change masterService or slaveService
+            - rule: >-
+                !isQuantity(self.spec.storage.size) || !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.spec.storage.size)) ||
+                has(oldSelf.status) && has(oldSelf.status.volumeSize) && !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.status.volumeSize))
+              fieldPath: .spec.storage.size
+              message: a volume cannot shrink; choose at least status.volumeSize, or restore a backup into a new cluster
           properties:
             apiVersion: {type: string}
             kind: {type: string}
@@ -175,14 +180,12 @@ spec:
                       message: the storage class cannot be changed; create a new cluster with new claims, from a backup if there is data
                   properties:
                     size:
-                      description: The size, such as 10Gi. It can be increased if the storage class allows expansion.
+                      description: The size, such as 10Gi. It can be increased if the storage class allows expansion, and taken back as long as no volume has grown.
                       type: string
                       maxLength: 20
                       x-kubernetes-validations:
                         - rule: isQuantity(self) && quantity(self).isGreaterThan(quantity('1Mi'))
                           message: write it like 10Gi
-                        - rule: "!isQuantity(self) || !quantity(self).isLessThan(quantity(oldSelf))"
-                          message: a volume cannot shrink; restore a backup into a new cluster
                     storageClassName: {description: The StorageClass. It cannot be changed., type: string, maxLength: 253}
                     storageClass: {description: Another name for storageClassName., type: string, maxLength: 253}
                 resources:
@@ -418,6 +421,7 @@ spec:
             status:
               description: What the operator last saw. It is not updated while the operator is down.
               type: object
+              default: {observedGeneration: -1}
               properties:
                 master: {description: The primary's pod., type: string}
                 slaves: {description: The replicas' pods., type: array, items: {type: string}}
@@ -428,9 +432,17 @@ spec:
                 readyReplicas: {description: The number of ready database pods., type: integer}
                 selector: {description: The label selector of the database pods., type: string}
                 programsImage: {description: The image that the pods take mha4rdb's programs from., type: string}
+                unreachable: {description: The members whose pods run but which the leader cannot reach., type: array, items: {type: string}}
+                volumeSize: {description: The largest size that a volume has reached. storage.size cannot go below it., type: string, maxLength: 32}
+                workingSpec:
+                  description: The last spec that worked, as far as its fields restart pods. Pods get it until a new one has passed its trial.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 observedGeneration: {description: The generation of the spec that this status describes., type: integer}
                 conditions:
-                  description: Ready (clients can write), Redundant (any one pod may fail, and no promise is broken), UpToDate (the whole spec is in effect) and BackedUp.
+                  description: >-
+                    Ready (clients can write), Redundant (any one pod may fail, and no promise is broken), UpToDate (the whole spec is in effect), BackedUp,
+                    Reconciling (on its way to Ready and UpToDate) and Stalled (it needs help to get there).
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
@@ -496,6 +508,11 @@ spec:
               message: writers and readers need separate Services; change masterService or slaveService
             - rule: "!(self.metadata.name + '-members' in [(has(self.spec.masterService) ? self.spec.masterService : self.metadata.name + '-primary'), (has(self.spec.slaveService) ? self.spec.slaveService : self.metadata.name + '-replicas')])"
               message: the pods use the Service NAME-members; change masterService or slaveService
+            - rule: >-
+                !isQuantity(self.spec.storage.size) || !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.spec.storage.size)) ||
+                has(oldSelf.status) && has(oldSelf.status.volumeSize) && !quantity(self.spec.storage.size).isLessThan(quantity(oldSelf.status.volumeSize))
+              fieldPath: .spec.storage.size
+              message: a volume cannot shrink; choose at least status.volumeSize, or restore a backup into a new cluster
           properties:
             apiVersion: {type: string}
             kind: {type: string}
@@ -607,14 +624,12 @@ spec:
                       message: the storage class cannot be changed; create a new cluster with new claims, from a backup if there is data
                   properties:
                     size:
-                      description: The size, such as 10Gi. It can be increased if the storage class allows expansion.
+                      description: The size, such as 10Gi. It can be increased if the storage class allows expansion, and taken back as long as no volume has grown.
                       type: string
                       maxLength: 20
                       x-kubernetes-validations:
                         - rule: isQuantity(self) && quantity(self).isGreaterThan(quantity('1Mi'))
                           message: write it like 10Gi
-                        - rule: "!isQuantity(self) || !quantity(self).isLessThan(quantity(oldSelf))"
-                          message: a volume cannot shrink; restore a backup into a new cluster
                     storageClassName: {description: The StorageClass. It cannot be changed., type: string, maxLength: 253}
                     storageClass: {description: Another name for storageClassName., type: string, maxLength: 253}
                 resources:
@@ -850,6 +865,7 @@ spec:
             status:
               description: What the operator last saw. It is not updated while the operator is down.
               type: object
+              default: {observedGeneration: -1}
               properties:
                 master: {description: The primary's pod., type: string}
                 slaves: {description: The replicas' pods., type: array, items: {type: string}}
@@ -860,9 +876,17 @@ spec:
                 readyReplicas: {description: The number of ready database pods., type: integer}
                 selector: {description: The label selector of the database pods., type: string}
                 programsImage: {description: The image that the pods take mha4rdb's programs from., type: string}
+                unreachable: {description: The members whose pods run but which the leader cannot reach., type: array, items: {type: string}}
+                volumeSize: {description: The largest size that a volume has reached. storage.size cannot go below it., type: string, maxLength: 32}
+                workingSpec:
+                  description: The last spec that worked, as far as its fields restart pods. Pods get it until a new one has passed its trial.
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 observedGeneration: {description: The generation of the spec that this status describes., type: integer}
                 conditions:
-                  description: Ready (clients can write), Redundant (any one pod may fail, and no promise is broken), UpToDate (the whole spec is in effect) and BackedUp.
+                  description: >-
+                    Ready (clients can write), Redundant (any one pod may fail, and no promise is broken), UpToDate (the whole spec is in effect), BackedUp,
+                    Reconciling (on its way to Ready and UpToDate) and Stalled (it needs help to get there).
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]

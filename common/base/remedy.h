@@ -1,7 +1,8 @@
 /* remedy.h - what a person can do about one of the services, put in the words of the place where the program runs.
  *
  * On a host that is a command of systemd's. The operator's pods (MHA4RDB_POD and MHA4RDB_NAMESPACE are set) have no
- * systemd, so there it is kubectl's. A remedy is rendered once, where the message is made; nothing changes it later.
+ * systemd, so there it is kubectl's. A remedy is rendered once, where the message is made; nothing changes it later,
+ * except that the operator's conditions name the plugin in place of mhactl.
  * What never runs in a pod (setup, vipd, hooks, jobs, the remote service) names systemd directly. */
 #ifndef MHA_BASE_REMEDY_H
 #define MHA_BASE_REMEDY_H

@@ -181,7 +181,7 @@ static void restart_pod(const struct cluster *cluster, const struct next *next, 
 
     if (!is_settled(cluster_object(cluster, "StatefulSet", instance->arbiter ? "-arbiter" : "")))
         return;
-    if (instance_is_ready(instance)) {
+    if (instance_is_ready(instance) && !next->despite_budget) {
         change = add_change(changes, API_CREATE, instance->pod,
                             json_pack("{s:s s:s s:{s:s} s:o}", "apiVersion", "policy/v1", "kind", "Eviction",
                                       "metadata", "name", instance->name, "deleteOptions",
@@ -195,21 +195,28 @@ static void restart_pod(const struct cluster *cluster, const struct next *next, 
     object_put(change, "event", changes_event(false, next->reason, next->message));
 }
 
+/* The API server rounds fractions. */
+static bool size_differs(const json_t *object, const char *path, double size)
+{
+    return object_quantity(object, path) < size - 1 || object_quantity(object, path) > size + 1;
+}
+
+/* A size may have been taken back. Kubernetes lets a claim's request fall, but not as far as its capacity. */
 static void grow_volumes(const struct cluster *cluster, json_t *changes)
 {
     static const char request[] = "spec.resources.requests.storage";
     const json_t *set = cluster_object(cluster, "StatefulSet", "");
-    double size = object_quantity(cluster->spec, "storage.size") - 1; /* the API server rounds fractions */
+    double size = object_quantity(cluster->spec, "storage.size");
 
     /* Its template for claims cannot be changed, so it is made again around its running pods. */
-    if (json_array_size(changes) == 0 && is_settled(set) && object_quantity(set, SET_VOLUME_SIZE) < size)
+    if (json_array_size(changes) == 0 && is_settled(set) && size_differs(set, SET_VOLUME_SIZE, size))
         object_put(add_change(changes, API_DELETE, set, delete_options(set, "Orphan")), "event",
-                   changes_event(false, "GrowingVolumes", "asking for larger volumes"));
+                   changes_event(false, "GrowingVolumes", "asking for volumes of the new size"));
     EACH_INSTANCE (instance, cluster)
         if (!instance->arbiter && instance_is_wanted(instance, cluster) &&
             object_is(instance->claim, "status.phase", "Bound") &&
-            object_quantity(instance->claim, request) < size &&
-            object_quantity(instance->claim, "status.capacity.storage") < size)
+            size_differs(instance->claim, request, size) &&
+            object_quantity(instance->claim, "status.capacity.storage") < size - 1)
             add_patch(changes, instance->claim, request,
                       json_incref(object_at(cluster->spec, "storage.size")));
 }

@@ -6,12 +6,8 @@
 #include "common/status/json.h"
 #include "kube/operator/changes.h"
 #include "kube/operator/plan.h"
+#include "kube/operator/progress.h"
 #include "kube/operator/troubles.h"
-
-struct verdict {
-    const char *status, *reason;
-    char message[SENTENCE_BYTES];
-};
 
 static struct verdict verdict_of(const char *status, const char *reason, const char *message)
 {
@@ -21,11 +17,20 @@ static struct verdict verdict_of(const char *status, const char *reason, const c
     return verdict;
 }
 
+static struct verdict for_user(struct verdict verdict)
+{
+    verdict.needs_user = true;
+    return verdict;
+}
+
 static struct verdict with_troubles(const struct cluster *cluster, struct verdict verdict)
 {
     EACH_INSTANCE (instance, cluster)
         if (instance_is_planned(instance, cluster->plan))
             instance_append_trouble(instance, verdict.message);
+    EACH_INSTANCE (instance, cluster)
+        if (instance_is_running(instance) && (!instance_is_well(instance) || !cluster_primary(cluster)))
+            troubles_in_member(instance, verdict.message);
     troubles_in_claims(cluster, verdict.message);
     return verdict;
 }
@@ -52,6 +57,17 @@ static bool service_leads_to(const struct cluster *cluster, const struct instanc
     return true;
 }
 
+static bool sees_majority(const json_t *report)
+{
+    json_t *member;
+    int balance = 0;
+    size_t i;
+
+    json_array_foreach (object_at(report, "members"), i, member)
+        balance += object_flag(member, "votes") ? 1 : -1;
+    return balance > 0;
+}
+
 static struct verdict judge_ready(const struct cluster *cluster, const json_t *plan, const char *failure)
 {
     const struct instance *primary = cluster_primary(cluster);
@@ -68,19 +84,25 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
             "too few of the members' volumes are left for a quorum. To go on with the data that is left, if "
             "any: kubectl annotate -n %s %s %s " KUBE_REFORM "=" PLAN_REFORM_WORD,
             cluster->namespace, object_text(cluster->resource, "kind"), cluster->name);
-        return with_troubles(cluster, verdict);
+        return with_troubles(cluster, for_user(verdict));
     }
     if (!primary && object_flag(report, "serving"))
         return with_troubles(cluster,
                              verdict_of("False", "NoPrimary", "the primary's container has stopped"));
     if (!report && !any_database_runs(cluster))
         return with_troubles(cluster, verdict_of("False", "NoPrimary", "no database container is running"));
+    /* Agents that have just started know of no primary until a leader has told them. */
+    if (!primary && report && !object_number(report, "epoch") && !cluster->led &&
+        object_number(cluster->resource, "status.epoch") && sees_majority(report))
+        return with_troubles(cluster,
+                             verdict_of("False", "NoPrimary",
+                                        "the pods have started again, and have not elected a leader yet"));
     if (!primary)
         return with_troubles(cluster, report
                                           ? verdict_of("False", "NoPrimary", object_text(report, "summary"))
                                           : unknown_verdict());
     if (troubles_in_service(cluster, true, verdict.message))
-        return verdict_of("False", "ServiceBroken", verdict.message);
+        return for_user(verdict_of("False", "ServiceBroken", verdict.message));
     if (!service_leads_to(cluster, primary)) {
         verdict = verdict_of("False", "ServiceBehind", "the Service does not lead to the primary");
         sentence_append(verdict.message, object_text(report, "notes.service"));
@@ -89,7 +111,8 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
     if (object_flag(report, "unwritable"))
         return verdict_of("False", "CannotWrite", object_text(report, "summary"));
     if (object_at(report, "notes.application"))
-        return verdict_of("False", "NoApplicationAccount", object_text(report, "notes.application"));
+        return for_user(
+            verdict_of("False", "NoApplicationAccount", object_text(report, "notes.application")));
     if (troubles_in_credentials(cluster, verdict.message))
         return verdict_of("False", "WrongCredentials", verdict.message);
     return verdict_of("True", "Serving", object_text(report, "summary"));
@@ -112,13 +135,13 @@ static struct verdict judge_redundant(const struct cluster *cluster)
                    ? verdict_of("False", "PromiseBroken", object_text(cluster->report, "promisesBroken"))
                    : verdict_of("True", "Redundant", "any one pod can fail");
     EACH_INSTANCE (instance, cluster) {
-        const char *health = object_text(instance->member, "health");
-
-        if (!instance->member || instance_is_ready(instance) || strstr(verdict.message, instance->name))
+        if (!instance->member || instance_is_ready(instance) || strstr(verdict.message, instance->name) ||
+            troubles_in_member(instance, verdict.message))
             continue;
         sentence_append(verdict.message, instance->name);
         text_append(verdict.message, sizeof verdict.message, ": %s",
-                    object_flag(instance->member, "well") ? "the pod is not ready" : health);
+                    object_flag(instance->member, "well") ? "the pod is not ready"
+                                                          : "it lags, or does not replicate");
     }
     sentence_append(verdict.message, verdict.message[0] ? "" : "not all pods are ready");
     return verdict;
@@ -142,14 +165,14 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
     struct verdict verdict = verdict_of("False", next->reason, next->message);
 
     if (failure[0])
-        return verdict_of("False", "Refused", failure);
+        return for_user(verdict_of("False", "Refused", failure));
     if (!next->reason && (troubles_in_service(cluster, true, verdict.message) ||
                           troubles_in_service(cluster, false, verdict.message)))
-        return verdict_of("False", "ServiceBroken", verdict.message);
+        return for_user(verdict_of("False", "ServiceBroken", verdict.message));
     if (!next->reason && object_at(cluster->report, "notes.service"))
         return verdict_of("False", "ServiceBehind", object_text(cluster->report, "notes.service"));
     if (!next->reason && settings_note(cluster)[0])
-        return verdict_of("False", "SettingsPending", settings_note(cluster));
+        return for_user(verdict_of("False", "SettingsPending", settings_note(cluster)));
     if (!next->reason)
         return verdict_of("True", "UpToDate", "all pods run as the spec says");
     sentence_append(verdict.message, object_text(cluster->report, "notes.order"));
@@ -180,11 +203,60 @@ static json_t *make_condition(const struct cluster *cluster, const char *type, s
 {
     const json_t *old = object_condition(cluster->resource, type);
 
+    troubles_reword_commands(cluster, verdict.message);
     return json_pack("{s:s s:s s:s s:o s:s s:I}", "type", type, "status", verdict.status, "reason",
                      verdict.reason, "message", text_to_json(verdict.message), "lastTransitionTime",
                      object_is(old, "status", verdict.status) ? object_text(old, "lastTransitionTime")
                                                               : cluster->wall_time,
                      "observedGeneration", object_number(cluster->resource, "metadata.generation"));
+}
+
+static json_t *make_conditions(const struct cluster *cluster, const json_t *plan, const struct next *next,
+                               const char *failure)
+{
+    struct verdict ready = judge_ready(cluster, plan, failure),
+                   up_to_date = judge_up_to_date(cluster, next, failure);
+    struct progress progress;
+
+    /* Already here, because progress compares them with what is stored. */
+    troubles_reword_commands(cluster, ready.message);
+    troubles_reword_commands(cluster, up_to_date.message);
+    progress = progress_judge(cluster, plan, next, &ready, &up_to_date);
+    return json_pack("[o o o o o o]", make_condition(cluster, "Ready", ready),
+                     make_condition(cluster, "Redundant", judge_redundant(cluster)),
+                     make_condition(cluster, "UpToDate", up_to_date),
+                     make_condition(cluster, "BackedUp", judge_backups(cluster)),
+                     make_condition(cluster, "Reconciling", progress.reconciling),
+                     make_condition(cluster, "Stalled", progress.stalled));
+}
+
+/* A volume may be larger than was asked for, and that must not keep the spec from going back. */
+static json_t *find_volume_size(const struct cluster *cluster)
+{
+    json_t *largest = NULL;
+
+    EACH_INSTANCE (instance, cluster) {
+        json_t *asked = object_at(instance->claim, "spec.resources.requests.storage");
+        json_t *given = object_at(instance->claim, "status.capacity.storage");
+        json_t *reached = asked && object_quantity(asked, "") < object_quantity(given, "") ? asked : given;
+
+        if (!instance->arbiter && instance_is_planned(instance, cluster->plan) &&
+            object_quantity(reached, "") > object_quantity(largest, ""))
+            largest = reached;
+    }
+    return largest ? json_incref(largest) : cluster->plan ? json_string("0") : NULL;
+}
+
+/* Its last report says that its agent runs, so this is no restart. NULL: there are none. */
+static json_t *list_unreachable(const struct cluster *cluster)
+{
+    json_auto_t *names = json_array();
+
+    EACH_INSTANCE (instance, cluster)
+        if (object_flag(instance->member, "unreachable") && instance_is_running(instance) &&
+            !object_is_terminating(instance->pod) && object_flag(instance->report, "member"))
+            json_array_append_new(names, json_string(instance->name));
+    return json_array_size(names) ? json_incref(names) : NULL;
 }
 
 json_t *conditions_status(const struct cluster *cluster, const json_t *plan, const struct next *next,
@@ -215,12 +287,30 @@ json_t *conditions_status(const struct cluster *cluster, const json_t *plan, con
     object_put(status, "readyReplicas", json_integer(ready));
     object_put(status, "selector",
                json_sprintf(KUBE_CLUSTER_LABEL "=%s," KUBE_GROUP "/member=database", cluster->name));
-    object_put(status, "conditions",
-               json_pack("[o o o o]", make_condition(cluster, "Ready", judge_ready(cluster, plan, failure)),
-                         make_condition(cluster, "Redundant", judge_redundant(cluster)),
-                         make_condition(cluster, "UpToDate", judge_up_to_date(cluster, next, failure)),
-                         make_condition(cluster, "BackedUp", judge_backups(cluster))));
+    object_put(status, "unreachable", list_unreachable(cluster));
+    object_put(status, "volumeSize", find_volume_size(cluster));
+    object_put(status, "workingSpec", json_incref(object_at(plan, "proven")));
+    object_put(status, "conditions", make_conditions(cluster, plan, next, failure));
     return status;
+}
+
+static void add_group_events(const struct cluster *cluster, const json_t *status, json_t *events)
+{
+    const char *leader = object_text(status, "raftLeader");
+    json_t *name;
+    size_t i;
+
+    if (leader[0] && !object_is(cluster->resource, "status.raftLeader", leader))
+        json_array_append_new(events, changes_event(false, "Election",
+                                                    SPRINTF("%s has won the election of term %lld", leader,
+                                                            object_number(cluster->report, "term"))));
+    json_array_foreach (object_at(status, "unreachable"), i, name)
+        if (!object_find(object_at(cluster->resource, "status.unreachable"), "", json_string_value(name)))
+            json_array_append_new(
+                events, changes_event(true, "Partition",
+                                      SPRINTF("%s cannot reach %s, whose pod Kubernetes shows as running: a "
+                                              "network partition, unless that pod or its node has stopped",
+                                              leader, json_string_value(name))));
 }
 
 json_t *conditions_events(const struct cluster *cluster, const json_t *status)
@@ -229,6 +319,7 @@ json_t *conditions_events(const struct cluster *cluster, const json_t *status)
     char text[SENTENCE_BYTES];
     size_t i;
 
+    add_group_events(cluster, status, events);
     if (object_number(status, "epoch") != object_number(cluster->resource, "status.epoch")) {
         snprintf(text, sizeof text, "%s is the primary, in epoch %lld", object_text(status, "master"),
                  object_number(status, "epoch"));
@@ -236,14 +327,17 @@ json_t *conditions_events(const struct cluster *cluster, const json_t *status)
     }
     json_array_foreach (object_at(status, "conditions"), i, condition) {
         const json_t *old = object_condition(cluster->resource, object_text(condition, "type"));
-        bool good = object_is(condition, "status", "True"),
+        bool holds = object_is(condition, "status", "True"),
              routine = object_is(condition, "type", "UpToDate");
         bool refused =
             routine && object_is(condition, "reason", "Refused") && !object_is(old, "reason", "Refused");
+        bool stalled = object_is(condition, "type", "Stalled");
 
+        if (object_is(condition, "type", "Reconciling"))
+            continue;
         /* The steps of an update have Events of their own. */
-        if (refused || (good != object_is(old, "status", "True") && (good || !routine)))
-            json_array_append_new(events, changes_event(!good, object_text(condition, "reason"),
+        if (refused || (holds != object_is(old, "status", "True") && (holds || !(routine || stalled))))
+            json_array_append_new(events, changes_event(holds == stalled, object_text(condition, "reason"),
                                                         object_text(condition, "message")));
     }
     return events;

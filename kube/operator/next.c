@@ -4,6 +4,7 @@
 
 #include "common/status/node_health.h"
 #include "kube/operator/render.h"
+#include "kube/operator/trial.h"
 
 __attribute__((format(printf, 5, 6))) static bool choose_step(struct next *out, enum next_verb verb,
                                                               const struct instance *instance,
@@ -48,7 +49,7 @@ static bool is_idle(const struct cluster *cluster, const json_t *plan, const str
 
 static bool is_to_restart(const struct cluster *cluster, const json_t *plan, const struct instance *instance)
 {
-    return render_is_outdated(cluster, plan, instance) && !object_is_terminating(instance->pod);
+    return trial_wants_restart(cluster, plan, instance) && !object_is_terminating(instance->pod);
 }
 
 static bool restart_idle(const struct cluster *cluster, const json_t *plan, struct next *out)
@@ -192,6 +193,7 @@ static bool may_update(const struct cluster *cluster, const json_t *plan, const 
 static bool update_pods(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
     const struct instance *primary = cluster_primary(cluster);
+    const struct instance *subject = trial_subject(cluster, plan);
     unsigned outdated = 0;
 
     EACH_INSTANCE (instance, cluster) {
@@ -204,6 +206,15 @@ static bool update_pods(const struct cluster *cluster, const json_t *plan, struc
         may_update(cluster, plan, primary))
         return choose_step(out, NEXT_SWITCHOVER, NULL, "Updating", "moving the primary away from %s",
                            primary->name);
+    if (trial_needs_primary_first(cluster, plan) && !object_is_terminating(primary->pod) &&
+        all_others_vote(cluster, primary) && !component_needs(cluster, primary)) {
+        choose_step(out, NEXT_RESTART, primary, "Updating",
+                    "restarting the primary %s first, because no replica can follow it", primary->name);
+        out->despite_budget = true;
+        return true;
+    }
+    if (outdated && subject)
+        return choose_step(out, NEXT_WAIT, NULL, "Updating", "trying the new spec on %s", subject->name);
     return outdated && wait_for_others(cluster, "Updating", out);
 }
 
@@ -226,11 +237,8 @@ static bool wait_for_rest(const struct cluster *cluster, struct next *out)
     return false;
 }
 
-void next_choose(const struct cluster *cluster, const json_t *plan, struct next *out)
+static void choose_for_group(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
-    *out = (struct next){0};
-    if (restart_idle(cluster, plan, out))
-        return;
     if (!object_flag(plan, "formed"))
         choose_step(out, NEXT_WAIT, NULL, "Starting", "waiting for all pods, to form the cluster");
     else if (!cluster->led)
@@ -239,6 +247,16 @@ void next_choose(const struct cluster *cluster, const json_t *plan, struct next 
              !wait_for_removed(cluster, plan, out) && !shrink_cluster(cluster, out) &&
              !update_pods(cluster, plan, out))
         wait_for_rest(cluster, out);
+}
+
+void next_choose(const struct cluster *cluster, json_t *plan, struct next *out)
+{
+    *out = (struct next){0};
+    trial_judge(cluster, plan);
+    if (!restart_idle(cluster, plan, out))
+        choose_for_group(cluster, plan, out);
+    if (out->verb == NEXT_RESTART)
+        trial_note_restart(cluster, plan, out->instance);
 }
 
 json_t *next_order(const struct cluster *cluster, const struct next *next)

@@ -28,13 +28,27 @@ static json_t *fill_template(const char *name, const json_t *values)
     return template_fill(object_at(templates, name), values);
 }
 
-static json_t *make_revision(const struct cluster *cluster, const json_t *plan, bool arbiter)
+json_t *render_choices(const struct cluster *cluster, const json_t *plan)
 {
-    json_auto_t *choices = object_pick(cluster->spec, arbiter ? RESTART_ALL : RESTART_DATABASES);
+    json_t *choices = object_pick(cluster->spec, RESTART_DATABASES);
 
     object_put(choices, "programsImage", json_incref(object_at(plan, "programsImage")));
-    object_put(choices, "restarted", json_incref(object_at(plan, PLAN_RESTARTED(arbiter))));
-    return object_digest(choices);
+    return choices;
+}
+
+static json_t *make_revision(const json_t *choices, const json_t *plan, bool arbiter)
+{
+    json_auto_t *own = arbiter ? object_pick(choices, RESTART_ALL " programsImage") : json_deep_copy(choices);
+
+    object_put(own, "restarted", json_incref(object_at(plan, PLAN_RESTARTED(arbiter))));
+    return object_digest(own);
+}
+
+bool render_has_choices(const json_t *choices, const json_t *plan, const struct instance *instance)
+{
+    json_auto_t *revision = make_revision(choices, plan, instance->arbiter);
+
+    return object_is(revision, "", object_annotation(instance->pod, KUBE_REVISION));
 }
 
 static json_t *make_founding(const struct cluster *cluster, const json_t *plan)
@@ -48,14 +62,14 @@ static json_t *make_founding(const struct cluster *cluster, const json_t *plan)
 
 bool render_is_outdated(const struct cluster *cluster, const json_t *plan, const struct instance *instance)
 {
-    json_auto_t *revision = make_revision(cluster, plan, instance->arbiter);
+    json_auto_t *choices = render_choices(cluster, plan);
     json_auto_t *founding = make_founding(cluster, plan);
 
     if (!instance->pod || !instance_is_planned(instance, plan))
         return false;
     if (instance->report && object_number(instance->report, "formation") < object_number(plan, "formation"))
         return true;
-    return !object_is(revision, "", object_annotation(instance->pod, KUBE_REVISION)) ||
+    return !render_has_choices(choices, plan, instance) ||
            (founding && !object_is(founding, "", object_annotation(instance->pod, KUBE_FOUNDING)));
 }
 
@@ -125,8 +139,10 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
     return values;
 }
 
-static json_t *render_set(const struct cluster *cluster, json_t *values, bool arbiter)
+static json_t *fill_set(const struct cluster *cluster, json_t *plan, bool arbiter)
 {
+    json_auto_t *values = make_values(cluster, plan);
+    json_auto_t *choices = render_choices(cluster, plan);
     const json_t *existing = cluster_object(cluster, "StatefulSet", arbiter ? "-arbiter" : "");
     json_t *set = fill_template(arbiter ? "arbiter" : "database", values), *annotations;
 
@@ -136,12 +152,11 @@ static json_t *render_set(const struct cluster *cluster, json_t *values, bool ar
     json_object_update(annotations, object_at(set, "annotations"));
     json_object_update(annotations, object_at(cluster->spec, "podAnnotations"));
     json_object_del(annotations, KUBE_RESTARTED); /* one from podAnnotations would read as a new request */
-    json_object_set(annotations, KUBE_RESTARTED,
-                    object_at(object_at(values, "plan"), PLAN_RESTARTED(arbiter)));
+    json_object_set(annotations, KUBE_RESTARTED, object_at(plan, PLAN_RESTARTED(arbiter)));
     object_put(set, "annotations", annotations);
     object_put(set, "size", json_incref(object_at(existing, SET_VOLUME_SIZE)));
     object_put(set, "specText", object_dump(object_at(set, "spec")));
-    object_put(set, "revision", make_revision(cluster, object_at(values, "plan"), arbiter));
+    object_put(set, "revision", make_revision(choices, plan, arbiter));
     object_put(set, "restoreClaim",
                json_boolean(object_at(set, "spec.restore.claimName") &&
                             object_is(values, "restoreVolume", "restore")));
@@ -151,6 +166,31 @@ static json_t *render_set(const struct cluster *cluster, json_t *values, bool ar
         object_put(set, "app", json_string("mysql-cluster"));
     object_put(values, "set", set);
     return fill_template("set", values);
+}
+
+/* With the last choices that worked, unless its next pod is to try the new ones (trial.h). */
+static json_t *render_set(const struct cluster *cluster, json_t *plan, bool arbiter)
+{
+    json_auto_t *choices = render_choices(cluster, plan);
+    json_auto_t *spec = json_copy(cluster->spec);
+    json_auto_t *former_plan = json_copy(plan);
+    struct cluster former = *cluster;
+    bool tries = !object_at(plan, "proven");
+    const char *field;
+    json_t *value;
+
+    EACH_INSTANCE (instance, cluster)
+        tries = tries || (instance->arbiter == arbiter && object_is(plan, "trying", instance->name));
+    if (tries)
+        return fill_set(cluster, plan, arbiter);
+    json_object_foreach (choices, field, value)
+        json_object_del(spec, field);
+    json_object_update_new(spec, json_deep_copy(object_at(plan, "proven")));
+    object_put(spec, "raftConfig.enableMonitoring",
+               json_incref(object_at(cluster->spec, "raftConfig.enableMonitoring")));
+    object_put(former_plan, "programsImage", json_incref(object_at(spec, "programsImage")));
+    former.spec = spec;
+    return fill_set(&former, former_plan, arbiter);
 }
 
 static void add_metadata(const struct cluster *cluster, json_t *object)
@@ -184,8 +224,8 @@ json_t *render_objects(const struct cluster *cluster, json_t *plan)
     json_t *objects = fill_template("objects", values), *object;
     size_t i;
 
-    json_array_append_new(objects, render_set(cluster, values, false));
-    json_array_append_new(objects, render_set(cluster, values, true));
+    json_array_append_new(objects, render_set(cluster, plan, false));
+    json_array_append_new(objects, render_set(cluster, plan, true));
     json_array_foreach (objects, i, object)
         add_metadata(cluster, object);
     return objects;

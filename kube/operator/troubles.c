@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/text.h"
+#include "common/status/node_health.h"
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
 
@@ -141,6 +142,7 @@ bool troubles_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES]
         object_text(cluster->spec,
                     object_at(cluster->spec, "backup.claimName") ? "backup.claimName" : "restore.claimName");
     const char *class = NULL;
+    bool too_large = true;
     char names[SENTENCE_BYTES] = "";
 
     /* A claim is also Pending while its pod waits for something else, such as a node with enough memory. */
@@ -149,6 +151,8 @@ bool troubles_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES]
             strstr(object_text(object_condition(instance->pod, "PodScheduled"), "message"), "unbound") &&
             (!class || object_is(instance->claim, "spec.storageClassName", class))) {
             class = object_text(instance->claim, "spec.storageClassName");
+            too_large = too_large && object_quantity(instance->claim, "spec.resources.requests.storage") >
+                                         object_quantity(cluster->spec, "storage.size") + 1;
             text_append(names, sizeof names, " %s", object_name(instance->claim));
         }
     if (!class)
@@ -162,11 +166,48 @@ bool troubles_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES]
     text_append(text, SENTENCE_BYTES, " %s storage class%s%s", class[0] ? "the" : "no", class[0] ? " " : "",
                 class);
     if (wanted[0] && strcmp(wanted, class) != 0)
-        text_append(text, SENTENCE_BYTES, ", but the spec asks for %s;", wanted);
-    else
-        text_append(text, SENTENCE_BYTES,
-                    " (kubectl describe pvc says why). If the class is wrong, recreate the "
-                    "resource with the right one, then");
-    text_append(text, SENTENCE_BYTES, " run: kubectl delete -n %s pvc%s", cluster->namespace, names);
+        text_append(text, SENTENCE_BYTES, ", but the spec asks for %s; run: kubectl delete", wanted);
+    else if (too_large)
+        text_append(text, SENTENCE_BYTES, ", and ask for more than the spec does; run: kubectl delete");
+    else /* it may be waiting for a snapshot */
+        text_append(text, SENTENCE_BYTES, "; to see why, run: kubectl describe");
+    text_append(text, SENTENCE_BYTES, " -n %s pvc%s", cluster->namespace, names);
     return true;
+}
+
+bool troubles_in_member(const struct instance *instance, char text[SENTENCE_BYTES])
+{
+    const char *health = object_text(instance->member, "health");
+    const char *facts[] = {
+        health_cause_of_text(health) == HEALTH_OK ? "" : health, object_text(instance->member, "doing"),
+        object_flag(instance->member, "well") ? object_text(instance->report, "notes.application") : ""};
+    char news[SENTENCE_BYTES] = "";
+
+    for (size_t i = 0; i < sizeof facts / sizeof facts[0]; i++)
+        if (!strstr(text, facts[i]))
+            sentence_append(news, facts[i]);
+    if (news[0])
+        sentence_append(text, SPRINTF("%s: %s", instance->name, news));
+    return news[0] != '\0';
+}
+
+void troubles_reword_commands(const struct cluster *cluster, char text[SENTENCE_BYTES])
+{
+    static const char program[] = "mhactl ";
+    char old[SENTENCE_BYTES];
+    const char *rest = memcpy(old, text, sizeof old);
+
+    text[0] = '\0';
+    for (const char *found; (found = strstr(rest, program));) {
+        const char *verb = found + strlen(program);
+        int length = (int)strspn(verb, "abcdefghijklmnopqrstuvwxyz");
+
+        if (length && (found == old || strchr(" `(", found[-1])))
+            text_append(text, SENTENCE_BYTES, "%.*skubectl mha4rdb %.*s %s -n %s", (int)(found - rest), rest,
+                        length, verb, cluster->name, cluster->namespace);
+        else
+            text_append(text, SENTENCE_BYTES, "%.*s", (int)(verb - rest) + length, rest);
+        rest = verb + length;
+    }
+    text_append(text, SENTENCE_BYTES, "%s", rest);
 }

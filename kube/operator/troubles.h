@@ -1,4 +1,4 @@
-/* troubles.h - what a user did to the objects around the pods, which the pods cannot see. Pure.
+/* troubles.h - what is wrong with the members, and with the objects around them. Pure.
  *
  * Each function appends the fact and its remedy to `text`, and returns whether it found one. */
 #ifndef MHA_KUBE_OPERATOR_TROUBLES_H
@@ -10,7 +10,12 @@
 bool troubles_in_service(const struct cluster *cluster, bool writers, char text[SENTENCE_BYTES]);
 /* The Secret NAME-app must hold, byte for byte, the credentials that the primary tests. */
 bool troubles_in_credentials(const struct cluster *cluster, char text[SENTENCE_BYTES]);
-/* Claims that keep their pods from being scheduled. They have no volume, so deleting them loses nothing. */
+/* Claims that keep their pods from being scheduled. Only those that differ from the spec are to be deleted. */
 bool troubles_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES]);
+/* What the leader and the pod itself report of a member that is not as it should be. */
+bool troubles_in_member(const struct instance *instance, char text[SENTENCE_BYTES]);
+
+/* The agents' remedies name mhactl, which a user reaches through the plugin. */
+void troubles_reword_commands(const struct cluster *cluster, char text[SENTENCE_BYTES]);
 
 #endif

@@ -58,6 +58,22 @@ static bool has_outsiders(const Mha__StatusReply *status)
     return primary && galera_of(primary) && galera_of(primary)->cluster_size > status->n_nodes;
 }
 
+static void explain_member(const Mha__NodeStatus *node, json_t *member)
+{
+    char rebuild[STATUS_WHY_BYTES];
+
+    if (!node->self && !node->reachable) {
+        object_put(member, "unreachable", json_true());
+        return;
+    }
+    rebuild_describe(node, rebuild, sizeof rebuild);
+    if (rebuild[0] || node->waiting_for[0])
+        object_put(member, "doing", text_to_json(rebuild[0] ? rebuild : node->waiting_for));
+    if (!rebuild[0] && node->database && node->database->state == MHA__DB_STATE__DB_UP &&
+        !node->database->receiving)
+        object_put(member, "disconnected", json_true());
+}
+
 static json_t *list_members(const Mha__StatusReply *status)
 {
     json_t *members = json_array();
@@ -73,6 +89,8 @@ static json_t *list_members(const Mha__StatusReply *status)
                       text_to_json(node->health), "reader", reader, "well", works && votes);
         const Mha__GaleraState *galera = galera_of(node);
 
+        if (!works || !votes)
+            explain_member(node, member);
         if (health_level_of(node_health_cause(node)) == HEALTH_LEVEL_NOTE)
             object_put(member, "onlyNoted", json_true());
         if (galera)

@@ -13,6 +13,8 @@
  *   serving          this pod is the primary, under a lease, and clients can write
  *   quiet            no Service is changing; see SLICE_QUIET_MS
  *   members          [{name, health, votes, well, reader}]; well: it votes, and replicates if it should.
+ *                    One that is not well may have unreachable, disconnected (its server is up, and receives
+ *                    nothing) and doing (its rebuild, or what its agent waits for).
  *                    A Galera node that is heard also has inComponent: it may count for Galera's quorum
  *   mostAdvanced     the Galera node with the highest position, while all wait for a new group's first start
  *   outsiders        present if Galera's component has more servers than the group has members

@@ -1,0 +1,109 @@
+#include "kube/operator/standing.h"
+
+#include "common/base/text.h"
+#include "common/status/node_health.h"
+
+#define US_PER_S 1000000
+
+static bool has_fault(const struct instance *instance)
+{
+    return instance->member && !object_flag(instance->member, "onlyNoted") &&
+           health_cause_of_text(object_text(instance->member, "health")) != HEALTH_OK;
+}
+
+static bool refuses_login(const struct instance *instance)
+{
+    return object_at(instance->report, "notes.application") != NULL;
+}
+
+bool standing_is_troubled(const struct instance *instance)
+{
+    return has_fault(instance) || refuses_login(instance);
+}
+
+/* The kubelet gives a container that waits a message only if something has failed. */
+static bool has_failed_container(const json_t *containers)
+{
+    json_t *container;
+    size_t i;
+
+    json_array_foreach (containers, i, container)
+        if (object_at(container, "state.waiting.message") ||
+            object_number(container, "state.terminated.exitCode"))
+            return true;
+    return false;
+}
+
+/* Before the agent runs, the note tells of progress; afterwards, of a failure. */
+static bool cannot_start(const struct instance *instance)
+{
+    if (instance_is_running(instance))
+        return object_at(instance->report, "member") && object_at(instance->report, "notes.start");
+    return has_failed_container(object_at(instance->pod, "status.initContainerStatuses")) ||
+           has_failed_container(object_at(instance->pod, "status.containerStatuses"));
+}
+
+static enum standing judge_primary(const struct cluster *cluster, const struct instance *primary)
+{
+    bool alone = true, followed = false;
+
+    EACH_INSTANCE (instance, cluster) {
+        if (instance != primary && instance->member && !instance->arbiter) {
+            alone = false;
+            followed = followed || instance_is_well(instance);
+        }
+    }
+    if (refuses_login(primary))
+        return STANDING_UNFIT;
+    return alone || followed ? STANDING_WORKS : STANDING_UNDECIDED;
+}
+
+static enum standing judge_replica(const struct instance *replica, const struct instance *primary)
+{
+    /* The programs of 0.3.0 do not say "disconnected". */
+    if (!instance_is_well(replica))
+        return object_flag(replica->member, "disconnected") || (has_fault(replica) && has_fault(primary))
+                   ? STANDING_DISCONNECTED
+                   : STANDING_UNDECIDED;
+    /* What the primary suffers from as well, such as a locked account, is not this pod's doing. */
+    if ((refuses_login(replica) && !refuses_login(primary)) || (has_fault(replica) && !has_fault(primary)))
+        return STANDING_UNFIT;
+    return STANDING_WORKS;
+}
+
+enum standing standing_of(const struct cluster *cluster, const struct instance *instance)
+{
+    const struct instance *primary = cluster_primary(cluster);
+
+    if (!instance_is_planned(instance, cluster->plan))
+        return STANDING_UNDECIDED;
+    if (!instance->pod)
+        return STANDING_MISSING;
+    if (object_is_terminating(instance->pod))
+        return STANDING_TERMINATING;
+    if (object_is(object_condition(instance->pod, "PodScheduled"), "status", "False"))
+        return STANDING_UNSCHEDULED;
+    if (cannot_start(instance))
+        return STANDING_CANNOT_START;
+    if (!primary || object_is_terminating(primary->pod) || !object_flag(instance->report, "member"))
+        return STANDING_UNDECIDED;
+    return instance == primary ? judge_primary(cluster, primary) : judge_replica(instance, primary);
+}
+
+unsigned standing_age_of(const struct cluster *cluster, const char *key, json_t *state)
+{
+    json_auto_t *taken = state;
+    const char *path = SPRINTF("ages.%s", key);
+
+    if (!json_equal(object_at(object_at(cluster->memory, path), "0"), taken))
+        object_put(cluster->memory, path, json_pack("[O I]", taken, (json_int_t)cluster->now_us));
+    return (unsigned)((cluster->now_us - (uint64_t)object_number(object_at(cluster->memory, path), "1")) /
+                      US_PER_S);
+}
+
+unsigned standing_age_s(const struct cluster *cluster, const struct instance *instance)
+{
+    return standing_age_of(
+        cluster, instance->name,
+        json_sprintf("%d %s", standing_of(cluster, instance), object_text(instance->pod, "metadata.uid")));
+}
