@@ -317,6 +317,45 @@ spec:
                   description: Replaces the default runAsUser, runAsGroup and fsGroup of 999. Use {} where the platform assigns them, as OpenShift does.
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                podTemplate:
+                  description: >-
+                    Additions to the pods, written as in a Deployment, such as volumes, sidecars and topologySpreadConstraints. For the server's
+                    environment, mounts and readinessProbe timeouts, list a container named database. A change restarts the pods.
+                  type: object
+                  properties:
+                    metadata:
+                      description: The pod's labels and annotations.
+                      type: object
+                      properties:
+                        labels: {description: Extra labels., type: object, additionalProperties: {type: string}}
+                        annotations: {description: Extra annotations., type: object, additionalProperties: {type: string}}
+                    spec: {description: Fields of a pod's spec., type: object, x-kubernetes-preserve-unknown-fields: true}
+                serviceTemplates:
+                  description: Additions to the two Services, such as a load balancer's annotations or a type of its own.
+                  type: object
+                  properties:
+                    primary:
+                      description: For the Service that leads to the primary. Its port is named sql.
+                      type: object
+                      properties:
+                        metadata:
+                          description: The Service's labels and annotations.
+                          type: object
+                          properties:
+                            labels: {description: Extra labels., type: object, additionalProperties: {type: string}}
+                            annotations: {description: Extra annotations., type: object, additionalProperties: {type: string}}
+                        spec: {description: Fields of a Service's spec., type: object, x-kubernetes-preserve-unknown-fields: true}
+                    replicas:
+                      description: For the Service that leads to the replicas. Its port is named sql.
+                      type: object
+                      properties:
+                        metadata:
+                          description: The Service's labels and annotations.
+                          type: object
+                          properties:
+                            labels: {description: Extra labels., type: object, additionalProperties: {type: string}}
+                            annotations: {description: Extra annotations., type: object, additionalProperties: {type: string}}
+                        spec: {description: Fields of a Service's spec., type: object, x-kubernetes-preserve-unknown-fields: true}
                 backup:
                   description: Scheduled full copies and a continuous log archive, encrypted with backup.key from the Secret NAME-mha4rdb.
                   type: object
@@ -761,6 +800,45 @@ spec:
                   description: Replaces the default runAsUser, runAsGroup and fsGroup of 999. Use {} where the platform assigns them, as OpenShift does.
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                podTemplate:
+                  description: >-
+                    Additions to the pods, written as in a Deployment, such as volumes, sidecars and topologySpreadConstraints. For the server's
+                    environment, mounts and readinessProbe timeouts, list a container named database. A change restarts the pods.
+                  type: object
+                  properties:
+                    metadata:
+                      description: The pod's labels and annotations.
+                      type: object
+                      properties:
+                        labels: {description: Extra labels., type: object, additionalProperties: {type: string}}
+                        annotations: {description: Extra annotations., type: object, additionalProperties: {type: string}}
+                    spec: {description: Fields of a pod's spec., type: object, x-kubernetes-preserve-unknown-fields: true}
+                serviceTemplates:
+                  description: Additions to the two Services, such as a load balancer's annotations or a type of its own.
+                  type: object
+                  properties:
+                    primary:
+                      description: For the Service that leads to the primary. Its port is named sql.
+                      type: object
+                      properties:
+                        metadata:
+                          description: The Service's labels and annotations.
+                          type: object
+                          properties:
+                            labels: {description: Extra labels., type: object, additionalProperties: {type: string}}
+                            annotations: {description: Extra annotations., type: object, additionalProperties: {type: string}}
+                        spec: {description: Fields of a Service's spec., type: object, x-kubernetes-preserve-unknown-fields: true}
+                    replicas:
+                      description: For the Service that leads to the replicas. Its port is named sql.
+                      type: object
+                      properties:
+                        metadata:
+                          description: The Service's labels and annotations.
+                          type: object
+                          properties:
+                            labels: {description: Extra labels., type: object, additionalProperties: {type: string}}
+                            annotations: {description: Extra annotations., type: object, additionalProperties: {type: string}}
+                        spec: {description: Fields of a Service's spec., type: object, x-kubernetes-preserve-unknown-fields: true}
                 backup:
                   description: Scheduled full copies and a continuous log archive, encrypted with backup.key from the Secret NAME-mha4rdb.
                   type: object

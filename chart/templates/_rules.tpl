@@ -15,6 +15,19 @@ x-kubernetes-validations:
     message: use lower-case letters, digits and inner hyphens, starting with a letter
 {{- end }}
 
+{{- /* A user's additions to an object of that kind. The operator checks them (kube/operator/extension.c). */ -}}
+{{- define "mha4rdb.extension" -}}
+type: object
+properties:
+  metadata:
+    description: The {{ . }}'s labels and annotations.
+    type: object
+    properties:
+      labels: {description: Extra labels., type: object, additionalProperties: {type: string}}
+      annotations: {description: Extra annotations., type: object, additionalProperties: {type: string}}
+  spec: {description: Fields of a {{ . }}'s spec., type: object, x-kubernetes-preserve-unknown-fields: true}
+{{- end }}
+
 {{- /* CEL for a spec's major version of PostgreSQL, or '' if the tag does not show it. */ -}}
 {{- define "mha4rdb.major" -}}
 (has({{ . }}.image) ? {{ . }}.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17')

@@ -253,6 +253,20 @@ properties:
         description: Replaces the default runAsUser, runAsGroup and fsGroup of 999. Use {} where the platform assigns them, as OpenShift does.
         type: object
         x-kubernetes-preserve-unknown-fields: true
+      podTemplate:
+        description: >-
+          Additions to the pods, written as in a Deployment, such as volumes, sidecars and topologySpreadConstraints. For the server's
+          environment, mounts and readinessProbe timeouts, list a container named database. A change restarts the pods.
+        {{- include "mha4rdb.extension" "pod" | nindent 8 }}
+      serviceTemplates:
+        description: Additions to the two Services, such as a load balancer's annotations or a type of its own.
+        type: object
+        properties:
+          {{- range list "primary" "replicas" }}
+          {{ . }}:
+            description: For the Service that leads to the {{ . }}. Its port is named sql.
+            {{- include "mha4rdb.extension" "Service" | nindent 12 }}
+          {{- end }}
       backup:
         description: Scheduled full copies and a continuous log archive, encrypted with backup.key from the Secret NAME-mha4rdb.
         type: object

@@ -181,6 +181,22 @@ bool instance_is_running(const struct instance *instance)
     return object_at(container_of(instance), "state.running") != NULL;
 }
 
+/* The kubelet gives a container that waits a message only if something has failed. */
+const json_t *instance_failed_container(const struct instance *instance)
+{
+    const json_t *lists[] = {object_at(instance->pod, "status.initContainerStatuses"),
+                             object_at(instance->pod, "status.containerStatuses")};
+    json_t *container;
+    size_t i;
+
+    for (size_t list = 0; list < sizeof lists / sizeof lists[0]; list++)
+        json_array_foreach (lists[list], i, container)
+            if (object_at(container, "state.waiting.message") ||
+                object_number(container, "state.terminated.exitCode"))
+                return container;
+    return NULL;
+}
+
 bool instance_is_ready(const struct instance *instance)
 {
     return object_is(object_condition(instance->pod, "Ready"), "status", "True") &&
@@ -216,6 +232,8 @@ static const char *find_trouble(const struct instance *instance)
         return "the pod is terminating";
     if (object_is(scheduled, "status", "False"))
         return object_text(scheduled, "message");
+    if (instance_failed_container(instance))
+        return first_text(instance_failed_container(instance));
     if (!instance_is_running(instance))
         return first_text(object_flag(init, "ready") ? container_of(instance) : init);
     if (object_flag(instance->report, "volumeFull"))
@@ -245,11 +263,14 @@ void sentence_append(char text[SENTENCE_BYTES], const char *more)
 void instance_append_trouble(const struct instance *instance, char text[SENTENCE_BYTES])
 {
     const char *trouble = find_trouble(instance);
+    const char *container = object_text(instance_failed_container(instance), "name");
+    bool is_ours = !container[0] || strcmp(container, "database") == 0 || strcmp(container, "programs") == 0;
 
     if (strstr(text, trouble))
         return;
     sentence_append(text, instance->name);
-    text_append(text, SENTENCE_BYTES, ": %s", trouble);
-    if (!instance->arbiter && strcmp(trouble, "OOMKilled") == 0)
+    text_append(text, SENTENCE_BYTES, "%s%s: %s", is_ours ? "" : ", container ", is_ours ? "" : container,
+                trouble);
+    if (is_ours && !instance->arbiter && strcmp(trouble, "OOMKilled") == 0)
         text_append(text, SENTENCE_BYTES, " (out of memory; check spec.resources.limits.memory)");
 }

@@ -82,6 +82,8 @@ bool instance_is_planned(const struct instance *instance, const json_t *plan);
 bool instance_has_joined(const struct instance *instance);
 bool instance_has_address(const struct instance *instance, const char *address);
 bool instance_is_running(const struct instance *instance);
+/* The status of a container that has failed, which may be the user's; NULL: none has. */
+const json_t *instance_failed_container(const struct instance *instance);
 bool instance_is_ready(const struct instance *instance);
 /* Ready, and in the leader's eyes too. */
 bool instance_is_well(const struct instance *instance);

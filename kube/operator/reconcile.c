@@ -49,13 +49,16 @@ static enum error_code write_secret(struct api_client *api, const struct cluster
 static enum error_code write_set(struct api_client *api, const struct cluster *cluster, const char *path,
                                  json_t *set, json_t *existing, struct error *err)
 {
+    bool strict = existing && object_at(cluster->spec, "podTemplate"); /* or a misspelt field is dropped */
     json_auto_t *stored = NULL;
 
     if (existing) {
         json_object_del(existing, "spec");
         json_object_update_recursive(existing, set);
     }
-    TRY(api_call(api, existing ? API_REPLACE : API_APPLY, path, existing ? existing : set, &stored, err));
+    TRY(api_call(api, existing ? API_REPLACE : API_APPLY,
+                 strict ? SPRINTF("%s?fieldValidation=Strict", path) : path, existing ? existing : set,
+                 &stored, err));
     object_put(cluster->memory, SPRINTF("written.%s", object_name(set)),
                json_incref(object_at(stored, "metadata.generation")));
     return ERR_OK;

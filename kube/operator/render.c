@@ -3,9 +3,11 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/text.h"
 #include "common/group/settings.h"
 #include "db/kind.h"
 #include "kube/api/client.h"
+#include "kube/operator/extension.h"
 #include "kube/operator/objects.h"
 #include "kube/operator/plan.h"
 #include "kube/operator/template.h"
@@ -15,7 +17,7 @@
 #define TIMING "electionTimeout heartbeatInterval"
 #define RESTART_ALL                                                                                      \
     "raftConfig.electionTimeout raftConfig.heartbeatInterval imagePullSecrets nodeSelector tolerations " \
-    "affinity antiAffinity priorityClassName podLabels podAnnotations podSecurityContext"
+    "affinity antiAffinity priorityClassName podLabels podAnnotations podSecurityContext podTemplate"
 #define RESTART_DATABASES RESTART_ALL " image resources settings backup"
 
 static json_t *fill_template(const char *name, const json_t *values)
@@ -139,7 +141,17 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
     return values;
 }
 
-static json_t *fill_set(const struct cluster *cluster, json_t *plan, bool arbiter)
+/* Returns `set`. */
+static json_t *extend_set(const struct cluster *cluster, json_t *set, bool arbiter, struct error *refusal)
+{
+    json_t *all = object_at(cluster->spec, "podTemplate");
+    json_auto_t *extension = arbiter ? extension_for_arbiter(all) : json_incref(all);
+
+    extension_apply(object_at(set, "spec.template"), extension, "spec.podTemplate", refusal);
+    return set;
+}
+
+static json_t *fill_set(const struct cluster *cluster, json_t *plan, bool arbiter, struct error *refusal)
 {
     json_auto_t *values = make_values(cluster, plan);
     json_auto_t *choices = render_choices(cluster, plan);
@@ -165,11 +177,11 @@ static json_t *fill_set(const struct cluster *cluster, json_t *plan, bool arbite
     if (!arbiter && object_is(cluster->resource, "kind", "MysqlCluster"))
         object_put(set, "app", json_string("mysql-cluster"));
     object_put(values, "set", set);
-    return fill_template("set", values);
+    return extend_set(cluster, fill_template("set", values), arbiter, refusal);
 }
 
 /* With the last choices that worked, unless its next pod is to try the new ones (trial.h). */
-static json_t *render_set(const struct cluster *cluster, json_t *plan, bool arbiter)
+static json_t *render_set(const struct cluster *cluster, json_t *plan, bool arbiter, struct error *refusal)
 {
     json_auto_t *choices = render_choices(cluster, plan);
     json_auto_t *spec = json_copy(cluster->spec);
@@ -182,7 +194,7 @@ static json_t *render_set(const struct cluster *cluster, json_t *plan, bool arbi
     EACH_INSTANCE (instance, cluster)
         tries = tries || (instance->arbiter == arbiter && object_is(plan, "trying", instance->name));
     if (tries)
-        return fill_set(cluster, plan, arbiter);
+        return fill_set(cluster, plan, arbiter, refusal);
     json_object_foreach (choices, field, value)
         json_object_del(spec, field);
     json_object_update_new(spec, json_deep_copy(object_at(plan, "proven")));
@@ -190,12 +202,13 @@ static json_t *render_set(const struct cluster *cluster, json_t *plan, bool arbi
                json_incref(object_at(cluster->spec, "raftConfig.enableMonitoring")));
     object_put(former_plan, "programsImage", json_incref(object_at(spec, "programsImage")));
     former.spec = spec;
-    return fill_set(&former, former_plan, arbiter);
+    return fill_set(&former, former_plan, arbiter, refusal);
 }
 
 static void add_metadata(const struct cluster *cluster, json_t *object)
 {
     json_t *labels = json_pack("{s:s s:s}", KUBE_CLUSTER_LABEL, cluster->name, KUBE_MANAGER_LABEL, "mha4rdb");
+    json_t *annotations;
 
     json_object_update(labels, object_at(object, "metadata.labels"));
     object_put(object, "metadata.labels", labels);
@@ -205,7 +218,47 @@ static void add_metadata(const struct cluster *cluster, json_t *object)
                    json_pack("[{s:s s:s s:s s:s s:b}]", "apiVersion", KUBE_GROUP "/v1", "kind",
                              object_text(cluster->resource, "kind"), "name", cluster->name, "uid",
                              object_text(cluster->resource, "metadata.uid"), "controller", true));
-    object_put(object, "metadata.annotations", json_pack("{s:o}", KUBE_DIGEST, object_digest(object)));
+    annotations = json_pack("{s:o}", KUBE_DIGEST, object_digest(object));
+    json_object_update(annotations, object_at(object, "metadata.annotations"));
+    object_put(object, "metadata.annotations", annotations);
+}
+
+static void extend_service(const json_t *spec, json_t *service, struct error *refusal)
+{
+    const char *role = object_is(spec, "masterService", object_name(service))  ? "primary"
+                       : object_is(spec, "slaveService", object_name(service)) ? "replicas"
+                                                                               : NULL;
+
+    if (role)
+        extension_apply(service, json_object_get(object_at(spec, "serviceTemplates"), role),
+                        SPRINTF("spec.serviceTemplates.%s", role), refusal);
+}
+
+/* `refusal` is written only if a part of the user's templates is left out. */
+static json_t *render_all(const struct cluster *cluster, json_t *plan, struct error *refusal)
+{
+    json_auto_t *values = make_values(cluster, plan);
+    json_t *objects = fill_template("objects", values), *object;
+    size_t i;
+
+    json_array_append_new(objects, render_set(cluster, plan, false, refusal));
+    json_array_append_new(objects, render_set(cluster, plan, true, refusal));
+    json_array_foreach (objects, i, object) {
+        if (object_is(object, "kind", "Service"))
+            extend_service(object_at(values, "spec"), object, refusal);
+        add_metadata(cluster, object);
+    }
+    return objects;
+}
+
+static enum error_code check_templates(const struct cluster *cluster, struct error *err)
+{
+    json_auto_t *plan = plan_make(cluster);
+
+    err->code = ERR_OK;
+    if (object_at(cluster->spec, "podTemplate") || object_at(cluster->spec, "serviceTemplates"))
+        json_decref(render_all(cluster, plan, err));
+    return err->code;
 }
 
 enum error_code render_check(const struct cluster *cluster, struct error *err)
@@ -215,18 +268,13 @@ enum error_code render_check(const struct cluster *cluster, struct error *err)
         return error_set(
             err, ERR_INVALID,
             "the name and the namespace together are too long for a member's address; choose a shorter name");
+    TRY(check_templates(cluster, err));
     return configure_check(cluster->spec, err);
 }
 
 json_t *render_objects(const struct cluster *cluster, json_t *plan)
 {
-    json_auto_t *values = make_values(cluster, plan);
-    json_t *objects = fill_template("objects", values), *object;
-    size_t i;
+    struct error refusal; /* render_check tells it */
 
-    json_array_append_new(objects, render_set(cluster, plan, false));
-    json_array_append_new(objects, render_set(cluster, plan, true));
-    json_array_foreach (objects, i, object)
-        add_metadata(cluster, object);
-    return objects;
+    return render_all(cluster, plan, &refusal);
 }

@@ -21,26 +21,12 @@ bool standing_is_troubled(const struct instance *instance)
     return has_fault(instance) || refuses_login(instance);
 }
 
-/* The kubelet gives a container that waits a message only if something has failed. */
-static bool has_failed_container(const json_t *containers)
-{
-    json_t *container;
-    size_t i;
-
-    json_array_foreach (containers, i, container)
-        if (object_at(container, "state.waiting.message") ||
-            object_number(container, "state.terminated.exitCode"))
-            return true;
-    return false;
-}
-
 /* Before the agent runs, the note tells of progress; afterwards, of a failure. */
 static bool cannot_start(const struct instance *instance)
 {
-    if (instance_is_running(instance))
-        return object_at(instance->report, "member") && object_at(instance->report, "notes.start");
-    return has_failed_container(object_at(instance->pod, "status.initContainerStatuses")) ||
-           has_failed_container(object_at(instance->pod, "status.containerStatuses"));
+    return instance_failed_container(instance) ||
+           (instance_is_running(instance) && object_at(instance->report, "member") &&
+            object_at(instance->report, "notes.start"));
 }
 
 static enum standing judge_primary(const struct cluster *cluster, const struct instance *primary)

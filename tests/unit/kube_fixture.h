@@ -140,6 +140,11 @@ static inline bool says(const char *type, const char *reason, const char *words)
     return object_is(condition, "reason", reason) && strstr(object_text(condition, "message"), words);
 }
 
+static inline bool holds(const char *type)
+{
+    return object_is(object_condition(cluster.resource, type), "status", "True");
+}
+
 static inline void start_pod(int instance)
 {
     json_t *pod = json_deep_copy(

@@ -7,11 +7,6 @@
     "{'initContainerStatuses': [{'name': 'programs', 'ready': true}]," \
     " 'containerStatuses': [{'name': 'database', 'state': {'waiting': {'message': 'no such image'}}}]}"
 
-static bool holds(const char *type)
-{
-    return object_is(object_condition(cluster.resource, type), "status", "True");
-}
-
 static bool next_pod_gets(const char *image)
 {
     return object_is(stored("StatefulSet", "shop"), "spec.template.spec.containers.0.image", image);
