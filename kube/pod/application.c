@@ -24,7 +24,7 @@ const char *application_next(struct application *state, enum application_role ro
         return NULL;
     if (role == APPLICATION_PRIMARY)
         return "ensure";
-    return role == APPLICATION_REPLICA && state->pending ? "check" : NULL;
+    return role == APPLICATION_REPLICA ? "check" : NULL;
 }
 
 void application_ended(struct application *state, const char *failure, uint64_t now_us)
@@ -35,12 +35,15 @@ void application_ended(struct application *state, const char *failure, uint64_t 
     snprintf(state->failure, sizeof state->failure, "%s", failure ?: "");
 }
 
-const char *application_note(const struct application *state)
+const char *application_note(const struct application *state, enum application_role role)
 {
     /* A single failure may be a switchover's doing. */
-    if (state->role == APPLICATION_PRIMARY && state->failures > 1)
+    if (role == state->role && role != APPLICATION_NONE && state->failures > 1)
         return state->failure;
-    return state->pending ? "the application's database and account are not set up yet" : "";
+    /* Also before it has a role, so that a new primary never reports without it. */
+    return state->pending && role != APPLICATION_REPLICA
+               ? "the application's database and account are not set up yet"
+               : "";
 }
 
 /* psql prints no code for a failed login. */
@@ -55,4 +58,11 @@ enum application_trouble application_trouble(const char *message)
     if (text_has_any(message, locked) || text_has_any(message, full))
         return APPLICATION_BARRED;
     return text_has_any(message, database) ? APPLICATION_DATABASE : APPLICATION_PASSWORD;
+}
+
+bool application_may_be_behind(const char *message)
+{
+    static const char *const refused[] = {"ERROR 1045", "ERROR 1698", "password authentication failed", NULL};
+
+    return text_has_any(message, refused) || application_trouble(message) == APPLICATION_DATABASE;
 }

@@ -1,7 +1,7 @@
 /* application.h - when a pod looks after the application's account. Pure.
  *
- * The primary does so when it opens, when the password changes, and every 10 s. A replica only checks, and
- * only on a new volume, so that its note is gone before it is ever promoted. */
+ * The primary does so when it opens, when the password changes, and every 10 s. A replica only checks, as
+ * often, which tells whether a new spec works there. */
 #ifndef MHA_KUBE_POD_APPLICATION_H
 #define MHA_KUBE_POD_APPLICATION_H
 
@@ -9,6 +9,8 @@
 #include <stdint.h>
 
 #include "common/base/error.h"
+
+#define APPLICATION_EXIT_BEHIND 3 /* of `check`: see application_may_be_behind */
 
 enum application_role { APPLICATION_NONE, APPLICATION_REPLICA, APPLICATION_PRIMARY };
 
@@ -25,9 +27,10 @@ struct application {
  * digest. */
 const char *application_next(struct application *state, enum application_role role, uint64_t password,
                              uint64_t now_us);
-/* `failure` NULL: it succeeded. */
+/* `failure` NULL: it succeeded. "": it is too early to say. */
 void application_ended(struct application *state, const char *failure, uint64_t now_us);
-const char *application_note(const struct application *state);
+/* `role` is the present one: what was found in another does not count. */
+const char *application_note(const struct application *state, enum application_role role);
 
 enum application_trouble {
     APPLICATION_PASSWORD, /* or a missing account, or a message that we do not know */
@@ -37,5 +40,7 @@ enum application_trouble {
 
 /* From the client's message about a failed login. */
 enum application_trouble application_trouble(const char *message);
+/* A replica says the same while it, or its copy of the Secret, is behind the primary. */
+bool application_may_be_behind(const char *message);
 
 #endif

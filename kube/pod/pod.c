@@ -152,6 +152,8 @@ static void note_process_ended(struct pod *pod, unsigned which)
         const char *why = job->run.result.status > 0 ? job->output.last
                                                      : "setting up the application's account did not finish";
 
+        if (job->run.result.status == APPLICATION_EXIT_BEHIND)
+            why = "";
         application_ended(&pod->application, job->run.result.status == 0 ? NULL : why, pod->now_us);
         if (job->run.result.status == 0)
             unlink(POD_APPLICATION_PENDING);
@@ -274,7 +276,7 @@ static void tend_application(struct pod *pod, const struct status_view *view)
         start_process(pod, APPLICATION, ARGV(POD_SELF, "application", verb));
     if (role == APPLICATION_REPLICA) /* the password can change without this pod now */
         unlink(KUBE_PROOF_FILE);
-    kube_note_write(KUBE_NOTE_APPLICATION, application_note(&pod->application));
+    kube_note_write(KUBE_NOTE_APPLICATION, application_note(&pod->application, role));
 }
 
 static void keep_running(struct pod *pod)

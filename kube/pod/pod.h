@@ -23,8 +23,8 @@ int pod_main(void);
 int prepare_main(int argc, char **argv);
 /* start | follow | stop | kill: the commands of agent.conf. Each returns when it is done. */
 int server_main(int argc, char **argv);
-/* check | ensure: succeeds if the application can log in. If it cannot, `ensure` sets its password, or
- * creates a missing account with its database. The reason for a failure is printed. */
+/* check | ensure: succeeds if the application can log in over the network. If it cannot by the socket either,
+ * `ensure` sets its password, or creates a missing account with its database. The reason for a failure is printed. */
 int application_main(int argc, char **argv);
 /* [ARGUMENT...]: becomes the server's client, as its superuser. */
 int sql_main(int argc, char **argv);

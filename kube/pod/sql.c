@@ -108,7 +108,21 @@ static enum error_code run_client(struct pod_job *job, const char *const *argv, 
                                       : err->code;
 }
 
-static enum error_code try_login(const json_t *spec, const char *password, struct error *err)
+/* The one place that says whether a client on the network uses TLS. Left to themselves, the clients would take the
+ * certificate that MariaDB and MySQL make up, and get in where an application without TLS is refused. */
+static void choose_transport(const struct db_profile *engine, struct text *options)
+{
+    if (engine == &db_postgresql)
+        setenv("PGSSLMODE", "disable", 1);
+    else /* without TLS, caching_sha2_password needs the server's public key */
+        text_add(options,
+                 engine == &db_mysql ? "ssl-mode = DISABLED\nget-server-public-key\n" : "skip-ssl\n");
+}
+
+/* `address` NULL: by the socket. The servers resolve no names, so they have no host cache, and failures never block
+ * the address (max_connect_errors). */
+static enum error_code try_login(const json_t *spec, const char *address, const char *password,
+                                 struct error *err)
 {
     const struct db_profile *engine = engine_of(spec);
     const char *user = object_text(spec, "application.user"),
@@ -116,13 +130,19 @@ static enum error_code try_login(const json_t *spec, const char *password, struc
     struct text login = {0};
     enum error_code code;
 
+    pod_server_login(user, password, &login);
+    if (address)
+        choose_transport(engine, &login);
     if (engine == &db_postgresql) {
         setenv("PGPASSWORD", password, 1);
         setenv("PGDATABASE", database, 1); /* as an argument it could be a connection string */
-        code = run_client(&(struct pod_job){0}, ARGV(engine->client, "-Xw", "-U", user, "-c", "SELECT"), err);
+        code = run_client(&(struct pod_job){0},
+                          ARGV(engine->client, "-Xw", "-h", address ?: KUBE_RUN, "-U", user, "-c", "SELECT"),
+                          err);
     } else {
-        pod_server_login(user, password, &login);
         configure_option("database", database, &login);
+        if (address)
+            text_add(&login, "protocol = tcp\nhost = %s\nport = 3306\n", address);
         code = run_client(&(struct pod_job){.file = login.data},
                           ARGV(engine->client, "--defaults-file=" JOB_FILE, "-e", "DO 0"), err);
     }
@@ -163,14 +183,36 @@ static enum error_code repair_login(const json_t *spec, const char *password, st
         if (missing)
             TRY(volume_write(POD_APPLICATION_PENDING, "", err));
         TRY(run_step(spec, missing ? CONFIGURE_SET_UP : CONFIGURE_PASSWORD, password, NULL, err));
-        if (try_login(spec, password, err) == ERR_OK)
+        if (try_login(spec, NULL, password, err) == ERR_OK)
             return ERR_OK;
     }
     /* A set-up was interrupted, or a restored account is to have another database. */
     if (application_trouble(err->text) != APPLICATION_BARRED && access(POD_APPLICATION_PENDING, F_OK) == 0) {
         TRY(run_step(spec, CONFIGURE_SET_UP, password, NULL, err));
-        return try_login(spec, password, err);
+        return try_login(spec, NULL, password, err);
     }
+    return err->code;
+}
+
+/* If the socket takes the password, the account is right, and something else shuts the network out. */
+static enum error_code ensure_login(const struct kube_pod *pod, const char *password, struct error *err)
+{
+    if (try_login(pod->spec, pod->address, password, err) == ERR_OK)
+        return ERR_OK;
+    if (try_login(pod->spec, NULL, password, err) != ERR_OK)
+        TRY(repair_login(pod->spec, password, err));
+    return try_login(pod->spec, pod->address, password, err);
+}
+
+/* ERR_BUSY: the account, its database or the Secret's password may not have arrived here yet. */
+static enum error_code check_login(const struct kube_pod *pod, const char *password, struct error *err)
+{
+    struct error local;
+
+    if (try_login(pod->spec, pod->address, password, err) == ERR_OK)
+        return ERR_OK;
+    if (application_may_be_behind(err->text) && try_login(pod->spec, NULL, password, &local) != ERR_OK)
+        err->code = ERR_BUSY;
     return err->code;
 }
 
@@ -199,12 +241,11 @@ int application_main(int argc, char **argv)
     alarm(APPLICATION_TIMEOUT_S);
     make_proof(proof); /* first: it must never be of a newer password than the one that is tried */
     if (password_read(KUBE_APPLICATION_PASSWORD, password, sizeof password, &err) == ERR_OK &&
-        (try_login(pod.spec, password, &err) == ERR_OK ||
-         (may_write && repair_login(pod.spec, password, &err) == ERR_OK))) {
+        (may_write ? ensure_login(&pod, password, &err) : check_login(&pod, password, &err)) == ERR_OK) {
         if (may_write)
             note_write(KUBE_PROOF_FILE, proof);
         return 0;
     }
     fprintf(stderr, "%s\n", err.text);
-    return PROGRAM_EXIT_FATAL;
+    return !may_write && err.code == ERR_BUSY ? APPLICATION_EXIT_BEHIND : PROGRAM_EXIT_FATAL;
 }

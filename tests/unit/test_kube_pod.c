@@ -371,13 +371,26 @@ static void test_application(void)
     struct application state = {.pending = true};
 
     CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_NONE, 1, 0));
-    CU_ASSERT_STRING_EQUAL(application_next(&state, APPLICATION_REPLICA, 1, 0), "check");
-    HAS(application_note(&state), "not set up yet");
+    HAS(application_note(&state, APPLICATION_NONE), "not set up yet");
+    /* a replica that the account has not reached */
+    for (unsigned i = 0; i < 3; i++) {
+        CU_ASSERT_STRING_EQUAL(application_next(&state, APPLICATION_REPLICA, 1, state.due_us), "check");
+        application_ended(&state, "", 0);
+        CU_ASSERT_STRING_EQUAL(application_note(&state, APPLICATION_REPLICA), "");
+    }
+    HAS(application_note(&state, APPLICATION_PRIMARY), "not set up yet");
     application_ended(&state, NULL, 0);
-    CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_REPLICA, 2, SECOND));
+    /* one that shuts the application out */
+    for (unsigned i = 0; i < 2; i++) {
+        CU_ASSERT_STRING_EQUAL(application_note(&state, APPLICATION_REPLICA), "");
+        CU_ASSERT_STRING_EQUAL(application_next(&state, APPLICATION_REPLICA, 1, state.due_us), "check");
+        application_ended(&state, "insecure", 0);
+    }
+    CU_ASSERT_STRING_EQUAL(application_note(&state, APPLICATION_REPLICA), "insecure");
     /* a failover */
+    CU_ASSERT_STRING_EQUAL(application_note(&state, APPLICATION_PRIMARY), "");
     CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_PRIMARY, 2, 2 * SECOND));
-    CU_ASSERT_STRING_EQUAL(application_note(&state), "");
+    CU_ASSERT_STRING_EQUAL(application_note(&state, APPLICATION_PRIMARY), "");
     CU_ASSERT_STRING_EQUAL(application_next(&state, APPLICATION_PRIMARY, 2, 4 * SECOND), "ensure");
     application_ended(&state, NULL, 4 * SECOND);
     CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_PRIMARY, 2, 13 * SECOND));
@@ -389,7 +402,7 @@ static void test_application(void)
         application_ended(&state, "too short", now * SECOND);
         CU_ASSERT_PTR_NULL(application_next(&state, APPLICATION_PRIMARY, 3, now * SECOND));
     }
-    CU_ASSERT_STRING_EQUAL(application_note(&state), "too short");
+    CU_ASSERT_STRING_EQUAL(application_note(&state, APPLICATION_PRIMARY), "too short");
 }
 
 static void test_refused_logins(void)
@@ -400,6 +413,11 @@ static void test_refused_logins(void)
     CU_ASSERT_EQUAL(application_trouble("permission denied for database \"a\""), APPLICATION_DATABASE);
     CU_ASSERT_EQUAL(application_trouble("ERROR 1040 (HY000): Too many connections"), APPLICATION_BARRED);
     CU_ASSERT_EQUAL(application_trouble("role \"a\" is not permitted to log in"), APPLICATION_BARRED);
+    CU_ASSERT(application_may_be_behind("ERROR 1045 (28000): Access denied"));
+    CU_ASSERT(application_may_be_behind("database \"a\" does not exist"));
+    CU_ASSERT(!application_may_be_behind("ERROR 3159 (08004): Connections using insecure transport"));
+    CU_ASSERT(
+        !application_may_be_behind("ERROR 1184 (08S01): Aborted connection (init_connect command failed)"));
 }
 
 static void test_limits_that_were_kept(void)
