@@ -313,6 +313,14 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
                       message: the prefix mha4rdb.io/ is reserved for the operator; choose another
+                serviceAccountAnnotations:
+                  description: Annotations for the pods' ServiceAccount NAME-mha4rdb, such as eks.amazonaws.com/role-arn. A change restarts the database pods.
+                  type: object
+                  maxProperties: 100
+                  additionalProperties: {type: string}
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
+                      message: the prefix mha4rdb.io/ is reserved for the operator; choose another
                 podSecurityContext:
                   description: Replaces the default runAsUser, runAsGroup and fsGroup of 999. Use {} where the platform assigns them, as OpenShift does.
                   type: object
@@ -380,7 +388,12 @@ spec:
                     bucket:
                       description: An S3 bucket.
                       type: object
-                      required: [name, secretName]
+                      required: [name]
+                      x-kubernetes-validations:
+                        - rule: has(self.secretName) || has(self.useServiceAccount) && self.useServiceAccount
+                          message: set secretName for keys, or useServiceAccount for the cloud role of the pods' ServiceAccount
+                        - rule: "!has(self.kmsKeyId) || has(self.serverSideEncryption) && self.serverSideEncryption == 'aws:kms'"
+                          message: "kmsKeyId needs serverSideEncryption: aws:kms"
                       properties:
                         name:
                           description: The bucket's name.
@@ -403,6 +416,14 @@ spec:
                           type: string
                           maxLength: 253
                           pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                        useServiceAccount:
+                          description: Use the cloud role of the ServiceAccount NAME-mha4rdb, by EKS's IRSA or Pod Identity, in place of the Secret's keys.
+                          type: boolean
+                        serverSideEncryption:
+                          description: How the bucket is to encrypt what is uploaded, on top of mha4rdb's own encryption. A bucket whose default is aws:kms needs it.
+                          type: string
+                          enum: [AES256, "aws:kms"]
+                        kmsKeyId: {description: The ID or ARN of the KMS key. The default is the account's key for S3., type: string, maxLength: 2048, pattern: '^[[:graph:]]+$'}
                 restore:
                   description: The backup that a new cluster starts from. It never replaces existing data.
                   type: object
@@ -434,7 +455,12 @@ spec:
                     bucket:
                       description: An S3 bucket.
                       type: object
-                      required: [name, secretName]
+                      required: [name]
+                      x-kubernetes-validations:
+                        - rule: has(self.secretName) || has(self.useServiceAccount) && self.useServiceAccount
+                          message: set secretName for keys, or useServiceAccount for the cloud role of the pods' ServiceAccount
+                        - rule: "!has(self.kmsKeyId) || has(self.serverSideEncryption) && self.serverSideEncryption == 'aws:kms'"
+                          message: "kmsKeyId needs serverSideEncryption: aws:kms"
                       properties:
                         name:
                           description: The bucket's name.
@@ -457,6 +483,14 @@ spec:
                           type: string
                           maxLength: 253
                           pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                        useServiceAccount:
+                          description: Use the cloud role of the ServiceAccount NAME-mha4rdb, by EKS's IRSA or Pod Identity, in place of the Secret's keys.
+                          type: boolean
+                        serverSideEncryption:
+                          description: How the bucket is to encrypt what is uploaded, on top of mha4rdb's own encryption. A bucket whose default is aws:kms needs it.
+                          type: string
+                          enum: [AES256, "aws:kms"]
+                        kmsKeyId: {description: The ID or ARN of the KMS key. The default is the account's key for S3., type: string, maxLength: 2048, pattern: '^[[:graph:]]+$'}
             status:
               description: What the operator last saw. It is not updated while the operator is down.
               type: object
@@ -796,6 +830,14 @@ spec:
                   x-kubernetes-validations:
                     - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
                       message: the prefix mha4rdb.io/ is reserved for the operator; choose another
+                serviceAccountAnnotations:
+                  description: Annotations for the pods' ServiceAccount NAME-mha4rdb, such as eks.amazonaws.com/role-arn. A change restarts the database pods.
+                  type: object
+                  maxProperties: 100
+                  additionalProperties: {type: string}
+                  x-kubernetes-validations:
+                    - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
+                      message: the prefix mha4rdb.io/ is reserved for the operator; choose another
                 podSecurityContext:
                   description: Replaces the default runAsUser, runAsGroup and fsGroup of 999. Use {} where the platform assigns them, as OpenShift does.
                   type: object
@@ -863,7 +905,12 @@ spec:
                     bucket:
                       description: An S3 bucket.
                       type: object
-                      required: [name, secretName]
+                      required: [name]
+                      x-kubernetes-validations:
+                        - rule: has(self.secretName) || has(self.useServiceAccount) && self.useServiceAccount
+                          message: set secretName for keys, or useServiceAccount for the cloud role of the pods' ServiceAccount
+                        - rule: "!has(self.kmsKeyId) || has(self.serverSideEncryption) && self.serverSideEncryption == 'aws:kms'"
+                          message: "kmsKeyId needs serverSideEncryption: aws:kms"
                       properties:
                         name:
                           description: The bucket's name.
@@ -886,6 +933,14 @@ spec:
                           type: string
                           maxLength: 253
                           pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                        useServiceAccount:
+                          description: Use the cloud role of the ServiceAccount NAME-mha4rdb, by EKS's IRSA or Pod Identity, in place of the Secret's keys.
+                          type: boolean
+                        serverSideEncryption:
+                          description: How the bucket is to encrypt what is uploaded, on top of mha4rdb's own encryption. A bucket whose default is aws:kms needs it.
+                          type: string
+                          enum: [AES256, "aws:kms"]
+                        kmsKeyId: {description: The ID or ARN of the KMS key. The default is the account's key for S3., type: string, maxLength: 2048, pattern: '^[[:graph:]]+$'}
                 restore:
                   description: The backup that a new cluster starts from. It never replaces existing data.
                   type: object
@@ -917,7 +972,12 @@ spec:
                     bucket:
                       description: An S3 bucket.
                       type: object
-                      required: [name, secretName]
+                      required: [name]
+                      x-kubernetes-validations:
+                        - rule: has(self.secretName) || has(self.useServiceAccount) && self.useServiceAccount
+                          message: set secretName for keys, or useServiceAccount for the cloud role of the pods' ServiceAccount
+                        - rule: "!has(self.kmsKeyId) || has(self.serverSideEncryption) && self.serverSideEncryption == 'aws:kms'"
+                          message: "kmsKeyId needs serverSideEncryption: aws:kms"
                       properties:
                         name:
                           description: The bucket's name.
@@ -940,6 +1000,14 @@ spec:
                           type: string
                           maxLength: 253
                           pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                        useServiceAccount:
+                          description: Use the cloud role of the ServiceAccount NAME-mha4rdb, by EKS's IRSA or Pod Identity, in place of the Secret's keys.
+                          type: boolean
+                        serverSideEncryption:
+                          description: How the bucket is to encrypt what is uploaded, on top of mha4rdb's own encryption. A bucket whose default is aws:kms needs it.
+                          type: string
+                          enum: [AES256, "aws:kms"]
+                        kmsKeyId: {description: The ID or ARN of the KMS key. The default is the account's key for S3., type: string, maxLength: 2048, pattern: '^[[:graph:]]+$'}
             status:
               description: What the operator last saw. It is not updated while the operator is down.
               type: object

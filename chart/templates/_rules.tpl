@@ -69,7 +69,12 @@ claimName:
 bucket:
   description: An S3 bucket.
   type: object
-  required: [name, secretName]
+  required: [name]
+  x-kubernetes-validations:
+    - rule: has(self.secretName) || has(self.useServiceAccount) && self.useServiceAccount
+      message: set secretName for keys, or useServiceAccount for the cloud role of the pods' ServiceAccount
+    - rule: "!has(self.kmsKeyId) || has(self.serverSideEncryption) && self.serverSideEncryption == 'aws:kms'"
+      message: "kmsKeyId needs serverSideEncryption: aws:kms"
   properties:
     name:
       description: The bucket's name.
@@ -90,4 +95,12 @@ bucket:
     secretName:
       description: A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and ca.crt if the endpoint has a private CA.
       {{- include "mha4rdb.reference" . | nindent 6 }}
+    useServiceAccount:
+      description: Use the cloud role of the ServiceAccount NAME-mha4rdb, by EKS's IRSA or Pod Identity, in place of the Secret's keys.
+      type: boolean
+    serverSideEncryption:
+      description: How the bucket is to encrypt what is uploaded, on top of mha4rdb's own encryption. A bucket whose default is aws:kms needs it.
+      type: string
+      enum: [AES256, "aws:kms"]
+    kmsKeyId: {description: The ID or ARN of the KMS key. The default is the account's key for S3., type: string, maxLength: 2048, pattern: '^[[:graph:]]+$'}
 {{- end }}

@@ -249,6 +249,14 @@ properties:
           - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
             message: the prefix mha4rdb.io/ is reserved for the operator; choose another
       {{- end }}
+      serviceAccountAnnotations:
+        description: Annotations for the pods' ServiceAccount NAME-mha4rdb, such as eks.amazonaws.com/role-arn. A change restarts the database pods.
+        type: object
+        maxProperties: 100
+        additionalProperties: {type: string}
+        x-kubernetes-validations:
+          - rule: "!self.exists(key, key.startsWith('mha4rdb.io/'))"
+            message: the prefix mha4rdb.io/ is reserved for the operator; choose another
       podSecurityContext:
         description: Replaces the default runAsUser, runAsGroup and fsGroup of 999. Use {} where the platform assigns them, as OpenShift does.
         type: object
