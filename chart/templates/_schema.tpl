@@ -209,6 +209,29 @@ properties:
               - rule: "!self.matches('(?i)^({{ $reserved }})$')"
                 message: this name is reserved for the server or mha4rdb; choose another
           {{- end }}
+      tls:
+        description: TLS for clients and replication. Applications find the CA in the ConfigMap NAME-ca. A new certificate restarts nothing.
+        type: object
+        x-kubernetes-validations:
+          - rule: "!has(self.enabled) || self.enabled || !has(self.required) || !self.required"
+            message: TLS cannot be required while it is off; remove required, or set enabled to true
+          - rule: "!has(self.names) || !has(self.secretName)"
+            message: names are for the operator's certificate; put them into that of secretName, and remove them here
+        properties:
+          enabled:
+            description: The default is true. In a cluster that 0.3.0 created it is false, unless another field here asks for TLS.
+            type: boolean
+          required: {description: Whether clients without TLS are refused. The default is false., type: boolean}
+          secretName:
+            description: >-
+              A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. The certificate must name *.NAME-members.NAMESPACE.svc.
+              By default the operator issues one from a CA of its own.
+            {{- include "mha4rdb.reference" . | nindent 12 }}
+          names:
+            description: More host names and addresses for the operator's certificate, which names both Services and the pods anyway.
+            type: array
+            maxItems: 32
+            items: {type: string, maxLength: 253, pattern: '^([*][.])?[A-Za-z0-9:]([-.:A-Za-z0-9]*[A-Za-z0-9])?$'}
       networkPolicy:
         description: Who may connect. The members' ports are open only to each other, and health checks and metrics (8008) to all pods.
         type: object
