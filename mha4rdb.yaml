@@ -102,6 +102,17 @@ spec:
                     ['', (has(oldSelf.image) ? oldSelf.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17')]
                   fieldPath: .image
                   message: PostgreSQL's major version cannot be changed; create a new cluster and copy the data with pg_dump or logical replication
+                - rule: >-
+                    !has(self.databases) || self.databases.all(d, !has(d.owner) || d.owner == self.application.user ||
+                    d.name != self.application.database && has(self.accounts) && self.accounts.exists(a, a.name == d.owner))
+                  fieldPath: .databases
+                  message: an owner must be application.user or one of accounts, and the application's database keeps its owner
+                - rule: self.engine == 'postgresql' || !has(self.databases) || !self.databases.exists(d, has(d.extensions))
+                  fieldPath: .databases
+                  message: only PostgreSQL has extensions; load a plugin through settings
+                - rule: "!has(self.accounts) || !self.accounts.exists(a, a.name == self.application.user && has(a.passwordSecretName))"
+                  fieldPath: .accounts
+                  message: the application's password is in the Secret NAME-app; give that account only grants
               properties:
                 engine:
                   description: The database server; galera is MariaDB with Galera's replication. It cannot be changed.
@@ -246,7 +257,7 @@ spec:
                   default: {}
                   x-kubernetes-validations:
                     - rule: self == oldSelf
-                      message: the application cannot be changed; create further databases and accounts with `kubectl mha4rdb sql`
+                      message: the application cannot be changed; declare further ones in spec.databases and spec.accounts
                   properties:
                     database:
                       description: The database's name.
@@ -293,6 +304,93 @@ spec:
                       type: array
                       maxItems: 32
                       items: {type: string, maxLength: 253, pattern: '^([*][.])?[A-Za-z0-9:]([-.:A-Za-z0-9]*[A-Za-z0-9])?$'}
+                databases:
+                  description: Databases that must exist. One that is removed from this list keeps its data. No pod restarts for a change.
+                  type: array
+                  maxItems: 100
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [name]
+                  items:
+                    type: object
+                    required: [name]
+                    properties:
+                      name:
+                        description: The database's name. That of the application's database adds extensions to it.
+                        type: string
+                        maxLength: 63
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[!-~]([ -~]*[!-~])?$') && !self.contains('\\')
+                            message: use printable ASCII characters, without a backslash or a space at either end
+                          - rule: "!self.matches('(?i)^(mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb.*)$')"
+                            message: this name is reserved for the server or mha4rdb; choose another
+                      owner: {description: "The account that may do everything in it: application.user, or one of accounts.", type: string, maxLength: 32}
+                      extensions:
+                        description: PostgreSQL's extensions, which the image must have. They are never updated or dropped.
+                        type: array
+                        maxItems: 100
+                        x-kubernetes-list-type: set
+                        items: {type: string, maxLength: 63, pattern: '^[-A-Za-z0-9_.]+$'}
+                accounts:
+                  description: Accounts that can log in. One that is removed from this list is locked, and loses its grants. No pod restarts for a change.
+                  type: array
+                  maxItems: 100
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [name]
+                  items:
+                    type: object
+                    required: [name]
+                    x-kubernetes-validations:
+                      - rule: has(self.passwordSecretName) || !has(self.passwordSecretKey)
+                        message: passwordSecretKey needs passwordSecretName
+                    properties:
+                      name:
+                        description: The account's name. That of the application's account adds grants to it.
+                        type: string
+                        maxLength: 32
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[!-~]([ -~]*[!-~])?$') && !self.contains('\\')
+                            message: use printable ASCII characters, without a backslash or a space at either end
+                          - rule: "!self.matches('(?i)^(root|mysql([.].*)?|mariadb[.]sys|postgres|public|none|pg_.*|mha4rdb.*)$')"
+                            message: this name is reserved for the server or mha4rdb; choose another
+                      passwordSecretName:
+                        description: A Secret with the password, which is only read. Without it, one is generated into the Secret NAME-account-ACCOUNT.
+                        type: string
+                        maxLength: 253
+                        pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                      passwordSecretKey: {description: The password's key in that Secret. The default is password., type: string, maxLength: 253, pattern: '^[-._A-Za-z0-9]+$'}
+                      grants:
+                        description: What it may do in which database, also with tables that are created later. A grant that is removed is revoked.
+                        type: array
+                        maxItems: 100
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys: [database]
+                        items:
+                          type: object
+                          required: [database, access]
+                          properties:
+                            database:
+                              description: The database, which must exist or be in databases.
+                              type: string
+                              maxLength: 63
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[!-~]([ -~]*[!-~])?$') && !self.contains('\\')
+                                  message: use printable ASCII characters, without a backslash or a space at either end
+                                - rule: "!self.matches('(?i)^(mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb.*)$')"
+                                  message: this name is reserved for the server or mha4rdb; choose another
+                            access: {description: "read selects rows, write also changes them, and all also creates tables.", type: string, enum: [read, write, all]}
+                initSQL:
+                  description: SQL that a new cluster runs once in the application's database, before any client can connect. It never runs on existing or restored data.
+                  type: object
+                  x-kubernetes-validations:
+                    - rule: has(self.text) != has(self.configMapName)
+                      message: set exactly one of text and configMapName
+                  properties:
+                    text: {description: The script. A longer one goes into a ConfigMap., type: string, maxLength: 32768}
+                    configMapName:
+                      description: A ConfigMap with a script under each key. They run in the order of the keys.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
                 networkPolicy:
                   description: Who may connect. The members' ports are open only to each other, and health checks and metrics (8008) to all pods.
                   type: object
@@ -641,6 +739,17 @@ spec:
                     ['', (has(oldSelf.image) ? oldSelf.image.find('postg[a-z]*:[12][0-9]([.@-][^/]*)?$').find('[0-9]+') : '17')]
                   fieldPath: .image
                   message: PostgreSQL's major version cannot be changed; create a new cluster and copy the data with pg_dump or logical replication
+                - rule: >-
+                    !has(self.databases) || self.databases.all(d, !has(d.owner) || d.owner == self.application.user ||
+                    d.name != self.application.database && has(self.accounts) && self.accounts.exists(a, a.name == d.owner))
+                  fieldPath: .databases
+                  message: an owner must be application.user or one of accounts, and the application's database keeps its owner
+                - rule: self.engine == 'postgresql' || !has(self.databases) || !self.databases.exists(d, has(d.extensions))
+                  fieldPath: .databases
+                  message: only PostgreSQL has extensions; load a plugin through settings
+                - rule: "!has(self.accounts) || !self.accounts.exists(a, a.name == self.application.user && has(a.passwordSecretName))"
+                  fieldPath: .accounts
+                  message: the application's password is in the Secret NAME-app; give that account only grants
               properties:
                 engine:
                   description: The database server; galera is MariaDB with Galera's replication. It cannot be changed.
@@ -788,7 +897,7 @@ spec:
                   default: {}
                   x-kubernetes-validations:
                     - rule: self == oldSelf
-                      message: the application cannot be changed; create further databases and accounts with `kubectl mha4rdb sql`
+                      message: the application cannot be changed; declare further ones in spec.databases and spec.accounts
                   properties:
                     database:
                       description: The database's name.
@@ -835,6 +944,93 @@ spec:
                       type: array
                       maxItems: 32
                       items: {type: string, maxLength: 253, pattern: '^([*][.])?[A-Za-z0-9:]([-.:A-Za-z0-9]*[A-Za-z0-9])?$'}
+                databases:
+                  description: Databases that must exist. One that is removed from this list keeps its data. No pod restarts for a change.
+                  type: array
+                  maxItems: 100
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [name]
+                  items:
+                    type: object
+                    required: [name]
+                    properties:
+                      name:
+                        description: The database's name. That of the application's database adds extensions to it.
+                        type: string
+                        maxLength: 63
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[!-~]([ -~]*[!-~])?$') && !self.contains('\\')
+                            message: use printable ASCII characters, without a backslash or a space at either end
+                          - rule: "!self.matches('(?i)^(mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb.*)$')"
+                            message: this name is reserved for the server or mha4rdb; choose another
+                      owner: {description: "The account that may do everything in it: application.user, or one of accounts.", type: string, maxLength: 32}
+                      extensions:
+                        description: PostgreSQL's extensions, which the image must have. They are never updated or dropped.
+                        type: array
+                        maxItems: 100
+                        x-kubernetes-list-type: set
+                        items: {type: string, maxLength: 63, pattern: '^[-A-Za-z0-9_.]+$'}
+                accounts:
+                  description: Accounts that can log in. One that is removed from this list is locked, and loses its grants. No pod restarts for a change.
+                  type: array
+                  maxItems: 100
+                  x-kubernetes-list-type: map
+                  x-kubernetes-list-map-keys: [name]
+                  items:
+                    type: object
+                    required: [name]
+                    x-kubernetes-validations:
+                      - rule: has(self.passwordSecretName) || !has(self.passwordSecretKey)
+                        message: passwordSecretKey needs passwordSecretName
+                    properties:
+                      name:
+                        description: The account's name. That of the application's account adds grants to it.
+                        type: string
+                        maxLength: 32
+                        x-kubernetes-validations:
+                          - rule: self.matches(r'^[!-~]([ -~]*[!-~])?$') && !self.contains('\\')
+                            message: use printable ASCII characters, without a backslash or a space at either end
+                          - rule: "!self.matches('(?i)^(root|mysql([.].*)?|mariadb[.]sys|postgres|public|none|pg_.*|mha4rdb.*)$')"
+                            message: this name is reserved for the server or mha4rdb; choose another
+                      passwordSecretName:
+                        description: A Secret with the password, which is only read. Without it, one is generated into the Secret NAME-account-ACCOUNT.
+                        type: string
+                        maxLength: 253
+                        pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
+                      passwordSecretKey: {description: The password's key in that Secret. The default is password., type: string, maxLength: 253, pattern: '^[-._A-Za-z0-9]+$'}
+                      grants:
+                        description: What it may do in which database, also with tables that are created later. A grant that is removed is revoked.
+                        type: array
+                        maxItems: 100
+                        x-kubernetes-list-type: map
+                        x-kubernetes-list-map-keys: [database]
+                        items:
+                          type: object
+                          required: [database, access]
+                          properties:
+                            database:
+                              description: The database, which must exist or be in databases.
+                              type: string
+                              maxLength: 63
+                              x-kubernetes-validations:
+                                - rule: self.matches(r'^[!-~]([ -~]*[!-~])?$') && !self.contains('\\')
+                                  message: use printable ASCII characters, without a backslash or a space at either end
+                                - rule: "!self.matches('(?i)^(mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb.*)$')"
+                                  message: this name is reserved for the server or mha4rdb; choose another
+                            access: {description: "read selects rows, write also changes them, and all also creates tables.", type: string, enum: [read, write, all]}
+                initSQL:
+                  description: SQL that a new cluster runs once in the application's database, before any client can connect. It never runs on existing or restored data.
+                  type: object
+                  x-kubernetes-validations:
+                    - rule: has(self.text) != has(self.configMapName)
+                      message: set exactly one of text and configMapName
+                  properties:
+                    text: {description: The script. A longer one goes into a ConfigMap., type: string, maxLength: 32768}
+                    configMapName:
+                      description: A ConfigMap with a script under each key. They run in the order of the keys.
+                      type: string
+                      maxLength: 253
+                      pattern: '^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$'
                 networkPolicy:
                   description: Who may connect. The members' ports are open only to each other, and health checks and metrics (8008) to all pods.
                   type: object

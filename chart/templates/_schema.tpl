@@ -55,6 +55,7 @@ properties:
           ['', {{ include "mha4rdb.major" "oldSelf" }}]
         fieldPath: .image
         message: PostgreSQL's major version cannot be changed; create a new cluster and copy the data with pg_dump or logical replication
+      {{- include "mha4rdb.declaredRules" . | nindent 6 }}
     properties:
       engine:
         description: The database server; galera is MariaDB with Galera's replication. It cannot be changed.
@@ -193,7 +194,7 @@ properties:
         default: {}
         x-kubernetes-validations:
           - rule: self == oldSelf
-            message: the application cannot be changed; create further databases and accounts with `kubectl mha4rdb sql`
+            message: the application cannot be changed; declare further ones in spec.databases and spec.accounts
         properties:
           {{- range $field, $reserved := dict
             "database" "mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb"
@@ -232,6 +233,7 @@ properties:
             type: array
             maxItems: 32
             items: {type: string, maxLength: 253, pattern: '^([*][.])?[A-Za-z0-9:]([-.:A-Za-z0-9]*[A-Za-z0-9])?$'}
+      {{- include "mha4rdb.declared" . | nindent 6 }}
       networkPolicy:
         description: Who may connect. The members' ports are open only to each other, and health checks and metrics (8008) to all pods.
         type: object
