@@ -397,6 +397,11 @@ spec:
                   default: {}
                   properties:
                     enabled: {description: Whether to create a NetworkPolicy., type: boolean, default: true}
+                    egress:
+                      description: >-
+                        Whether the pods may dial the database's ports only at each other. That allows them all other ports, even beside a default-deny policy.
+                        The default is true, unless 0.3.0 created the cluster or its namespace has another NetworkPolicy for egress.
+                      type: boolean
                     clients:
                       description: Who may reach the database, as in a NetworkPolicy's `from`. The default is all pods in this namespace.
                       type: array
@@ -1037,6 +1042,11 @@ spec:
                   default: {}
                   properties:
                     enabled: {description: Whether to create a NetworkPolicy., type: boolean, default: true}
+                    egress:
+                      description: >-
+                        Whether the pods may dial the database's ports only at each other. That allows them all other ports, even beside a default-deny policy.
+                        The default is true, unless 0.3.0 created the cluster or its namespace has another NetworkPolicy for egress.
+                      type: boolean
                     clients:
                       description: Who may reach the database, as in a NetworkPolicy's `from`. The default is all pods in this namespace.
                       type: array
