@@ -5,7 +5,7 @@
 kube-ready: test-deps
 	@$(PYTHON) -B tests/kube/kube.py check
 	@$(MAKE) --no-print-directory image-headers GUARD_MAJORS=17
-	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release image
+	@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release image GUARD_MAJORS=17
 
 kube: kube-ready seaweedfs ## the operator's scenarios on a real Kubernetes (as root; TESTS= picks some, as pytest's -k does; needs micromamba)
 	@$(MAKE) --no-print-directory $(PARALLEL) $(patsubst %,build/releases/%/imaged,$(wordlist 3,99,$(RELEASES)))

@@ -2,11 +2,12 @@
 
 import argparse
 import sys
+import textwrap
 import time
 
 import yaml
 
-from kubebed import ENGINES, REPOSITORY, BedError, end_on_signals
+from kubebed import ENGINES, REPOSITORY, BedError, end_on_signals, wait_for
 from kubebed.database import Database
 from kubebed.kubernetes import running
 from kubebed.space import Space
@@ -16,15 +17,29 @@ def show(space, command, **options):
     print("\n$ kubectl %s\n%s" % (command, space.kubectl(*command.split(), **options)), end="")
 
 
+def follow(db):
+    """Prints what the operator says, until the cluster is healthy."""
+    begun, said = time.monotonic(), [None]
+
+    def healthy():
+        message = db.condition("Reconciling").get("message")
+        if message and message != said[-1]:
+            said.append(message)
+            print("  %3.0f s: %s" % (time.monotonic() - begun, textwrap.shorten(message, 150)))
+        return not db.trouble()
+    wait_for("the cluster is healthy", healthy, 600, 2)
+
+
 def demonstrate(space, engine):
     print("Installing the operator with Helm.")
     space.install_operator()
     space.operator()
+    print("Putting a stand-in for the server's official image on the nodes.")
     manifest = yaml.safe_dump(space.manifest(engine, replicas=3), sort_keys=False)
     print("\n" + manifest, end="")
     db, begun = Database(space, engine), time.monotonic()
     show(space, "apply -f -", input=manifest)
-    db.wait_healthy()
+    follow(db)
     print("\nThe cluster is ready and redundant after %.0f s." % (time.monotonic() - begun))
     client = db.write(measuring=True)
     show(space, "get databasecluster -o wide")
@@ -36,9 +51,11 @@ def demonstrate(space, engine):
     db.kill_server(old)
     client.wait_write()
     print("%s has taken over. The client waited %.0f ms." % (db.primary(but=old), client.gap_ms(begun)))
+    follow(db)
     db.verify()
     show(space, "exec %s -- /mha4rdb/bin/mhactl status" % old)
-    print("\n%d rows were acknowledged, and none was lost." % len(db.check_rows()))
+    print("\nCommits wait for a replica that is IN SYNC. One that has just restarted becomes so a moment after it has caught up.")
+    print("%d rows were acknowledged, and none was lost." % len(db.check_rows()))
 
 
 def main():

@@ -5,6 +5,8 @@ import fcntl
 import os
 import shutil
 import sys
+import threading
+import time
 from pathlib import Path
 
 from . import REPOSITORY, BedError, run
@@ -13,6 +15,7 @@ TOOLS = Path(os.environ.get("MHA_KUBE_TOOLS") or os.path.join(REPOSITORY, "build
 CONDA = "kubernetes-server=1.34 kubernetes-node=1.34 kubernetes-client=1.34 kubernetes-helm coredns etcd"
 DEBIAN = ("containerd runc containernetworking-plugins catatonit iptables libip4tc2 libip6tc2 libxtables12 libnetfilter-conntrack3 "
           "libnfnetlink0 libnftnl11 libmnl0")
+PROGRESS_S = 15
 
 
 @contextlib.contextmanager
@@ -29,13 +32,29 @@ def once(stamp, recipe=""):
             f.write(recipe + "\n")
 
 
+@contextlib.contextmanager
+def _showing_progress(folder):
+    done, begun = threading.Event(), time.monotonic()
+
+    def show():
+        while not done.wait(PROGRESS_S):
+            megabytes = run("du", "-sm", folder, check=False).stdout.partition("\t")[0] or "0"
+            print("kube: %s has %s MB after %.0f s" % (folder.name, megabytes, time.monotonic() - begun), file=sys.stderr, flush=True)
+    threading.Thread(target=show, daemon=True).start()
+    try:
+        yield
+    finally:
+        done.set()
+
+
 def cached(name, recipe, fill):
     folder = TOOLS / name
     with once(TOOLS / (name + ".made"), recipe) as needed:
         if needed:
-            print("kube: making %s" % folder, file=sys.stderr, flush=True)
+            print("kube: making %s; later runs reuse it" % folder, file=sys.stderr, flush=True)
             shutil.rmtree(folder, ignore_errors=True)
-            fill(folder)
+            with _showing_progress(folder):
+                fill(folder)
     return folder
 
 
