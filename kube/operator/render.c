@@ -111,7 +111,9 @@ static json_t *describe_engine(const struct db_profile *engine, const json_t *pl
         return NULL;
     port = (int)db_kind_find(engine->name)->port;
     image = engine->first_image && !object_number(plan, "defaults") ? engine->first_image : engine->image;
-    return json_pack("{s:s s:i s:o}", "image", image, "port", port, "portText", json_sprintf("%d", port));
+    return json_pack("{s:s s:i s:o s:b s:b s:b}", "image", image, "port", port, "portText",
+                     json_sprintf("%d", port), "postgresql", engine == &db_postgresql, "mysqlHome",
+                     engine != &db_postgresql, "mariadb", engine->catalogue == CATALOGUE_MARIADB);
 }
 
 static json_t *make_values(const struct cluster *cluster, json_t *plan)

@@ -12,6 +12,9 @@
 #include "common/base/program.h"
 #include "kube/pod/volume.h"
 
+/* MariaDB's image has had no command of this name since 11.0, but people type it. */
+#define MYSQL_ALIAS "#!/bin/sh\nexec mariadb \"$@\"\n"
+
 static bool copy_file(int from, int folder, const char *name, mode_t mode)
 {
     int to = from < 0 ? -1 : openat(folder, name, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
@@ -79,6 +82,7 @@ int install_main(int argc, char **argv)
     }
     folder = open(argv[1], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0 || !copy_programs(folder, rclone) || !write_users(folder) ||
+        !copy_file(io_memory_file("mysql", MYSQL_ALIAS), folder, "mysql", 0755) ||
         !copy_file(io_memory_file("hosts", "127.0.0.1 localhost\n::1 localhost\n"), folder, "hosts", 0644))
         error_set(&err, ERR_IO, "cannot copy " KUBE_PROGRAMS " to %s: %s", argv[1], strerror(errno));
     io_close(&folder);

@@ -32,7 +32,7 @@ int sql_main(int argc, char **argv);
 int dump_main(int argc, char **argv);
 /* Ends the sessions of clients on the network, unless the server is writable. */
 int disconnect_main(void);
-/* FOLDER [--rclone]: copies KUBE_PROGRAMS there, and adds the pod's `hosts` and `passwd`. */
+/* FOLDER [--rclone]: copies KUBE_PROGRAMS there, and adds the pod's `hosts`, `passwd` and `mysql`. */
 int install_main(int argc, char **argv);
 
 /* Why the server last ended by itself. `server` writes it, and `pod` removes it once the server is up. */

@@ -142,6 +142,7 @@ static enum error_code prepare_server(const struct kube_pod *pod, struct error *
     struct pod_server server = {.engine = engine_of(pod->spec)};
 
     gather_plugins(&server);
+    volume_configure_shell(pod);
     /* The agent's test comes before a password that it refuses gets into the accounts. */
     TRY(check_image(pod->spec, &server, err));
     TRY(find_version(&server, err));

@@ -239,6 +239,7 @@ int application_main(int argc, char **argv)
     if (!engine_enter(&pod))
         return PROGRAM_EXIT_USAGE;
     alarm(APPLICATION_TIMEOUT_S);
+    volume_configure_shell(&pod);
     make_proof(proof); /* first: it must never be of a newer password than the one that is tried */
     if (password_read(KUBE_APPLICATION_PASSWORD, password, sizeof password, &err) == ERR_OK &&
         (may_write ? ensure_login(&pod, password, &err) : check_login(&pod, password, &err)) == ERR_OK) {

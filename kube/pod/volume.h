@@ -19,6 +19,11 @@ enum error_code volume_configure_member(const struct kube_pod *pod, bool *change
 /* Discards the Raft state if the plan's formation is later than the volume's. */
 enum error_code volume_follow_formation(const struct kube_pod *pod, struct error *err);
 
+/* ---- shell.c ---- */
+
+/* Lets `kubectl exec POD -- mysql` log in, with the application's current password. A failure is only logged. */
+void volume_configure_shell(const struct kube_pod *pod);
+
 /* ---- database.c ---- */
 
 /* Makes POD_SERVER_DATA fit to start, by initialising or restoring it if there is none. ERR_REFUSED: it is

@@ -43,3 +43,14 @@ def test_templates_reach_pods_and_services(kube, space):
     db.change(podTemplate={"spec": pod})
     db.verify(120)
     assert sum(now != before[name] for name, now in db.incarnations().items()) == 1
+
+
+def test_the_servers_client_runs_as_it_is_typed(space, engine):
+    db = space.start(engine, replicas=2)
+    client = ("psql", "-At", "app", "-c") if engine == "postgresql" else ("mysql", "-N", "app", "-e")
+    for pod in db.pods():
+        wait_for(pod + " has rows", lambda: db.keys(db.address(pod)), 30, 0.5)
+        assert int(space.kubectl("exec", pod, "--", *client, "SELECT COUNT(*) FROM writes")) > 0
+    refused = space.kubectl("exec", db.replicas()[0], "--", *client, "DELETE FROM writes", check=False)
+    assert refused.returncode != 0 and "read-only" in refused.stderr, refused
+    db.verify()
