@@ -7,7 +7,10 @@
 #include "kube/operator/changes.h"
 #include "kube/operator/plan.h"
 #include "kube/operator/progress.h"
+#include "kube/operator/standing.h"
 #include "kube/operator/troubles.h"
+
+#define PARTITION_S 5 /* a member that has just joined is unreachable for a moment too */
 
 static struct verdict verdict_of(const char *status, const char *reason, const char *message)
 {
@@ -252,10 +255,14 @@ static json_t *list_unreachable(const struct cluster *cluster)
 {
     json_auto_t *names = json_array();
 
-    EACH_INSTANCE (instance, cluster)
-        if (object_flag(instance->member, "unreachable") && instance_is_running(instance) &&
-            !object_is_terminating(instance->pod) && object_flag(instance->report, "member"))
+    EACH_INSTANCE (instance, cluster) {
+        bool silent = object_flag(instance->member, "unreachable") && instance_is_running(instance) &&
+                      !object_is_terminating(instance->pod) && object_flag(instance->report, "member");
+        unsigned age_s = standing_age_of(cluster, SPRINTF("%s:silent", instance->name), json_boolean(silent));
+
+        if (silent && age_s >= PARTITION_S)
             json_array_append_new(names, json_string(instance->name));
+    }
     return json_array_size(names) ? json_incref(names) : NULL;
 }
 

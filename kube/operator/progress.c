@@ -29,13 +29,15 @@ static bool find_failed_trial(const struct cluster *cluster, const json_t *plan,
         standing != STANDING_DISCONNECTED && standing != STANDING_UNFIT)
         return false;
     instance_append_trouble(subject, cause);
-    troubles_in_member(subject, cause);
+    if (instance_is_running(subject))
+        troubles_in_member(subject, cause);
     out->reason = "TrialFailed";
     snprintf(out->message, sizeof out->message, "the new spec does not work on %.600s", cause);
     sentence_append(out->message, "correct it, or put back what status.workingSpec shows");
     if (standing == STANDING_UNFIT)
         text_append(out->message, sizeof out->message,
-                    ". To update the other pods all the same, run: kubectl annotate --overwrite -n %s %s "
+                    ". To keep it all the same, delete the other pods one at a time, the primary last. First "
+                    "run: kubectl annotate --overwrite -n %s %s "
                     "%s " KUBE_SKIP_TRIAL "=%s",
                     cluster->namespace, object_text(cluster->resource, "kind"), cluster->name,
                     json_string_value(name));

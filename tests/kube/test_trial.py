@@ -87,6 +87,8 @@ def test_a_setting_that_shuts_everybody_out_is_taken_back(space):
 
     # The user insists, until the primary has it too.
     db.kube.kubectl(*shlex.split(message.split("run: kubectl ")[-1]))
+    wait_for("the operator has seen it", lambda: "settings" in db.status()["workingSpec"], 30, 0.5)
+    db.delete_pods(*set(before) - {old, *replaced(db, before)})
     wait_for("both replicas have it", lambda: len(replaced(db, before)) == 2, 120, 0.5)
     wait_for("they are ready", lambda: all(holds(pod, "Ready") for pod in db.pods().values()), 120, 0.5)
     db.delete_pods(old)
@@ -94,7 +96,7 @@ def test_a_setting_that_shuts_everybody_out_is_taken_back(space):
     db.wait_condition("Ready", "False", "insecure transport")
 
     db.change(settings=None)
-    db.verify(360)
+    db.verify(200)
     assert any("first, because no replica can follow it" in event["message"] for event in db.events())
 
 
