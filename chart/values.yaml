@@ -10,6 +10,12 @@ imagePullSecrets: []
 watchNamespace: ""
 # Install and upgrade the CustomResourceDefinitions. Only one release can own them. `helm uninstall` keeps them.
 crds: true
+# Limit what the clusters' pods may write into EndpointSlices, with a ValidatingAdmissionPolicy.
+admissionPolicy:
+  enabled: null # default: true, unless watchNamespace is set and crds is false, as for a release without cluster-wide rights
+  # The only networks that the Services may lead to, such as [10.244.0.0/16]; needs Kubernetes 1.31. Empty: any.
+  # A pod outside them cannot get the Service after a failover.
+  podNetworks: []
 
 # The rest applies to the operator's pod.
 resources:

@@ -14,7 +14,8 @@ metadata:
   namespace: {{ quote . }}
   {{- end }}
   labels: {{- include "mha4rdb.labels" . | nindent 4 }}
-# The operator cannot delete a claim or a Secret, or run a command in a pod.
+# These rights amount to administering every namespace that they cover, and as a ClusterRole to cluster-admin: they read all Secrets, and
+# start pods under any ServiceAccount. That they delete no claim or Secret guards against our mistakes, not against an intruder.
 rules:
   - {apiGroups: [mha4rdb.io], resources: [mysqlclusters, databaseclusters], verbs: [get, list, watch, patch]}
   - {apiGroups: [mha4rdb.io], resources: [mysqlclusters/status, databaseclusters/status], verbs: [update]}

@@ -74,4 +74,5 @@ def test_the_plain_manifest_installs(kube):
         with Space(kube) as space:
             space.start("mariadb", kind="MysqlCluster", replicas=1).verify()
     finally:
-        kube.kubectl("delete", "--ignore-not-found", "clusterrolebinding/mha4rdb-operator", "clusterrole/mha4rdb-operator", "ns/mha4rdb-system")
+        kube.kubectl("delete", "--ignore-not-found", "clusterrolebinding/mha4rdb-operator", "clusterrole/mha4rdb-operator", "ns/mha4rdb-system",
+                     *("validatingadmissionpolicy%s/mha4rdb-operator.mha4rdb-system" % suffix for suffix in ("binding", "")))
