@@ -1310,7 +1310,8 @@ metadata:
   labels:
     app.kubernetes.io/name: mha4rdb-operator
     app.kubernetes.io/instance: "mha4rdb"
-# The operator cannot delete a claim or a Secret, or run a command in a pod.
+# These rights amount to administering every namespace that they cover, and as a ClusterRole to cluster-admin: they read all Secrets, and
+# start pods under any ServiceAccount. That they delete no claim or Secret guards against our mistakes, not against an intruder.
 rules:
   - {apiGroups: [mha4rdb.io], resources: [mysqlclusters, databaseclusters], verbs: [get, list, watch, patch]}
   - {apiGroups: [mha4rdb.io], resources: [mysqlclusters/status, databaseclusters/status], verbs: [update]}
@@ -1389,3 +1390,52 @@ spec:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: mha4rdb-operator.mha4rdb-system
+  labels:
+    app.kubernetes.io/name: mha4rdb-operator
+    app.kubernetes.io/instance: "mha4rdb"
+# A primary writes its Services' EndpointSlices, and whoever can run a pod in its namespace can use its account. Every failover passes
+# this policy. So it has no parameters, which can be stale, and an error admits the request; no request can make a rule fail or costly.
+spec:
+  failurePolicy: Ignore
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [discovery.k8s.io], apiVersions: [v1], resources: [endpointslices], operations: [UPDATE]}
+  matchConditions:
+    - name: by-a-clusters-pods
+      expression: >-
+        request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':') && request.userInfo.username.endsWith('-mha4rdb')
+  variables:
+    - {name: cluster, expression: "oldObject.metadata.?labels[?'mha4rdb.io/cluster'].orValue('')"}
+    - {name: endpoints, expression: "has(object.endpoints) && object.endpoints != null ? object.endpoints : []"}
+    - {name: few, expression: "size(variables.endpoints) <= 7 && variables.endpoints.all(each, size(each.addresses) == 1)"}
+  validations:
+    - expression: request.userInfo.username.endsWith(':' + variables.cluster + '-mha4rdb')
+      message: a cluster's pods may write only that cluster's EndpointSlices
+    - expression: >-
+        ['mha4rdb.io/cluster', 'kubernetes.io/service-name', 'endpointslice.kubernetes.io/managed-by', 'service.kubernetes.io/headless',
+        'service.kubernetes.io/service-proxy-name', 'multicluster.kubernetes.io/service-name'].all(key,
+        object.metadata.?labels[?key] == oldObject.metadata.?labels[?key])
+      message: a cluster's pods may not change the labels that tie an EndpointSlice to its Service
+    - expression: object.?ports == oldObject.?ports
+      message: a cluster's pods may not change an EndpointSlice's ports
+    - expression: >-
+        variables.few && variables.endpoints.all(each, !has(each.hostname) && each.?targetRef.?kind.orValue('') == 'Pod' &&
+        each.?targetRef.?namespace.orValue('') == request.namespace &&
+        ['-0', '-1', '-2', '-3', '-4', '-5', '-6'].exists(suffix, each.?targetRef.?name.orValue('') == variables.cluster + suffix))
+      message: each endpoint must name one of the cluster's pods, with one address and no hostname
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: mha4rdb-operator.mha4rdb-system
+  labels:
+    app.kubernetes.io/name: mha4rdb-operator
+    app.kubernetes.io/instance: "mha4rdb"
+spec:
+  policyName: mha4rdb-operator.mha4rdb-system
+  validationActions: [Deny]

@@ -3,11 +3,16 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/note.h"
 #include "common/base/text.h"
 #include "kube/api/object.h"
+#include "kube/api/sieve.h"
 #include "kube/contract.h"
+
+#define PAGE_OBJECTS 25
+#define RETRY_AFTER_MAX_S 300
 
 static const struct kind {
     const char *name, *version, *plural;
@@ -95,57 +100,140 @@ enum error_code api_prepare(CURL *curl, const char *path, struct error *err)
     return ERR_OK;
 }
 
-static size_t collect_body(const char *bytes, size_t size, size_t count, void *context)
+unsigned api_retry_after_ms(CURL *curl)
 {
-    struct text *text = context;
+    curl_off_t seconds = 0;
 
-    text_add_bytes(text, bytes, size * count);
-    return text->failed ? 0 : size * count;
+    curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &seconds);
+    return (unsigned)MAX(0, MIN(seconds, RETRY_AFTER_MAX_S)) * 1000;
 }
 
-static CURLcode perform_request(struct api_client *client, enum api_verb verb, const json_t *body,
+/* The body of a success goes to the sieve, or else into `text` if it is wanted. That of a failure always does. */
+struct receiver {
+    struct api_client *client;
+    struct sieve *sieve;
+    bool wanted, too_large;
+    struct text text;
+};
+
+static size_t receive_body(const char *bytes, size_t size, size_t count, void *context)
+{
+    struct receiver *receiver = context;
+    long status = 0;
+
+    size *= count;
+    curl_easy_getinfo(receiver->client->curl, CURLINFO_RESPONSE_CODE, &status);
+    if (status / 100 == 2 && !receiver->wanted)
+        return !receiver->sieve || sieve_feed(receiver->sieve, bytes, size) ? size : 0;
+    receiver->too_large = receiver->text.size + size > API_ANSWER_MAX;
+    if (!receiver->too_large)
+        text_add_bytes(&receiver->text, bytes, size);
+    return receiver->too_large || receiver->text.failed ? 0 : size;
+}
+
+static CURLcode perform_request(struct receiver *receiver, enum api_verb verb, const json_t *body,
                                 json_t **answer)
 {
     struct curl_slist header = {(char *)verbs[verb].header, NULL};
+    struct api_client *client = receiver->client;
     json_auto_t *sent = object_dump(body);
-    struct text text = {0};
     CURLcode code;
 
     curl_easy_setopt(client->curl, CURLOPT_TIMEOUT_MS, client->timeout_ms);
     curl_easy_setopt(client->curl, CURLOPT_CUSTOMREQUEST, verbs[verb].method);
     curl_easy_setopt(client->curl, CURLOPT_HTTPHEADER, &header);
-    curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, collect_body);
-    curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &text);
+    curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, receive_body);
+    curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, receiver);
     if (body)
         curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, json_string_value(sent));
     if ((code = curl_easy_perform(client->curl)) == CURLE_OK) {
         curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &client->status);
-        *answer = json_loadb(text.data, text.size, JSON_ALLOW_NUL, NULL);
+        client->retry_after_ms = api_retry_after_ms(client->curl);
+        *answer = json_loadb(receiver->text.data, receiver->text.size, JSON_ALLOW_NUL, NULL);
     }
-    text_free(&text);
+    text_free(&receiver->text);
     return code;
+}
+
+static enum error_code send_request(struct receiver *receiver, enum api_verb verb, const char *path,
+                                    const json_t *body, json_t **answer, struct error *err)
+{
+    struct api_client *client = receiver->client;
+    json_auto_t *received = NULL;
+    enum error_code refusal;
+    CURLcode code;
+
+    client->status = client->retry_after_ms = 0;
+    if (!client->curl)
+        client->curl = curl_easy_init();
+    TRY(api_prepare(client->curl, SPRINTF("%s%s", path, verbs[verb].query), err));
+    code = perform_request(receiver, verb, body, &received);
+    if (receiver->too_large)
+        return error_set(err, ERR_REFUSED, "it has more than %d KB; make it smaller, or delete it",
+                         API_ANSWER_MAX / 1024);
+    if (code != CURLE_OK)
+        return error_set(err, ERR_IO, "no answer from the API server: %s", curl_easy_strerror(code));
+    refusal = client->status == 409 || client->status == 429 ? ERR_BUSY : ERR_REFUSED;
+    if (!received && (answer || client->status / 100 != 2))
+        return error_set(err, refusal, API_STATUS_TEXT, client->status);
+    if (client->status / 100 != 2)
+        return error_set(err, refusal, "%s", object_text(received, "message"));
+    if (answer)
+        *answer = json_incref(received);
+    return ERR_OK;
 }
 
 enum error_code api_call(struct api_client *client, enum api_verb verb, const char *path, const json_t *body,
                          json_t **answer, struct error *err)
 {
-    json_auto_t *received = NULL;
-    CURLcode code;
-
-    client->status = 0;
     if (answer)
         *answer = NULL;
-    if (!client->curl)
-        client->curl = curl_easy_init();
-    TRY(api_prepare(client->curl, SPRINTF("%s%s", path, verbs[verb].query), err));
-    if ((code = perform_request(client, verb, body, &received)) != CURLE_OK)
-        return error_set(err, ERR_IO, "no answer from the API server: %s", curl_easy_strerror(code));
-    if (!received)
-        return error_set(err, ERR_REFUSED, "the API server answered with HTTP status %ld", client->status);
-    if (client->status / 100 != 2)
-        return error_set(err, client->status == 409 || client->status == 429 ? ERR_BUSY : ERR_REFUSED, "%s",
-                         object_text(received, "message"));
-    if (answer)
-        *answer = json_incref(received);
-    return ERR_OK;
+    return send_request(&(struct receiver){.client = client, .wanted = answer != NULL}, verb, path, body,
+                        answer, err);
+}
+
+struct paging {
+    struct api_listing *listing;
+    json_t *page; /* the last that was read to its end */
+};
+
+static void take_item(void *context, json_t *object)
+{
+    const struct paging *paging = context;
+
+    paging->listing->take(paging->listing->context, object);
+}
+
+static void take_page(void *context, json_t *page)
+{
+    struct paging *paging = context;
+
+    json_decref(paging->page);
+    paging->page = json_incref(page);
+}
+
+enum error_code api_list(struct api_client *client, struct api_listing *listing, struct error *err)
+{
+    struct paging paging = {listing, NULL};
+    struct sieve sieve = {
+        .paths = listing->paths, .take_item = take_item, .take_document = take_page, .context = &paging};
+    enum error_code code;
+
+    do {
+        char path[API_PATH_BYTES];
+
+        api_path(listing->kind, listing->namespace, "", path);
+        text_append(path, sizeof path, "?limit=%d&continue=%s&%s", PAGE_OBJECTS,
+                    object_text(paging.page, "metadata.continue"), listing->selector);
+        take_page(&paging, NULL);
+        code = send_request(&(struct receiver){.client = client, .sieve = &sieve}, API_GET, path, NULL, NULL,
+                            err);
+        sieve_reset(&sieve);
+        if (code == ERR_OK && !object_at(paging.page, "metadata.resourceVersion"))
+            code = error_set(err, ERR_IO, "the API server's list is incomplete");
+    } while (code == ERR_OK && object_text(paging.page, "metadata.continue")[0]);
+    snprintf(listing->version, sizeof listing->version, "%s",
+             object_text(paging.page, "metadata.resourceVersion"));
+    json_decref(paging.page);
+    return code;
 }

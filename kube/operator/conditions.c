@@ -8,11 +8,13 @@
 #include "kube/operator/plan.h"
 #include "kube/operator/progress.h"
 #include "kube/operator/standing.h"
+#include "kube/operator/tokens.h"
 #include "kube/operator/troubles.h"
 
 #define PARTITION_S 5 /* a member that has just joined is unreachable for a moment too */
 
-static struct verdict verdict_of(const char *status, const char *reason, const char *message)
+    static struct verdict
+    verdict_of(const char *status, const char *reason, const char *message)
 {
     struct verdict verdict = {.status = status, .reason = reason};
 
@@ -217,16 +219,19 @@ static json_t *make_condition(const struct cluster *cluster, const char *type, s
 static json_t *make_conditions(const struct cluster *cluster, const json_t *plan, const struct next *next,
                                const char *failure)
 {
-    struct verdict ready = judge_ready(cluster, plan, failure),
+    struct verdict ready = judge_ready(cluster, plan, failure), redundant = judge_redundant(cluster),
                    up_to_date = judge_up_to_date(cluster, next, failure);
     struct progress progress;
 
+    tokens_judge_ready(cluster, &ready);
+    tokens_judge_redundant(cluster, &redundant);
+    tokens_judge_up_to_date(cluster, &up_to_date);
     /* Already here, because progress compares them with what is stored. */
     troubles_reword_commands(cluster, ready.message);
     troubles_reword_commands(cluster, up_to_date.message);
     progress = progress_judge(cluster, plan, next, &ready, &up_to_date);
     return json_pack("[o o o o o o]", make_condition(cluster, "Ready", ready),
-                     make_condition(cluster, "Redundant", judge_redundant(cluster)),
+                     make_condition(cluster, "Redundant", redundant),
                      make_condition(cluster, "UpToDate", up_to_date),
                      make_condition(cluster, "BackedUp", judge_backups(cluster)),
                      make_condition(cluster, "Reconciling", progress.reconciling),
@@ -298,6 +303,23 @@ json_t *conditions_status(const struct cluster *cluster, const json_t *plan, con
     object_put(status, "volumeSize", find_volume_size(cluster));
     object_put(status, "workingSpec", json_incref(object_at(plan, "proven")));
     object_put(status, "conditions", make_conditions(cluster, plan, next, failure));
+    return status;
+}
+
+json_t *conditions_status_unread(const struct cluster *cluster, const char *why)
+{
+    json_t *status = json_copy(object_at(cluster->resource, "status")) ?: json_object();
+    struct verdict unknown = verdict_of("Unknown", "TooLarge", why),
+                   no = verdict_of("False", "TooLarge", why);
+
+    object_put(status, "observedGeneration",
+               json_incref(object_at(cluster->resource, "metadata.generation")));
+    object_put(
+        status, "conditions",
+        json_pack("[o o o o o o]", make_condition(cluster, "Ready", unknown),
+                  make_condition(cluster, "Redundant", unknown), make_condition(cluster, "UpToDate", no),
+                  make_condition(cluster, "BackedUp", unknown), make_condition(cluster, "Reconciling", no),
+                  make_condition(cluster, "Stalled", verdict_of("True", "TooLarge", why))));
     return status;
 }
 

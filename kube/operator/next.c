@@ -4,6 +4,7 @@
 
 #include "common/status/node_health.h"
 #include "kube/operator/render.h"
+#include "kube/operator/tokens.h"
 #include "kube/operator/trial.h"
 
 __attribute__((format(printf, 5, 6))) static bool choose_step(struct next *out, enum next_verb verb,
@@ -253,6 +254,8 @@ void next_choose(const struct cluster *cluster, json_t *plan, struct next *out)
 {
     *out = (struct next){0};
     trial_judge(cluster, plan);
+    if (tokens_choose_restart(cluster, out))
+        return;
     if (!restart_idle(cluster, plan, out))
         choose_for_group(cluster, plan, out);
     if (out->verb == NEXT_RESTART)

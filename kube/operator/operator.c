@@ -8,10 +8,12 @@
 #include "common/base/log.h"
 #include "common/base/program.h"
 #include "kube/api/cache.h"
+#include "kube/operator/owners.h"
 #include "kube/operator/reconcile.h"
 
 #define IDLE_MS 2000 /* reports grow old without any news */
 #define REFRESH_MS 600000
+#define RETRY_MAX_MS 16000
 #define OURS "labelSelector=" KUBE_CLUSTER_LABEL
 #define RESOURCE_KINDS 2
 
@@ -35,7 +37,7 @@ static struct cache_kind kinds[] = {
     {.kind = "PodDisruptionBudget", .selector = OURS, .fields = ""},
     {.kind = "Role", .selector = OURS, .fields = ""},
     {.kind = "RoleBinding", .selector = OURS, .fields = ""},
-    {.kind = "Secret", .selector = OURS, .fields = "data"},
+    {.kind = "Secret", .selector = OURS, .fields = "data immutable metadata.labels." KUBE_MANAGER_LABEL},
     {.kind = "Service", .selector = OURS, .fields = "spec.selector spec.ports spec.type spec.ipFamilies"},
     {.kind = "ServiceAccount", .selector = OURS, .fields = ""},
 };
@@ -51,19 +53,26 @@ static bool moment_has_come(const json_t *state, const char *moment)
 }
 
 /* `cluster` has what is the same for all of them. */
-static void take_turn(const struct cache *cache, const char *group, struct cluster cluster, json_t *state)
+static void take_turn(struct cache *cache, const char *group, struct cluster cluster, json_t *state)
 {
-    json_auto_t *objects = cache_group(cache, group);
+    json_auto_t *objects = NULL;
     bool refresh = moment_has_come(state, "refresh");
     time_t now = time(NULL);
     char wall_time[32];
+    struct error err;
     struct tm parts;
 
     strftime(wall_time, sizeof wall_time, "%FT%TZ", gmtime_r(&now, &parts));
-    cluster.objects = objects;
+    cluster.wall_time = wall_time;
+    if (cache_complete(cache, group, &err) !=
+        ERR_OK) { /* without its claims, it would look like a new cluster */
+        object_put(state, "earliest", in_ms(reconcile_unread(cache->client, &cluster, &err)));
+        return;
+    }
+    cluster.objects = objects = cache_group(cache, group);
     cluster.memory = object_at(state, "memory");
     cluster.now_us = clock_now_us();
-    cluster.wall_time = wall_time;
+    owners_add_borrowed(&cluster);
     cluster_read(&cluster);
     object_put(state, "earliest", in_ms(reconcile(cache->client, &cluster, refresh)));
     object_put(state, "due", in_ms(IDLE_MS));
@@ -121,7 +130,9 @@ int operator_main(int argc, char **argv)
     struct cache cache = {.client = &api,
                           .namespace = namespace ? namespace : "",
                           .kinds = kinds,
-                          .count = sizeof kinds / sizeof kinds[0]};
+                          .count = sizeof kinds / sizeof kinds[0],
+                          .retry_max_ms = RETRY_MAX_MS,
+                          .is_needed = owners_is_needed};
     struct cluster common = {.programs_image = getenv("MHA4RDB_IMAGE")};
     json_t *states = NULL;
 

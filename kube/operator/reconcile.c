@@ -1,15 +1,23 @@
 #include "kube/operator/reconcile.h"
 
+#include <sys/param.h>
+
+#include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
+#include "kube/api/sieve.h"
 #include "kube/operator/changes.h"
 #include "kube/operator/conditions.h"
+#include "kube/operator/egress.h"
+#include "kube/operator/owners.h"
 #include "kube/operator/plan.h"
 #include "kube/operator/render.h"
 #include "kube/operator/secrets.h"
 
 #define SETTLE_MS 200 /* for the cache to hear of what was written */
-#define RETRY_MS 2000
+#define RETRY_MS 2000u
+#define TOO_LARGE_MS 15000 /* each try reads those objects again */
+#define POLICIES_MS 30000
 
 static void send_event(struct api_client *api, const struct cluster *cluster, json_t *event)
 {
@@ -69,21 +77,16 @@ static enum error_code apply_object(struct api_client *api, const struct cluster
                                     json_t *object, struct error *err)
 {
     json_auto_t *existing = NULL;
-    const json_t *owner;
+    bool borrowed;
     enum error_code code = api_call(api, API_GET, path, NULL, &existing, err);
 
     if (code != ERR_OK && api->status != 404)
         return code;
+    TRY(owners_check(cluster, object, existing, &borrowed, err));
+    if (borrowed)
+        return ERR_OK;
     if (object_is(object, "kind", "Secret"))
         return write_secret(api, cluster, object, existing, err);
-    owner = object_at(existing, "metadata.ownerReferences.0");
-    if (owner && !cluster_owns(cluster, existing))
-        return error_set(err, ERR_REFUSED, "it belongs to another resource, the %s %s; choose another name",
-                         object_text(owner, "kind"), object_text(owner, "name"));
-    if (existing && !owner &&
-        !object_is(cluster->resource, "metadata.name", object_label(existing, KUBE_CLUSTER_LABEL)))
-        return error_set(err, ERR_REFUSED,
-                         "it exists and is not this cluster's; delete it, or choose another name");
     if (object_is(object, "kind", "StatefulSet"))
         return write_set(api, cluster, path, object, existing, err);
     return api_call(api, API_APPLY, path, object, NULL, err);
@@ -123,6 +126,7 @@ static enum error_code write_status(struct api_client *api, const struct cluster
 
     if (cluster->warming || json_equal(status, object_at(cluster->resource, "status")))
         return ERR_OK;
+    json_object_del(body, SIEVE_WEIGHT);
     object_put(body, "apiVersion", json_string(KUBE_GROUP "/v1"));
     object_put(body, "status", json_incref(status));
     api_path(object_text(body, "kind"), cluster->namespace, cluster->name, path);
@@ -131,6 +135,61 @@ static enum error_code write_status(struct api_client *api, const struct cluster
     for (size_t i = 0; i < json_array_size(events); i++)
         send_event(api, cluster, json_array_get(events, i));
     return ERR_OK;
+}
+
+static void take_policy(void *governed, json_t *policy)
+{
+    *(bool *)governed |= object_find(object_at(policy, "spec.policyTypes"), "", "Egress") != NULL;
+}
+
+/* They lack our label, so no watch sees them. */
+static enum error_code read_other_policies(struct api_client *api, const struct cluster *cluster,
+                                           const json_t *plan, struct error *err)
+{
+    bool governed = false;
+    struct api_listing listing = {"NetworkPolicy",
+                                  cluster->namespace,
+                                  "labelSelector=%21" KUBE_CLUSTER_LABEL,
+                                  "spec.policyTypes",
+                                  take_policy,
+                                  &governed,
+                                  ""};
+
+    if (!egress_is_left_to_namespace(cluster, plan) ||
+        (long long)cluster->now_us < object_number(cluster->memory, "policiesUntil"))
+        return ERR_OK;
+    if (api_list(api, &listing, err) != ERR_OK)
+        return error_prefix(err, "cannot list the NetworkPolicies");
+    object_put(cluster->memory, EGRESS_GOVERNED, json_boolean(governed));
+    object_put(cluster->memory, "policiesUntil",
+               json_integer((json_int_t)(cluster->now_us + MS_TO_US(POLICIES_MS))));
+    return ERR_OK;
+}
+
+/* `pause_ms`, unless it has failed. */
+static unsigned end_turn(struct api_client *api, const struct cluster *cluster, json_t *status,
+                         unsigned pause_ms)
+{
+    struct error err;
+
+    if (write_status(api, cluster, status, &err) == ERR_OK || (err.code == ERR_BUSY && api->status != 429))
+        return pause_ms;
+    log_warning("%s/%s: cannot write the status: %s", cluster->namespace, cluster->name, err.text);
+    return MAX(MAX(pause_ms, RETRY_MS), api->retry_after_ms);
+}
+
+unsigned reconcile_unread(struct api_client *api, struct cluster *cluster, const struct error *why)
+{
+    json_auto_t *status = NULL;
+
+    cluster->name = object_name(cluster->resource);
+    cluster->namespace = object_text(cluster->resource, "metadata.namespace");
+    if (why->code != ERR_INVALID) {
+        log_warning("%s/%s: cannot list its objects: %s", cluster->namespace, cluster->name, why->text);
+        return MAX(RETRY_MS, api->retry_after_ms);
+    }
+    status = conditions_status_unread(cluster, why->text);
+    return end_turn(api, cluster, status, TOO_LARGE_MS);
 }
 
 unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool refresh)
@@ -144,8 +203,12 @@ unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool r
 
     next_choose(cluster, plan, &next);
     object_put(plan, "order", next_order(cluster, &next));
+    code = read_other_policies(api, cluster, plan, &err);
     changes = changes_list(cluster, plan, &next, refresh);
-    if ((code = render_check(cluster, &err)) == ERR_OK)
+    owners_forget_unwanted(cluster, changes);
+    if (code == ERR_OK)
+        code = render_check(cluster, &err);
+    if (code == ERR_OK)
         code = send_changes(api, cluster, changes, &err);
     if (code == ERR_BUSY && api->status != 429)
         return SETTLE_MS;
@@ -153,9 +216,5 @@ unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool r
         text_append(next.message, sizeof next.message, "; %s", err.text);
     status = conditions_status(cluster, plan, &next,
                                code == ERR_OK || (code == ERR_BUSY && next.reason) ? "" : err.text);
-    if (write_status(api, cluster, status, &err) != ERR_OK && err.code != ERR_BUSY) {
-        log_warning("%s/%s: cannot write the status: %s", cluster->namespace, cluster->name, err.text);
-        return RETRY_MS;
-    }
-    return code == ERR_OK ? SETTLE_MS : RETRY_MS;
+    return end_turn(api, cluster, status, code == ERR_OK ? SETTLE_MS : MAX(RETRY_MS, api->retry_after_ms));
 }

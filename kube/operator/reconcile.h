@@ -8,4 +8,7 @@
 /* `cluster` has been read. Returns how many milliseconds should pass before the next turn. */
 unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool refresh);
 
+/* In place of that, if the cluster could not be read: tells the user `why`. */
+unsigned reconcile_unread(struct api_client *api, struct cluster *cluster, const struct error *why);
+
 #endif

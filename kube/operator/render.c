@@ -7,6 +7,7 @@
 #include "common/group/settings.h"
 #include "db/kind.h"
 #include "kube/api/client.h"
+#include "kube/operator/egress.h"
 #include "kube/operator/extension.h"
 #include "kube/operator/objects.h"
 #include "kube/operator/plan.h"
@@ -136,6 +137,10 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
                json_array_size(clients) ? json_incref(clients) : json_pack("[{s:{}}]", "podSelector"));
     object_put(values, "storageClass", json_incref(object_at(spec, "storage.storageClass")));
     object_put(values, "storageClass", json_incref(object_at(spec, "storage.storageClassName")));
+    object_put(values, "openPorts",
+               egress_open_ports(cluster, plan, (int)object_number(values, "engine.port")));
+    object_put(values, "egress", fill_template("egress", values));
+    object_put(values, "egressType", object_at(values, "egress") ? json_string("Egress") : NULL);
     add_families(values, cluster);
     if (object_flag(plan, "restore"))
         add_restore(values, spec);

@@ -4,6 +4,7 @@
 
 #include "common/base/text.h"
 #include "common/status/node_health.h"
+#include "kube/operator/owners.h"
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
 
@@ -80,14 +81,18 @@ static bool key_differs(const struct cluster *cluster, const json_t *secret, con
     char value[SENTENCE_BYTES];
 
     decode_secret(secret, key, value);
-    if (object_is(cluster->spec, field, value))
+    if (object_is(cluster->spec, field, value) || (!value[0] && object_at(secret, OWNERS_BORROWED)))
         return false;
     sentence_append(text, "the");
-    text_append(text, SENTENCE_BYTES,
-                " %s in the Secret %s differs from spec.%s; run: kubectl patch -n %s secret %s -p "
-                "'{\"stringData\":{\"%s\":\"%s\"}}'",
-                key, object_name(secret), field, cluster->namespace, object_name(secret), key,
-                object_text(cluster->spec, field));
+    text_append(text, SENTENCE_BYTES, " %s in the Secret %s differs from spec.%s; ", key, object_name(secret),
+                field);
+    if (object_at(secret, OWNERS_BORROWED))
+        text_append(text, SENTENCE_BYTES, "%s, so set it to %s where it comes from",
+                    object_text(secret, OWNERS_BORROWED), object_text(cluster->spec, field));
+    else
+        text_append(text, SENTENCE_BYTES,
+                    "run: kubectl patch -n %s secret %s -p '{\"stringData\":{\"%s\":\"%s\"}}'",
+                    cluster->namespace, object_name(secret), key, object_text(cluster->spec, field));
     return true;
 }
 

@@ -2,6 +2,7 @@
 
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <unistd.h>
 
 #include "common/base/clock.h"
@@ -19,7 +20,7 @@
 #define REQUEST_MS 5000
 #define AGENT_MS 3000 /* it answers a watch within a second */
 #define RETRY_MS 100
-#define SLICE_CHECK_MS 10000 /* somebody may have deleted or edited it */
+#define SLICE_CHECK_MS 10000 /* in case the watch is broken */
 #define REPORT_DELAY_MS 700  /* longer than a failover, whose slice must not wait behind a report */
 #define LEADER_REPORT_MS 4000
 #define FOLLOWER_REPORT_MS 30000 /* which also keeps the connection ready for a failover */
@@ -45,6 +46,12 @@ struct publisher {
 
 static pthread_mutex_t pairs_lock = PTHREAD_MUTEX_INITIALIZER;
 static json_t *address_pairs;
+static atomic_bool slices_changed;
+
+void publisher_check_slices(void)
+{
+    slices_changed = true;
+}
 
 void publisher_set_pairs(json_t *pairs)
 {
@@ -95,6 +102,9 @@ static enum error_code write_slice(struct publisher *publisher, const char *suff
         return ERR_OK;
     path_of(publisher->pod, "EndpointSlice", suffix, path);
     TRY(api_call(&publisher->api, API_GET, path, NULL, &slice, err));
+    if (slice_is_foreign(slice))
+        return error_set(err, ERR_REFUSED, "the EndpointSlice %s is another controller's",
+                         object_name(slice));
     patch = slice_patch(slice, endpoints, object_number(publisher->pod->plan, "formation"), (long long)epoch);
     if (patch) {
         TRY(api_call(&publisher->api, API_MERGE, path, patch, NULL, err));
@@ -133,6 +143,9 @@ static enum error_code write_slices(struct publisher *publisher, struct error *e
     json_auto_t *readers = slice_readers(publisher->pod, status);
     bool held;
 
+    if (atomic_exchange(&slices_changed, false))
+        publisher->writers.written_us = publisher->readers.written_us = publisher->second_writers.written_us =
+            publisher->second_readers.written_us = 0;
     TRY(write_slice(publisher, "primary", &publisher->writers, writers, 0, err));
     TRY(write_second_slice(publisher, "primary" KUBE_SECOND_SUFFIX, &publisher->second_writers,
                            &publisher->writers, err));

@@ -8,5 +8,7 @@
 void *publisher_run(void *pod);
 /* From another thread: the latest slice_pair_addresses. Takes `pairs`. */
 void publisher_set_pairs(json_t *pairs);
+/* From another thread: a slice may have been made again or edited. */
+void publisher_check_slices(void);
 
 #endif

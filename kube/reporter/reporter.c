@@ -25,6 +25,7 @@
 #define TARGETED_FILE KUBE_RUN "/targeted"
 #define MHACTL KUBE_PROGRAMS "/bin/mhactl"
 #define ORDER_RETRY_MS 2000u
+#define WATCH_RETRY_MAX_MS 2000 /* pods that were replaced cannot be found meanwhile */
 
 struct orders {
     json_t *order; /* the plan's; NULL: none */
@@ -145,10 +146,14 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
     struct cache_kind kinds[] = {{.kind = "EndpointSlice", .selector = slices, .fields = "endpoints"},
                                  {.kind = "ConfigMap", .selector = plan, .fields = "data"}};
     struct api_client api = {.timeout_ms = 10000};
-    struct cache cache = {
-        .client = &api, .namespace = pod->namespace, .kinds = kinds, .count = pod->arbiter ? 1 : 2};
+    struct cache cache = {.client = &api,
+                          .namespace = pod->namespace,
+                          .kinds = kinds,
+                          .count = pod->arbiter ? 1 : 2,
+                          .retry_max_ms = WATCH_RETRY_MAX_MS};
     struct orders orders = {0};
     struct run sweeper = {0};
+    bool was_locked_out = false;
     struct strays strays = {.targeted = access(TARGETED_FILE, F_OK) == 0};
 
     snprintf(slices, sizeof slices, "labelSelector=" KUBE_CLUSTER_LABEL "%%3D%s", pod->cluster);
@@ -157,12 +162,20 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
     snprintf(group, sizeof group, "%s/%s", pod->namespace, pod->cluster);
     for (;;) {
         bool current = cache_wait(&cache, strays.sweeps_left ? 50 : 1000);
+        bool locked_out = kinds[0].refusal == 401;
 
+        /* With a revoked token we would never hear of the pods that replace the others. DNS is slow, but knows them. */
+        if (locked_out && !was_locked_out)
+            write_hosts(pod, NULL);
+        else if (was_locked_out && !locked_out)
+            json_object_set_new(cache.changed, group, json_true());
+        was_locked_out = locked_out;
         /* Until the first list, the addresses that an earlier container wrote are the best there are. */
         if (kinds[0].groups && json_object_del(cache.changed, group) == 0) {
             json_auto_t *objects = cache_group(&cache, group);
 
-            write_hosts(pod, object_at(objects, "EndpointSlice"));
+            write_hosts(pod, locked_out ? NULL : object_at(objects, "EndpointSlice"));
+            publisher_check_slices();
             publisher_set_pairs(slice_pair_addresses(pod, object_at(objects, "EndpointSlice")));
             take_plan(&orders, object_at(objects, "ConfigMap"));
             strays_see_slice(&strays,

@@ -89,6 +89,11 @@ bool slice_has_address(const json_t *endpoints, const char *address)
     return object_find(endpoints, "addresses.0", address) != NULL;
 }
 
+bool slice_is_foreign(const json_t *slice)
+{
+    return !object_label(slice, KUBE_CLUSTER_LABEL)[0] && !object_annotation(slice, KUBE_EPOCH)[0];
+}
+
 json_t *slice_patch(const json_t *slice, json_t *endpoints, long long formation, long long epoch)
 {
     long long ahead = formation - atoll(object_annotation(slice, KUBE_FORMATION));

@@ -22,6 +22,8 @@ json_t *slice_pair_addresses(const struct kube_pod *pod, json_t *slices);
 json_t *slice_in_second_family(const struct kube_pod *pod, const json_t *endpoints, const json_t *pairs);
 
 bool slice_has_address(const json_t *endpoints, const char *address);
+/* Somebody else has made one with the name of ours. */
+bool slice_is_foreign(const json_t *slice);
 
 /* A new merge patch, which succeeds only on this version of `slice`. NULL: it has these endpoints already, or
  * a later primary wrote it. */
