@@ -440,6 +440,8 @@ bool policy_node_reachable(const struct policy_input *input, const struct policy
  * same GTIDs name different transactions on the two. The primary's last report counts, however old. Also
  * false where either is not known. */
 bool policy_gtid_resets_differ(const struct policy_input *input, const Mha__DbObservation *db);
+/* The same, unless that server is empty, and only waits for its first copy. */
+bool policy_cannot_follow_numbers(const struct policy_input *input, const Mha__DbObservation *db);
 /* What is, in a sentence. What would be after one more failure: verdict.h. */
 void policy_summary(const struct policy_input *input, char *text, size_t size);
 

@@ -44,7 +44,7 @@ struct node_health policy_node_health(const struct policy_input *input, const st
     case MHA__DB_STATE__DB_REFUSED:
         return health_of_server(db, HEALTH_ACCOUNT_REFUSED);
     case MHA__DB_STATE__DB_UP:
-        if (policy_gtid_resets_differ(input, db) && !policy_needs_copy(db, policy_last_of_primary(input)))
+        if (policy_cannot_follow_numbers(input, db))
             return health_of(db->tells_numbers ? HEALTH_NUMBERS_RESET : HEALTH_NUMBERS_UNTOLD);
         return health_of_server(db, HEALTH_OK);
     default:

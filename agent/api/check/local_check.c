@@ -288,7 +288,7 @@ static void judge_gtid_reset(struct local_check *check)
     const char *name = agent->settings->group.node;
     char remedy[REMEDY_BYTES];
 
-    if (!agent->step.input.db || !policy_gtid_resets_differ(&agent->step.input, agent->step.input.db))
+    if (!policy_cannot_follow_numbers(&agent->step.input, agent->step.input.db))
         return;
     snprintf(remedy, sizeof remedy, "mhactl rebuild --node %s", name);
     if (agent->settings->database.kind->waits == DB_WAITS_NAMED)
