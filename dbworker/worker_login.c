@@ -183,12 +183,13 @@ static void note_login_accepted(struct worker *worker)
     struct worker_login *login = worker->login;
     bool was_refused = login->refused_in_a_row || worker->state == MHA__DB_STATE__DB_REFUSED;
 
+    if (login->refused_in_a_row) /* the state may have another cause, which lasts */
+        log_notice("the server accepts the agent's account again");
     login->refused_in_a_row = 0;
     login->text[0] = '\0';
     worker->starts.killed = false;
     if (!was_refused)
         return;
-    log_notice("the server accepts the agent's account again");
     worker->kind->renew(worker->adapter);
     login->refused_until_us = 0;
     login->as_replica_us = 0;

@@ -536,6 +536,13 @@ def test_without_the_clone_plugin(make_server, make_worker, option):
     assert subjects(worker.ask("check")["findings"]) <= {"accounts"}
 
 
+def test_a_missing_plugin_is_not_logged_as_a_login_that_works_again(make_server, make_worker):
+    worker = make_worker(make_server(2, "--plugin-load=mysql_clone.so"))
+    worker.wait(lambda o: o["trouble"])
+    time.sleep(6)  # for the next login, which succeeds
+    assert "accepts the agent's account again" not in worker.tail()
+
+
 @pytest.mark.parametrize("more, found", [([], set()), (["--skip-replicate-same-server-id"], {"replicate_same_server_id"}),
                                          (["--skip-replicate-same-server-id", "--log-error-verbosity=1"], set())])  # then nothing tells
 def test_a_server_that_drops_its_own_events(make_server, make_worker, more, found):
