@@ -121,7 +121,7 @@ void finding_add(struct findings *list, const struct finding *found, const char 
 {
     enum level level = rows[found->what].level;
     Mha__Finding finding = MHA__FINDING__INIT;
-    char text[PROBLEM_BYTES];
+    char text[PROBLEM_BYTES], reworded[REMEDY_BYTES];
     va_list args;
 
     assert(level == LEVEL_VARIES || !found->fatal);
@@ -129,10 +129,13 @@ void finding_add(struct findings *list, const struct finding *found, const char 
     vsnprintf(text, sizeof text, problem, args);
     va_end(args);
     secret_hide(text, strlen(text) == sizeof text - 1);
+    snprintf(reworded, sizeof reworded, "%s", remedy);
+    remedy_reword_in_pod(reworded, sizeof reworded);
+    remedy_reword_in_pod(text, sizeof text);
     finding.name = (char *)finding_name(found->what);
     finding.subject = (char *)(found->subject ? found->subject : finding_subject(found->what));
     finding.problem = text;
-    finding.remedy = (char *)remedy;
+    finding.remedy = reworded;
     finding.fatal = level == LEVEL_FATAL || found->fatal;
     assert(finding.subject);
     findings_take(list, found->node ? found->node : "", &finding);

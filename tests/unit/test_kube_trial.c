@@ -247,13 +247,12 @@ static void test_no_primary_is_explained(void)
 
 static void test_only_commands_are_reworded(void)
 {
-    char text[SENTENCE_BYTES] = "mhactl check; `mhactl member replace a`, /bin/mhactl status, mhactl ";
+    char text[SENTENCE_BYTES] = "mhactl check; `mhactl backup now`, /bin/mhactl status, mhactl ";
 
     begin(1);
     troubles_reword_commands(&cluster, text);
-    CU_ASSERT_STRING_EQUAL(text,
-                           "kubectl mha4rdb check shop -n db; `kubectl mha4rdb member shop -n db replace a`, "
-                           "/bin/mhactl status, mhactl ");
+    CU_ASSERT_STRING_EQUAL(text, "kubectl mha4rdb check shop -n db; `kubectl mha4rdb backup shop -n db now`, "
+                                 "/bin/mhactl status, mhactl ");
 }
 
 static void test_a_size_is_taken_back(void)
