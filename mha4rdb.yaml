@@ -237,6 +237,15 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') && duration(self) >= duration('1ms')
                           message: give a time of at least 1ms, with its unit
+                    probeTimeout:
+                      description: >-
+                        How long a server may take to respond before it counts as hung, from 1s to 10m.
+                        The default is 2s, or twice electionTimeout if that is longer.
+                      type: string
+                      maxLength: 12
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') && duration(self) >= duration('1s') && duration(self) <= duration('10m')
+                          message: give a time from 1s to 10m, with its unit
                     enableMonitoring: {description: Whether to keep the ConfigMap NAME-raft-metrics and annotate new pods for Prometheus., type: boolean, default: true}
                     logBatchSize: {description: Accepted for compatibility. It has no effect., type: integer}
                 settings:
@@ -882,6 +891,15 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') && duration(self) >= duration('1ms')
                           message: give a time of at least 1ms, with its unit
+                    probeTimeout:
+                      description: >-
+                        How long a server may take to respond before it counts as hung, from 1s to 10m.
+                        The default is 2s, or twice electionTimeout if that is longer.
+                      type: string
+                      maxLength: 12
+                      x-kubernetes-validations:
+                        - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m))+$') && duration(self) >= duration('1s') && duration(self) <= duration('10m')
+                          message: give a time from 1s to 10m, with its unit
                     enableMonitoring: {description: Whether to keep the ConfigMap NAME-raft-metrics and annotate new pods for Prometheus., type: boolean, default: true}
                     logBatchSize: {description: Accepted for compatibility. It has no effect., type: integer}
                 settings:

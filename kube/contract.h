@@ -5,7 +5,8 @@
  *
  * The spec (KUBE_SPEC_FILE) is fixed for a pod's life. It has these fields of the resource's spec, as the API
  * server defaulted them: engine, raftConfig, settings, application, backup and, if the plan says so,
- * restore. An arbiter's has only raftConfig.
+ * restore. defaultImage is there if the resource names no image, and hugePages if it requests any.
+ * An arbiter's has only raftConfig.
  *
  * The plan (KUBE_PLAN_FILE, from the ConfigMap NAME-plan) changes while pods run:
  *   formation  1, and one more each time the user has the group formed again. A volume whose Raft state is
@@ -88,6 +89,13 @@ json_t *kube_notes_read(void);
 #define KUBE_PROOF_FILE \
     KUBE_RUN "/password.proof" /* of the last one that worked on this pod as the primary */
 void kube_password_proof(const char *cluster_key, const char *password, char proof[KUBE_PROOF_BYTES]);
+
+/* What process 1 has found on the volume, which is the report's `volume`. It exists once the volume is locked.
+ *   formation  the highest of the plans that it has seen
+ *   member     it has the Raft state of a formed group; found: it had that when the container started
+ *   data       its database has been a member's
+ *   owner      present if its Raft state is another pod's, as in a snapshot. The pod then waits for a new formation. */
+#define KUBE_VOLUME_FILE KUBE_RUN "/volume.json"
 
 /* Kubernetes' name for the family of that address: "IPv4" or "IPv6"; "" if it is no address. */
 const char *kube_family_of(const char *address);

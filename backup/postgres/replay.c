@@ -67,6 +67,7 @@ static const char while_replaying[] = "restore_command = 'exit 1'\n"
                                       "fsync = off\n"
                                       "wal_recycle = off\n"
                                       "dynamic_shared_memory_type = mmap\n"
+                                      "huge_pages = off\n" /* a pod may map them, and dies if it uses them */
                                       "exit_on_error = on\n"
                                       "lock_timeout = 10s\n"
                                       "search_path = pg_catalog\n"

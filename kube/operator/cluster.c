@@ -4,6 +4,7 @@
 
 #include "common/base/text.h"
 #include "common/status/node_health.h"
+#include "kube/operator/volumes.h"
 
 #define US_PER_S 1000000ll
 
@@ -242,6 +243,10 @@ static const char *find_trouble(const struct instance *instance)
         return object_text(instance->report, "notes.start");
     if (object_is_terminating(instance->claim))
         return "its claim was deleted, so its data is lost when the pod ends";
+    if (volumes_is_of_other_group(instance))
+        return "its volume is from another group, so it is left as it is. To give up its data, delete its "
+               "claim "
+               "and its pod; to go on with that data alone, delete all other claims and pods";
     if (instance->member && instance->joiner && instance_has_joined(instance))
         return "its volume has lost the member's identity; to replace it, delete its claim and its pod";
     if (object_at(instance->member, "inComponent") &&

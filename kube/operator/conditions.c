@@ -10,6 +10,7 @@
 #include "kube/operator/standing.h"
 #include "kube/operator/tokens.h"
 #include "kube/operator/troubles.h"
+#include "kube/operator/volumes.h"
 
 #define PARTITION_S 5 /* a member that has just joined is unreachable for a moment too */
 
@@ -149,6 +150,7 @@ static struct verdict judge_redundant(const struct cluster *cluster)
                                                           : "it lags, or does not replicate");
     }
     sentence_append(verdict.message, verdict.message[0] ? "" : "not all pods are ready");
+    troubles_in_findings(cluster, verdict.message);
     return verdict;
 }
 
@@ -176,11 +178,16 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
         return for_user(verdict_of("False", "ServiceBroken", verdict.message));
     if (!next->reason && object_at(cluster->report, "notes.service"))
         return verdict_of("False", "ServiceBehind", object_text(cluster->report, "notes.service"));
+    if (!next->reason && troubles_in_probe_timeout(cluster, verdict.message))
+        return for_user(verdict_of("False", "ProgramsTooOld", verdict.message));
     if (!next->reason && settings_note(cluster)[0])
         return for_user(verdict_of("False", "SettingsPending", settings_note(cluster)));
     if (!next->reason)
         return verdict_of("True", "UpToDate", "all pods run as the spec says");
     sentence_append(verdict.message, object_text(cluster->report, "notes.order"));
+    EACH_INSTANCE (instance, cluster)
+        verdict.needs_user |= volumes_is_of_other_group(instance) ||
+                              (cluster->led && object_at(instance->report, "volume.owner"));
     return with_troubles(cluster, verdict);
 }
 

@@ -6,6 +6,7 @@
 #include "kube/operator/render.h"
 #include "kube/operator/tokens.h"
 #include "kube/operator/trial.h"
+#include "kube/operator/volumes.h"
 
 __attribute__((format(printf, 5, 6))) static bool choose_step(struct next *out, enum next_verb verb,
                                                               const struct instance *instance,
@@ -75,16 +76,21 @@ static bool initialise_galera(const struct cluster *cluster, const json_t *plan,
     return false;
 }
 
+static bool may_join(const struct cluster *cluster, const struct instance *instance)
+{
+    return instance_is_wanted(instance, cluster) && instance->joiner &&
+           (instance->report || instance->arbiter) && !volumes_is_of_other_group(instance);
+}
+
 static bool admit_member(const struct cluster *cluster, struct next *out)
 {
     /* An old claim that shows up empty may be a disk that failed to mount: that is for the user to judge. */
     EACH_INSTANCE (instance, cluster)
-        if (instance_is_wanted(instance, cluster) && instance->joiner && instance->member &&
-            !instance_has_joined(instance))
+        if (may_join(cluster, instance) && instance->member && !instance_has_joined(instance))
             return choose_step(out, NEXT_REPLACE, instance, "Replacing", "admitting %s with its new volume",
                                instance->name);
     EACH_INSTANCE (instance, cluster)
-        if (instance_is_wanted(instance, cluster) && instance->joiner && !instance->member)
+        if (may_join(cluster, instance) && !instance->member)
             return choose_step(out, NEXT_ADD, instance, "Scaling", "adding %s", instance->name);
     EACH_INSTANCE (instance, cluster)
         if (instance_is_wanted(instance, cluster) && !instance->member)

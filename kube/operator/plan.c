@@ -4,19 +4,21 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "kube/operator/volumes.h"
+
 bool plan_majority_is_lost(const struct cluster *cluster)
 {
     bool survivor = false;
     int balance = 0;
 
     EACH_INSTANCE (instance, cluster) {
-        if (object_flag(instance->report, "member") && !instance_has_joined(instance))
-            return false; /* the claims' marks are not current */
-        survivor = survivor || (!instance->arbiter && instance_has_joined(instance));
+        if (volumes_is_changing(cluster, instance))
+            return false;
+        survivor = survivor || (!instance->arbiter && volumes_holds_member(cluster, instance));
         if (instance->listed)
-            balance += instance_has_joined(instance) ? 1 : -1;
+            balance += volumes_holds_member(cluster, instance) ? 1 : -1;
     }
-    if (!object_flag(cluster->plan, "formed") || cluster->led)
+    if (!object_flag(cluster->plan, "formed") || cluster->led || volumes_find_unknown(cluster))
         return false;
     /* Only a survivor knows who the members were. */
     return !survivor || (object_flag(cluster->report, "member") && balance <= 0);
@@ -26,11 +28,14 @@ const char *plan_why_no_reform(const struct cluster *cluster)
 {
     if (strcmp(object_annotation(cluster->resource, KUBE_REFORM), PLAN_REFORM_WORD) != 0)
         return "its value must be " PLAN_REFORM_WORD;
+    if (!cluster->led && volumes_find_unknown(cluster))
+        return "a pod has not started yet, and its volume may be a member's; wait until Ready says "
+               "MajorityLost";
     if (cluster->warming || !plan_majority_is_lost(cluster))
         return "most members still have their volumes; first delete the claims and pods of those that are "
                "lost";
     EACH_INSTANCE (instance, cluster) {
-        if (!instance->arbiter && instance_has_joined(instance) && !instance_is_wanted(instance, cluster))
+        if (volumes_holds_data(cluster, instance) && !instance_is_wanted(instance, cluster))
             return "a surviving volume would be left out; raise spec.replicas first";
         if (!instance->arbiter && instance_is_wanted(instance, cluster) &&
             strcmp(object_annotation(instance->claim, KUBE_JOINED), "false") == 0)
@@ -86,7 +91,7 @@ static long long last_formed(const struct cluster *cluster)
     EACH_INSTANCE (instance, cluster) {
         if (!object_is_terminating(instance->claim))
             formation = MAX(formation, atoll(object_annotation(instance->claim, KUBE_FORMATION)));
-        if (object_flag(instance->report, "member") && !object_is_terminating(instance->pod))
+        if (volumes_shows_group(instance))
             formation = MAX(formation, object_number(instance->report, "formation"));
     }
     return formation;
@@ -102,24 +107,36 @@ static bool needs_pod(const struct cluster *cluster, const struct instance *inst
     return instance->listed || instance_is_planned(instance, cluster->plan) || instance_has_joined(instance);
 }
 
+/* The pods restart to form the group, and say nothing meanwhile. */
+static bool keeps_data(const struct cluster *cluster)
+{
+    EACH_INSTANCE (instance, cluster)
+        if (volumes_holds_data(cluster, instance))
+            return true;
+    return object_flag(cluster->plan, "kept") && volumes_find_untold(cluster);
+}
+
 json_t *plan_make(const struct cluster *cluster)
 {
     long long succeeded = last_formed(cluster);
-    long long formation =
-        MAX(MAX(succeeded, 1), object_number(cluster->plan, "formation")) + !plan_why_no_reform(cluster);
-    bool formed = formation == succeeded, arbiter = false, has_data = formed;
+    long long formation = MAX(MAX(succeeded, 1), object_number(cluster->plan, "formation"));
+    bool formed, kept, arbiter = false;
     unsigned size = 0;
 
+    if (!plan_why_no_reform(cluster))
+        formation = MAX(formation, volumes_last_formation(cluster)) + 1;
+    formed = formation == succeeded;
+    kept = !formed && keeps_data(cluster);
     EACH_INSTANCE (instance, cluster) {
-        has_data = has_data || (!instance->arbiter && instance_has_joined(instance));
         if (instance->arbiter)
             arbiter = needs_pod(cluster, instance, formed);
         else if (needs_pod(cluster, instance, formed))
             size = instance->ordinal + 1;
     }
-    return json_pack("{s:I s:b s:i s:b s:b s:I s:s s:O* s:O*}", "formation", formation, "formed", formed,
+    return json_pack("{s:I s:b s:i s:b s:b s:I s:s s:O* s:O* s:o*}", "formation", formation, "formed", formed,
                      "size", (int)size, "arbiter", arbiter, "restore",
-                     !has_data && object_at(cluster->spec, "restore"), "defaults", choose_defaults(cluster),
-                     "programsImage", choose_programs(cluster), PLAN_RESTARTED(false),
-                     last_restart(cluster, false), PLAN_RESTARTED(true), last_restart(cluster, true));
+                     !formed && !kept && object_at(cluster->spec, "restore"), "defaults",
+                     choose_defaults(cluster), "programsImage", choose_programs(cluster),
+                     PLAN_RESTARTED(false), last_restart(cluster, false), PLAN_RESTARTED(true),
+                     last_restart(cluster, true), "kept", kept ? json_true() : NULL);
 }

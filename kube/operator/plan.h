@@ -1,6 +1,7 @@
 /* plan.h - which pods there should be, and whether they may form a group (contract.h). Pure.
  *
- * The claims outlive the resource, and their annotations say enough to make the plan again. */
+ * The volumes outlive the resource, and say enough to make the plan again (volumes.h). Its field "kept" is for the
+ * operator alone: the group is being formed again, and a volume has data. */
 #ifndef MHA_KUBE_OPERATOR_PLAN_H
 #define MHA_KUBE_OPERATOR_PLAN_H
 

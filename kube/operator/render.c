@@ -15,11 +15,11 @@
 #include "kube/pod/configure.h"
 
 /* The fields of the spec that restart pods. One that is added here must have no default in the schema. */
-#define TIMING "electionTimeout heartbeatInterval"
+#define TIMING "electionTimeout heartbeatInterval probeTimeout"
 #define RESTART_ALL                                                                                      \
     "raftConfig.electionTimeout raftConfig.heartbeatInterval imagePullSecrets nodeSelector tolerations " \
     "affinity antiAffinity priorityClassName podLabels podAnnotations podSecurityContext podTemplate"
-#define RESTART_DATABASES RESTART_ALL " image resources settings backup"
+#define RESTART_DATABASES RESTART_ALL " raftConfig.probeTimeout image resources settings backup"
 
 static json_t *fill_template(const char *name, const json_t *values)
 {
@@ -117,6 +117,18 @@ static json_t *describe_engine(const struct db_profile *engine, const json_t *pl
                      engine != &db_postgresql, "mariadb", engine->catalogue == CATALOGUE_MARIADB);
 }
 
+/* Kubernetes demands a limit for them. */
+static bool has_huge_pages(const json_t *spec)
+{
+    const char *name;
+    json_t *amount;
+
+    json_object_foreach (object_at(spec, "resources.limits"), name, amount)
+        if (strstr(name, "hugepages-") == name && object_quantity(amount, "") > 0)
+            return true;
+    return false;
+}
+
 static json_t *make_values(const struct cluster *cluster, json_t *plan)
 {
     json_t *spec = json_copy(cluster->spec), *clients = object_at(spec, "networkPolicy.clients");
@@ -125,6 +137,8 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
                   "spec", spec, "plan", plan, "selector", "matchLabels", KUBE_CLUSTER_LABEL, cluster->name);
 
     object_put(values, "engine", describe_engine(engine_of(spec), plan));
+    object_put(values, "defaultImage", object_at(spec, "image") ? NULL : json_true());
+    object_put(values, "hugePages", has_huge_pages(spec) ? json_true() : NULL);
     object_put(values, "planText", object_dump(plan));
     object_put(values, "founding", make_founding(cluster, plan));
     object_put(values, "figures", json_incref(object_at(cluster->memory, "figures")));

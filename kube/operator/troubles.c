@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/remedy.h"
 #include "common/base/text.h"
 #include "common/status/node_health.h"
 #include "kube/operator/owners.h"
@@ -196,23 +197,31 @@ bool troubles_in_member(const struct instance *instance, char text[SENTENCE_BYTE
     return news[0] != '\0';
 }
 
+bool troubles_in_probe_timeout(const struct cluster *cluster, char text[SENTENCE_BYTES])
+{
+    /* That field came together with the reports' `volume`. */
+    if (!object_at(cluster->spec, "raftConfig.probeTimeout") || !cluster->report ||
+        object_at(cluster->report, "volume"))
+        return false;
+    sentence_append(text,
+                    "the pods' programs ignore spec.raftConfig.probeTimeout; set spec.programsImage to");
+    text_append(text, SENTENCE_BYTES, " %s", cluster->programs_image);
+    return true;
+}
+
+bool troubles_in_findings(const struct cluster *cluster, char text[SENTENCE_BYTES])
+{
+    EACH_INSTANCE (instance, cluster) {
+        if (instance_is_well(instance) &&
+            health_cause_of_text(object_text(instance->member, "health")) != HEALTH_OK) {
+            sentence_append(text, "for the remedy, run: mhactl check");
+            return true;
+        }
+    }
+    return false;
+}
+
 void troubles_reword_commands(const struct cluster *cluster, char text[SENTENCE_BYTES])
 {
-    static const char program[] = "mhactl ";
-    char old[SENTENCE_BYTES];
-    const char *rest = memcpy(old, text, sizeof old);
-
-    text[0] = '\0';
-    for (const char *found; (found = strstr(rest, program));) {
-        const char *verb = found + strlen(program);
-        int length = (int)strspn(verb, "abcdefghijklmnopqrstuvwxyz");
-
-        if (length && (found == old || strchr(" `(", found[-1])))
-            text_append(text, SENTENCE_BYTES, "%.*skubectl mha4rdb %.*s %s -n %s", (int)(found - rest), rest,
-                        length, verb, cluster->name, cluster->namespace);
-        else
-            text_append(text, SENTENCE_BYTES, "%.*s", (int)(verb - rest) + length, rest);
-        rest = verb + length;
-    }
-    text_append(text, SENTENCE_BYTES, "%s", rest);
+    remedy_reword(cluster->name, cluster->namespace, text, SENTENCE_BYTES);
 }

@@ -148,6 +148,14 @@ static unsigned heartbeat_ms(const json_t *spec)
     return duration_ms(json_string_value(object_at(spec, "raftConfig.heartbeatInterval")) ?: "100ms");
 }
 
+/* Where members are given long to respond, servers need as long; by default it is twice the time, too.
+ * 0: the agent's default. */
+static unsigned probe_ms(const json_t *spec)
+{
+    return duration_ms(object_text(spec, "raftConfig.probeTimeout"))
+               ?: (election_ms(spec) > 1000 ? 2 * election_ms(spec) : 0);
+}
+
 enum error_code configure_check(const json_t *spec, struct error *err)
 {
     const struct db_profile *engine = engine_of(spec);
@@ -235,9 +243,8 @@ static void add_agent(const struct kube_pod *pod, const struct db_profile *engin
              "    stop = \"" POD_SELF " server stop\";\n"
              "    kill = \"" POD_SELF " server kill\";\n",
              engine->name, engine_socket(engine), pod->address);
-    /* Where members are given long to respond, servers need as long; by default it is twice the time, too. */
-    if (election_ms(pod->spec) > 1000)
-        text_add(out, "    probe_timeout_ms = %u;\n", 2 * election_ms(pod->spec));
+    if (probe_ms(pod->spec))
+        text_add(out, "    probe_timeout_ms = %u;\n", probe_ms(pod->spec));
     if (engine->galera) {
         text_add(out, "};\nrejoin = \"auto\";\n");
         return;
@@ -321,6 +328,8 @@ static void add_postgresql(const json_t *spec, const struct pod_server *server, 
                   "dynamic_shared_memory_type = sysv\n"
                   "timezone = 'UTC'\nlog_timezone = 'UTC'\n"
                   "default_text_search_config = 'pg_catalog.english'\n");
+    if (!object_flag(spec, "hugePages")) /* see initdb.h */
+        text_add(out, "huge_pages = off\n");
     configure_quoted(LIBRARIES, server->guard, QUOTE_PG_SETTING, out);
     if (server->version >= 160000 && (connections == 0 || connections >= 50))
         text_add(out, "reserved_connections = 10\n");

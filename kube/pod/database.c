@@ -13,6 +13,7 @@
 #include "common/base/note.h"
 #include "kube/api/object.h"
 #include "kube/backup/runner.h"
+#include "kube/pod/initdb.h"
 #include "kube/pod/output.h"
 #include "kube/pod/server.h"
 #include "kube/pod/volume.h"
@@ -89,13 +90,11 @@ static enum error_code build_mysql(const struct pod_server *server, const char *
     return code;
 }
 
-static enum error_code build_postgresql(const char *accounts, bool restored, struct error *err)
+static enum error_code build_postgresql(const struct pod_server *server, const char *accounts, bool restored,
+                                        struct error *err)
 {
     if (!restored)
-        TRY(run_quietly(NULL,
-                        ARGV("initdb", "--username=postgres", "--encoding=UTF8", "--auth=reject",
-                             "--data-checksums", "--no-sync", NEW_DATA),
-                        err));
+        TRY(initdb_run(server->version, NEW_DATA, "/tmp/initdb", err));
     TRY(volume_write(NEW_DATA "/postgresql.conf", "include '" KUBE_ETC "/postgresql.conf'\n", err));
     TRY(volume_write(NEW_DATA "/postgresql.auto.conf", "", err));
     unlink(NEW_DATA "/pg_hba.conf");
@@ -126,7 +125,7 @@ static enum error_code initialise_database(const struct kube_pod *pod, const str
     else if (id == CATALOGUE_MYSQL)
         code = build_mysql(server, accounts.data, restored, err);
     else
-        code = build_postgresql(accounts.data, restored, err);
+        code = build_postgresql(server, accounts.data, restored, err);
     text_free(&accounts);
     return code == ERR_OK ? code : error_prefix(err, "cannot initialise the database");
 }
@@ -229,6 +228,20 @@ static enum error_code check_data(const struct pod_server *server, struct error 
     return ERR_OK;
 }
 
+/* A plan that is made for unmarked claims has today's default image, whichever the volume began with. */
+static enum error_code check_upgrade(const struct kube_pod *pod, const struct pod_server *server,
+                                     struct error *err)
+{
+    unsigned series = read_number(SERIES_FILE);
+
+    if (!series || series >= server->version / 100 || !object_flag(pod->spec, "defaultImage"))
+        return ERR_OK;
+    return error_set(err, ERR_REFUSED,
+                     "the volume holds MariaDB %u.%u, and the default image would upgrade it for good; set "
+                     "spec.image to mariadb:%u.%u, or to %s for the upgrade",
+                     series / 100, series % 100, series / 100, series % 100, server->engine->image);
+}
+
 static enum error_code check_origin(const struct kube_pod *pod, struct error *err)
 {
     json_auto_t *wanted = wanted_origin(pod);
@@ -269,9 +282,17 @@ enum error_code volume_prepare_database(const struct kube_pod *pod, const struct
     unsetenv("MYSQL_HOME");
     if (access(POD_SERVER_DATA, F_OK) != 0 && errno == ENOENT)
         return create_database(pod, server, err);
-    TRY(check_data(server, err));
+    if (check_data(server, err) != ERR_OK) {
+        if (!volume_has_data(pod))
+            text_append(err->text, sizeof err->text,
+                        ". It has never been a member's: to begin anew, delete the claim data-%s and its pod",
+                        pod->name);
+        return ERR_REFUSED;
+    }
+    TRY(check_upgrade(pod, server, err));
     TRY(check_origin(pod, err));
     if (server->engine == &db_postgresql) {
+        TRY(volume_check_user(POD_SERVER_DATA, err));
         unlink(POD_SERVER_DATA "/postmaster.pid");
         chmod(POD_SERVER_DATA, 0700); /* fsGroup opens everything to the group */
         chmod(POD_SERVER_DATA "/mha4rdb.pgpass", 0600);

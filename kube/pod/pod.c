@@ -32,7 +32,7 @@
 #define ARCHIVING_US MS_TO_US(4000) /* as long as the backup service waits for its last round */
 #define FAREWELL_US MS_TO_US(500)
 
-enum stage { LOCKING, PREPARING, RUNNING, ARCHIVING, HANDING_OVER, STOPPING_SERVER, LEAVING };
+enum stage { LOCKING, MISPLACED, PREPARING, RUNNING, ARCHIVING, HANDING_OVER, STOPPING_SERVER, LEAVING };
 enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, APPLICATION, SERVER_STOP, PROCESSES };
 
 struct process {
@@ -52,6 +52,7 @@ struct pod {
     struct application application;
     uint64_t now_us, input_us, leave_us, password;
     int lock, exit_status;
+    bool found_member;
 };
 
 /* ---- processes ---- */
@@ -185,23 +186,43 @@ static void reap_children(struct pod *pod)
 
 /* ---- stages ---- */
 
+/* The operator restarts the pod for a new formation, which ends the wait. */
+static enum error_code inspect_volume(struct pod *pod, struct error *err)
+{
+    char owner[KUBE_NAME_BYTES];
+
+    kube_note_write(KUBE_NOTE_START, "");
+    TRY(volume_follow_formation(&pod->self, err));
+    pod->found_member = volume_is_member(&pod->self);
+    pod->stage = volume_find_owner(&pod->self, owner) ? MISPLACED : PREPARING;
+    if (pod->stage == MISPLACED)
+        kube_note_write(
+            KUBE_NOTE_START,
+            SPRINTF("its volume was that of %s, so it is left as it is until the cluster is formed "
+                    "again; if another pod serves, delete the claim data-%s and its pod",
+                    owner, pod->self.name));
+    return volume_describe(&pod->self, pod->found_member, owner, err);
+}
+
 /* After a forced deletion the previous pod may still run, and its processes cannot be seen from here. */
 static void lock_volume(struct pod *pod)
 {
     struct error err;
+    int why;
 
     if (pod->lock < 0)
         pod->lock = open(KUBE_DATA "/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0660);
-    if (pod->lock >= 0 && flock(pod->lock, LOCK_EX | LOCK_NB) == 0) {
-        kube_note_write(KUBE_NOTE_START, "");
-        pod->stage = PREPARING;
-        if (volume_follow_formation(&pod->self, &err) != ERR_OK)
+    why = pod->lock >= 0 && flock(pod->lock, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
+    if (!why) {
+        if (inspect_volume(pod, &err) != ERR_OK)
             fail_pod(pod, err.text);
-    } else if (errno == EWOULDBLOCK) {
+    } else if (why == EWOULDBLOCK) {
         kube_note_write(KUBE_NOTE_START, "waiting for the previous pod to release the volume");
+    } else if (why == EACCES && volume_check_user(KUBE_DATA "/lock", &err) != ERR_OK) {
+        fail_pod(pod, err.text);
     } else {
-        error_set(&err, ERR_IO, "user %u cannot lock the volume: %s%s", geteuid(), strerror(errno),
-                  errno == EACCES ? "; check its owner and spec.podSecurityContext" : "");
+        error_set(&err, ERR_IO, "user %u cannot lock the volume: %s%s", geteuid(), strerror(why),
+                  why == EACCES ? "; check its owner and spec.podSecurityContext" : "");
         fail_pod(pod, err.text);
     }
 }
@@ -216,6 +237,7 @@ static void read_input(struct pod *pod)
     pod->input_us = pod->now_us + INPUT_US;
     note_read(KUBE_APPLICATION_PASSWORD, password, sizeof password);
     pod->password = digest_bytes(DIGEST_BEGIN, password, strlen(password));
+    volume_describe(&pod->self, pod->found_member, "", NULL);
     if (!plan)
         return;
     if (object_number(plan, "formation") > object_number(pod->self.plan, "formation")) {
@@ -365,6 +387,7 @@ int pod_main(void)
     umask(027);
     engine_set_environment(engine_of(pod.self.spec));
     unlink(POD_SERVER_FAILURE);
+    unlink(KUBE_VOLUME_FILE);
     if (!(pod.base = event_base_new()) || !open_pipes(&pod) ||
         !program_watch_signals(&signals, pod.base, run_turn, &pod) ||
         !(child = evsignal_new(pod.base, SIGCHLD, run_turn, &pod)) || event_add(child, NULL) != 0 ||

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <glob.h>
 #include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -15,15 +16,28 @@
 
 #define GALERA_LIBRARY "libgalera_smm.so"
 
-static bool has_any_program(const char *choices)
+static bool find_any_program(const char *choices, char path[PATH_MAX])
 {
     char names[64], *rest = names;
 
     snprintf(names, sizeof names, "%s", choices);
     for (const char *name; (name = strsep(&rest, "|"));)
-        if (program_path_find(NULL, name, NULL))
+        if (program_path_find(NULL, name, path))
             return true;
     return false;
+}
+
+/* Its tools have the names of GNU's, but lack options on which the scripts that guard acknowledged rows rely. They
+ * are links to one program. */
+static bool is_busybox(const char *path)
+{
+    char real[PATH_MAX], busybox[PATH_MAX];
+    struct stat tool, other;
+
+    if (realpath(path, real) && strstr(strrchr(real, '/'), "/busybox"))
+        return true;
+    return stat(path, &tool) == 0 && tool.st_nlink > 1 && program_path_find(NULL, "busybox", busybox) &&
+           stat(busybox, &other) == 0 && tool.st_dev == other.st_dev && tool.st_ino == other.st_ino;
 }
 
 static bool find_provider(struct pod_server *server)
@@ -39,14 +53,22 @@ static bool find_provider(struct pod_server *server)
 
 static enum error_code check_image(const json_t *spec, struct pod_server *server, struct error *err)
 {
-    char names[512], missing[512] = "", *rest = names;
+    char names[512], missing[512] = "", unfit[512] = "", path[PATH_MAX], *rest = names;
 
     if (server->engine->galera && !find_provider(server))
         strcpy(missing, "/usr/lib/galera/" GALERA_LIBRARY);
     engine_list_tools(spec, names, sizeof names);
     for (const char *name; (name = strsep(&rest, " "));)
-        if (!has_any_program(name))
+        if (!find_any_program(name, path))
             text_append(missing, sizeof missing, "%s%s", missing[0] ? ", " : "", name);
+        else if (is_busybox(path))
+            text_append(unfit, sizeof unfit, "%s%s", unfit[0] ? ", " : "", name);
+    if (unfit[0])
+        return error_set(
+            err, ERR_REFUSED,
+            "the image has BusyBox in place of GNU's tools (%s), as Alpine does; set spec.image to "
+            "one that is based on Debian or the like, such as %s",
+            unfit, server->engine->image);
     if (missing[0])
         return error_set(err, ERR_REFUSED,
                          "the image lacks programs that engine %s needs: %s; change spec.image",

@@ -15,9 +15,14 @@
 #include "common/base/private.h"
 #include "common/base/program.h"
 #include "common/base/text.h"
+#include "common/status/json.h"
+#include "common/store/parts.h"
 #include "kube/api/object.h"
 
 #define FORMATION_FILE KUBE_DATA "/formation"
+#define FORMER_MEMBER_FILE \
+    KUBE_DATA "/former-member" /* exists once a member's Raft state has been discarded */
+#define MYSQL_UUID_FILE POD_SERVER_DATA "/auto.cnf"
 
 enum error_code volume_write(const char *path, const char *text, struct error *err)
 {
@@ -79,6 +84,61 @@ bool volume_is_member(const struct kube_pod *pod)
     return access(in_store(pod, SNAPSHOT_FILE, path), F_OK) == 0;
 }
 
+bool volume_has_data(const struct kube_pod *pod)
+{
+    return volume_is_member(pod) || access(FORMER_MEMBER_FILE, F_OK) == 0;
+}
+
+/* One that cannot be read is left for the agent to explain. */
+bool volume_find_owner(const struct kube_pod *pod, char owner[KUBE_NAME_BYTES])
+{
+    struct folder folder = {.files = files_posix()};
+    struct identity identity;
+    char path[PATH_MAX];
+    struct error ignored;
+
+    owner[0] = '\0';
+    text_append(folder.path, sizeof folder.path, "%s", in_store(pod, ".", path));
+    if (identity_read(&folder, NULL, NULL, &identity, &ignored) == ERR_OK &&
+        strcmp(identity.name, pod->name) != 0)
+        text_append(owner, KUBE_NAME_BYTES, "%s", identity.name);
+    return owner[0] != '\0';
+}
+
+static long long read_formation(void)
+{
+    char text[32];
+
+    note_read(FORMATION_FILE, text, sizeof text);
+    return atoll(text);
+}
+
+enum error_code volume_describe(const struct kube_pod *pod, bool found_member, const char *owner,
+                                struct error *err)
+{
+    json_auto_t *volume = json_pack("{s:I s:b s:b s:b s:o*}", "formation", read_formation(), "member",
+                                    volume_is_member(pod), "found", found_member, "data",
+                                    volume_has_data(pod), "owner", owner[0] ? text_to_json(owner) : NULL);
+    json_auto_t *dumped = object_dump(volume);
+    struct text text = {0};
+
+    text_add(&text, "%s", json_string_value(dumped));
+    return volume_update(KUBE_VOLUME_FILE, &text, NULL, err);
+}
+
+enum error_code volume_check_user(const char *path, struct error *err)
+{
+    struct stat found;
+
+    if (stat(path, &found) != 0 || found.st_uid == geteuid())
+        return ERR_OK;
+    return error_set(
+        err, ERR_REFUSED,
+        "%s belongs to user %u, but the pod runs as user %u; set spec.podSecurityContext.runAsUser "
+        "to %u, or have root change the owner of the volume's files",
+        path, found.st_uid, geteuid(), found.st_uid);
+}
+
 enum error_code volume_configure_member(const struct kube_pod *pod, bool *changed, struct error *err)
 {
     const char *path = pod->arbiter ? KUBE_ETC "/arbiter.conf" : KUBE_ETC "/agent.conf";
@@ -91,10 +151,15 @@ enum error_code volume_configure_member(const struct kube_pod *pod, bool *change
 /* The folder's other files describe the database, or hold transactions that were set aside. */
 static enum error_code discard_store(const struct kube_pod *pod, struct error *err)
 {
-    char pattern[PATH_MAX];
+    char pattern[PATH_MAX], owner[KUBE_NAME_BYTES];
     enum error_code code = ERR_OK;
     glob_t found;
 
+    if (volume_is_member(pod) && !note_mark(FORMER_MEMBER_FILE, "", 0640))
+        return error_set(err, ERR_IO, "cannot write " FORMER_MEMBER_FILE ": %s", strerror(errno));
+    /* One snapshot may be on several claims, and MySQL does not replicate between equal UUIDs. */
+    if (volume_find_owner(pod, owner) && access(MYSQL_UUID_FILE, F_OK) == 0 && !file_remove(MYSQL_UUID_FILE))
+        return error_set(err, ERR_IO, "cannot remove " MYSQL_UUID_FILE ": %s", strerror(errno));
     if (glob(in_store(pod, "{" SEGMENT_PREFIX "*," SNAPSHOT_FILE "," IDENTITY_FILE "}", pattern), GLOB_BRACE,
              NULL, &found) != 0)
         return ERR_OK;
@@ -108,14 +173,13 @@ static enum error_code discard_store(const struct kube_pod *pod, struct error *e
 
 enum error_code volume_follow_formation(const struct kube_pod *pod, struct error *err)
 {
-    long long planned = object_number(pod->plan, "formation");
+    long long planned = object_number(pod->plan, "formation"), stamped = read_formation();
     char text[32];
 
     mkdir(pod->arbiter ? POD_ARBITER_DATA : POD_AGENT_DATA, 0750);
-    note_read(FORMATION_FILE, text, sizeof text);
-    if (atoll(text) >= planned)
+    if (stamped >= planned)
         return ERR_OK;
-    if (atoll(text) > 0)
+    if (stamped > 0)
         TRY(discard_store(pod, err));
     snprintf(text, sizeof text, "%lld\n", planned);
     if (!note_write_public(FORMATION_FILE, text))

@@ -14,6 +14,15 @@ int volume_report_fatal(const char *text);
 
 /* Whether the Raft state belongs to a formed group. */
 bool volume_is_member(const struct kube_pod *pod);
+/* Whether it has ever been a member's, so that its database may be the only copy. */
+bool volume_has_data(const struct kube_pod *pod);
+/* The other pod whose Raft state this is, as after a snapshot was restored to another claim. false: none. */
+bool volume_find_owner(const struct kube_pod *pod, char owner[KUBE_NAME_BYTES]);
+/* Writes KUBE_VOLUME_FILE, unless it is up to date. `owner` may be "". */
+enum error_code volume_describe(const struct kube_pod *pod, bool found_member, const char *owner,
+                                struct error *err);
+/* ERR_REFUSED: another user than the pod's owns that file. */
+enum error_code volume_check_user(const char *path, struct error *err);
 /* Writes agent.conf or arbiter.conf, unless it is up to date. `changed` may be NULL. */
 enum error_code volume_configure_member(const struct kube_pod *pod, bool *changed, struct error *err);
 /* Discards the Raft state if the plan's formation is later than the volume's. */

@@ -172,6 +172,7 @@ static void write_report(struct publisher *publisher, const struct status_view *
     object_put(report, "uid", json_string(publisher->pod->uid));
     object_put(report, "formation", json_integer(object_number(publisher->pod->plan, "formation")));
     object_put(report, "notes", kube_notes_read());
+    object_put(report, "volume", json_load_file(KUBE_VOLUME_FILE, 0, NULL));
     object_put(report, "volumeFull", space_in(KUBE_DATA) == SPACE_FULL ? json_true() : NULL);
     if (whole)
         object_put(report, "quiet",
@@ -211,7 +212,7 @@ static void wait_for_agent(struct publisher *publisher)
     control_client_close(publisher->agent);
     publisher->reply = NULL;
     publisher->agent = NULL;
-    usleep(MS_TO_US(RETRY_MS));
+    usleep(MS_TO_US(publisher->pod->arbiter ? REPORT_DELAY_MS : RETRY_MS)); /* which has no agent */
 }
 
 void *publisher_run(void *pod)

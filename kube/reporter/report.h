@@ -1,9 +1,10 @@
-/* report.h - what a database pod tells the operator. Pure.
+/* report.h - what a pod tells the operator. Pure. An arbiter's report ends with `volumeFull`, and 0.3.0's has none.
  *
  * Every report has:
  *   uid, formation   the pod's, and the plan's when it started
  *   sequence         differs in each write, which shows that the pod is alive
  *   notes            contract.h
+ *   volume           contract.h; the programs of 0.3.0 do not say it
  *   volumeFull       present if it is
  *   passwordProof    contract.h; missing until the application has logged in to this pod as the primary
  *   member           its agent is in a formed group

@@ -199,7 +199,7 @@ int reporter_main(void)
         return PROGRAM_EXIT_USAGE;
     }
     if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
-        (!pod.arbiter && pthread_create(&publisher, NULL, publisher_run, &pod) != 0)) {
+        pthread_create(&publisher, NULL, publisher_run, &pod) != 0) {
         log_error("cannot start libcurl or a thread");
         return PROGRAM_EXIT_FATAL;
     }

@@ -1,0 +1,35 @@
+"""What PostgreSQL meets in real images and on real nodes: BusyBox, huge pages, another C library, another user."""
+
+import re
+
+import pytest
+
+from kubebed import run, wait_for
+from test_plugin import command
+
+pytestmark = pytest.mark.full
+
+
+def test_what_an_image_or_a_node_can_do_to_postgresql(kube, space):
+    db = space.database("postgresql", replicas=2, image=kube.server_image("alpine"), raftConfig={"electionTimeout": "4s", "probeTimeout": "20s"})
+    db.wait_condition("Ready", "False", "the image has BusyBox in place of GNU's tools", 90)
+    db.change(image=kube.server_image("postgresql"))
+    said = set()
+    wait_for("it is healthy", lambda: said.update(each["message"] for each in db.status()["conditions"]) or not db.trouble(), 150, 0.3)
+    assert not [message for message in said | {space.log(pod) for pod in db.pods()} if "different runs of initdb" in message]
+    db.write()
+    assert db.setting("huge_pages") == "off"
+    assert re.search(r"probe_timeout_ms\D+20", db.mhactl("config"))
+
+    db.exec(db.primary(), "/mha4rdb/bin/mha4rdb-kube", "sql", "-c", "UPDATE pg_database SET datcollversion = '2.36' WHERE datname = 'app'")
+    message = db.wait_condition("Redundant", "False", "sorted by version 2.36", 90)["message"]
+    assert message.endswith("run: kubectl mha4rdb check shop -n " + space.name), message
+    found = run(*command(kube, "check", "shop", "-n", space.name), check=False).stdout
+    assert "with kubectl mha4rdb sql shop -n %s DATABASE" % space.name in " ".join(found.split()), found
+    run(*command(kube, "sql", "shop", "-n", space.name, "app"), input=re.search(r"REINDEX[^(]*;", found)[0])
+    db.verify(90)
+
+    db.change(podSecurityContext={"runAsUser": 1000, "runAsGroup": 1000, "fsGroup": 1000})
+    db.wait_condition("UpToDate", "False", "belongs to user 999, but the pod runs as user 1000; set spec.podSecurityContext.runAsUser to 999", 90)
+    db.change(podSecurityContext={"runAsUser": 999})
+    db.verify(150)
