@@ -17,6 +17,9 @@
  *   restore    no volume has data, and NAME-0 is to restore the backup
  *   order      {verb: add|remove|replace|switchover|init, node, id, term}, for the leader of that term. `id`
  *              is the identity to admit; a switchover's `node` may be "".
+ *   declared   {databases, accounts} of the spec, with each generated Secret as a passwordSecretName. Missing: the
+ *              operator is an earlier one, and nothing is taken back.
+ *   initSQL    the spec's, while the cluster is new. NAME-0 runs it once it has `due`: the other volumes are empty.
  *
  * Each pod writes its report (reporter/report.h) under its own name into the ConfigMap NAME-reports. */
 #ifndef MHA_KUBE_CONTRACT_H
@@ -96,6 +99,12 @@ void kube_password_proof(const char *cluster_key, const char *password, char pro
  *   data       its database has been a member's
  *   owner      present if its Raft state is another pod's, as in a snapshot. The pod then waits for a new formation. */
 #define KUBE_VOLUME_FILE KUBE_RUN "/volume.json"
+
+/* The report's `declared`, which is {} without this file.
+ *   digest   of the plan's `declared` that this pod has last applied, as the primary (declared/state.h)
+ *   trouble  why some of that is not in effect
+ *   initSQL  why that has failed, or cannot run */
+#define KUBE_DECLARED_FILE KUBE_RUN "/declared.json"
 
 /* Kubernetes' name for the family of that address: "IPv4" or "IPv6"; "" if it is no address. */
 const char *kube_family_of(const char *address);

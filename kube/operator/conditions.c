@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "common/status/json.h"
 #include "kube/operator/changes.h"
+#include "kube/operator/declarations.h"
 #include "kube/operator/plan.h"
 #include "kube/operator/progress.h"
 #include "kube/operator/standing.h"
@@ -182,6 +183,8 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
         return for_user(verdict_of("False", "ProgramsTooOld", verdict.message));
     if (!next->reason && settings_note(cluster)[0])
         return for_user(verdict_of("False", "SettingsPending", settings_note(cluster)));
+    if (declarations_judge(cluster, !next->reason, &verdict))
+        return verdict;
     if (!next->reason)
         return verdict_of("True", "UpToDate", "all pods run as the spec says");
     sentence_append(verdict.message, object_text(cluster->report, "notes.order"));

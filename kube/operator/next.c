@@ -3,6 +3,7 @@
 #include <stdarg.h>
 
 #include "common/status/node_health.h"
+#include "kube/operator/declarations.h"
 #include "kube/operator/render.h"
 #include "kube/operator/tokens.h"
 #include "kube/operator/trial.h"
@@ -260,6 +261,7 @@ void next_choose(const struct cluster *cluster, json_t *plan, struct next *out)
 {
     *out = (struct next){0};
     trial_judge(cluster, plan);
+    declarations_plan(cluster, plan);
     if (tokens_choose_restart(cluster, out))
         return;
     if (!restart_idle(cluster, plan, out))

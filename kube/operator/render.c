@@ -7,6 +7,7 @@
 #include "common/group/settings.h"
 #include "db/kind.h"
 #include "kube/api/client.h"
+#include "kube/operator/declarations.h"
 #include "kube/operator/egress.h"
 #include "kube/operator/extension.h"
 #include "kube/operator/objects.h"
@@ -140,6 +141,7 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
     object_put(values, "defaultImage", object_at(spec, "image") ? NULL : json_true());
     object_put(values, "hugePages", has_huge_pages(spec) ? json_true() : NULL);
     object_put(values, "planText", object_dump(plan));
+    object_put(values, "passwordSecrets", declarations_secret_names(plan));
     object_put(values, "founding", make_founding(cluster, plan));
     object_put(values, "figures", json_incref(object_at(cluster->memory, "figures")));
     object_put(values, "restricted", fill_template("restricted", values));
@@ -259,11 +261,16 @@ static void extend_service(const json_t *spec, json_t *service, struct error *re
 static json_t *render_all(const struct cluster *cluster, json_t *plan, struct error *refusal)
 {
     json_auto_t *values = make_values(cluster, plan);
+    json_auto_t *accounts = declarations_generated(cluster);
     json_t *objects = fill_template("objects", values), *object;
     size_t i;
 
     json_array_append_new(objects, render_set(cluster, plan, false, refusal));
     json_array_append_new(objects, render_set(cluster, plan, true, refusal));
+    json_array_foreach (accounts, i, object) {
+        json_object_set(values, "account", object);
+        json_array_append_new(objects, fill_template("account", values));
+    }
     json_array_foreach (objects, i, object) {
         if (object_is(object, "kind", "Service"))
             extend_service(object_at(values, "spec"), object, refusal);

@@ -139,17 +139,24 @@ static const char only_if_open[] =
     "EXECUTE IMMEDIATE IF(@@global.read_only IN ('0', 'OFF'), 'DO 0', "
     "'SIGNAL SQLSTATE ''HY000'' SET MESSAGE_TEXT = ''the server is read-only''');\n";
 
+void configure_session(const struct db_profile *engine, struct text *out)
+{
+    static const char *const sessions[] = {[CATALOGUE_POSTGRESQL] = session_postgresql,
+                                           [CATALOGUE_MARIADB... CATALOGUE_MYSQL] =
+                                               MYSQL_SESSION "SET SESSION lock_wait_timeout = 5;\n"};
+
+    if (engine->catalogue == CATALOGUE_MARIADB)
+        text_add(out, "%s", only_if_open);
+    text_add(out, "%s", sessions[engine->catalogue]);
+}
+
 void configure_application(const json_t *spec, enum configure_step step, const char *password,
                            struct text *out)
 {
     const struct db_profile *engine = engine_of(spec);
-    bool postgresql = engine == &db_postgresql;
 
-    if (engine->catalogue == CATALOGUE_MARIADB)
-        text_add(out, "%s", only_if_open);
-    text_add(out, "%s",
-             postgresql ? session_postgresql : MYSQL_SESSION "SET SESSION lock_wait_timeout = 5;\n");
-    add_sql(out, engine, postgresql ? application_postgresql[step] : application_mysql[step],
+    configure_session(engine, out);
+    add_sql(out, engine, engine == &db_postgresql ? application_postgresql[step] : application_mysql[step],
             (const char *const[]){object_text(spec, "application.database"),
                                   object_text(spec, "application.user"), password});
 }

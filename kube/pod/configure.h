@@ -43,6 +43,9 @@ extern const char configure_gate[], configure_hba[];
 void configure_accounts(const char *cluster, const struct pod_server *server, const char *sample,
                         bool replace, struct text *out);
 
+/* Begins a session that logs no password, and that cannot write on a closed server. */
+void configure_session(const struct db_profile *engine, struct text *out);
+
 enum configure_step {
     CONFIGURE_FIND,     /* prints 1 if the account exists, or else 0 */
     CONFIGURE_PASSWORD, /* changes nothing else */

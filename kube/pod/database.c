@@ -13,22 +13,16 @@
 #include "common/base/note.h"
 #include "kube/api/object.h"
 #include "kube/backup/runner.h"
+#include "kube/declared/declared.h"
 #include "kube/pod/initdb.h"
 #include "kube/pod/output.h"
 #include "kube/pod/server.h"
 #include "kube/pod/volume.h"
 
-#define NEW_DATA KUBE_DATA "/server.new"
 #define SERIES_FILE KUBE_DATA "/series" /* of the MariaDB whose system tables these are: 1104 for 11.4 */
 #define ORIGIN_FILE KUBE_DATA "/origin" /* the digest of the spec.restore that the data came from */
 #define GALERA_FILE KUBE_DATA "/galera" /* exists if the volume was made for that engine */
 #define ACCOUNTS_FILE KUBE_RUN "/accounts.sql"
-/* An interrupted attempt begins again, so nothing has to survive a crash. */
-#define BUILDING                                                                                      \
-    "--datadir=" NEW_DATA, "--skip-log-bin", "--read-only=OFF", "--innodb-flush-log-at-trx-commit=0", \
-        "--innodb-doublewrite=0"
-#define NO_GALERA "--loose-wsrep-on=OFF"
-#define PRIVATE "--skip-networking", "--event-scheduler=OFF", "--innodb-buffer-pool-load-at-startup=OFF"
 
 static enum error_code run_quietly(const char *input, const char *const *argv, struct error *err)
 {
@@ -76,10 +70,10 @@ static enum error_code build_mysql(const struct pod_server *server, const char *
     enum error_code code;
 
     if (restored)
-        return run_with_server(
-            server,
-            ARGV("mysqld", SERVER_OPTIONS, BUILDING, PRIVATE, "--super-read-only=OFF", "--skip-grant-tables"),
-            ARGV("mysql", "--defaults-file=" JOB_FILE, "--binary-mode"), accounts, err);
+        return run_with_server(server,
+                               ARGV("mysqld", SERVER_OPTIONS, BUILDING, PRIVATE_SERVER,
+                                    "--super-read-only=OFF", "--skip-grant-tables"),
+                               ARGV("mysql", "--defaults-file=" JOB_FILE, "--binary-mode"), accounts, err);
     code = volume_write(ACCOUNTS_FILE, accounts, err);
     if (code == ERR_OK)
         code = run_quietly(NULL,
@@ -176,6 +170,8 @@ static enum error_code create_database(const struct kube_pod *pod, const struct 
     if (restores)
         TRY(restore_database(err));
     TRY(initialise_database(pod, server, restores, err));
+    if (!restores)
+        TRY(declared_initialise(pod, err));
     TRY(note_series(server, err));
     TRY(volume_write(POD_APPLICATION_PENDING, "", err));
     fd = open(NEW_DATA, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -263,7 +259,7 @@ static void upgrade_mariadb(const struct pod_server *server)
 
     kube_note_write(KUBE_NOTE_START, "upgrading the system tables");
     if (pod_server_before_start(server->engine, &err) != ERR_OK ||
-        run_with_server(server, ARGV("mariadbd", SERVER_OPTIONS, PRIVATE, NO_GALERA),
+        run_with_server(server, ARGV("mariadbd", SERVER_OPTIONS, PRIVATE_SERVER, NO_GALERA),
                         ARGV("mariadb-upgrade", "--defaults-file=" JOB_FILE, "--force", "--skip-write-binlog",
                              "--upgrade-system-tables"),
                         NULL, &err) != ERR_OK ||
@@ -280,8 +276,12 @@ enum error_code volume_prepare_database(const struct kube_pod *pod, const struct
     snprintf(socket_lock, sizeof socket_lock, "%s.lock", engine_socket(server->engine));
     unlink(socket_lock);
     unsetenv("MYSQL_HOME");
-    if (access(POD_SERVER_DATA, F_OK) != 0 && errno == ENOENT)
-        return create_database(pod, server, err);
+    while (access(POD_SERVER_DATA, F_OK) != 0 && errno == ENOENT) {
+        enum error_code code = create_database(pod, server, err);
+
+        if (code != ERR_BUSY) /* or else spec.initSQL has been corrected */
+            return code;
+    }
     if (check_data(server, err) != ERR_OK) {
         if (!volume_has_data(pod))
             text_append(err->text, sizeof err->text,

@@ -20,6 +20,7 @@
 #include "common/status/galera.h"
 #include "common/status/watch.h"
 #include "kube/api/object.h"
+#include "kube/declared/state.h"
 #include "kube/pod/application.h"
 #include "kube/pod/configure.h"
 #include "kube/pod/output.h"
@@ -33,7 +34,7 @@
 #define FAREWELL_US MS_TO_US(500)
 
 enum stage { LOCKING, MISPLACED, PREPARING, RUNNING, ARCHIVING, HANDING_OVER, STOPPING_SERVER, LEAVING };
-enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, APPLICATION, SERVER_STOP, PROCESSES };
+enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, APPLICATION, DECLARED, SERVER_STOP, PROCESSES };
 
 struct process {
     struct pod_job job; /* job.run.child.pid 0: it does not run */
@@ -50,6 +51,7 @@ struct pod {
     enum stage stage;
     struct process processes[PROCESSES];
     struct application application;
+    struct declared_schedule declared;
     uint64_t now_us, input_us, leave_us, password;
     int lock, exit_status;
     bool found_member;
@@ -76,6 +78,7 @@ static void stop_pod(struct pod *pod)
     pod->leave_us = pod->now_us + ARCHIVING_US;
     terminate_process(pod, PREPARE);
     terminate_process(pod, APPLICATION);
+    terminate_process(pod, DECLARED);
     terminate_process(pod, BACKUP);
 }
 
@@ -158,6 +161,8 @@ static void note_process_ended(struct pod *pod, unsigned which)
         application_ended(&pod->application, job->run.result.status == 0 ? NULL : why, pod->now_us);
         if (job->run.result.status == 0)
             unlink(POD_APPLICATION_PENDING);
+    } else if (which == DECLARED) {
+        declared_ended(&pod->declared, job->run.result.status == 0, pod->now_us);
     } else if (which == MEMBER && job->run.result.status == PROGRAM_EXIT_USAGE) {
         fail_pod(pod, process->end.text);
     } else if (pod->stage != LEAVING) {
@@ -301,6 +306,20 @@ static void tend_application(struct pod *pod, const struct status_view *view)
     kube_note_write(KUBE_NOTE_APPLICATION, application_note(&pod->application, role));
 }
 
+static void tend_declarations(struct pod *pod, const struct status_view *view)
+{
+    bool primary = !status_view_not_primary(view);
+    char wanted[DECLARED_DIGEST_BYTES];
+
+    note_read(DECLARED_WANTED_FILE, wanted, sizeof wanted);
+    if (!primary)
+        terminate_process(pod, DECLARED);
+    if (!status_view_not_replica(view)) /* the server can change without this pod now */
+        unlink(KUBE_DECLARED_FILE);
+    if (!is_running(pod, DECLARED) && declared_is_due(&pod->declared, primary, wanted, pod->now_us))
+        start_process(pod, DECLARED, ARGV(POD_SELF, "declared"));
+}
+
 static void keep_running(struct pod *pod)
 {
     struct status_view view = {0};
@@ -311,6 +330,7 @@ static void keep_running(struct pod *pod)
     if (object_is(pod->self.spec, "engine", "postgresql"))
         write_settings_note(pod, !status_view_not_primary(&view));
     tend_application(pod, &view);
+    tend_declarations(pod, &view);
     start_process(pod, MEMBER, ARGV(pod->self.arbiter ? "mha4rdb-arbiter" : "mha4rdb-agent"));
     if (pod->self.arbiter || (!pod->watch && access(KUBE_OBSERVE_SOCKET, F_OK) != 0))
         return;

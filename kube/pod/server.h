@@ -7,6 +7,15 @@
 
 /* A server's first argument, from which `mhactl check` learns of the file. MYSQL_HOME must not be set as well. */
 #define SERVER_OPTIONS "--defaults-extra-file=" POD_MYSQL_OPTIONS
+/* A new data directory, until it is complete. */
+#define NEW_DATA KUBE_DATA "/server.new"
+/* An interrupted attempt begins again, so nothing has to survive a crash. */
+#define BUILDING                                                                                      \
+    "--datadir=" NEW_DATA, "--skip-log-bin", "--read-only=OFF", "--innodb-flush-log-at-trx-commit=0", \
+        "--innodb-doublewrite=0"
+#define NO_GALERA "--loose-wsrep-on=OFF"
+#define PRIVATE_SERVER \
+    "--skip-networking", "--event-scheduler=OFF", "--innodb-buffer-pool-load-at-startup=OFF"
 
 /* Whether it has finished starting, as far as its socket shows. May wait for a moment. */
 bool pod_server_accepts(const struct db_profile *engine);

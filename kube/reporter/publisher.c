@@ -169,6 +169,7 @@ static void write_report(struct publisher *publisher, const struct status_view *
 
     note_read(KUBE_PROOF_FILE, proof, sizeof proof);
     object_put(report, "passwordProof", proof[0] ? json_string(proof) : NULL);
+    object_put(report, "declared", json_load_file(KUBE_DECLARED_FILE, 0, NULL) ?: json_object());
     object_put(report, "uid", json_string(publisher->pod->uid));
     object_put(report, "formation", json_integer(object_number(publisher->pod->plan, "formation")));
     object_put(report, "notes", kube_notes_read());

@@ -16,6 +16,7 @@
 #include "common/net/control_client.h"
 #include "kube/api/cache.h"
 #include "kube/api/object.h"
+#include "kube/declared/state.h"
 #include "kube/pod/pod.h"
 #include "kube/reporter/publisher.h"
 #include "kube/reporter/report.h"
@@ -106,11 +107,22 @@ static void follow_order(struct orders *orders, bool current)
         begin_order(orders);
 }
 
+/* To process 1, whose own copy of the plan can be a minute old. */
+static void announce_declared(const json_t *plan)
+{
+    char digest[DECLARED_DIGEST_BYTES];
+
+    declared_digest(object_at(plan, "declared"), digest);
+    note_write(DECLARED_WANTED_FILE, digest);
+}
+
 static void take_plan(struct orders *orders, json_t *config_maps)
 {
     const json_t *config_map = json_object_iter_value(json_object_iter(config_maps));
     json_auto_t *plan = json_loads(object_text(config_map, "data.plan"), 0, NULL);
 
+    if (plan)
+        announce_declared(plan);
     if (json_equal(object_at(plan, "order"), orders->order))
         return;
     json_decref(orders->order);

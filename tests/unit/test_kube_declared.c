@@ -1,0 +1,296 @@
+/* spec.databases, spec.accounts and spec.initSQL: the SQL that is due, its input, and the operator's part. */
+#include "common/base/run.h"
+#include "golden.h"
+#include "kube/declared/dialect.h"
+#include "kube/declared/input.h"
+#include "kube/declared/steps.h"
+#include "kube/pod/engine.h"
+#include "kube_fixture.h"
+
+#define S_TO_US 1000000ull
+#define READER "{'accounts': [{'name': 'ro', 'grants': [{'database': 'app', 'access': 'read'}]}]}"
+#define ACCOUNT_ROW(name, found) \
+    "{'kind': 'account', 'account': '" name "', 'database': '', 'access': '', 'found': " found "}"
+#define GRANT_ROW(name, access, found) \
+    "{'kind': 'grant', 'account': '" name "', 'database': 'app', 'access': '" access "', 'found': " found "}"
+
+static struct text out;
+
+static json_t *make_spec(const char *engine)
+{
+    return json_pack("{s:s s:{s:s s:s}}", "engine", engine, "application", "user", "app", "database", "app");
+}
+
+/* Leaves their SQL in `out`. */
+static const char *list_steps(const char *engine, const char *declared_text, const char *rows_text)
+{
+    static char whats[1024];
+    json_auto_t *spec = make_spec(engine);
+    json_auto_t *declared = parse(declared_text);
+    json_auto_t *rows = parse(rows_text);
+    json_auto_t *passwords = parse("{'ro': {'password': 'secret', 'proof': 'p1'}}");
+    json_auto_t *steps = declared_steps(&(struct declarations){spec, declared, passwords, "unknown"}, rows);
+    json_t *step;
+    size_t i;
+
+    CU_ASSERT_FATAL(declared && rows);
+    text_clear(&out);
+    text_add(&out, "%s", "");
+    whats[0] = '\0';
+    json_array_foreach (steps, i, step) {
+        text_append(whats, sizeof whats, "%s%s", i ? "; " : "", object_text(step, "what"));
+        text_add(&out, "%s", object_text(step, "sql"));
+    }
+    return whats;
+}
+
+static void compare_dialect(const char *engine)
+{
+    const char *account = "O'b\"`-%", *database = "My_\"'`%?{account}";
+    json_auto_t *spec = make_spec(engine);
+    json_auto_t *declared = json_pack("{s:[{s:s s:[{s:s s:s}]}] s:[{s:s s:s s:[s]}]}", "accounts", "name",
+                                      account, "grants", "database", "app", "access", "write", "databases",
+                                      "name", database, "owner", account, "extensions", "uuid-ossp");
+    json_auto_t *passwords =
+        json_pack("{s:{s:s s:s}}", account, "password", "it's \"a\\b\" ^{account}", "proof", "p1");
+    json_auto_t *rows = parse("[" ACCOUNT_ROW("old", "''") ", " GRANT_ROW(
+        "old", "read", "'SELECT'") ", " GRANT_ROW("old", "owner", "'DROP'") "]");
+    json_auto_t *steps = declared_steps(&(struct declarations){spec, declared, passwords, "unknown"}, rows);
+    json_t *step;
+    size_t i;
+
+    text_clear(&out);
+    dialect_begin(engine_of(spec), &out);
+    json_array_foreach (steps, i, step)
+        text_add(&out, "\n==== %s [%s]\n%s", object_text(step, "what"), object_text(step, "database"),
+                 object_text(step, "sql"));
+    golden_compare("tests/unit/rendered_golden", SPRINTF("declared_%s.txt", engine), out.data);
+    CU_ASSERT_FALSE(text_has_any(
+        out.data, ARGV("DROP DATABASE", "DROP EXTENSION", "DROP OWNED", "DROP USER", "DROP ROLE")));
+}
+
+static void test_each_servers_sql(void)
+{
+    compare_dialect("mariadb");
+    compare_dialect("mysql");
+    compare_dialect("postgresql");
+}
+
+static void test_only_what_differs_is_due(void)
+{
+    CU_ASSERT_STRING_EQUAL(list_steps("mysql", "{}", "[]"), "");
+    CU_ASSERT_STRING_EQUAL(
+        list_steps("mysql", READER, "[]"),
+        "create the ledger of declarations; create the account ro; set the password of ro; "
+        "give ro read access to the database app");
+    CU_ASSERT_STRING_EQUAL(list_steps("mysql", READER,
+                                      "[" ACCOUNT_ROW("ro", "'p1'") ", " GRANT_ROW(
+                                          "ro", "read", "'INSERT,SHOW VIEW,SELECT'") "]"),
+                           "");
+    CU_ASSERT_STRING_EQUAL(
+        list_steps("mysql", READER,
+                   "[" ACCOUNT_ROW("ro", "'p0'") ", " GRANT_ROW("ro", "read", "'SELECT'") "]"),
+        "set the password of ro; give ro read access to the database app");
+    CU_ASSERT_PTR_NOT_NULL(strstr(out.data, "'GRANT ', 'SHOW VIEW',"));
+    /* Its Secret cannot be read. */
+    CU_ASSERT_STRING_EQUAL(
+        list_steps("mysql", "{'accounts': [{'name': 'etl'}]}", "[" ACCOUNT_ROW("etl", "'p0'") "]"), "");
+}
+
+static void test_only_what_was_declared_is_taken_back(void)
+{
+    list_steps("mysql", READER, "[" GRANT_ROW("ro", "write", "'SELECT,SHOW VIEW,INSERT,CREATE,DELETE'") "]");
+    CU_ASSERT_PTR_NOT_NULL(strstr(out.data, "'REVOKE ', 'INSERT,DELETE',"));
+    list_steps("mysql", "{}", "[" ACCOUNT_ROW("ro", "null") ", " GRANT_ROW("ro", "read", "'INSERT'") "]");
+    CU_ASSERT_FALSE(text_has_any(out.data, ARGV("REVOKE", "LOCK")));
+}
+
+static void test_the_application_is_left_alone(void)
+{
+    for (const char *const *engine = ARGV("mariadb", "postgresql"); *engine; engine++) {
+        CU_ASSERT_STRING_EQUAL(
+            list_steps(*engine, "{'accounts': [{'name': 'app'}], 'databases': [{'name': 'app'}]}", "[]"), "");
+        list_steps(*engine, "{}",
+                   "[" ACCOUNT_ROW("app", "'p1'") ", " GRANT_ROW("app", "owner", "'SELECT'") "]");
+        CU_ASSERT_FALSE(text_has_any(out.data, ARGV("REVOKE", "ALTER")));
+    }
+}
+
+static const char *take_password(const char *coded)
+{
+    static char password[INPUT_PASSWORD_BYTES];
+    static struct error err;
+    json_auto_t *secret = json_pack("{s:{s:s}}", "data", "a.key", coded);
+
+    return input_take_password(secret, "a.key", password, &err) == ERR_OK ? password : err.text;
+}
+
+static void test_passwords(void)
+{
+    char longest[345] = "";
+
+    CU_ASSERT_STRING_EQUAL(take_password("YQ=="), "a");
+    CU_ASSERT_STRING_EQUAL(take_password("w6kgJw=="), "é '");
+    CU_ASSERT_PTR_NOT_NULL(strstr(take_password(""), "nothing under the key a.key"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(take_password("YWIK"), "line break"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(take_password("77u/YQ=="), "byte order mark"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(take_password("YQBiAA=="), "not UTF-8"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(take_password("6Q=="), "not UTF-8"));
+    while (strlen(longest) < 340)
+        strcat(longest, "YWFh");
+    CU_ASSERT_EQUAL(strspn(take_password(longest), "a"), 255);
+    CU_ASSERT_PTR_NOT_NULL(strstr(take_password(strcat(longest, "YQ==")), "more than 255"));
+}
+
+static void test_scripts(void)
+{
+    json_auto_t *map = parse("{'data': {'b.sql': '\\ufeffB', '10.sql': 'A', 'c': ''}}");
+    json_auto_t *wanted =
+        parse("[{'name': '10.sql', 'sql': 'A'}, {'name': 'b.sql', 'sql': 'B'}, {'name': 'c', 'sql': ''}]");
+    json_auto_t *scripts = json_array();
+    struct error err;
+
+    CU_ASSERT(input_take_scripts(NULL, scripts, &err) == ERR_INVALID && strstr(err.text, "is empty"));
+    CU_ASSERT(input_take_scripts(map, scripts, &err) == ERR_OK && json_equal(scripts, wanted));
+    object_put(map, "data.wide", json_stringn("D\0O\0", 4));
+    CU_ASSERT(input_take_scripts(map, scripts, &err) == ERR_INVALID && strstr(err.text, "wide is not UTF-8"));
+    set(map, "binaryData.old", "'6Q=='");
+    CU_ASSERT(input_take_scripts(map, scripts, &err) == ERR_INVALID && strstr(err.text, "old is not UTF-8"));
+}
+
+static void test_the_schedule(void)
+{
+    struct declared_schedule schedule = {0};
+    json_auto_t *good = declared_result(NULL, "a", "");
+    json_auto_t *once = declared_result(good, "a", "no");
+    json_auto_t *twice = declared_result(once, "a", "no");
+    json_auto_t *other = declared_result(good, "b", "no");
+
+    CU_ASSERT(!object_at(once, "trouble") && object_at(twice, "trouble") && object_at(other, "trouble"));
+    CU_ASSERT(!declared_is_due(&schedule, false, "", 0) &&
+              !declared_is_due(&schedule, false, "", 9 * S_TO_US));
+    CU_ASSERT(!declared_is_due(&schedule, true, "", 10 * S_TO_US) &&
+              declared_is_due(&schedule, true, "", 12 * S_TO_US));
+    declared_ended(&schedule, true, 12 * S_TO_US);
+    CU_ASSERT(!declared_is_due(&schedule, true, "", 900 * S_TO_US) &&
+              declared_is_due(&schedule, true, "a", 900 * S_TO_US));
+    declared_ended(&schedule, false, 900 * S_TO_US);
+    CU_ASSERT(!declared_is_due(&schedule, true, "a", 900 * S_TO_US) &&
+              declared_is_due(&schedule, true, "a", 901 * S_TO_US));
+    declared_ended(&schedule, true, 901 * S_TO_US);
+    CU_ASSERT(!declared_is_due(&schedule, true, "a", 920 * S_TO_US) &&
+              declared_is_due(&schedule, true, "a", 921 * S_TO_US));
+}
+
+static const json_t *find_rule(const char *resource)
+{
+    return object_find(object_at(stored("Role", "shop-mha4rdb"), "rules"), "resources.0", resource);
+}
+
+static void report_applied(void)
+{
+    char digest[DECLARED_DIGEST_BYTES];
+
+    declared_digest(object_at(plan, "declared"), digest);
+    object_put(leader, "declared", declared_result(NULL, digest, ""));
+}
+
+static void test_the_operator_passes_it_on(void)
+{
+    json_auto_t *wanted = parse("['shop-account-my-app', 'vault']");
+
+    begin(3);
+    CU_ASSERT(json_is_object(object_at(plan, "declared")) && !find_rule("secrets"));
+    set(cluster.resource, "spec.application", "{'user': 'app', 'database': 'app'}");
+    set(cluster.resource, "spec.accounts",
+        "[{'name': 'My_App%', 'grants': [{'database': 'x'}]}, {'name': 'etl', 'passwordSecretName': "
+        "'vault'}, {'name': 'app'}]");
+    EXPECT("");
+    CU_ASSERT(json_equal(object_at(find_rule("secrets"), "resourceNames"), wanted) &&
+              !stored("Secret", "vault"));
+    CU_ASSERT(object_is(stored("Secret", "shop-account-my-app"), "stringData.username", "My_App%") &&
+              object_is(stored("Secret", "shop-account-my-app"), "stringData.database", "x"));
+    CU_ASSERT(says("UpToDate", "ProgramsTooOld", "set spec.programsImage to mha4rdb:1"));
+    set(leader, "declared", "{}");
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "Declaring", ""));
+    report_applied();
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "UpToDate", ""));
+    set(leader, "declared.trouble", "'no such database'");
+    pass_seconds(35);
+    CU_ASSERT(says("Stalled", "DeclarationFailed", "no such database"));
+
+    set(cluster.resource, "spec.accounts", "[{'name': 'a_b'}, {'name': 'A-b'}]");
+    EXPECT("");
+    report_applied();
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "DeclarationFailed", "a_b and A-b") && !find_rule("secrets"));
+    set(cluster.resource, "spec.accounts", "[]");
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "Declaring", ""));
+    report_applied();
+    EXPECT("");
+    CU_ASSERT(says("UpToDate", "UpToDate", ""));
+    end();
+}
+
+static bool plans_init_sql(void)
+{
+    EXPECT("");
+    return object_at(plan, "initSQL") != NULL;
+}
+
+static void test_init_sql_is_for_new_clusters(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.initSQL", "{'configMapName': 'schema'}");
+    CU_ASSERT_FALSE(plans_init_sql());
+
+    json_object_clear(cluster.objects);
+    json_object_clear(reports);
+    json_object_clear(leader);
+    CU_ASSERT(plans_init_sql() && !object_flag(plan, "initSQL.due"));
+    for (int i = 0; i < 3; i++) {
+        CU_ASSERT(plans_init_sql() && !object_flag(plan, "initSQL.due"));
+        start_pod(i);
+        set(reports, names[i], "{'uid': 'p', 'formation': 1, 'member': false}");
+    }
+    CU_ASSERT(plans_init_sql() && object_flag(plan, "initSQL.due"));
+    set(reports, "shop-0.declared.initSQL", "'a syntax error'");
+    pass_seconds(35);
+    CU_ASSERT(says("Stalled", "InitSQLFailed", "a syntax error"));
+
+    set(cluster.resource, "spec.restore", "{'cluster': 'old'}");
+    turn();
+    CU_ASSERT_PTR_NULL(object_at(plan, "initSQL"));
+    json_object_del(object_at(cluster.resource, "spec"), "restore");
+    set(reports, "shop-2.member", "true"); /* a restored snapshot */
+    turn();
+    CU_ASSERT_PTR_NULL(object_at(plan, "initSQL"));
+    end();
+}
+
+int main(void)
+{
+    CU_pSuite suite;
+    unsigned failures;
+
+    CU_initialize_registry();
+    suite = CU_add_suite("declarations", NULL, NULL);
+    CU_add_test(suite, "each server's SQL", test_each_servers_sql);
+    CU_add_test(suite, "only what differs is due", test_only_what_differs_is_due);
+    CU_add_test(suite, "only what was declared is taken back", test_only_what_was_declared_is_taken_back);
+    CU_add_test(suite, "the application is left alone", test_the_application_is_left_alone);
+    CU_add_test(suite, "passwords", test_passwords);
+    CU_add_test(suite, "scripts", test_scripts);
+    CU_add_test(suite, "the schedule", test_the_schedule);
+    CU_add_test(suite, "the operator passes it on", test_the_operator_passes_it_on);
+    CU_add_test(suite, "initSQL is for new clusters", test_init_sql_is_for_new_clusters);
+    CU_basic_set_mode(CU_BRM_VERBOSE);
+    CU_basic_run_tests();
+    failures = CU_get_number_of_failures();
+    CU_cleanup_registry();
+    text_free(&out);
+    return failures ? 1 : 0;
+}
