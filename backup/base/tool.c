@@ -10,8 +10,20 @@
 
 #include "backup/base/task.h"
 #include "common/base/program_path.h"
+#include "common/base/text.h"
 
 #define PIPE_BYTES (1 << 20)
+
+void tool_pick_variables(const char *const *prefixes, const char *env[TOOL_VARIABLES_MAX + 1])
+{
+    unsigned count = 0;
+
+    for (; *prefixes; prefixes++)
+        for (char **variable = environ; *variable && count < TOOL_VARIABLES_MAX; variable++)
+            if (text_after(*variable, *prefixes))
+                env[count++] = *variable;
+    env[count] = NULL;
+}
 
 enum error_code tool_start(struct run *tool, const struct run_order *order, struct error *err)
 {

@@ -8,8 +8,10 @@
 
 #include "common/base/run.h"
 
-#define TOOL_VARIABLES_MAX 8
+#define TOOL_VARIABLES_MAX 16
 
+/* Our own variables that begin with one of `prefixes`, such as "HOME=". Both lists end with NULL. */
+void tool_pick_variables(const char *const *prefixes, const char *env[TOOL_VARIABLES_MAX + 1]);
 /* Without `in` its input is empty, and without `out` its output is kept too. ERR_IO: it is not installed, or
  * cannot be started. */
 enum error_code tool_start(struct run *tool, const struct run_order *order, struct error *err);

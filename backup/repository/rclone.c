@@ -103,18 +103,20 @@ static enum error_code lend_directory(struct call *call, struct command_user use
 
 /* ---- running it ---- */
 
-static void find_proxies(const char *env[TOOL_VARIABLES_MAX + 1])
-{
-    static const char *const names[] = {
-        "HTTP_PROXY=", "HTTPS_PROXY=", "NO_PROXY=", "http_proxy=", "https_proxy=", "no_proxy="};
-    unsigned count = 0;
-
-    for (char **variable = environ; *variable; variable++)
-        for (size_t i = 0; i < sizeof names / sizeof *names && count < TOOL_VARIABLES_MAX; i++)
-            if (text_after(*variable, names[i]))
-                env[count++] = *variable;
-    env[count] = NULL;
-}
+/* Amazon's count only for a remote with env_auth. AWS_CONTAINER_* must stay out: rclone 1.60 rejects the address
+ * of EKS's Pod Identity with a line on standard output, among the data. */
+static const char *const passed_on[] = {"HTTP_PROXY=",
+                                        "HTTPS_PROXY=",
+                                        "NO_PROXY=",
+                                        "http_proxy=",
+                                        "https_proxy=",
+                                        "no_proxy=",
+                                        "AWS_ROLE_ARN=",
+                                        "AWS_ROLE_SESSION_NAME=",
+                                        "AWS_WEB_IDENTITY_TOKEN_FILE=",
+                                        "AWS_STS_REGIONAL_ENDPOINTS=",
+                                        "AWS_EC2_METADATA_DISABLED=",
+                                        NULL};
 
 static struct path place_of(const struct storage *storage, const char *path)
 {
@@ -141,7 +143,7 @@ static enum error_code start_rclone(struct run *tool, const struct call *call, s
         argv[count++] = settings->ca_file;
     }
     memcpy(argv + count, call->arguments, sizeof call->arguments);
-    find_proxies(env);
+    tool_pick_variables(passed_on, env);
     return tool_start(
         tool,
         &(struct run_order){.argv = argv, .env = env, .in = call->in, .out = call->out, .third = call->third},

@@ -23,19 +23,28 @@ void render_repository(const json_t *section, const char *mount, char *out, size
         out[--length] = '\0';
 }
 
-enum error_code render_remote(const json_t *section, const char *key_id, const char *key, struct text *out,
+enum error_code render_remote(const json_t *section, const struct credentials *credentials, struct text *out,
                               struct error *err)
 {
-    const char *endpoint = object_text(section, "bucket.endpoint");
+    const char *endpoint = object_text(section, "bucket.endpoint"),
+               *region = object_text(section, "bucket.region");
     const struct {
         const char *option, *name, *value;
         bool required;
-    } lines[] = {{"access_key_id", BUCKET_KEY_ID, key_id, true},
-                 {"secret_access_key", BUCKET_KEY, key, true},
+    } lines[] = {{"access_key_id", BUCKET_KEY_ID, credentials->key_id, !credentials->by_token},
+                 {"secret_access_key", BUCKET_KEY, credentials->key, !credentials->by_token},
+                 {"session_token", "the session's token", credentials->session, false},
                  {"endpoint", "bucket.endpoint", endpoint, false},
-                 {"region", "bucket.region", object_text(section, "bucket.region"), false}};
+                 {"region", "bucket.region", region[0] ? region : credentials->region ?: "", false},
+                 {"server_side_encryption", "bucket.serverSideEncryption", object_text(section, "bucket.serverSideEncryption"), false},
+                 {"sse_kms_key_id", "bucket.kmsKeyId", object_text(section, "bucket.kmsKeyId"), false}};
 
-    text_add(out, "[s3]\ntype = s3\nprovider = %s\nenv_auth = false\n", endpoint[0] ? "Other" : "AWS");
+    if (credentials->by_token && strstr(endpoint, ".amazonaws.com"))
+        return error_set(err, ERR_INVALID,
+                         "the pod's token would go to bucket.endpoint, which is not Amazon's STS; remove "
+                         "that field, and set bucket.region");
+    text_add(out, "[s3]\ntype = s3\nprovider = %s\nenv_auth = %s\n", endpoint[0] ? "Other" : "AWS",
+             credentials->by_token ? "true" : "false");
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         const char *value = lines[i].value + text_mark_size(lines[i].value);
         size_t length;

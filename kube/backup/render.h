@@ -6,14 +6,12 @@
 
 #include "common/base/error.h"
 #include "common/base/text.h"
-
-#define BUCKET_KEY_ID "AWS_ACCESS_KEY_ID"
-#define BUCKET_KEY "AWS_SECRET_ACCESS_KEY"
+#include "kube/backup/credentials.h"
 
 /* As backup.conf names it. `mount`: where a claim would be. */
 void render_repository(const json_t *section, const char *mount, char *out, size_t size);
-/* rclone.conf. ERR_INVALID: a key is missing, or a value is more than one word. */
-enum error_code render_remote(const json_t *section, const char *key_id, const char *key, struct text *out,
+/* rclone.conf. ERR_INVALID: a key is missing, a value is more than one word, or the endpoint takes no token. */
+enum error_code render_remote(const json_t *section, const struct credentials *credentials, struct text *out,
                               struct error *err);
 /* Adds what only the service needs to backup.conf. ERR_INVALID: the schedule is wrong and was left out. */
 enum error_code render_backup_settings(const json_t *section, const char *engine, struct text *conf,

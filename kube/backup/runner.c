@@ -60,18 +60,16 @@ static enum error_code link_authority(const struct runner *runner, struct error 
     return ERR_OK;
 }
 
-static enum error_code write_remote(const struct runner *runner, struct error *err)
+static enum error_code write_remote(struct runner *runner, struct error *err)
 {
-    char key_id[512], key[512];
     struct text text = {0};
 
     if (link_authority(runner, err) != ERR_OK)
         return ERR_IO;
     if (!object_at(runner->section, "bucket"))
         return ERR_OK;
-    note_read(SPRINTF("%s/" BUCKET_KEY_ID, runner->input), key_id, sizeof key_id);
-    note_read(SPRINTF("%s/" BUCKET_KEY, runner->input), key, sizeof key);
-    if (render_remote(runner->section, key_id, key, &text, err) == ERR_OK)
+    TRY(credentials_update(&runner->credentials, runner->section, runner->input, err));
+    if (render_remote(runner->section, &runner->credentials, &text, err) == ERR_OK)
         return volume_update(SPRINTF("%s/rclone.conf", runner->folder), &text, NULL, err);
     text_free(&text);
     return ERR_INVALID;
@@ -84,7 +82,7 @@ static enum error_code make_folder(const char *path, struct error *err)
     return error_set(err, ERR_IO, "cannot create %s: %s", path, strerror(errno));
 }
 
-enum error_code runner_configure(const struct runner *runner, const char *more, struct error *err)
+enum error_code runner_configure(struct runner *runner, const char *more, struct error *err)
 {
     struct text conf = {0};
 

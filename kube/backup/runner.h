@@ -3,6 +3,7 @@
 #define MHA_KUBE_BACKUP_RUNNER_H
 
 #include "common/base/text.h"
+#include "kube/backup/credentials.h"
 #include "kube/backup/owner.h"
 #include "kube/contract.h"
 
@@ -12,6 +13,7 @@ struct runner {
     const json_t *section;
     const char *folder;      /* for its configuration */
     const char *input, *key; /* the bucket's Secret, and backup.key */
+    struct credentials credentials;
     char repository[512];
     char said[ERROR_TEXT_BYTES]; /* the last line of the last run */
 };
@@ -24,8 +26,8 @@ void runner_begin(void);
 bool runner_pause(unsigned ms);
 
 /* Writes the configuration. `more` has further lines of backup.conf. */
-enum error_code runner_configure(const struct runner *runner, const char *more, struct error *err);
-/* Waits for the program, and meanwhile follows changes to the bucket's Secret. The error is its last line. */
+enum error_code runner_configure(struct runner *runner, const char *more, struct error *err);
+/* Waits for the program, and meanwhile follows changes to the bucket's credentials. The error is its last line. */
 enum error_code runner_run(struct runner *runner, const char *const *arguments, enum runner_output output,
                            struct error *err);
 

@@ -20,7 +20,8 @@
 #define RESTART_ALL                                                                                      \
     "raftConfig.electionTimeout raftConfig.heartbeatInterval imagePullSecrets nodeSelector tolerations " \
     "affinity antiAffinity priorityClassName podLabels podAnnotations podSecurityContext podTemplate"
-#define RESTART_DATABASES RESTART_ALL " raftConfig.probeTimeout image resources settings backup"
+#define RESTART_DATABASES \
+    RESTART_ALL " raftConfig.probeTimeout image resources settings backup serviceAccountAnnotations"
 
 static json_t *fill_template(const char *name, const json_t *values)
 {

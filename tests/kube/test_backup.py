@@ -1,5 +1,6 @@
 """spec.backup and spec.restore, with a claim and with a bucket."""
 
+import contextlib
 import datetime
 import json
 import os
@@ -20,14 +21,21 @@ CLAIM = {"claimName": "backups"}
 
 @pytest.fixture
 def bucket(space, tmp_path):
-    """SeaweedFS on the clients' node, with two keys and a private certificate. The Secret s3 has only the certificate."""
+    with seaweedfs(space, tmp_path) as section:
+        yield section
+
+
+@contextlib.contextmanager
+def seaweedfs(space, tmp_path, anonymous=False):
+    """On the clients' node, with two keys and a private certificate. The Secret s3 has only the certificate."""
     kube, address = space.kube, space.kube.address(CLIENT)
     weed = os.path.join(os.environ.get("MHA_SEAWEEDFS", os.path.join(REPOSITORY, "build/servers/seaweedfs")), "bin/weed")
     assert os.path.exists(weed), "run `make seaweedfs`"
     run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=s3", "-addext", "subjectAltName=IP:" + address,
         "-keyout", "s3.key", "-out", "s3.crt", cwd=tmp_path)
-    (tmp_path / "s3.json").write_text(json.dumps({"identities": [{"name": "bed", "actions": ["Admin", "Read", "Write", "List"], "credentials": [
-        {"accessKey": name, "secretKey": name + "-secret"} for name in ("first", "second")]}]}))
+    actions = ["Admin", "Read", "Write", "List"]
+    (tmp_path / "s3.json").write_text(json.dumps({"identities": [{"name": "bed", "actions": actions, "credentials": [
+        {"accessKey": name, "secretKey": name + "-secret"} for name in ("first", "second")]}] + [{"name": "anonymous", "actions": actions}] * anonymous}))
     endpoint = "https://" + with_port(address, 8333)
     (tmp_path / "rclone.conf").write_text("[s3]\ntype = s3\nprovider = Other\nenv_auth = false\naccess_key_id = first\n"
                                           "secret_access_key = first-secret\nendpoint = %s\n" % endpoint)

@@ -1,6 +1,8 @@
 /* Whose a repository is, and the configuration that a pod writes for it. */
 #include <CUnit/Basic.h>
+#include <stdlib.h>
 
+#include "kube/api/object.h"
 #include "kube/backup/owner.h"
 #include "kube/backup/render.h"
 
@@ -83,6 +85,8 @@ static void test_only_a_successor_takes_it_over(void)
     }
 }
 
+#define KEYS(id, secret) (&(struct credentials){.key_id = id, .key = secret})
+
 static void test_bucket(void)
 {
     json_t *section = json_pack("{s:{s:s s:s s:s s:s}}", "bucket", "name", "b", "path", "/a/b/", "region",
@@ -93,13 +97,46 @@ static void test_bucket(void)
 
     render_repository(section, "/backups", name, sizeof name);
     CU_ASSERT_STRING_EQUAL(name, "rclone:s3:b/a/b");
-    CU_ASSERT_EQUAL(render_remote(section, "\xef\xbb\xbfid\r\n", "a+b/c\n", &text, &err), ERR_OK);
+    CU_ASSERT_EQUAL(render_remote(section, KEYS("\xef\xbb\xbfid\r\n", "a+b/c\n"), &text, &err), ERR_OK);
     CU_ASSERT_STRING_EQUAL(text.data, "[s3]\ntype = s3\nprovider = AWS\nenv_auth = false\naccess_key_id = "
                                       "id\nsecret_access_key = a+b/c\nregion = eu\n");
-    CU_ASSERT(render_remote(section, "id", "\n", &text, &err) && strstr(err.text, "has no " BUCKET_KEY));
-    CU_ASSERT(render_remote(section, "id", "two\nrows", &text, &err) && !strstr(err.text, "rows"));
+    CU_ASSERT(render_remote(section, KEYS("id", "\n"), &text, &err) &&
+              strstr(err.text, "has no " BUCKET_KEY));
+    CU_ASSERT(render_remote(section, KEYS("id", "two\nrows"), &text, &err) && !strstr(err.text, "rows"));
     text_free(&text);
     json_decref(section);
+}
+
+static void test_a_role_counts_only_where_the_spec_asks_for_it(void)
+{
+    json_auto_t *section = json_pack("{s:{s:s s:s s:s}}", "bucket", "secretName", "s3",
+                                     "serverSideEncryption", "aws:kms", "kmsKeyId", "alias/a");
+    struct credentials credentials = {0};
+    struct text text = {0};
+    struct error err;
+
+    setenv("MHA4RDB_CLUSTER", "shop", 1);
+    setenv("MHA4RDB_NAMESPACE", "live", 1);
+    setenv("AWS_REGION", "eu-west-1", 1);
+    setenv("AWS_ROLE_ARN", "role", 1);
+    setenv("AWS_WEB_IDENTITY_TOKEN_FILE", "/token", 1);
+    unsetenv("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+    CU_ASSERT_EQUAL(credentials_update(&credentials, section, "/nonexistent", &err), ERR_OK);
+    CU_ASSERT(render_remote(section, &credentials, &text, &err) && strstr(err.text, "has no " BUCKET_KEY_ID));
+    text_free(&text);
+
+    object_put(section, "bucket.useServiceAccount", json_true());
+    CU_ASSERT_EQUAL(credentials_update(&credentials, section, "/nonexistent", &err), ERR_OK);
+    CU_ASSERT_EQUAL(render_remote(section, &credentials, &text, &err), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(text.data, "[s3]\ntype = s3\nprovider = AWS\nenv_auth = true\nregion = eu-west-1\n"
+                                      "server_side_encryption = aws:kms\nsse_kms_key_id = alias/a\n");
+    object_put(section, "bucket.endpoint", json_string("https://s3.eu-west-1.amazonaws.com"));
+    CU_ASSERT(render_remote(section, &credentials, &text, &err) && strstr(err.text, "set bucket.region"));
+    text_free(&text);
+
+    setenv("AWS_WEB_IDENTITY_TOKEN_FILE", "", 1); /* rclone would go on to the node's role */
+    CU_ASSERT(credentials_update(&credentials, section, "/nonexistent", &err) &&
+              strstr(err.text, "restart -n live statefulset shop"));
 }
 
 static void test_a_wrong_schedule_leaves_the_rest(void)
@@ -125,7 +162,9 @@ int main(void)
 
     if (CU_initialize_registry() != CUE_SUCCESS || !(suite = CU_add_suite("kube backup", NULL, NULL)) ||
         !CU_ADD_TEST(suite, test_it_stays_ours) || !CU_ADD_TEST(suite, test_only_a_successor_takes_it_over) ||
-        !CU_ADD_TEST(suite, test_bucket) || !CU_ADD_TEST(suite, test_a_wrong_schedule_leaves_the_rest))
+        !CU_ADD_TEST(suite, test_bucket) ||
+        !CU_ADD_TEST(suite, test_a_role_counts_only_where_the_spec_asks_for_it) ||
+        !CU_ADD_TEST(suite, test_a_wrong_schedule_leaves_the_rest))
         return 2;
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
