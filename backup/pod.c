@@ -9,8 +9,6 @@
 #include "backup/signing.h"
 #include "common/base/program_path.h"
 
-#define PROGRAMS "/mha4rdb"
-
 enum error_code pod_print_owner(struct command *command, struct error *err)
 {
     struct repository *repository = NULL;
@@ -60,10 +58,10 @@ void pod_complete_environment(void)
 
     if (!pod_is_here())
         return;
-    snprintf(path, sizeof path, PROGRAMS "/bin:" PROGRAMS "/libexec:%s",
+    snprintf(path, sizeof path, POD_PROGRAMS "/bin:" POD_PROGRAMS "/libexec:%s",
              getenv("PATH") ?: PROGRAM_PATH_SERVICES);
     setenv("PATH", path, 1);
-    setenv("MARIADB_PLUGIN_DIR", PROGRAMS "/lib/plugin", 1);
+    setenv("MARIADB_PLUGIN_DIR", POD_PROGRAMS "/lib/plugin", 1);
     setenv("TMPDIR", "/tmp", 0); /* /var/tmp is read-only */
 }
 
@@ -74,14 +72,11 @@ enum error_code pod_check_command(const char *verb, const struct command_options
     if (!pod_is_here())
         return ERR_OK;
     if (options->take_over)
-        why = "run this instead: " PROGRAMS "/bin/mha4rdb-kube backup --take-over";
+        why = "run this instead: " POD_PROGRAMS "/bin/mha4rdb-kube backup --take-over";
     else if (strcmp(verb, "init") == 0 || strcmp(verb, "off") == 0)
         why = "backups are switched on and off with the resource's spec.backup";
     else if (options->over || strcmp(verb, "release") == 0)
         why = "a backup cannot replace a running cluster's data; create a new cluster with spec.restore";
-    else if (strcmp(verb, "restore") == 0 && (options->table || options->database))
-        why = "one table or database cannot be restored; create a second cluster with spec.restore, and dump "
-              "it there";
     else if (strcmp(verb, "for-rebuild") == 0)
         why = "a node is always rebuilt from another; leave out --from-backup";
     else if (!options->from && access(BACKUP_FILE, F_OK) != 0)

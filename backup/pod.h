@@ -4,6 +4,10 @@
 
 #include "backup/base/command.h"
 
+#define POD_PROGRAMS "/mha4rdb"
+#define POD_NICE \
+    17 /* as for the backup service: below the server, with which it shares the container's CPU time */
+
 /* Prints "IDENTITY KIND"; both are empty if there is no repository. */
 command_run pod_print_owner;
 /* Creates the repository or takes it over, for the identity that is the argument. */

@@ -14,6 +14,7 @@
 #include "backup/archive/survey.h"
 #include "backup/kind.h"
 #include "backup/prune.h"
+#include "backup/restore/table.h"
 #include "backup/restore/trial.h"
 #include "backup/verify.h"
 #include "common/base/clock.h"
@@ -82,6 +83,7 @@ static enum error_code run_survey_job(void *context, struct error *err)
 
     if (service->command->settings.verify_in[0])
         trial_tidy(service->command, service->command->settings.verify_in);
+    restore_table_tidy(service->command);
     return survey_repository(&service->command->settings, &service->surveyed, err);
 }
 

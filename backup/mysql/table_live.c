@@ -1,4 +1,5 @@
-/* The live server is reached as `mhactl setup` reaches it: by its own client, with root's option files. */
+/* The live server is reached as `mhactl setup` reaches it: by its own client, with root's option files.
+ * In a pod, `mha4rdb-kube sql` logs that client in. */
 #include <errmsg.h>
 #include <mysqld_error.h>
 #include <stdarg.h>
@@ -8,6 +9,7 @@
 
 #include "backup/base/task.h"
 #include "backup/mysql/table.h"
+#include "backup/pod.h"
 #include "common/base/clock.h"
 #include "common/base/distribution.h"
 #include "common/base/program_path.h"
@@ -45,7 +47,8 @@ enum error_code load_open(struct load *load, struct table_job *job, struct error
 static enum error_code start_client(struct load *load, struct table_client *client, bool in_database,
                                     struct error *err)
 {
-    const char *argv[] = {load->client,
+    const char *argv[] = {POD_PROGRAMS "/bin/mha4rdb-kube",
+                          pod_is_here() ? "sql" : load->client,
                           "--host=localhost",
                           "--protocol=socket",
                           SPRINTF("--socket=%s", load->job->command->settings.database.socket),
@@ -62,10 +65,13 @@ static enum error_code start_client(struct load *load, struct table_client *clie
                           "--default-character-set=utf8mb4",
                           load->mariadb ? NULL : "--skip-binary-as-hex",
                           NULL};
+    const char *env[TOOL_VARIABLES_MAX + 1] = {SPRINTF("HOME=%s", getenv("HOME") ?: "/root")};
     struct text text = {0};
     enum error_code code;
 
-    TRY(table_client_start(client, argv, ARGV(SPRINTF("HOME=%s", getenv("HOME") ?: "/root")), err));
+    if (pod_is_here())
+        tool_pick_variables(ARGV("MHA4RDB_"), env);
+    TRY(table_client_start(client, pod_is_here() ? argv : argv + 1, env, err));
     /* With its annotations, MariaDB's log would have each row twice. */
     text_add(&text, "%sSET SESSION %s;\n", session,
              load->mariadb ? "max_statement_time = 0, binlog_annotate_row_events = 0"
@@ -116,7 +122,8 @@ static enum error_code explain_refusal(struct load *load, const char *cause, str
         return ERR_IO;
     if (strstr(words, LOAD_CLOSED))
         return error_set(err, ERR_IO, "this server is " LOAD_CLOSED);
-    if (load->refusal == ER_ACCESS_DENIED_ERROR || load->refusal == ER_ACCESS_DENIED_NO_PASSWORD_ERROR)
+    if (!pod_is_here() &&
+        (load->refusal == ER_ACCESS_DENIED_ERROR || load->refusal == ER_ACCESS_DENIED_NO_PASSWORD_ERROR))
         return error_set(
             err, ERR_IO,
             "the server denies access to its administrator (%s); run this as root, and if the "

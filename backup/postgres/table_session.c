@@ -6,6 +6,7 @@
 
 #include "backup/base/spare_memory.h"
 #include "backup/base/task.h"
+#include "backup/pod.h"
 #include "backup/postgres/restore.h"
 #include "backup/postgres/server.h"
 #include "backup/restore/table_client.h"
@@ -29,8 +30,10 @@
 /* The restored server's event triggers must not hinder its rearranging. */
 #define RESTORED_OPTIONS SESSION_OPTIONS " -c session_replication_role=replica"
 #define IN_UTF8 "SET client_encoding = 'UTF8';\n"
+/* The last of a list. On a host the superuser has the name of the server's user. */
+#define SUPERUSER pod_is_here() ? "PGUSER=postgres" : NULL
 /* The socket is in our working directory, whose own path may be too long for one. */
-#define RESTORED_LOGIN "PGHOST=/proc/self/cwd", "PGPORT=5432", RESTORED_OPTIONS
+#define RESTORED_LOGIN "PGHOST=/proc/self/cwd", "PGPORT=5432", RESTORED_OPTIONS, SUPERUSER
 
 enum error_code pg_sides_open(struct pg_sides *sides, struct table_job *job, struct error *err)
 {
@@ -67,6 +70,7 @@ enum error_code pg_sides_start(struct pg_sides *sides, struct error *err)
                           directory,
                           "--fsync=off",
                           "--autovacuum=off",
+                          "--huge-pages=off", /* a container may see some that it cannot have */
                           "--dynamic-shared-memory-type=mmap",
                           "--max-locks-per-transaction=1024",
                           NULL};
@@ -114,6 +118,7 @@ static enum error_code start_psql(struct pg_sides *sides, enum pg_side side, con
                           SESSION_OPTIONS,
                           "PGAPPNAME=mhactl restore",
                           "PGCONNECT_TIMEOUT=5",
+                          SUPERUSER,
                           NULL};
 
     TRY(table_client_start(client,

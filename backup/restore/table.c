@@ -8,14 +8,17 @@
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "backup/base/task.h"
+#include "backup/pod.h"
 #include "backup/repository/room.h"
 #include "backup/restore/local.h"
 #include "backup/restore/restore.h"
 #include "backup/restore/table_job.h"
+#include "backup/restore/trial.h"
 #include "common/base/io.h"
 #include "common/net/control_client.h"
 #include "common/status/status.h"
@@ -127,7 +130,10 @@ static enum error_code build_target(struct table_restore *restore, bool only_che
 
 static enum error_code choose_directory(struct table_restore *restore, struct error *err)
 {
-    const char *named = restore->job.command->options.into, *temporary = getenv("TMPDIR");
+    const struct command *command = restore->job.command;
+    /* A pod that fills /tmp is evicted. */
+    const char *named = command->options.into,
+               *temporary = pod_is_here() ? command->settings.state_dir : getenv("TMPDIR");
     const char *parent = named ?: temporary && temporary[0] ? temporary : "/var/tmp";
     char real[PATH_MAX];
 
@@ -147,7 +153,9 @@ static enum error_code check_directory(struct table_restore *restore, struct err
     code = restore_check_room(&restore->plan, restore->parent,
                               SERVER_FILES_BYTES + room_reserve_bytes(restore->parent), err);
     if (code == ERR_REFUSED)
-        text_append(err->text, sizeof err->text, ", or name another directory with --into");
+        text_append(err->text, sizeof err->text, "%s",
+                    pod_is_here() && !command->options.into ? " by raising spec.storage.size"
+                                                            : ", or name another directory with --into");
     if (code != ERR_OK)
         return code;
     TRY(build_target(restore, true, err));
@@ -174,6 +182,20 @@ static enum error_code check_data_directory(const struct table_restore *restore,
         printf("%s has room for a %s of up to %.0f MB. If it turns out larger, nothing is restored.\n",
                datadir, restore->job.wish.exact.table[0] ? "table" : "database", max_bytes / 1e6);
     return ERR_OK;
+}
+
+/* The primary shares the container's limits, and above that of memory the kernel may kill all of the container. */
+static enum error_code fit_into_pod(const struct command *command, struct error *err)
+{
+    enum error_code code;
+
+    if (!pod_is_here())
+        return ERR_OK;
+    setpriority(PRIO_PROCESS, 0, POD_NICE);
+    if ((code = trial_check_memory(command, err)) != ERR_OK)
+        text_append(err->text, sizeof err->text,
+                    "; raise spec.resources.limits.memory, or create a second cluster with spec.restore");
+    return code;
 }
 
 static enum error_code confirm_replacing(const struct table_job *job, struct error *err)
@@ -274,6 +296,7 @@ static enum error_code prepare_and_work(struct table_restore *restore, struct er
     TRY(check_options(job->command, err));
     TRY(table_name_read(job->naming, options->table, options->database, options->as, &job->wish, err));
     TRY(check_primary(job->command, err));
+    TRY(fit_into_pod(job->command, err));
     TRY(restore_find_server_user(job->command, &job->server_user, err));
     TRY(take_lock(restore, err));
     TRY(choose_directory(restore, err));
@@ -281,6 +304,17 @@ static enum error_code prepare_and_work(struct table_restore *restore, struct er
         return error_set(err, ERR_IO, "the kernel gives no random numbers");
     snprintf(job->work_name, sizeof job->work_name, TABLE_WORK_PREFIX "%013" PRIx64, random >> 12);
     return work_in_directory(restore, err);
+}
+
+void restore_table_tidy(const struct command *command)
+{
+    const char *directory = SPRINTF("%s/" WORK_FOLDER, command->settings.state_dir);
+    struct table_restore restore = {.job.command = command, .lock = -1};
+    struct error ignored;
+
+    if (pod_is_here() && access(directory, F_OK) == 0 && take_lock(&restore, &ignored) == ERR_OK)
+        restore_remove(command, directory, &ignored);
+    io_close(&restore.lock);
 }
 
 enum error_code restore_table(struct command *command, struct error *err)

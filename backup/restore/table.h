@@ -10,5 +10,7 @@
 /* ERR_INVALID: the options contradict each other. ERR_BUSY: another is running on this host, or it was cancelled.
  * After an error it has printed what the cluster is left with. */
 command_run restore_table;
+/* In a pod, removes the work directory of one that was killed, which nobody else would find on the volume. */
+void restore_table_tidy(const struct command *command);
 
 #endif

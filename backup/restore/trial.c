@@ -90,22 +90,30 @@ static enum error_code build_folder(const struct trial *trial, bool only_check, 
     return code;
 }
 
+enum error_code trial_check_memory(const struct command *command, struct error *err)
+{
+    uint64_t memory_mb = spare_memory_mb(),
+             needed_mb = 2 * (uint64_t)(BUFFERS_MIN_MB + command->kind->server_mb);
+
+    if (memory_mb < needed_mb)
+        return error_set(err, ERR_REFUSED,
+                         "a restore needs %" PRIu64 " MB of memory to spare, but only %" PRIu64
+                         " MB are available",
+                         needed_mb, memory_mb);
+    return ERR_OK;
+}
+
 static enum error_code check_host(const struct trial *trial, struct floors floors, struct error *err)
 {
     uint64_t needed_bytes = restore_needed_bytes(trial->plan) + SERVER_FILES_BYTES,
-             free_bytes = space_free_bytes(trial->parent), memory_mb = spare_memory_mb(),
-             needed_mb = 2 * (uint64_t)(BUFFERS_MIN_MB + trial->command->kind->server_mb);
+             free_bytes = space_free_bytes(trial->parent);
 
     if (free_bytes < needed_bytes + floors.disk_bytes)
         return error_set(
             err, ERR_REFUSED,
             "a restore needs about %.0f MB in %s and must leave %.0f MB, but only %.0f MB are free",
             needed_bytes / 1e6, trial->parent, floors.disk_bytes / 1e6, free_bytes / 1e6);
-    if (memory_mb < needed_mb)
-        return error_set(err, ERR_REFUSED,
-                         "a restore needs %" PRIu64 " MB of memory to spare, but only %" PRIu64
-                         " MB are available",
-                         needed_mb, memory_mb);
+    TRY(trial_check_memory(trial->command, err));
     TRY(build_folder(trial, true, err));
     return restore_remove(trial->command, folder_in(trial->parent).text, err);
 }

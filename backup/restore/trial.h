@@ -16,6 +16,8 @@ struct trial {
     bool demanded;
 };
 
+/* ERR_REFUSED: a restoring server would leave the live one too little memory. */
+enum error_code trial_check_memory(const struct command *command, struct error *err);
 /* *lock stays open even after an error. ERR_BUSY: another has it and not `wait`, or the task was cancelled. */
 enum error_code trial_lock(const char *parent, bool wait, int *lock, struct error *err);
 /* ERR_OK also if it did not begin or gave way, which says nothing about the backup: `why_not` then has the reason.
