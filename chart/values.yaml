@@ -3,6 +3,8 @@ image:
   repository: localhost/mha4rdb
   tag: "" # default: the chart's version
   pullPolicy: IfNotPresent
+  # What it was built for, such as [amd64]; the operator stays off other nodes. Empty: any node.
+  architectures: []
 # For the operator's pod, such as [{name: registry}]. Each cluster has its own spec.imagePullSecrets.
 imagePullSecrets: []
 
@@ -16,6 +18,18 @@ admissionPolicy:
   # The only networks that the Services may lead to, such as [10.244.0.0/16]; needs Kubernetes 1.31. Empty: any.
   # A pod outside them cannot get the Service after a failover.
   podNetworks: []
+
+# For the Prometheus Operator, whose kinds must be defined already.
+monitoring:
+  # Scrape the database pods of the managed namespaces.
+  podMonitor: false
+  interval: 5s
+  # A PrometheusRule with the alerts of mha4rdb-metrics(7), apart from those in withoutAlerts, such as [Mha4rdbNoSuccessor].
+  alerts: false
+  withoutAlerts: []
+  # What your Prometheus selects these two by, such as {release: kube-prometheus-stack}, and where it looks; by default they are beside the operator.
+  labels: {}
+  namespace: ""
 
 # The rest applies to the operator's pod.
 resources:

@@ -109,6 +109,7 @@ PATHS = {
     "hooks/*": "hooks",
     "jobs/*": "jobs",
     "kube/*": "kube",
+    "chart/mha4rdb-rules.yml": "kube packaging gate",
     "chart/*": "kube",
     "mha4rdb.yaml": "kube",
     "client/setup/*": "client systemd",
