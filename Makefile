@@ -9,9 +9,10 @@ Q := $(if $(V),,@)
 BUILD := build/$(VARIANT)
 
 CC := gcc
-# Of a build for another architecture (tests/platforms.mk): what the tools' names begin with, and what runs the tests.
+# Of a build for another architecture (tests/platforms.mk): what the tools' names begin with, what runs the tests, and its libraries.
 CROSS :=
 EMULATOR :=
+SYSROOT :=
 PKG_CONFIG ?= pkg-config
 PROTOC := protoc-c
 CFLAGS_COMMON := -std=gnu11 -O2 -g -fno-omit-frame-pointer -fPIE -D_GNU_SOURCE -DMHA_VERSION='"$(VERSION)"' \

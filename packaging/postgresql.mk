@@ -7,6 +7,7 @@ PG_CONFIG_PLACES := /usr/lib/postgresql/*/bin/pg_config /usr/pgsql-*/bin/pg_conf
 PG_CONFIGS ?= $(wildcard $(PG_CONFIG_PLACES) $(addprefix $(UNPACKED_HEADERS),$(PG_CONFIG_PLACES)))
 # Only this major version.
 PG_MAJOR :=
+GUARDS := build/guard
 GUARD_SOURCE := db/postgres/guard/mha4rdb_guard.c
 GUARD_CFLAGS = $(filter-out -fPIE,$(CFLAGS_COMMON)) -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fPIC -fno-strict-aliasing -fwrapv
 
@@ -31,10 +32,10 @@ guard-headers: ## with dnf: unpack the server's headers for the guard, without i
 # Never sanitised: it is loaded into a server that is not. Tests that run side by side may build it at the same time. The headers of a server
 # that was built with a glibc before 2.26 ask for xlocale.h, whose contents locale.h has now.
 guard: ## build mha4rdb_guard for each PostgreSQL whose headers are installed (build/guard; PG_CONFIGS= names others)
-	$(Q)$(call each_postgresql,library=build/guard/$$major/mha4rdb_guard.so; \
+	$(Q)$(call each_postgresql,library=$(GUARDS)/$$major/mha4rdb_guard.so; \
 		if [ ! -e $$library ] || [ $(GUARD_SOURCE) -nt $$library ] || [ packaging/postgresql.mk -nt $$library ]; then \
-			echo "  CC    $$library"; mkdir -p build/guard/$$major; : >build/guard/xlocale.h; \
-			$(CC) $(GUARD_CFLAGS) $(CFLAGS) -isystem "$$headers" -idirafter build/guard -shared -Xlinker --hash-style=both -z relro -z now $(GUARD_SOURCE) -o $$library.$$$$; \
+			echo "  CC    $$library"; mkdir -p $(GUARDS)/$$major; : >$(GUARDS)/xlocale.h; \
+			$(CC) $(GUARD_CFLAGS) $(CFLAGS) -isystem "$$headers" -idirafter $(GUARDS) -shared -Xlinker --hash-style=both -z relro -z now $(GUARD_SOURCE) -o $$library.$$$$; \
 			mv $$library.$$$$ $$library; \
 		fi)
 

@@ -11,12 +11,13 @@ define build_and_test
 	+@$(MAKE) --no-print-directory -k VARIANT=$(1) unit
 endef
 
-.PHONY: arm64 other-libraries packages-platforms
+.PHONY: arm64 image-platforms other-libraries packages-platforms
 
 # ---- arm64 ----
 
 ARM64_ROOT := $(CURDIR)/build/sysroot-arm64
 ARM64_LIBRARIES = $(filter %-dev,$(IMAGE_PACKAGES)) libc6-dev libcunit1-dev
+ARM64_TOOLS := age ca-certificates rclone zstd
 
 ifeq ($(VARIANT),arm64)
 CROSS := aarch64-linux-gnu-
@@ -26,6 +27,8 @@ NL_CFLAGS := $(call ARM64_FLAGS_OF,--cflags libnl-3.0)
 MYSQL_CFLAGS := $(call ARM64_FLAGS_OF,--cflags mysqlclient)
 MYSQL_LIBS := $(call ARM64_FLAGS_OF,--libs mysqlclient)
 PQ_CFLAGS := $(call ARM64_FLAGS_OF,--cflags libpq)
+SYSROOT := $(ARM64_ROOT)
+GUARDS := $(BUILD)/guard
 EMULATOR := tests/servers/emulate.sh $(ARM64_ROOT)
 $(BUILD)/tests/unit/test_vipd_filter.run: EMULATOR := echo "not run, since qemu-user loads no filter of system calls:"
 endif
@@ -33,8 +36,17 @@ endif
 arm64: $(ARM64_ROOT) ## cross-build for arm64 (build/arm64), and run the unit tests under qemu
 	$(call build_and_test,arm64)
 
-$(ARM64_ROOT):
-	$(sysroot) $(OWN_SUITE) arm64 $@ $(ARM64_LIBRARIES)
+$(ARM64_ROOT): tests/servers/sysroot.sh packaging/build-packages.txt
+	$(sysroot) $(OWN_SUITE) arm64 $@ $(ARM64_LIBRARIES) $(ARM64_TOOLS)
+
+# The guards for arm64 are built with this machine's headers, and the test compares that with Debian's own for arm64.
+ARM64_HEADERS := $(CURDIR)/build/sysroot-arm64-postgresql
+image-platforms: $(ARM64_HEADERS) ## make the image for amd64 and arm64 (build/image-platforms), and start its programs under qemu
+	+@$(MAKE) --no-print-directory $(PARALLEL) VARIANT=release image ARCHES="amd64 arm64" IMAGE_FOLDER=build/image-platforms
+	$(PYTEST) -q tests/image_platforms.py
+
+$(ARM64_HEADERS):
+	$(sysroot) --alone $(OWN_SUITE) arm64 $@ $(filter postgresql-server-dev-%,$(TEST_PACKAGES))
 
 # ---- the libraries of Ubuntu 22.04 and Red Hat 9 ----
 

@@ -61,7 +61,7 @@ SLICES = {
     "fuzz": {"fuzz": "fuzz-check", "planted": "fuzz-planted"},
     "models": {"spin": "spin", "chaos": "chaos-check"},
     "versions": {**BUILD, "old": "old-versions"},
-    "arm64": {"arm64": "arm64"},
+    "arm64": {"arm64": "arm64", "image": "image-platforms"},
     "platforms": {"libraries": "other-libraries", "packages": "packages-platforms"},
     "machines": {"by-hand": "machines", "postgresql": "machines SERVER=postgresql", "units": "machines-units"},
     "machines-setup": {setup: "machines SETUP=" + setup for setup in ("1", "pair", "host", "readme")},

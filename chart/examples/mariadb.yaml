@@ -4,7 +4,7 @@ kind: DatabaseCluster
 metadata: {name: wiki}
 spec:
   engine: mariadb
-  image: mariadb:11.8
+  image: mariadb:11.8  # this tag moves; in production, name an exact version
   replicas: 2
   antiAffinity: required
   storage: {size: 10Gi}

@@ -3,7 +3,7 @@ apiVersion: mha4rdb.io/v1
 kind: MysqlCluster
 metadata: {name: shop}
 spec:
-  image: mysql:8.4
+  image: mysql:8.4  # this tag moves; in production, name an exact version
   replicas: 3
   storage: {size: 10Gi}
   resources:

@@ -5,7 +5,7 @@ kind: DatabaseCluster
 metadata: {name: orders}
 spec:
   engine: postgresql
-  image: postgres:17
+  image: postgres:17  # this tag moves; in production, name an exact version
   storage: {size: 20Gi}
   resources: {requests: {cpu: 500m, memory: 2Gi}}
   settings: {shared_buffers: 512MB}

@@ -4,7 +4,7 @@ kind: DatabaseCluster
 metadata: {name: orders-restored}
 spec:
   engine: postgresql
-  image: postgres:17
+  image: postgres:17  # this tag moves; in production, name an exact version
   storage: {size: 20Gi}
   resources: {requests: {cpu: 500m, memory: 2Gi}}
   restore:

@@ -278,4 +278,9 @@ void instance_append_trouble(const struct instance *instance, char text[SENTENCE
                 trouble);
     if (is_ours && !instance->arbiter && strcmp(trouble, "OOMKilled") == 0)
         text_append(text, SENTENCE_BYTES, " (out of memory; check spec.resources.limits.memory)");
+    if (strcasestr(trouble, "exec format error") || strstr(trouble, "no match for platform"))
+        text_append(text, SENTENCE_BYTES,
+                    " (the image is not for the architecture of the node %s; use one that is, or set "
+                    "kubernetes.io/arch in spec.nodeSelector)",
+                    object_text(instance->pod, "spec.nodeName"));
 }

@@ -1,6 +1,7 @@
 #!/bin/sh
 # sysroot.sh [--alone] SUITE ARCHITECTURE DIRECTORY PACKAGE...: unpacks these packages of a Debian suite into DIRECTORY, with all that they
-# need unless --alone is given. They come from the same archive as the machine's other packages, and its dpkg learns nothing of them.
+# need unless --alone is given. They come from the same archive as the machine's other packages, and its dpkg learns nothing of them:
+# ask `dpkg-query --admindir=DIRECTORY/var/lib/dpkg`.
 set -eu
 
 fetch="--no-install-recommends --download-only install"
@@ -16,7 +17,7 @@ shift 3
 root=$final.new
 apt=$root/apt
 rm -rf "$root"
-mkdir -p "$apt/lists/partial" "$apt/cache/archives/partial" "$root/usr/lib"
+mkdir -p "$apt/lists/partial" "$apt/cache/archives/partial" "$root/usr/lib" "$root/var/lib/dpkg/info"
 ln -s usr/lib "$root/lib"
 
 # shellcheck disable=SC2016  # apt's own variables
@@ -34,7 +35,9 @@ own_apt() {
 # shellcheck disable=SC2086  # words
 (cd "$apt/cache/archives" && own_apt update && own_apt $fetch "$@") >"$apt/log" 2>&1 || { cat "$apt/log" >&2; exit 1; }
 for package in "$apt"/cache/archives/*.deb; do
-    dpkg-deb --fsys-tarfile "$package" | tar -x --no-same-owner --keep-directory-symlink --exclude=./usr/share/doc -C "$root"
+    dpkg-deb --fsys-tarfile "$package" | tar -xv --no-same-owner --keep-directory-symlink -C "$root" >"$apt/files"
+    sed 's|^\./$|/.|; s|^\.||; s|/$||' "$apt/files" >"$root/var/lib/dpkg/info/$(dpkg-deb --field "$package" Package).list"
+    { dpkg-deb --field "$package" && printf 'Status: install ok unpacked\n\n'; } >>"$root/var/lib/dpkg/status"
 done
 rm -rf "$apt"
 # An absolute link would lead to this machine's own files.
