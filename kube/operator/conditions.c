@@ -179,7 +179,7 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
         return for_user(verdict_of("False", "ServiceBroken", verdict.message));
     if (!next->reason && object_at(cluster->report, "notes.service"))
         return verdict_of("False", "ServiceBehind", object_text(cluster->report, "notes.service"));
-    if (!next->reason && troubles_in_probe_timeout(cluster, verdict.message))
+    if (!next->reason && troubles_in_programs(cluster, verdict.message))
         return for_user(verdict_of("False", "ProgramsTooOld", verdict.message));
     if (!next->reason && settings_note(cluster)[0])
         return for_user(verdict_of("False", "SettingsPending", settings_note(cluster)));

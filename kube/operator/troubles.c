@@ -197,16 +197,24 @@ bool troubles_in_member(const struct instance *instance, char text[SENTENCE_BYTE
     return news[0] != '\0';
 }
 
-bool troubles_in_probe_timeout(const struct cluster *cluster, char text[SENTENCE_BYTES])
+bool troubles_in_programs(const struct cluster *cluster, char text[SENTENCE_BYTES])
 {
-    /* That field came together with the reports' `volume`. */
-    if (!object_at(cluster->spec, "raftConfig.probeTimeout") || !cluster->report ||
-        object_at(cluster->report, "volume"))
+    /* These came together with the reports' `volume`. */
+    static const char *const fields[] = {"raftConfig.probeTimeout", "backup.bucket.useServiceAccount",
+                                         "backup.bucket.serverSideEncryption"};
+
+    if (!cluster->report || object_at(cluster->report, "volume"))
         return false;
-    sentence_append(text,
-                    "the pods' programs ignore spec.raftConfig.probeTimeout; set spec.programsImage to");
-    text_append(text, SENTENCE_BYTES, " %s", cluster->programs_image);
-    return true;
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        const json_t *value = object_at(cluster->spec, fields[i]);
+
+        if (value && !json_is_false(value)) {
+            sentence_append(text, SPRINTF("the pods' programs ignore spec.%s; set spec.programsImage to %s",
+                                          fields[i], cluster->programs_image));
+            return true;
+        }
+    }
+    return false;
 }
 
 bool troubles_in_findings(const struct cluster *cluster, char text[SENTENCE_BYTES])
