@@ -62,7 +62,8 @@ def test_each_program_for_arm64_starts(roots):
     root, printed = roots["arm64"], {}
     for path in binaries(root / "mha4rdb/bin") + binaries(root / "mha4rdb/libexec"):
         result = emulate(root, "-E", "LD_BIND_NOW=1", path, "--version", check=False)
-        assert result.returncode == 0 or (result.returncode in (1, 2) and "usage: " in result.stderr), result
+        refusal = "--version cannot be opened" if path.name == "mariadb-trim-binlog" else "usage: "
+        assert result.returncode == 0 or (result.returncode in (1, 2) and refusal in result.stderr), result
         printed[path.name] = result.stdout
     assert "arm64" in printed["rclone"] and printed["age"] and printed["zstd"] and printed["mhactl"] and printed["mha4rdb-kube"]
     assert "AGE-SECRET-KEY" in emulate(root, root / "mha4rdb/bin/age-keygen").stdout
@@ -81,5 +82,5 @@ def test_the_headers_of_amd64_give_the_guard_that_those_of_arm64_give(tmp_path):
     for name, headers in {"own": own, "borrowed": Path("/usr/include/postgresql", own.parent.name, "server")}.items():
         assert ("aarch64" in (headers / "pg_config.h").read_text()) == (name == "own")
         run("aarch64-linux-gnu-gcc", "--sysroot", BUILD / "sysroot-arm64", "-O2", "-fPIC", "-D_GNU_SOURCE", '-DMHA_VERSION="0"', "-isystem", headers,
-            "-S", BUILD.parent / "db/postgres/guard/mha4rdb_guard.c", "-o", tmp_path / name)
-    assert (tmp_path / "own").read_text() == (tmp_path / "borrowed").read_text()
+            "-c", BUILD.parent / "db/postgres/guard/mha4rdb_guard.c", "-o", tmp_path / name)
+    assert (tmp_path / "own").read_bytes() == (tmp_path / "borrowed").read_bytes()

@@ -276,11 +276,12 @@ void instance_append_trouble(const struct instance *instance, char text[SENTENCE
     sentence_append(text, instance->name);
     text_append(text, SENTENCE_BYTES, "%s%s: %s", is_ours ? "" : ", container ", is_ours ? "" : container,
                 trouble);
+    if (text[strlen(text) - 1] == '\n') /* as the last line of a log has it */
+        text[strlen(text) - 1] = '\0';
     if (is_ours && !instance->arbiter && strcmp(trouble, "OOMKilled") == 0)
         text_append(text, SENTENCE_BYTES, " (out of memory; check spec.resources.limits.memory)");
     if (strcasestr(trouble, "exec format error") || strstr(trouble, "no match for platform"))
         text_append(text, SENTENCE_BYTES,
-                    " (the image is not for the architecture of the node %s; use one that is, or set "
-                    "kubernetes.io/arch in spec.nodeSelector)",
-                    object_text(instance->pod, "spec.nodeName"));
+                    " (the image is not for the architecture of its node; use one that is, or set "
+                    "kubernetes.io/arch in spec.nodeSelector)");
 }

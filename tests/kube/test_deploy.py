@@ -58,7 +58,7 @@ def test_make_deploy_on_mariadb(kube, tmp_path):
 
         db = space.database("mariadb", replicas=1, programsImage=foreign_image(kube, tmp_path))
         message = db.wait_condition("Ready", "False", "exec format error", 90)["message"]
-        assert "not for the architecture of the node " + db.node("shop-0") in message
+        assert "exec format error (the image is not for the architecture of its node" in message
         db.change(programsImage=space.image)
         db.wait_healthy(120)
         db.write()
