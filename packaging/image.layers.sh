@@ -29,9 +29,9 @@ relocate() {
 
 # copy_licences FOLDER FILE...: dpkg may know a file by its path without /usr.
 copy_licences() {
-	local to=$1 query=(dpkg-query "--admindir=$root/var/lib/dpkg") package packages
+	local to=$1 known=--admindir=$root/var/lib/dpkg package packages
 
-	mapfile -t packages < <(realpath --relative-to="$root/" "${@:2}" | sed 's|^|/|p; s|^/usr||' | { xargs "${query[@]}" --search 2>/dev/null || true; } |
+	mapfile -t packages < <(realpath --relative-to="$root/" "${@:2}" | sed 's|^|/|p; s|^/usr||' | { xargs dpkg-query "$known" --search 2>/dev/null || true; } |
 		sed '/^diversion /d; s/: .*//' | sort -u)
 	packages+=(ca-certificates)
 	for package in "${packages[@]}"; do
@@ -41,7 +41,7 @@ copy_licences() {
 	{
 		echo "This image contains files from these Debian packages, changed only in their loader and library paths."
 		echo "Each is followed by its source packages, which https://snapshot.debian.org/ keeps, with their licences."
-		"${query[@]}" --show --showformat='\n${Package}: ${source:Package} (= ${source:Version}) ${Built-Using}\n' "${packages[@]}"
+		dpkg-query "$known" --show --showformat='\n${Package}: ${source:Package} (= ${source:Version}) ${Built-Using}\n' "${packages[@]}"
 	} >"$to/README"
 }
 

@@ -14,7 +14,7 @@ bool troubles_in_credentials(const struct cluster *cluster, char text[SENTENCE_B
 bool troubles_in_claims(const struct cluster *cluster, char text[SENTENCE_BYTES]);
 /* What the leader and the pod itself report of a member that is not as it should be. */
 bool troubles_in_member(const struct instance *instance, char text[SENTENCE_BYTES]);
-/* The pods' programs are too old for raftConfig.probeTimeout. */
+/* The pods' programs are too old for a field of the spec. */
 bool troubles_in_programs(const struct cluster *cluster, char text[SENTENCE_BYTES]);
 /* A member that works has a finding. The reports have only the problem, so this says where its remedy is. */
 bool troubles_in_findings(const struct cluster *cluster, char text[SENTENCE_BYTES]);

@@ -34,8 +34,9 @@ def seaweedfs(space, tmp_path, anonymous=False):
     run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=s3", "-addext", "subjectAltName=IP:" + address,
         "-keyout", "s3.key", "-out", "s3.crt", cwd=tmp_path)
     actions = ["Admin", "Read", "Write", "List"]
-    (tmp_path / "s3.json").write_text(json.dumps({"identities": [{"name": "bed", "actions": actions, "credentials": [
-        {"accessKey": name, "secretKey": name + "-secret"} for name in ("first", "second")]}] + [{"name": "anonymous", "actions": actions}] * anonymous}))
+    keys = [{"accessKey": name, "secretKey": name + "-secret"} for name in ("first", "second")]
+    identities = [{"name": "bed", "actions": actions, "credentials": keys}] + [{"name": "anonymous", "actions": actions}] * anonymous
+    (tmp_path / "s3.json").write_text(json.dumps({"identities": identities}))
     endpoint = "https://" + with_port(address, 8333)
     (tmp_path / "rclone.conf").write_text("[s3]\ntype = s3\nprovider = Other\nenv_auth = false\naccess_key_id = first\n"
                                           "secret_access_key = first-secret\nendpoint = %s\n" % endpoint)

@@ -61,7 +61,7 @@ def test_roles_and_a_kms_key_on_mariadb(space, cloud):
     backed_up(db)
     assert db.keys() == {1}
     first_end = max(keys.end for keys in cloud.keys.values() if keys.source == "agent")
-    wait_for("keys that were issued later are used", lambda: cloud.keys[cloud.requests[-1].key_id].end > first_end or add(db, len(db.keys()) + 1), 60, 2)
+    wait_for("later keys are used", lambda: cloud.keys[cloud.requests[-1].key_id].end > first_end or add(db, len(db.keys()) + 1), 60, 2)
     assert signers() == {("sts", "shop-mha4rdb"), ("agent", "store-mha4rdb")}
     assert not [keys for keys in cloud.keys.values() if keys.secret in space.log("store-0")]
 
