@@ -203,7 +203,7 @@ $(BUILD)/mha4rdb-jobs: $(BUILD)/jobs/main.o $(JOBS_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson -lz
 # Not among the PROGRAMS: it goes into the image alone, so the packages build without libcurl.
 $(BUILD)/mha4rdb-kube: $(BUILD)/kube/main.o $(KUBE_LIB) $(DB_LIB) $(COMMON_LIB)
-	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -lcurl -lcrypto -ljansson -pthread
+	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(CONFIG_LIBS) -lcurl -lssl -lcrypto -ljansson -pthread
 $(BUILD)/mhactl: $(BUILD)/client/ctl/main.o $(CLIENT_LIB) $(DB_LIB) $(COMMON_LIB)
 	$(link) $(PROTO_LIBS) $(EVENT_LIBS) $(TLS_LIBS) $(CONFIG_LIBS) -ljansson
 

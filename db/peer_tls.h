@@ -8,10 +8,15 @@
 #ifndef MHA_DB_PEER_TLS_H
 #define MHA_DB_PEER_TLS_H
 
+#include "common/base/remedy.h"
 #include "common/base/text.h"
 #include "db/settings.h"
 
-#define PEER_TLS_RENEW "mhactl certificate renew"
+/* The remedy for that host's certificate. It lasts until the end of the block. */
+#define PEER_TLS_RENEW(host)                                                                            \
+    (remedy_is_for_pod()                                                                                \
+         ? "kubectl describe databasecluster,mysqlcluster   (UpToDate says what the certificate needs)" \
+         : SPRINTF("mhactl certificate renew   (as root on %s)", host))
 
 static inline bool peer_tls_verifies(const struct db_settings *settings)
 {

@@ -76,14 +76,14 @@ static void report_invalid(const struct round *round, const char *node, const ch
     char expiry[96];
 
     finding_add(round->out, FOUND(FINDING_CERTIFICATE_INVALID, .node = node, .subject = subject),
-                SPRINTF(PEER_TLS_RENEW "   (as root on %s)", node), "%s does not accept the one %s: %s",
-                round->settings->node, where, seen->expired ? describe_expiry(seen, expiry) : seen->trouble);
+                PEER_TLS_RENEW(node), "%s does not accept the one %s: %s", round->settings->node, where,
+                seen->expired ? describe_expiry(seen, expiry) : seen->trouble);
 }
 
 static void report_own(const struct round *round, const char *subject, const char *where, const char *then,
                        const struct certificate_seen *seen)
 {
-    const char *node = round->settings->node, *remedy = SPRINTF(PEER_TLS_RENEW "   (as root on %s)", node);
+    const char *node = round->settings->node, *remedy = PEER_TLS_RENEW(node);
     enum urgency urgency = urgency_of_expiry(seen);
     char expiry[96];
 

@@ -3,7 +3,7 @@
 
 #include "client/ctl/verbs.h"
 #include "client/setup/tls/member.h"
-#include "client/setup/tls/x509.h"
+#include "common/net/x509.h"
 
 typedef enum error_code (*member_action)(struct ctl *ctl, const struct command_line *line,
                                          const struct tls_options *options, struct tls_member *member,

@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "client/setup/tls/presented.h"
-#include "client/setup/tls/x509.h"
 #include "common/base/clock.h"
 #include "common/base/config.h"
 #include "common/base/io.h"
 #include "common/base/quote.h"
 #include "common/base/run.h"
+#include "common/net/x509.h"
 
 #define ASK_MS 60000
 #define READY_POLL_MS 200

@@ -375,7 +375,7 @@ static bool check_login(const struct adapter *adapter, const char *host, unsigne
     if (code == ERR_REFUSED)
         finding_add(out, FOUND(FINDING_REPLICATION_TLS), adapter->sql->check->offer_tls, "%s", err.text);
     else if (code != ERR_OK && unverified)
-        finding_add(out, FOUND(FINDING_REPLICATION_TLS), SPRINTF(PEER_TLS_RENEW "   (as root on %s)", host),
+        finding_add(out, FOUND(FINDING_REPLICATION_TLS), PEER_TLS_RENEW(host),
                     "replicas cannot verify %.66s: %.200s", IP_HOST_PORT(host, port), err.text);
     else if (code != ERR_OK && !connection_is_locked_out(mysql_errno(mysql)) &&
              connection_needs_tls(settings, host, port, user, LOGIN_TIMEOUT_S))

@@ -105,7 +105,7 @@ static void report_replication_login(struct pg_check *check, const char *host, u
                  settings->replication_tls ? "ssl" : "", PASTED(PG_HBA, settings->replication_user), address);
     } else if (pg_is_unverified(check->session, err)) {
         what = FINDING_REPLICATION_TLS;
-        snprintf(remedy, sizeof remedy, PEER_TLS_RENEW "   (as root on %s)", host);
+        snprintf(remedy, sizeof remedy, "%.400s", PEER_TLS_RENEW(host));
     } else if (settings->replication_tls && strstr(err->text, "SSL")) {
         what = FINDING_REPLICATION_TLS;
         snprintf(remedy, sizeof remedy,

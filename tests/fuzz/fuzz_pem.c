@@ -4,7 +4,7 @@
  * fuzz: runs=10000 max_len=2048 */
 #include <string.h>
 
-#include "client/setup/tls/x509.h"
+#include "common/net/x509.h"
 #include "tests/fuzz/fuzz.h"
 
 #define NOW 1800000000

@@ -7,8 +7,8 @@
 
 #include "client/setup/host/certificate.h"
 #include "client/setup/tls/tls.h"
-#include "client/setup/tls/x509.h"
 #include "common/base/edit.h"
+#include "common/net/x509.h"
 
 #define NOW 1800000000 /* 2027-01-15T08:00:00Z */
 #define NAMES "192.0.2.11\n2001:db8::10\ndb1\n*.example.com\n"
@@ -18,9 +18,9 @@ static struct error err;
 
 static int make_all(void)
 {
-    return x509_make_ca("shop", NOW, &ca, &key, NULL) ||
-           x509_make_ca("shop", NOW, &other_ca, &other_key, NULL) ||
-           x509_issue(ca.data, key.data, "db1", NAMES, NOW, &server, NULL) ||
+    return x509_make_ca(&x509_for_hosts, "shop", NOW, &ca, &key, NULL) ||
+           x509_make_ca(&x509_for_hosts, "shop", NOW, &other_ca, &other_key, NULL) ||
+           x509_issue(&x509_for_hosts, ca.data, key.data, "db1", NAMES, NOW, &server, NULL) ||
            x509_make_lone("garbd", NOW, &lone, NULL);
 }
 
@@ -69,7 +69,9 @@ static void test_dates(void)
     CU_ASSERT(refused(check_at("", NOW + X509_SERVER_S + 1), "/CN=db1 expired at 2037-"));
 
     /* From a host whose clock is far ahead, or shortly before the CA ends. */
-    CU_ASSERT_EQUAL(x509_issue(ca.data, key.data, "db2", "db2\n", NOW + X509_CA_S - 1, &late, &err), ERR_OK);
+    CU_ASSERT_EQUAL(
+        x509_issue(&x509_for_hosts, ca.data, key.data, "db2", "db2\n", NOW + X509_CA_S - 1, &late, &err),
+        ERR_OK);
     CU_ASSERT_EQUAL(x509_check(late.data, ca.data, "db2\n", true, NOW, &err), ERR_OK);
     CU_ASSERT(x509_describe(late.data, 0, &facts) && x509_describe(ca.data, 0, &issuer) &&
               strcmp(facts.until, issuer.until) == 0);
@@ -84,11 +86,14 @@ static void test_only_the_ca_makes_servers(void)
         refused(x509_check(server.data, other_ca.data, "", false, NOW, &err), "not among the cluster's CAs"));
     CU_ASSERT(refused(x509_check(lone.data, ca.data, "", false, NOW, &err), "/CN=garbd, which is not among"));
     CU_ASSERT(
-        refused(x509_issue(ca.data, other_key.data, "db2", "db2\n", NOW, &forged, &err), "not the key"));
+        refused(x509_issue(&x509_for_hosts, ca.data, other_key.data, "db2", "db2\n", NOW, &forged, &err),
+                "not the key"));
     /* Neither a server's key nor garbd's, which Galera trusts, can issue. */
-    CU_ASSERT_EQUAL(x509_issue(server.data, server.data, "db2", "db2\n", NOW, &forged, &err), ERR_OK);
+    CU_ASSERT_EQUAL(x509_issue(&x509_for_hosts, server.data, server.data, "db2", "db2\n", NOW, &forged, &err),
+                    ERR_OK);
     CU_ASSERT_EQUAL(x509_check(forged.data, ca.data, "", false, NOW, &err), ERR_REFUSED);
-    CU_ASSERT_EQUAL(x509_issue(lone.data, lone.data, "db2", "db2\n", NOW, &second, &err), ERR_OK);
+    CU_ASSERT_EQUAL(x509_issue(&x509_for_hosts, lone.data, lone.data, "db2", "db2\n", NOW, &second, &err),
+                    ERR_OK);
     CU_ASSERT_EQUAL(x509_check(second.data, lone.data, "", false, NOW, &err), ERR_REFUSED);
     x509_forget(&forged);
     x509_forget(&second);
@@ -102,7 +107,8 @@ static void test_two_cas(void)
     text_add(&keys, "%s%s", key.data, other_key.data);
     CU_ASSERT_EQUAL(x509_add_certificates(ca.data, X509_ALL, &both, &err), ERR_OK);
     CU_ASSERT_EQUAL(both.size, ca.size + other_ca.size);
-    CU_ASSERT_EQUAL(x509_issue(both.data, keys.data, "db1", NAMES, NOW, &next, &err), ERR_OK);
+    CU_ASSERT_EQUAL(x509_issue(&x509_for_hosts, both.data, keys.data, "db1", NAMES, NOW, &next, &err),
+                    ERR_OK);
     CU_ASSERT(x509_is_signed_by(next.data, other_key.data) && !x509_is_signed_by(next.data, key.data));
     CU_ASSERT_EQUAL(x509_add_issuers(server.data, both.data, NOW, &needed, &err), ERR_OK);
     CU_ASSERT_STRING_EQUAL(needed.data, ca.data);
@@ -212,7 +218,7 @@ static void test_a_host_is_named_as_it_is_dialled(void)
     struct x509_facts facts;
 
     CU_ASSERT_EQUAL(tls_load_names(&options, &spec.tls, &err), ERR_OK);
-    CU_ASSERT_FATAL(x509_make_ca("shop", time(NULL), &own_ca, &own_key, &err) == ERR_OK);
+    CU_ASSERT_FATAL(x509_make_ca(&x509_for_hosts, "shop", time(NULL), &own_ca, &own_key, &err) == ERR_OK);
     strcpy(spec.tls.ca, own_ca.data);
     CU_ASSERT(refused(tls_issue(&spec, &host, &err), "must name 192.0.2.12 db2.lan 192.0.2.10 2001:db8::20"));
     strcpy(spec.tls.ca_key, own_key.data);

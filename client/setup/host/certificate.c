@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/setup/tls/x509.h"
+#include "common/net/x509.h"
 
 static const struct passwd *find_owner(const char *path, const char *user, struct error *err)
 {

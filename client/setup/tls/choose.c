@@ -6,8 +6,8 @@
 #include "client/setup/kind.h"
 #include "client/setup/notice.h"
 #include "client/setup/tls/tls.h"
-#include "client/setup/tls/x509.h"
 #include "common/base/edit.h"
+#include "common/net/x509.h"
 
 /* false: agent.conf has none. */
 static bool find_ca_file(char path[SETUP_PATH_BYTES])

@@ -4,10 +4,10 @@
 
 #include "client/setup/host/certificate.h"
 #include "client/setup/tls/tls.h"
-#include "client/setup/tls/x509.h"
 #include "common/base/config.h"
 #include "common/base/edit.h"
 #include "common/base/ip_address.h"
+#include "common/net/x509.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 #define NAME_LENGTH_MAX 253
@@ -101,7 +101,8 @@ enum error_code tls_make_ca(const char *cluster, struct setup_tls *tls, struct e
 {
     struct text ca = {0}, key = {0};
 
-    return store_ca(x509_make_ca(cluster, time(NULL), &ca, &key, err), &ca, &key, "the new CA", tls, err);
+    return store_ca(x509_make_ca(&x509_for_hosts, cluster, time(NULL), &ca, &key, err), &ca, &key,
+                    "the new CA", tls, err);
 }
 
 enum error_code tls_bundle_galera(const char *old, const char *ca, char out[GALERA_CERTIFICATE_BYTES],
@@ -233,7 +234,8 @@ enum error_code tls_issue(struct setup_spec *spec, const struct setup_host *host
                          names.data ?: "");
     } else {
         add_name(&names, spec->node);
-        code = x509_issue(spec->tls.ca, spec->tls.ca_key, spec->node, names.data, time(NULL), &pem, err);
+        code = x509_issue(&x509_for_hosts, spec->tls.ca, spec->tls.ca_key, spec->node, names.data, time(NULL),
+                          &pem, err);
         if (code != ERR_OK)
             error_prefix(err, "the CA's key");
     }

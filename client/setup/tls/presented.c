@@ -4,10 +4,10 @@
 #include <openssl/ssl.h>
 #include <signal.h>
 
-#include "client/setup/tls/x509.h"
 #include "common/base/io.h"
 #include "common/base/ip_address.h"
 #include "common/net/dial.h"
+#include "common/net/x509.h"
 
 #define TIMEOUT_MS 5000
 

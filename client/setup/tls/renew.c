@@ -6,10 +6,10 @@
 #include "client/setup/host/certificate.h"
 #include "client/setup/tls/member.h"
 #include "client/setup/tls/presented.h"
-#include "client/setup/tls/x509.h"
 #include "common/base/clock.h"
 #include "common/base/quote.h"
 #include "common/net/control_client.h"
+#include "common/net/x509.h"
 
 #define PRESENTS_US MS_TO_US(10000)
 #define TRUSTS_MS 30000

@@ -5,9 +5,9 @@
 
 #include "client/setup/galera/galera.h"
 #include "client/setup/tls/member.h"
-#include "client/setup/tls/x509.h"
 #include "common/base/config.h"
 #include "common/net/control_client.h"
+#include "common/net/x509.h"
 
 #define STATUS_MS 10000
 

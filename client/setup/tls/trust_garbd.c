@@ -7,10 +7,10 @@
 #include "client/setup/galera/galera.h"
 #include "client/setup/host/units.h"
 #include "client/setup/tls/member.h"
-#include "client/setup/tls/x509.h"
 #include "common/base/config.h"
 #include "common/base/quote.h"
 #include "common/base/run.h"
+#include "common/net/x509.h"
 
 #define GARBD_MS 60000
 

@@ -4,8 +4,8 @@
 
 #include "client/setup/host/certificate.h"
 #include "client/setup/tls/tls.h"
-#include "client/setup/tls/x509.h"
 #include "common/base/edit.h"
+#include "common/net/x509.h"
 
 #define DEBIANS_CERTIFICATE "ssl-cert-snakeoil"
 #define MYSQLS_SUBJECT "_Auto_Generated_"

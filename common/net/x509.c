@@ -1,4 +1,4 @@
-#include "client/setup/tls/x509.h"
+#include "common/net/x509.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -17,6 +17,8 @@
 #define NAME_BYTES 256
 
 typedef STACK_OF(X509) certificate_list;
+
+const struct x509_terms x509_for_hosts = {X509_CA_S, X509_SERVER_S, false};
 
 /* ---- PEM ---- */
 
@@ -221,12 +223,13 @@ struct draft {
     EVP_PKEY *key;
 };
 
+/* `bits`: of RSA; 0: P-256. */
 static bool begin_draft(struct draft *draft, unsigned bits, const char *subject, time_t now)
 {
     X509 *certificate = draft->certificate = X509_new();
     uint64_t serial = 0;
 
-    draft->key = EVP_RSA_gen(bits);
+    draft->key = bits ? EVP_RSA_gen(bits) : EVP_EC_gen("P-256");
     return certificate && draft->key && RAND_bytes((unsigned char *)&serial, sizeof serial) == 1 &&
            X509_set_version(certificate, X509_VERSION_3) &&
            ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial | 1) &&
@@ -260,16 +263,17 @@ static enum error_code sign_draft(struct draft *draft, bool ready, const struct 
 }
 
 /* Its name differs from its predecessor's, since some clients look an issuer up by name alone. */
-enum error_code x509_make_ca(const char *cluster, time_t now, struct text *ca, struct text *key,
-                             struct error *err)
+enum error_code x509_make_ca(const struct x509_terms *terms, const char *cluster, time_t now, struct text *ca,
+                             struct text *key, struct error *err)
 {
     struct draft draft = {0};
     unsigned mark = 0;
     bool ready = RAND_bytes((unsigned char *)&mark, sizeof mark) == 1 &&
-                 begin_draft(&draft, CA_KEY_BITS, SPRINTF("mha4rdb CA of %.40s %08x", cluster, mark), now);
+                 begin_draft(&draft, terms->elliptic ? 0 : CA_KEY_BITS,
+                             SPRINTF("mha4rdb CA of %.40s %08x", cluster, mark), now);
     X509 *own = draft.certificate;
 
-    ready = ready && ASN1_TIME_set(X509_getm_notAfter(own), now + X509_CA_S) &&
+    ready = ready && ASN1_TIME_set(X509_getm_notAfter(own), now + terms->ca_s) &&
             add_extension(own, own, NID_basic_constraints, "critical,CA:TRUE,pathlen:0") &&
             add_extension(own, own, NID_key_usage, "critical,keyCertSign,cRLSign");
     return sign_draft(&draft, ready, &draft, ca, key, err);
@@ -285,27 +289,31 @@ enum error_code x509_make_lone(const char *subject, time_t now, struct text *pem
     return sign_draft(&draft, ready, &draft, pem, pem, err);
 }
 
-static enum error_code issue_from(const struct draft *issuer, const char *subject, const char *names,
-                                  time_t now, struct text *pem, struct error *err)
+static enum error_code issue_from(const struct x509_terms *terms, const struct draft *issuer,
+                                  const char *subject, const char *names, time_t now, struct text *pem,
+                                  struct error *err)
 {
     const ASN1_TIME *last = X509_get0_notAfter(issuer->certificate);
-    time_t end = now + X509_SERVER_S;
+    time_t end = now + terms->server_s;
     struct draft draft = {0};
-    bool ready = begin_draft(&draft, SERVER_KEY_BITS, subject, now);
+    bool ready = begin_draft(&draft, terms->elliptic ? 0 : SERVER_KEY_BITS, subject, now);
     X509 *own = draft.certificate, *ca = issuer->certificate;
 
     ready = ready && X509_set1_notBefore(own, X509_get0_notBefore(ca)) &&
             (X509_cmp_time(last, &end) < 0 ? X509_set1_notAfter(own, last)
                                            : ASN1_TIME_set(X509_getm_notAfter(own), end) != NULL) &&
             add_extension(own, ca, NID_basic_constraints, "critical,CA:FALSE") &&
-            add_extension(own, ca, NID_key_usage, "critical,digitalSignature,keyEncipherment") &&
+            add_extension(own, ca, NID_key_usage,
+                          terms->elliptic ? "critical,digitalSignature"
+                                          : "critical,digitalSignature,keyEncipherment") &&
             add_extension(own, ca, NID_ext_key_usage, "serverAuth,clientAuth") &&
             add_extension(own, ca, NID_authority_key_identifier, "keyid,issuer") && set_names(own, names);
     return sign_draft(&draft, ready, issuer, pem, pem, err);
 }
 
-enum error_code x509_issue(const char *ca, const char *keys, const char *subject, const char *names,
-                           time_t now, struct text *pem, struct error *err)
+enum error_code x509_issue(const struct x509_terms *terms, const char *ca, const char *keys,
+                           const char *subject, const char *names, time_t now, struct text *pem,
+                           struct error *err)
 {
     certificate_list *list = read_list(ca, err);
     struct draft issuer = {0};
@@ -317,7 +325,7 @@ enum error_code x509_issue(const char *ca, const char *keys, const char *subject
         issuer.certificate = sk_X509_value(list, i);
         issuer.key = find_key(keys, issuer.certificate, is_own_key);
     }
-    code = issuer.key ? issue_from(&issuer, subject, names, now, pem, err)
+    code = issuer.key ? issue_from(terms, &issuer, subject, names, now, pem, err)
                       : error_set(err, ERR_REFUSED, "it is not the key of any of the CAs");
     EVP_PKEY_free(issuer.key);
     free_list(list);
@@ -326,12 +334,15 @@ enum error_code x509_issue(const char *ca, const char *keys, const char *subject
 
 /* ---- describing ---- */
 
-static void print_time(const ASN1_TIME *time, char out[24])
+/* Returns it as a Unix time. */
+static long long print_time(const ASN1_TIME *time, char out[24])
 {
     struct tm parts;
 
-    if (!ASN1_TIME_to_tm(time, &parts) || !strftime(out, 24, "%Y-%m-%dT%H:%M:%SZ", &parts))
-        strcpy(out, "an invalid date");
+    if (ASN1_TIME_to_tm(time, &parts) && strftime(out, 24, "%Y-%m-%dT%H:%M:%SZ", &parts))
+        return timegm(&parts);
+    strcpy(out, "an invalid date");
+    return 0;
 }
 
 static void print_names(const X509 *certificate, char *out, size_t size)
@@ -371,8 +382,8 @@ static void describe_one(const X509 *certificate, struct x509_facts *facts)
     X509_NAME_oneline(X509_get_subject_name(certificate), facts->subject, sizeof facts->subject);
     X509_NAME_oneline(X509_get_issuer_name(certificate), facts->issuer, sizeof facts->issuer);
     print_names(certificate, facts->names, sizeof facts->names);
-    print_time(X509_get0_notBefore(certificate), facts->from);
-    print_time(X509_get0_notAfter(certificate), facts->until);
+    facts->from_s = print_time(X509_get0_notBefore(certificate), facts->from);
+    facts->until_s = print_time(X509_get0_notAfter(certificate), facts->until);
     if (X509_digest(certificate, EVP_sha256(), digest, &size))
         text_to_hex(facts->fingerprint, digest, size);
     ERR_clear_error();

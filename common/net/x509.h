@@ -5,8 +5,8 @@
  * followed by intermediate ones. `names` are host names and addresses, each on a line of its own. Outputs are
  * added to their texts. The errors are ERR_REFUSED, whose text is to follow the name of the file, and
  * ERR_NO_MEMORY. */
-#ifndef MHA_CLIENT_SETUP_TLS_X509_H
-#define MHA_CLIENT_SETUP_TLS_X509_H
+#ifndef MHA_NET_X509_H
+#define MHA_NET_X509_H
 
 #include <limits.h>
 #include <openssl/types.h>
@@ -23,14 +23,21 @@
 
 /* ---- making ---- */
 
-enum error_code x509_make_ca(const char *cluster, time_t now, struct text *ca, struct text *key,
-                             struct error *err);
+struct x509_terms {
+    long long ca_s, server_s; /* how long they last */
+    bool elliptic;            /* P-256, which takes no time to generate; otherwise RSA */
+};
+extern const struct x509_terms x509_for_hosts;
+
+enum error_code x509_make_ca(const struct x509_terms *terms, const char *cluster, time_t now, struct text *ca,
+                             struct text *key, struct error *err);
 /* A key and a self-signed certificate that names no host, cannot sign others, and does not expire. */
 enum error_code x509_make_lone(const char *subject, time_t now, struct text *pem, struct error *err);
 /* A key and its certificate, for serverAuth and clientAuth, from the first CA whose key is among `keys`. It is
  * valid from that CA's first day, whatever this host's clock says, and never beyond its last. */
-enum error_code x509_issue(const char *ca, const char *keys, const char *subject, const char *names,
-                           time_t now, struct text *pem, struct error *err);
+enum error_code x509_issue(const struct x509_terms *terms, const char *ca, const char *keys,
+                           const char *subject, const char *names, time_t now, struct text *pem,
+                           struct error *err);
 
 /* ---- copying: in plain PEM, and only what `out` lacks ---- */
 
@@ -62,6 +69,7 @@ struct x509_facts {
     char subject[256], issuer[256]; /* printable */
     char names[2048];               /* likewise, with blanks between them */
     char from[24], until[24];       /* 2026-01-31T12:00:00Z */
+    long long from_s, until_s;      /* the same as Unix times */
     char fingerprint[65];           /* SHA-256, in hexadecimal */
 };
 /* false: there is no certificate of that number; the first is 0. */
