@@ -9,6 +9,7 @@
 #include "kube/backup/backup.h"
 #include "kube/declared/declared.h"
 #include "kube/operator/operator.h"
+#include "kube/pod/certificate.h"
 #include "kube/pod/pod.h"
 #include "kube/reporter/reporter.h"
 
@@ -25,6 +26,8 @@ static const struct {
     {"server", "start, stop or kill this pod's server", .run = server_main},
     {"application", "check or set up the application's account", .run = application_main},
     {"declared", "apply spec.databases and spec.accounts", .run_without_arguments = declared_main},
+    {"certificate", "have this pod's server load renewed certificates",
+     .run_without_arguments = certificate_main},
     {"sql", "run the server's client as its superuser", .run = sql_main},
     {"dump", "print the application's database as SQL", .run = dump_main},
     {"disconnect", "end the clients' sessions on a former primary", .run_without_arguments = disconnect_main},

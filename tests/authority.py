@@ -37,16 +37,17 @@ def private_text(key):
 class Authority:
     """.pem: its certificate; .with_key: the same behind its key, as Galera's members share it. `days` may be negative."""
 
-    def __init__(self, name="test CA", days=3650):
+    def __init__(self, name="test CA", days=3650, parent=None):
         self.key = ec.generate_private_key(ec.SECP256R1())
         begun = begin(name, self.key, days).add_extension(x509.BasicConstraints(True, None), True)
-        self.certificate = begun.issuer_name(x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])).sign(self.key, hashes.SHA256())
+        issuer = parent.certificate.subject if parent else x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
+        self.certificate = begun.issuer_name(issuer).sign((parent or self).key, hashes.SHA256())
         self.pem = self.certificate.public_bytes(PEM).decode()
         self.with_key = private_text(self.key) + self.pem
 
-    def issue(self, *names, days=365, common_name="server"):
+    def issue(self, *names, days=365, common_name="server", key=None):
         """A key and its certificate, for these names and addresses."""
-        key = ec.generate_private_key(ec.SECP256R1())
+        key = key or ec.generate_private_key(ec.SECP256R1())
         begun = begin(common_name, key, days).issuer_name(self.certificate.subject)
         begun = begun.add_extension(x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH]), False)
         if names:

@@ -6,6 +6,7 @@
 #include "common/status/json.h"
 #include "kube/operator/changes.h"
 #include "kube/operator/declarations.h"
+#include "kube/operator/encryption.h"
 #include "kube/operator/plan.h"
 #include "kube/operator/progress.h"
 #include "kube/operator/standing.h"
@@ -171,9 +172,12 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
                                        const char *failure)
 {
     struct verdict verdict = verdict_of("False", next->reason, next->message);
+    const char *reason;
 
     if (failure[0])
         return for_user(verdict_of("False", "Refused", failure));
+    if ((reason = encryption_why_stuck(cluster, verdict.message)))
+        return for_user(verdict_of("False", reason, verdict.message));
     if (!next->reason && (troubles_in_service(cluster, true, verdict.message) ||
                           troubles_in_service(cluster, false, verdict.message)))
         return for_user(verdict_of("False", "ServiceBroken", verdict.message));
@@ -183,6 +187,8 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
         return for_user(verdict_of("False", "ProgramsTooOld", verdict.message));
     if (!next->reason && settings_note(cluster)[0])
         return for_user(verdict_of("False", "SettingsPending", settings_note(cluster)));
+    if (!next->reason && (reason = encryption_why_pending(cluster, verdict.message)))
+        return verdict_of("False", reason, verdict.message);
     if (declarations_judge(cluster, !next->reason, &verdict))
         return verdict;
     if (!next->reason)

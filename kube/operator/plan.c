@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "kube/operator/volumes.h"
+#include "kube/operator/encryption.h"
 
 bool plan_majority_is_lost(const struct cluster *cluster)
 {
@@ -122,6 +123,7 @@ json_t *plan_make(const struct cluster *cluster)
     long long formation = MAX(MAX(succeeded, 1), object_number(cluster->plan, "formation"));
     bool formed, kept, arbiter = false;
     unsigned size = 0;
+    json_t *plan;
 
     if (!plan_why_no_reform(cluster))
         formation = MAX(formation, volumes_last_formation(cluster)) + 1;
@@ -133,10 +135,12 @@ json_t *plan_make(const struct cluster *cluster)
         else if (needs_pod(cluster, instance, formed))
             size = instance->ordinal + 1;
     }
-    return json_pack("{s:I s:b s:i s:b s:b s:I s:s s:O* s:O* s:o*}", "formation", formation, "formed", formed,
+    plan = json_pack("{s:I s:b s:i s:b s:b s:I s:s s:O* s:O* s:o*}", "formation", formation, "formed", formed,
                      "size", (int)size, "arbiter", arbiter, "restore",
                      !formed && !kept && object_at(cluster->spec, "restore"), "defaults",
                      choose_defaults(cluster), "programsImage", choose_programs(cluster),
                      PLAN_RESTARTED(false), last_restart(cluster, false), PLAN_RESTARTED(true),
                      last_restart(cluster, true), "kept", kept ? json_true() : NULL);
+    encryption_choose_stage(cluster, plan);
+    return plan;
 }

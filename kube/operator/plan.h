@@ -10,8 +10,8 @@
 #define PLAN_REFORM_WORD "accept-data-loss"
 #define PLAN_RESTARTED(arbiter) ((arbiter) ? "arbiterRestarted" : "restarted") /* keys for KUBE_RESTARTED */
 /* The plan's "defaults": the edition of the default images that the cluster was created with. It never changes, because a
- * volume cannot go back to an earlier series. 0.3.0 wrote none, which counts as 0. */
-#define PLAN_DEFAULTS_NEWEST 1
+ * volume cannot go back to an earlier series. 0.3.0 wrote none, which counts as 0. From 2 on, TLS is on by default. */
+#define PLAN_DEFAULTS_NEWEST 2
 
 /* New, without an order. It begins a new formation if the user asks for one and nothing speaks against it. */
 json_t *plan_make(const struct cluster *cluster);

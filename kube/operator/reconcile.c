@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "kube/api/sieve.h"
+#include "kube/operator/certificate_store.h"
 #include "kube/operator/changes.h"
 #include "kube/operator/conditions.h"
 #include "kube/operator/egress.h"
@@ -201,9 +202,11 @@ unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool r
     struct error err;
     struct next next;
 
+    code = certificate_store_update(api, cluster, plan, &err);
     next_choose(cluster, plan, &next);
     object_put(plan, "order", next_order(cluster, &next));
-    code = read_other_policies(api, cluster, plan, &err);
+    if (code == ERR_OK)
+        code = read_other_policies(api, cluster, plan, &err);
     changes = changes_list(cluster, plan, &next, refresh);
     owners_forget_unwanted(cluster, changes);
     if (code == ERR_OK)

@@ -14,6 +14,7 @@
 #include "kube/operator/plan.h"
 #include "kube/operator/template.h"
 #include "kube/pod/configure.h"
+#include "kube/tls.h"
 
 /* The fields of the spec that restart pods. One that is added here must have no default in the schema. */
 #define TIMING "electionTimeout heartbeatInterval probeTimeout"
@@ -38,6 +39,7 @@ json_t *render_choices(const struct cluster *cluster, const json_t *plan)
     json_t *choices = object_pick(cluster->spec, RESTART_DATABASES);
 
     object_put(choices, "programsImage", json_incref(object_at(plan, "programsImage")));
+    object_put(choices, KUBE_TLS_STAGE, json_incref(object_at(plan, KUBE_TLS_STAGE)));
     return choices;
 }
 
@@ -145,6 +147,7 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
     object_put(values, "passwordSecrets", declarations_secret_names(plan));
     object_put(values, "founding", make_founding(cluster, plan));
     object_put(values, "figures", json_incref(object_at(cluster->memory, "figures")));
+    object_put(values, "authorities", json_incref(object_at(cluster->memory, "tls.published")));
     object_put(values, "restricted", fill_template("restricted", values));
     object_put(values, "timing", object_pick(object_at(spec, "raftConfig"), TIMING));
     object_put(values, "apart", json_boolean(object_is(spec, "antiAffinity", "required")));
@@ -225,6 +228,8 @@ static json_t *render_set(const struct cluster *cluster, json_t *plan, bool arbi
     object_put(spec, "raftConfig.enableMonitoring",
                json_incref(object_at(cluster->spec, "raftConfig.enableMonitoring")));
     object_put(former_plan, "programsImage", json_incref(object_at(spec, "programsImage")));
+    json_object_del(former_plan, KUBE_TLS_STAGE);
+    object_put(former_plan, KUBE_TLS_STAGE, json_incref(object_at(spec, KUBE_TLS_STAGE)));
     former.spec = spec;
     return fill_set(&former, former_plan, arbiter, refusal);
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/text.h"
 #include "common/status/node_health.h"
+#include "kube/operator/encryption.h"
 
 #define US_PER_S 1000000
 
@@ -52,7 +53,8 @@ static enum standing judge_replica(const struct instance *replica, const struct 
                    ? STANDING_DISCONNECTED
                    : STANDING_UNDECIDED;
     /* What the primary suffers from as well, such as a locked account, is not this pod's doing. */
-    if ((refuses_login(replica) && !refuses_login(primary)) || (has_fault(replica) && !has_fault(primary)))
+    if ((refuses_login(replica) && !refuses_login(primary)) || (has_fault(replica) && !has_fault(primary)) ||
+        (encryption_is_ignored(replica) && object_at(primary->report, "tls")))
         return STANDING_UNFIT;
     return STANDING_WORKS;
 }

@@ -10,6 +10,7 @@
 #include "common/base/quote.h"
 #include "kube/api/object.h"
 #include "kube/pod/galera.h"
+#include "kube/pod/tls_options.h"
 
 #define NAME_BYTES 128
 #define VALUE_BYTES_MAX 1900 /* escaped, it fits a line of an option file */
@@ -235,14 +236,14 @@ static void add_agent(const struct kube_pod *pod, const struct db_profile *engin
              "operate_socket = \"\";\nremote_socket = \"\";\nhooks_socket = \"\";\n"
              "database = {\n"
              "    kind = \"%s\";\n"
-             "    socket = \"%s\";\n"
-             "    host = \"%s\";\n"
-             "    user = \"mha4rdb\";\n"
-             "    password_file = \"" KUBE_SECRETS "/db.password\";\n"
-             "    start = \"" POD_SELF " server start\";\n"
-             "    stop = \"" POD_SELF " server stop\";\n"
-             "    kill = \"" POD_SELF " server kill\";\n",
-             engine->name, engine_socket(engine), pod->address);
+             "    socket = \"%s\";\n",
+             engine->name, engine_socket(engine));
+    tls_options_for_agent(pod, out);
+    text_add(out, "    user = \"mha4rdb\";\n"
+                  "    password_file = \"" KUBE_SECRETS "/db.password\";\n"
+                  "    start = \"" POD_SELF " server start\";\n"
+                  "    stop = \"" POD_SELF " server stop\";\n"
+                  "    kill = \"" POD_SELF " server kill\";\n");
     if (probe_ms(pod->spec))
         text_add(out, "    probe_timeout_ms = %u;\n", probe_ms(pod->spec));
     if (engine->galera) {
@@ -301,7 +302,7 @@ static void add_settings(const json_t *spec, const struct pod_server *server, st
 
     text_add(out, "\n# spec.settings\n");
     json_object_foreach (object_at(spec, "settings"), key, value) {
-        char text[VALUE_BYTES_MAX + sizeof server->guard + 2];
+        char text[VALUE_BYTES_MAX + sizeof server->guard + 256];
 
         if (json_is_integer(value))
             snprintf(text, sizeof text, "%lld", json_integer_value(value));
@@ -310,7 +311,8 @@ static void add_settings(const json_t *spec, const struct pod_server *server, st
         if (server->guard[0] && strcasecmp(key, LIBRARIES) == 0)
             text_append(text, sizeof text, "%s%s", text[strspn(text, " ")] ? ", " : "", server->guard);
         if (is_listed("wsrep?provider?options", key, false))
-            snprintf(text, sizeof text, GALERA_DEFAULT_OPTIONS ";%s", json_string_value(value));
+            snprintf(text, sizeof text, GALERA_DEFAULT_OPTIONS "%s;%s", tls_options_for_provider(spec),
+                     json_string_value(value));
         configure_quoted(key, text, server->engine == &db_postgresql ? QUOTE_PG_SETTING : QUOTE_MYSQL_OPTION,
                          out);
     }
@@ -346,6 +348,7 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
     if (server->engine == &db_postgresql) {
         add_postgresql(pod->spec, server, out);
         add_settings(pod->spec, server, out);
+        tls_options_include(pod->spec, out);
         return;
     }
     snprintf(id, sizeof id, "%u", FIRST_SERVER_ID + pod->ordinal);
@@ -370,6 +373,7 @@ void configure_server(const struct kube_pod *pod, const struct pod_server *serve
         text_add(out, "[mariadb-backup]\n");
         configure_option("password", server->passwords.agent, out);
     }
+    tls_options_include(pod->spec, out);
 }
 
 /* The script marks them with a plus sign. Lowering them stops writes, so the user chooses the moment. */

@@ -6,6 +6,7 @@
 #include "common/base/digest.h"
 #include "common/base/edit.h"
 #include "kube/api/object.h"
+#include "kube/pod/tls_options.h"
 
 #define GROUP_NAME_BYTES 32 /* Galera's limit */
 
@@ -47,7 +48,8 @@ void galera_fill_sample(const struct kube_pod *pod, const struct pod_server *ser
     char text[2 * DB_TEXT_BYTES];
 
     option_set(options, "wsrep_provider", server->provider);
-    option_set(options, GALERA_PROVIDER_OPTIONS, GALERA_DEFAULT_OPTIONS);
+    option_set(options, GALERA_PROVIDER_OPTIONS,
+               SPRINTF(GALERA_DEFAULT_OPTIONS "%s", tls_options_for_provider(pod->spec)));
     option_set(options, "wsrep_node_name", pod->name);
     snprintf(text, sizeof text, strchr(pod->address, ':') ? "[%s]" : "%s", pod->address);
     option_set(options, "wsrep_node_address", text);

@@ -25,6 +25,7 @@
 #include "kube/pod/configure.h"
 #include "kube/pod/output.h"
 #include "kube/pod/volume.h"
+#include "kube/tls.h"
 
 #define TURN_US MS_TO_US(200)
 #define INPUT_US MS_TO_US(1000)
@@ -34,7 +35,7 @@
 #define FAREWELL_US MS_TO_US(500)
 
 enum stage { LOCKING, MISPLACED, PREPARING, RUNNING, ARCHIVING, HANDING_OVER, STOPPING_SERVER, LEAVING };
-enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, APPLICATION, DECLARED, SERVER_STOP, PROCESSES };
+enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, CERTIFICATE, APPLICATION, DECLARED, SERVER_STOP, PROCESSES };
 
 struct process {
     struct pod_job job; /* job.run.child.pid 0: it does not run */
@@ -80,6 +81,7 @@ static void stop_pod(struct pod *pod)
     terminate_process(pod, APPLICATION);
     terminate_process(pod, DECLARED);
     terminate_process(pod, BACKUP);
+    terminate_process(pod, CERTIFICATE);
 }
 
 static void fail_pod(struct pod *pod, const char *why)
@@ -339,6 +341,8 @@ static void keep_running(struct pod *pod)
     start_process(pod, GATE, ARGV("mha4rdb-gate"));
     if (object_at(pod->self.spec, "backup"))
         start_process(pod, BACKUP, ARGV(POD_SELF, "backup"));
+    if (kube_tls_stage_in(pod->self.spec) != TLS_OFF)
+        start_process(pod, CERTIFICATE, ARGV(POD_SELF, "certificate"));
 }
 
 /* The pod's grace period is the only limit: a large server needs time for a clean shutdown. Whatever still runs

@@ -11,7 +11,9 @@
 #include "common/base/program.h"
 #include "common/base/program_path.h"
 #include "db/password.h"
+#include "kube/pod/certificate.h"
 #include "kube/pod/output.h"
+#include "kube/pod/tls_options.h"
 #include "kube/pod/volume.h"
 
 #define GALERA_LIBRARY "libgalera_smm.so"
@@ -155,7 +157,8 @@ static enum error_code write_server_files(const struct kube_pod *pod, const stru
     if (server->engine != &db_postgresql)
         return volume_update(POD_MYSQL_OPTIONS, &text, NULL, err);
     TRY(volume_update(KUBE_ETC "/postgresql.conf", &text, NULL, err));
-    TRY(volume_write(KUBE_ETC "/pg_hba.conf", configure_hba, err));
+    TRY(volume_write(KUBE_ETC "/pg_hba.conf", SPRINTF("%s%s", tls_options_for_hba(pod->spec), configure_hba),
+                     err));
     return volume_write(KUBE_ETC "/pg_ident.conf", "", err);
 }
 
@@ -169,6 +172,7 @@ static enum error_code prepare_server(const struct kube_pod *pod, struct error *
     TRY(check_image(pod->spec, &server, err));
     TRY(find_version(&server, err));
     TRY(read_passwords(&server.passwords, err));
+    TRY(certificate_prepare(pod, err));
     TRY(write_server_files(pod, &server, err));
     TRY(volume_write(KUBE_ETC "/gate.conf", configure_gate, err));
     if (access(POD_SERVER_DATA, F_OK) != 0)

@@ -16,6 +16,7 @@
 #include "kube/pod/output.h"
 #include "kube/pod/server.h"
 #include "kube/pod/volume.h"
+#include "kube/tls.h"
 
 #define APPLICATION_TIMEOUT_S 60
 #define COMMAND_WORDS_MAX 16
@@ -110,13 +111,17 @@ static enum error_code run_client(struct pod_job *job, const char *const *argv, 
 
 /* The one place that says whether a client on the network uses TLS. Left to themselves, the clients would take the
  * certificate that MariaDB and MySQL make up, and get in where an application without TLS is refused. */
-static void choose_transport(const struct db_profile *engine, struct text *options)
+static void choose_transport(const json_t *spec, struct text *options)
 {
-    if (engine == &db_postgresql)
-        setenv("PGSSLMODE", "disable", 1);
-    else /* without TLS, caching_sha2_password needs the server's public key */
-        text_add(options,
-                 engine == &db_mysql ? "ssl-mode = DISABLED\nget-server-public-key\n" : "skip-ssl\n");
+    bool tls = kube_tls_stage_in(spec) != TLS_OFF;
+
+    if (engine_of(spec) == &db_postgresql)
+        setenv("PGSSLMODE", tls ? "prefer" : "disable", 1);
+    else if (engine_of(spec) ==
+             &db_mysql) /* without TLS, caching_sha2_password needs the server's public key */
+        text_add(options, tls ? "ssl-mode = REQUIRED\n" : "ssl-mode = DISABLED\nget-server-public-key\n");
+    else
+        text_add(options, tls ? "ssl\nloose-disable-ssl-verify-server-cert\n" : "skip-ssl\n");
 }
 
 /* `address` NULL: by the socket. The servers resolve no names, so they have no host cache, and failures never block
@@ -132,7 +137,7 @@ static enum error_code try_login(const json_t *spec, const char *address, const 
 
     pod_server_login(user, password, &login);
     if (address)
-        choose_transport(engine, &login);
+        choose_transport(spec, &login);
     if (engine == &db_postgresql) {
         setenv("PGPASSWORD", password, 1);
         setenv("PGDATABASE", database, 1); /* as an argument it could be a connection string */

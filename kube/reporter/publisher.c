@@ -16,6 +16,7 @@
 #include "kube/reporter/report.h"
 #include "kube/reporter/slice.h"
 #include "kube/reporter/strays.h"
+#include "kube/tls.h"
 
 #define REQUEST_MS 5000
 #define AGENT_MS 3000 /* it answers a watch within a second */
@@ -45,7 +46,7 @@ struct publisher {
 };
 
 static pthread_mutex_t pairs_lock = PTHREAD_MUTEX_INITIALIZER;
-static json_t *address_pairs;
+static json_t *address_pairs, *member_addresses;
 static atomic_bool slices_changed;
 
 void publisher_check_slices(void)
@@ -53,11 +54,13 @@ void publisher_check_slices(void)
     slices_changed = true;
 }
 
-void publisher_set_pairs(json_t *pairs)
+void publisher_set_addresses(json_t *members, json_t *pairs)
 {
     pthread_mutex_lock(&pairs_lock);
     json_decref(address_pairs);
     address_pairs = pairs;
+    json_decref(member_addresses);
+    member_addresses = members;
     pthread_mutex_unlock(&pairs_lock);
 }
 
@@ -140,12 +143,15 @@ static enum error_code write_slices(struct publisher *publisher, struct error *e
 {
     const Mha__StatusReply *status = publisher->reply->status;
     json_auto_t *writers = slice_writers(publisher->pod);
-    json_auto_t *readers = slice_readers(publisher->pod, status);
+    json_auto_t *readers = NULL;
     bool held;
 
     if (atomic_exchange(&slices_changed, false))
         publisher->writers.written_us = publisher->readers.written_us = publisher->second_writers.written_us =
             publisher->second_readers.written_us = 0;
+    pthread_mutex_lock(&pairs_lock);
+    readers = slice_readers(publisher->pod, status, member_addresses);
+    pthread_mutex_unlock(&pairs_lock);
     TRY(write_slice(publisher, "primary", &publisher->writers, writers, 0, err));
     TRY(write_second_slice(publisher, "primary" KUBE_SECOND_SUFFIX, &publisher->second_writers,
                            &publisher->writers, err));
@@ -172,6 +178,7 @@ static void write_report(struct publisher *publisher, const struct status_view *
     object_put(report, "declared", json_load_file(KUBE_DECLARED_FILE, 0, NULL) ?: json_object());
     object_put(report, "uid", json_string(publisher->pod->uid));
     object_put(report, "formation", json_integer(object_number(publisher->pod->plan, "formation")));
+    object_put(report, "tls", kube_tls_report());
     object_put(report, "notes", kube_notes_read());
     object_put(report, "volume", json_load_file(KUBE_VOLUME_FILE, 0, NULL));
     object_put(report, "volumeFull", space_in(KUBE_DATA) == SPACE_FULL ? json_true() : NULL);

@@ -5,6 +5,7 @@
  *   sequence         differs in each write, which shows that the pod is alive
  *   notes            contract.h
  *   volume           contract.h; the programs of 0.3.0 do not say it
+ *   tls              kube/tls.h
  *   volumeFull       present if it is
  *   passwordProof    contract.h; missing until the application has logged in to this pod as the primary
  *   declared         contract.h; the programs of 0.3.0 do not say it

@@ -22,6 +22,7 @@
 #include "kube/reporter/report.h"
 #include "kube/reporter/slice.h"
 #include "kube/reporter/strays.h"
+#include "kube/tls.h"
 
 #define TARGETED_FILE KUBE_RUN "/targeted"
 #define MHACTL KUBE_PROGRAMS "/bin/mhactl"
@@ -36,12 +37,12 @@ struct orders {
 };
 
 /* A reader must never find it empty, so it is overwritten first and cut afterwards. */
-static void write_hosts(const struct kube_pod *pod, json_t *slices)
+static void write_hosts(const struct kube_pod *pod, json_t *members)
 {
     int fd = open(KUBE_HOSTS_FILE, O_WRONLY | O_CLOEXEC);
     struct text text = {0};
 
-    slice_hosts(pod, slices, &text);
+    slice_hosts(pod, members, &text);
     if (fd < 0 || write(fd, text.data, text.size) != (ssize_t)text.size ||
         ftruncate(fd, (off_t)text.size) != 0)
         log_warning("cannot write " KUBE_HOSTS_FILE ": %s", strerror(errno));
@@ -123,6 +124,7 @@ static void take_plan(struct orders *orders, json_t *config_maps)
 
     if (plan)
         announce_declared(plan);
+    kube_tls_note_plan(plan);
     if (json_equal(object_at(plan, "order"), orders->order))
         return;
     json_decref(orders->order);
@@ -163,6 +165,8 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
                           .kinds = kinds,
                           .count = pod->arbiter ? 1 : 2,
                           .retry_max_ms = WATCH_RETRY_MAX_MS};
+    /* One that has gone keeps its address: a receiver that waits for DNS cannot be stopped for a failover. */
+    json_t *members = json_object();
     struct orders orders = {0};
     struct run sweeper = {0};
     bool was_locked_out = false;
@@ -186,9 +190,11 @@ static _Noreturn void follow_cluster(const struct kube_pod *pod)
         if (kinds[0].groups && json_object_del(cache.changed, group) == 0) {
             json_auto_t *objects = cache_group(&cache, group);
 
-            write_hosts(pod, locked_out ? NULL : object_at(objects, "EndpointSlice"));
+            json_object_update_new(members, slice_member_addresses(pod, object_at(objects, "EndpointSlice")));
+            write_hosts(pod, locked_out ? NULL : members);
             publisher_check_slices();
-            publisher_set_pairs(slice_pair_addresses(pod, object_at(objects, "EndpointSlice")));
+            publisher_set_addresses(json_deep_copy(members),
+                                    slice_pair_addresses(pod, object_at(objects, "EndpointSlice")));
             take_plan(&orders, object_at(objects, "ConfigMap"));
             strays_see_slice(&strays,
                              !pod->arbiter && slice_has_address(object_at(objects, writers), pod->address),

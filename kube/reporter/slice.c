@@ -20,15 +20,17 @@ json_t *slice_writers(const struct kube_pod *pod)
     return json_pack("[o]", endpoint);
 }
 
-json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status)
+json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status, const json_t *members)
 {
     json_auto_t *endpoints = json_array();
 
     for (size_t i = 0; i < status->n_nodes; i++) {
         const Mha__NodeStatus *node = status->nodes[i];
+        const char *address =
+            kube_family_of(node->database_host)[0] ? node->database_host : object_text(members, node->name);
 
-        if (report_is_reader(status, node) && node->database_host[0])
-            json_array_append_new(endpoints, make_endpoint(pod, node->name, node->database_host));
+        if (report_is_reader(status, node) && node->database_host[0] && address[0])
+            json_array_append_new(endpoints, make_endpoint(pod, node->name, address));
     }
     return json_array_size(endpoints) ? json_incref(endpoints) : slice_writers(pod);
 }
@@ -116,17 +118,30 @@ static void add_host(const struct kube_pod *pod, const char *name, const char *a
     text_add(out, "%s " KUBE_MEMBER_HOST " %s\n", address, name, pod->cluster, pod->namespace, name);
 }
 
-void slice_hosts(const struct kube_pod *pod, json_t *slices, struct text *out)
+json_t *slice_member_addresses(const struct kube_pod *pod, json_t *slices)
 {
-    json_t *slice, *endpoint;
+    json_t *members = json_object(), *slice, *endpoint;
     const char *key;
     size_t i;
 
+    json_object_foreach (slices, key, slice)
+        json_array_foreach (object_at(slice, "endpoints"), i, endpoint) {
+            const char *name = object_text(endpoint, "hostname");
+
+            if (name[0] && strcmp(name, pod->name) != 0 && is_members_family(pod, endpoint) &&
+                !json_object_get(members, name))
+                json_object_set_new(members, name, json_string(object_text(endpoint, "addresses.0")));
+        }
+    return members;
+}
+
+void slice_hosts(const struct kube_pod *pod, json_t *members, struct text *out)
+{
+    const char *name;
+    json_t *address;
+
     text_add(out, "127.0.0.1 localhost\n::1 localhost\n");
     add_host(pod, pod->name, pod->address, out);
-    json_object_foreach (slices, key, slice)
-        json_array_foreach (object_at(slice, "endpoints"), i, endpoint)
-            if (object_at(endpoint, "hostname") && !object_is(endpoint, "hostname", pod->name) &&
-                is_members_family(pod, endpoint))
-                add_host(pod, object_text(endpoint, "hostname"), object_text(endpoint, "addresses.0"), out);
+    json_object_foreach (members, name, address)
+        add_host(pod, name, json_string_value(address), out);
 }

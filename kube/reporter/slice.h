@@ -12,9 +12,10 @@
  * writers. */
 #define SLICE_QUIET_MS 1200
 
-/* New arrays of endpoints. Without a replica, readers go to the primary. */
+/* New arrays of endpoints. Without a replica, readers go to the primary. `members` is as below, for servers that
+ * go by a name. */
 json_t *slice_writers(const struct kube_pod *pod);
-json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status);
+json_t *slice_readers(const struct kube_pod *pod, const Mha__StatusReply *status, const json_t *members);
 
 /* A new {address: the same pod's address in the other family}, from the members' slices, {NAME: slice}. */
 json_t *slice_pair_addresses(const struct kube_pod *pod, json_t *slices);
@@ -29,8 +30,9 @@ bool slice_is_foreign(const json_t *slice);
  * a later primary wrote it. */
 json_t *slice_patch(const json_t *slice, json_t *endpoints, long long formation, long long epoch);
 
-/* /etc/hosts from the members' slices, {NAME: slice}. DNS would keep old addresses for 30 seconds.
- * It has only the family in which the members listen. */
-void slice_hosts(const struct kube_pod *pod, json_t *slices, struct text *out);
+/* A new {pod: address} of the other members, in the family in which they listen, from their slices, {NAME: slice}. */
+json_t *slice_member_addresses(const struct kube_pod *pod, json_t *slices);
+/* /etc/hosts from those. DNS would keep old addresses for 30 seconds. */
+void slice_hosts(const struct kube_pod *pod, json_t *members, struct text *out);
 
 #endif

@@ -77,7 +77,7 @@ def test_helm_waits_fails_and_rolls_back(kube, space, tmp_path):
 
 
 def test_a_setting_that_shuts_everybody_out_is_taken_back(space):
-    db = space.start("mariadb")
+    db = space.start("mariadb", tls={"enabled": False})
     before, old = db.incarnations(), db.primary()
     db.change(settings=SECURE)
     message = db.wait_condition("Stalled", "True", "insecure transport")["message"]

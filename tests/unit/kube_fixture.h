@@ -200,7 +200,7 @@ static inline void begin(int replicas)
                                .wall_time = "now"};
     cluster.resource =
         parse("{'kind': 'MysqlCluster', 'metadata': {'name': 'shop', 'namespace': 'db', 'uid': 'r'},"
-              " 'spec': {'engine': 'mysql', 'storage': {'size': '1Gi'}}}");
+              " 'spec': {'engine': 'mysql', 'storage': {'size': '1Gi'}, 'tls': {'enabled': false}}}");
     object_put(cluster.resource, "spec.replicas", json_integer(replicas));
     leader = parse("{'term': 2, 'epoch': 2, 'leads': true, 'serving': true, 'quiet': true, 'summary': 'it "
                    "serves', 'members': []}");

@@ -35,7 +35,8 @@ static void test_a_lower_epoch_never_wins(void)
 
 static bool reads_at(const Mha__StatusReply *status, const char *address)
 {
-    json_auto_t *endpoints = slice_readers(&pod, status);
+    json_auto_t *members = json_pack("{s:s}", "shop-1", "10.0.0.7");
+    json_auto_t *endpoints = slice_readers(&pod, status, members);
 
     return json_array_size(endpoints) == 1 && object_is(endpoints, "0.addresses.0", address);
 }
@@ -51,6 +52,8 @@ static void test_readers_fall_back_to_the_primary(void)
     Mha__StatusReply status = {.n_nodes = 1, .nodes = (Mha__NodeStatus *[]){&node}};
 
     CU_ASSERT(reads_at(&status, "10.0.0.2"));
+    node.database_host = (char *)"shop-1.shop-members.db.svc";
+    CU_ASSERT(reads_at(&status, "10.0.0.7"));
     status.nodes[0]->database->lag_ms = 3600000; /* a new volume that replays the whole log */
     CU_ASSERT(reads_at(&status, "10.0.0.1"));
     status.nodes[0]->database->lag_ms = 0;
@@ -113,9 +116,10 @@ static void test_hosts_never_have_the_own_old_address(void)
     json_auto_t *slices =
         json_pack("{s:{s:[{s:s s:[s]} {s:s s:[s]}]}}", "shop-members-x", "endpoints", "hostname", "shop-0",
                   "addresses", "10.0.0.9", "hostname", "shop-1", "addresses", "10.0.0.2");
+    json_auto_t *members = slice_member_addresses(&pod, slices);
     struct text text = {0};
 
-    slice_hosts(&pod, slices, &text);
+    slice_hosts(&pod, members, &text);
     CU_ASSERT(strstr(text.data, "\n10.0.0.1 shop-0.shop-members.db.svc shop-0\n10.0.0.2 shop-1.") != NULL);
     CU_ASSERT(!strstr(text.data, "10.0.0.9"));
     text_free(&text);
@@ -168,12 +172,13 @@ static void test_the_second_family_leads_to_the_same_pods(void)
                   member("shop-2", "earlier", "fd00::3"), "b", "endpoints",
                   member("shop-1", "u1", "10.0.0.2"), member("shop-2", "u2", "10.0.0.3"));
     json_auto_t *pairs = slice_pair_addresses(&pod, slices);
+    json_auto_t *members = slice_member_addresses(&pod, slices);
     struct text text = {0};
 
     CU_ASSERT(second_family_has(NULL, "10.0.0.1", "fd00::1"));
     CU_ASSERT(second_family_has(pairs, "10.0.0.2", "fd00::2"));
     CU_ASSERT(second_family_has(pairs, "10.0.0.3", "fd00::1"));
-    slice_hosts(&pod, slices, &text);
+    slice_hosts(&pod, members, &text);
     CU_ASSERT(strstr(text.data, "\n10.0.0.2 shop-1.") && !strstr(text.data, "fd00"));
     text_free(&text);
 }

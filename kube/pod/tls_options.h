@@ -1,0 +1,26 @@
+/* tls_options.h - what a pod's stage of TLS (kube/tls.h) adds to its configuration. Pure. */
+#ifndef MHA_KUBE_POD_TLS_OPTIONS_H
+#define MHA_KUBE_POD_TLS_OPTIONS_H
+
+#include "common/base/text.h"
+#include "kube/tls.h"
+
+/* The pod's own copies. PostgreSQL would refuse the mode of the Secret's, and that may vanish. */
+#define POD_TLS_SERVER KUBE_ETC "/server.pem"
+#define POD_TLS_TRUSTED KUBE_ETC "/ca.pem"
+#define POD_TLS_OPTIONS KUBE_ETC "/tls.conf"
+
+/* `host` of agent.conf's group `database`, and how the other servers are verified. */
+void tls_options_for_agent(const struct kube_pod *pod, struct text *out);
+/* The last line of the server's file, which includes POD_TLS_OPTIONS. */
+void tls_options_include(const json_t *spec, struct text *out);
+/* POD_TLS_OPTIONS. What all servers must have alike follows the `planned` stage, and needs no restart. */
+void tls_options_for_server(const json_t *spec, enum tls_stage planned, struct text *out);
+/* To follow other options of Galera's provider. */
+const char *tls_options_for_provider(const json_t *spec);
+/* The first lines of pg_hba.conf. */
+const char *tls_options_for_hba(const json_t *spec);
+/* SQL by which the running server reads the three files again. Nothing is logged. */
+const char *tls_options_reload(const json_t *spec);
+
+#endif
