@@ -108,6 +108,9 @@ static void resolve_host(const struct setting_reading *at)
     struct ip_address number;
     bool numeric;
 
+    /* The operator's pods have all members' names in /etc/hosts, and certificates for no address. */
+    if (remedy_is_for_pod() && text_ends_with(host, ".svc"))
+        return;
     db_resolve_host(at->file, at->given, at->field);
     colon = strchr(host, ':');
     last = strrchr(host, ':');
