@@ -28,6 +28,12 @@ ALL_ENGINES = [*ENGINES, "galera"]
 BEGIN = "-----BEGIN CERTIFICATE-----"
 
 
+@pytest.fixture(autouse=True)
+def plain_by_default(monkeypatch):
+    """libpq would take TLS where it is offered."""
+    monkeypatch.setenv("PGSSLMODE", "disable")
+
+
 class Verifying(Database):
     """Its connections verify the name, by the ConfigMap's CA as it is at that moment."""
 
