@@ -10,7 +10,8 @@
  *
  * A report's "tls" is missing if the pod's programs know nothing of this. Otherwise it may have:
  *   certificate, trusted   kube_tls_certificate_mark() and kube_tls_trust_mark() of what the pod has taken over
- *   failure                why its running server has not loaded them */
+ *   failure                why its running server has not loaded them
+ *   keyKind                for the pod itself: that of all certificates that its server has had; -1: they differ */
 #ifndef MHA_KUBE_TLS_H
 #define MHA_KUBE_TLS_H
 

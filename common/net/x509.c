@@ -384,6 +384,8 @@ static void describe_one(const X509 *certificate, struct x509_facts *facts)
     print_names(certificate, facts->names, sizeof facts->names);
     facts->from_s = print_time(X509_get0_notBefore(certificate), facts->from);
     facts->until_s = print_time(X509_get0_notAfter(certificate), facts->until);
+    if (X509_get0_pubkey(certificate))
+        facts->key_kind = EVP_PKEY_get_base_id(X509_get0_pubkey(certificate));
     if (X509_digest(certificate, EVP_sha256(), digest, &size))
         text_to_hex(facts->fingerprint, digest, size);
     ERR_clear_error();

@@ -70,6 +70,7 @@ struct x509_facts {
     char names[2048];               /* likewise, with blanks between them */
     char from[24], until[24];       /* 2026-01-31T12:00:00Z */
     long long from_s, until_s;      /* the same as Unix times */
+    int key_kind;                   /* OpenSSL's number for RSA, ECDSA and so on */
     char fingerprint[65];           /* SHA-256, in hexadecimal */
 };
 /* false: there is no certificate of that number; the first is 0. */

@@ -10,6 +10,7 @@
 #include "common/status/json.h"
 #include "kube/operator/certificates.h"
 #include "kube/operator/encryption.h"
+#include "kube/operator/owners.h"
 
 #define OWN_PACE_US MS_TO_US(600000)
 #define GIVEN_PACE_US MS_TO_US(10000)
@@ -61,9 +62,8 @@ static enum error_code read_own_secret(struct api_client *api, const struct clus
                                        const char *suffix, json_t **secret, struct error *err)
 {
     TRY(read_secret(api, cluster, SPRINTF("%s%s", cluster->name, suffix), secret, err));
-    if (*secret && (object_at(*secret, "metadata.ownerReferences.0") ||
-                    strcmp(object_label(*secret, KUBE_MANAGER_LABEL), "mha4rdb") != 0 ||
-                    strcmp(object_label(*secret, KUBE_CLUSTER_LABEL), cluster->name) != 0))
+    if (*secret &&
+        (!owners_is_needed(*secret) || strcmp(object_label(*secret, KUBE_CLUSTER_LABEL), cluster->name) != 0))
         return error_set(err, ERR_REFUSED,
                          "Secret %s: it exists and is not this cluster's; delete it, or choose another name",
                          object_name(*secret));

@@ -16,8 +16,7 @@
 
 #define PARTITION_S 5 /* a member that has just joined is unreachable for a moment too */
 
-    static struct verdict
-    verdict_of(const char *status, const char *reason, const char *message)
+static struct verdict verdict_of(const char *status, const char *reason, const char *message)
 {
     struct verdict verdict = {.status = status, .reason = reason};
 

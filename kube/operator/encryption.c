@@ -126,6 +126,13 @@ const char *encryption_why_stuck(const struct cluster *cluster, char message[SEN
                      instance->name, cluster->programs_image);
             return "ProgramsTooOld";
         }
+    EACH_INSTANCE (instance, cluster)
+        if (!trouble && object_at(instance->report, "tls.failure") &&
+            !render_is_outdated(cluster, cluster->plan, instance)) {
+            snprintf(message, SENTENCE_BYTES, "%s has not loaded the new certificate: %s", instance->name,
+                     object_text(instance->report, "tls.failure"));
+            return "CertificateNotLoaded";
+        }
     if (!trouble)
         return NULL;
     snprintf(message, SENTENCE_BYTES, "%s", object_text(trouble, "message"));
@@ -146,9 +153,8 @@ const char *encryption_why_pending(const struct cluster *cluster, char message[S
     }
     if (!behind)
         return NULL;
-    snprintf(message, SENTENCE_BYTES, "waiting for %s to %s: %s", behind->name,
-             trusting ? "trust the new CA" : "load the new certificate",
-             json_string_value(object_at(behind->report, "tls.failure"))
-                 ?: "the kubelet can take two minutes to update a pod's copy");
+    snprintf(message, SENTENCE_BYTES,
+             "waiting for %s to %s; the kubelet can take two minutes to update a pod's copy", behind->name,
+             trusting ? "trust the new CA" : "load the new certificate");
     return "RenewingCertificate";
 }

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "kube/operator/volumes.h"
 #include "kube/operator/encryption.h"
+#include "kube/operator/volumes.h"
 
 bool plan_majority_is_lost(const struct cluster *cluster)
 {

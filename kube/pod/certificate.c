@@ -84,6 +84,15 @@ static enum error_code write_report(const json_t *report, struct error *err)
     return write_copy(KUBE_TLS_REPORT_FILE, json_string_value(text), &(bool){false}, err);
 }
 
+static int find_key_kind(void)
+{
+    json_auto_t *server = read_file(POD_TLS_SERVER);
+    struct x509_facts facts = {0};
+
+    x509_describe(json_string_value(server), 0, &facts);
+    return facts.key_kind;
+}
+
 enum error_code certificate_prepare(const struct kube_pod *pod, struct error *err)
 {
     json_auto_t *input = NULL, *report = NULL;
@@ -96,6 +105,7 @@ enum error_code certificate_prepare(const struct kube_pod *pod, struct error *er
     TRY(copy_input(pod, input, report, &(bool){false}, err));
     if (!object_at(report, "certificate"))
         return error_set(err, ERR_REFUSED, "the Secret %s-mha4rdb-tls has no certificate yet", pod->cluster);
+    object_put(report, "keyKind", json_integer(find_key_kind()));
     return write_report(report, err);
 }
 
@@ -119,6 +129,20 @@ static void report_failure(const struct error *err)
     write_report(report, NULL);
 }
 
+/* Galera reloads into the same context, where OpenSSL keeps one certificate for each kind of key. So it may go on
+ * presenting the old one, whose CA must stay trusted. */
+static void check_key_kind(const struct kube_pod *pod, json_t *report)
+{
+    if (!engine_of(pod->spec)->galera || object_number(report, "keyKind") == find_key_kind())
+        return;
+    object_put(report, "keyKind", json_integer(-1));
+    json_object_del(report, "certificate");
+    object_put(report, "failure",
+               json_sprintf("Galera takes another kind of key only when it starts; run: kubectl rollout "
+                            "restart -n %s statefulset %s",
+                            pod->namespace, pod->cluster));
+}
+
 /* A server that is down holds up nobody. It may be starting with the old files, so it stays `stale`. */
 static enum error_code follow_input(const struct kube_pod *pod, const json_t *input, json_t *report,
                                     bool *stale, struct error *err)
@@ -126,9 +150,10 @@ static enum error_code follow_input(const struct kube_pod *pod, const json_t *in
     TRY(copy_input(pod, input, report, stale, err));
     if (*stale && pod_server_accepts(engine_of(pod->spec))) {
         TRY(reload_server(pod->spec, err));
-        log_notice("the server has loaded the certificate %s", object_text(report, "certificate"));
+        log_notice("the server has read its certificate and its CAs again");
         *stale = false;
     }
+    check_key_kind(pod, report);
     return write_report(report, err);
 }
 

@@ -25,7 +25,7 @@ from test_backup import CLAIM, backed_up
 
 pytestmark = pytest.mark.full
 ALL_ENGINES = [*ENGINES, "galera"]
-BEGIN = "-----BEGIN CERTIFICATE-----"
+BEGIN, END = "-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----\n"
 
 
 @pytest.fixture(autouse=True)
@@ -202,7 +202,18 @@ def test_required_tls_through_a_change_of_the_ca(space, engine):
         return presented(db) == old or root.pem in db.path(slow, "/etc/mha4rdb/ca.pem").read_text()
     stays("no server presents what one pod does not trust", safe, 6)
     hurry_until(db, "all present the new certificate", lambda: presented(db) == {serial})
-    hurry_until(db, "the old CA is gone", lambda: "mha4rdb" not in str(x509.load_pem_x509_certificate(db.authorities().encode()).subject))
+    if engine == "galera":
+        message = db.wait_condition("UpToDate", "False", "another kind of key", 30)["message"]
+        assert db.incarnations() == before and not db.client.failures
+        db.kube.kubectl(*message.split("run: kubectl ")[1].split())
+        wait_for("all have restarted", lambda: not set(before.values()) & set(db.incarnations().values()), 180, 1)
+        db.verify(120)
+        before = db.incarnations()
+        db.client.failures.clear()
+        data, serial = issue(space, root, root, key=rsa.generate_private_key(65537, 2048))
+        store(space, data)
+        hurry_until(db, "all present the renewal", lambda: presented(db) == {serial})
+    hurry_until(db, "the old CA is gone", lambda: db.authorities() == data["tls.crt"].partition(END)[2] + root.pem)
     db.wait_condition("UpToDate", timeout_s=60)
     assert db.incarnations() == before and not db.client.failures
 
