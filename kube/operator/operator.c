@@ -94,9 +94,9 @@ static bool serve_next_cluster(struct cache *cache, struct cluster cluster, json
             const char *uid = object_text(resource, "metadata.uid");
             json_t *state = json_incref(json_object_get(*states, uid));
 
-            if (!state) /* the refreshes are spread out */
-                state =
-                    json_pack("{s:{} s:o}", "memory", "refresh", in_ms((unsigned)(random() % REFRESH_MS)));
+            if (!state) /* it queues behind the others, and the refreshes are spread out */
+                state = json_pack("{s:{} s:o s:o}", "memory", "earliest", in_ms(0), "refresh",
+                                  in_ms((unsigned)(random() % REFRESH_MS)));
             json_object_set_new(living, uid, state);
             if (json_object_get(cache->changed, group))
                 json_object_del(state, "due");

@@ -111,7 +111,7 @@ def test_the_operator_stays_small_with_50_clusters_and_large_objects(kube, space
         space.create("configmaps", {"metadata": {"name": "later-%d" % number, "labels": {CLUSTER_LABEL: "later"}}, "data": {"x": "x" * 10**6}})
     others = [space.database("mariadb", name, **NOWHERE) for name in ["later"] + ["c%d" % number for number in range(2, 50)]]
     for other in others:
-        wait_for("the operator has seen its pods", lambda: other.status().get("replicas") == 3, 120, 0.3)
+        wait_for("the operator has seen its pods", lambda: other.status().get("replicas") == 3, 400, 1)
         space.patch("configmaps", other.name + "-reports", {"data": {"%s-%d" % (other.name, i): report for i in range(3)}})
     check_peak("with 50 clusters and 40 large ConfigMaps")
 
@@ -123,7 +123,7 @@ def test_the_operator_stays_small_with_50_clusters_and_large_objects(kube, space
         for name in space.list(kind, labelSelector=CLUSTER_LABEL + "=c5"):
             space.patch(kind, name, {"metadata": {"annotations": {"mha4rdb.io/note": "x" * 250000}}})
     for other, culprit in zip(others[1:], ("ConfigMap c2-reports", "Pod c3-0", "DatabaseCluster c4", "")):
-        other.wait_condition("Stalled", "True", culprit + " is too large", 60)
+        other.wait_condition("Stalled", "True", culprit + " is too large", 120)
     check_peak("with large parts of clusters")
 
     space.kill_operator()  # a new one reads everything at once
@@ -131,6 +131,6 @@ def test_the_operator_stays_small_with_50_clusters_and_large_objects(kube, space
     others[3].change(affinity=None)
     db.change(serviceType="NodePort")
     for other in (others[0], others[1], others[3]):
-        other.wait_condition("Ready", "False", "has not formed yet", 90)
-    db.verify(90)
+        other.wait_condition("Ready", "False", "has not formed yet", 180)
+    db.verify(180)
     check_peak("after a restart")
