@@ -11,6 +11,7 @@ from kubebed import REPOSITORY, stays, wait_for
 from kubebed.api import holds
 from kubebed.database import CLUSTER_LABEL
 from test_tenants import admission_policy
+from test_tls import hurry_until
 
 pytestmark = pytest.mark.full
 LAST_RELEASE = Path(REPOSITORY, "tests/cluster/upgrade/RELEASES").read_text().split()[-1]
@@ -57,7 +58,7 @@ def test_each_kind_is_deleted_and_then_the_primary_dies(space):
             if kind == "endpointslices":
                 wait_for("the primary fills it at once", db.endpoints, 5, 0.1)
             if kind == "secrets":
-                db.wait_condition("Ready", "False", timeout_s=30)
+                hurry_until(db, "the pods have the new Secrets", lambda: not db.trouble())
             db.wait_healthy(180)
             if kind in ("secrets", "services"):  # a new password, or a new address
                 db.client.stop()
@@ -71,7 +72,7 @@ def test_each_kind_is_deleted_and_then_the_primary_dies(space):
 def test_the_primary_dies_while_the_pods_have_revoked_tokens(space, programs):
     """Today's pods also lose their watches, as all do within five minutes."""
     archive = Path(REPOSITORY, "build/releases", programs, "build/image/mha4rdb.tar")
-    db = space.start("mariadb", **{} if programs == "today" else {"programsImage": space.kube.our_image(archive)})
+    db = space.start("mariadb", **{} if programs == "today" else {"programsImage": space.kube.our_image(archive), "tls": {"enabled": False}})
     old, pods = db.primary(), db.incarnations()
     with space.without_operator():
         space.delete("serviceaccounts", "shop-mha4rdb")
@@ -121,7 +122,8 @@ def test_objects_of_others_are_used_or_explained_but_never_written(space):
     # Neighbours that want its names, and one whose name only looks as if it did.
     nowhere, service = dict(replicas=1, nodeSelector={"no": "node"}), version("services", "shop-primary")
     space.create("secrets", {"metadata": {"name": "shop-primary-app"}, "stringData": {"password": "chosen"}})
-    neighbours = [space.database("mariadb", "rival", masterService="shop-primary", **nowhere), space.database("mariadb", kind="MysqlCluster", **nowhere)]
+    neighbours = [space.database("mariadb", "rival", masterService="shop-primary", **nowhere),
+                  space.database("mariadb", kind="MysqlCluster", **nowhere)]
     for each in neighbours:
         each.wait_condition("UpToDate", "False", "belongs to another resource, the DatabaseCluster shop", 60)
     space.database("mariadb", "shop-primary", **nowhere).wait_condition("Ready", "False", "didn't match Pod's node affinity", 60)

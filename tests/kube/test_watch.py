@@ -65,7 +65,8 @@ def server(tmp_path):
         made.seen = lambda verb, kind: [each for each in list(made.requests) if (each.verb, each.kind) == (verb, kind)]
         threading.Thread(target=made.serve_forever, daemon=True).start()
         operator = subprocess.Popen(["unshare", "--mount", "sh", "-ec", START, REPOSITORY + "/build/release/mha4rdb-kube"], cwd=tmp_path, env={
-            "PATH": "/usr/bin:/bin", "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(made.server_port), "MHA4RDB_IMAGE": "image"})
+            "PATH": "/usr/bin:/bin", "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(made.server_port),
+            "MHA4RDB_IMAGE": "image"})
         try:
             wait_for("it watches", lambda: made.seen("watch", "serviceaccounts"), 30, 0.1)
             yield made
