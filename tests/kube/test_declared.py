@@ -10,8 +10,10 @@ import yaml
 from kubebed import ENGINES, REPOSITORY, wait_for
 from kubebed.api import Refused, holds
 from kubebed.database import SQL_ERRORS
+from test_backup import CLAIM, backed_up
 
 pytestmark = pytest.mark.full
+EXAMPLE = yaml.safe_load(Path(REPOSITORY, "chart/examples/accounts.yaml").read_text())
 ODD, ODD_DATABASE = "O'b \"r`-%", "My_\"d'b`%"
 PASSWORDS = ["first 'a\\b\" $$secret", "second-secret"]
 MYSQL_SCRIPT = """CREATE TABLE seeds (k INT AUTO_INCREMENT PRIMARY KEY, v VARCHAR(20)) CHARACTER SET utf8mb4;
@@ -141,15 +143,34 @@ def test_declarations_are_applied_and_taken_back(space, engine):
     db.check_rows()
 
 
+def test_the_postgresql_example_and_its_restore(space):
+    spec = {field: EXAMPLE["spec"][field] for field in ("databases", "accounts", "initSQL")}
+    space.shared_claim("backups")
+    space.create("secrets", {"metadata": {"name": "etl"}, "stringData": {"password": PASSWORDS[1]}})
+    db = space.start("postgresql", replicas=1, backup=CLAIM, **spec)
+    db.sql("INSERT INTO customers VALUES (1, 'Ada')")
+    login(db, username="etl", password=PASSWORDS[1], database="reports").sql("CREATE TABLE sums AS SELECT 7")
+    db.client.stop()
+    backed_up(db)
+
+    # It has the same script, and no longer declares etl.
+    other = space.database("postgresql", "store", replicas=1, restore={"cluster": "shop", **CLAIM}, initSQL=spec["initSQL"], accounts=spec["accounts"][1:])
+    other.wait_healthy(120)
+    assert other.sql("SELECT name FROM customers") == [("Ada",)] and db.acknowledged() <= other.keys()
+    assert "initSQL" not in space.log("store-0")
+    assert login(other, **space.secret("store-account-analyst")).sql("SELECT * FROM sums") == [(7,)]
+    assert "authentication failed" in refusal(login(other, **space.secret("shop-account-analyst")))
+    assert "not permitted" in refusal(login(other, username="etl", password=PASSWORDS[1]))
+
+
 def test_what_the_schema_refuses(kube):
-    example = yaml.safe_load(Path(REPOSITORY, "chart/examples/accounts.yaml").read_text())
     kube.define_resources()
 
     def apply(**spec):
         kube.request("POST", "/apis/mha4rdb.io/v1/namespaces/default/databaseclusters?dryRun=All&fieldValidation=Strict",
-                     {**example, "spec": {**example["spec"], "databases": [], **spec}})
+                     {**EXAMPLE, "spec": {**EXAMPLE["spec"], "databases": [], **spec}})
 
-    apply(databases=example["spec"]["databases"])
+    apply(databases=EXAMPLE["spec"]["databases"])
     for words, spec in [
             *(("reserved", {"accounts": [{"name": name}]}) for name in ("root", "Postgres", "mha4rdb_x", "mysql.sys", "pg_monitor", "PUBLIC")),
             *(("reserved", {"databases": [{"name": name}]}) for name in ("mysql", "template1", "mha4rdb")),
