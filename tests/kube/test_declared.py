@@ -121,7 +121,8 @@ def test_declarations_are_applied_and_taken_back(space, engine):
     assert "denied" in refusal(etl, "DELETE FROM seeds") and "denied" in refusal(reader, "SELECT * FROM writes")
     assert reader.sql("SELECT COUNT(*) FROM seeds") == [(2,)], "the script's grant was never declared"
     for pod in db.pods():
-        wait_for(pod + " has locked it", lambda: any(word in (refusal(owner, address=db.address(pod)) or "") for word in ("locked", "not permitted")), 20, 0.5)
+        wait_for(pod + " has locked it", lambda: any(word in (refusal(owner, address=db.address(pod)) or "") for word in ("locked", "not permitted")),
+                 20, 0.5)
 
     # Nothing is declared any more, and the data stays.
     db.change(databases=None, accounts=None)
@@ -154,7 +155,8 @@ def test_the_postgresql_example_and_its_restore(space):
     backed_up(db)
 
     # It has the same script, and no longer declares etl.
-    other = space.database("postgresql", "store", replicas=1, restore={"cluster": "shop", **CLAIM}, initSQL=spec["initSQL"], accounts=spec["accounts"][1:])
+    other = space.database("postgresql", "store", replicas=1, restore={"cluster": "shop", **CLAIM},
+                           initSQL=spec["initSQL"], accounts=spec["accounts"][1:])
     other.wait_healthy(120)
     assert other.sql("SELECT name FROM customers") == [("Ada",)] and db.acknowledged() <= other.keys()
     assert "initSQL" not in space.log("store-0")
