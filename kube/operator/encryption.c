@@ -40,10 +40,23 @@ static void widen_spread(struct spread *spread, enum tls_stage stage)
     spread->highest = MAX(spread->highest, (int)stage);
 }
 
+static const json_t *find_proven(const struct cluster *cluster)
+{
+    return cluster->plan ? object_at(cluster->plan, "proven")
+                         : object_at(cluster->resource, "status.workingSpec");
+}
+
+/* A Galera server with socket.dynamic cannot join peers of which some have that and some only TLS: it reaches one of
+ * them as tcp:// and as ssl://, and is refused as a duplicate. Only the way down would ask for that. */
+static bool must_stay_on(const struct cluster *cluster, const json_t *plan)
+{
+    return object_is(cluster->spec, "engine", "galera") && object_number(plan, "size") > 1 &&
+           kube_tls_stage_in(find_proven(cluster)) >= TLS_VERIFIED;
+}
+
 static struct spread find_spread(const struct cluster *cluster, const json_t *plan)
 {
-    const json_t *proven = cluster->plan ? object_at(cluster->plan, "proven")
-                                         : object_at(cluster->resource, "status.workingSpec");
+    const json_t *proven = find_proven(cluster);
     struct spread spread = {.lowest = TLS_REQUIRED, .highest = -1};
 
     if (cluster->plan)
@@ -67,6 +80,8 @@ static enum tls_stage find_next_stage(const struct cluster *cluster, const json_
     const struct spread spread = find_spread(cluster, plan);
     int wanted = (int)encryption_wanted(cluster, plan);
 
+    if (must_stay_on(cluster, plan))
+        wanted = MAX(wanted, TLS_VERIFIED);
     if (spread.highest < 0)
         return (enum tls_stage)wanted;
     if (spread.old && !spread.able)
@@ -115,8 +130,16 @@ const char *encryption_why_stuck(const struct cluster *cluster, char message[SEN
 {
     const json_t *trouble = object_at(cluster->memory, "tls.trouble");
 
-    if (!cluster->plan || encryption_wanted(cluster, cluster->plan) == TLS_OFF)
+    if (!cluster->plan)
         return NULL;
+    if (encryption_wanted(cluster, cluster->plan) == TLS_OFF) {
+        if (!must_stay_on(cluster, cluster->plan))
+            return NULL;
+        snprintf(message, SENTENCE_BYTES,
+                 "a running Galera cluster cannot give up TLS; set spec.tls.enabled to true again, or delete "
+                 "the resource, which keeps its volumes, and create it again once its pods have ended");
+        return "TlsStaysOn";
+    }
     EACH_INSTANCE (instance, cluster)
         if (has_old_programs(instance) && instance_is_planned(instance, cluster->plan) &&
             !render_is_outdated(cluster, cluster->plan, instance)) {

@@ -298,8 +298,14 @@ def test_tls_is_switched_on_and_off(space, engine):
     plain.change(tls={"enabled": True})
     plain.verify(300)
     assert replication_verifies(plain) and plain.acknowledged() & db.keys()
+    before = plain.incarnations()
     plain.change(tls={"enabled": False})
-    plain.verify(300)
-    assert not space.get("configmaps", "shop-ca") and not replication_verifies(plain)
+    if engine == "galera":
+        plain.wait_condition("Stalled", "True", "cannot give up TLS", 90)
+        assert plain.incarnations() == before
+        plain.check_rows()
+    else:
+        plain.verify(300)
+        assert not space.get("configmaps", "shop-ca") and not replication_verifies(plain)
     assert "failover" not in plain.changes_since(epoch)
     assert not [event["message"] for event in plain.events() if event["reason"] == "TrialFailed" or "no replica can follow" in event["message"]]

@@ -271,6 +271,19 @@ static void test_stages_are_never_skipped(void)
     CU_ASSERT(follow_operator() == 9 && stage_of(primary) == TLS_OFF && says("UpToDate", "UpToDate", ""));
 }
 
+static void test_galera_keeps_tls(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.engine", "'galera'");
+    set(cluster.resource, "spec.tls", "{'enabled': true}");
+    set(cluster.memory, "tls", "{'certificate': 'c'}");
+    for (int pod = 0; pod < 3; pod++)
+        set(object_at(reports, names[pod]), "tls", "{'certificate': 'c'}");
+    CU_ASSERT(follow_operator() == 6);
+    set(cluster.resource, "spec.tls", "{'enabled': false}");
+    CU_ASSERT(follow_operator() == 0 && says("Stalled", "TlsStaysOn", "delete the resource"));
+}
+
 static void test_the_default(void)
 {
     json_auto_t *old = parse("{}"), *new = parse("{'defaults': 2}");
@@ -309,6 +322,7 @@ int main(void)
     CU_ADD_TEST(suite, test_lost_secrets);
     CU_ADD_TEST(suite, test_the_users_secret);
     CU_ADD_TEST(suite, test_stages_are_never_skipped);
+    CU_ADD_TEST(suite, test_galera_keeps_tls);
     CU_ADD_TEST(suite, test_the_default);
     CU_ADD_TEST(suite, test_the_setting_waits_for_the_replicas);
     CU_basic_set_mode(CU_BRM_VERBOSE);
