@@ -8,6 +8,8 @@
 #include "kube/operator/plan.h"
 #include "kube/operator/render.h"
 
+#define MEBIBYTE 1048576
+
 json_t *changes_event(bool warning, const char *reason, const char *message)
 {
     return json_pack("{s:s s:s s:o}", "type", warning ? "Warning" : "Normal", "reason", reason, "message",
@@ -212,13 +214,19 @@ static void grow_volumes(const struct cluster *cluster, json_t *changes)
     if (json_array_size(changes) == 0 && is_settled(set) && size_differs(set, SET_VOLUME_SIZE, size))
         object_put(add_change(changes, API_DELETE, set, delete_options(set, "Orphan")), "event",
                    changes_event(false, "GrowingVolumes", "asking for volumes of the new size"));
-    EACH_INSTANCE (instance, cluster)
-        if (!instance->arbiter && instance_is_wanted(instance, cluster) &&
-            object_is(instance->claim, "status.phase", "Bound") &&
-            size_differs(instance->claim, request, size) &&
-            object_quantity(instance->claim, "status.capacity.storage") < size - 1)
+    EACH_INSTANCE (instance, cluster) {
+        double capacity = object_quantity(instance->claim, "status.capacity.storage"),
+               least = capacity + MEBIBYTE;
+
+        if (instance->arbiter || !instance_is_wanted(instance, cluster) ||
+            !object_is(instance->claim, "status.phase", "Bound"))
+            continue;
+        if (capacity < size - 1 && size_differs(instance->claim, request, size))
             add_patch(changes, instance->claim, request,
                       json_incref(object_at(cluster->spec, "storage.size")));
+        else if (capacity >= size - 1 && object_quantity(instance->claim, request) > least + 1)
+            add_patch(changes, instance->claim, request, json_sprintf("%.0f", least));
+    }
 }
 
 json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct next *next, bool refresh)

@@ -30,6 +30,13 @@ unsigned cluster_family_count(const struct cluster *cluster)
     return object_at(cluster->spec, "ipFamilies.1") ? 2 : 1;
 }
 
+/* The status outlives a plan that is deleted. */
+json_t *cluster_proven(const struct cluster *cluster)
+{
+    return cluster->plan ? object_at(cluster->plan, "proven")
+                         : object_at(cluster->resource, "status.workingSpec");
+}
+
 bool cluster_owns(const struct cluster *cluster, const json_t *object)
 {
     return object_find(object_at(object, "metadata.ownerReferences"), "uid",

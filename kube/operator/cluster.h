@@ -18,6 +18,7 @@
 /* Annotations */
 #define KUBE_DIGEST KUBE_GROUP "/digest"     /* of an object as it was rendered */
 #define KUBE_REVISION KUBE_GROUP "/revision" /* of the user's choices that a pod was started with */
+#define KUBE_CHOICES KUBE_GROUP "/choices"   /* the same without a request for a restart: trial_name() */
 #define KUBE_FOUNDING KUBE_GROUP "/founding" /* of the plan by which a pod would form the group */
 #define KUBE_PINNED KUBE_GROUP "/programs"   /* a pod's programs' image, before any webhook rewrote it */
 #define KUBE_JOINED KUBE_GROUP "/joined"     /* a claim is a member's ("true") or was one's ("false") */
@@ -72,6 +73,8 @@ json_t *cluster_object(const struct cluster *cluster, const char *kind, const ch
 /* The slice of the Service for writers or readers, in the first family or in the second; NULL: none. */
 json_t *cluster_slice(const struct cluster *cluster, bool writers, unsigned family);
 unsigned cluster_family_count(const struct cluster *cluster);
+/* The choices of the last spec that worked (trial.h); NULL: none is known. */
+json_t *cluster_proven(const struct cluster *cluster);
 bool cluster_owns(const struct cluster *cluster, const json_t *object);
 /* The one that clients can write to; NULL: none is known. */
 const struct instance *cluster_primary(const struct cluster *cluster);

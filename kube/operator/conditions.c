@@ -122,6 +122,8 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
             verdict_of("False", "NoApplicationAccount", object_text(report, "notes.application")));
     if (troubles_in_credentials(cluster, verdict.message))
         return verdict_of("False", "WrongCredentials", verdict.message);
+    if (object_at(report, "volume") && !object_at(report, "passwordProof")) /* 0.3.0 reports neither */
+        return verdict_of("False", "TryingLogin", "the primary has not tried the application's login yet");
     return verdict_of("True", "Serving", object_text(report, "summary"));
 }
 
@@ -256,13 +258,16 @@ static json_t *make_conditions(const struct cluster *cluster, const json_t *plan
 /* A volume may be larger than was asked for, and that must not keep the spec from going back. */
 static json_t *find_volume_size(const struct cluster *cluster)
 {
-    json_t *largest = NULL;
+    json_t *largest = NULL, *before = object_at(cluster->resource, "status.volumeSize");
 
     EACH_INSTANCE (instance, cluster) {
         json_t *asked = object_at(instance->claim, "spec.resources.requests.storage");
         json_t *given = object_at(instance->claim, "status.capacity.storage");
         json_t *reached = asked && object_quantity(asked, "") < object_quantity(given, "") ? asked : given;
 
+        if (object_quantity(asked, "") > object_quantity(given, "") && object_quantity(before, "") > 0 &&
+            object_quantity(before, "") < object_quantity(reached, ""))
+            reached = before; /* it has yet to grow */
         if (!instance->arbiter && instance_is_planned(instance, cluster->plan) &&
             object_quantity(reached, "") > object_quantity(largest, ""))
             largest = reached;

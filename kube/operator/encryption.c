@@ -40,23 +40,17 @@ static void widen_spread(struct spread *spread, enum tls_stage stage)
     spread->highest = MAX(spread->highest, (int)stage);
 }
 
-static const json_t *find_proven(const struct cluster *cluster)
-{
-    return cluster->plan ? object_at(cluster->plan, "proven")
-                         : object_at(cluster->resource, "status.workingSpec");
-}
-
 /* A Galera server with socket.dynamic cannot join peers of which some have that and some only TLS: it reaches one of
  * them as tcp:// and as ssl://, and is refused as a duplicate. Only the way down would ask for that. */
 static bool must_stay_on(const struct cluster *cluster, const json_t *plan)
 {
     return object_is(cluster->spec, "engine", "galera") && object_number(plan, "size") > 1 &&
-           kube_tls_stage_in(find_proven(cluster)) >= TLS_VERIFIED;
+           kube_tls_stage_in(cluster_proven(cluster)) >= TLS_VERIFIED;
 }
 
 static struct spread find_spread(const struct cluster *cluster, const json_t *plan)
 {
-    const json_t *proven = find_proven(cluster);
+    const json_t *proven = cluster_proven(cluster);
     struct spread spread = {.lowest = TLS_REQUIRED, .highest = -1};
 
     if (cluster->plan)

@@ -46,7 +46,8 @@ static void leave_out(struct walk *walk, const char *path, const char *reason)
 static bool is_refused(struct walk *walk, const char *path, const json_t *value)
 {
     /* As manifests that were read back from Kubernetes have them. */
-    bool is_default = json_is_false(value) != (strstr(path, "automount") != NULL) && json_is_boolean(value);
+    bool is_default = json_is_false(value) != (strcmp(path, "spec.automountServiceAccountToken") == 0) &&
+                      json_is_boolean(value);
 
     for (size_t i = 0; i < sizeof refusals / sizeof refusals[0] && !is_default; i++) {
         if (fnmatch(refusals[i].pattern, path, FNM_EXTMATCH) == 0) {

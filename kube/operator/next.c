@@ -221,7 +221,7 @@ static bool update_pods(const struct cluster *cluster, const json_t *plan, struc
         out->despite_budget = true;
         return true;
     }
-    if (outdated && subject)
+    if (subject)
         return choose_step(out, NEXT_WAIT, NULL, "Updating", "trying the new spec on %s", subject->name);
     return outdated && wait_for_others(cluster, "Updating", out);
 }

@@ -46,11 +46,11 @@ const char *plan_why_no_reform(const struct cluster *cluster)
     return NULL;
 }
 
-/* A cluster keeps its programs when the operator is upgraded. */
-static const char *choose_programs(const struct cluster *cluster)
+/* For a spec that names none. A cluster keeps its programs when the operator is upgraded. */
+static const char *default_programs(const struct cluster *cluster)
 {
     const char *const choices[] = {
-        object_text(cluster->spec, "programsImage"), object_text(cluster->plan, "programsImage"),
+        object_text(cluster->plan, "programsBefore"), object_text(cluster->plan, "programsImage"),
         object_annotation(object_at(cluster_object(cluster, "StatefulSet", ""), "spec.template"),
                           KUBE_PINNED)};
 
@@ -138,9 +138,13 @@ json_t *plan_make(const struct cluster *cluster)
     plan = json_pack("{s:I s:b s:i s:b s:b s:I s:s s:O* s:O* s:o*}", "formation", formation, "formed", formed,
                      "size", (int)size, "arbiter", arbiter, "restore",
                      !formed && !kept && object_at(cluster->spec, "restore"), "defaults",
-                     choose_defaults(cluster), "programsImage", choose_programs(cluster),
+                     choose_defaults(cluster), "programsImage", default_programs(cluster),
                      PLAN_RESTARTED(false), last_restart(cluster, false), PLAN_RESTARTED(true),
                      last_restart(cluster, true), "kept", kept ? json_true() : NULL);
+    if (object_at(cluster->spec, "programsImage")) {
+        object_put(plan, "programsBefore", json_incref(object_at(plan, "programsImage")));
+        object_put(plan, "programsImage", json_incref(object_at(cluster->spec, "programsImage")));
+    }
     encryption_choose_stage(cluster, plan);
     return plan;
 }

@@ -18,11 +18,21 @@ static bool is_true(const struct verdict *verdict)
     return strcmp(verdict->status, "True") == 0;
 }
 
+static void offer_to_skip(const struct cluster *cluster, const json_t *plan, const char *advice,
+                          char text[SENTENCE_BYTES])
+{
+    json_auto_t *name = trial_name(cluster, plan);
+
+    text_append(text, SENTENCE_BYTES,
+                "%s %s First run: kubectl annotate --overwrite -n %s %s %s " KUBE_SKIP_TRIAL "=%s",
+                text[0] && text[strlen(text) - 1] != '.' ? "." : "", advice, cluster->namespace,
+                object_text(cluster->resource, "kind"), cluster->name, json_string_value(name));
+}
+
 static bool find_failed_trial(const struct cluster *cluster, const json_t *plan, struct verdict *out)
 {
     const struct instance *subject = trial_subject(cluster, plan);
     enum standing standing = subject ? standing_of(cluster, subject) : STANDING_UNDECIDED;
-    json_auto_t *name = trial_name(cluster, plan);
     char cause[SENTENCE_BYTES] = "";
 
     if (standing != STANDING_MISSING && standing != STANDING_CANNOT_START &&
@@ -32,15 +42,12 @@ static bool find_failed_trial(const struct cluster *cluster, const json_t *plan,
     if (instance_is_running(subject))
         troubles_in_member(subject, cause);
     out->reason = "TrialFailed";
-    snprintf(out->message, sizeof out->message, "the new spec does not work on %.600s", cause);
+    snprintf(out->message, sizeof out->message, "the new spec does not work on %.550s", cause);
     sentence_append(out->message, "correct it, or put back what status.workingSpec shows");
-    if (standing == STANDING_UNFIT)
-        text_append(out->message, sizeof out->message,
-                    ". To keep it all the same, delete the other pods one at a time, the primary last. First "
-                    "run: kubectl annotate --overwrite -n %s %s "
-                    "%s " KUBE_SKIP_TRIAL "=%s",
-                    cluster->namespace, object_text(cluster->resource, "kind"), cluster->name,
-                    json_string_value(name));
+    if (standing == STANDING_UNFIT || standing == STANDING_DISCONNECTED)
+        offer_to_skip(cluster, plan,
+                      "To keep it all the same, delete the other pods one at a time, the primary last.",
+                      out->message);
     return true;
 }
 
@@ -73,10 +80,25 @@ static bool find_failure(const struct cluster *cluster, const json_t *plan, cons
            (find_failed_trial(cluster, plan, out) || find_failed_pod(cluster, plan, out));
 }
 
+static struct verdict find_pending(const struct cluster *cluster, const json_t *plan,
+                                   const struct verdict *ready, const struct verdict *up_to_date)
+{
+    struct verdict pending = is_true(ready) ? *up_to_date : *ready;
+
+    if (trial_is_open(cluster, plan) && !cluster_primary(cluster)) {
+        snprintf(pending.message, sizeof pending.message, "%.550s", ready->message);
+        offer_to_skip(cluster, plan,
+                      "The new spec cannot be tried without a primary; if it is the cure, delete the pods.",
+                      pending.message);
+    }
+    return pending;
+}
+
 struct progress progress_judge(const struct cluster *cluster, const json_t *plan, const struct next *next,
                                const struct verdict *ready, const struct verdict *up_to_date)
 {
-    const struct verdict *open = is_true(ready) ? up_to_date : ready;
+    struct verdict pending = find_pending(cluster, plan, ready, up_to_date);
+    const struct verdict *open = &pending;
     const json_t *old = object_condition(cluster->resource, "Stalled");
     json_int_t generation = object_number(cluster->resource, "metadata.generation");
     /* A new operator has to learn the ages again. */

@@ -193,7 +193,9 @@ unsigned reconcile_unread(struct api_client *api, struct cluster *cluster, const
     return end_turn(api, cluster, status, TOO_LARGE_MS);
 }
 
-unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool refresh)
+/* `refusal`: what is wrong with the user's spec, or "". Unless this one is `usable`, only the status is written. */
+static unsigned reconcile_spec(struct api_client *api, const struct cluster *cluster, bool refresh,
+                               bool usable, const char *refusal)
 {
     json_auto_t *plan = plan_make(cluster);
     json_auto_t *changes = NULL;
@@ -209,15 +211,34 @@ unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool r
         code = read_other_policies(api, cluster, plan, &err);
     changes = changes_list(cluster, plan, &next, refresh);
     owners_forget_unwanted(cluster, changes);
-    if (code == ERR_OK)
-        code = render_check(cluster, &err);
-    if (code == ERR_OK)
+    if (code == ERR_OK && usable)
         code = send_changes(api, cluster, changes, &err);
     if (code == ERR_BUSY && api->status != 429)
         return SETTLE_MS;
     if (code == ERR_BUSY && next.reason)
         text_append(next.message, sizeof next.message, "; %s", err.text);
     status = conditions_status(cluster, plan, &next,
-                               code == ERR_OK || (code == ERR_BUSY && next.reason) ? "" : err.text);
+                               refusal[0] || code == ERR_OK || (code == ERR_BUSY && next.reason) ? refusal
+                                                                                                 : err.text);
     return end_turn(api, cluster, status, code == ERR_OK ? SETTLE_MS : MAX(RETRY_MS, api->retry_after_ms));
+}
+
+/* A spec that is refused must not stop repairs, so the last one that worked stands in for it. Of a Service's
+ * template only the refused part is left out. */
+unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool refresh)
+{
+    struct cluster former = *cluster;
+    json_auto_t *spec = NULL;
+    struct error refusal, err;
+    bool usable;
+
+    if (render_check(cluster, &refusal) == ERR_OK)
+        return reconcile_spec(api, cluster, refresh, true, "");
+    if (!cluster_proven(cluster))
+        return reconcile_spec(api, cluster, refresh, false, refusal.text);
+    former.spec = spec = render_spec_with(cluster->spec, cluster_proven(cluster));
+    json_object_del(spec, "serviceTemplates");
+    usable = render_check(&former, &err) == ERR_OK;
+    object_put(spec, "serviceTemplates", json_incref(object_at(cluster->spec, "serviceTemplates")));
+    return reconcile_spec(api, &former, refresh, usable, refusal.text);
 }

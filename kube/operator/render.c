@@ -195,6 +195,7 @@ static json_t *fill_set(const struct cluster *cluster, json_t *plan, bool arbite
     object_put(set, "annotations", annotations);
     object_put(set, "size", json_incref(object_at(existing, SET_VOLUME_SIZE)));
     object_put(set, "specText", object_dump(object_at(set, "spec")));
+    object_put(set, "choices", object_digest(choices));
     object_put(set, "revision", make_revision(choices, plan, arbiter));
     object_put(set, "restoreClaim",
                json_boolean(object_at(set, "spec.restore.claimName") &&
@@ -207,30 +208,43 @@ static json_t *fill_set(const struct cluster *cluster, json_t *plan, bool arbite
     return extend_set(cluster, fill_template("set", values), arbiter, refusal);
 }
 
-/* With the last choices that worked, unless its next pod is to try the new ones (trial.h). */
+json_t *render_spec_with(const json_t *spec, const json_t *choices)
+{
+    json_auto_t *own = object_pick(spec, RESTART_DATABASES);
+    json_t *result = json_deep_copy(spec), *value;
+    const char *field;
+
+    json_object_foreach (own, field, value)
+        json_object_del(result, field);
+    json_object_update_new(result, json_deep_copy(choices));
+    json_object_del(result, KUBE_TLS_STAGE);
+    object_put(result, "raftConfig.enableMonitoring",
+               json_incref(object_at(spec, "raftConfig.enableMonitoring")));
+    return result;
+}
+
+/* Whether the next pod of that StatefulSet is to have the new choices, and not the last that worked (trial.h). */
+static bool gets_new_choices(const struct cluster *cluster, const json_t *plan, bool arbiter)
+{
+    EACH_INSTANCE (instance, cluster)
+        if (instance->arbiter == arbiter && object_is(plan, "trying", instance->name))
+            return true;
+    return !object_at(plan, "proven");
+}
+
 static json_t *render_set(const struct cluster *cluster, json_t *plan, bool arbiter, struct error *refusal)
 {
-    json_auto_t *choices = render_choices(cluster, plan);
-    json_auto_t *spec = json_copy(cluster->spec);
-    json_auto_t *former_plan = json_copy(plan);
+    const json_t *proven = object_at(plan, "proven");
+    json_auto_t *former_plan = NULL;
+    json_auto_t *spec = NULL;
     struct cluster former = *cluster;
-    bool tries = !object_at(plan, "proven");
-    const char *field;
-    json_t *value;
 
-    EACH_INSTANCE (instance, cluster)
-        tries = tries || (instance->arbiter == arbiter && object_is(plan, "trying", instance->name));
-    if (tries)
+    if (gets_new_choices(cluster, plan, arbiter))
         return fill_set(cluster, plan, arbiter, refusal);
-    json_object_foreach (choices, field, value)
-        json_object_del(spec, field);
-    json_object_update_new(spec, json_deep_copy(object_at(plan, "proven")));
-    object_put(spec, "raftConfig.enableMonitoring",
-               json_incref(object_at(cluster->spec, "raftConfig.enableMonitoring")));
-    object_put(former_plan, "programsImage", json_incref(object_at(spec, "programsImage")));
+    former.spec = spec = render_spec_with(cluster->spec, proven);
+    former_plan = json_copy(plan);
     json_object_del(former_plan, KUBE_TLS_STAGE);
-    object_put(former_plan, KUBE_TLS_STAGE, json_incref(object_at(spec, KUBE_TLS_STAGE)));
-    former.spec = spec;
+    json_object_update_new(former_plan, object_pick(proven, "programsImage " KUBE_TLS_STAGE));
     return fill_set(&former, former_plan, arbiter, refusal);
 }
 
@@ -258,7 +272,13 @@ static void extend_service(const json_t *spec, json_t *service, struct error *re
                        : object_is(spec, "slaveService", object_name(service)) ? "replicas"
                                                                                : NULL;
 
-    if (role)
+    if (object_is(spec, "slaveService", object_name(service)) &&
+        (object_is(spec, "serviceTemplates.replicas.spec.externalTrafficPolicy", "Local") ||
+         object_is(spec, "serviceTemplates.replicas.spec.internalTrafficPolicy", "Local")))
+        error_set(refusal, ERR_INVALID,
+                  "remove the traffic policy Local from spec.serviceTemplates.replicas: the replicas' "
+                  "endpoints name no node");
+    else if (role)
         extension_apply(service, json_object_get(object_at(spec, "serviceTemplates"), role),
                         SPRINTF("spec.serviceTemplates.%s", role), refusal);
 }
@@ -268,9 +288,14 @@ static json_t *render_all(const struct cluster *cluster, json_t *plan, struct er
 {
     json_auto_t *values = make_values(cluster, plan);
     json_auto_t *accounts = declarations_generated(cluster);
-    json_t *objects = fill_template("objects", values), *object;
+    const json_t *choices =
+        gets_new_choices(cluster, plan, false) ? cluster->spec : object_at(plan, "proven");
+    json_t *objects, *object;
     size_t i;
 
+    /* A pod takes its cloud role from the account when it is created. */
+    object_put(values, "accountAnnotations", json_incref(object_at(choices, "serviceAccountAnnotations")));
+    objects = fill_template("objects", values);
     json_array_append_new(objects, render_set(cluster, plan, false, refusal));
     json_array_append_new(objects, render_set(cluster, plan, true, refusal));
     json_array_foreach (accounts, i, object) {

@@ -12,6 +12,8 @@ enum error_code render_check(const struct cluster *cluster, struct error *err);
 json_t *render_objects(const struct cluster *cluster, json_t *plan);
 /* New: those fields of the spec that restart pods, with programsImage filled in. */
 json_t *render_choices(const struct cluster *cluster, const json_t *plan);
+/* New: the spec with these choices in place of its own. */
+json_t *render_spec_with(const json_t *spec, const json_t *choices);
 /* Whether that instance's pod was started with these, and since the last request for a restart. */
 bool render_has_choices(const json_t *choices, const json_t *plan, const struct instance *instance);
 /* Whether that instance's pod was started with other choices than it would be now. The templates play no part in

@@ -47,9 +47,11 @@ static enum standing judge_primary(const struct cluster *cluster, const struct i
 
 static enum standing judge_replica(const struct instance *replica, const struct instance *primary)
 {
-    /* The programs of 0.3.0 do not say "disconnected". */
+    bool is_old = !object_at(replica->report, "volume"); /* the programs of 0.3.0 do not say "disconnected" */
+
     if (!instance_is_well(replica))
-        return object_flag(replica->member, "disconnected") || (has_fault(replica) && has_fault(primary))
+        return object_flag(replica->member, "disconnected") ||
+                       (is_old && has_fault(replica) && has_fault(primary))
                    ? STANDING_DISCONNECTED
                    : STANDING_UNDECIDED;
     /* What the primary suffers from as well, such as a locked account, is not this pod's doing. */

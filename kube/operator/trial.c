@@ -65,10 +65,11 @@ const struct instance *trial_subject(const struct cluster *cluster, const json_t
 static bool has_passed(const struct cluster *cluster, const json_t *plan)
 {
     json_auto_t *name = trial_name(cluster, plan);
-    unsigned needed_s = 0;
+    unsigned needed_s = 0; /* for the first one, if every pod has it */
 
     EACH_INSTANCE (instance, cluster)
-        if (instance_is_planned(instance, plan) && !has_new_spec(cluster, plan, instance))
+        if (object_at(plan, "proven") ||
+            (instance_is_planned(instance, plan) && !has_new_spec(cluster, plan, instance)))
             needed_s = WORKING_S;
     EACH_INSTANCE (instance, cluster)
         if (!instance->arbiter && has_new_spec(cluster, plan, instance) &&
@@ -89,17 +90,16 @@ static bool proven_has_stopped_working(const struct cluster *cluster, const json
         if (fails &&
             (has_new_spec(cluster, plan, instance) || object_is(cluster->plan, "trying", instance->name)))
             return false;
+        fails = fails && (!instance->pod || has_proven_spec(plan, instance));
         if (instance_is_planned(instance, plan))
             balance += fails && standing_age_s(cluster, instance) >= PATIENCE_S ? -1 : 1;
     }
     return balance <= 0;
 }
 
-/* The status outlives a plan that is deleted. */
 static void recall_proven(const struct cluster *cluster, json_t *plan)
 {
-    json_t *proven = cluster->plan ? object_at(cluster->plan, "proven")
-                                   : object_at(cluster->resource, "status.workingSpec");
+    json_t *proven = cluster_proven(cluster);
 
     object_put(plan, "proven", json_incref(proven));
     object_put(plan, "provenBefore", json_incref(object_at(cluster->plan, "provenBefore")));
@@ -182,6 +182,17 @@ void trial_note_restart(const struct cluster *cluster, json_t *plan, const struc
         object_put(plan, "trying", json_string(instance->name));
 }
 
+/* A restart with the same choices cures nothing. The operator of 0.3.0 did not name them on its pods. */
+static bool may_be_the_cause(const struct cluster *cluster, const json_t *plan,
+                             const struct instance *primary)
+{
+    json_auto_t *name = trial_name(cluster, plan);
+    const char *own = object_annotation(primary->pod, KUBE_CHOICES);
+
+    return own[0] ? !object_is(name, "", own)
+                  : render_is_outdated(cluster, plan, primary) && standing_is_troubled(primary);
+}
+
 /* Or else the new spec may be what keeps the replica away, and would break the primary too. */
 static bool is_trusted(const struct cluster *cluster, const json_t *plan)
 {
@@ -189,6 +200,10 @@ static bool is_trusted(const struct cluster *cluster, const json_t *plan)
 
     if (!object_at(plan, "proven"))
         return standing_is_troubled(cluster_primary(cluster));
+    EACH_INSTANCE (instance, cluster)
+        if (standing_of(cluster, instance) == STANDING_DISCONNECTED && has_proven_spec(plan, instance) &&
+            standing_is_troubled(cluster_primary(cluster)))
+            return true;
     return !trial_is_open(cluster, plan) || json_equal(name, object_at(plan, "provenBefore"));
 }
 
@@ -197,7 +212,7 @@ bool trial_needs_primary_first(const struct cluster *cluster, const json_t *plan
     const struct instance *primary = cluster_primary(cluster);
     bool disconnected = false;
 
-    if (!primary || !render_is_outdated(cluster, plan, primary))
+    if (!primary || !may_be_the_cause(cluster, plan, primary))
         return false;
     EACH_INSTANCE (instance, cluster) {
         if (instance != primary && !instance->arbiter && instance_is_well(instance))

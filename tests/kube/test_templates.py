@@ -36,6 +36,11 @@ def test_templates_reach_pods_and_services(kube, space):
                               ([{**database, "volumeMounts": [{"name": "wrods", "mountPath": "/words"}]}], "wrods")):
         db.change(podTemplate={"spec": {"containers": containers}})
         assert db.wait_condition("UpToDate", "False", words, 40)["reason"] == "Refused"
+    db.change(podTemplate={"spec": {"containers": [{**database, "args": ["x"]}]}})
+    db.wait_condition("UpToDate", "False", "only the agent", 40)
+    space.delete("endpointslices", "shop-primary")
+    wait_for("repairs go on while the spec is refused", db.endpoints, 30, 0.5)
+    db.wait_condition("Ready", timeout_s=30)
     assert db.incarnations() == before and holds(db.resource(), "Ready")
 
     db.change(podTemplate={"spec": {"containers": [{**sidecar, "image": image + "-typo"}, database]}})

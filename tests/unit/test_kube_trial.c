@@ -282,6 +282,88 @@ static void test_a_size_is_taken_back(void)
     CU_ASSERT(says("Redundant", "NotRedundant", "run: kubectl delete -n db pvc data-shop-2"));
 }
 
+static void test_a_single_pod_is_tried_too(void)
+{
+    begin(1);
+    edit("spec.image", "'mysql:new'");
+    EXPECT("shop-0/eviction");
+    start_pod(0);
+    EXPECT("");
+    CU_ASSERT(!holds("UpToDate") && !object_at(cluster.resource, "status.workingSpec.image"));
+    break_pod(0);
+    pass_seconds(20);
+    edit("spec.image", "'mysql:newer'");
+    EXPECT("shop-0");
+    CU_ASSERT(object_at(cluster.resource, "status.workingSpec") != NULL);
+}
+
+static void test_a_restart_spares_the_only_good_primary(void)
+{
+    begin(2);
+    set(stored("StatefulSet", "shop"), "spec.template.metadata.annotations", "{'" KUBE_RESTARTED "': 'now'}");
+    turn();
+    start_pod(1);
+    disconnect(1);
+    pass_seconds(20);
+    EXPECT("");
+}
+
+static void test_a_correction_begins_with_a_broken_primary(void)
+{
+    begin_trial(3);
+    disconnect(1);
+    disconnect(2);
+    pass_seconds(35);
+    EXPECT("");
+    CU_ASSERT(says("Stalled", "TrialFailed", KUBE_SKIP_TRIAL));
+    set(reports, "shop-0.notes.application", "'insecure transport'");
+    EXPECT("shop-0");
+}
+
+static void test_without_a_primary_the_trial_can_be_skipped(void)
+{
+    begin(3);
+    set(leader, "serving", "false");
+    edit("spec.podLabels", "{'mesh': 'off'}");
+    EXPECT("");
+    CU_ASSERT(says("Reconciling", "NoPrimary", KUBE_SKIP_TRIAL));
+}
+
+static void test_programs_that_never_ran_are_taken_back(void)
+{
+    cluster = (struct cluster){.objects = json_object(),
+                               .memory = json_object(),
+                               .programs_image = "mha4rdb:1",
+                               .family = "IPv4",
+                               .wall_time = "now"};
+    cluster.resource =
+        parse("{'kind': 'MysqlCluster', 'metadata': {'name': 'shop', 'namespace': 'db', 'uid': 'r'},"
+              " 'spec': {'engine': 'mysql', 'replicas': 1, 'programsImage': 'typo'}}");
+    pass_seconds(3);
+    CU_ASSERT(object_is(plan, "programsImage", "typo"));
+    edit("spec.programsImage", "null");
+    turn();
+    CU_ASSERT(object_is(plan, "programsImage", "mha4rdb:1"));
+}
+
+static void test_a_claim_that_has_not_grown_asks_for_less(void)
+{
+    static const char request[] = "spec.resources.requests.storage";
+    json_t *claim;
+
+    begin(1);
+    claim = stored("PersistentVolumeClaim", "data-shop-0");
+    set(claim, request, "'1Gi'");
+    set(claim, "status.capacity.storage", "'10Gi'");
+    turn();
+    edit("spec.storage.size", "'2Ti'");
+    EXPECT("");
+    CU_ASSERT(object_is(claim, request, "2Ti") && object_is(cluster.resource, "status.volumeSize", "1Gi"));
+    edit("spec.storage.size", "'1Gi'");
+    EXPECT("");
+    CU_ASSERT(object_is(claim, request, "10738466816") && holds("UpToDate"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -303,6 +385,12 @@ int main(void)
     CU_ADD_TEST(suite, test_no_primary_is_explained);
     CU_ADD_TEST(suite, test_only_commands_are_reworded);
     CU_ADD_TEST(suite, test_a_size_is_taken_back);
+    CU_ADD_TEST(suite, test_a_single_pod_is_tried_too);
+    CU_ADD_TEST(suite, test_a_restart_spares_the_only_good_primary);
+    CU_ADD_TEST(suite, test_a_correction_begins_with_a_broken_primary);
+    CU_ADD_TEST(suite, test_without_a_primary_the_trial_can_be_skipped);
+    CU_ADD_TEST(suite, test_programs_that_never_ran_are_taken_back);
+    CU_ADD_TEST(suite, test_a_claim_that_has_not_grown_asks_for_less);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();

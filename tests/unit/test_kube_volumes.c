@@ -146,6 +146,7 @@ static void test_a_probe_timeout_restarts_the_databases(void)
     CU_ASSERT(pod_spec_has("20s"));
     for (int i = 0; i < 3; i++)
         start_pod(i);
+    pass_seconds(10); /* its trial */
     EXPECT("");
     CU_ASSERT(says("UpToDate", "ProgramsTooOld", "probeTimeout"));
     set(reports, "shop-0.volume", MEMBER);
