@@ -19,7 +19,7 @@ groups:
       summary: The agent or the gate at {{ $labels.instance }} does not answer
       description: Nothing takes over there. Look at "systemctl status mha4rdb-agent mha4rdb-gate".
   - alert: Mha4rdbTwoWritable
-    expr: sum by (namespace, scope) (mha4rdb_database_writable) > 1
+    expr: sum by (namespace, scope) (max by (namespace, scope, name) (mha4rdb_database_writable)) > 1
     for: 30s
     labels: {severity: critical}
     annotations:

@@ -55,6 +55,9 @@ comma := ,
 IMAGE_TAG = $(lastword $(subst :, ,$(IMAGE)))
 # Those that were asked for, or else those of the last `make image` if that had this name.
 DEPLOY_ARCHES = $(or $(ARCHES),$(shell awk '$$1 == "$(IMAGE)" { $$1 = ""; print }' $(IMAGE_FOLDER)/made 2>/dev/null))
+# Only if one is named: otherwise a release keeps its image.
+DEPLOY_IMAGE = --set-string 'image.repository=$(IMAGE:%:$(IMAGE_TAG)=%),image.tag=$(IMAGE_TAG)' \
+	--set 'image.architectures=$(if $(DEPLOY_ARCHES),{$(subst $() ,$(comma),$(strip $(DEPLOY_ARCHES)))},null)'
 
 docker-build: image
 
@@ -66,8 +69,7 @@ docker-push: $(filter image docker-build,$(MAKECMDGOALS)) ## push that image to 
 deploy: $(filter image docker-build docker-push,$(MAKECMDGOALS)) ## install or upgrade the operator in kubectl's context (needs helm; IMG=, NAMESPACE=, HELM_FLAGS=)
 	@echo '$(IMAGE)' | grep -Eq ':[^/]+$$' || { echo 'make deploy: "$(IMAGE)" has no tag; write it like IMG=$(IMAGE):$(VERSION)' >&2; exit 1; }
 	$(HELM) upgrade --install mha4rdb chart --namespace '$(NAMESPACE)' --create-namespace --reset-then-reuse-values --wait \
-		--set-string 'image.repository=$(IMAGE:%:$(IMAGE_TAG)=%),image.tag=$(IMAGE_TAG)' \
-		--set 'image.architectures=$(if $(DEPLOY_ARCHES),{$(subst $() ,$(comma),$(strip $(DEPLOY_ARCHES)))},null)' $(HELM_FLAGS)
+		$(if $(IMG)$(filter-out file,$(origin IMAGE)),$(DEPLOY_IMAGE)) $(HELM_FLAGS)
 
 undeploy: ## remove the operator; its clusters keep running, and their kinds stay defined
 	$(HELM) uninstall mha4rdb --namespace '$(NAMESPACE)' --ignore-not-found --wait

@@ -76,6 +76,7 @@ def test_make_deploy_on_mariadb(kube, tmp_path):
             "node affinity" in condition(each, "PodScheduled").get("message", "") for each in space.list("pods").values()), 60, 0.5)
         assert json.loads(space.helm("get", "values", "mha4rdb", "-o", "json"))["watchNamespace"] == space.name
         make("deploy", "IMG=" + space.image)
+        make("deploy", "HELM_FLAGS=--set podLabels.team=shop")
         assert affinity() == "null" and space.operator()
 
         make("undeploy")
