@@ -117,7 +117,6 @@ def test_snapshots_of_different_ages_and_kept_volumes(space, snapshots):
     provisions[late]()
     remedy = re.compile(r"run: kubectl mha4rdb (rebuild shop -n \S+ --node %s)" % late)
     found = wait_for("it is healthy, or says what to do", lambda: not db.trouble() or remedy.search(db.condition("Redundant")["message"]), 120, 0.5)
-    print(db.condition("Redundant")["message"])
     if found is not True:
         run(*command(space.kube, *shlex.split(found[1])))
     db.verify(120)
@@ -139,7 +138,7 @@ def test_a_namespace_is_cloned_beside_the_original(kube, space, snapshots):
     wanted = replicated(db, *PODS)
     taken = {pod: snapshots.take(db, pod) for pod in (*db.replicas(), db.primary())}
     db.verify(60)
-    epoch = db.epoch()
+    epoch, before = db.epoch(), db.keys()
     with Space(kube) as stage:
         stage.install_operator()
         for name, secret in space.list("secrets", labelSelector="mha4rdb.io/cluster=shop").items():
@@ -153,7 +152,7 @@ def test_a_namespace_is_cloned_beside_the_original(kube, space, snapshots):
         db.kill_server(db.primary())
         db.verify(120)
         clone.verify(60)
-        assert not clone.acknowledged() & db.keys() and not (db.acknowledged() - wanted) <= clone.keys()
+        assert not clone.acknowledged() & db.keys() and not (db.acknowledged() - before) & clone.keys()
 
 
 def test_the_default_image_upgrades_no_volume(space):
