@@ -40,13 +40,16 @@ def kill_the_primary(db):
     db.verify(120)
 
 
-def test_each_kind_is_deleted_and_then_the_primary_dies(space):
+@pytest.mark.parametrize("quarter", range(4))
+def test_each_kind_is_deleted_and_then_the_primary_dies(space, quarter):
+    """In quarters, because a cluster that keeps losing its primary reports that as a fault."""
     with admission_policy(space):
         db = space.start("mariadb")
         made = made_by_the_operator(space)
         assert set(made) >= set("configmaps serviceaccounts roles rolebindings services endpointslices secrets poddisruptionbudgets "
                                 "networkpolicies statefulsets".split())
-        for kind, policy in [(kind, "Background") for kind in sorted(made)] + [("statefulsets", "Orphan")]:
+        steps = [(kind, "Background") for kind in sorted(made)] + [("statefulsets", "Orphan")]
+        for kind, policy in steps[len(steps) * quarter // 4:len(steps) * (quarter + 1) // 4]:
             print("deleting", kind, policy, sorted(made[kind]), flush=True)
             before, pods = {name: uid_of(space, kind, name) for name in made[kind]}, db.incarnations()
             for name in before:
