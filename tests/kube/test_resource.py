@@ -159,7 +159,7 @@ def test_the_examples_and_the_manual_are_accepted(bare):
     ("storage: {size: 1Gi, storageClass: a}", "storage: {storageClass: null}", "class cannot be changed"),
     ("", "ipFamilies: [IPv6]", "families cannot be changed"),
     ("ipFamilies: [IPv6]", "ipFamilies: [IPv6, IPv4]", "families cannot be changed"),
-    ("application: {user: web}", "application: null", "kubectl mha4rdb sql"),
+    ("application: {user: web}", "application: null", "spec.databases and spec.accounts"),
     ("engine: postgresql", "image: 'postgres:18'", "pg_dump"),
     ("engine: postgresql, image: 'postgres:16.9'", "image: null", "pg_dump"),
     ("engine: postgresql, image: 'example.com:17/postgis:16-3.5'", "image: 'example.com:17/postgis:17-3.5@sha256:16'", "pg_dump"),
