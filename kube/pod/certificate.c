@@ -111,12 +111,10 @@ enum error_code certificate_prepare(const struct kube_pod *pod, struct error *er
 
 static enum error_code reload_server(const json_t *spec, struct error *err)
 {
+    const char *const *reload = tls_options_of(spec)->reload;
     struct pod_job job = {.output.quiet = true};
 
-    return pod_job_run(
-        &job,
-        ARGV(POD_SELF, "sql", engine_of(spec) == &db_postgresql ? "-c" : "-e", tls_options_reload(spec)),
-        err);
+    return pod_job_run(&job, ARGV(POD_SELF, "sql", reload[0], reload[1]), err);
 }
 
 static void report_failure(const struct error *err)
@@ -133,7 +131,7 @@ static void report_failure(const struct error *err)
  * presenting the old one, whose CA must stay trusted. */
 static void check_key_kind(const struct kube_pod *pod, json_t *report)
 {
-    if (!engine_of(pod->spec)->galera || object_number(report, "keyKind") == find_key_kind())
+    if (!tls_options_of(pod->spec)->has_provider || object_number(report, "keyKind") == find_key_kind())
         return;
     object_put(report, "keyKind", json_integer(-1));
     json_object_del(report, "certificate");

@@ -15,8 +15,8 @@
 #include "kube/pod/configure.h"
 #include "kube/pod/output.h"
 #include "kube/pod/server.h"
+#include "kube/pod/tls_options.h"
 #include "kube/pod/volume.h"
-#include "kube/tls.h"
 
 #define APPLICATION_TIMEOUT_S 60
 #define COMMAND_WORDS_MAX 16
@@ -113,15 +113,13 @@ static enum error_code run_client(struct pod_job *job, const char *const *argv, 
  * certificate that MariaDB and MySQL make up, and get in where an application without TLS is refused. */
 static void choose_transport(const json_t *spec, struct text *options)
 {
+    const struct tls_engine *row = tls_options_of(spec);
     bool tls = kube_tls_stage_in(spec) != TLS_OFF;
 
-    if (engine_of(spec) == &db_postgresql)
-        setenv("PGSSLMODE", tls ? "prefer" : "disable", 1);
-    else if (engine_of(spec) ==
-             &db_mysql) /* without TLS, caching_sha2_password needs the server's public key */
-        text_add(options, tls ? "ssl-mode = REQUIRED\n" : "ssl-mode = DISABLED\nget-server-public-key\n");
+    if (row->ssl_modes[tls])
+        setenv("PGSSLMODE", row->ssl_modes[tls], 1);
     else
-        text_add(options, tls ? "ssl\nloose-disable-ssl-verify-server-cert\n" : "skip-ssl\n");
+        text_add(options, "%s", row->logins[tls]);
 }
 
 /* `address` NULL: by the socket. The servers resolve no names, so they have no host cache, and failures never block

@@ -310,6 +310,29 @@ static void test_the_setting_waits_for_the_replicas(void)
     text_free(&text);
 }
 
+static bool has_option(const char *engine, enum tls_stage own, enum tls_stage planned, const char *line)
+{
+    json_auto_t *spec = json_pack("{s:s s:s}", "engine", engine, KUBE_TLS_STAGE, kube_tls_stage_name(own));
+    struct text text = {0};
+    bool found;
+
+    tls_options_for_server(spec, planned, &text);
+    found = strstr(text.data, line) != NULL;
+    text_free(&text);
+    return found;
+}
+
+static void test_what_follows_the_plan(void)
+{
+    CU_ASSERT(has_option("postgresql", TLS_OFFERED, TLS_OFF, "\nssl = off\n"));
+    CU_ASSERT(has_option("postgresql", TLS_OFFERED, TLS_OFFERED, "\nssl = on\n"));
+    CU_ASSERT(has_option("postgresql", TLS_REQUIRED, TLS_OFF, "\nssl = on\n"));
+    CU_ASSERT(has_option("galera", TLS_OFFERED, TLS_VERIFIED, "[sst]") &&
+              !has_option("galera", TLS_VERIFIED, TLS_OFFERED, "[sst]"));
+    CU_ASSERT(has_option("mysql", TLS_VERIFIED, TLS_VERIFIED, "ssl_ca") &&
+              !has_option("mariadb", TLS_VERIFIED, TLS_VERIFIED, "ssl_ca"));
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -325,6 +348,7 @@ int main(void)
     CU_ADD_TEST(suite, test_galera_keeps_tls);
     CU_ADD_TEST(suite, test_the_default);
     CU_ADD_TEST(suite, test_the_setting_waits_for_the_replicas);
+    CU_ADD_TEST(suite, test_what_follows_the_plan);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
