@@ -50,7 +50,7 @@ struct db_kind {
     /* It can be started so that what nobody acknowledged is cut off (database.start_to_follow). */
     bool cuts_unacknowledged;
     bool syncs_each_event; /* as a replica that acknowledges, unless database.sync_received is false */
-    bool forgets_password; /* its receiver has the replication password only if we have started it */
+    bool keeps_password;   /* its receiver retries with the password that it was started with, if any */
     unsigned port;
     unsigned user_bytes_max; /* of a name of an account */
     /* A longer one is refused, and nothing replicates. The agent starts all the same: a lone primary serves

@@ -138,13 +138,13 @@ static bool would_be_counted(const struct policy_input *input, const Mha__DbObse
 /* It was told to follow, and its receiver has given up: a password that was wrong or had expired, a limit of
  * tries, a log that was not there. The server does not try again by itself. With a stopped applier it is left
  * alone, for a start with both stopped may throw away what was received; and one that a person stopped shows
- * no error. One that a person started may lack the password, and would try in vain for ever. */
+ * no error. One with an old password, or that a person started without any, would try in vain for ever. */
 static bool receiver_has_failed(const struct policy_input *input)
 {
     const Mha__DbObservation *db = input->db;
     bool refused = db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_REPLICATION_REFUSED;
 
-    return (db->receiver_stopped || (refused && input->settings.kind->forgets_password)) && !db->receiving &&
+    return (db->receiver_stopped || (refused && input->settings.kind->keeps_password)) && !db->receiving &&
            db->applying &&
            (refused || db->trouble_kind == MHA__DB_TROUBLE__DB_TROUBLE_RECEIVER_FAILS ||
             policy_cannot_go_on(db));

@@ -433,7 +433,7 @@ static void test_receiver_that_gave_up_follows_again(void)
     CU_ASSERT_NOT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
 }
 
-/* Somebody ran START REPLICA: it goes on trying, but on MySQL without the password. */
+/* It goes on trying, but with a former password or, after a START REPLICA on MySQL, without any. */
 static void test_refused_receiver_gets_the_password(void)
 {
     for (int mysql = 0; mysql < 2; mysql++) {
@@ -447,7 +447,7 @@ static void test_refused_receiver_gets_the_password(void)
         CU_ASSERT_EQUAL(w.out.order.op, DB_OP_NONE);
         later(2100000);
         decide();
-        CU_ASSERT_EQUAL(w.out.order.op, mysql ? DB_OP_FOLLOW : DB_OP_NONE);
+        CU_ASSERT_EQUAL(w.out.order.op, DB_OP_FOLLOW);
     }
 }
 
