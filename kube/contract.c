@@ -14,8 +14,8 @@
 #define NOTE_PATH KUBE_RUN "/%s.note"
 #define NOTE_BYTES 1024
 
-static const char *const note_names[KUBE_NOTES] = {"start", "application", "backup",
-                                                   "order", "service",     "settings"};
+static const char *const note_names[KUBE_NOTES] = {"start",   "application", "backup", "order",
+                                                   "service", "settings",    "secret"};
 
 void kube_note_write(enum kube_note note, const char *text)
 {
@@ -54,6 +54,20 @@ void kube_password_proof(const char *cluster_key, const char *password, char pro
     HMAC(EVP_sha256(), cluster_key, (int)strlen(cluster_key), (const uint8_t *)password, strlen(password),
          digest, NULL);
     text_to_hex(proof, digest, KUBE_PROOF_BYTES / 2);
+}
+
+const char *const kube_secret_names[KUBE_SECRET_VALUES] = {"cluster.key", "replication.password",
+                                                           "db.password", "root.password"};
+
+void kube_secret_proof(char values[KUBE_SECRET_VALUES][KUBE_SECRET_BYTES], char proof[KUBE_PROOF_BYTES])
+{
+    char chained[KUBE_PROOF_BYTES + KUBE_SECRET_BYTES + 1];
+
+    proof[0] = '\0';
+    for (unsigned i = KUBE_CLUSTER_KEY + 1; i < KUBE_SECRET_VALUES; i++) {
+        snprintf(chained, sizeof chained, "%s:%s", proof, values[i]);
+        kube_password_proof(values[KUBE_CLUSTER_KEY], chained, proof);
+    }
 }
 
 const char *kube_family_of(const char *address)

@@ -20,6 +20,8 @@
  *   declared   {databases, accounts} of the spec, with each generated Secret as a passwordSecretName. Missing: the
  *              operator is an earlier one, and nothing is taken back.
  *   initSQL    the spec's, while the cluster is new. NAME-0 runs it once it has `due`: the other volumes are empty.
+ *   passwords  {proof, setBy, onPrimary}, while a server lacks the passwords of the Secret with that proof. The pod
+ *              `setBy` is to set them; `onPrimary`: the primary has them.
  *
  * Each pod writes its report (reporter/report.h) under its own name into the ConfigMap NAME-reports. */
 #ifndef MHA_KUBE_CONTRACT_H
@@ -78,6 +80,7 @@ enum kube_note {
     KUBE_NOTE_ORDER,       /* why the operator's order failed */
     KUBE_NOTE_SERVICE,     /* why the Services could not be updated */
     KUBE_NOTE_SETTINGS,    /* which of spec.settings are not in effect; it makes UpToDate false */
+    KUBE_NOTE_SECRET,      /* why the values of NAME-mha4rdb are not in effect; so does this */
     KUBE_NOTES,
 };
 
@@ -105,6 +108,28 @@ void kube_password_proof(const char *cluster_key, const char *password, char pro
  *   trouble  why some of that is not in effect
  *   initSQL  why that has failed, or cannot run */
 #define KUBE_DECLARED_FILE KUBE_RUN "/declared.json"
+
+/* The values of NAME-mha4rdb that can be rotated, as the Secret has them, up to a zero byte or that size. */
+enum kube_secret_value {
+    KUBE_CLUSTER_KEY,
+    KUBE_REPLICATION_PASSWORD,
+    KUBE_DB_PASSWORD,
+    KUBE_ROOT_PASSWORD,
+    KUBE_SECRET_VALUES,
+};
+#define KUBE_SECRET_BYTES 1024
+extern const char *const kube_secret_names[KUBE_SECRET_VALUES];
+void kube_secret_proof(char values[KUBE_SECRET_VALUES][KUBE_SECRET_BYTES], char proof[KUBE_PROOF_BYTES]);
+
+/* The report's `secret`, which is {} until the pod has looked:
+ *   proof      of its copy of the Secret
+ *   passwords  whether its server has those, and it uses them; missing: that is not known yet
+ *   oldKey     present while it has another key than that copy's */
+#define KUBE_SECRET_FILE KUBE_RUN "/secret.json"
+#define KUBE_PASSWORDS_SET "set"
+#define KUBE_PASSWORDS_PENDING "pending"
+/* The plan's `passwords`, from the reporter: the mounted plan can be a minute old. */
+#define KUBE_PASSWORDS_FILE KUBE_RUN "/passwords.json"
 
 /* Kubernetes' name for the family of that address: "IPv4" or "IPv6"; "" if it is no address. */
 const char *kube_family_of(const char *address);

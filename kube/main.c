@@ -28,6 +28,7 @@ static const struct {
     {"declared", "apply spec.databases and spec.accounts", .run_without_arguments = declared_main},
     {"certificate", "have this pod's server load renewed certificates",
      .run_without_arguments = certificate_main},
+    {"secret", "follow edits of the key and the passwords", .run_without_arguments = secret_main},
     {"sql", "run the server's client as its superuser", .run = sql_main},
     {"dump", "print the application's database as SQL", .run = dump_main},
     {"disconnect", "end the clients' sessions on a former primary", .run_without_arguments = disconnect_main},

@@ -116,6 +116,19 @@ static enum error_code serve_backups(struct backup *backup, struct error *err)
     return runner_run(&backup->runner, (const char *[]){NULL}, RUNNER_LOG, err);
 }
 
+/* The Secret has been edited, or was lost and has been generated again. */
+static void explain_wrong_key(const struct backup *backup, struct error *err)
+{
+    const char *found = strstr(err->text, " is the wrong key for ");
+
+    if (found)
+        error_set(
+            err, ERR_REFUSED,
+            "no backups are made, because backup.key of the Secret %s-mha4rdb%s. Put the old key back. If "
+            "it is lost, those backups cannot be read: name another repository in spec.backup",
+            backup->pod.cluster, SPRINTF("%s", found));
+}
+
 static void keep_serving(struct backup *backup)
 {
     struct error err;
@@ -123,6 +136,8 @@ static void keep_serving(struct backup *backup)
     for (unsigned pause_ms = 0; runner_pause(pause_ms);) {
         enum error_code code = serve_backups(backup, &err);
 
+        if (code != ERR_OK)
+            explain_wrong_key(backup, &err);
         /* Waiting for the cluster gets no note, which would hide what the primary has to say. */
         if (code != ERR_OK)
             kube_note_write(KUBE_NOTE_BACKUP, code == ERR_BUSY || code == ERR_NOT_LEADER ? "" : err.text);

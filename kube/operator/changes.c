@@ -7,6 +7,7 @@
 #include "kube/api/client.h"
 #include "kube/operator/plan.h"
 #include "kube/operator/render.h"
+#include "kube/operator/secrets.h"
 
 #define MEBIBYTE 1048576
 
@@ -124,7 +125,8 @@ static bool object_differs(const struct cluster *cluster, const json_t *existing
         object_number(existing, "metadata.generation") !=
             object_number(object_at(cluster->memory, "written"), object_name(wanted)))
         return true;
-    return strcmp(object_annotation(existing, KUBE_DIGEST), object_annotation(wanted, KUBE_DIGEST)) != 0;
+    return secrets_lack_value(existing, wanted) ||
+           strcmp(object_annotation(existing, KUBE_DIGEST), object_annotation(wanted, KUBE_DIGEST)) != 0;
 }
 
 static void write_objects(const struct cluster *cluster, const json_t *wanted, json_t *event, bool refresh,
@@ -240,6 +242,7 @@ json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct n
         event = changes_event(false, next->reason, next->message);
     else if (!plan_why_no_reform(cluster))
         event = changes_event(true, "Reforming", "forming the cluster again from the volumes that are left");
+    secrets_remember(cluster);
     consume_reform(cluster, changes);
     EACH_INSTANCE (instance, cluster)
         mark_claim(cluster, instance, changes);

@@ -194,6 +194,7 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
         return verdict;
     if (!next->reason)
         return verdict_of("True", "UpToDate", "all pods run as the spec says");
+    verdict.needs_user = next->needs_user;
     sentence_append(verdict.message, object_text(cluster->report, "notes.order"));
     EACH_INSTANCE (instance, cluster)
         verdict.needs_user |= volumes_is_of_other_group(instance) ||

@@ -5,6 +5,7 @@
 #include "common/status/node_health.h"
 #include "kube/operator/declarations.h"
 #include "kube/operator/render.h"
+#include "kube/operator/rotation.h"
 #include "kube/operator/tokens.h"
 #include "kube/operator/trial.h"
 #include "kube/operator/volumes.h"
@@ -245,6 +246,18 @@ static bool wait_for_rest(const struct cluster *cluster, struct next *out)
     return false;
 }
 
+static bool wait_for_secret(const struct cluster *cluster, enum rotation stage, struct next *out)
+{
+    char text[SENTENCE_BYTES];
+    bool refused;
+
+    if (rotation_judge(cluster, text, &refused) != stage)
+        return false;
+    choose_step(out, NEXT_WAIT, NULL, refused ? "SecretRefused" : "RotatingSecret", "%s", text);
+    out->needs_user = refused;
+    return true;
+}
+
 static void choose_for_group(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
     if (!object_flag(plan, "formed"))
@@ -253,8 +266,9 @@ static void choose_for_group(const struct cluster *cluster, const json_t *plan, 
         choose_step(out, NEXT_WAIT, NULL, "NoLeader", "waiting for a leader's report");
     else if (!initialise_galera(cluster, plan, out) && !admit_member(cluster, out) &&
              !wait_for_removed(cluster, plan, out) && !shrink_cluster(cluster, out) &&
-             !update_pods(cluster, plan, out))
-        wait_for_rest(cluster, out);
+             !wait_for_secret(cluster, ROTATION_BEGUN, out) && !update_pods(cluster, plan, out) &&
+             !wait_for_rest(cluster, out))
+        wait_for_secret(cluster, ROTATION_ENDING, out);
 }
 
 void next_choose(const struct cluster *cluster, json_t *plan, struct next *out)
@@ -262,6 +276,7 @@ void next_choose(const struct cluster *cluster, json_t *plan, struct next *out)
     *out = (struct next){0};
     trial_judge(cluster, plan);
     declarations_plan(cluster, plan);
+    object_put(plan, "passwords", rotation_plan(cluster));
     if (tokens_choose_restart(cluster, out))
         return;
     if (!restart_idle(cluster, plan, out))

@@ -15,9 +15,10 @@ struct next {
     const char *reason; /* for the condition UpToDate and the Event; NULL: nothing is left to do */
     char message[SENTENCE_BYTES];
     bool despite_budget; /* of a restart: the disruption budget would never allow it */
+    bool needs_user;     /* of a wait: it will not end by itself */
 };
 
-/* Once in each turn. It adds the trial's fields to the plan. */
+/* Once in each turn. It adds `passwords` and the trial's fields to the plan. */
 void next_choose(const struct cluster *cluster, json_t *plan, struct next *out);
 /* The plan's order, new. NULL: the leader has nothing to do. */
 json_t *next_order(const struct cluster *cluster, const struct next *next);

@@ -43,11 +43,8 @@ static enum error_code write_secret(struct api_client *api, const struct cluster
                                     const json_t *existing, struct error *err)
 {
     char path[API_PATH_BYTES];
-    bool in_use = false;
 
-    EACH_INSTANCE (instance, cluster)
-        in_use = in_use || instance_has_joined(instance) || instance->report;
-    TRY(secrets_complete(secret, existing, in_use, err));
+    TRY(secrets_complete(cluster, secret, existing, err));
     object_put(secret, "metadata.resourceVersion",
                json_incref(object_at(existing, "metadata.resourceVersion")));
     api_path("Secret", cluster->namespace, existing ? object_name(secret) : "", path);

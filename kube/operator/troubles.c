@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "common/status/node_health.h"
 #include "kube/operator/owners.h"
+#include "kube/operator/secrets.h"
 
 #define SERVICE_LABEL "kubernetes.io/service-name"
 
@@ -59,29 +60,12 @@ bool troubles_in_service(const struct cluster *cluster, bool writers, char text[
     return true;
 }
 
-/* From base64, as far as it fits. Returns the length. */
-static size_t decode_secret(const json_t *secret, const char *key, char out[SENTENCE_BYTES])
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    const char *text = json_string_value(json_object_get(object_at(secret, "data"), key)) ?: "";
-    size_t count = strspn(text, digits), length = 0;
-    unsigned bits = 0;
-
-    for (size_t i = 0; i < count && length + 1 < SENTENCE_BYTES; i++) {
-        bits = (bits & 0xff) << 6 | (unsigned)(strchr(digits, text[i]) - digits);
-        if (i % 4)
-            out[length++] = (char)(bits >> (6 - i % 4 * 2));
-    }
-    out[length] = '\0';
-    return length;
-}
-
 static bool key_differs(const struct cluster *cluster, const json_t *secret, const char *key,
                         const char *field, char text[SENTENCE_BYTES])
 {
     char value[SENTENCE_BYTES];
 
-    decode_secret(secret, key, value);
+    secrets_decode(secret, key, value);
     if (object_is(cluster->spec, field, value) || (!value[0] && object_at(secret, OWNERS_BORROWED)))
         return false;
     sentence_append(text, "the");
@@ -100,13 +84,17 @@ static bool key_differs(const struct cluster *cluster, const json_t *secret, con
 static bool password_is_pending(const struct cluster *cluster, const char *password,
                                 char text[SENTENCE_BYTES])
 {
-    char key[SENTENCE_BYTES], proof[KUBE_PROOF_BYTES];
+    char key[SENTENCE_BYTES], proof[KUBE_PROOF_BYTES], pair[KUBE_PROOF_BYTES];
 
     if (!object_at(cluster->report, "passwordProof") ||
-        !decode_secret(cluster_object(cluster, "Secret", "-mha4rdb"), "cluster.key", key))
+        !secrets_decode(cluster_object(cluster, "Secret", "-mha4rdb"), "cluster.key", key))
         return false;
     kube_password_proof(key, password, proof);
+    /* A proof that was once right for this password stays so when cluster.key is replaced. */
+    kube_password_proof(object_text(cluster->report, "passwordProof"), password, pair);
     if (object_is(cluster->report, "passwordProof", proof))
+        object_put(cluster->memory, "provenPassword", json_string(pair));
+    if (object_is(cluster->memory, "provenPassword", pair))
         return false;
     sentence_append(text, "the primary has not set the Secret's new password yet; the kubelet can take two "
                           "minutes to update a pod's copy");
@@ -117,7 +105,7 @@ bool troubles_in_credentials(const struct cluster *cluster, char text[SENTENCE_B
 {
     const json_t *secret = cluster_object(cluster, "Secret", "-app");
     char password[SENTENCE_BYTES];
-    size_t length = decode_secret(secret, "password", password);
+    size_t length = secrets_decode(secret, "password", password);
 
     if (!secret) {
         sentence_append(text, "the application's Secret is missing");

@@ -1,4 +1,6 @@
 /* The SQL of configure.h. */
+#include <ctype.h>
+#include <openssl/sha.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -29,7 +31,7 @@ static void add_sql(struct text *out, const struct db_profile *engine, const cha
     for (; *sql; sql++) {
         const char *form = strchr(forms, *sql);
 
-        if (!form || sql[1] < '1' || sql[1] > '3')
+        if (!form || sql[1] < '1' || sql[1] > '4')
             text_add_bytes(out, sql, 1);
         else
             quote_add(out, quotings_of(engine)[form - forms], values[*++sql - '1']);
@@ -67,7 +69,8 @@ static const char replace_postgresql[] =
     "        IF to_regrole(name) IS NULL THEN EXECUTE 'CREATE ROLE ' || name; END IF;\n"
     "    END LOOP;\n"
     "END $$;\n"
-    "ALTER ROLE postgres SUPERUSER LOGIN PASSWORD ?3;\n";
+    "ALTER ROLE postgres SUPERUSER LOGIN PASSWORD ?3;\n"
+    "COMMENT ON ROLE mha4rdb IS ?4;\n";
 
 static const char replace_mysql[] =
     "FLUSH PRIVILEGES;\n"
@@ -94,7 +97,7 @@ void configure_accounts(const char *cluster, const struct pod_server *server, co
 {
     const struct db_profile *engine = server->engine;
     const char *const passwords[] = {server->passwords.agent, server->passwords.replication,
-                                     server->passwords.root};
+                                     server->passwords.root, server->passwords.proof};
 
     if (engine == &db_postgresql) {
         add_sql(out, engine, replace_postgresql, passwords);
@@ -159,4 +162,137 @@ void configure_application(const json_t *spec, enum configure_step step, const c
     add_sql(out, engine, engine == &db_postgresql ? application_postgresql[step] : application_mysql[step],
             (const char *const[]){object_text(spec, "application.database"),
                                   object_text(spec, "application.user"), password});
+}
+
+/* ---- new passwords for the cluster's accounts ----
+ *
+ * MariaDB's hashes can be compared. The others' are salted, so an account's comment has the proof. */
+
+static const char *const passwords_postgresql[] = {
+    [PASSWORDS_CHECK] = "SELECT count(*) FROM pg_roles WHERE rolname = 'mha4rdb' AND "
+                        "shobj_description(oid, 'pg_authid') = ?4;\n",
+    [PASSWORDS_SET] = "BEGIN;\nALTER ROLE mha4rdb PASSWORD ?1;\nALTER ROLE mha4rdb_replication PASSWORD ?2;\n"
+                      "ALTER ROLE postgres PASSWORD ?3;\nCOMMENT ON ROLE mha4rdb IS ?4;\nCOMMIT;\n",
+};
+
+/* If one of the two is changed by hand, their times differ. */
+static const char compare_mysql[] = "SET @same = (SELECT COUNT(DISTINCT password_last_changed) = 1 AND "
+                                    "MIN(User_attributes->>'$.metadata.comment' <=> ?1) FROM mysql.user "
+                                    "WHERE User IN ('root', 'mha4rdb') AND Host = 'localhost');\n";
+
+/* With a plugin that validates passwords, MariaDB would refuse a hash. */
+static const char at_start_mariadb[] =
+    "SET @strict = @@global.strict_password_validation;\nSET GLOBAL strict_password_validation = 0;\n"
+    "EXECUTE IMMEDIATE IF(@same, 'DO 0', ?1);\nSET GLOBAL strict_password_validation = @strict;\n";
+static const char at_start_mysql[] =
+    "SET @statement = IF(@same, 'DO 0', ?1);\nPREPARE setting FROM @statement;\nEXECUTE setting;\n";
+
+static void hash_natively(const char *password, char out[2 * SHA_DIGEST_LENGTH + 2])
+{
+    uint8_t once[SHA_DIGEST_LENGTH], twice[SHA_DIGEST_LENGTH];
+
+    SHA1(SHA1((const uint8_t *)password, strlen(password), once), sizeof once, twice);
+    *out++ = '*';
+    text_to_hex(out, twice, sizeof twice);
+    for (; *out; out++)
+        *out = (char)toupper(*out);
+}
+
+/* `sql` gets the user, the host and the password, which for MariaDB is its hash: that server logs what it is sent. */
+static void add_for_each_account(const struct kube_pod *pod, const struct pod_passwords *passwords,
+                                 const char *sql, const char *between, struct text *out)
+{
+    const struct db_profile *engine = engine_of(pod->spec);
+    bool mariadb = engine != &db_mysql;
+    char nodes[KUBE_PODS_MAX][2 * KUBE_NAME_BYTES], hash[2 * SHA_DIGEST_LENGTH + 2];
+    struct account {
+        const char *user, *host, *password;
+    } accounts[KUBE_PODS_MAX + 4] = {{"root", "localhost", passwords->root},
+                                     {"mha4rdb", "localhost", passwords->agent}},
+                               *end = accounts + 2;
+
+    if (mariadb)
+        *end++ = (struct account){POD_COPY_USER, "localhost", passwords->agent};
+    if (!engine->galera)
+        *end++ = (struct account){"mha4rdb_standby", "%", passwords->replication};
+    for (unsigned i = 0; !engine->galera && i < KUBE_PODS_MAX; i++) {
+        snprintf(nodes[i], sizeof nodes[i], "mha4rdb_%s-%u", pod->cluster, i);
+        *end++ = (struct account){nodes[i], "%", passwords->replication};
+    }
+    for (const struct account *each = accounts; each < end; each++) {
+        hash_natively(each->password, hash);
+        text_add(out, "%s", each == accounts ? "" : between);
+        add_sql(out, engine, sql,
+                (const char *const[]){each->user, each->host, mariadb ? hash : each->password});
+    }
+}
+
+/* The agent drops the account of a member that is removed. It also locks accounts, which this leaves as it is. */
+static void add_alter_user(const struct kube_pod *pod, const struct pod_passwords *passwords,
+                           struct text *out)
+{
+    bool mysql = engine_of(pod->spec) == &db_mysql;
+
+    text_add(out, "ALTER USER IF EXISTS ");
+    add_for_each_account(pod, passwords, mysql ? "?1@?2 IDENTIFIED BY ?3" : "?1@?2 IDENTIFIED BY PASSWORD ?3",
+                         ", ", out);
+    if (mysql) /* the same password may be set twice */
+        add_sql(out, &db_mysql, " PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY COMMENT ?1",
+                (const char *const[]){passwords->proof});
+}
+
+/* Sets @same. */
+static void add_comparison(const struct kube_pod *pod, const struct pod_passwords *passwords,
+                           struct text *out)
+{
+    if (engine_of(pod->spec) == &db_mysql) {
+        add_sql(out, &db_mysql, compare_mysql, (const char *const[]){passwords->proof});
+        return;
+    }
+    text_add(out, "SET @same = NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE "
+                  "COALESCE(JSON_VALUE(Priv, '$.authentication_string'), '') <> CASE ");
+    add_for_each_account(pod, passwords, "WHEN User = ?1 AND Host = ?2 THEN ?3", " ", out);
+    text_add(out, " END);\n");
+}
+
+static void add_init_file(const struct kube_pod *pod, const struct pod_passwords *passwords, struct text *out)
+{
+    const struct db_profile *engine = engine_of(pod->spec);
+    struct text alter = {0};
+
+    text_add(out, "SET SESSION sql_log_bin = 0%s;\n", engine->galera ? ", wsrep_on = 0" : "");
+    add_comparison(pod, passwords, out);
+    add_alter_user(pod, passwords, &alter);
+    out->failed = out->failed || alter.failed;
+    if (!out->failed)
+        add_sql(out, engine, engine == &db_mysql ? at_start_mysql : at_start_mariadb,
+                (const char *const[]){alter.data});
+    text_free(&alter);
+}
+
+void configure_passwords(const struct kube_pod *pod, const struct pod_passwords *passwords,
+                         enum passwords_step step, struct text *out)
+{
+    const struct db_profile *engine = engine_of(pod->spec);
+    const char *const values[] = {passwords->agent, passwords->replication, passwords->root,
+                                  passwords->proof};
+
+    if (step == PASSWORDS_SET)
+        configure_session(engine, out);
+    else
+        text_add(out, "%s", engine == &db_postgresql ? session_postgresql : MYSQL_SESSION);
+    if (engine == &db_postgresql) {
+        add_sql(out, engine, passwords_postgresql[step], values);
+    } else if (step == PASSWORDS_CHECK) {
+        add_comparison(pod, passwords, out);
+        text_add(out, "SELECT @same;\n");
+    } else if (step == PASSWORDS_SET) {
+        add_alter_user(pod, passwords, out);
+        text_add(out, ";\n");
+    } else if (step == PASSWORDS_AT_START) {
+        add_init_file(pod, passwords, out);
+    } else {
+        add_sql(out, engine, "SET GLOBAL wsrep_sst_auth = ?1;\n",
+                (const char *const[]){SPRINTF(POD_COPY_USER ":%s", passwords->agent)});
+    }
 }

@@ -21,8 +21,10 @@
 const char configure_gate[] = "listeners = ( { listen = \":8008\"; routes = \"all\"; } );\n"
                               "observe_socket = \"" KUBE_OBSERVE_SOCKET "\";\n";
 
-/* Whoever reaches the socket is in the pod, and can read the passwords anyway. */
+/* Whoever reaches the socket is in the pod, and can read the passwords anyway. The agent must get in
+ * whatever the volume's password is, since only a primary can change that. */
 const char configure_hba[] = "local all postgres trust\n"
+                             "local all mha4rdb trust\n"
                              "local all,replication all scram-sha-256\n"
                              "host all mha4rdb all reject\n"
                              "host replication mha4rdb_replication all scram-sha-256\n"
@@ -240,7 +242,7 @@ static void add_agent(const struct kube_pod *pod, const struct db_profile *engin
              engine->name, engine_socket(engine));
     tls_options_for_agent(pod, out);
     text_add(out, "    user = \"mha4rdb\";\n"
-                  "    password_file = \"" KUBE_SECRETS "/db.password\";\n"
+                  "    password_file = \"" KUBE_ETC "/db.password\";\n"
                   "    start = \"" POD_SELF " server start\";\n"
                   "    stop = \"" POD_SELF " server stop\";\n"
                   "    kill = \"" POD_SELF " server kill\";\n");
@@ -252,7 +254,7 @@ static void add_agent(const struct kube_pod *pod, const struct db_profile *engin
     }
     text_add(out,
              "    replication_user = \"%s\";\n"
-             "    replication_password_file = \"" KUBE_SECRETS "/replication.password\";\n%s"
+             "    replication_password_file = \"" KUBE_ETC "/replication.password\";\n%s"
              "};\n"
              "rejoin = \"auto\";\n"
              "rebuild = { %s };\n",
@@ -263,7 +265,6 @@ static void add_agent(const struct kube_pod *pod, const struct db_profile *engin
              rebuild[engine->catalogue]);
 }
 
-/* The key stays in the read-only Secret: a rotated copy would be lost with the pod. */
 void configure_member(const struct kube_pod *pod, bool is_member, struct text *out)
 {
     char listen[IP_ADDRESS_TEXT_BYTES + 8];
@@ -272,7 +273,7 @@ void configure_member(const struct kube_pod *pod, bool is_member, struct text *o
     if (pod->arbiter)
         text_add(out, "data_dir = \"" POD_ARBITER_DATA "\";\nclusters = ( {\n");
     text_add(out,
-             "cluster = \"%s\";\nnode = \"%s\";\nkey_file = \"" KUBE_SECRETS "/cluster.key\";\n"
+             "cluster = \"%s\";\nnode = \"%s\";\nkey_file = \"" POD_KEY "\";\n"
              "heartbeat_ms = %u;\nelection_ms = %u;\n",
              pod->cluster, pod->name, heartbeat_ms(pod->spec), election_ms(pod->spec));
     add_nodes(pod, is_member, out);

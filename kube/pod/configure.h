@@ -9,6 +9,7 @@
 
 struct pod_passwords {
     char agent[DB_TEXT_BYTES], replication[DB_TEXT_BYTES], root[DB_TEXT_BYTES];
+    char proof[KUBE_PROOF_BYTES]; /* kube_secret_proof */
 };
 
 /* What was found in the pod. */
@@ -45,6 +46,17 @@ void configure_accounts(const char *cluster, const struct pod_server *server, co
 
 /* Begins a session that logs no password, and that cannot write on a closed server. */
 void configure_session(const struct db_profile *engine, struct text *out);
+
+enum passwords_step {
+    PASSWORDS_CHECK,    /* prints 1 if the cluster's accounts have them, or else 0 */
+    PASSWORDS_SET,      /* in one logged transaction; it fails on a closed server */
+    PASSWORDS_AT_START, /* MySQL's and MariaDB's init file: sets them, unlogged, unless they have them */
+    PASSWORDS_FOR_SST,  /* tells a running Galera server that of POD_COPY_USER */
+};
+
+/* SQL about the passwords of the cluster's own accounts, which puts none of them into a log. */
+void configure_passwords(const struct kube_pod *pod, const struct pod_passwords *passwords,
+                         enum passwords_step step, struct text *out);
 
 enum configure_step {
     CONFIGURE_FIND,     /* prints 1 if the account exists, or else 0 */

@@ -35,7 +35,19 @@
 #define FAREWELL_US MS_TO_US(500)
 
 enum stage { LOCKING, MISPLACED, PREPARING, RUNNING, ARCHIVING, HANDING_OVER, STOPPING_SERVER, LEAVING };
-enum { REPORTER, PREPARE, MEMBER, GATE, BACKUP, CERTIFICATE, APPLICATION, DECLARED, SERVER_STOP, PROCESSES };
+enum {
+    REPORTER,
+    PREPARE,
+    MEMBER,
+    GATE,
+    BACKUP,
+    CERTIFICATE,
+    APPLICATION,
+    DECLARED,
+    SECRET,
+    SERVER_STOP,
+    PROCESSES
+};
 
 struct process {
     struct pod_job job; /* job.run.child.pid 0: it does not run */
@@ -53,7 +65,7 @@ struct pod {
     struct process processes[PROCESSES];
     struct application application;
     struct declared_schedule declared;
-    uint64_t now_us, input_us, leave_us, password;
+    uint64_t now_us, input_us, leave_us, password, backup_key;
     int lock, exit_status;
     bool found_member;
 };
@@ -80,6 +92,7 @@ static void stop_pod(struct pod *pod)
     terminate_process(pod, PREPARE);
     terminate_process(pod, APPLICATION);
     terminate_process(pod, DECLARED);
+    terminate_process(pod, SECRET);
     terminate_process(pod, BACKUP);
     terminate_process(pod, CERTIFICATE);
 }
@@ -234,6 +247,18 @@ static void lock_volume(struct pod *pod)
     }
 }
 
+/* The service checks at its start that the key is the repository's. */
+static void follow_backup_key(struct pod *pod)
+{
+    char key[KUBE_SECRET_BYTES];
+    uint64_t before = pod->backup_key;
+
+    note_read(KUBE_SECRETS "/backup.key", key, sizeof key);
+    pod->backup_key = digest_text(DIGEST_BEGIN, key);
+    if (pod->backup_key != before)
+        terminate_process(pod, BACKUP);
+}
+
 /* The kubelet replaces these files. A member learns of other members from its group, and ignores the plan. */
 static void read_input(struct pod *pod)
 {
@@ -242,6 +267,7 @@ static void read_input(struct pod *pod)
     bool changed = false;
 
     pod->input_us = pod->now_us + INPUT_US;
+    follow_backup_key(pod);
     note_read(KUBE_APPLICATION_PASSWORD, password, sizeof password);
     pod->password = digest_bytes(DIGEST_BEGIN, password, strlen(password));
     volume_describe(&pod->self, pod->found_member, "", NULL);
@@ -334,6 +360,7 @@ static void keep_running(struct pod *pod)
     tend_application(pod, &view);
     tend_declarations(pod, &view);
     start_process(pod, MEMBER, ARGV(pod->self.arbiter ? "mha4rdb-arbiter" : "mha4rdb-agent"));
+    start_process(pod, SECRET, ARGV(POD_SELF, "secret"));
     if (pod->self.arbiter || (!pod->watch && access(KUBE_OBSERVE_SOCKET, F_OK) != 0))
         return;
     if (!pod->watch)

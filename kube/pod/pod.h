@@ -10,6 +10,8 @@
 #define POD_AGENT_DATA KUBE_DATA "/agent"
 #define POD_ARBITER_DATA KUBE_DATA "/arbiter"
 #define POD_MYSQL_OPTIONS KUBE_ETC "/my.cnf"
+#define POD_KEY KUBE_ETC "/cluster.key" /* the passwords are beside it: held.h */
+#define POD_INIT_FILE KUBE_ETC "/init.sql"
 #define POD_PLUGINS KUBE_ETC "/plugin"
 #define POD_MYSQL_SOCKET KUBE_RUN "/mysqld.sock"
 #define POD_COPY_USER "mha4rdb-copy" /* mariadb-backup's account; POD_MYSQL_OPTIONS has its password */
@@ -26,6 +28,8 @@ int server_main(int argc, char **argv);
 /* check | ensure: succeeds if the application can log in over the network. If it cannot by the socket either,
  * `ensure` sets its password, or creates a missing account with its database. The reason for a failure is printed. */
 int application_main(int argc, char **argv);
+/* Follows edits of the Secret NAME-mha4rdb, for as long as the pod runs. */
+int secret_main(void);
 /* [ARGUMENT...]: becomes the server's client, as its superuser. */
 int sql_main(int argc, char **argv);
 /* [ARGUMENT...]: becomes the server's dump tool, which prints the application's database as SQL. */

@@ -10,8 +10,8 @@
 #include "common/base/log.h"
 #include "common/base/program.h"
 #include "common/base/program_path.h"
-#include "db/password.h"
 #include "kube/pod/certificate.h"
+#include "kube/pod/held.h"
 #include "kube/pod/output.h"
 #include "kube/pod/tls_options.h"
 #include "kube/pod/volume.h"
@@ -139,13 +139,6 @@ static void gather_plugins(struct pod_server *server)
     globfree(&found);
 }
 
-static enum error_code read_passwords(struct pod_passwords *out, struct error *err)
-{
-    TRY(password_read(KUBE_SECRETS "/db.password", out->agent, sizeof out->agent, err));
-    TRY(password_read(KUBE_SECRETS "/replication.password", out->replication, sizeof out->replication, err));
-    return password_read(KUBE_SECRETS "/root.password", out->root, sizeof out->root, err);
-}
-
 static enum error_code write_server_files(const struct kube_pod *pod, const struct pod_server *server,
                                           struct error *err)
 {
@@ -165,14 +158,16 @@ static enum error_code write_server_files(const struct kube_pod *pod, const stru
 static enum error_code prepare_server(const struct kube_pod *pod, struct error *err)
 {
     struct pod_server server = {.engine = engine_of(pod->spec)};
+    struct pod_secret held;
 
     gather_plugins(&server);
     volume_configure_shell(pod);
     /* The agent's test comes before a password that it refuses gets into the accounts. */
     TRY(check_image(pod->spec, &server, err));
     TRY(find_version(&server, err));
-    TRY(read_passwords(&server.passwords, err));
     TRY(certificate_prepare(pod, err));
+    TRY(held_read(pod, KUBE_ETC, &held, err));
+    server.passwords = held.passwords;
     TRY(write_server_files(pod, &server, err));
     TRY(volume_write(KUBE_ETC "/gate.conf", configure_gate, err));
     if (access(POD_SERVER_DATA, F_OK) != 0)
@@ -191,7 +186,7 @@ int prepare_main(int argc, char **argv)
         return PROGRAM_EXIT_USAGE;
     }
     if (kube_pod_read(&pod, &err) == ERR_OK && configure_check(pod.spec, &err) == ERR_OK &&
-        volume_configure_member(&pod, NULL, &err) == ERR_OK &&
+        held_prepare(&pod, &err) == ERR_OK && volume_configure_member(&pod, NULL, &err) == ERR_OK &&
         (pod.arbiter || prepare_server(&pod, &err) == ERR_OK))
         return 0;
     return err.text[0] ? volume_report_fatal(err.text) : PROGRAM_EXIT_FATAL;

@@ -26,6 +26,8 @@
 
 #define KEEPER_LOCK KUBE_RUN "/server.lock"
 #define LAUNCHER KUBE_PROGRAMS "/libexec/mha4rdb-galera"
+/* It sets the passwords. A start of its own for that would recover a crashed server before its log is cut. */
+#define INIT_OPTION "--init-file=" POD_INIT_FILE
 #define START_POLL_US 10000
 #define KILL_AGAIN_MS 5
 #define STOP_AGAIN_MS 1000 /* a server that is still starting may miss the signal */
@@ -82,8 +84,9 @@ static void reap_orphans(pid_t server)
 static enum error_code run_server(const struct db_profile *engine, bool follow, struct error *err)
 {
     char program[PATH_MAX], user[16];
-    const char *argv[] = {program, SERVER_OPTIONS, NULL, NULL, NULL};
-    const char *launcher[] = {LAUNCHER, "--agent-user", user, "--", program, SERVER_OPTIONS, NULL};
+    const char *argv[] = {program, SERVER_OPTIONS, INIT_OPTION, NULL, NULL, NULL};
+    const char *launcher[] = {LAUNCHER, "--agent-user", user,        "--",
+                              program,  SERVER_OPTIONS, INIT_OPTION, NULL};
     struct pod_job job = {0};
 
     if (!program_path_find(NULL, engine->server, program))
@@ -92,8 +95,8 @@ static enum error_code run_server(const struct db_profile *engine, bool follow, 
         argv[1] = "-D";
         argv[2] = POD_SERVER_DATA;
     } else if (follow) { /* see packaging/systemd/mariadb-follow */
-        argv[2] = "--init-rpl-role=SLAVE";
-        argv[3] = "--rpl-semi-sync-slave-enabled=1";
+        argv[3] = "--init-rpl-role=SLAVE";
+        argv[4] = "--rpl-semi-sync-slave-enabled=1";
     }
     TRY(pod_server_before_start(engine, err));
     unsetenv("MYSQL_HOME");

@@ -30,7 +30,7 @@ static enum error_code log_in_as_root(char *option, size_t size, struct error *e
     struct text login = {0};
     int fd, inherited;
 
-    TRY(password_read(KUBE_SECRETS "/root.password", password, sizeof password, err));
+    TRY(password_read(KUBE_ETC "/root.password", password, sizeof password, err));
     pod_server_login("root", password, &login);
     fd = login.failed ? -1 : io_memory_file("login", login.data);
     text_free(&login);

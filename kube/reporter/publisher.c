@@ -179,6 +179,7 @@ static void write_report(struct publisher *publisher, const struct status_view *
     object_put(report, "uid", json_string(publisher->pod->uid));
     object_put(report, "formation", json_integer(object_number(publisher->pod->plan, "formation")));
     object_put(report, "tls", kube_tls_report());
+    object_put(report, "secret", json_load_file(KUBE_SECRET_FILE, 0, NULL) ?: json_object());
     object_put(report, "notes", kube_notes_read());
     object_put(report, "volume", json_load_file(KUBE_VOLUME_FILE, 0, NULL));
     object_put(report, "volumeFull", space_in(KUBE_DATA) == SPACE_FULL ? json_true() : NULL);

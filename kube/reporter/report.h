@@ -9,6 +9,7 @@
  *   volumeFull       present if it is
  *   passwordProof    contract.h; missing until the application has logged in to this pod as the primary
  *   declared         contract.h; the programs of 0.3.0 do not say it
+ *   secret           contract.h; the programs of 0.3.0 do not say it
  *   member           its agent is in a formed group
  *   redundant        as its own agent sees it
  * The leader's, and that of a pod which knows no leader, also has:

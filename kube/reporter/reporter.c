@@ -121,10 +121,12 @@ static void take_plan(struct orders *orders, json_t *config_maps)
 {
     const json_t *config_map = json_object_iter_value(json_object_iter(config_maps));
     json_auto_t *plan = json_loads(object_text(config_map, "data.plan"), 0, NULL);
+    json_auto_t *passwords = object_dump(object_at(plan, "passwords") ?: json_null());
 
     if (plan)
         announce_declared(plan);
     kube_tls_note_plan(plan);
+    note_write(KUBE_PASSWORDS_FILE, object_text(passwords, ""));
     if (json_equal(object_at(plan, "order"), orders->order))
         return;
     json_decref(orders->order);

@@ -42,8 +42,9 @@ def test_slips_with_the_class_the_secret_and_the_services(space):
     db.wait_healthy(60)
     db.wait_sql("SELECT k FROM t", db.service("replicas"))
 
-    space.delete("secrets", "shop-mha4rdb")
-    db.wait_condition("UpToDate", "False", "restore the Secret", 30)
+    with space.without_operator():  # which would put it back
+        space.delete("secrets", "shop-mha4rdb")
+    db.wait_condition("UpToDate", "False", "restore the Secret", 60)
     space.delete("services", "shop-primary")
     db.wait_sql("INSERT INTO t VALUES (1)")
 

@@ -41,7 +41,7 @@ static void compare_pod(const char *engine, struct pod_server server, const char
     pod.plan = json_pack("{si sb si}", "size", 2, "arbiter", true, "formation", 1);
     CU_ASSERT_EQUAL_FATAL(configure_check(pod.spec, &(struct error){0}), ERR_OK);
     server.engine = engine_of(pod.spec);
-    server.passwords = (struct pod_passwords){AWKWARD, "for replicas", "for root"};
+    server.passwords = (struct pod_passwords){AWKWARD, "for replicas", "for root", "0123"};
 
     configure_member(&pod, false, begin_part("agent.conf"));
     configure_server(&pod, &server, read_sample(server.engine->settings_sample),
@@ -53,6 +53,11 @@ static void compare_pod(const char *engine, struct pod_server server, const char
     if (strcmp(engine, "mysql") == 0)
         configure_accounts(pod.cluster, &server, read_sample(server.engine->accounts_sample), false,
                            begin_part("accounts, for --initialize"));
+    configure_passwords(&pod, &server.passwords, PASSWORDS_CHECK, begin_part("passwords: check"));
+    configure_passwords(&pod, &server.passwords, PASSWORDS_SET, begin_part("passwords: set"));
+    if (!postgresql)
+        configure_passwords(&pod, &server.passwords, PASSWORDS_AT_START,
+                            begin_part("passwords: at the start"));
     configure_application(pod.spec, CONFIGURE_FIND, AWKWARD, begin_part("the application: find"));
     configure_application(pod.spec, CONFIGURE_PASSWORD, AWKWARD, begin_part("the application: password"));
     configure_application(pod.spec, CONFIGURE_SET_UP, AWKWARD, begin_part("the application: set up"));

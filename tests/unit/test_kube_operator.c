@@ -367,8 +367,11 @@ static void test_secrets_are_generated_once(void)
     json_t *data = object_at(secret, "stringData");
     struct error err;
 
-    CU_ASSERT(secrets_complete(secret, existing, true, &err) == ERR_REFUSED);
-    CU_ASSERT(secrets_complete(secret, existing, false, &err) == ERR_OK);
+    begin(3);
+    cluster_read(&cluster);
+    CU_ASSERT(secrets_complete(&cluster, secret, existing, &err) == ERR_REFUSED);
+    cluster_free(&cluster);
+    CU_ASSERT(secrets_complete(&(struct cluster){0}, secret, existing, &err) == ERR_OK);
     CU_ASSERT(json_object_size(data) == 1 && json_string_length(json_object_get(data, "cluster.key")) == 64);
 }
 
@@ -379,7 +382,7 @@ static void test_a_users_secret_follows_the_service(void)
     json_auto_t *wanted = parse("{'host': 'new.db.svc', 'port': '3306'}");
     struct error err;
 
-    CU_ASSERT(secrets_complete(secret, existing, true, &err) == ERR_OK);
+    CU_ASSERT(secrets_complete(&(struct cluster){0}, secret, existing, &err) == ERR_OK);
     CU_ASSERT(json_equal(object_at(secret, "stringData"), wanted));
 }
 
@@ -388,7 +391,6 @@ static void test_ready_waits_for_a_new_password(void)
     char proof[KUBE_PROOF_BYTES];
 
     begin(3);
-    set(stored("Secret", "shop-mha4rdb"), "data", "{'cluster.key': 'a2V5'}");
     set(stored("Secret", "shop-app"), "data.password", "'bmV3'");
     kube_password_proof("key", "old", proof);
     object_put(leader, "passwordProof", json_string(proof));
@@ -398,6 +400,13 @@ static void test_ready_waits_for_a_new_password(void)
     object_put(leader, "passwordProof", json_string(proof));
     turn();
     CU_ASSERT(says("Ready", "Serving", ""));
+    json_object_set_new(object_at(stored("Secret", "shop-mha4rdb"), "data"), "cluster.key",
+                        json_string("bmV3"));
+    turn();
+    CU_ASSERT(says("Ready", "Serving", ""));
+    set(stored("Secret", "shop-app"), "data.password", "'b2xk'");
+    turn();
+    CU_ASSERT(says("Ready", "WrongCredentials", "new password"));
 }
 
 static void test_network_policy(void)

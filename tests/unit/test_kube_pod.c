@@ -29,8 +29,9 @@ static void begin(const char *engine)
     pod = (struct kube_pod){.cluster = "shop", .namespace = "web", .name = "shop-0", .address = "192.0.2.1"};
     pod.spec = json_pack("{ss s{} s{ssss}}", "engine", engine, "settings", "application", "user", "app",
                          "database", "my_db");
-    server = (struct pod_server){
-        .engine = engine_of(pod.spec), .version = 170000, .passwords = {"a'?2\\", "second", "third"}};
+    server = (struct pod_server){.engine = engine_of(pod.spec),
+                                 .version = 170000,
+                                 .passwords = {"a'?2\\", "second", "third", "proof"}};
 }
 
 static const char *sample(const char *name)
@@ -51,7 +52,7 @@ static void read_group(bool is_member, struct group_settings *group)
 
     text_clear(&out);
     configure_member(&pod, is_member, &out);
-    text_replace(&out, KUBE_SECRETS "/cluster.key", key_path);
+    text_replace(&out, POD_KEY, key_path);
     unlink(conf_path);
     CU_ASSERT_TRUE_FATAL(note_write(conf_path, out.data));
     CU_ASSERT_EQUAL_FATAL(config_file_open(&file, conf_path, &err), ERR_OK);
