@@ -85,12 +85,13 @@ static bool password_is_pending(const struct cluster *cluster, const char *passw
                                 char text[SENTENCE_BYTES])
 {
     char key[SENTENCE_BYTES], proof[KUBE_PROOF_BYTES], pair[KUBE_PROOF_BYTES];
+    bool has_key = secrets_decode(cluster_object(cluster, "Secret", "-mha4rdb"), "cluster.key", key) > 0;
 
     if (!object_at(cluster->report, "passwordProof") ||
-        !secrets_decode(cluster_object(cluster, "Secret", "-mha4rdb"), "cluster.key", key))
+        (!has_key && !object_at(cluster->memory, "provenPassword")))
         return false;
     kube_password_proof(key, password, proof);
-    /* A proof that was once right for this password stays so when cluster.key is replaced. */
+    /* A proof that was once right for this password stays so when cluster.key is replaced or missing. */
     kube_password_proof(object_text(cluster->report, "passwordProof"), password, pair);
     if (object_is(cluster->report, "passwordProof", proof))
         object_put(cluster->memory, "provenPassword", json_string(pair));
