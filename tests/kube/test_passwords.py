@@ -1,17 +1,20 @@
 """The Secret NAME-mha4rdb is edited, deleted and lost, while a client writes."""
 
+import base64
 import contextlib
 import os
 import signal
 import time
+from pathlib import Path
 
 import psycopg2
 import pymysql
 import pytest
 
-from kubebed import ENGINES, wait_for
+from kubebed import ENGINES, REPOSITORY, wait_for
 from kubebed.api import holds
 from test_backup import CLAIM, backed_up, delete
+from test_changes import roll
 from test_pod import ODD, as_superuser
 
 pytestmark = pytest.mark.full
@@ -172,3 +175,22 @@ def test_the_backups_key_is_never_replaced_silently(space):
     deliver_until(db, "the backups go on", lambda: holds(db.resource(), "BackedUp"))
     space.patch("secrets", SECRET, {"stringData": {"backup.key": other}})
     deliver_until(db, "an edit is noticed too", lambda: "Put the old key back" in db.condition("BackedUp")["message"])
+
+
+@pytest.mark.parametrize("engine", ["mariadb", "postgresql"])
+def test_the_programs_of_0_3_0_are_replaced_first(space, engine):
+    db = space.start(engine, replicas=2, programsImage=space.kube.our_image(Path(REPOSITORY, "build/releases/b7a7920d/build/image/mha4rdb.tar")))
+    old = space.secret(SECRET)
+    space.patch("secrets", SECRET, {"data": {"db.password": None}})
+    db.wait_condition("UpToDate", "False", "db.password is missing, and the volumes need the old one", 30)
+    space.patch("secrets", SECRET, {"stringData": old})
+    roll(db, programsImage=space.image)
+
+    if engine == "postgresql":  # one that only the server refuses
+        space.patch("secrets", SECRET, {"data": {"root.password": base64.b64encode("café".encode("latin-1")).decode()}})
+        deliver_until(db, "the cause is named", lambda: "invalid byte sequence" in db.condition("UpToDate")["message"])
+        assert holds(db.resource(), "Redundant") and accepts(db, db.primary(), "postgres", old["root.password"])
+    edit(db, cluster_key=None, db_password=None, replication_password=None, root_password=None)
+    deliver_until(db, "it is in effect", lambda: holds(db.resource(), "UpToDate"))
+    check_in_effect(db, old)
+    db.verify(60)
