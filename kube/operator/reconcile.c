@@ -48,7 +48,19 @@ static enum error_code write_secret(struct api_client *api, const struct cluster
     object_put(secret, "metadata.resourceVersion",
                json_incref(object_at(existing, "metadata.resourceVersion")));
     api_path("Secret", cluster->namespace, existing ? object_name(secret) : "", path);
-    return api_call(api, existing ? API_MERGE : API_CREATE, path, secret, NULL, err);
+    TRY(api_call(api, existing ? API_MERGE : API_CREATE, path, secret, NULL, err));
+    /* For a new cluster too: no pod has told yet whether the volumes are old. */
+    if (json_object_get(object_at(secret, "stringData"), "backup.key")) {
+        json_auto_t *event =
+            changes_event(false, "NewBackupKey",
+                          SPRINTF("generated backup.key in the Secret %s; keep a copy outside Kubernetes. It "
+                                  "cannot read backups "
+                                  "that were made before: for those, put their key in its place",
+                                  object_name(secret)));
+
+        send_event(api, cluster, event);
+    }
+    return ERR_OK;
 }
 
 /* Replaces the whole spec, because applying it would keep the fields that others have added. */

@@ -175,17 +175,37 @@ static const char *const passwords_postgresql[] = {
                       "ALTER ROLE postgres PASSWORD ?3;\nCOMMENT ON ROLE mha4rdb IS ?4;\nCOMMIT;\n",
 };
 
-/* If one of the two is changed by hand, their times differ. */
-static const char compare_mysql[] = "SET @same = (SELECT COUNT(DISTINCT password_last_changed) = 1 AND "
-                                    "MIN(User_attributes->>'$.metadata.comment' <=> ?1) FROM mysql.user "
-                                    "WHERE User IN ('root', 'mha4rdb') AND Host = 'localhost');\n";
-
-/* With a plugin that validates passwords, MariaDB would refuse a hash. */
-static const char at_start_mariadb[] =
-    "SET @strict = @@global.strict_password_validation;\nSET GLOBAL strict_password_validation = 0;\n"
-    "EXECUTE IMMEDIATE IF(@same, 'DO 0', ?1);\nSET GLOBAL strict_password_validation = @strict;\n";
-static const char at_start_mysql[] =
-    "SET @statement = IF(@same, 'DO 0', ?1);\nPREPARE setting FROM @statement;\nEXECUTE setting;\n";
+/* MariaDB's and MySQL's. `*_each` is for add_for_each_account, and `at_start` gets the ALTER USER. In the others ?1
+ * is the proof. The comparison sets @same. */
+static const struct password_sql {
+    bool by_hash; /* it logs what it is sent. It also has POD_COPY_USER */
+    const char *compare, *compare_each, *compare_end, *alter_each, *alter_end, *at_start;
+} password_sql[] = {
+    [CATALOGUE_MARIADB] =
+        {.by_hash = true,
+         .compare = "SET @same = NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE "
+                    "COALESCE(JSON_VALUE(Priv, '$.authentication_string'), '') <> CASE ",
+         .compare_each = "WHEN User = ?1 AND Host = ?2 THEN ?3 ",
+         .compare_end = "END);\n",
+         .alter_each = "?1@?2 IDENTIFIED BY PASSWORD ?3",
+         .alter_end = "",
+         /* With a plugin that validates passwords, it would refuse a hash. */
+         .at_start =
+             "SET @strict = @@global.strict_password_validation;\nSET GLOBAL strict_password_validation = "
+             "0;\n"
+             "EXECUTE IMMEDIATE IF(@same, 'DO 0', ?1);\nSET GLOBAL strict_password_validation = @strict;\n"},
+    [CATALOGUE_MYSQL] =
+        {/* If one of the two is changed by hand, their times differ. */
+         .compare = "SET @same = (SELECT COUNT(DISTINCT password_last_changed) = 1 AND "
+                    "MIN(User_attributes->>'$.metadata.comment' <=> ?1) FROM mysql.user ",
+         .compare_each = "",
+         .compare_end = "WHERE User IN ('root', 'mha4rdb') AND Host = 'localhost');\n",
+         .alter_each = "?1@?2 IDENTIFIED BY ?3",
+         /* The same password may be set twice. */
+         .alter_end = " PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY COMMENT ?1",
+         .at_start =
+             "SET @statement = IF(@same, 'DO 0', ?1);\nPREPARE setting FROM @statement;\nEXECUTE setting;\n"},
+};
 
 static void hash_natively(const char *password, char out[2 * SHA_DIGEST_LENGTH + 2])
 {
@@ -198,12 +218,12 @@ static void hash_natively(const char *password, char out[2 * SHA_DIGEST_LENGTH +
         *out = (char)toupper(*out);
 }
 
-/* `sql` gets the user, the host and the password, which for MariaDB is its hash: that server logs what it is sent. */
+/* `sql` gets the user, the host, and the password or its hash. */
 static void add_for_each_account(const struct kube_pod *pod, const struct pod_passwords *passwords,
                                  const char *sql, const char *between, struct text *out)
 {
     const struct db_profile *engine = engine_of(pod->spec);
-    bool mariadb = engine != &db_mysql;
+    bool by_hash = password_sql[engine->catalogue].by_hash;
     char nodes[KUBE_PODS_MAX][2 * KUBE_NAME_BYTES], hash[2 * SHA_DIGEST_LENGTH + 2];
     struct account {
         const char *user, *host, *password;
@@ -211,11 +231,11 @@ static void add_for_each_account(const struct kube_pod *pod, const struct pod_pa
                                      {"mha4rdb", "localhost", passwords->agent}},
                                *end = accounts + 2;
 
-    if (mariadb)
+    if (by_hash)
         *end++ = (struct account){POD_COPY_USER, "localhost", passwords->agent};
-    if (!engine->galera)
+    if (engine->replication_user)
         *end++ = (struct account){"mha4rdb_standby", "%", passwords->replication};
-    for (unsigned i = 0; !engine->galera && i < KUBE_PODS_MAX; i++) {
+    for (unsigned i = 0; engine->replication_user && i < KUBE_PODS_MAX; i++) {
         snprintf(nodes[i], sizeof nodes[i], "mha4rdb_%s-%u", pod->cluster, i);
         *end++ = (struct account){nodes[i], "%", passwords->replication};
     }
@@ -223,7 +243,7 @@ static void add_for_each_account(const struct kube_pod *pod, const struct pod_pa
         hash_natively(each->password, hash);
         text_add(out, "%s", each == accounts ? "" : between);
         add_sql(out, engine, sql,
-                (const char *const[]){each->user, each->host, mariadb ? hash : each->password});
+                (const char *const[]){each->user, each->host, by_hash ? hash : each->password});
     }
 }
 
@@ -231,28 +251,23 @@ static void add_for_each_account(const struct kube_pod *pod, const struct pod_pa
 static void add_alter_user(const struct kube_pod *pod, const struct pod_passwords *passwords,
                            struct text *out)
 {
-    bool mysql = engine_of(pod->spec) == &db_mysql;
+    const struct db_profile *engine = engine_of(pod->spec);
+    const struct password_sql *sql = &password_sql[engine->catalogue];
 
     text_add(out, "ALTER USER IF EXISTS ");
-    add_for_each_account(pod, passwords, mysql ? "?1@?2 IDENTIFIED BY ?3" : "?1@?2 IDENTIFIED BY PASSWORD ?3",
-                         ", ", out);
-    if (mysql) /* the same password may be set twice */
-        add_sql(out, &db_mysql, " PASSWORD HISTORY 0 PASSWORD REUSE INTERVAL 0 DAY COMMENT ?1",
-                (const char *const[]){passwords->proof});
+    add_for_each_account(pod, passwords, sql->alter_each, ", ", out);
+    add_sql(out, engine, sql->alter_end, (const char *const[]){passwords->proof});
 }
 
-/* Sets @same. */
 static void add_comparison(const struct kube_pod *pod, const struct pod_passwords *passwords,
                            struct text *out)
 {
-    if (engine_of(pod->spec) == &db_mysql) {
-        add_sql(out, &db_mysql, compare_mysql, (const char *const[]){passwords->proof});
-        return;
-    }
-    text_add(out, "SET @same = NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE "
-                  "COALESCE(JSON_VALUE(Priv, '$.authentication_string'), '') <> CASE ");
-    add_for_each_account(pod, passwords, "WHEN User = ?1 AND Host = ?2 THEN ?3", " ", out);
-    text_add(out, " END);\n");
+    const struct db_profile *engine = engine_of(pod->spec);
+    const struct password_sql *sql = &password_sql[engine->catalogue];
+
+    add_sql(out, engine, sql->compare, (const char *const[]){passwords->proof});
+    add_for_each_account(pod, passwords, sql->compare_each, "", out);
+    text_add(out, "%s", sql->compare_end);
 }
 
 static void add_init_file(const struct kube_pod *pod, const struct pod_passwords *passwords, struct text *out)
@@ -265,8 +280,7 @@ static void add_init_file(const struct kube_pod *pod, const struct pod_passwords
     add_alter_user(pod, passwords, &alter);
     out->failed = out->failed || alter.failed;
     if (!out->failed)
-        add_sql(out, engine, engine == &db_mysql ? at_start_mysql : at_start_mariadb,
-                (const char *const[]){alter.data});
+        add_sql(out, engine, password_sql[engine->catalogue].at_start, (const char *const[]){alter.data});
     text_free(&alter);
 }
 
@@ -276,12 +290,13 @@ void configure_passwords(const struct kube_pod *pod, const struct pod_passwords 
     const struct db_profile *engine = engine_of(pod->spec);
     const char *const values[] = {passwords->agent, passwords->replication, passwords->root,
                                   passwords->proof};
+    bool postgresql = engine == &db_postgresql;
 
-    if (step == PASSWORDS_SET)
+    if (step == PASSWORDS_SET || postgresql)
         configure_session(engine, out);
-    else
-        text_add(out, "%s", engine == &db_postgresql ? session_postgresql : MYSQL_SESSION);
-    if (engine == &db_postgresql) {
+    else /* which a closed server takes too */
+        text_add(out, MYSQL_SESSION);
+    if (postgresql) {
         add_sql(out, engine, passwords_postgresql[step], values);
     } else if (step == PASSWORDS_CHECK) {
         add_comparison(pod, passwords, out);

@@ -125,7 +125,7 @@ enum error_code held_take_passwords(const struct kube_pod *pod, const struct pod
     struct pod_secret held;
 
     TRY(held_read(pod, KUBE_ETC, &held, err));
-    if (last >= KUBE_DB_PASSWORD && engine_of(pod->spec)->catalogue == CATALOGUE_MARIADB)
+    if (last >= KUBE_DB_PASSWORD && access(POD_MYSQL_OPTIONS, F_OK) == 0)
         TRY(replace_copy_password(held.passwords.agent, from->passwords.agent, err));
     TRY(write_values(from, KUBE_REPLICATION_PASSWORD, (int)last, err));
     return write_init_file(pod, err);

@@ -148,6 +148,7 @@ def lose_the_secrets(db, **spec):
     again.write()
     again.verify(60)
     check_in_effect(again, old)
+    assert "NewBackupKey" in [event["reason"] for event in again.events()]
     return again
 
 
