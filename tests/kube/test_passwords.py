@@ -180,7 +180,8 @@ def test_the_backups_key_is_never_replaced_silently(space):
 
 @pytest.mark.parametrize("engine", ["mariadb", "postgresql"])
 def test_the_programs_of_0_3_0_are_replaced_first(space, engine):
-    db = space.start(engine, replicas=2, programsImage=space.kube.our_image(Path(REPOSITORY, "build/releases/b7a7920d/build/image/mha4rdb.tar")))
+    programs = space.kube.our_image(Path(REPOSITORY, "build/releases/b7a7920d/build/image/mha4rdb.tar"))
+    db = space.start(engine, replicas=2, programsImage=programs, tls={"enabled": False})
     old = space.secret(SECRET)
     space.patch("secrets", SECRET, {"data": {"db.password": None}})
     db.wait_condition("UpToDate", "False", "db.password is missing, and the volumes need the old one", 30)
