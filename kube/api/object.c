@@ -1,6 +1,7 @@
 #include "kube/api/object.h"
 
 #include <inttypes.h>
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -117,6 +118,20 @@ json_t *object_dump(const json_t *value)
     json_t *string = json_string(text ? text : "");
 
     free(text);
+    return string;
+}
+
+json_t *object_decode(const json_t *secret, const char *key)
+{
+    const char *coded = object_text(json_object_get(object_at(secret, "data"), key), "");
+    size_t length = strlen(coded);
+    uint8_t *bytes = calloc(length + 1, 1);
+    int size = bytes ? EVP_DecodeBlock(bytes, (const uint8_t *)coded, (int)length) : 0;
+    json_t *string;
+
+    size -= (int)(length - strcspn(coded, "=")); /* OpenSSL counts the padding */
+    string = size > 0 ? json_stringn_nocheck((char *)bytes, (size_t)size) : json_string("");
+    free(bytes);
     return string;
 }
 

@@ -31,6 +31,9 @@ bool object_is_terminating(const json_t *object);
 json_t *object_dump(const json_t *value);
 json_t *object_digest(const json_t *value);
 
+/* A new string: the bytes under that key of a Secret's `data`, which need not be text. Empty if it has none. */
+json_t *object_decode(const json_t *secret, const char *key);
+
 /* A quantity such as "10Gi", "1.5G" or 1000. 0: it is none. */
 double object_quantity(const json_t *object, const char *path);
 

@@ -1,6 +1,5 @@
 #include "kube/declared/input.h"
 
-#include <openssl/evp.h>
 #include <string.h>
 
 #include "common/base/note.h"
@@ -10,31 +9,27 @@
 enum error_code input_take_password(const json_t *secret, const char *key, char out[INPUT_PASSWORD_BYTES],
                                     struct error *err)
 {
-    const char *coded = object_text(json_object_get(object_at(secret, "data"), key), "");
-    size_t length = strlen(coded);
-    int size = length / 4 * 3 < INPUT_PASSWORD_BYTES
-                   ? EVP_DecodeBlock((uint8_t *)out, (const uint8_t *)coded, (int)length)
-                   : -1;
+    json_auto_t *decoded = object_decode(secret, key);
+    size_t size = json_string_length(decoded);
     json_auto_t *text = NULL;
 
-    if (length == 0)
+    if (size == 0)
         return error_set(err, ERR_INVALID, "the Secret %s has nothing under the key %s", object_name(secret),
                          key);
-    if (size < 0)
+    if (size >= INPUT_PASSWORD_BYTES)
         return error_set(err, ERR_INVALID, "the password in the Secret %s has more than %d bytes",
                          object_name(secret), INPUT_PASSWORD_BYTES - 1);
-    size -= (int)(length - strcspn(coded, "="));
-    out[size] = '\0';
+    memcpy(out, json_string_value(decoded), size + 1);
     text = json_string(out);
-    if (text && !text_mark_size(out) && strcspn(out, "\r\n") == (size_t)size)
+    if (text && !text_mark_size(out) && strcspn(out, "\r\n") == size)
         return ERR_OK;
     return error_set(err, ERR_INVALID,
                      "the password in the Secret %s %s, so clients cannot log in with it; store it again, as "
                      "printf %%s writes it",
                      object_name(secret),
-                     !text || strlen(out) < (size_t)size ? "is not UTF-8 text"
-                     : text_mark_size(out)               ? "has a byte order mark"
-                                                         : "has a line break");
+                     !text || strlen(out) < size ? "is not UTF-8 text"
+                     : text_mark_size(out)       ? "has a byte order mark"
+                                                 : "has a line break");
 }
 
 static enum error_code add_script(json_t *scripts, const char *name, const json_t *sql, struct error *err)

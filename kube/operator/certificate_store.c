@@ -1,6 +1,5 @@
 #include "kube/operator/certificate_store.h"
 
-#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,20 +28,14 @@ static void find_domain(char out[256])
         out[strlen(out) - 1] = '\0';
 }
 
-/* New. Each value ends at its first zero byte, which may be the padding. */
+/* New. */
 static json_t *decode_data(const json_t *secret)
 {
     json_t *data = json_object(), *value;
     const char *key;
 
-    json_object_foreach (object_at(secret, "data"), key, value) {
-        unsigned char *bytes = calloc(json_string_length(value) + 1, 1);
-
-        if (bytes && EVP_DecodeBlock(bytes, (const unsigned char *)object_text(value, ""),
-                                     (int)json_string_length(value)) >= 0)
-            json_object_set_new(data, key, json_string_nocheck((char *)bytes));
-        free(bytes);
-    }
+    json_object_foreach (object_at(secret, "data"), key, value)
+        json_object_set_new(data, key, object_decode(secret, key));
     return data;
 }
 

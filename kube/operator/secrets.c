@@ -1,6 +1,7 @@
 #include "kube/operator/secrets.h"
 
 #include <string.h>
+#include <sys/param.h>
 #include <sys/random.h>
 
 #include "common/base/text.h"
@@ -48,16 +49,10 @@ static bool describes_service(const char *key)
 
 size_t secrets_decode(const json_t *secret, const char *key, char out[KUBE_SECRET_BYTES])
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    const char *text = json_string_value(json_object_get(object_at(secret, "data"), key)) ?: "";
-    size_t count = strspn(text, digits), length = 0;
-    unsigned bits = 0;
+    json_auto_t *bytes = object_decode(secret, key);
+    size_t length = MIN(json_string_length(bytes), KUBE_SECRET_BYTES - 1);
 
-    for (size_t i = 0; i < count && length + 1 < KUBE_SECRET_BYTES; i++) {
-        bits = (bits & 0xff) << 6 | (unsigned)(strchr(digits, text[i]) - digits);
-        if (i % 4)
-            out[length++] = (char)(bits >> (6 - i % 4 * 2));
-    }
+    memcpy(out, json_string_value(bytes), length);
     out[length] = '\0';
     return length;
 }
