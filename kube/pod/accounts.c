@@ -13,18 +13,18 @@
     "SET NAMES utf8mb4;\nSET SESSION sql_mode = '', autocommit = 1, sql_log_off = 1, long_query_time = " \
     "31536000;\n"
 
-static const char forms[] = "?^~";
+static const char forms[] = "?^";
 
 /* By the place in `forms`. */
 static const enum quoting *quotings_of(const struct db_profile *engine)
 {
-    static const enum quoting mysql[] = {QUOTE_MYSQL_STRING, QUOTE_MYSQL_NAME, QUOTE_MYSQL_GRANTED};
+    static const enum quoting mysql[] = {QUOTE_MYSQL_STRING, QUOTE_MYSQL_NAME};
     static const enum quoting postgresql[] = {QUOTE_PG_STRING, QUOTE_PG_NAME};
 
     return engine == &db_postgresql ? postgresql : mysql;
 }
 
-/* In `sql`, ?1 is the first value as a string, ^1 as a name, and ~1 as the name of a database in MySQL's GRANT. */
+/* In `sql`, ?1 is the first value as a string, and ^1 as a name. */
 static void add_sql(struct text *out, const struct db_profile *engine, const char *sql,
                     const char *const *values)
 {
@@ -132,9 +132,13 @@ static const char *const application_postgresql[] = {
 static const char *const application_mysql[] = {
     [CONFIGURE_FIND] = "SELECT COUNT(*) FROM mysql.user WHERE User = ?2 AND Host = '%';\n",
     [CONFIGURE_PASSWORD] = "ALTER USER ?2@'%' IDENTIFIED BY ?3;\n",
-    [CONFIGURE_SET_UP] = "CREATE DATABASE IF NOT EXISTS ^1;\n"
-                         "CREATE USER IF NOT EXISTS ?2@'%' IDENTIFIED BY ?3;\n"
-                         "GRANT ALL ON ~1.* TO ?2@'%';\n",
+    [CONFIGURE_SET_UP] =
+        "CREATE DATABASE IF NOT EXISTS ^1;\n"
+        "CREATE USER IF NOT EXISTS ?2@'%' IDENTIFIED BY ?3;\n"
+        /* With MySQL's partial_revokes the name is no pattern, and an escape would be part of it. */
+        "SET @grant = CONCAT('GRANT ALL ON ', IF(0 /*!80016 OR @@partial_revokes */, CONCAT('`', REPLACE(?1, "
+        "'`', '``'), '`'), ?4), '.* TO ', QUOTE(?2), '@''%''');\n"
+        "PREPARE granting FROM @grant;\nEXECUTE granting;\n",
 };
 
 /* MariaDB's root can write on a closed server. A fence that comes after this test kills the session. */
@@ -161,7 +165,8 @@ void configure_application(const json_t *spec, enum configure_step step, const c
     configure_session(engine, out);
     add_sql(out, engine, engine == &db_postgresql ? application_postgresql[step] : application_mysql[step],
             (const char *const[]){object_text(spec, "application.database"),
-                                  object_text(spec, "application.user"), password});
+                                  object_text(spec, "application.user"), password,
+                                  QUOTED(MYSQL_GRANTED, object_text(spec, "application.database"))});
 }
 
 /* ---- new passwords for the cluster's accounts ----

@@ -313,7 +313,9 @@ static void test_accounts(void)
     }
     begin("mysql");
     configure_application(pod.spec, CONFIGURE_SET_UP, "it's", &out);
-    HAS(out.data, "IDENTIFIED BY 'it''s';\nGRANT ALL ON `my\\_db`.* TO 'app'@'%';");
+    HAS(out.data,
+        "IDENTIFIED BY 'it''s';\nSET @grant = CONCAT('GRANT ALL ON ', IF(0 /*!80016 OR @@partial_revokes */, "
+        "CONCAT('`', REPLACE('my_db', '`', '``'), '`'), '`my\\\\_db`'), '.* TO ', QUOTE('app'), '@''%''');");
     for (const struct db_profile *const *each = db_profiles, *engine; (engine = *each); each++) {
         begin(engine->name);
         configure_application(pod.spec, CONFIGURE_PASSWORD, "it's", &out);
