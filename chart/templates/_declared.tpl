@@ -43,7 +43,7 @@ databases:
       name:
         description: The database's name. That of the application's database adds extensions to it.
         {{- include "mha4rdb.databaseName" . | nindent 8 }}
-      owner: {description: "The account that may do everything in it: application.user, or one of accounts.", type: string, maxLength: 32}
+      owner: {description: "The account that owns it, and may use all its tables: application.user, or one of accounts.", type: string, maxLength: 32}
       extensions:
         description: PostgreSQL's extensions, which the image must have. They are never updated or dropped.
         type: array

@@ -113,9 +113,23 @@ static void follow_string(struct sieve *sieve, char c)
 }
 
 /* Also within strings, because the plan and the reports are parsed in their turn. */
+static size_t weigh_byte(char c)
+{
+    return c == '{' || c == '[' ? CONTAINER_WEIGHT : c == ',' ? MEMBER_WEIGHT : 1;
+}
+
+size_t sieve_weigh(const char *json)
+{
+    size_t weight = 0;
+
+    for (; *json; json++) /* the API server writes each of those three as an escape of six bytes */
+        weight += strchr("<>&", *json) ? 6 : weigh_byte(*json);
+    return weight;
+}
+
 static void keep_byte(struct sieve *sieve, char c)
 {
-    sieve->value_weight += c == '{' || c == '[' ? CONTAINER_WEIGHT : c == ',' ? MEMBER_WEIGHT : 1;
+    sieve->value_weight += weigh_byte(c);
     if (sieve->value_weight <= SIEVE_FIELD_MAX)
         text_add_bytes(&sieve->value, &c, 1);
 }

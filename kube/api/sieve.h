@@ -38,6 +38,8 @@ struct sieve {
     struct text value;
 };
 
+/* Of a field with this JSON as its value. */
+size_t sieve_weigh(const char *json);
 /* false: this is not what the API server sends. */
 bool sieve_feed(struct sieve *sieve, const char *bytes, size_t size);
 /* Gives up the document that is being read. The sieve can be used again. */

@@ -118,7 +118,9 @@ static void run_all_steps(const struct db_profile *engine, const json_t *steps,
                                 json_boolean(run_steps(engine, steps, i, false, &err) == ERR_OK));
         if (json_is_true(json_object_get(passed, database)))
             continue;
-        if (run_steps(engine, steps, i, true, &err) != ERR_OK)
+        if (object_at(step, "refusal"))
+            declared_add_trouble(troubles, SPRINTF("cannot %s: %s", what, object_text(step, "refusal")));
+        else if (run_steps(engine, steps, i, true, &err) != ERR_OK)
             declared_add_trouble(troubles, SPRINTF("cannot %s: %s", what, err.text));
         else if (!database[0])
             log_info("done: %s", what);

@@ -25,7 +25,9 @@ struct dialect {
      * the privileges that a grant has, with commas between them; an account's {proof} if its password and lock are
      * as set_password left them; or "". */
     const char *survey;
-    const char *if_ledger; /* runs {survey}, if there is one */
+    /* Runs {survey}, if there is one. Where grants are on patterns, it also prints a row of the kind "held" for each
+     * grant that the server has, declared or not, with the pattern as its database. */
+    const char *if_ledger;
     const char *create_ledger, *add_row, *remove_row;
     const char *create_account; /* locked */
     const char *set_password;   /* also unlocks */
@@ -36,8 +38,11 @@ struct dialect {
 
     /* Inside a database, and they write only what is missing. NULL: there is no such thing. */
     const char *fill_role, *create_extension;
+    const char *owner_role; /* whose member is whoever owns the database */
 
     const char *before_scripts, *after_scripts; /* {account} is the application's */
+    const char *
+        uncounted; /* NULL, or a database with which the server still counts as empty (STATEMENT_USER_SCHEMAS) */
 };
 
 extern const struct dialect dialect_mariadb, dialect_mysql, dialect_postgresql;

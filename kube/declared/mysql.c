@@ -27,6 +27,17 @@
     "    WHERE " SAME("GRANTEE", "CONCAT('''', d.account, '''@''%''')") " AND " SAME("TABLE_SCHEMA", PATTERN(STORED)) ")\n" \
     "  END) FROM " LEDGER " d"
 
+#define HELD \
+    "SELECT JSON_OBJECT('kind', 'held', 'account', MIN(SUBSTRING(GRANTEE, 2, CHAR_LENGTH(GRANTEE) - 6)), 'database', MIN(TABLE_SCHEMA),\n" \
+    "  'found', GROUP_CONCAT(PRIVILEGE_TYPE)) FROM information_schema.SCHEMA_PRIVILEGES\n" \
+    "  WHERE NOT @literal AND RIGHT(GRANTEE, 4) = '@''%''' AND PRIVILEGE_TYPE <> 'USAGE' GROUP BY HEX(GRANTEE), HEX(TABLE_SCHEMA);\n"
+
+/* Whoever calls a procedure of root's could write on a closed server, and so could root's events. A dump names root
+ * itself, so it would not help to run the scripts as another account. Triggers and views need no change, because read_only
+ * is tested for the statement that uses them. MySQL's super_read_only binds root too. */
+#define DISOWN(table) \
+    "UPDATE " table " SET definer = CONCAT(?{account}, '@%') WHERE definer LIKE 'root@%' AND db NOT IN ('mysql', 'sys');\n"
+
 #define SET_PASSWORD(password, seal, accounts) \
     "SET PASSWORD FOR " ACCOUNT " = " password ";\n" \
     "ALTER USER " ACCOUNT " ACCOUNT UNLOCK;\n" \
@@ -52,7 +63,7 @@
     .if_ledger = \
         "SET @survey = IF(EXISTS (SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mha4rdb' AND TABLE_NAME = 'declared'),\n" \
         "  ?{survey}, 'DO 0');\n" \
-        "PREPARE survey FROM @survey;\nEXECUTE survey;\n", \
+        "PREPARE survey FROM @survey;\nEXECUTE survey;\n" HELD, \
     .create_ledger = \
         "CREATE DATABASE IF NOT EXISTS mha4rdb;\n" \
         "CREATE TABLE IF NOT EXISTS " LEDGER " (kind VARCHAR(16), account VARCHAR(64), db VARCHAR(64), access VARCHAR(16),\n" \
@@ -69,8 +80,7 @@
     .revoke = CHANGE("REVOKE", "FROM"), \
     .read = READ, \
     .write = WRITE, \
-    .before_scripts = "", \
-    .after_scripts = ""
+    .before_scripts = ""
 // clang-format on
 
 const struct dialect dialect_mariadb = {
@@ -81,6 +91,8 @@ const struct dialect dialect_mariadb = {
     .survey = SURVEY(MARIADB_SEAL, "mysql.global_priv"),
     .set_password = SET_PASSWORD("PASSWORD(?{password})", MARIADB_SEAL, "mysql.global_priv"),
     .all = ALL ",DELETE HISTORY",
+    .after_scripts = DISOWN("mysql.proc") DISOWN("mysql.event"),
+    .uncounted = "test",
 };
 
 const struct dialect dialect_mysql = {
@@ -91,4 +103,5 @@ const struct dialect dialect_mysql = {
     .survey = SURVEY(MYSQL_SEAL, "mysql.user"),
     .set_password = SET_PASSWORD("?{password}", MYSQL_SEAL, "mysql.user"),
     .all = ALL,
+    .after_scripts = "",
 };

@@ -23,7 +23,8 @@ static const char fill_role[] =
     "    ('TABLE', 'r', '{SELECT}', '{read,write,all}'), ('TABLE', 'r', '{INSERT,UPDATE,DELETE}', '{write,all}'),\n"
     "    ('TABLE', 'r', '{TRUNCATE,REFERENCES,TRIGGER}', '{all}'),\n"
     "    ('SEQUENCE', 'S', '{SELECT}', '{read,write,all}'), ('SEQUENCE', 'S', '{USAGE,UPDATE}', '{write,all}')),\n"
-    "  wanted AS (SELECT class, code, array_agg(p) AS privileges FROM rights, unnest(privilege) p WHERE ?{access} = ANY (accesses) GROUP BY 1, 2),\n"
+    "  wanted AS (SELECT class, code, array_agg(p) AS privileges FROM rights, unnest(privilege) p\n"
+    "    WHERE replace(?{access}, 'owner', 'all') = ANY (accesses) GROUP BY 1, 2),\n"
     "  spaces AS (SELECT oid, nspname, nspacl FROM pg_namespace o\n"
     "    WHERE nspname !~ '^(pg_|information_schema$|mha4rdb)' AND " NO_EXTENSIONS("pg_namespace") "),\n"
     "  creators AS (SELECT oid, rolname FROM pg_roles r WHERE NOT rolsuper AND rolname !~ '^(pg_|mha4rdb)' AND\n"
@@ -80,6 +81,7 @@ const struct dialect dialect_postgresql = {
         "SELECT format('ALTER DATABASE %I OWNER TO postgres', datname) FROM pg_database\n"
         "  WHERE datname = ?{database} AND pg_get_userbyid(datdba) = ?{account} \\gexec\n",
     .fill_role = fill_role,
+    .owner_role = "pg_database_owner",
     .create_extension =
         "SELECT 'SET search_path = public', format('CREATE EXTENSION %I CASCADE', ?{extension}), 'SET search_path = pg_catalog, pg_temp'\n"
         "  WHERE NOT EXISTS (SELECT FROM pg_extension WHERE extname = ?{extension}) \\gexec\n",

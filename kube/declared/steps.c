@@ -1,5 +1,6 @@
 #include "kube/declared/steps.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -102,7 +103,57 @@ static void filter_privileges(char list[PRIVILEGES_BYTES], const char *other, bo
             text_append(list, PRIVILEGES_BYTES, "%s%s", list[0] ? "," : "", name);
 }
 
+enum match { MATCH_NONE, MATCH_PATTERN, MATCH_NAME };
+
+/* How a row of the survey bears on a declared grant. The server may ignore the case of a database's name. */
+static enum match match_held(const json_t *row, const json_t *grant)
+{
+    enum match match = MATCH_NAME;
+    char glob[512] = "";
+
+    if (!agree_in(row, grant, ARGV("account")) || !object_is(row, "kind", "held"))
+        return MATCH_NONE;
+    for (const char *at = object_text(row, "database"); *at; at++) {
+        if (strchr("%_", *at)) {
+            text_append(glob, sizeof glob, "%c", *at == '%' ? '*' : '?');
+            match = MATCH_PATTERN;
+        } else {
+            at += at[0] == '\\' && at[1];
+            text_append(glob, sizeof glob, "\\%c", *at);
+        }
+    }
+    return fnmatch(glob, object_text(grant, "database"), FNM_CASEFOLD) == 0 ? match : MATCH_NONE;
+}
+
+/* Of an account's grants the server uses only the closest match, which is ours. Returns a grant on a pattern whose
+ * privileges in `hidden` would be lost; NULL: there is none. */
+static const json_t *find_hidden(const struct work *work, const json_t *grant, char hidden[PRIVILEGES_BYTES])
+{
+    json_t *row, *other;
+    size_t i, j;
+
+    json_array_foreach (work->rows, i, row) {
+        if (match_held(row, grant) != MATCH_PATTERN)
+            continue;
+        snprintf(hidden, PRIVILEGES_BYTES, "%s", object_text(row, "found"));
+        json_array_foreach (work->items, j, other)
+            if (agree_in(other, grant, ARGV("account", "database")))
+                filter_privileges(hidden, privileges_of(work->dialect, other), false);
+        json_array_foreach (work->rows, j, other)
+            if (match_held(other, grant) == MATCH_NAME)
+                filter_privileges(hidden, object_text(other, "found"), false);
+        if (hidden[0])
+            return row;
+    }
+    return NULL;
+}
+
 /* ---- steps ---- */
+
+static bool is_ownership(const struct work *work, const json_t *grant)
+{
+    return work->dialect->give && object_is(grant, "access", "owner");
+}
 
 /* NULL among the statements ends them. */
 static json_t *add_step(struct work *work, const char *what, const json_t *item,
@@ -112,8 +163,10 @@ static json_t *add_step(struct work *work, const char *what, const json_t *item,
     struct text sql = {0};
     json_t *step;
 
-    object_put(fields, "role",
-               object_is(item, "kind", "grant") ? name_role(item, object_text(item, "access")) : NULL);
+    if (object_is(item, "kind", "grant"))
+        object_put(fields, "role",
+                   is_ownership(work, item) ? json_string(work->dialect->owner_role)
+                                            : name_role(item, object_text(item, "access")));
     object_put(fields, "creators", name_role(item, "all"));
     object_put(fields, "unknown", json_string(work->input->unknown));
     for (; *statements; statements++)
@@ -122,11 +175,6 @@ static json_t *add_step(struct work *work, const char *what, const json_t *item,
     text_free(&sql);
     json_array_append_new(work->steps, step);
     return step;
-}
-
-static bool is_ownership(const struct work *work, const json_t *grant)
-{
-    return work->dialect->give && object_is(grant, "access", "owner");
 }
 
 static void make_account(struct work *work, const json_t *item, const json_t *found)
@@ -156,19 +204,41 @@ static void fill_role(struct work *work, const json_t *grant)
                    json_string(database));
 }
 
+/* An owner has no rights of its own on what others have created, and the application owns its database. */
+static void fill_roles(struct work *work, const json_t *grant)
+{
+    json_auto_t *owner = json_deep_copy(grant);
+
+    fill_role(work, grant);
+    object_put(owner, "access", json_string("owner"));
+    if (object_is(grant, "access", "all") &&
+        object_is(work->input->spec, "application.database", object_text(grant, "database")))
+        fill_role(work, owner);
+}
+
 static void make_grant(struct work *work, json_t *item, const json_t *found)
 {
     const struct dialect *dialect = work->dialect;
-    char missing[PRIVILEGES_BYTES];
+    const char *account = object_text(item, "account"), *database = object_text(item, "database");
+    const char *what =
+        SPRINTF("give %s %s access to the database %s", account, object_text(item, "access"), database);
+    char missing[PRIVILEGES_BYTES], hidden[PRIVILEGES_BYTES];
+    const json_t *other = find_hidden(work, item, hidden);
 
     snprintf(missing, sizeof missing, "%s", privileges_of(dialect, item));
     filter_privileges(missing, object_text(found, ""), false);
     object_put(item, "privileges", json_string(missing));
-    if (!found || missing[0])
-        add_step(work,
-                 SPRINTF("give %s %s access to the database %s", object_text(item, "account"),
-                         object_text(item, "access"), object_text(item, "database")),
-                 item, ARGV(dialect->add_row, is_ownership(work, item) ? dialect->give : dialect->grant));
+    if (other)
+        json_array_append_new(
+            work->steps, json_pack("{s:s s:o}", "what", what, "refusal",
+                                   json_sprintf("the server would ignore its grant on the pattern %s there; "
+                                                "revoke that, or run: GRANT %s ON %s.* TO %s@%s",
+                                                PASTED(MYSQL_NAME, object_text(other, "database")), hidden,
+                                                PASTED(MYSQL_GRANTED, database),
+                                                PASTED(MYSQL_ACCOUNT, account), PASTED(MYSQL_ACCOUNT, "%"))));
+    else if (!found || missing[0])
+        add_step(work, what, item,
+                 ARGV(dialect->add_row, is_ownership(work, item) ? dialect->give : dialect->grant));
 }
 
 static void make_item(struct work *work, json_t *item)
@@ -245,7 +315,10 @@ static void take_back(struct work *work, const json_t *stored)
 
 static bool needs_ledger(const struct work *work)
 {
-    for (size_t i = 0; i < json_array_size(work->items) && json_array_size(work->rows) == 0; i++) {
+    for (size_t i = 0; i < json_array_size(work->rows); i++)
+        if (!object_is(json_array_get(work->rows, i), "kind", "held"))
+            return false;
+    for (size_t i = 0; i < json_array_size(work->items); i++) {
         const json_t *item = json_array_get(work->items, i);
 
         if (object_is(item, "kind", "grant") || !is_applications(work->input->spec, item))
@@ -267,8 +340,8 @@ json_t *declared_steps(const struct declarations *input, const json_t *rows)
     json_array_foreach (items, i, each)
         make_item(&work, each);
     json_array_foreach (items, i, each) /* only now is it known who can create tables */
-        if (work.dialect->fill_role && object_is(each, "kind", "grant") && !is_ownership(&work, each))
-            fill_role(&work, each);
+        if (work.dialect->fill_role && object_is(each, "kind", "grant"))
+            fill_roles(&work, each);
     if (work.dialect->create_extension)
         make_extensions(&work);
     json_array_foreach (rows, i, each)

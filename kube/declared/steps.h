@@ -17,7 +17,7 @@ struct declarations {
 
 /* A new array of {what, sql, database?, secret?}, in order; one may fail without harm to the others. `rows` is the survey.
  * `what` completes "cannot". The SQL needs dialect_begin before it, and may contain `secret`. A step with a `database`
- * runs inside that one. It is always due, and writes only what is missing. */
+ * runs inside that one. It is always due, and writes only what is missing. {what, refusal} must not be done, and says why. */
 json_t *declared_steps(const struct declarations *input, const json_t *rows);
 
 #endif

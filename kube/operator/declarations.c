@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "common/base/text.h"
+#include "kube/declared/dialect.h"
 #include "kube/declared/state.h"
 #include "kube/operator/volumes.h"
+#include "kube/pod/engine.h"
 
 static bool is_generated(const struct cluster *cluster, const json_t *account)
 {
@@ -81,6 +83,20 @@ void declarations_plan(const struct cluster *cluster, json_t *plan)
         return;
     object_put(plan, "initSQL", json_deep_copy(object_at(cluster->spec, "initSQL")));
     object_put(plan, "initSQL.due", json_boolean(all_have_looked(cluster, plan)));
+}
+
+enum error_code declarations_check(const struct cluster *cluster, const json_t *plan, struct error *err)
+{
+    const struct db_profile *engine = engine_of(cluster->spec);
+    const char *uncounted = engine && object_at(plan, "initSQL") ? dialect_of(engine)->uncounted : NULL;
+
+    if (!uncounted || strcasecmp(object_text(cluster->spec, "application.database"), uncounted) != 0)
+        return ERR_OK;
+    return error_set(
+        err, ERR_INVALID,
+        "a server with only the database %s counts as empty, so spec.initSQL would not reach the "
+        "replicas; create the resource again with another application.database",
+        uncounted);
 }
 
 json_t *declarations_secret_names(const json_t *plan)

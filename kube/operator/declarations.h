@@ -8,6 +8,8 @@
 
 /* Adds `declared` and `initSQL` (contract.h) to a new plan. */
 void declarations_plan(const struct cluster *cluster, json_t *plan);
+/* ERR_INVALID: the plan's `initSQL` would reach only one pod. */
+enum error_code declarations_check(const struct cluster *cluster, const json_t *plan, struct error *err);
 /* New: the names of all Secrets with passwords. NULL: there are none. */
 json_t *declarations_secret_names(const json_t *plan);
 /* A new array of {secret, username, database?}, for the accounts whose passwords are to be generated. */

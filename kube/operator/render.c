@@ -7,6 +7,7 @@
 #include "common/group/settings.h"
 #include "db/kind.h"
 #include "kube/api/client.h"
+#include "kube/api/sieve.h"
 #include "kube/operator/declarations.h"
 #include "kube/operator/egress.h"
 #include "kube/operator/extension.h"
@@ -15,6 +16,8 @@
 #include "kube/operator/template.h"
 #include "kube/pod/configure.h"
 #include "kube/tls.h"
+
+#define PLAN_WEIGHT_MAX (SIEVE_FIELD_MAX - 32 * 1024) /* the rest is for what a turn adds */
 
 /* The fields of the spec that restart pods. One that is added here must have no default in the schema. */
 #define TIMING "electionTimeout heartbeatInterval probeTimeout"
@@ -310,6 +313,29 @@ static json_t *render_all(const struct cluster *cluster, json_t *plan, struct er
     return objects;
 }
 
+/* A plan that the cache cannot read would never be replaced. It will hold the proven choices, old and then new. */
+static enum error_code check_plan(const struct cluster *cluster, struct error *err)
+{
+    json_auto_t *plan = plan_make(cluster);
+    json_auto_t *text = NULL;
+    json_auto_t *field = NULL;
+    size_t weight;
+
+    declarations_plan(cluster, plan);
+    TRY(declarations_check(cluster, plan, err));
+    object_put(plan, "proven", json_pack("[O? o?]", cluster_proven(cluster), render_choices(cluster, plan)));
+    text = object_dump(plan);
+    field = object_dump(text);
+    weight = sieve_weigh(object_text(field, ""));
+    if (weight <= PLAN_WEIGHT_MAX)
+        return ERR_OK;
+    return error_set(
+        err, ERR_INVALID,
+        "the spec is %zu%% too large for the cluster's plan, which holds about 1,000 grants; declare "
+        "fewer in spec.accounts, or shorten spec.initSQL.text or spec.podTemplate",
+        weight * 100 / PLAN_WEIGHT_MAX - 99);
+}
+
 static enum error_code check_templates(const struct cluster *cluster, struct error *err)
 {
     json_auto_t *plan = plan_make(cluster);
@@ -327,6 +353,7 @@ enum error_code render_check(const struct cluster *cluster, struct error *err)
         return error_set(
             err, ERR_INVALID,
             "the name and the namespace together are too long for a member's address; choose a shorter name");
+    TRY(check_plan(cluster, err));
     TRY(check_templates(cluster, err));
     return configure_check(cluster->spec, err);
 }

@@ -20,6 +20,7 @@ MYSQL_SCRIPT = """CREATE TABLE seeds (k INT AUTO_INCREMENT PRIMARY KEY, v VARCHA
 DELIMITER $$
 CREATE PROCEDURE sow() BEGIN INSERT INTO seeds (v) VALUES ('é;😀'); END$$
 DELIMITER ;
+CREATE EVENT weed ON SCHEDULE EVERY 1 DAY STARTS '2037-01-01' DO DELETE FROM seeds;
 CREATE USER by_script IDENTIFIED BY 'x';
 GRANT SELECT ON seeds TO reader;
 """
@@ -69,6 +70,8 @@ def start_with_scripts(space, engine, **spec):
     assert db.sql("SELECT k, v FROM seeds") == [(1, "é;😀")]
     db.sql("ALTER TABLE seeds ADD w INT")
     assert refusal(db, "CREATE USER by_the_application")
+    if engine in ("mariadb", "galera"):
+        assert db.sql("SELECT DEFINER FROM information_schema.EVENTS") == [("app@%",)]
     return db
 
 
@@ -85,6 +88,9 @@ def test_declarations_are_applied_and_taken_back(space, engine):
     print(message)
     assert "typo" in message
     pods = db.incarnations()
+    for pod in db.replicas():
+        db.wait_sql("SELECT 1 FROM seeds", db.address(pod))
+        assert "read-only" in (refusal(db, "CALL sow()", db.address(pod)) or "it was written")
     reader, owner = login(db, **space.secret("shop-account-reader")), login(db, **space.secret("shop-account-o-b--r"))
     owner.sql("CREATE TABLE later (k INT PRIMARY KEY)")
     owner.sql("INSERT INTO later VALUES (7)")
@@ -128,9 +134,16 @@ def test_declarations_are_applied_and_taken_back(space, engine):
     db.change(databases=None, accounts=None)
     db.wait_condition("UpToDate", timeout_s=60)
     assert refusal(etl) and refusal(reader)
-    db.change(accounts=[account("app", odd="read")])
+    db.change(accounts=[account("app", odd="read"), account("etl", "vault", app="all")], databases=[{"name": "d11", "owner": "app"}])
     db.wait_condition("UpToDate", timeout_s=60)
     assert login(db, database=ODD_DATABASE).sql("SELECT k FROM later") == [(7,)]
+
+    # An owner can use what others have created, before or since.
+    login(db, database="d11").sql("INSERT INTO mine VALUES (1)")
+    etl.sql("CREATE TABLE migrated (k SERIAL PRIMARY KEY, v INT)")
+    db.sql("INSERT INTO migrated (v) VALUES (1)")
+    db.sql("CALL sow()")
+    db.sql("DELETE FROM seeds WHERE k = (SELECT k FROM (SELECT MAX(k) AS k FROM seeds) AS last)")
     assert db.incarnations() == pods
     shown = json.dumps([space.list("configmaps"), db.events(), db.resource(), [space.log(pod) for pod in pods]])
     assert not [word for word in ("$$secret", PASSWORDS[1], reader.account()["password"]) if word in shown]

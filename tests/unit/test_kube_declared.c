@@ -1,6 +1,7 @@
 /* spec.databases, spec.accounts and spec.initSQL: the SQL that is due, its input, and the operator's part. */
 #include "common/base/run.h"
 #include "golden.h"
+#include "kube/api/sieve.h"
 #include "kube/declared/dialect.h"
 #include "kube/declared/input.h"
 #include "kube/declared/steps.h"
@@ -14,6 +15,9 @@
 #define GRANT_ROW(name, access, found) \
     "{'kind': 'grant', 'account': '" name "', 'database': 'app', 'access': '" access "', 'found': " found "}"
 
+#define HELD_ROW(pattern, found) \
+    "{'kind': 'held', 'account': 'ro', 'database': '" pattern "', 'found': '" found "'}"
+
 static struct text out;
 
 static json_t *make_spec(const char *engine)
@@ -21,7 +25,7 @@ static json_t *make_spec(const char *engine)
     return json_pack("{s:s s:{s:s s:s}}", "engine", engine, "application", "user", "app", "database", "app");
 }
 
-/* Leaves their SQL in `out`. */
+/* Leaves their SQL, or why they are refused, in `out`. */
 static const char *list_steps(const char *engine, const char *declared_text, const char *rows_text)
 {
     static char whats[1024];
@@ -39,7 +43,7 @@ static const char *list_steps(const char *engine, const char *declared_text, con
     whats[0] = '\0';
     json_array_foreach (steps, i, step) {
         text_append(whats, sizeof whats, "%s%s", i ? "; " : "", object_text(step, "what"));
-        text_add(&out, "%s", object_text(step, "sql"));
+        text_add(&out, "%s%s", object_text(step, "sql"), object_text(step, "refusal"));
     }
     return whats;
 }
@@ -103,6 +107,48 @@ static void test_only_what_was_declared_is_taken_back(void)
     CU_ASSERT_PTR_NOT_NULL(strstr(out.data, "'REVOKE ', 'INSERT,DELETE',"));
     list_steps("mysql", "{}", "[" ACCOUNT_ROW("ro", "null") ", " GRANT_ROW("ro", "read", "'INSERT'") "]");
     CU_ASSERT_FALSE(text_has_any(out.data, ARGV("REVOKE", "LOCK")));
+}
+
+static bool is_refused(const char *rows)
+{
+    list_steps("mysql", "{'accounts': [{'name': 'ro', 'grants': [{'database': 'a_b', 'access': 'read'}]}]}",
+               rows);
+    CU_ASSERT_PTR_NOT_NULL(strstr(out.data, "CREATE TABLE IF NOT EXISTS"));
+    return !strstr(out.data, "'GRANT '");
+}
+
+static void test_no_grant_hides_another(void)
+{
+    CU_ASSERT(is_refused("[" HELD_ROW("a_b", "SELECT,INSERT,DROP") "]"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(out.data, "GRANT INSERT,DROP ON `a\\_b`.* TO 'ro'@'%'"));
+    CU_ASSERT(is_refused("[" HELD_ROW("%", "INSERT") "]") &&
+              is_refused("[" HELD_ROW("a\\\\_%", "INSERT") "]"));
+    CU_ASSERT(!is_refused("[" HELD_ROW("a\\\\_b", "INSERT") "]") &&
+              !is_refused("[" HELD_ROW("a_", "INSERT") "]") && !is_refused("[" HELD_ROW("*_", "INSERT") "]"));
+    /* Nothing is lost. */
+    CU_ASSERT(!is_refused("[" HELD_ROW("%", "SELECT") "]"));
+    CU_ASSERT(!is_refused("[" HELD_ROW("a_b", "INSERT") ", " HELD_ROW("a\\\\_b", "INSERT") "]"));
+    /* It was made after ours. */
+    list_steps("mysql", READER,
+               "[" GRANT_ROW("ro", "read", "'SELECT,SHOW VIEW'") ", " HELD_ROW("a%", "INSERT") "]");
+    CU_ASSERT_PTR_NOT_NULL(strstr(out.data, "GRANT INSERT ON `app`.*"));
+    CU_ASSERT_STRING_EQUAL(list_steps("mysql", "{}", "[" HELD_ROW("a_b", "INSERT") "]"), "");
+}
+
+static void test_an_owner_may_use_all_tables(void)
+{
+    CU_ASSERT(strstr(list_steps("postgresql", "{'databases': [{'name': 'x', 'owner': 'app'}]}", "[]"),
+                     "prepare owner access to the database x") &&
+              strstr(out.data, "pg_database_owner"));
+    CU_ASSERT(
+        strstr(list_steps("postgresql",
+                          "{'accounts': [{'name': 'm', 'grants': [{'database': 'app', 'access': 'all'}]}]}",
+                          "[]"),
+               "prepare owner access to the database app") != NULL);
+    CU_ASSERT(!strstr(
+        list_steps("postgresql",
+                   "{'accounts': [{'name': 'm', 'grants': [{'database': 'x', 'access': 'all'}]}]}", "[]"),
+        "owner"));
 }
 
 static void test_the_application_is_left_alone(void)
@@ -271,6 +317,71 @@ static void test_init_sql_is_for_new_clusters(void)
     end();
 }
 
+/* "": it is accepted. */
+static const char *check_spec(void)
+{
+    static struct error err;
+
+    turn();
+    cluster_read(&cluster);
+    if (render_check(&cluster, &err) == ERR_OK)
+        err.text[0] = '\0';
+    cluster_free(&cluster);
+    return err.text;
+}
+
+static void note_weight(void *weight, json_t *event)
+{
+    *(long long *)weight = object_number(event, "object." SIEVE_WEIGHT);
+}
+
+static void test_every_accepted_plan_can_be_read(void)
+{
+    long long weight = 0;
+    struct sieve sieve = {.paths = "data", .take_document = note_weight, .context = &weight};
+    json_auto_t *grants = json_array();
+    json_t *accounts = json_array();
+
+    begin(3);
+    set(cluster.resource, "spec.application", "{'user': 'app', 'database': 'app'}");
+    for (int i = 0; i < 100; i++)
+        json_array_append_new(grants,
+                              json_pack("{s:o s:s}", "database", json_sprintf("d%d", i), "access", "read"));
+    object_put(cluster.resource, "spec.accounts", accounts);
+    while (json_array_size(accounts) < 20 && !check_spec()[0]) {
+        json_auto_t *event = NULL;
+        json_auto_t *text = NULL;
+
+        event = json_pack("{s:O}", "object", stored("ConfigMap", "shop-plan"));
+        text = object_dump(event);
+        CU_ASSERT(sieve_feed(&sieve, json_string_value(text), json_string_length(text)));
+        CU_ASSERT(weight > 0 && weight < SIEVE_FIELD_MAX);
+        json_array_append_new(accounts,
+                              json_pack("{s:o s:O}", "name", json_sprintf("a%zu", json_array_size(accounts)),
+                                        "grants", grants));
+    }
+    CU_ASSERT(json_array_size(accounts) > 10 && strstr(check_spec(), "declare fewer"));
+    end();
+}
+
+static void test_init_sql_must_reach_the_replicas(void)
+{
+    begin(3);
+    set(cluster.resource, "spec.application", "{'user': 'app', 'database': 'Test'}");
+    set(cluster.resource, "spec.engine", "'mariadb'");
+    set(cluster.resource, "spec.initSQL", "{'text': 'DO 0'}");
+    CU_ASSERT_STRING_EQUAL(check_spec(), ""); /* it never runs on this one */
+    json_object_clear(cluster.objects);
+    json_object_clear(reports);
+    json_object_clear(leader);
+    CU_ASSERT_PTR_NOT_NULL(strstr(check_spec(), "another application.database"));
+    set(cluster.resource, "spec.engine", "'galera'");
+    CU_ASSERT_PTR_NOT_NULL(strstr(check_spec(), "another application.database"));
+    set(cluster.resource, "spec.engine", "'mysql'");
+    CU_ASSERT_STRING_EQUAL(check_spec(), "");
+    end();
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -282,11 +393,15 @@ int main(void)
     CU_add_test(suite, "only what differs is due", test_only_what_differs_is_due);
     CU_add_test(suite, "only what was declared is taken back", test_only_what_was_declared_is_taken_back);
     CU_add_test(suite, "the application is left alone", test_the_application_is_left_alone);
+    CU_add_test(suite, "no grant hides another", test_no_grant_hides_another);
+    CU_add_test(suite, "an owner may use all tables", test_an_owner_may_use_all_tables);
     CU_add_test(suite, "passwords", test_passwords);
     CU_add_test(suite, "scripts", test_scripts);
     CU_add_test(suite, "the schedule", test_the_schedule);
     CU_add_test(suite, "the operator passes it on", test_the_operator_passes_it_on);
     CU_add_test(suite, "initSQL is for new clusters", test_init_sql_is_for_new_clusters);
+    CU_add_test(suite, "every accepted plan can be read", test_every_accepted_plan_can_be_read);
+    CU_add_test(suite, "initSQL must reach the replicas", test_init_sql_must_reach_the_replicas);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
