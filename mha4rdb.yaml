@@ -332,7 +332,7 @@ spec:
                             message: use printable ASCII characters, without a backslash or a space at either end
                           - rule: "!self.matches('(?i)^(mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb.*)$')"
                             message: this name is reserved for the server or mha4rdb; choose another
-                      owner: {description: "The account that may do everything in it: application.user, or one of accounts.", type: string, maxLength: 32}
+                      owner: {description: "The account that owns it, and may use all its tables: application.user, or one of accounts.", type: string, maxLength: 32}
                       extensions:
                         description: PostgreSQL's extensions, which the image must have. They are never updated or dropped.
                         type: array
@@ -986,7 +986,7 @@ spec:
                             message: use printable ASCII characters, without a backslash or a space at either end
                           - rule: "!self.matches('(?i)^(mysql|sys|information_schema|performance_schema|postgres|template[01]|mha4rdb.*)$')"
                             message: this name is reserved for the server or mha4rdb; choose another
-                      owner: {description: "The account that may do everything in it: application.user, or one of accounts.", type: string, maxLength: 32}
+                      owner: {description: "The account that owns it, and may use all its tables: application.user, or one of accounts.", type: string, maxLength: 32}
                       extensions:
                         description: PostgreSQL's extensions, which the image must have. They are never updated or dropped.
                         type: array

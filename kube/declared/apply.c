@@ -10,7 +10,7 @@
 #include "kube/api/object.h"
 #include "kube/declared/dialect.h"
 #include "kube/declared/steps.h"
-#include "kube/pod/engine.h"
+#include "kube/pod/configure.h"
 
 #define WORDS_MAX 16
 #define UNKNOWN_BYTES 12
@@ -64,7 +64,7 @@ enum error_code declared_run_statement(const struct db_profile *engine, const ch
     struct text sql = {0};
 
     dialect_begin(engine, &sql);
-    dialect_add(dialect_of(engine), statement, item, &sql);
+    configure_fill(&sql, engine, statement, NULL, item);
     return run_own_sql(engine, "", &sql, answer, err);
 }
 

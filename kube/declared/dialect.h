@@ -3,18 +3,17 @@
  * The server keeps a ledger with a row for each item that was declared: kind (account, database or grant), account,
  * database and access. It travels with the data, so any primary knows what to take back, and takes back nothing else.
  *
- * In a statement, ?{field} is that field of the item as a string, and ^{field} as a name.
+ * configure_fill puts an item's fields into a statement.
  * Every statement may be repeated. */
 #ifndef MHA_KUBE_DECLARED_DIALECT_H
 #define MHA_KUBE_DECLARED_DIALECT_H
 
 #include <jansson.h>
 
-#include "common/base/quote.h"
+#include "common/base/text.h"
 #include "db/profile.h"
 
 struct dialect {
-    enum quoting string, name;
     const char *const *client;         /* the arguments of `mha4rdb-kube sql` for these statements */
     const char *const *script_client;  /* ... and for a user's script */
     const char *database_option;       /* NULL: PGDATABASE chooses the database */
@@ -48,8 +47,6 @@ struct dialect {
 extern const struct dialect dialect_mariadb, dialect_mysql, dialect_postgresql;
 
 const struct dialect *dialect_of(const struct db_profile *engine);
-/* Appends the statement, with the item's fields in their places. */
-void dialect_add(const struct dialect *dialect, const char *statement, const json_t *item, struct text *out);
 /* Appends what every session begins with. On a closed server it fails. */
 void dialect_begin(const struct db_profile *engine, struct text *out);
 

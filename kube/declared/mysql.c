@@ -55,8 +55,6 @@
 #define ALL WRITE ",CREATE,DROP,ALTER,INDEX,REFERENCES,CREATE VIEW,CREATE ROUTINE,ALTER ROUTINE,EVENT,TRIGGER"
 
 #define BOTH \
-    .string = QUOTE_MYSQL_STRING, \
-    .name = QUOTE_MYSQL_NAME, \
     .client = ARGV("--binary-mode", "--batch", "--raw", "--skip-column-names"), \
     .script_client = ARGV("--batch"), \
     .database_option = "--database=", \

@@ -43,8 +43,6 @@ static const char fill_role[] =
     "  ORDER BY prefix = '' \\gexec\n";
 
 const struct dialect dialect_postgresql = {
-    .string = QUOTE_PG_STRING,
-    .name = QUOTE_PG_NAME,
     .client = ARGV(PSQL),
     .script_client = ARGV(PSQL, "-f", "-"),
     .private_server = ARGV("postgres", "-D", NEW_DATA, "--listen_addresses=", "--fsync=off", "--statement_timeout=0"),

@@ -5,10 +5,11 @@
 #include <string.h>
 
 #include "common/base/digest.h"
+#include "common/base/quote.h"
 #include "common/base/run.h"
 #include "kube/api/object.h"
 #include "kube/declared/dialect.h"
-#include "kube/pod/engine.h"
+#include "kube/pod/configure.h"
 
 #define ROLE_BYTES_MAX 63
 #define PRIVILEGES_BYTES 512
@@ -170,7 +171,7 @@ static json_t *add_step(struct work *work, const char *what, const json_t *item,
     object_put(fields, "creators", name_role(item, "all"));
     object_put(fields, "unknown", json_string(work->input->unknown));
     for (; *statements; statements++)
-        dialect_add(work->dialect, *statements, fields, &sql);
+        configure_fill(&sql, engine_of(work->input->spec), *statements, NULL, fields);
     step = json_pack("{s:s s:s*}", "what", what, "sql", sql.failed ? NULL : sql.data);
     text_free(&sql);
     json_array_append_new(work->steps, step);

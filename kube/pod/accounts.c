@@ -24,18 +24,31 @@ static const enum quoting *quotings_of(const struct db_profile *engine)
     return engine == &db_postgresql ? postgresql : mysql;
 }
 
-/* In `sql`, ?1 is the first value as a string, and ^1 as a name. */
-static void add_sql(struct text *out, const struct db_profile *engine, const char *sql,
-                    const char *const *values)
+void configure_fill(struct text *out, const struct db_profile *engine, const char *sql,
+                    const char *const *values, const json_t *item)
 {
+    char field[16];
+
     for (; *sql; sql++) {
         const char *form = strchr(forms, *sql);
+
+        if (form && sscanf(sql + 1, "{%15[a-z]", field) == 1) {
+            quote_add(out, quotings_of(engine)[form - forms], object_text(item, field));
+            sql = strchr(sql, '}');
+            continue;
+        }
 
         if (!form || sql[1] < '1' || sql[1] > '4')
             text_add_bytes(out, sql, 1);
         else
             quote_add(out, quotings_of(engine)[form - forms], values[*++sql - '1']);
     }
+}
+
+static void add_sql(struct text *out, const struct db_profile *engine, const char *sql,
+                    const char *const *values)
+{
+    configure_fill(out, engine, sql, values, NULL);
 }
 
 /* Without comments and empty lines, at which the servers' bootstrap modes would split it. */

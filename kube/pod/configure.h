@@ -44,6 +44,9 @@ extern const char configure_gate[], configure_hba[];
 void configure_accounts(const char *cluster, const struct pod_server *server, const char *sample,
                         bool replace, struct text *out);
 
+/* Appends `sql`, in which ?1 to ?4 are `values` and ?{field} is that field of `item`, as strings. ^ in place of ? makes a name. */
+void configure_fill(struct text *out, const struct db_profile *engine, const char *sql,
+                    const char *const *values, const json_t *item);
 /* Begins a session that logs no password, and that cannot write on a closed server. */
 void configure_session(const struct db_profile *engine, struct text *out);
 
