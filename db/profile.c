@@ -4,12 +4,18 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Neither a dump nor its import takes table locks, which would hold up a switchover. */
+#define DUMP_OPTIONS "--single-transaction", "--skip-add-locks", "--routines", "--events", "--hex-blob"
+/* A fence ends the session. After a reconnect, MariaDB's root could write on what is now a replica. */
+#define MYSQL_CLIENT .client_option = "--skip-reconnect", .setting_quotes = QUOTE_MYSQL_OPTION
+
 #define SCRIPT_TOOLS "/bin/sh awk find grep sed sync "
 #define MARIADB_TOOLS \
     SCRIPT_TOOLS "tac flock mountpoint mariadb-install-db mariadb-backup mbstream mariadb-binlog"
-#define MARIADB_SERVER                                                                                  \
-    .product = "MariaDB", .catalogue = CATALOGUE_MARIADB, .oldest = {"10.6"}, .image = "mariadb:11.8",  \
-    .first_image = "mariadb:11.4", .server = "mariadbd", .client = "mariadb", .backup_tools = "setsid", \
+#define MARIADB_SERVER                                                                                 \
+    .product = "MariaDB", .catalogue = CATALOGUE_MARIADB, .oldest = {"10.6"}, .image = "mariadb:11.8", \
+    .first_image = "mariadb:11.4", .server = "mariadbd", .client = "mariadb",                          \
+    .dump = {"mariadb-dump", DUMP_OPTIONS}, MYSQL_CLIENT, .backup_tools = "setsid",                    \
     .telltale = "aria_log_control", .stop_signal = SIGTERM
 
 const struct db_profile db_mariadb = {
@@ -42,6 +48,9 @@ const struct db_profile db_mysql = {
     .image = "mysql:8.4",
     .server = "mysqld",
     .client = "mysql",
+    .dump = {"mysqldump", DUMP_OPTIONS,
+             "--set-gtid-purged=OFF"}, /* with GTIDs, its import would bypass replication */
+    MYSQL_CLIENT,
     .tools = SCRIPT_TOOLS "tac timeout", /* the official image may lack util-linux and diffutils */
     .backup_tools = "tar",
     .telltale = "mysql.ibd",
@@ -61,6 +70,10 @@ const struct db_profile db_postgresql = {
     .image = "postgres:17",
     .server = "postgres",
     .client = "psql",
+    .client_option = "--no-psqlrc",
+    .dump = {"pg_dump"},
+    .database_variable = "PGDATABASE",
+    .setting_quotes = QUOTE_PG_SETTING,
     .tools =
         SCRIPT_TOOLS "/bin/bash cmp flock mountpoint xargs initdb pg_basebackup pg_controldata pg_rewind "
                      "pg_waldump",

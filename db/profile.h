@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "common/base/quote.h"
 #include "db/catalogue.h"
 
 #define PROFILE_VERSION_BYTES 64
@@ -18,6 +19,10 @@ struct db_profile {
     const char *image;       /* a pod's default, of a tested series */
     const char *first_image; /* the default of 0.3.0, which its clusters keep; NULL: the same */
     const char *server, *client;
+    const char *client_option;     /* for a superuser's session in a pod */
+    const char *dump[8];           /* the command that prints one database as SQL; then NULL */
+    const char *database_variable; /* names that database; NULL: the last argument does */
+    enum quoting setting_quotes;
     const char *tools;        /* what else a pod needs, separated by spaces; a|b is either */
     const char *backup_tools; /* and for backups and restores */
     const char *telltale;     /* a file that only this server's data directory has */

@@ -314,8 +314,7 @@ static void add_settings(const json_t *spec, const struct pod_server *server, st
         if (is_listed("wsrep?provider?options", key, false))
             snprintf(text, sizeof text, GALERA_DEFAULT_OPTIONS "%s;%s", tls_options_for_provider(spec),
                      json_string_value(value));
-        configure_quoted(key, text, server->engine == &db_postgresql ? QUOTE_PG_SETTING : QUOTE_MYSQL_OPTION,
-                         out);
+        configure_quoted(key, text, server->engine->setting_quotes, out);
     }
 }
 

@@ -1,8 +1,9 @@
 /* The option file that the container's MYSQL_HOME names. Our own programs set another, and never read this one. */
+#include <stdlib.h>
+
 #include "common/base/log.h"
 #include "db/password.h"
 #include "kube/api/object.h"
-#include "kube/pod/engine.h"
 #include "kube/pod/server.h"
 #include "kube/pod/volume.h"
 
@@ -13,9 +14,9 @@ void volume_configure_shell(const struct kube_pod *pod)
     struct text login = {0};
     struct error err;
 
-    if (engine_of(pod->spec) == &db_postgresql ||
+    if (!getenv("MYSQL_HOME") ||
         password_read(KUBE_APPLICATION_PASSWORD, password, sizeof password, &err) != ERR_OK)
-        return; /* Ready tells what is wrong with it */
+        return; /* PostgreSQL needs none, and Ready tells of a bad password */
     pod_server_login(object_text(pod->spec, "application.user"), password, &login);
     if (volume_update(KUBE_RUN "/my.cnf", &login, NULL, &err) != ERR_OK)
         log_warning("%s", err.text);

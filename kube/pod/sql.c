@@ -20,8 +20,6 @@
 
 #define APPLICATION_TIMEOUT_S 60
 #define COMMAND_WORDS_MAX 16
-/* Neither the dump nor its import takes table locks, which would hold up a switchover. */
-#define DUMP_OPTIONS "--single-transaction", "--skip-add-locks", "--routines", "--events", "--hex-blob"
 
 /* The client's first argument. Its file is in memory, and survives exec. */
 static enum error_code log_in_as_root(char *option, size_t size, struct error *err)
@@ -76,28 +74,25 @@ int sql_main(int argc, char **argv)
 
     if (!engine)
         return PROGRAM_EXIT_USAGE;
-    /* A fence ends the session. After a reconnect, MariaDB's root could write on what is now a replica. */
-    return exec_as_superuser(
-        engine, ARGV(engine->client, engine == &db_postgresql ? "--no-psqlrc" : "--skip-reconnect"), argc,
-        argv);
+    return exec_as_superuser(engine, ARGV(engine->client, engine->client_option), argc, argv);
 }
 
 int dump_main(int argc, char **argv)
 {
     static struct kube_pod pod;
     const struct db_profile *engine = engine_enter(&pod);
-    const char *database;
+    const char *database, *command[COMMAND_WORDS_MAX] = {0};
+    size_t count = 0;
 
     if (!engine)
         return PROGRAM_EXIT_USAGE;
     database = object_text(pod.spec, "application.database");
-    if (engine->catalogue == CATALOGUE_MARIADB)
-        return exec_as_superuser(engine, ARGV("mariadb-dump", DUMP_OPTIONS, database), argc, argv);
-    if (engine == &db_mysql) /* with GTIDs, its import would bypass replication */
-        return exec_as_superuser(engine, ARGV("mysqldump", DUMP_OPTIONS, "--set-gtid-purged=OFF", database),
-                                 argc, argv);
-    setenv("PGDATABASE", database, 1);
-    return exec_as_superuser(engine, ARGV("pg_dump"), argc, argv);
+    for (; engine->dump[count]; count++)
+        command[count] = engine->dump[count];
+    command[count] = engine->database_variable ? NULL : database;
+    if (engine->database_variable)
+        setenv(engine->database_variable, database, 1);
+    return exec_as_superuser(engine, command, argc, argv);
 }
 
 static enum error_code run_client(struct pod_job *job, const char *const *argv, struct error *err)
