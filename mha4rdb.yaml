@@ -409,7 +409,7 @@ spec:
                     egress:
                       description: >-
                         Whether the pods may dial the database's ports only at each other. That allows them all other ports, even beside a default-deny policy.
-                        The default is true, unless 0.3.0 created the cluster or its namespace has another NetworkPolicy for egress.
+                        The default is false.
                       type: boolean
                     clients:
                       description: Who may reach the database, as in a NetworkPolicy's `from`. The default is all pods in this namespace.
@@ -1063,7 +1063,7 @@ spec:
                     egress:
                       description: >-
                         Whether the pods may dial the database's ports only at each other. That allows them all other ports, even beside a default-deny policy.
-                        The default is true, unless 0.3.0 created the cluster or its namespace has another NetworkPolicy for egress.
+                        The default is false.
                       type: boolean
                     clients:
                       description: Who may reach the database, as in a NetworkPolicy's `from`. The default is all pods in this namespace.

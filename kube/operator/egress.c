@@ -2,21 +2,14 @@
 
 #define PORT_MAX 65535
 
-bool egress_is_left_to_namespace(const struct cluster *cluster, const json_t *plan)
-{
-    return object_flag(cluster->spec, "networkPolicy.enabled") &&
-           !object_at(cluster->spec, "networkPolicy.egress") && object_number(plan, "defaults") > 0;
-}
-
-json_t *egress_open_ports(const struct cluster *cluster, const json_t *plan, int server_port)
+json_t *egress_open_ports(const struct cluster *cluster, int server_port)
 {
     const int galera[] = {server_port, 4444, 4567, 4568, PORT_MAX + 1},
               others[] = {server_port, PORT_MAX + 1};
     json_t *ports;
     int first = 1;
 
-    if (egress_is_left_to_namespace(cluster, plan) ? object_flag(cluster->memory, EGRESS_GOVERNED)
-                                                   : !object_flag(cluster->spec, "networkPolicy.egress"))
+    if (!object_flag(cluster->spec, "networkPolicy.egress"))
         return NULL;
     /* Some networks ignore endPort. There DNS, the API server and buckets still work on their usual ports. */
     ports = json_pack("[{s:s} {s:i} {s:i} {s:i}]", "protocol", "UDP", "port", 53, "port", 443, "port", 6443);

@@ -25,9 +25,12 @@ static const struct {
      "the primary sets the Service's endpoints, for the port sql alone"},
     {DATABASE ".@(livenessProbe|startupProbe|lifecycle|args)",
      "only the agent may stop or restart the server"},
-    {"spec.@(shareProcessNamespace|automountServiceAccountToken|serviceAccount|restartPolicy|hostname|"
+    {"spec.@(shareProcessNamespace|automountServiceAccountToken|serviceAccount|restartPolicy|hostAliases|"
+     "dnsPolicy|hostname|"
      "subdomain)",
      "the pods depend on its default"},
+    {DATABASE ".volumeMounts.@(/var|)/run/secrets/kubernetes.io*",
+     "the primary needs its token to move the Services"},
     {DATABASE ".resources", "spec.resources is the place for it"},
 };
 

@@ -9,7 +9,6 @@
 #include "kube/operator/certificate_store.h"
 #include "kube/operator/changes.h"
 #include "kube/operator/conditions.h"
-#include "kube/operator/egress.h"
 #include "kube/operator/owners.h"
 #include "kube/operator/plan.h"
 #include "kube/operator/render.h"
@@ -18,7 +17,6 @@
 #define SETTLE_MS 200 /* for the cache to hear of what was written */
 #define RETRY_MS 2000u
 #define TOO_LARGE_MS 15000 /* each try reads those objects again */
-#define POLICIES_MS 30000
 
 static void send_event(struct api_client *api, const struct cluster *cluster, json_t *event)
 {
@@ -147,35 +145,6 @@ static enum error_code write_status(struct api_client *api, const struct cluster
     return ERR_OK;
 }
 
-static void take_policy(void *governed, json_t *policy)
-{
-    *(bool *)governed |= object_find(object_at(policy, "spec.policyTypes"), "", "Egress") != NULL;
-}
-
-/* They lack our label, so no watch sees them. */
-static enum error_code read_other_policies(struct api_client *api, const struct cluster *cluster,
-                                           const json_t *plan, struct error *err)
-{
-    bool governed = false;
-    struct api_listing listing = {"NetworkPolicy",
-                                  cluster->namespace,
-                                  "labelSelector=%21" KUBE_CLUSTER_LABEL,
-                                  "spec.policyTypes",
-                                  take_policy,
-                                  &governed,
-                                  ""};
-
-    if (!egress_is_left_to_namespace(cluster, plan) ||
-        (long long)cluster->now_us < object_number(cluster->memory, "policiesUntil"))
-        return ERR_OK;
-    if (api_list(api, &listing, err) != ERR_OK)
-        return error_prefix(err, "cannot list the NetworkPolicies");
-    object_put(cluster->memory, EGRESS_GOVERNED, json_boolean(governed));
-    object_put(cluster->memory, "policiesUntil",
-               json_integer((json_int_t)(cluster->now_us + MS_TO_US(POLICIES_MS))));
-    return ERR_OK;
-}
-
 /* `pause_ms`, unless it has failed. */
 static unsigned end_turn(struct api_client *api, const struct cluster *cluster, json_t *status,
                          unsigned pause_ms)
@@ -216,8 +185,6 @@ static unsigned reconcile_spec(struct api_client *api, const struct cluster *clu
     code = certificate_store_update(api, cluster, plan, &err);
     next_choose(cluster, plan, &next);
     object_put(plan, "order", next_order(cluster, &next));
-    if (code == ERR_OK)
-        code = read_other_policies(api, cluster, plan, &err);
     changes = changes_list(cluster, plan, &next, refresh);
     owners_forget_unwanted(cluster, changes);
     if (code == ERR_OK && usable)

@@ -119,9 +119,8 @@ static json_t *describe_engine(const struct db_profile *engine, const json_t *pl
         return NULL;
     port = (int)db_kind_find(engine->name)->port;
     image = engine->first_image && !object_number(plan, "defaults") ? engine->first_image : engine->image;
-    return json_pack("{s:s s:i s:o s:b s:b s:b}", "image", image, "port", port, "portText",
-                     json_sprintf("%d", port), "postgresql", engine == &db_postgresql, "mysqlHome",
-                     engine != &db_postgresql, "mariadb", engine->catalogue == CATALOGUE_MARIADB);
+    return json_pack("{s:s s:i s:o s:{s:b}}", "image", image, "port", port, "portText",
+                     json_sprintf("%d", port), "client", engine->client, true);
 }
 
 /* Kubernetes demands a limit for them. */
@@ -160,8 +159,7 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
                json_array_size(clients) ? json_incref(clients) : json_pack("[{s:{}}]", "podSelector"));
     object_put(values, "storageClass", json_incref(object_at(spec, "storage.storageClass")));
     object_put(values, "storageClass", json_incref(object_at(spec, "storage.storageClassName")));
-    object_put(values, "openPorts",
-               egress_open_ports(cluster, plan, (int)object_number(values, "engine.port")));
+    object_put(values, "openPorts", egress_open_ports(cluster, (int)object_number(values, "engine.port")));
     object_put(values, "egress", fill_template("egress", values));
     object_put(values, "egressType", object_at(values, "egress") ? json_string("Egress") : NULL);
     add_families(values, cluster);

@@ -79,22 +79,18 @@ def test_the_pods_account_writes_only_what_a_primary_would(kube, space):
         wait_for("a namespace of another release is left alone", lambda: not refusal(labelled("taken"), place=other), 10, 0.5)
 
 
-def test_the_rule_for_egress_opens_no_default_deny(space):
+def test_the_rule_for_egress_has_to_be_asked_for(space):
     """The tests' network enforces no policy, so this shows only what the API server stores."""
     def wait_types(*types):
         wait_for("the policy has " + str(types), lambda: (space.get("networkpolicies", "shop-mha4rdb") or {}).get("spec", {}).get(
             "policyTypes") == list(types), 60, 0.3)
 
-    space.create("networkpolicies", {"metadata": {"name": "deny"}, "spec": {"podSelector": {}, "policyTypes": ["Egress"]}})
     db = space.database("mariadb", replicas=1, **NOWHERE)
     wait_types("Ingress")
-    assert space.get("networkpolicies", "shop-mha4rdb")["metadata"]["generation"] == 1
     db.change(networkPolicy={"egress": True})
     wait_types("Ingress", "Egress")
     db.change(networkPolicy={"egress": None})
     wait_types("Ingress")
-    space.delete("networkpolicies", "deny")
-    wait_types("Ingress", "Egress")
 
 
 def test_the_operator_stays_small_with_50_clusters_and_large_objects(kube, space):

@@ -94,6 +94,11 @@ static void test_refusals_name_the_field(void)
         {"podTemplate.spec", "{'containers': {'name': 'database'}}", "spec.containers"},
         {"podTemplate.spec", "{'serviceAccountName': 'admin'}", "serviceAccountName"},
         {"podTemplate.spec", "{'automountServiceAccountToken': false}", "automount"},
+        {"podTemplate.spec", "{'hostAliases': [{'ip': '10.0.0.1'}]}", "hostAliases"},
+        {"podTemplate.spec",
+         "{'containers': [{'name': 'database', 'volumeMounts': [{'mountPath': "
+         "'/var/run/secrets/kubernetes.io/serviceaccount'}]}]}",
+         "token"},
         {"podTemplate.metadata.labels", "{'mha4rdb.io/member': 'x'}", "reserved"},
         {"serviceTemplates.replicas.spec", "{'externalIPs': ['10.0.0.1']}",
          "from spec.serviceTemplates.replicas"},

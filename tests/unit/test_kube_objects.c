@@ -1,5 +1,4 @@
 /* Objects that are made again or belong to somebody else, and the rule for egress. */
-#include "kube/operator/egress.h"
 #include "kube/operator/owners.h"
 #include "kube/operator/tokens.h"
 #include "kube/reporter/slice.h"
@@ -229,18 +228,11 @@ static void test_egress(void)
 {
     begin(3);
     set(cluster.resource, "spec.networkPolicy", "{'enabled': true}");
-    CU_ASSERT_STRING_EQUAL(closed_ports(), "3306 ");
-    set(cluster.memory, EGRESS_GOVERNED, "true");
     CU_ASSERT_STRING_EQUAL(closed_ports(), "no rule");
     set(cluster.resource, "spec.networkPolicy.egress", "true");
+    CU_ASSERT_STRING_EQUAL(closed_ports(), "3306 ");
     set(cluster.resource, "spec.engine", "'galera'");
     CU_ASSERT_STRING_EQUAL(closed_ports(), "3306 4444 4567 4568 ");
-    set(cluster.memory, EGRESS_GOVERNED, "false");
-    set(cluster.resource, "spec.networkPolicy.egress", "false");
-    CU_ASSERT_STRING_EQUAL(closed_ports(), "no rule");
-    set(cluster.resource, "spec.networkPolicy", "{'enabled': true}");
-    json_object_del(plan, "defaults"); /* as 0.3.0 wrote it */
-    CU_ASSERT(!egress_open_ports(&cluster, plan, 3306));
 }
 
 int main(void)
