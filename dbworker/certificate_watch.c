@@ -10,16 +10,12 @@
 #include "common/base/clock.h"
 #include "common/base/digest.h"
 #include "common/base/ip_address.h"
+#include "common/net/x509.h"
 #include "db/peer_tls.h"
 
-#define DAY_S 86400
-#define WARN_S (30 * DAY_S)
-#define FATAL_S (7 * DAY_S)
 #define WELL_US 3600000000u
 #define WARNED_US 60000000u
 #define HANDSHAKES_US 4000000u
-
-enum urgency { URGENCY_NONE, URGENCY_WARNING, URGENCY_FATAL };
 
 /* One check. */
 struct round {
@@ -46,16 +42,10 @@ void watch_order_take(struct watch_order *out, const Mha__DbCheck *asked)
 
 /* ---- findings ---- */
 
-/* A certificate with a short life is renewed later: commonly when a third of it is left. */
-static enum urgency urgency_of_expiry(const struct certificate_seen *seen)
+static enum x509_urgency urgency_of_expiry(const struct certificate_seen *seen)
 {
-    int64_t left_s = seen->expires_s - time(NULL), life_s = seen->expires_s - seen->begins_s;
-
-    if (!seen->expires_s)
-        return URGENCY_NONE;
-    if (left_s <= 0 || (left_s < FATAL_S && left_s < life_s / 16))
-        return URGENCY_FATAL;
-    return left_s < WARN_S && left_s < life_s / 4 ? URGENCY_WARNING : URGENCY_NONE;
+    return seen->expires_s ? x509_urgency_of(seen->expires_s - time(NULL), seen->expires_s - seen->begins_s)
+                           : X509_IN_TIME;
 }
 
 static const char *describe_expiry(const struct certificate_seen *seen, char text[96])
@@ -84,16 +74,16 @@ static void report_own(const struct round *round, const char *subject, const cha
                        const struct certificate_seen *seen)
 {
     const char *node = round->settings->node, *remedy = PEER_TLS_RENEW(node);
-    enum urgency urgency = urgency_of_expiry(seen);
+    enum x509_urgency urgency = urgency_of_expiry(seen);
     char expiry[96];
 
     if (seen->trouble[0]) {
         report_invalid(round, node, subject, where, seen);
         return;
     }
-    if (urgency != URGENCY_NONE)
+    if (urgency != X509_IN_TIME)
         finding_add(round->out,
-                    FOUND(FINDING_CERTIFICATE_EXPIRES, .subject = subject, .fatal = urgency == URGENCY_FATAL),
+                    FOUND(FINDING_CERTIFICATE_EXPIRES, .subject = subject, .fatal = urgency == X509_FATAL),
                     remedy, "%s; after that %s", describe_expiry(seen, expiry), then);
     if (seen->lacks[0])
         finding_add(
@@ -107,10 +97,10 @@ static void report_own(const struct round *round, const char *subject, const cha
 static bool is_due(const struct round *round, const struct watched *watched, bool own)
 {
     const struct certificate_seen *seen = &watched->seen;
-    enum urgency urgency = own ? urgency_of_expiry(seen) : URGENCY_NONE;
-    bool warned = urgency == URGENCY_WARNING || seen->lacks[0] || watched->unanswered;
+    enum x509_urgency urgency = own ? urgency_of_expiry(seen) : X509_IN_TIME;
+    bool warned = urgency == X509_WARNING || seen->lacks[0] || watched->unanswered;
 
-    return round->afresh || !watched->asked_us || seen->trouble[0] || urgency == URGENCY_FATAL ||
+    return round->afresh || !watched->asked_us || seen->trouble[0] || urgency == X509_FATAL ||
            clock_now_us() >= watched->asked_us + (warned ? WARNED_US : WELL_US);
 }
 

@@ -15,6 +15,8 @@
 #define SECURITY_LEVEL 2            /* the distributions' default: 112 bits, and no SHA-1 */
 #define NO_EXPIRY "99991231235959Z" /* RFC 5280, 4.1.2.5 */
 #define NAME_BYTES 256
+#define WARN_S (30 * X509_DAY_S)
+#define FATAL_S (7 * X509_DAY_S)
 
 typedef STACK_OF(X509) certificate_list;
 
@@ -377,6 +379,7 @@ static void describe_one(const X509 *certificate, struct x509_facts *facts)
 {
     unsigned char digest[EVP_MAX_MD_SIZE];
     unsigned size = 0;
+    int signed_with = NID_undef;
 
     *facts = (struct x509_facts){0};
     X509_NAME_oneline(X509_get_subject_name(certificate), facts->subject, sizeof facts->subject);
@@ -386,6 +389,8 @@ static void describe_one(const X509 *certificate, struct x509_facts *facts)
     facts->until_s = print_time(X509_get0_notAfter(certificate), facts->until);
     if (X509_get0_pubkey(certificate))
         facts->key_kind = EVP_PKEY_get_base_id(X509_get0_pubkey(certificate));
+    X509_get_signature_info((X509 *)certificate, &signed_with, NULL, NULL, NULL);
+    facts->has_digest = signed_with != NID_undef;
     if (X509_digest(certificate, EVP_sha256(), digest, &size))
         text_to_hex(facts->fingerprint, digest, size);
     ERR_clear_error();
@@ -403,6 +408,14 @@ bool x509_describe(const char *pem, unsigned number, struct x509_facts *facts)
 }
 
 /* ---- judging ---- */
+
+/* A certificate with a short life is renewed later: commonly when a third of it is left. */
+enum x509_urgency x509_urgency_of(long long left_s, long long life_s)
+{
+    if (left_s <= 0 || (left_s < FATAL_S && left_s < life_s / 16))
+        return X509_FATAL;
+    return left_s < WARN_S && left_s < life_s / 4 ? X509_WARNING : X509_IN_TIME;
+}
 
 static enum error_code explain_failure(const X509_STORE_CTX *context, int purpose, struct error *err)
 {

@@ -65,12 +65,17 @@ bool x509_is_signed_by(const char *pem, const char *keys);
 /* Whether one of `keys` belongs to a CA that stands before the first of `issuers` in `ca`, and is none of them. */
 bool x509_has_newer_key(const char *ca, const char *keys, const char *issuers);
 
+enum x509_urgency { X509_IN_TIME, X509_WARNING, X509_FATAL };
+/* Of renewing a certificate that has so much left of its whole life. */
+enum x509_urgency x509_urgency_of(long long left_s, long long life_s);
+
 struct x509_facts {
     char subject[256], issuer[256]; /* printable */
     char names[2048];               /* likewise, with blanks between them */
     char from[24], until[24];       /* 2026-01-31T12:00:00Z */
     long long from_s, until_s;      /* the same as Unix times */
     int key_kind;                   /* OpenSSL's number for RSA, ECDSA and so on */
+    bool has_digest;                /* in its signature; Ed25519 and Ed448 use none */
     char fingerprint[65];           /* SHA-256, in hexadecimal */
 };
 /* false: there is no certificate of that number; the first is 0. */
