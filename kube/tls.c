@@ -93,6 +93,16 @@ bool kube_tls_is_whole(const char *server)
     return whole;
 }
 
+bool kube_tls_is_urgent(const char *server, time_t now)
+{
+    struct x509_facts facts;
+    unsigned count = 0;
+
+    while (x509_describe(server, count, &facts) && facts.until_s - now >= KUBE_TLS_URGENT_S)
+        count++;
+    return count == 0 || facts.until_s - now < KUBE_TLS_URGENT_S;
+}
+
 json_t *kube_tls_report(void)
 {
     return json_load_file(KUBE_TLS_REPORT_FILE, 0, NULL) ?: json_object();

@@ -6,7 +6,7 @@
  * The Secret NAME-mha4rdb-tls has these files for KUBE_TLS_INPUT:
  *   server   the certificate, its whole chain, and its key; the same for all pods
  *   trusted  the CAs by which the pods verify each other
- *   hold     present while some pod does not trust `server` yet: a pod that has a certificate keeps it
+ *   hold     present while some pod does not trust `server` yet: a pod keeps its certificate until that is urgent
  *
  * A report's "tls" is missing if the pod's programs know nothing of this. Otherwise it may have:
  *   certificate, trusted   kube_tls_certificate_mark() and kube_tls_trust_mark() of what the pod has taken over
@@ -15,6 +15,8 @@
 #ifndef MHA_KUBE_TLS_H
 #define MHA_KUBE_TLS_H
 
+#include <time.h>
+
 #include "kube/contract.h"
 
 #define KUBE_TLS_STAGE "tlsStage"
@@ -22,6 +24,7 @@
 #define KUBE_TLS_REPORT_FILE KUBE_RUN "/tls.json"
 #define KUBE_TLS_PLAN_FILE KUBE_RUN "/tls.stage" /* the plan's stage, sooner than the kubelet brings it */
 #define KUBE_TLS_PEM_BYTES 65536
+#define KUBE_TLS_URGENT_S 600
 
 enum tls_stage {
     TLS_OFF,
@@ -45,6 +48,8 @@ json_t *kube_tls_certificate_mark(const char *server);
 json_t *kube_tls_trust_mark(const char *trusted);
 /* Pure. Whether it has a certificate, and the key to that. */
 bool kube_tls_is_whole(const char *server);
+/* Pure. Whether there is no certificate, or its chain ends so soon that a new one must wait for nobody. */
+bool kube_tls_is_urgent(const char *server, time_t now);
 
 /* New: this pod's "tls". */
 json_t *kube_tls_report(void);

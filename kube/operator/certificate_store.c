@@ -118,21 +118,23 @@ static enum error_code renew_secrets(struct api_client *api, const struct cluste
 static json_t *digest_inputs(const struct cluster *cluster)
 {
     json_auto_t *inputs = json_pack(
-        "[O? O? O?]", object_at(cluster->resource, "metadata.generation"),
+        "[s O? O? O?]", encryption_stored_authorities(cluster),
+        object_at(cluster->resource, "metadata.generation"),
         object_at(cluster_object(cluster, "Secret", CERTIFICATE_AUTHORITY_SUFFIX),
                   "metadata.resourceVersion"),
         object_at(cluster_object(cluster, "Secret", CERTIFICATE_SERVED_SUFFIX), "metadata.resourceVersion"));
 
     EACH_INSTANCE (instance, cluster)
-        json_array_append_new(inputs, json_pack("[O? O? b]", object_at(instance->report, "tls"),
-                                                object_at(instance->pod, "status.podIP"),
-                                                object_is_terminating(instance->pod)));
+        json_array_append_new(inputs,
+                              json_pack("[O? b b]", object_at(instance->report, "tls"),
+                                        instance_is_running(instance), object_is_terminating(instance->pod)));
     return object_digest(inputs);
 }
 
 static void renew_if_due(struct api_client *api, const struct cluster *cluster)
 {
     json_auto_t *inputs = digest_inputs(cluster);
+    const char *stored = encryption_stored_authorities(cluster);
     uint64_t pace_us = object_at(cluster->spec, "tls.secretName") ? GIVEN_PACE_US : OWN_PACE_US;
     struct error err;
 
@@ -140,9 +142,7 @@ static void renew_if_due(struct api_client *api, const struct cluster *cluster)
         (long long)cluster->now_us < object_number(cluster->memory, "tls.due"))
         return;
     if (!object_at(cluster->memory, "tls"))
-        object_put(cluster->memory, "tls.published",
-                   json_incref(json_object_get(object_at(cluster_object(cluster, "ConfigMap", "-ca"), "data"),
-                                               "ca.crt")));
+        object_put(cluster->memory, "tls.published", stored[0] ? json_string(stored) : NULL);
     if (renew_secrets(api, cluster, &err) != ERR_OK) {
         pace_us = RETRY_US;
         object_put(cluster->memory, "tls.trouble",

@@ -4,16 +4,16 @@
 
 #include "common/net/x509.h"
 #include "kube/operator/encryption.h"
+#include "kube/pod/tls_options.h"
 
 #define YEAR_S (365 * X509_DAY_S)
-#define RENEW_S (120 * X509_DAY_S) /* before its end, so the operator may be down for months */
-#define FRESH_S (YEAR_S - 30 * X509_DAY_S)
-#define WARN_S (30 * X509_DAY_S)
-#define URGENT_S 600 /* with less time left, a pod that does not report is not waited for */
+/* Time left. A certificate is renewed long before its end, so that a cluster outlives its operator. */
+#define RENEW_S (X509_SERVER_S - YEAR_S)
+#define FRESH_S (X509_SERVER_S - 30 * X509_DAY_S)
 #define GIVEN_BYTES_MAX (KUBE_TLS_PEM_BYTES / 4)
 #define PEM_END "-----END CERTIFICATE-----"
 
-static const struct x509_terms terms = {.ca_s = 10 * YEAR_S, .server_s = YEAR_S, .elliptic = true};
+static const struct x509_terms terms = {.ca_s = X509_CA_S, .server_s = X509_SERVER_S, .elliptic = true};
 
 struct renewal {
     const struct cluster *cluster;
@@ -75,8 +75,8 @@ static bool authority_is_due(const struct renewal *renewal)
     const json_t *authority = renewal->all->authority;
     long long left_s = time_left_s(object_text(authority, "certificate"), renewal->now);
 
-    return left_s < YEAR_S ||
-           (left_s < 2 * YEAR_S && time_left_s(renewal->current, renewal->now) > FRESH_S) ||
+    return left_s < X509_SERVER_S ||
+           (left_s < X509_SERVER_S + 2 * YEAR_S && time_left_s(renewal->current, renewal->now) > FRESH_S) ||
            !kube_tls_is_whole(
                SPRINTF("%s%s", object_text(authority, "certificate"), object_text(authority, "key")));
 }
@@ -142,6 +142,7 @@ static enum error_code check_given(struct renewal *renewal, struct text *known, 
 {
     const char *chain = given_file(renewal, "tls.crt"), *authorities = given_file(renewal, "ca.crt");
     bool galera = object_is(renewal->cluster->spec, "engine", "galera");
+    struct x509_facts leaf;
 
     if (!renewal->all->given)
         return error_set(err, ERR_REFUSED, "it does not exist");
@@ -157,6 +158,11 @@ static enum error_code check_given(struct renewal *renewal, struct text *known, 
             text_append(err->text, sizeof err->text, "; put the root CA into ca.crt");
         return error_prefix(err, "tls.crt");
     }
+    if (tls_options_of(renewal->cluster->spec)->binds_logins && x509_describe(chain, 0, &leaf) &&
+        !leaf.has_digest)
+        return error_set(err, ERR_REFUSED,
+                         "tls.crt is signed with Ed25519 or Ed448, with which PostgreSQL's logins fail; have "
+                         "it issued by a CA with an ECDSA or RSA key");
     TRY(x509_add_issuers(chain, known->data, renewal->now, &renewal->issuers, err));
     if (renewal->next.size + renewal->issuers.size > GIVEN_BYTES_MAX)
         return error_set(err, ERR_REFUSED, "its chain and key have more than %d bytes", GIVEN_BYTES_MAX);
@@ -183,6 +189,13 @@ static bool all_pods_have(const struct cluster *cluster, const char *field, json
     return !encryption_find_behind(cluster, field, taken);
 }
 
+/* A turn may write the Secrets and not get as far as the ConfigMap. A new cluster has no applications yet. */
+static bool applications_have(const struct renewal *renewal, const char *trusted)
+{
+    return (!renewal->current[0] && !renewal->all->published[0]) ||
+           x509_holds_all(encryption_stored_authorities(renewal->cluster), trusted);
+}
+
 static void store_next(const struct renewal *renewal)
 {
     json_t *served = renewal->all->served;
@@ -206,12 +219,13 @@ static bool hand_over(const struct renewal *renewal)
         x509_add_certificates(renewal->all->published, X509_ALL, &trusted, NULL);
     x509_add_certificates(own.data, X509_ALL, &trusted, NULL);
     x509_add_certificates(renewal->issuers.data, X509_ALL, &trusted, NULL);
-    known = all_pods_have(renewal->cluster, "trusted", kube_tls_trust_mark(trusted.data ?: ""));
+    known = all_pods_have(renewal->cluster, "trusted", kube_tls_trust_mark(trusted.data ?: "")) &&
+            applications_have(renewal, trusted.data);
     familiar = x509_holds_all(own.data, renewal->issuers.data);
-    switches = differs && (known || familiar || time_left_s(renewal->current, renewal->now) < URGENT_S);
+    switches = differs && (known || familiar || kube_tls_is_urgent(renewal->current, renewal->now));
     if (known)
         json_object_del(served, "hold");
-    else if (switches && !familiar)
+    else if (switches && !renewal->current[0]) /* only the pods know whether theirs is urgent */
         object_put(served, "hold", json_string("true"));
     if (switches)
         store_next(renewal);
@@ -221,28 +235,38 @@ static bool hand_over(const struct renewal *renewal)
     return (differs && !switches) || object_at(served, "hold");
 }
 
-/* One with a short life is renewed later: commonly when a third of it is left. NULL: there is none. */
-static json_t *describe_trouble(const struct renewal *renewal, const struct error *failure)
+static void note_trouble(json_t *state, const char *reason, const char *message)
 {
-    const struct x509_facts used = find_first_end(object_text(renewal->all->served, "server")),
-                            next = find_first_end(renewal->next.data);
-    long long left_s = next.until_s - renewal->now;
+    object_put(state, "trouble", json_pack("{s:s s:s}", "reason", reason, "message", message));
+}
+
+static void note_failure(const struct renewal *renewal, const struct error *failure, json_t *state)
+{
+    const struct x509_facts used = find_first_end(object_text(renewal->all->served, "server"));
     char message[SENTENCE_BYTES];
 
-    if (failure->code != ERR_OK) {
-        snprintf(message, sizeof message, "%s", failure->text);
-        if (used.until_s)
-            text_append(message, sizeof message, "; the pods keep their certificate, which is valid until %s",
-                        used.until);
-    } else if (next.until_s && left_s < WARN_S && left_s < (next.until_s - next.from_s) / 4) {
-        snprintf(message, sizeof message,
-                 "%s in the Secret %s expires at %s, and then no replica can connect; renew it", next.subject,
-                 object_text(renewal->cluster->spec, "tls.secretName"), next.until);
-    } else {
-        return NULL;
-    }
-    return json_pack("{s:s s:s}", "reason", failure->code != ERR_OK ? "BadCertificate" : "CertificateExpires",
-                     "message", message);
+    snprintf(message, sizeof message, "%s", failure->text);
+    if (used.until_s)
+        text_append(message, sizeof message, "; the pods keep their certificate, which is valid until %s",
+                    used.until);
+    note_trouble(state, "BadCertificate", message);
+}
+
+static void note_expiry(const struct renewal *renewal, json_t *state)
+{
+    const struct x509_facts next = find_first_end(renewal->next.data);
+    enum x509_urgency urgency = x509_urgency_of(next.until_s - renewal->now, next.until_s - next.from_s);
+    char message[SENTENCE_BYTES];
+
+    if (!next.until_s || urgency == X509_IN_TIME)
+        return;
+    snprintf(message, sizeof message,
+             "%s in the Secret %s expires at %s, and then no replica can connect; renew it", next.subject,
+             object_text(renewal->cluster->spec, "tls.secretName"), next.until);
+    if (urgency == X509_FATAL)
+        note_trouble(state, ENCRYPTION_EXPIRES, message);
+    else
+        object_put(state, "warning", json_string(message));
 }
 
 json_t *certificates_renew(const struct cluster *cluster, const struct certificates *all, time_t now)
@@ -271,7 +295,10 @@ json_t *certificates_renew(const struct cluster *cluster, const struct certifica
                json_incref(object_at(all->served, "trusted"))
                    ?: all->published[0] ? json_string(all->published)
                                         : NULL);
-    object_put(state, "trouble", describe_trouble(&renewal, &failure));
+    if (failure.code != ERR_OK)
+        note_failure(&renewal, &failure, state);
+    else
+        note_expiry(&renewal, state);
     text_free(&renewal.names);
     text_free(&renewal.issuers);
     x509_forget(&renewal.next);

@@ -2,7 +2,7 @@
  *
  * The pods never see the user's Secret, only a copy that has passed the checks here, so a bad renewal reaches none.
  * The kubelets bring that copy minutes apart. So a new CA is trusted first, its certificate follows once all pods
- * report that, and the old CA goes once they all present the new certificate. */
+ * report that and the ConfigMap has it, and the old CA goes once they all present the new certificate. */
 #ifndef MHA_KUBE_OPERATOR_CERTIFICATES_H
 #define MHA_KUBE_OPERATOR_CERTIFICATES_H
 
@@ -23,7 +23,8 @@ struct certificates {
  * cluster->memory's "tls", with those of these fields that apply:
  *   certificate, trusted   the marks (kube/tls.h) of what `served` has
  *   published              the CAs for applications
- *   waits                  another certificate follows once the pods have `trusted`
+ *   waits                  another certificate follows once the pods and the ConfigMap have `trusted`
+ *   warning                the user's certificate should be renewed, but there is still time
  *   trouble                {reason, message} */
 json_t *certificates_renew(const struct cluster *cluster, const struct certificates *all, time_t now);
 

@@ -248,6 +248,7 @@ static json_t *make_conditions(const struct cluster *cluster, const json_t *plan
     troubles_reword_commands(cluster, ready.message);
     troubles_reword_commands(cluster, up_to_date.message);
     progress = progress_judge(cluster, plan, next, &ready, &up_to_date);
+    sentence_append(up_to_date.message, encryption_warning(cluster));
     return json_pack("[o o o o o o]", make_condition(cluster, "Ready", ready),
                      make_condition(cluster, "Redundant", redundant),
                      make_condition(cluster, "UpToDate", up_to_date),
@@ -363,13 +364,22 @@ static void add_group_events(const struct cluster *cluster, const json_t *status
                                               leader, json_string_value(name))));
 }
 
+static bool has_warning(const json_t *conditions, const char *warning)
+{
+    return strstr(object_text(object_find(conditions, "type", "UpToDate"), "message"), warning) != NULL;
+}
+
 json_t *conditions_events(const struct cluster *cluster, const json_t *status)
 {
     json_t *events = json_array(), *condition;
+    const char *warning = encryption_warning(cluster);
     char text[SENTENCE_BYTES];
     size_t i;
 
     add_group_events(cluster, status, events);
+    if (has_warning(object_at(status, "conditions"), warning) &&
+        !has_warning(object_at(cluster->resource, "status.conditions"), warning))
+        json_array_append_new(events, changes_event(true, ENCRYPTION_EXPIRES, warning));
     if (object_number(status, "epoch") != object_number(cluster->resource, "status.epoch")) {
         snprintf(text, sizeof text, "%s is the primary, in epoch %lld", object_text(status, "master"),
                  object_number(status, "epoch"));

@@ -108,12 +108,19 @@ bool encryption_is_ignored(const struct instance *instance)
     return stage_of_pod(instance) != TLS_OFF && has_old_programs(instance);
 }
 
-/* A pod that has no address yet reads the Secret when it starts. */
+const char *encryption_stored_authorities(const struct cluster *cluster)
+{
+    const json_t *data = object_at(cluster_object(cluster, "ConfigMap", "-ca"), "data");
+
+    return json_string_value(json_object_get(data, "ca.crt")) ?: "";
+}
+
+/* A container that does not run reads the Secret when it starts. */
 const struct instance *encryption_find_behind(const struct cluster *cluster, const char *field,
                                               const json_t *mark)
 {
     EACH_INSTANCE (instance, cluster)
-        if (stage_of_pod(instance) != TLS_OFF && object_at(instance->pod, "status.podIP") &&
+        if (stage_of_pod(instance) != TLS_OFF && instance_is_running(instance) &&
             !object_is_terminating(instance->pod) && !has_old_programs(instance) &&
             !json_equal(object_at(object_at(instance->report, "tls"), field), mark))
             return instance;
@@ -168,10 +175,18 @@ const char *encryption_why_pending(const struct cluster *cluster, char message[S
         snprintf(message, SENTENCE_BYTES, "waiting for all pods to report, before the next stage of TLS");
         return "Updating";
     }
-    if (!behind)
+    if (!behind && !trusting)
         return NULL;
-    snprintf(message, SENTENCE_BYTES,
-             "waiting for %s to %s; the kubelet can take two minutes to update a pod's copy", behind->name,
-             trusting ? "trust the new CA" : "load the new certificate");
+    if (!behind)
+        snprintf(message, SENTENCE_BYTES, "waiting for the ConfigMap %s-ca to get the new CA", cluster->name);
+    else
+        snprintf(message, SENTENCE_BYTES,
+                 "waiting for %s to %s; the kubelet can take two minutes to update a pod's copy",
+                 behind->name, trusting ? "trust the new CA" : "load the new certificate");
     return "RenewingCertificate";
+}
+
+const char *encryption_warning(const struct cluster *cluster)
+{
+    return object_text(cluster->memory, "tls.warning");
 }

@@ -8,8 +8,9 @@
 #include "kube/operator/cluster.h"
 #include "kube/tls.h"
 
-#define KUBE_TLS_ANNOTATION KUBE_GROUP "/tls" /* on a pod: its stage */
-#define ENCRYPTION_DEFAULTS 2                 /* the plan's "defaults" from which TLS is on */
+#define KUBE_TLS_ANNOTATION KUBE_GROUP "/tls"   /* on a pod: its stage */
+#define ENCRYPTION_DEFAULTS 2                   /* the plan's "defaults" from which TLS is on */
+#define ENCRYPTION_EXPIRES "CertificateExpires" /* a reason */
 
 /* The stage at which the steps end. */
 enum tls_stage encryption_wanted(const struct cluster *cluster, const json_t *plan);
@@ -19,7 +20,9 @@ void encryption_choose_stage(const struct cluster *cluster, json_t *plan);
 bool encryption_is_used(const struct cluster *cluster, const json_t *plan);
 /* The pod was told to use TLS, but its programs are too old. */
 bool encryption_is_ignored(const struct instance *instance);
-/* The first pod with TLS whose report has not got that mark under "tls.FIELD"; NULL: none. */
+/* The CAs that the ConfigMap NAME-ca has now; "": none. */
+const char *encryption_stored_authorities(const struct cluster *cluster);
+/* The first running pod with TLS whose report has not got that mark under "tls.FIELD"; NULL: none. */
 const struct instance *encryption_find_behind(const struct cluster *cluster, const char *field,
                                               const json_t *mark);
 
@@ -27,5 +30,7 @@ const struct instance *encryption_find_behind(const struct cluster *cluster, con
 const char *encryption_why_stuck(const struct cluster *cluster,
                                  char message[SENTENCE_BYTES]); /* needs the user */
 const char *encryption_why_pending(const struct cluster *cluster, char message[SENTENCE_BYTES]);
+/* A sentence about what needs the user some day, and holds nothing up; "": none. */
+const char *encryption_warning(const struct cluster *cluster);
 
 #endif

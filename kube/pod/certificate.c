@@ -26,6 +26,16 @@ static json_t *read_file(const char *path)
     return json_string(text) ?: json_string("");
 }
 
+static bool must_hold(void)
+{
+    json_auto_t *own = NULL;
+
+    if (access(KUBE_TLS_INPUT "/hold", F_OK) != 0)
+        return false;
+    own = read_file(POD_TLS_SERVER);
+    return !kube_tls_is_urgent(json_string_value(own), time(NULL));
+}
+
 /* New. `hold` is read last, since the kubelet may replace the files meanwhile. */
 static json_t *read_input(const struct kube_pod *pod)
 {
@@ -34,7 +44,7 @@ static json_t *read_input(const struct kube_pod *pod)
 
     object_put(input, "server", read_file(KUBE_TLS_INPUT "/server"));
     object_put(input, "trusted", read_file(KUBE_TLS_INPUT "/trusted"));
-    object_put(input, "hold", json_boolean(access(KUBE_TLS_INPUT "/hold", F_OK) == 0));
+    object_put(input, "hold", json_boolean(must_hold()));
     note_read(KUBE_TLS_PLAN_FILE, stage, sizeof stage);
     object_put(input, KUBE_TLS_STAGE,
                stage[0] ? json_stringn(stage, strcspn(stage, "\n"))
@@ -55,7 +65,7 @@ static enum error_code copy_input(const struct kube_pod *pod, const json_t *inpu
                                   bool *changed, struct error *err)
 {
     json_auto_t *old_server = read_file(POD_TLS_SERVER), *old_trusted = read_file(POD_TLS_TRUSTED);
-    bool holds = object_flag(input, "hold") && json_string_length(old_server);
+    bool holds = object_flag(input, "hold");
     const char *server = holds ? json_string_value(old_server) : object_text(input, "server");
     struct text text = {0};
     enum error_code code;
@@ -99,6 +109,7 @@ enum error_code certificate_prepare(const struct kube_pod *pod, struct error *er
 
     if (kube_tls_stage_in(pod->spec) == TLS_OFF)
         return ERR_OK;
+    unlink(STARTED_FILE); /* it outlives the container, whose server has gone */
     input = read_input(pod);
     report = kube_tls_report();
     json_object_del(report, "failure");
@@ -147,9 +158,11 @@ static enum error_code follow_input(const struct kube_pod *pod, const json_t *in
 {
     TRY(copy_input(pod, input, report, stale, err));
     if (*stale && pod_server_accepts(engine_of(pod->spec))) {
-        TRY(reload_server(pod->spec, err));
-        log_notice("the server has read its certificate and its CAs again");
-        *stale = false;
+        *stale = reload_server(pod->spec, err) != ERR_OK;
+        if (!*stale)
+            log_notice("the server has read its certificate and its CAs again");
+        else if (!tls_options_is_unready(pod->spec, err->text))
+            return err->code;
     }
     check_key_kind(pod, report);
     return write_report(report, err);

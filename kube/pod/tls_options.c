@@ -1,5 +1,7 @@
 #include "kube/pod/tls_options.h"
 
+#include <string.h>
+
 #include "kube/pod/engine.h"
 
 #define PROVIDER_FILES                                                                  \
@@ -18,7 +20,9 @@ static const struct tls_engine engines[] = {
      .files = "ssl_cert_file = '" POD_TLS_SERVER "'\nssl_key_file = '" POD_TLS_SERVER "'\n",
      .switches = {"ssl = off\n", "ssl = on\n"},
      .reload = {"-c", "SELECT pg_reload_conf()"},
-     .ssl_modes = {"disable", "prefer"}},
+     .ssl_modes = {"disable", "prefer"},
+     .unready = {"the database system is ", "DETAIL:  "}, /* output.h gives a detail of no other error */
+     .binds_logins = true},
     /* Without TLS, caching_sha2_password needs the server's public key. */
     {.engine = &db_mysql,
      .include = "!include " POD_TLS_OPTIONS "\n",
@@ -48,6 +52,13 @@ const struct tls_engine *tls_options_of(const json_t *spec)
     while (i + 1 < sizeof engines / sizeof engines[0] && engines[i].engine != engine_of(spec))
         i++;
     return &engines[i];
+}
+
+bool tls_options_is_unready(const json_t *spec, const char *error)
+{
+    const char *const *words = tls_options_of(spec)->unready;
+
+    return words[0] && (strstr(error, words[0]) || strstr(error, words[1]));
 }
 
 /* A certificate cannot name a pod's address, and MariaDB's receiver falls back to plain text unless it verifies the

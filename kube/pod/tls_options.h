@@ -18,10 +18,14 @@ struct tls_engine {
     const char *switches[2];                 /* ... by which the running server turns TLS off and on */
     const char *reload[2]; /* the client's option, and SQL that reads the files again, unlogged */
     const char *logins[2], *ssl_modes[2]; /* for the client: lines of its option file, or PGSSLMODE */
-    bool has_provider;                    /* Galera's, which does its own TLS */
+    const char *unready[2]; /* one is in the error of a server that listens, but takes no logins now */
+    bool binds_logins;      /* to a hash of the certificate, made with the digest of its signature */
+    bool has_provider;      /* Galera's, which does its own TLS */
 };
 
 const struct tls_engine *tls_options_of(const json_t *spec);
+/* Whether `reload` failed with that error only because the server is starting, recovering or stopping. */
+bool tls_options_is_unready(const json_t *spec, const char *error);
 
 /* `host` of agent.conf's group `database`, and how the other servers are verified. */
 void tls_options_for_agent(const struct kube_pod *pod, struct text *out);

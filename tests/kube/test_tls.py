@@ -242,13 +242,19 @@ def test_the_users_secret_and_its_mistakes(space):
     hurry(db)
     assert presented(db) == {serial} and holds(db.resource(), "Ready")
 
+    def warnings():
+        return [event for event in db.events() if event["reason"] == "CertificateExpires"]
     data, serial = issue(space, root, root, days=3)
     store(space, data)
+    hurry_until(db, "all present the one that ends soon", lambda: presented(db) == {serial})
+    db.wait_condition("UpToDate", "True", "expires at", 30)
+    assert [event["type"] for event in wait_for("an Event warns", warnings, 10, 0.5)] == ["Warning"]
+    store(space, issue(space, root, root, days=1)[0])
     db.wait_condition("UpToDate", "False", "expires at", 30)
     data, serial = issue(space, root, root)
     store(space, data)
     hurry_until(db, "all present the renewal", lambda: presented(db) == {serial})
-    db.wait_condition("UpToDate", timeout_s=60)
+    assert "expires" not in db.wait_condition("UpToDate", timeout_s=60)["message"]
     assert db.incarnations() == before and not db.client.failures
     assert space.secret("shop-tls") == data and "labels" not in space.get("secrets", "shop-tls")["metadata"]
     db.verify(60)

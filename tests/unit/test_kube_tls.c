@@ -1,16 +1,21 @@
 /* The operator's certificates over the years, the user's Secret, and the stages of TLS. */
+#include <openssl/pem.h>
+
 #include "common/net/x509.h"
 #include "kube/operator/certificates.h"
 #include "kube/operator/encryption.h"
+#include "kube/pod/output.h"
 #include "kube/pod/tls_options.h"
 #include "kube_fixture.h"
 
 #define START 1800000000
+#define YEAR_S (365 * X509_DAY_S)
 #define MEMBERS "*.shop-members.db.svc\n"
 
 static json_t *authority, *served, *given;
 static json_t *copies[3]; /* what each pod has loaded */
 static time_t now;
+static bool publishes; /* the operator gets as far as the ConfigMap */
 
 static void report_copy(int pod)
 {
@@ -26,7 +31,7 @@ static void sync_pod(int pod)
 {
     json_t *copy = json_deep_copy(served);
 
-    if (object_at(served, "hold"))
+    if (object_at(served, "hold") && !kube_tls_is_urgent(object_text(copies[pod], "server"), now))
         object_put(copy, "server", json_incref(object_at(copies[pod], "server")));
     json_decref(copies[pod]);
     copies[pod] = copy;
@@ -44,6 +49,9 @@ static void renew(void)
                                                          "corp.example"},
                                   now));
     cluster_free(&cluster);
+    if (publishes)
+        store("ConfigMap", "shop-ca",
+              json_pack("{s:{s:O*}}", "data", "ca.crt", object_at(cluster.memory, "tls.published")));
 }
 
 static bool verifies(const json_t *server, const char *trusted, const char *name)
@@ -81,7 +89,9 @@ static void begin_with_tls(void)
     authority = json_object();
     served = json_object();
     now = START;
+    publishes = true;
     renew();
+    CU_ASSERT(!object_at(served, "hold"));
     for (int pod = 0; pod < 3; pod++) {
         json_object_set_new(object_at(stored("Pod", names[pod]), "metadata.annotations"), KUBE_TLS_ANNOTATION,
                             json_string("verified"));
@@ -107,33 +117,34 @@ static unsigned count_trusted(void)
     return count;
 }
 
-/* An application that takes the ConfigMap's CAs half a year late never fails. */
-static void test_twenty_years(void)
+/* An application that takes the ConfigMap's CAs half a year late never fails, and the operator may go at any time. */
+static void test_forty_years(void)
 {
     json_auto_t *published = json_array();
-    json_auto_t *authorities = json_object();
+    json_auto_t *authorities = json_object(), *certificates = json_object();
 
     begin_with_tls();
-    for (size_t quarter = 0; quarter < 80; quarter++, now += 91 * X509_DAY_S) {
+    for (size_t half = 0; half < 80; half++, now += 183 * X509_DAY_S) {
         struct x509_facts facts;
 
         settle(true);
         json_array_append(published, object_at(cluster.memory, "tls.published"));
-        CU_ASSERT(verifies(served,
-                           json_string_value(json_array_get(published, quarter < 2 ? 0 : quarter - 2)),
+        CU_ASSERT(verifies(served, json_string_value(json_array_get(published, half ? half - 1 : 0)),
                            "shop-primary.db.svc.corp.example\nshop-replicas\n"));
         CU_ASSERT(x509_describe(object_text(served, "server"), 0, &facts) &&
-                  facts.until_s > now + 100 * X509_DAY_S);
+                  facts.until_s > now + 8 * YEAR_S);
         CU_ASSERT(count_trusted() <= 2 && !object_at(cluster.memory, "tls.trouble"));
         json_object_set_new(authorities, facts.issuer, json_true());
+        json_object_set_new(certificates, facts.fingerprint, json_true());
     }
+    CU_ASSERT(json_object_size(certificates) == 40);
     CU_ASSERT(json_object_size(authorities) == 3 && !strstr(object_text(served, "trusted"), "KEY"));
 }
 
 static void test_the_operator_was_down_for_years(void)
 {
     begin_with_tls();
-    now += 11 * 365 * X509_DAY_S;
+    now += 31 * YEAR_S;
     for (int round = 0; round < 3; round++) {
         renew();
         for (int pod = 0; pod < 3; pod++)
@@ -165,18 +176,42 @@ static void test_lost_secrets(void)
               !verifies(served, object_text(before, "trusted"), ""));
 }
 
-static void give(const char *names_in_it, long long life_s)
+static void change_to_ed25519(struct text *ca, struct text *key)
+{
+    BIO *in = BIO_new_mem_buf(ca->data, -1), *out = BIO_new(BIO_s_mem());
+    X509 *certificate = PEM_read_bio_X509(in, NULL, NULL, NULL);
+    EVP_PKEY *own = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+    char *both;
+
+    CU_ASSERT_FATAL(X509_set_pubkey(certificate, own) && X509_sign(certificate, own, NULL) &&
+                    PEM_write_bio_X509(out, certificate) &&
+                    PEM_write_bio_PrivateKey(out, own, NULL, NULL, 0, NULL, NULL) && BIO_write(out, "", 1));
+    BIO_get_mem_data(out, &both);
+    text_clear(ca), text_clear(key);
+    x509_add_certificates(both, 1, ca, NULL);
+    x509_add_keys(both, both, 1, key, NULL);
+    BIO_free(in), BIO_free(out), X509_free(certificate), EVP_PKEY_free(own);
+}
+
+static void give_signed(const char *names_in_it, long long life_s, bool ed25519)
 {
     const struct x509_terms terms = {1000 * X509_DAY_S, life_s, true};
     struct text ca = {0}, key = {0}, pem = {0}, certificate = {0};
 
     x509_make_ca(&terms, "theirs", now, &ca, &key, NULL);
+    if (ed25519)
+        change_to_ed25519(&ca, &key);
     x509_issue(&terms, ca.data, key.data, "db", names_in_it, now, &pem, NULL);
     x509_add_certificates(pem.data, 1, &certificate, NULL);
     json_decref(given);
     given = json_pack("{s:s s:s s:s}", "tls.crt", certificate.data, "tls.key",
                       strstr(pem.data, "-----BEGIN PRIVATE"), "ca.crt", ca.data);
     text_free(&ca), text_free(&key), text_free(&pem), text_free(&certificate);
+}
+
+static void give(const char *names_in_it, long long life_s)
+{
+    give_signed(names_in_it, life_s, false);
 }
 
 static bool is_refused(const char *words)
@@ -216,13 +251,111 @@ static void test_the_users_secret(void)
     CU_ASSERT(is_refused("tls.crt: it holds no certificate"));
     give(MEMBERS, 90 * X509_DAY_S);
     settle(true);
-    now += 70 * X509_DAY_S;
+    now += 84 * X509_DAY_S;
     CU_ASSERT(is_refused("expires at") &&
               object_is(cluster.memory, "tls.trouble.reason", "CertificateExpires"));
 
     json_object_del(object_at(cluster.resource, "spec.tls"), "secretName");
     settle(true);
     CU_ASSERT(verifies(served, object_text(authority, "certificate"), "shop-primary\n"));
+}
+
+static void begin_with_theirs(void)
+{
+    begin_with_tls();
+    set(cluster.resource, "spec.tls.secretName", "'theirs'");
+    give(MEMBERS, 90 * X509_DAY_S);
+}
+
+static void test_postgresql_needs_a_digest(void)
+{
+    begin_with_theirs();
+    set(cluster.resource, "spec.engine", "'postgresql'");
+    settle(true);
+    CU_ASSERT(!object_at(cluster.memory, "tls.trouble"));
+    give_signed(MEMBERS, 90 * X509_DAY_S, true);
+    CU_ASSERT(is_refused("signed with Ed25519"));
+    set(cluster.resource, "spec.engine", "'mariadb'");
+    settle(true);
+    CU_ASSERT(!object_at(cluster.memory, "tls.trouble"));
+}
+
+static bool serves_theirs(void)
+{
+    return text_after(object_text(served, "server"), json_string_value(json_object_get(given, "tls.crt"))) !=
+           NULL;
+}
+
+static void sync_pods(int count)
+{
+    for (int round = 0; round < 4; round++) {
+        renew();
+        for (int pod = 0; pod < count; pod++)
+            sync_pod(pod);
+    }
+}
+
+static void test_a_pod_that_cannot_start_holds_up_nobody(void)
+{
+    begin_with_theirs();
+    set(stored("Pod", names[2]), "status.containerStatuses",
+        "[{'name': 'database', 'state': {'waiting': {'reason': 'ImagePullBackOff'}}}]");
+    json_object_del(reports, names[2]);
+    sync_pods(2);
+    CU_ASSERT(serves_theirs() && !object_at(served, "hold") && count_trusted() == 1);
+}
+
+static void test_a_silent_pod_is_waited_for_until_it_is_urgent(void)
+{
+    begin_with_theirs();
+    settle(true);
+    now += 90 * X509_DAY_S - KUBE_TLS_URGENT_S;
+    give(MEMBERS, 90 * X509_DAY_S);
+    sync_pods(2);
+    CU_ASSERT(!serves_theirs());
+    now++;
+    sync_pods(2);
+    CU_ASSERT(serves_theirs() && !object_at(served, "hold") && json_equal(copies[0], served));
+}
+
+/* Without its Secret, the operator cannot know when the pods' certificate ends. */
+static void test_a_hold_ends_with_the_certificate(void)
+{
+    begin_with_theirs();
+    settle(true);
+    json_object_clear(served);
+    give(MEMBERS, 200 * X509_DAY_S);
+    sync_pods(2);
+    CU_ASSERT(object_at(served, "hold") && !object_is(copies[0], "server", object_text(served, "server")));
+    now += 90 * X509_DAY_S - 60;
+    sync_pods(2);
+    CU_ASSERT(object_is(copies[0], "server", object_text(served, "server")));
+}
+
+static void test_applications_get_a_new_ca_first(void)
+{
+    begin_with_theirs();
+    publishes = false;
+    sync_pods(3);
+    CU_ASSERT(!serves_theirs());
+    publishes = true;
+    sync_pods(3);
+    CU_ASSERT(serves_theirs());
+}
+
+static void test_a_recovering_server_has_not_failed(void)
+{
+    json_auto_t *spec = parse("{'engine': 'postgresql'}");
+    struct output output = {0};
+
+    output_note_line(&output,
+                     "psql: error: connection to server on socket \"/run/.s.PGSQL.5432\" failed: FATAL:  the "
+                     "database system is not yet accepting connections",
+                     1);
+    output_note_line(&output, "DETAIL:  Consistent recovery state has not been yet reached.", 2);
+    CU_ASSERT(tls_options_is_unready(spec, output_cause(&output, 3)));
+    CU_ASSERT(tls_options_is_unready(spec, "FATAL:  the database system is starting up"));
+    CU_ASSERT(!tls_options_is_unready(spec, "FATAL:  role \"postgres\" does not exist"));
 }
 
 /* ---- stages ---- */
@@ -284,6 +417,52 @@ static void test_galera_keeps_tls(void)
     CU_ASSERT(follow_operator() == 0 && says("Stalled", "TlsStaysOn", "delete the resource"));
 }
 
+/* Of a minute's turns. */
+static unsigned count_warnings(void)
+{
+    unsigned count = 0;
+
+    renew();
+    for (int second = 0; second < 60; second++) {
+        json_auto_t *before = json_deep_copy(cluster.resource), *events = NULL;
+        struct cluster former;
+
+        turn();
+        former = cluster;
+        former.resource = before;
+        cluster_read(&former);
+        events = conditions_events(&former, object_at(cluster.resource, "status"));
+        cluster_free(&former);
+        count += object_is(object_find(events, "reason", "CertificateExpires"), "type", "Warning");
+    }
+    return count;
+}
+
+static void test_an_early_warning_stalls_nothing(void)
+{
+    begin_with_theirs();
+    for (int pod = 0; pod < 3; pod++)
+        start_pod(pod);
+    renew();
+    follow_operator();
+    settle(true);
+    CU_ASSERT(count_warnings() == 0 && holds("UpToDate"));
+    now += 70 * X509_DAY_S;
+    CU_ASSERT(count_warnings() == 1 && says("UpToDate", "UpToDate", "expires at") && !holds("Stalled"));
+    set(cluster.resource, "spec.image", "'other'");
+    CU_ASSERT(count_warnings() == 0 && says("UpToDate", "Updating", "expires at"));
+    follow_operator();
+    now += 14 * X509_DAY_S;
+    CU_ASSERT(count_warnings() == 1 && says("Stalled", "CertificateExpires", "expires at") &&
+              holds("Stalled"));
+
+    give(MEMBERS, 90 * X509_DAY_S);
+    publishes = false;
+    sync_pods(3);
+    turn();
+    CU_ASSERT(says("UpToDate", "RenewingCertificate", "the ConfigMap shop-ca"));
+}
+
 static void test_the_default(void)
 {
     json_auto_t *old = parse("{}"), *new = parse("{'defaults': 2}");
@@ -340,10 +519,17 @@ int main(void)
 
     CU_initialize_registry();
     suite = CU_add_suite_with_setup_and_teardown("kube: TLS", NULL, NULL, NULL, end_with_tls);
-    CU_ADD_TEST(suite, test_twenty_years);
+    CU_ADD_TEST(suite, test_forty_years);
     CU_ADD_TEST(suite, test_the_operator_was_down_for_years);
     CU_ADD_TEST(suite, test_lost_secrets);
     CU_ADD_TEST(suite, test_the_users_secret);
+    CU_ADD_TEST(suite, test_postgresql_needs_a_digest);
+    CU_ADD_TEST(suite, test_a_pod_that_cannot_start_holds_up_nobody);
+    CU_ADD_TEST(suite, test_a_silent_pod_is_waited_for_until_it_is_urgent);
+    CU_ADD_TEST(suite, test_a_hold_ends_with_the_certificate);
+    CU_ADD_TEST(suite, test_applications_get_a_new_ca_first);
+    CU_ADD_TEST(suite, test_a_recovering_server_has_not_failed);
+    CU_ADD_TEST(suite, test_an_early_warning_stalls_nothing);
     CU_ADD_TEST(suite, test_stages_are_never_skipped);
     CU_ADD_TEST(suite, test_galera_keeps_tls);
     CU_ADD_TEST(suite, test_the_default);
