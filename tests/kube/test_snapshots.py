@@ -126,6 +126,7 @@ def test_snapshots_of_different_ages_and_kept_volumes(space, snapshots):
     wanted = stop(db)
     taken = {pod: snapshots.take(db, pod) for pod in PODS}
     delete_claims(space)
+    space.delete("secrets", labelSelector="mha4rdb.io/cluster=shop")
     for pod in PODS:
         snapshots.claim(space, pod, taken[pod])()
     db = space.database("mariadb")
