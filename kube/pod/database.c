@@ -259,7 +259,7 @@ static void upgrade_mariadb(const struct pod_server *server)
 
     kube_note_write(KUBE_NOTE_START, "upgrading the system tables");
     if (pod_server_before_start(server->engine, &err) != ERR_OK ||
-        run_with_server(server, ARGV("mariadbd", SERVER_OPTIONS, PRIVATE_SERVER, NO_GALERA),
+        run_with_server(server, ARGV("mariadbd", SERVER_OPTIONS, INIT_OPTION, PRIVATE_SERVER, NO_GALERA),
                         ARGV("mariadb-upgrade", "--defaults-file=" JOB_FILE, "--force", "--skip-write-binlog",
                              "--upgrade-system-tables"),
                         NULL, &err) != ERR_OK ||

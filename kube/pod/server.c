@@ -26,8 +26,6 @@
 
 #define KEEPER_LOCK KUBE_RUN "/server.lock"
 #define LAUNCHER KUBE_PROGRAMS "/libexec/mha4rdb-galera"
-/* It sets the passwords. A start of its own for that would recover a crashed server before its log is cut. */
-#define INIT_OPTION "--init-file=" POD_INIT_FILE
 #define START_POLL_US 10000
 #define KILL_AGAIN_MS 5
 #define STOP_AGAIN_MS 1000 /* a server that is still starting may miss the signal */

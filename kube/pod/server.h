@@ -7,6 +7,8 @@
 
 /* A server's first argument, from which `mhactl check` learns of the file. MYSQL_HOME must not be set as well. */
 #define SERVER_OPTIONS "--defaults-extra-file=" POD_MYSQL_OPTIONS
+/* It sets the passwords. A start of its own for that would recover a crashed server before its log is cut. */
+#define INIT_OPTION "--init-file=" POD_INIT_FILE
 /* A new data directory, until it is complete. */
 #define NEW_DATA KUBE_DATA "/server.new"
 /* An interrupted attempt begins again, so nothing has to survive a crash. */
