@@ -193,25 +193,33 @@ static const char *const passwords_postgresql[] = {
                       "ALTER ROLE postgres PASSWORD ?3;\nCOMMENT ON ROLE mha4rdb IS ?4;\nCOMMIT;\n",
 };
 
+/* With a plugin that validates passwords, MariaDB would skip a hash, unless its primary has logged that. */
+#define NOTE_STRICT "SET @strict = @@global.strict_password_validation;\n"
+#define END_STRICT "SET GLOBAL strict_password_validation = 0;\n"
+#define RESTORE_STRICT "SET GLOBAL strict_password_validation = @strict;\n"
+
 /* MariaDB's and MySQL's. `*_each` is for add_for_each_account, and `at_start` gets the ALTER USER. In the others ?1
  * is the proof. The comparison sets @same. */
 static const struct password_sql {
     bool by_hash; /* it logs what it is sent. It also has POD_COPY_USER */
     const char *compare, *compare_each, *compare_end, *alter_each, *alter_end, *at_start;
+    const char *before_set, *after_set; /* around the ALTER USER that is logged */
 } password_sql[] = {
-    [CATALOGUE_MARIADB] =
-        {.by_hash = true,
-         .compare = "SET @same = NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE "
-                    "COALESCE(JSON_VALUE(Priv, '$.authentication_string'), '') <> CASE ",
-         .compare_each = "WHEN User = ?1 AND Host = ?2 THEN ?3 ",
-         .compare_end = "END);\n",
-         .alter_each = "?1@?2 IDENTIFIED BY PASSWORD ?3",
-         .alter_end = "",
-         /* With a plugin that validates passwords, it would refuse a hash. */
-         .at_start =
-             "SET @strict = @@global.strict_password_validation;\nSET GLOBAL strict_password_validation = "
-             "0;\n"
-             "EXECUTE IMMEDIATE IF(@same, 'DO 0', ?1);\nSET GLOBAL strict_password_validation = @strict;\n"},
+    [CATALOGUE_MARIADB] = {.by_hash = true,
+                           .compare = "SET @same = NOT EXISTS (SELECT 1 FROM mysql.global_priv WHERE "
+                                      "COALESCE(JSON_VALUE(Priv, '$.authentication_string'), '') <> CASE ",
+                           .compare_each = "WHEN User = ?1 AND Host = ?2 THEN ?3 ",
+                           .compare_end = "END);\n",
+                           .alter_each = "?1@?2 IDENTIFIED BY PASSWORD ?3",
+                           .alter_end = "",
+                           .at_start = NOTE_STRICT END_STRICT
+                           "EXECUTE IMMEDIATE IF(@same, 'DO 0', ?1);\n" RESTORE_STRICT,
+                           /* The client stops at an error. */
+                           .before_set =
+                               NOTE_STRICT "DELIMITER //\nBEGIN NOT ATOMIC\n"
+                                           "DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN\n" RESTORE_STRICT
+                                           "RESIGNAL;\nEND;\n" END_STRICT,
+                           .after_set = RESTORE_STRICT "END//\n"},
     [CATALOGUE_MYSQL] =
         {/* If one of the two is changed by hand, their times differ. */
          .compare = "SET @same = (SELECT COUNT(DISTINCT password_last_changed) = 1 AND "
@@ -320,8 +328,9 @@ void configure_passwords(const struct kube_pod *pod, const struct pod_passwords 
         add_comparison(pod, passwords, out);
         text_add(out, "SELECT @same;\n");
     } else if (step == PASSWORDS_SET) {
+        text_add(out, "%s", password_sql[engine->catalogue].before_set ?: "");
         add_alter_user(pod, passwords, out);
-        text_add(out, ";\n");
+        text_add(out, ";\n%s", password_sql[engine->catalogue].after_set ?: "");
     } else if (step == PASSWORDS_AT_START) {
         add_init_file(pod, passwords, out);
     } else {
