@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "common/base/note.h"
 #include "common/base/text.h"
 #include "kube/api/object.h"
 
@@ -94,12 +93,11 @@ enum error_code input_fetch_plan(struct api_client *api, const struct kube_pod *
 json_t *input_fetch_passwords(struct api_client *api, const struct kube_pod *pod, const json_t *declared,
                               char troubles[DECLARED_TROUBLES_BYTES])
 {
-    char key[512], password[INPUT_PASSWORD_BYTES], proof[KUBE_PROOF_BYTES];
+    char password[INPUT_PASSWORD_BYTES];
     json_t *passwords = json_object(), *account;
     struct error err;
     size_t i;
 
-    note_read(KUBE_SECRETS "/cluster.key", key, sizeof key);
     json_array_foreach (object_at(declared, "accounts"), i, account) {
         const char *name = object_text(account, "name"),
                    *secret_name = object_text(account, "passwordSecretName");
@@ -114,8 +112,7 @@ json_t *input_fetch_passwords(struct api_client *api, const struct kube_pod *pod
             declared_add_trouble(troubles, SPRINTF("cannot set the password of %s: %s", name, err.text));
             continue;
         }
-        kube_password_proof(key, password, proof);
-        json_object_set_new(passwords, name, json_pack("{s:s s:s}", "password", password, "proof", proof));
+        json_object_set_new(passwords, name, json_pack("{s:s}", "password", password));
     }
     return passwords;
 }

@@ -2,6 +2,7 @@
 
 #include <fnmatch.h>
 #include <inttypes.h>
+#include <openssl/evp.h>
 #include <string.h>
 
 #include "common/base/digest.h"
@@ -13,6 +14,8 @@
 
 #define ROLE_BYTES_MAX 63
 #define PRIVILEGES_BYTES 512
+#define MARK_ROUNDS 4096 /* as PostgreSQL's own hash has */
+#define MARK_HASH_BYTES 16
 
 struct work {
     const struct declarations *input;
@@ -178,16 +181,35 @@ static json_t *add_step(struct work *work, const char *what, const json_t *item,
     return step;
 }
 
+/* New: what the ledger keeps of a password, with the salt that `salted` begins with. It depends on no key that could be
+ * rotated or lost, because a server may refuse to set the same password again. */
+static json_t *mark_password(const char *password, const char *salted)
+{
+    int salt_bytes = (int)strnlen(salted, KUBE_PROOF_BYTES - 1);
+    uint8_t hash[MARK_HASH_BYTES] = {0};
+    char text[2 * MARK_HASH_BYTES + 1] = "";
+
+    PKCS5_PBKDF2_HMAC(password, -1, (const uint8_t *)salted, salt_bytes, MARK_ROUNDS, EVP_sha256(),
+                      sizeof hash, hash);
+    text_to_hex(text, hash, sizeof hash);
+    return json_sprintf("%.*s%s", salt_bytes, salted, text);
+}
+
 static void make_account(struct work *work, const json_t *item, const json_t *found)
 {
     const char *name = object_text(item, "account");
     json_auto_t *login = json_deep_copy(json_object_get(work->input->passwords, name));
+    const char *password = object_text(login, "password");
+    json_auto_t *same = login ? mark_password(password, object_text(found, "")) : NULL;
+    char salt[KUBE_PROOF_BYTES];
 
     if (!found)
         add_step(work, SPRINTF("create the account %s", name), item,
                  ARGV(work->dialect->add_row, work->dialect->create_account));
-    if (!login || json_equal(found, object_at(login, "proof")))
+    if (!login || json_equal(found, same))
         return;
+    kube_password_proof(work->input->unknown, name, salt);
+    object_put(login, "proof", mark_password(password, salt));
     object_put(login, "account", json_string(name));
     object_put(
         add_step(work, SPRINTF("set the password of %s", name), login, ARGV(work->dialect->set_password)),

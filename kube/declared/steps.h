@@ -10,9 +10,9 @@
 struct declarations {
     const json_t *spec;     /* the pod's */
     const json_t *declared; /* the plan's (contract.h) */
-    const json_t *
-        passwords; /* {ACCOUNT: {password, proof}}; an account that is not there keeps its password, or stays locked */
-    const char *unknown; /* a password that nobody knows */
+    /* {ACCOUNT: {password}}; an account that is not there keeps its password, or stays locked */
+    const json_t *passwords;
+    const char *unknown; /* a random password that nobody knows */
 };
 
 /* A new array of {what, sql, database?, secret?}, in order; one may fail without harm to the others. `rows` is the survey.

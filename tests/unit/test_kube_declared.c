@@ -9,6 +9,7 @@
 #include "kube_fixture.h"
 
 #define S_TO_US 1000000ull
+#define MARK "'0123456789abcdef7983542ede570e44e3095969771c503a'" /* of "secret", by Python's pbkdf2_hmac */
 #define READER "{'accounts': [{'name': 'ro', 'grants': [{'database': 'app', 'access': 'read'}]}]}"
 #define ACCOUNT_ROW(name, found) \
     "{'kind': 'account', 'account': '" name "', 'database': '', 'access': '', 'found': " found "}"
@@ -32,7 +33,7 @@ static const char *list_steps(const char *engine, const char *declared_text, con
     json_auto_t *spec = make_spec(engine);
     json_auto_t *declared = parse(declared_text);
     json_auto_t *rows = parse(rows_text);
-    json_auto_t *passwords = parse("{'ro': {'password': 'secret', 'proof': 'p1'}}");
+    json_auto_t *passwords = parse("{'ro': {'password': 'secret'}}");
     json_auto_t *steps = declared_steps(&(struct declarations){spec, declared, passwords, "unknown"}, rows);
     json_t *step;
     size_t i;
@@ -55,8 +56,7 @@ static void compare_dialect(const char *engine)
     json_auto_t *declared = json_pack("{s:[{s:s s:[{s:s s:s}]}] s:[{s:s s:s s:[s]}]}", "accounts", "name",
                                       account, "grants", "database", "app", "access", "write", "databases",
                                       "name", database, "owner", account, "extensions", "uuid-ossp");
-    json_auto_t *passwords =
-        json_pack("{s:{s:s s:s}}", account, "password", "it's \"a\\b\" ^{account}", "proof", "p1");
+    json_auto_t *passwords = json_pack("{s:{s:s}}", account, "password", "it's \"a\\b\" ^{account}");
     json_auto_t *rows = parse("[" ACCOUNT_ROW("old", "''") ", " GRANT_ROW(
         "old", "read", "'SELECT'") ", " GRANT_ROW("old", "owner", "'DROP'") "]");
     json_auto_t *steps = declared_steps(&(struct declarations){spec, declared, passwords, "unknown"}, rows);
@@ -87,10 +87,10 @@ static void test_only_what_differs_is_due(void)
         list_steps("mysql", READER, "[]"),
         "create the ledger of declarations; create the account ro; set the password of ro; "
         "give ro read access to the database app");
-    CU_ASSERT_STRING_EQUAL(list_steps("mysql", READER,
-                                      "[" ACCOUNT_ROW("ro", "'p1'") ", " GRANT_ROW(
-                                          "ro", "read", "'INSERT,SHOW VIEW,SELECT'") "]"),
-                           "");
+    CU_ASSERT_STRING_EQUAL(
+        list_steps("mysql", READER,
+                   "[" ACCOUNT_ROW("ro", MARK) ", " GRANT_ROW("ro", "read", "'INSERT,SHOW VIEW,SELECT'") "]"),
+        "");
     CU_ASSERT_STRING_EQUAL(
         list_steps("mysql", READER,
                    "[" ACCOUNT_ROW("ro", "'p0'") ", " GRANT_ROW("ro", "read", "'SELECT'") "]"),
@@ -99,6 +99,22 @@ static void test_only_what_differs_is_due(void)
     /* Its Secret cannot be read. */
     CU_ASSERT_STRING_EQUAL(
         list_steps("mysql", "{'accounts': [{'name': 'etl'}]}", "[" ACCOUNT_ROW("etl", "'p0'") "]"), "");
+}
+
+/* A server with a history of passwords would refuse it. */
+static void test_a_password_is_not_set_twice(void)
+{
+    static const char declared[] = "{'accounts': [{'name': 'ro'}]}";
+    char mark[65] = "";
+
+    list_steps("mysql", declared, "[" ACCOUNT_ROW("ro", "''") "]");
+    CU_ASSERT_FATAL(strstr(out.data, "mark = '") &&
+                    sscanf(strstr(out.data, "mark = '"), "mark = '%64[^']", mark) == 1);
+    CU_ASSERT_STRING_EQUAL(list_steps("mysql", declared, SPRINTF("[" ACCOUNT_ROW("ro", "'%s'") "]", mark)),
+                           "");
+    mark[0] = 'x';
+    CU_ASSERT_STRING_EQUAL(list_steps("mysql", declared, SPRINTF("[" ACCOUNT_ROW("ro", "'%s'") "]", mark)),
+                           "set the password of ro");
 }
 
 static void test_only_what_was_declared_is_taken_back(void)
@@ -391,6 +407,7 @@ int main(void)
     suite = CU_add_suite("declarations", NULL, NULL);
     CU_add_test(suite, "each server's SQL", test_each_servers_sql);
     CU_add_test(suite, "only what differs is due", test_only_what_differs_is_due);
+    CU_add_test(suite, "a password is not set twice", test_a_password_is_not_set_twice);
     CU_add_test(suite, "only what was declared is taken back", test_only_what_was_declared_is_taken_back);
     CU_add_test(suite, "the application is left alone", test_the_application_is_left_alone);
     CU_add_test(suite, "no grant hides another", test_no_grant_hides_another);
