@@ -60,7 +60,8 @@ static void consume_reform(const struct cluster *cluster, json_t *changes)
 static void mark_claim(const struct cluster *cluster, const struct instance *instance, json_t *changes)
 {
     long long formation = object_number(cluster->plan, "formation");
-    bool marked = instance_has_joined(instance) &&
+    bool follows = !instance->arbiter && object_at(instance->report, "secret");
+    bool marked = instance_has_joined(instance) && instance_follows_secret(instance) == follows &&
                   atoll(object_annotation(instance->claim, KUBE_FORMATION)) == formation;
     bool joined = instance->member && !instance->joiner && !object_is_terminating(instance->pod) &&
                   (instance->arbiter ? instance_is_well(instance) : object_flag(instance->report, "member"));
@@ -69,9 +70,10 @@ static void mark_claim(const struct cluster *cluster, const struct instance *ins
     if (instance->claim && !object_is_terminating(instance->claim) &&
         (joined ? !marked : left && instance_has_joined(instance)))
         add_patch(changes, instance->claim, "metadata.annotations",
-                  json_pack("{s:o s:o s:s}", KUBE_FORMATION, json_sprintf("%lld", formation), KUBE_DEFAULTS,
-                            json_sprintf("%lld", object_number(cluster->plan, "defaults")), KUBE_JOINED,
-                            joined ? "true" : "false"));
+                  json_pack("{s:o s:o s:s s:s}", KUBE_FORMATION, json_sprintf("%lld", formation),
+                            KUBE_DEFAULTS, json_sprintf("%lld", object_number(cluster->plan, "defaults")),
+                            KUBE_JOINED, joined ? "true" : "false", KUBE_FOLLOWS,
+                            follows ? "true" : "false"));
 }
 
 /* One that the user made beforehand lacks the label by which it is watched. */

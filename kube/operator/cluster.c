@@ -189,6 +189,19 @@ bool instance_is_running(const struct instance *instance)
     return object_at(container_of(instance), "state.running") != NULL;
 }
 
+bool instance_has_started(const struct instance *instance)
+{
+    const json_t *container = container_of(instance);
+
+    return instance_is_running(instance) || object_at(container, "state.terminated") ||
+           object_at(container, "lastState.terminated") || object_number(container, "restartCount") > 0;
+}
+
+bool instance_follows_secret(const struct instance *instance)
+{
+    return strcmp(object_annotation(instance->claim, KUBE_FOLLOWS), "true") == 0;
+}
+
 /* The kubelet gives a container that waits a message only if something has failed. */
 const json_t *instance_failed_container(const struct instance *instance)
 {
@@ -256,6 +269,8 @@ static const char *find_trouble(const struct instance *instance)
                "and its pod; to go on with that data alone, delete all other claims and pods";
     if (instance->member && instance->joiner && instance_has_joined(instance))
         return "its volume has lost the member's identity; to replace it, delete its claim and its pod";
+    if (object_at(instance->report, "notes.secret"))
+        return object_text(instance->report, "notes.secret");
     if (object_at(instance->member, "inComponent") &&
         health_cause_of_text(object_text(instance->member, "health")) != HEALTH_OK)
         return object_text(instance->member, "health");

@@ -23,6 +23,7 @@
 #define KUBE_PINNED KUBE_GROUP "/programs"   /* a pod's programs' image, before any webhook rewrote it */
 #define KUBE_JOINED KUBE_GROUP "/joined"     /* a claim is a member's ("true") or was one's ("false") */
 #define KUBE_DEFAULTS KUBE_GROUP "/defaults" /* on a claim: the plan's "defaults" (plan.h) */
+#define KUBE_FOLLOWS KUBE_GROUP "/follows"   /* on a claim, "true": its programs adopt a new Secret */
 #define KUBE_REFORM KUBE_GROUP "/reform"     /* on the resource: the user's word */
 
 #define KUBE_RESTARTED "kubectl.kubernetes.io/restartedAt" /* on a pod template: kubectl rollout restart */
@@ -85,6 +86,10 @@ bool instance_is_planned(const struct instance *instance, const json_t *plan);
 bool instance_has_joined(const struct instance *instance);
 bool instance_has_address(const struct instance *instance, const char *address);
 bool instance_is_running(const struct instance *instance);
+/* This pod's container runs, or has run. */
+bool instance_has_started(const struct instance *instance);
+/* By the mark on its claim: the programs that last ran there give the server the passwords of a new Secret. */
+bool instance_follows_secret(const struct instance *instance);
 /* The status of a container that has failed, which may be the user's; NULL: none has. */
 const json_t *instance_failed_container(const struct instance *instance);
 bool instance_is_ready(const struct instance *instance);

@@ -99,27 +99,53 @@ void secrets_remember(const struct cluster *cluster)
         object_put(cluster->memory, "secret.data", json_incref(object_at(secret, "data")));
 }
 
-/* Whether the servers will be given the passwords of a new Secret. Those with the programs of 0.3.0 are not. */
-static bool pods_follow_secret(const struct cluster *cluster)
+/* Those of 0.3.0, which do not give a server the passwords of a new Secret. */
+static bool pods_have_old_programs(const struct cluster *cluster)
 {
-    bool in_use = false, known = false;
+    EACH_INSTANCE (instance, cluster)
+        if (instance->report && !object_at(instance->report, "secret"))
+            return true;
+    return false;
+}
+
+/* While no pod says which programs it has. The plan is not written as long as the Secret is refused. */
+static bool volumes_may_get_old_programs(const struct cluster *cluster)
+{
+    const json_t *image =
+        object_at(cluster->spec, "programsImage") ?: object_at(cluster->plan, "programsImage");
+    bool unmarked = false;
 
     EACH_INSTANCE (instance, cluster) {
-        if (instance->report && !object_at(instance->report, "secret"))
+        if (instance->report)
             return false;
-        known = known || instance->report;
-        in_use = in_use || instance_has_joined(instance);
+        unmarked = unmarked || (!instance->arbiter && instance_has_joined(instance) &&
+                                !instance_follows_secret(instance));
     }
-    return known || !in_use || object_is(cluster->plan, "programsImage", cluster->programs_image);
+    return unmarked && !object_is(image, "", cluster->programs_image);
 }
 
 /* A new backup.key would overwrite the last copies of the old one. */
 static bool pods_have_backup_key(const struct cluster *cluster)
 {
     EACH_INSTANCE (instance, cluster)
-        if (!instance->arbiter && instance_is_running(instance))
+        if (!instance->arbiter && instance_has_started(instance))
             return true;
     return false;
+}
+
+static enum error_code check_new_value(const struct cluster *cluster, const char *key, bool for_backups,
+                                       struct error *err)
+{
+    const char *missing = SPRINTF("%s is missing, and %s need the old one; restore the Secret", key,
+                                  for_backups ? "any backups" : "the volumes");
+
+    if (pods_have_old_programs(cluster) || (for_backups && pods_have_backup_key(cluster)))
+        return error_set(err, ERR_REFUSED, "%s, or copy its files from " KUBE_SECRETS " in a running pod",
+                         missing);
+    if (volumes_may_get_old_programs(cluster))
+        return error_set(err, ERR_REFUSED, "%s, or set spec.programsImage to %s to have a new one generated",
+                         missing, cluster->programs_image);
+    return ERR_OK;
 }
 
 /* Gives `secret` a value for that key, which `existing` lacks. */
@@ -140,13 +166,8 @@ static enum error_code supply_value(const struct cluster *cluster, json_t *secre
         json_object_del(object_at(secret, "stringData"), key);
         return ERR_OK;
     }
-    if (strcmp(key, "password") != 0 && /* the primary sets the application's again */
-        (!pods_follow_secret(cluster) || (for_backups && pods_have_backup_key(cluster))))
-        return error_set(
-            err, ERR_REFUSED,
-            "%s is missing, and %s need the old one; restore the Secret, or copy its files from " KUBE_SECRETS
-            " in a running pod",
-            key, for_backups ? "any backups" : "the volumes");
+    if (strcmp(key, "password") != 0) /* the primary sets the application's again */
+        TRY(check_new_value(cluster, key, for_backups, err));
     if (json_object_set_new(object_at(secret, "stringData"), key, generate_value(key)) != 0)
         return error_set(err, ERR_IO, "cannot generate %s", key);
     return ERR_OK;

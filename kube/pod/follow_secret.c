@@ -17,6 +17,7 @@
 #include "common/net/control_client.h"
 #include "kube/api/object.h"
 #include "kube/pod/held.h"
+#include "kube/pod/key_step.h"
 #include "kube/pod/output.h"
 #include "kube/pod/server.h"
 #include "kube/pod/volume.h"
@@ -38,49 +39,51 @@ struct follower {
     bool keys_unread;             /* the member has not read the files since they changed */
     char proof[KUBE_PROOF_BYTES]; /* the rest is about these values */
     const char *passwords;        /* as in KUBE_SECRET_FILE */
-    uint64_t checked_us, set_us;
+    uint64_t edited_us, checked_us, set_us;
     unsigned sets, failures; /* since the plan began to ask for it */
     struct error denied, failure;
 };
 
 /* ---- the key ---- */
 
-/* false: the member did not answer, or refused. `needs_old` may be NULL. */
-static bool ask_member(const struct kube_pod *pod, bool reload, bool *needs_old)
+/* NULL: the member did not answer, or refused. Otherwise it has `keys`, and is for control_client_reply_free. */
+static Mha__ControlReply *ask_member(const struct kube_pod *pod, bool reload)
 {
     Mha__ControlRequest request = MHA__CONTROL_REQUEST__INIT;
     Mha__KeyRequest key = MHA__KEY_REQUEST__INIT;
     Mha__ControlReply *reply = NULL;
     struct error ignored;
-    bool answered;
 
     key.reload = reload;
     message_set_body(&request.base, &key.base);
-    answered = control_client_ask_once(pod->arbiter ? CONTROL_ARBITER_SOCKET : CONTROL_SOCKET, &request,
-                                       MEMBER_MS, &reply, &ignored) == ERR_OK &&
-               reply->keys;
-    if (answered && needs_old)
-        *needs_old = reply->keys->needs_old_key[0] != '\0';
+    if (control_client_ask_once(pod->arbiter ? CONTROL_ARBITER_SOCKET : CONTROL_SOCKET, &request, MEMBER_MS,
+                                &reply, &ignored) == ERR_OK &&
+        reply->keys)
+        return reply;
     control_client_reply_free(reply);
-    return answered;
+    return NULL;
 }
 
-/* One step, which leaves a key in common with what the member runs with. false: there was none to take. */
+/* One step. false: there was none to take. */
 static bool change_keys(struct follower *follower, const struct keyring *held)
 {
-    int found = keyring_find(held, key_fingerprint(follower->wanted.key));
-    bool needs_old = true;
+    Mha__ControlReply *reply = held->count > 1 ? ask_member(&follower->pod, false) : NULL;
+    enum key_step step =
+        key_step_choose(held, key_fingerprint(follower->wanted.key), reply ? reply->keys : NULL,
+                        (clock_now_us() - follower->edited_us) / MS_TO_US(1));
 
-    if (held->count > 1 && ask_member(&follower->pod, false, &needs_old) && !needs_old)
+    control_client_reply_free(reply);
+    if (step == KEY_STEP_DROP_OLD)
         return file_rename(NEXT_KEY, POD_KEY);
-    if (found < 0)
+    if (step == KEY_STEP_SET_NEXT)
         return note_write(NEXT_KEY, follower->wanted.texts[KUBE_CLUSTER_KEY]);
-    return found == 0 && held->count > 1 && unlink(NEXT_KEY) == 0; /* the edit was taken back */
+    return step == KEY_STEP_DROP_NEXT && unlink(NEXT_KEY) == 0;
 }
 
 /* Whether the wanted key is now the only one. */
 static bool follow_key(struct follower *follower)
 {
+    Mha__ControlReply *reply;
     struct keyring held;
     struct error err;
 
@@ -88,7 +91,9 @@ static bool follow_key(struct follower *follower)
         return false;
     if (!follower->keys_unread && !(follower->keys_unread = change_keys(follower, &held)))
         return held.count == 1 && keyring_find(&held, key_fingerprint(follower->wanted.key)) == 0;
-    follower->keys_unread = !ask_member(&follower->pod, true, NULL);
+    reply = ask_member(&follower->pod, true);
+    follower->keys_unread = !reply;
+    control_client_reply_free(reply);
     return false;
 }
 
@@ -186,12 +191,14 @@ static void check_passwords(struct follower *follower, const struct pod_secret *
     follower->checked_us = clock_now_us();
     follower->denied = (struct error){0};
     if (run_step(follower, held, PASSWORDS_CHECK, &set, &err) != ERR_OK) {
-        if (strstr(err.text, DENIED))
-            error_set(
-                &follower->denied, ERR_REFUSED,
-                "the server of %s refuses root.password of the Secret %s-mha4rdb. A server is given the "
-                "passwords when it starts; run: kubectl delete -n %s pod %s",
-                pod->name, pod->cluster, pod->namespace, pod->name);
+        if (!strstr(err.text, DENIED))
+            return;
+        /* A replica may have replayed earlier ones. The primary then sets them again. */
+        follower->passwords = KUBE_PASSWORDS_PENDING;
+        error_set(&follower->denied, ERR_REFUSED,
+                  "the server of %s refuses root.password of the Secret %s-mha4rdb. A server is given the "
+                  "passwords when it starts; run: kubectl delete -n %s pod %s",
+                  pod->name, pod->cluster, pod->namespace, pod->name);
         return;
     }
     if (set && !holds_passwords(follower, held, KUBE_ROOT_PASSWORD) &&
@@ -204,8 +211,10 @@ static void check_passwords(struct follower *follower, const struct pod_secret *
 
 static unsigned check_pace_ms(const struct follower *follower, bool planned)
 {
+    if (follower->denied.code)
+        return PENDING_CHECK_MS;
     if (!follower->passwords)
-        return follower->denied.code ? PENDING_CHECK_MS : TURN_MS;
+        return TURN_MS;
     if (strcmp(follower->passwords, KUBE_PASSWORDS_SET) == 0)
         return SET_CHECK_MS;
     return planned ? 0 : PENDING_CHECK_MS;
@@ -262,6 +271,7 @@ static void follow_secret(struct follower *follower)
     if (strcmp(follower->proof, follower->wanted.passwords.proof) != 0) {
         memcpy(follower->proof, follower->wanted.passwords.proof, KUBE_PROOF_BYTES);
         follower->passwords = NULL;
+        follower->edited_us = clock_now_us();
         follower->checked_us = follower->set_us = follower->sets = follower->failures = 0;
         follower->denied = (struct error){0};
     }

@@ -1,4 +1,6 @@
-/* The operator's part when the Secret NAME-mha4rdb is edited, deleted or lost. */
+/* The operator's part when the Secret NAME-mha4rdb is edited, deleted or lost, and a pod's keys. */
+#include "common/base/run.h"
+#include "kube/pod/key_step.h"
 #include "tests/unit/kube_fixture.h"
 
 static json_t *secret_data(void)
@@ -145,8 +147,115 @@ static void test_values_that_are_missing(void)
 
     json_object_del(cluster.objects, "Pod");
     CU_ASSERT_STRING_EQUAL(supply("db.password"), "new");
+}
+
+static void lose_secret(void)
+{
+    forget("Secret", "shop-mha4rdb");
+    json_object_clear(cluster.memory);
+}
+
+static void test_a_stopped_container_keeps_the_backup_key(void)
+{
+    begin_with_new_programs();
+    lose_secret();
+    forget("Pod", "shop-1");
+    forget("Pod", "shop-2");
+    for (const char *const *status = ARGV("{'state': {'terminated': {'reason': 'OOMKilled'}}}",
+                                          "{'state': {'waiting': {}}, 'lastState': {'terminated': {}}}",
+                                          "{'state': {'waiting': {}}, 'restartCount': 1}");
+         *status; status++) {
+        json_t *container = parse(*status);
+
+        set(container, "name", "'database'");
+        object_put(stored("Pod", "shop-0"), "status.containerStatuses", json_pack("[o]", container));
+        CU_ASSERT(strstr(supply("backup.key"), "any backups need the old one") != NULL);
+    }
+    set(stored("Pod", "shop-0"), "status.containerStatuses",
+        "[{'name': 'database', 'state': {'waiting': {}}}]");
+    CU_ASSERT(!strstr(supply("backup.key"), "is missing"));
+}
+
+static void test_a_lost_secret_after_an_upgrade_of_the_operator(void)
+{
+    begin_with_new_programs();
+    lose_secret();
+    json_object_del(cluster.objects, "Pod");
     cluster.programs_image = "mha4rdb:2";
-    CU_ASSERT(strstr(supply("db.password"), "the volumes need the old one") != NULL);
+    CU_ASSERT_STRING_EQUAL(supply("db.password"), "new");
+}
+
+static void test_a_lost_secret_with_old_programs(void)
+{
+    begin(3);
+    lose_secret();
+    cluster.programs_image = "mha4rdb:2";
+    CU_ASSERT(strstr(supply("db.password"), "the volumes need the old one; restore the Secret, or copy") !=
+              NULL);
+    json_object_del(cluster.objects, "Pod");
+    CU_ASSERT(
+        strstr(supply("db.password"),
+               "the volumes need the old one; restore the Secret, or set spec.programsImage to mha4rdb:2") !=
+        NULL);
+    set(cluster.resource, "spec.programsImage", "'mha4rdb:2'");
+    CU_ASSERT_STRING_EQUAL(supply("db.password"), "new");
+}
+
+/* Its agent is locked out too. */
+static void test_a_server_that_refuses_root_is_named(void)
+{
+    begin_with_new_programs();
+    report_secret(2, KUBE_PASSWORDS_PENDING);
+    set(object_at(reports, "shop-2"), "notes.secret", "'it refuses root.password'");
+    set(object_at(leader, "members.2"), "well", "false");
+    turn();
+    CU_ASSERT(says("UpToDate", "PodNotReady", "shop-2: it refuses root.password"));
+}
+
+/* Each letter is a key. The third member is down, unless the old key may go; `other` NULL: ours does not answer. */
+static enum key_step step_keys(const char *own, const char *other, char wanted, bool needs_old,
+                               uint64_t waited_ms)
+{
+    const char *const letters[] = {own, other ?: "", ""};
+    struct keyring rings[3] = {0};
+    uint64_t fingerprints[3][KEYRING_KEYS_MAX];
+    Mha__MemberKeys members[3];
+    Mha__KeyState state = {.n_members = 3,
+                           .members = (Mha__MemberKeys *[]){members, members + 1, members + 2},
+                           .needs_old_key = (char *)(needs_old ? "not connected" : "")};
+
+    for (unsigned i = 0; i < 3; i++) {
+        for (unsigned k = 0; letters[i][k]; k++) {
+            keyring_put(&rings[i], k, &(struct key_line){.key = {(uint8_t)letters[i][k]}});
+            fingerprints[i][k] = keyring_fingerprint(&rings[i], k);
+        }
+        members[i] = (Mha__MemberKeys){
+            .self = i == 0, .fingerprints = fingerprints[i], .n_fingerprints = rings[i].count};
+    }
+    return key_step_choose(&rings[0], key_fingerprint((uint8_t[NET_KEY_BYTES]){(uint8_t)wanted}),
+                           other ? &state : NULL, waited_ms);
+}
+
+static void test_one_edit_of_the_key(void)
+{
+    CU_ASSERT(step_keys("A", NULL, 'A', true, 0) == KEY_STEP_NONE);
+    CU_ASSERT(step_keys("A", NULL, 'B', true, 0) == KEY_STEP_SET_NEXT);
+    CU_ASSERT(step_keys("AB", "AB", 'B', true, KEY_STEP_WAIT_MS) == KEY_STEP_NONE);
+    CU_ASSERT(step_keys("AB", NULL, 'B', false, KEY_STEP_WAIT_MS) == KEY_STEP_NONE);
+    CU_ASSERT(step_keys("AB", "AB", 'B', false, 0) == KEY_STEP_DROP_OLD);
+}
+
+static void test_a_second_edit_of_the_key_cuts_nobody_off(void)
+{
+    CU_ASSERT(step_keys("AB", "B", 'C', true, 0) == KEY_STEP_NONE);
+    CU_ASSERT(step_keys("AB", NULL, 'C', true, 0) == KEY_STEP_NONE);
+    CU_ASSERT(step_keys("AB", "BC", 'C', true, 0) == KEY_STEP_SET_NEXT);
+    CU_ASSERT(step_keys("AB", "AB", 'C', true, 0) == KEY_STEP_SET_NEXT);
+    CU_ASSERT(step_keys("AB", "B", 'A', true, 0) == KEY_STEP_NONE);
+    CU_ASSERT(step_keys("AB", "BA", 'A', true, 0) == KEY_STEP_DROP_NEXT);
+    /* After three edits each can wait for the other. */
+    CU_ASSERT(step_keys("AB", "DB", 'C', true, 0) == KEY_STEP_NONE);
+    CU_ASSERT(step_keys("AB", "DB", 'C', true, KEY_STEP_WAIT_MS) == KEY_STEP_SET_NEXT);
 }
 
 int main(void)
@@ -160,6 +269,12 @@ int main(void)
     CU_ADD_TEST(suite, test_a_refused_value_stalls);
     CU_ADD_TEST(suite, test_old_programs_take_no_part);
     CU_ADD_TEST(suite, test_values_that_are_missing);
+    CU_ADD_TEST(suite, test_a_stopped_container_keeps_the_backup_key);
+    CU_ADD_TEST(suite, test_a_lost_secret_after_an_upgrade_of_the_operator);
+    CU_ADD_TEST(suite, test_a_lost_secret_with_old_programs);
+    CU_ADD_TEST(suite, test_a_server_that_refuses_root_is_named);
+    CU_ADD_TEST(suite, test_one_edit_of_the_key);
+    CU_ADD_TEST(suite, test_a_second_edit_of_the_key_cuts_nobody_off);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     unsigned failures = CU_get_number_of_failures();
