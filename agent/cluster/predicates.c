@@ -133,11 +133,6 @@ bool policy_gtid_resets_differ(const struct policy_input *input, const Mha__DbOb
     return db && theirs && policy_is_other_history(db, theirs);
 }
 
-bool policy_cannot_follow_numbers(const struct policy_input *input, const Mha__DbObservation *db)
-{
-    return policy_gtid_resets_differ(input, db) && !policy_needs_copy(db, policy_last_of_primary(input));
-}
-
 bool policy_has_other_of_number(const char *position, const char *gtids)
 {
     struct position list, some;

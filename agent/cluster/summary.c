@@ -18,6 +18,11 @@ static struct node_health health_of_server(const Mha__DbObservation *db, enum he
     return health_with_text(housekeeping ? HEALTH_HOUSEKEEPING : HEALTH_SERVER_TROUBLE, db->trouble);
 }
 
+bool policy_cannot_follow_numbers(const struct policy_input *input, const Mha__DbObservation *db)
+{
+    return policy_gtid_resets_differ(input, db) && !policy_needs_copy(db, policy_last_of_primary(input));
+}
+
 struct node_health policy_node_health(const struct policy_input *input, const struct policy_node *node)
 {
     const Mha__DbObservation *db;

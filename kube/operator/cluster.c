@@ -4,7 +4,6 @@
 
 #include "common/base/text.h"
 #include "common/status/node_health.h"
-#include "kube/operator/volumes.h"
 
 #define US_PER_S 1000000ll
 
@@ -218,6 +217,15 @@ const json_t *instance_failed_container(const struct instance *instance)
     return NULL;
 }
 
+bool instance_is_of_other_group(const struct instance *instance)
+{
+    const json_t *volume = object_at(instance->report, "volume");
+    bool just_admitted = object_flag(volume, "member") && !object_flag(volume, "found");
+
+    return instance->joiner && object_flag(volume, "data") && !just_admitted &&
+           !object_annotation(instance->claim, KUBE_JOINED)[0];
+}
+
 bool instance_is_ready(const struct instance *instance)
 {
     return object_is(object_condition(instance->pod, "Ready"), "status", "True") &&
@@ -263,7 +271,7 @@ static const char *find_trouble(const struct instance *instance)
         return object_text(instance->report, "notes.start");
     if (object_is_terminating(instance->claim))
         return "its claim was deleted, so its data is lost when the pod ends";
-    if (volumes_is_of_other_group(instance))
+    if (instance_is_of_other_group(instance))
         return "its volume is from another group, so it is left as it is. To give up its data, delete its "
                "claim "
                "and its pod; to go on with that data alone, delete all other claims and pods";

@@ -197,7 +197,7 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
     verdict.needs_user = next->needs_user;
     sentence_append(verdict.message, object_text(cluster->report, "notes.order"));
     EACH_INSTANCE (instance, cluster)
-        verdict.needs_user |= volumes_is_of_other_group(instance) ||
+        verdict.needs_user |= instance_is_of_other_group(instance) ||
                               (cluster->led && object_at(instance->report, "volume.owner"));
     return with_troubles(cluster, verdict);
 }

@@ -81,7 +81,7 @@ static bool initialise_galera(const struct cluster *cluster, const json_t *plan,
 static bool may_join(const struct cluster *cluster, const struct instance *instance)
 {
     return instance_is_wanted(instance, cluster) && instance->joiner &&
-           (instance->report || instance->arbiter) && !volumes_is_of_other_group(instance);
+           (instance->report || instance->arbiter) && !instance_is_of_other_group(instance);
 }
 
 static bool admit_member(const struct cluster *cluster, struct next *out)

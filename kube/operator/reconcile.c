@@ -199,6 +199,13 @@ static unsigned reconcile_spec(struct api_client *api, const struct cluster *clu
     return end_turn(api, cluster, status, code == ERR_OK ? SETTLE_MS : MAX(RETRY_MS, api->retry_after_ms));
 }
 
+static enum error_code check_spec(const struct cluster *cluster, struct error *err)
+{
+    json_auto_t *plan = plan_make(cluster);
+
+    return render_check(cluster, plan, err);
+}
+
 /* A spec that is refused must not stop repairs, so the last one that worked stands in for it. Of a Service's
  * template only the refused part is left out. */
 unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool refresh)
@@ -208,13 +215,13 @@ unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool r
     struct error refusal, err;
     bool usable;
 
-    if (render_check(cluster, &refusal) == ERR_OK)
+    if (check_spec(cluster, &refusal) == ERR_OK)
         return reconcile_spec(api, cluster, refresh, true, "");
     if (!cluster_proven(cluster))
         return reconcile_spec(api, cluster, refresh, false, refusal.text);
     former.spec = spec = render_spec_with(cluster->spec, cluster_proven(cluster));
     json_object_del(spec, "serviceTemplates");
-    usable = render_check(&former, &err) == ERR_OK;
+    usable = check_spec(&former, &err) == ERR_OK;
     object_put(spec, "serviceTemplates", json_incref(object_at(cluster->spec, "serviceTemplates")));
     return reconcile_spec(api, &former, refresh, usable, refusal.text);
 }

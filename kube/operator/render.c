@@ -312,9 +312,9 @@ static json_t *render_all(const struct cluster *cluster, json_t *plan, struct er
 }
 
 /* A plan that the cache cannot read would never be replaced. It will hold the proven choices, old and then new. */
-static enum error_code check_plan(const struct cluster *cluster, struct error *err)
+static enum error_code check_plan(const struct cluster *cluster, const json_t *bare, struct error *err)
 {
-    json_auto_t *plan = plan_make(cluster);
+    json_auto_t *plan = json_deep_copy(bare);
     json_auto_t *text = NULL;
     json_auto_t *field = NULL;
     size_t weight;
@@ -334,25 +334,23 @@ static enum error_code check_plan(const struct cluster *cluster, struct error *e
         weight * 100 / PLAN_WEIGHT_MAX - 99);
 }
 
-static enum error_code check_templates(const struct cluster *cluster, struct error *err)
+static enum error_code check_templates(const struct cluster *cluster, json_t *plan, struct error *err)
 {
-    json_auto_t *plan = plan_make(cluster);
-
     err->code = ERR_OK;
     if (object_at(cluster->spec, "podTemplate") || object_at(cluster->spec, "serviceTemplates"))
         json_decref(render_all(cluster, plan, err));
     return err->code;
 }
 
-enum error_code render_check(const struct cluster *cluster, struct error *err)
+enum error_code render_check(const struct cluster *cluster, json_t *plan, struct error *err)
 {
     if (snprintf(NULL, 0, KUBE_MEMBER_HOST ":7420", cluster->instances[INSTANCES_MAX - 1].name, cluster->name,
                  cluster->namespace) >= GROUP_ADDRESS_BYTES)
         return error_set(
             err, ERR_INVALID,
             "the name and the namespace together are too long for a member's address; choose a shorter name");
-    TRY(check_plan(cluster, err));
-    TRY(check_templates(cluster, err));
+    TRY(check_plan(cluster, plan, err));
+    TRY(check_templates(cluster, plan, err));
     return configure_check(cluster->spec, err);
 }
 

@@ -58,15 +58,6 @@ bool volumes_is_changing(const struct cluster *cluster, const struct instance *i
                                                   object_number(cluster->plan, "formation"));
 }
 
-bool volumes_is_of_other_group(const struct instance *instance)
-{
-    const json_t *volume = volume_of(instance);
-    bool just_admitted = object_flag(volume, "member") && !object_flag(volume, "found");
-
-    return instance->joiner && object_flag(volume, "data") && !just_admitted &&
-           !object_annotation(instance->claim, KUBE_JOINED)[0];
-}
-
 const struct instance *volumes_find_untold(const struct cluster *cluster)
 {
     /* Of 0.3.0's programs, an agent says whether it is a member, and an arbiter nothing. */

@@ -14,8 +14,6 @@ bool volumes_holds_data(const struct cluster *cluster, const struct instance *in
 bool volumes_shows_group(const struct instance *instance);
 /* Its pod has only just become a member, or is about to lose its claim, so the others' reports may be behind. */
 bool volumes_is_changing(const struct cluster *cluster, const struct instance *instance);
-/* It asks the leader for admission, with the data of a group that nobody here knows. Admitted, it could be overwritten. */
-bool volumes_is_of_other_group(const struct instance *instance);
 /* A planned pod that has not said what its volume holds; NULL: all have. */
 const struct instance *volumes_find_untold(const struct cluster *cluster);
 /* The same, unless some claims have marks. Then one without is a new one. */

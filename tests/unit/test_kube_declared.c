@@ -337,10 +337,12 @@ static void test_init_sql_is_for_new_clusters(void)
 static const char *check_spec(void)
 {
     static struct error err;
+    json_auto_t *bare = NULL;
 
     turn();
     cluster_read(&cluster);
-    if (render_check(&cluster, &err) == ERR_OK)
+    bare = plan_make(&cluster);
+    if (render_check(&cluster, bare, &err) == ERR_OK)
         err.text[0] = '\0';
     cluster_free(&cluster);
     return err.text;

@@ -16,12 +16,14 @@ static json_t *named(const json_t *object, const char *list, const char *name)
 static const char *refusal_of(const char *field, const char *value)
 {
     static struct error err;
+    json_auto_t *bare = NULL;
 
     json_object_del(object_at(cluster.resource, "spec"), "podTemplate");
     json_object_del(object_at(cluster.resource, "spec"), "serviceTemplates");
     set(object_at(cluster.resource, "spec"), field, value);
     cluster_read(&cluster);
-    if (render_check(&cluster, &err) == ERR_OK)
+    bare = plan_make(&cluster);
+    if (render_check(&cluster, bare, &err) == ERR_OK)
         err.text[0] = '\0';
     cluster_free(&cluster);
     return err.text;
