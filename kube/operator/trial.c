@@ -116,7 +116,8 @@ static void keep_trying(const struct cluster *cluster, json_t *plan)
         enum standing standing = standing_of(cluster, instance);
 
         if (object_is(cluster->plan, "trying", instance->name)
-                ? is_being_replaced(standing)
+                ? is_being_replaced(standing) ||
+                      cluster->warming /* the last operator may have stopped half way */
                 : !chosen && standing == STANDING_MISSING &&
                       standing_age_s(cluster, instance) >= PATIENCE_S && !trial_subject(cluster, plan))
             chosen = instance;

@@ -364,6 +364,17 @@ static void test_a_claim_that_has_not_grown_asks_for_less(void)
     CU_ASSERT(object_is(claim, request, "10738466816") && holds("UpToDate"));
 }
 
+static void test_a_new_operator_goes_on_with_the_trial(void)
+{
+    begin(3);
+    edit("spec.image", "'mysql:new'");
+    turn();
+    json_object_clear(cluster.memory);
+    turn();
+    CU_ASSERT(cluster.warming && next_pod_gets("mysql:new"));
+    EXPECT("shop-1/eviction");
+}
+
 int main(void)
 {
     CU_pSuite suite;
@@ -391,6 +402,7 @@ int main(void)
     CU_ADD_TEST(suite, test_without_a_primary_the_trial_can_be_skipped);
     CU_ADD_TEST(suite, test_programs_that_never_ran_are_taken_back);
     CU_ADD_TEST(suite, test_a_claim_that_has_not_grown_asks_for_less);
+    CU_ADD_TEST(suite, test_a_new_operator_goes_on_with_the_trial);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
