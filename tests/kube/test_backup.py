@@ -94,7 +94,7 @@ def delete(db, with_claims=True):
 
 def owners(folder, cluster="shop"):
     """An owner renews its record under a new name, and the folder also says who writes."""
-    return len({path.name.partition("_")[0] for path in (folder / cluster / "owner").glob("*.json")})
+    return len({path.name.partition("-")[0] for path in (folder / cluster / "owner").glob("*.json")})
 
 
 def test_a_new_cluster_is_restored_to_a_moment(space, engine):
