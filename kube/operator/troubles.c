@@ -8,6 +8,7 @@
 #include "kube/operator/owners.h"
 #include "kube/operator/secrets.h"
 
+#define KEYS_RECALLED 8
 #define SERVICE_LABEL "kubernetes.io/service-name"
 
 static const char *find_service_trouble(const struct cluster *cluster, const json_t *service, bool writers)
@@ -81,22 +82,36 @@ static bool key_differs(const struct cluster *cluster, const json_t *secret, con
     return true;
 }
 
+/* The last few values of cluster.key, since the primary's copy can be edits behind. */
+static json_t *recall_keys(const struct cluster *cluster)
+{
+    char key[SENTENCE_BYTES];
+    json_t *keys;
+
+    if (!object_at(cluster->memory, "clusterKeys"))
+        object_put(cluster->memory, "clusterKeys", json_array());
+    keys = object_at(cluster->memory, "clusterKeys");
+    if (secrets_decode(cluster_object(cluster, "Secret", "-mha4rdb"), "cluster.key", key) > 0 &&
+        !object_is(keys, "0", key))
+        json_array_insert_new(keys, 0, json_string_nocheck(key));
+    json_array_remove(keys, KEYS_RECALLED);
+    return keys;
+}
+
 static bool password_is_pending(const struct cluster *cluster, const char *password,
                                 char text[SENTENCE_BYTES])
 {
-    char key[SENTENCE_BYTES], proof[KUBE_PROOF_BYTES], pair[KUBE_PROOF_BYTES];
-    bool has_key = secrets_decode(cluster_object(cluster, "Secret", "-mha4rdb"), "cluster.key", key) > 0;
+    json_t *keys = recall_keys(cluster), *key;
+    char proof[KUBE_PROOF_BYTES];
+    size_t i;
 
-    if (!object_at(cluster->report, "passwordProof") ||
-        (!has_key && !object_at(cluster->memory, "provenPassword")))
+    if (!object_at(cluster->report, "passwordProof") || !json_array_size(keys))
         return false;
-    kube_password_proof(key, password, proof);
-    /* A proof that was once right for this password stays so when cluster.key is replaced or missing. */
-    kube_password_proof(object_text(cluster->report, "passwordProof"), password, pair);
-    if (object_is(cluster->report, "passwordProof", proof))
-        object_put(cluster->memory, "provenPassword", json_string(pair));
-    if (object_is(cluster->memory, "provenPassword", pair))
-        return false;
+    json_array_foreach (keys, i, key) {
+        kube_password_proof(json_string_value(key), password, proof);
+        if (object_is(cluster->report, "passwordProof", proof))
+            return false;
+    }
     sentence_append(text, "the primary has not set the Secret's new password yet; the kubelet can take two "
                           "minutes to update a pod's copy");
     return true;

@@ -404,6 +404,12 @@ static void test_ready_waits_for_a_new_password(void)
                         json_string("bmV3"));
     turn();
     CU_ASSERT(says("Ready", "Serving", ""));
+    json_object_set_new(object_at(stored("Secret", "shop-mha4rdb"), "data"), "cluster.key",
+                        json_string("b2xk"));
+    kube_password_proof("new", "new", proof); /* the primary is one edit of the key behind */
+    object_put(leader, "passwordProof", json_string(proof));
+    turn();
+    CU_ASSERT(says("Ready", "Serving", ""));
     set(stored("Secret", "shop-app"), "data.password", "'b2xk'");
     turn();
     CU_ASSERT(says("Ready", "WrongCredentials", "new password"));
