@@ -153,7 +153,7 @@ def test_declarations_are_applied_and_taken_back(space, engine):
         db.verify(120)
         assert "initSQL" not in space.log("shop-0")
     for pod in db.pods():
-        assert db.wait_sql("SELECT COUNT(*) FROM seeds", db.address(pod)) == [(2,)]
+        wait_for(pod + " has applied it all", lambda: db.wait_sql("SELECT COUNT(*) FROM seeds", db.address(pod)) == [(2,)], 30, 0.5)
     db.check_rows()
 
 
