@@ -30,7 +30,7 @@ PLANTED = {
     "membership": ("common/group/membership.c", "if (group_membership_by_id(membership, member->id))", "if (0)"),
     "notes": ("backup/repository/storage.c", ' && !strstr(end, "../") ? end', " ? end"),
     "peer": ("common/group/wire.c", "if (message->n_entries > RAFT_APPEND_ENTRIES_MAX)", "if (0)"),
-    "pem": ("client/setup/tls/x509.c", "(unsigned char)*at <= ' ' || ", ""),
+    "pem": ("common/net/x509.c", "(unsigned char)*at <= ' ' || ", ""),
     "position": ("db/position/gtid_list.c", "if (position->count == POSITION_ITEMS_MAX)", "if (0)"),
     "postgres": ("backup/postgres/wal.c", "if (flags & PAGE_OVERWRITES) {", "if (0) {"),
     "raft": ("common/raft/append.c", "commit = message->commit < match ? message->commit : match", "commit = message->commit"),
