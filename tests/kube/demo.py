@@ -54,7 +54,7 @@ def demonstrate(space, engine):
     follow(db)
     db.verify()
     show(space, "exec %s -- /mha4rdb/bin/mhactl status" % old)
-    print("\nCommits wait for a replica that is IN SYNC. One that has just restarted becomes so a moment after it has caught up.")
+    print("\nCommits wait for a replica that is IN SYNC. One that has just restarted stands by at first.")
     print("%d rows were acknowledged, and none was lost." % len(db.check_rows()))
 
 
