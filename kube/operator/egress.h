@@ -2,7 +2,7 @@
  *
  * A replica keeps dialling its old primary's address, which Kubernetes gives to another pod. But a policy can only
  * allow: to close a few ports it must open all others, even those that the site had closed. So the rule has to be
- * asked for. With TLS, which is the default, a replica gives its login to no stranger anyway. */
+ * asked for. With TLS, which is the default, a replica verifies the server before it logs in. */
 #ifndef MHA_KUBE_OPERATOR_EGRESS_H
 #define MHA_KUBE_OPERATOR_EGRESS_H
 

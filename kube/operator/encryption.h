@@ -18,7 +18,7 @@ enum tls_stage encryption_wanted(const struct cluster *cluster, const json_t *pl
 void encryption_choose_stage(const struct cluster *cluster, json_t *plan);
 /* Whether any pod has a certificate, or is to get one. */
 bool encryption_is_used(const struct cluster *cluster, const json_t *plan);
-/* The pod was told to use TLS, but its programs are too old. */
+/* The pod's spec has TLS, but its programs are too old to support it. */
 bool encryption_is_ignored(const struct instance *instance);
 /* The CAs that the ConfigMap NAME-ca has now; "": none. */
 const char *encryption_stored_authorities(const struct cluster *cluster);

@@ -284,9 +284,11 @@ enum error_code volume_prepare_database(const struct kube_pod *pod, const struct
     }
     if (check_data(server, err) != ERR_OK) {
         if (!volume_has_data(pod))
-            text_append(err->text, sizeof err->text,
-                        ". It has never been a member's: to begin anew, delete the claim data-%s and its pod",
-                        pod->name);
+            text_append(
+                err->text, sizeof err->text,
+                ". This volume has never belonged to a member; to start again, delete the claim data-%s "
+                "and its pod",
+                pod->name);
         return ERR_REFUSED;
     }
     TRY(check_upgrade(pod, server, err));
