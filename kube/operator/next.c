@@ -2,10 +2,11 @@
 
 #include <stdarg.h>
 
-#include "common/status/node_health.h"
 #include "kube/operator/declarations.h"
+#include "kube/operator/plan.h"
 #include "kube/operator/render.h"
 #include "kube/operator/rotation.h"
+#include "kube/operator/standing.h"
 #include "kube/operator/tokens.h"
 #include "kube/operator/trial.h"
 #include "kube/operator/volumes.h"
@@ -58,7 +59,7 @@ static bool is_to_restart(const struct cluster *cluster, const json_t *plan, con
 
 static bool restart_idle(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
-    bool alone = object_number(plan, "size") == 1 && !object_flag(plan, "arbiter");
+    bool alone = plan_has_one_pod(plan);
 
     EACH_INSTANCE (instance, cluster)
         if (is_to_restart(cluster, plan, instance) && (alone || is_idle(cluster, plan, instance)))
@@ -193,10 +194,7 @@ static bool may_update(const struct cluster *cluster, const json_t *plan, const 
         return false;
     if (!instance_is_ready(instance) && !object_flag(instance->member, "well"))
         return cluster_primary(cluster) && all_others_vote(cluster, instance) && !is_stalled(cluster, plan);
-    return may_act(cluster, instance) &&
-           (is_redundant(cluster) ||
-            (health_cause_of_text(object_text(instance->member, "health")) != HEALTH_OK &&
-             !object_flag(instance->member, "onlyNoted")));
+    return may_act(cluster, instance) && (is_redundant(cluster) || standing_has_fault(instance));
 }
 
 static bool update_pods(const struct cluster *cluster, const json_t *plan, struct next *out)

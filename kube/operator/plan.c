@@ -7,6 +7,11 @@
 #include "kube/operator/encryption.h"
 #include "kube/operator/volumes.h"
 
+bool plan_has_one_pod(const json_t *plan)
+{
+    return object_number(plan, "size") == 1 && !object_flag(plan, "arbiter");
+}
+
 bool plan_majority_is_lost(const struct cluster *cluster)
 {
     bool survivor = false;

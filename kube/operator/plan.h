@@ -15,6 +15,7 @@
 
 /* New, without an order. It begins a new formation if the user asks for one and nothing speaks against it. */
 json_t *plan_make(const struct cluster *cluster);
+bool plan_has_one_pod(const json_t *plan);
 /* The volumes that are left cannot make a quorum. */
 bool plan_majority_is_lost(const struct cluster *cluster);
 /* Why the group is not formed again now; NULL: it is. */

@@ -1,12 +1,11 @@
 #include "kube/operator/standing.h"
 
+#include "common/base/moment.h"
 #include "common/base/text.h"
 #include "common/status/node_health.h"
 #include "kube/operator/encryption.h"
 
-#define US_PER_S 1000000
-
-static bool has_fault(const struct instance *instance)
+bool standing_has_fault(const struct instance *instance)
 {
     return instance->member && !object_flag(instance->member, "onlyNoted") &&
            health_cause_of_text(object_text(instance->member, "health")) != HEALTH_OK;
@@ -19,7 +18,7 @@ static bool refuses_login(const struct instance *instance)
 
 bool standing_is_troubled(const struct instance *instance)
 {
-    return has_fault(instance) || refuses_login(instance);
+    return standing_has_fault(instance) || refuses_login(instance);
 }
 
 /* Before the agent runs, the note tells of progress; afterwards, of a failure. */
@@ -51,11 +50,12 @@ static enum standing judge_replica(const struct instance *replica, const struct 
 
     if (!instance_is_well(replica))
         return object_flag(replica->member, "disconnected") ||
-                       (is_old && has_fault(replica) && has_fault(primary))
+                       (is_old && standing_has_fault(replica) && standing_has_fault(primary))
                    ? STANDING_DISCONNECTED
                    : STANDING_UNDECIDED;
     /* What the primary suffers from as well, such as a locked account, is not this pod's doing. */
-    if ((refuses_login(replica) && !refuses_login(primary)) || (has_fault(replica) && !has_fault(primary)) ||
+    if ((refuses_login(replica) && !refuses_login(primary)) ||
+        (standing_has_fault(replica) && !standing_has_fault(primary)) ||
         (encryption_is_ignored(replica) && object_at(primary->report, "tls")))
         return STANDING_UNFIT;
     return STANDING_WORKS;
@@ -88,7 +88,7 @@ unsigned standing_age_of(const struct cluster *cluster, const char *key, json_t 
     if (!json_equal(object_at(object_at(cluster->memory, path), "0"), taken))
         object_put(cluster->memory, path, json_pack("[O I]", taken, (json_int_t)cluster->now_us));
     return (unsigned)((cluster->now_us - (uint64_t)object_number(object_at(cluster->memory, path), "1")) /
-                      US_PER_S);
+                      SECOND_US);
 }
 
 unsigned standing_age_s(const struct cluster *cluster, const struct instance *instance)

@@ -16,6 +16,8 @@ enum standing {
 };
 
 enum standing standing_of(const struct cluster *cluster, const struct instance *instance);
+/* The leader finds a fault in its health, and not just something to note. */
+bool standing_has_fault(const struct instance *instance);
 /* The application cannot log in there, or its health has a fault. */
 bool standing_is_troubled(const struct instance *instance);
 

@@ -1,9 +1,10 @@
 #include "kube/operator/tokens.h"
 
 #include <string.h>
-#include <time.h>
 
+#include "common/base/moment.h"
 #include "common/base/text.h"
+#include "kube/operator/plan.h"
 #include "kube/operator/standing.h"
 
 #define REASON "TokensRevoked"
@@ -19,11 +20,13 @@ static const json_t *account_of(const struct cluster *cluster)
     return object_is_terminating(account) ? NULL : account;
 }
 
-static time_t parse_time(const char *text)
+/* 0: it is no time. */
+static uint64_t time_s(const char *text)
 {
-    struct tm parts = {0};
+    struct error ignored;
+    uint64_t wall_us;
 
-    return strptime(text, "%Y-%m-%dT%H:%M:%SZ", &parts) ? timegm(&parts) : 0;
+    return moment_parse(text, &wall_us, &ignored) == ERR_OK ? wall_us / SECOND_US : 0;
 }
 
 static unsigned silence_s(const struct cluster *cluster, const struct instance *instance)
@@ -36,7 +39,7 @@ static unsigned silence_s(const struct cluster *cluster, const struct instance *
 static bool is_locked_out(const struct cluster *cluster, const struct instance *instance)
 {
     const json_t *account = account_of(cluster);
-    time_t created = parse_time(object_text(account, "metadata.creationTimestamp"));
+    uint64_t created = time_s(object_text(account, "metadata.creationTimestamp"));
     unsigned silent_s = silence_s(cluster, instance);
     unsigned known_s = standing_age_of(cluster, "account", json_string(object_text(account, "metadata.uid")));
 
@@ -45,13 +48,8 @@ static bool is_locked_out(const struct cluster *cluster, const struct instance *
         return false;
     if (instance->report && silent_s < SILENT_S && silent_s + REMEMBERED_S <= known_s)
         return false;
-    return !account || (parse_time(object_text(instance->pod, "metadata.creationTimestamp")) < created &&
-                        parse_time(cluster->wall_time) < created + RENEWED_S);
-}
-
-static bool is_alone(const struct cluster *cluster)
-{
-    return object_number(cluster->plan, "size") == 1 && !object_flag(cluster->plan, "arbiter");
+    return !account || (time_s(object_text(instance->pod, "metadata.creationTimestamp")) < created &&
+                        time_s(cluster->wall_time) < created + RENEWED_S);
 }
 
 static bool gets_the_writers(const struct cluster *cluster, const struct instance *instance)
@@ -82,7 +80,7 @@ bool tokens_choose_restart(const struct cluster *cluster, struct next *out)
     }
     stranded = !served && balance > 0;
     stranded = standing_age_of(cluster, "stranded", json_boolean(stranded)) >= STRANDED_S && stranded;
-    if (!chosen || !account_of(cluster) || is_alone(cluster) || !(settled || stranded))
+    if (!chosen || !account_of(cluster) || plan_has_one_pod(cluster->plan) || !(settled || stranded))
         return false;
     *out =
         (struct next){.verb = NEXT_RESTART, .instance = chosen, .reason = REASON, .despite_budget = !settled};
@@ -101,14 +99,16 @@ static bool explain_lockout(const struct cluster *cluster, const char *status, s
             text_append(names, sizeof names, " %s", instance->name);
     if (!names[0] || old.needs_user)
         return false;
-    *verdict = (struct verdict){.status = status, .reason = REASON, .needs_user = is_alone(cluster)};
+    *verdict =
+        (struct verdict){.status = status, .reason = REASON, .needs_user = plan_has_one_pod(cluster->plan)};
     text_append(
         verdict->message, sizeof verdict->message,
         "the ServiceAccount %s-mha4rdb was deleted, so pods that are older can neither report nor move "
         "the Service until the kubelet renews their tokens, within an hour.%s To replace them at once, "
         "which stops writes meanwhile, run: kubectl delete -n %s pod%s",
         cluster->name,
-        is_alone(cluster) ? "" : " The operator replaces them in turn, while all pods are ready.",
+        plan_has_one_pod(cluster->plan) ? ""
+                                        : " The operator replaces them in turn, while all pods are ready.",
         cluster->namespace, names);
     if (strcmp(old.status, "False") == 0) {
         verdict->status = old.status;
