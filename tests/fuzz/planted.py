@@ -27,6 +27,7 @@ PLANTED = {
     "jobs": ("jobs/queue/snapshot.c", "if (!tube || record.narrow[STATE]", "if (record.narrow[STATE]"),
     "join": ("agent/join/admission.c", "if (admission->host[0] && strcmp(admission->host, host) != 0)", "if (0)"),
     "kube": ("kube/api/object.c", "*text += length + ((*text)[length] != '\\0');", "*text += length + 1;"),
+    "kube_sieve": ("kube/api/sieve.c", "sieve->escaped = !sieve->escaped && c ==", "sieve->escaped = c =="),
     "membership": ("common/group/membership.c", "if (group_membership_by_id(membership, member->id))", "if (0)"),
     "notes": ("backup/repository/storage.c", ' && !strstr(end, "../") ? end', " ? end"),
     "peer": ("common/group/wire.c", "if (message->n_entries > RAFT_APPEND_ENTRIES_MAX)", "if (0)"),
