@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "common/base/note.h"
-#include "common/net/x509.h"
 #include "kube/api/object.h"
 
 #define NAME_BYTES 128
@@ -93,14 +92,19 @@ bool kube_tls_is_whole(const char *server)
     return whole;
 }
 
+struct x509_facts kube_tls_first_end(const char *pem)
+{
+    struct x509_facts first = {0}, each;
+
+    for (unsigned i = 0; x509_describe(pem, i, &each); i++)
+        if (i == 0 || each.until_s < first.until_s)
+            first = each;
+    return first;
+}
+
 bool kube_tls_is_urgent(const char *server, time_t now)
 {
-    struct x509_facts facts;
-    unsigned count = 0;
-
-    while (x509_describe(server, count, &facts) && facts.until_s - now >= KUBE_TLS_URGENT_S)
-        count++;
-    return count == 0 || facts.until_s - now < KUBE_TLS_URGENT_S;
+    return kube_tls_first_end(server).until_s - now < KUBE_TLS_URGENT_S;
 }
 
 json_t *kube_tls_report(void)

@@ -17,6 +17,7 @@
 
 #include <time.h>
 
+#include "common/net/x509.h"
 #include "kube/contract.h"
 
 #define KUBE_TLS_STAGE "tlsStage"
@@ -48,6 +49,8 @@ json_t *kube_tls_certificate_mark(const char *server);
 json_t *kube_tls_trust_mark(const char *trusted);
 /* Pure. Whether it has a certificate, and the key to that. */
 bool kube_tls_is_whole(const char *server);
+/* Pure. The certificate in the chain that ends first; zeroed without any. */
+struct x509_facts kube_tls_first_end(const char *pem);
 /* Pure. Whether there is no certificate, or its chain ends so soon that a new one must wait for nobody. */
 bool kube_tls_is_urgent(const char *server, time_t now);
 

@@ -19,9 +19,8 @@ enum error_code declared_run_client(const struct db_profile *engine, const char 
                                     const char *database, const char *sql, struct text *answer,
                                     struct error *err)
 {
-    const char *words[WORDS_MAX] = {POD_SELF, "sql"}, **next = words + 2,
-               *option = dialect_of(engine)->database_option;
-    const char *chosen = SPRINTF("%s%s", option ?: "", database);
+    const char *words[WORDS_MAX] = {POD_SELF, "sql"}, **next = words + 2;
+    const char *chosen = SPRINTF("--database=%s", database);
     struct run_order order = {.argv = words,
                               .input = sql,
                               .out = answer ? RUN_ANSWER : RUN_NULL,
@@ -32,8 +31,8 @@ enum error_code declared_run_client(const struct db_profile *engine, const char 
 
     while (*arguments)
         *next++ = *arguments++;
-    if (!option) /* as an argument it could be a connection string */
-        setenv("PGDATABASE", database[0] ? database : "postgres", 1);
+    if (engine->database_variable) /* as an argument it could be a connection string */
+        setenv(engine->database_variable, database[0] ? database : "postgres", 1);
     else if (database[0])
         *next = chosen;
     TRY(run_start(&run, &order, err));

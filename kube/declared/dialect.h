@@ -16,7 +16,6 @@
 struct dialect {
     const char *const *client;         /* the arguments of `mha4rdb-kube sql` for these statements */
     const char *const *script_client;  /* ... and for a user's script */
-    const char *database_option;       /* NULL: PGDATABASE chooses the database */
     const char *const *private_server; /* runs on NEW_DATA, for the socket alone */
 
     const char *session;

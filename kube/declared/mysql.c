@@ -57,7 +57,6 @@
 #define BOTH \
     .client = ARGV("--binary-mode", "--batch", "--raw", "--skip-column-names"), \
     .script_client = ARGV("--batch"), \
-    .database_option = "--database=", \
     .if_ledger = \
         "SET @survey = IF(EXISTS (SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'mha4rdb' AND TABLE_NAME = 'declared'),\n" \
         "  ?{survey}, 'DO 0');\n" \

@@ -155,18 +155,11 @@ static void renew_if_due(struct api_client *api, const struct cluster *cluster)
 enum error_code certificate_store_update(struct api_client *api, const struct cluster *cluster,
                                          const json_t *plan, struct error *err)
 {
-    const char *clash = kube_tls_clashing_setting(cluster->spec);
-
     if (!encryption_is_used(cluster, plan)) {
         json_object_del(cluster->memory, "tls");
         return ERR_OK;
     }
     renew_if_due(api, cluster);
-    if (clash && encryption_wanted(cluster, plan) != TLS_OFF)
-        return error_set(err, ERR_INVALID,
-                         "spec.settings.%s clashes with the operator's TLS; remove it and use "
-                         "spec.tls.secretName, or set spec.tls.enabled to false",
-                         clash);
     if (!cluster->plan && !cluster_object(cluster, "StatefulSet", "") &&
         !object_at(cluster->memory, "tls.certificate"))
         return error_set(err, ERR_REFUSED, "%s", object_text(cluster->memory, "tls.trouble.message"));

@@ -10,7 +10,7 @@
 
 /* Once in each turn, before the objects are rendered. It leaves the state in cluster->memory, and asks the API
  * server only if something has changed or some time has passed: the user's Secret has no label to be watched by.
- * ERR_INVALID: a setting clashes with spec.tls. ERR_REFUSED: a new cluster has no certificate, so its pods must wait. */
+ * ERR_REFUSED: a new cluster has no certificate, so its pods must wait. */
 enum error_code certificate_store_update(struct api_client *api, const struct cluster *cluster,
                                          const json_t *plan, struct error *err);
 

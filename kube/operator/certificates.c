@@ -25,20 +25,9 @@ struct renewal {
     struct text issuers; /* of that, or of the one that we will issue some day */
 };
 
-/* Of the certificate in the chain that ends first. Zeroed without any. */
-static struct x509_facts find_first_end(const char *pem)
-{
-    struct x509_facts first = {0}, each;
-
-    for (unsigned i = 0; x509_describe(pem, i, &each); i++)
-        if (i == 0 || each.until_s < first.until_s)
-            first = each;
-    return first;
-}
-
 static long long time_left_s(const char *pem, time_t now)
 {
-    return find_first_end(pem).until_s - now;
+    return kube_tls_first_end(pem).until_s - now;
 }
 
 /* The rest of the chain, or else the certificate itself, which is then self-signed. */
@@ -52,10 +41,10 @@ static void add_own_issuers(const char *server, struct text *out)
 
 static void list_names(const struct cluster *cluster, const char *domain, struct text *out)
 {
-    const char *services[] = {
-        json_string_value(object_at(cluster->spec, "masterService")) ?: SPRINTF("%s-primary", cluster->name),
-        json_string_value(object_at(cluster->spec, "slaveService")) ?: SPRINTF("%s-replicas", cluster->name),
-        SPRINTF("*.%s-members", cluster->name)};
+    char writers[SERVICE_NAME_BYTES], readers[SERVICE_NAME_BYTES];
+    const char *services[] = {cluster_service_name(cluster, true, writers),
+                              cluster_service_name(cluster, false, readers),
+                              SPRINTF("*.%s-members", cluster->name)};
     json_t *name;
     size_t i;
 
@@ -242,7 +231,7 @@ static void note_trouble(json_t *state, const char *reason, const char *message)
 
 static void note_failure(const struct renewal *renewal, const struct error *failure, json_t *state)
 {
-    const struct x509_facts used = find_first_end(object_text(renewal->all->served, "server"));
+    const struct x509_facts used = kube_tls_first_end(object_text(renewal->all->served, "server"));
     char message[SENTENCE_BYTES];
 
     snprintf(message, sizeof message, "%s", failure->text);
@@ -254,7 +243,7 @@ static void note_failure(const struct renewal *renewal, const struct error *fail
 
 static void note_expiry(const struct renewal *renewal, json_t *state)
 {
-    const struct x509_facts next = find_first_end(renewal->next.data);
+    const struct x509_facts next = kube_tls_first_end(renewal->next.data);
     enum x509_urgency urgency = x509_urgency_of(next.until_s - renewal->now, next.until_s - next.from_s);
     char message[SENTENCE_BYTES];
 

@@ -149,6 +149,8 @@ static void write_objects(const struct cluster *cluster, const json_t *wanted, j
                        json_incref(object_at(existing, "metadata.resourceVersion")));
         if (object_at(object, "data.plan"))
             object_put(change, "event", json_incref(event));
+        else if (cluster_owns(cluster, existing))
+            object_put(change, "alone", json_true());
     }
 }
 

@@ -7,8 +7,9 @@
 
 #include "kube/operator/next.h"
 
-/* A new array of {verb (enum api_verb), kind, name, body, event?}, to be sent in order up to the first failure.
- * The Event follows a success. `refresh` also writes the objects that look unchanged, to undo edits. */
+/* A new array of {verb (enum api_verb), kind, name, body, event?, alone?}, to be sent in order up to the first failure.
+ * If one that is `alone` is refused, the rest goes on: its object stays as it was. The Event follows a success.
+ * `refresh` also writes the objects that look unchanged, to undo edits. */
 json_t *changes_list(const struct cluster *cluster, json_t *plan, const struct next *next, bool refresh);
 /* New: {type, reason, message}. */
 json_t *changes_event(bool warning, const char *reason, const char *message);

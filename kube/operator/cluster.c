@@ -15,6 +15,15 @@ json_t *cluster_object(const struct cluster *cluster, const char *kind, const ch
     return json_object_get(object_at(cluster->objects, kind), name);
 }
 
+const char *cluster_service_name(const struct cluster *cluster, bool writers, char out[SERVICE_NAME_BYTES])
+{
+    const char *chosen = object_text(cluster->spec, writers ? "masterService" : "slaveService");
+
+    snprintf(out, SERVICE_NAME_BYTES, "%s",
+             chosen[0] ? chosen : SPRINTF("%s-%s", cluster->name, writers ? "primary" : "replicas"));
+    return out;
+}
+
 json_t *cluster_slice(const struct cluster *cluster, bool writers, unsigned family)
 {
     char suffix[16];

@@ -12,6 +12,7 @@
 #define FIGURES_PACE_S 10
 #define INSTANCES_MAX (KUBE_PODS_MAX + 1) /* the last is the arbiter's */
 #define SENTENCE_BYTES 1024
+#define SERVICE_NAME_BYTES (2 * KUBE_NAME_BYTES)
 
 #define KUBE_MANAGER_LABEL "app.kubernetes.io/managed-by"
 
@@ -71,6 +72,8 @@ void cluster_read(struct cluster *cluster);
 void cluster_free(struct cluster *cluster);
 /* The object of that kind whose name is the cluster's plus `suffix`; NULL: none. */
 json_t *cluster_object(const struct cluster *cluster, const char *kind, const char *suffix);
+/* That of the Service for writers or readers. Returns `out`. */
+const char *cluster_service_name(const struct cluster *cluster, bool writers, char out[SERVICE_NAME_BYTES]);
 /* The slice of the Service for writers or readers, in the first family or in the second; NULL: none. */
 json_t *cluster_slice(const struct cluster *cluster, bool writers, unsigned family);
 unsigned cluster_family_count(const struct cluster *cluster);

@@ -16,20 +16,6 @@
 
 #define PARTITION_S 5 /* a member that has just joined is unreachable for a moment too */
 
-static struct verdict verdict_of(const char *status, const char *reason, const char *message)
-{
-    struct verdict verdict = {.status = status, .reason = reason};
-
-    snprintf(verdict.message, sizeof verdict.message, "%s", message);
-    return verdict;
-}
-
-static struct verdict for_user(struct verdict verdict)
-{
-    verdict.needs_user = true;
-    return verdict;
-}
-
 static struct verdict with_troubles(const struct cluster *cluster, struct verdict verdict)
 {
     EACH_INSTANCE (instance, cluster)
@@ -79,7 +65,7 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
 {
     const struct instance *primary = cluster_primary(cluster);
     const json_t *report = cluster->report;
-    struct verdict verdict = verdict_of("False", "MajorityLost", "");
+    struct verdict verdict = {0};
 
     if (!cluster->plan || !object_flag(plan, "formed"))
         return failure[0] ? verdict_of("False", "Refused", failure)
@@ -91,7 +77,7 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
             "too few of the members' volumes are left for a quorum. To go on with the data that is left, if "
             "any: kubectl annotate -n %s %s %s " KUBE_REFORM "=" PLAN_REFORM_WORD,
             cluster->namespace, object_text(cluster->resource, "kind"), cluster->name);
-        return with_troubles(cluster, for_user(verdict));
+        return with_troubles(cluster, verdict_for_user("MajorityLost", verdict.message));
     }
     if (!primary && object_flag(report, "serving"))
         return with_troubles(cluster,
@@ -109,7 +95,7 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
                                           ? verdict_of("False", "NoPrimary", object_text(report, "summary"))
                                           : unknown_verdict());
     if (troubles_in_service(cluster, true, verdict.message))
-        return for_user(verdict_of("False", "ServiceBroken", verdict.message));
+        return verdict_for_user("ServiceBroken", verdict.message);
     if (!service_leads_to(cluster, primary)) {
         verdict = verdict_of("False", "ServiceBehind", "the Service does not lead to the primary");
         sentence_append(verdict.message, object_text(report, "notes.service"));
@@ -118,8 +104,7 @@ static struct verdict judge_ready(const struct cluster *cluster, const json_t *p
     if (object_flag(report, "unwritable"))
         return verdict_of("False", "CannotWrite", object_text(report, "summary"));
     if (object_at(report, "notes.application"))
-        return for_user(
-            verdict_of("False", "NoApplicationAccount", object_text(report, "notes.application")));
+        return verdict_for_user("NoApplicationAccount", object_text(report, "notes.application"));
     if (troubles_in_credentials(cluster, verdict.message))
         return verdict_of("False", "WrongCredentials", verdict.message);
     if (object_at(report, "volume") && !object_at(report, "passwordProof")) /* 0.3.0 reports neither */
@@ -173,25 +158,26 @@ static struct verdict judge_up_to_date(const struct cluster *cluster, const stru
                                        const char *failure)
 {
     struct verdict verdict = verdict_of("False", next->reason, next->message);
+    const struct verdict declared = declarations_judge(cluster, !next->reason);
     const char *reason;
 
     if (failure[0])
-        return for_user(verdict_of("False", "Refused", failure));
+        return verdict_for_user("Refused", failure);
     if ((reason = encryption_why_stuck(cluster, verdict.message)))
-        return for_user(verdict_of("False", reason, verdict.message));
+        return verdict_for_user(reason, verdict.message);
     if (!next->reason && (troubles_in_service(cluster, true, verdict.message) ||
                           troubles_in_service(cluster, false, verdict.message)))
-        return for_user(verdict_of("False", "ServiceBroken", verdict.message));
+        return verdict_for_user("ServiceBroken", verdict.message);
     if (!next->reason && object_at(cluster->report, "notes.service"))
         return verdict_of("False", "ServiceBehind", object_text(cluster->report, "notes.service"));
     if (!next->reason && troubles_in_programs(cluster, verdict.message))
-        return for_user(verdict_of("False", "ProgramsTooOld", verdict.message));
+        return verdict_for_user("ProgramsTooOld", verdict.message);
     if (!next->reason && settings_note(cluster)[0])
-        return for_user(verdict_of("False", "SettingsPending", settings_note(cluster)));
+        return verdict_for_user("SettingsPending", settings_note(cluster));
     if (!next->reason && (reason = encryption_why_pending(cluster, verdict.message)))
         return verdict_of("False", reason, verdict.message);
-    if (declarations_judge(cluster, !next->reason, &verdict))
-        return verdict;
+    if (declared.status)
+        return declared;
     if (!next->reason)
         return verdict_of("True", "UpToDate", "all pods run as the spec says");
     verdict.needs_user = next->needs_user;

@@ -85,6 +85,15 @@ void declarations_plan(const struct cluster *cluster, json_t *plan)
     object_put(plan, "initSQL.due", json_boolean(all_have_looked(cluster, plan)));
 }
 
+void declarations_keep_planned(const struct cluster *cluster, json_t *spec)
+{
+    if (!cluster->plan) /* an empty list would take the grants back */
+        return;
+    json_object_del(spec, "databases");
+    json_object_del(spec, "accounts");
+    json_object_update_new(spec, json_deep_copy(object_at(cluster->plan, "declared")));
+}
+
 enum error_code declarations_check(const struct cluster *cluster, const json_t *plan, struct error *err)
 {
     const struct db_profile *engine = engine_of(cluster->spec);
@@ -128,29 +137,22 @@ json_t *declarations_generated(const struct cluster *cluster)
     return all;
 }
 
-static bool give_verdict(struct verdict *out, const char *reason, bool needs_user, const char *message)
-{
-    *out = (struct verdict){.status = "False", .reason = reason, .needs_user = needs_user};
-    snprintf(out->message, sizeof out->message, "%s", message);
-    return true;
-}
-
-static bool judge_names(const struct cluster *cluster, struct verdict *out)
+static struct verdict judge_names(const struct cluster *cluster)
 {
     json_t *account;
     size_t i;
 
     json_array_foreach (object_at(cluster->spec, "accounts"), i, account)
         if (find_namesake(cluster, account))
-            return give_verdict(out, "DeclarationFailed", true,
-                                SPRINTF("the Secrets of the accounts %s and %s would have the same name; "
-                                        "give one of them a passwordSecretName",
-                                        object_text(account, "name"),
-                                        object_text(find_namesake(cluster, account), "name")));
-    return false;
+            return verdict_for_user("DeclarationFailed",
+                                    SPRINTF("the Secrets of the accounts %s and %s would have the same name; "
+                                            "give one of them a passwordSecretName",
+                                            object_text(account, "name"),
+                                            object_text(find_namesake(cluster, account), "name")));
+    return (struct verdict){0};
 }
 
-bool declarations_judge(const struct cluster *cluster, bool settled, struct verdict *out)
+struct verdict declarations_judge(const struct cluster *cluster, bool settled)
 {
     const struct instance *primary = cluster_primary(cluster);
     const json_t *result = primary ? object_at(primary->report, "declared") : NULL;
@@ -160,19 +162,19 @@ bool declarations_judge(const struct cluster *cluster, bool settled, struct verd
 
     declared_digest(declared, digest);
     if (first[0])
-        return give_verdict(out, "InitSQLFailed", true, first);
+        return verdict_for_user("InitSQLFailed", first);
     if (!settled)
-        return false;
+        return (struct verdict){0};
     if (primary && !result && (digest[0] || object_at(cluster->spec, "initSQL")))
-        return give_verdict(
-            out, "ProgramsTooOld", true,
+        return verdict_for_user(
+            "ProgramsTooOld",
             SPRINTF("the pods' programs ignore spec.%s; set spec.programsImage to %s",
                     digest[0] ? "databases and spec.accounts" : "initSQL, which cannot run later",
                     cluster->programs_image));
     if (!object_is(result, "digest", digest))
-        return give_verdict(out, "Declaring", false,
-                            "waiting for the primary to apply spec.databases and spec.accounts");
+        return verdict_of("False", "Declaring",
+                          "waiting for the primary to apply spec.databases and spec.accounts");
     if (object_at(result, "trouble"))
-        return give_verdict(out, "DeclarationFailed", true, object_text(result, "trouble"));
-    return judge_names(cluster, out);
+        return verdict_for_user("DeclarationFailed", object_text(result, "trouble"));
+    return judge_names(cluster);
 }

@@ -27,6 +27,19 @@ enum tls_stage encryption_wanted(const struct cluster *cluster, const json_t *pl
                                                                                            : TLS_VERIFIED;
 }
 
+enum error_code encryption_check(const struct cluster *cluster, const json_t *plan, struct error *err)
+{
+    const char *clash = kube_tls_clashing_setting(cluster->spec);
+
+    if (!clash || encryption_wanted(cluster, plan) == TLS_OFF)
+        return ERR_OK;
+    return error_set(
+        err, ERR_INVALID,
+        "spec.settings.%s clashes with the operator's TLS; remove it and use spec.tls.secretName, "
+        "or set spec.tls.enabled to false",
+        clash);
+}
+
 /* The stages that pods have, or would get if they were replaced now. */
 struct spread {
     int lowest, highest; /* highest -1: there are none */

@@ -14,6 +14,8 @@
 
 /* The stage at which the steps end. */
 enum tls_stage encryption_wanted(const struct cluster *cluster, const json_t *plan);
+/* ERR_INVALID: a setting clashes with spec.tls. */
+enum error_code encryption_check(const struct cluster *cluster, const json_t *plan, struct error *err);
 /* Adds the stage to a plan that has everything else. */
 void encryption_choose_stage(const struct cluster *cluster, json_t *plan);
 /* Whether any pod has a certificate, or is to get one. */

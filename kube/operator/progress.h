@@ -16,6 +16,10 @@ struct progress {
     struct verdict reconciling, stalled;
 };
 
+struct verdict verdict_of(const char *status, const char *reason, const char *message);
+/* False, and `needs_user`. */
+struct verdict verdict_for_user(const char *reason, const char *message);
+
 /* Once in each turn. */
 struct progress progress_judge(const struct cluster *cluster, const json_t *plan, const struct next *next,
                                const struct verdict *ready, const struct verdict *up_to_date);

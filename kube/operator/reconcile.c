@@ -11,7 +11,7 @@
 #include "kube/operator/conditions.h"
 #include "kube/operator/owners.h"
 #include "kube/operator/plan.h"
-#include "kube/operator/render.h"
+#include "kube/operator/refusal.h"
 #include "kube/operator/secrets.h"
 
 #define SETTLE_MS 200 /* for the cache to hear of what was written */
@@ -100,29 +100,45 @@ static enum error_code apply_object(struct api_client *api, const struct cluster
     return api_call(api, API_APPLY, path, object, NULL, err);
 }
 
+static enum error_code send_change(struct api_client *api, const struct cluster *cluster,
+                                   const json_t *change, struct error *err)
+{
+    enum api_verb verb = (enum api_verb)object_number(change, "verb");
+    const char *kind = object_text(change, "kind"), *name = object_text(change, "name");
+    json_t *body = object_at(change, "body");
+    char path[API_PATH_BYTES];
+
+    api_path(kind, cluster->namespace, name, path);
+    if ((verb == API_APPLY ? apply_object(api, cluster, path, body, err)
+                           : api_call(api, verb, path, body, NULL, err)) != ERR_OK) {
+        if (verb != API_APPLY && api->status == 404) /* the cache lags */
+            err->code = ERR_BUSY;
+        return error_prefix(err, "%s %s", kind, name);
+    }
+    if (object_at(change, "event"))
+        send_event(api, cluster, object_at(change, "event"));
+    return ERR_OK;
+}
+
+/* Returns the first failure. */
 static enum error_code send_changes(struct api_client *api, const struct cluster *cluster,
                                     const json_t *changes, struct error *err)
 {
     json_t *change;
     size_t i;
 
+    err->code = ERR_OK;
     json_array_foreach (changes, i, change) {
-        enum api_verb verb = (enum api_verb)object_number(change, "verb");
-        const char *kind = object_text(change, "kind"), *name = object_text(change, "name");
-        json_t *body = object_at(change, "body");
-        char path[API_PATH_BYTES];
+        struct error failure;
 
-        api_path(kind, cluster->namespace, name, path);
-        if ((verb == API_APPLY ? apply_object(api, cluster, path, body, err)
-                               : api_call(api, verb, path, body, NULL, err)) != ERR_OK) {
-            if (verb != API_APPLY && api->status == 404) /* the cache lags */
-                err->code = ERR_BUSY;
-            return error_prefix(err, "%s %s", kind, name);
-        }
-        if (object_at(change, "event"))
-            send_event(api, cluster, object_at(change, "event"));
+        if (send_change(api, cluster, change, &failure) == ERR_OK)
+            continue;
+        if (err->code == ERR_OK)
+            *err = failure;
+        if (failure.code != ERR_REFUSED || !object_flag(change, "alone"))
+            break;
     }
-    return ERR_OK;
+    return err->code;
 }
 
 static enum error_code write_status(struct api_client *api, const struct cluster *cluster, json_t *status,
@@ -172,10 +188,9 @@ unsigned reconcile_unread(struct api_client *api, struct cluster *cluster, const
 }
 
 /* `refusal`: what is wrong with the user's spec, or "". Unless this one is `usable`, only the status is written. */
-static unsigned reconcile_spec(struct api_client *api, const struct cluster *cluster, bool refresh,
-                               bool usable, const char *refusal)
+static unsigned reconcile_spec(struct api_client *api, const struct cluster *cluster, json_t *plan,
+                               bool refresh, bool usable, const char *refusal)
 {
-    json_auto_t *plan = plan_make(cluster);
     json_auto_t *changes = NULL;
     json_auto_t *status = NULL;
     enum error_code code;
@@ -199,29 +214,17 @@ static unsigned reconcile_spec(struct api_client *api, const struct cluster *clu
     return end_turn(api, cluster, status, code == ERR_OK ? SETTLE_MS : MAX(RETRY_MS, api->retry_after_ms));
 }
 
-static enum error_code check_spec(const struct cluster *cluster, struct error *err)
-{
-    json_auto_t *plan = plan_make(cluster);
-
-    return render_check(cluster, plan, err);
-}
-
-/* A spec that is refused must not stop repairs, so the last one that worked stands in for it. Of a Service's
- * template only the refused part is left out. */
+/* A spec that is refused must not stop repairs. */
 unsigned reconcile(struct api_client *api, const struct cluster *cluster, bool refresh)
 {
+    json_auto_t *plan = plan_make(cluster), *spec = NULL, *former_plan = NULL;
     struct cluster former = *cluster;
-    json_auto_t *spec = NULL;
-    struct error refusal, err;
-    bool usable;
+    struct error refusal;
 
-    if (check_spec(cluster, &refusal) == ERR_OK)
-        return reconcile_spec(api, cluster, refresh, true, "");
-    if (!cluster_proven(cluster))
-        return reconcile_spec(api, cluster, refresh, false, refusal.text);
-    former.spec = spec = render_spec_with(cluster->spec, cluster_proven(cluster));
-    json_object_del(spec, "serviceTemplates");
-    usable = check_spec(&former, &err) == ERR_OK;
-    object_put(spec, "serviceTemplates", json_incref(object_at(cluster->spec, "serviceTemplates")));
-    return reconcile_spec(api, &former, refresh, usable, refusal.text);
+    if (refusal_check(cluster, plan, &refusal) == ERR_OK)
+        return reconcile_spec(api, cluster, plan, refresh, true, "");
+    if (!(former.spec = spec = refusal_stand_in(cluster)))
+        return reconcile_spec(api, cluster, plan, refresh, false, refusal.text);
+    former_plan = plan_make(&former);
+    return reconcile_spec(api, &former, former_plan, refresh, true, refusal.text);
 }

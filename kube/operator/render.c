@@ -4,20 +4,16 @@
 #include <string.h>
 
 #include "common/base/text.h"
-#include "common/group/settings.h"
 #include "db/kind.h"
 #include "kube/api/client.h"
-#include "kube/api/sieve.h"
 #include "kube/operator/declarations.h"
 #include "kube/operator/egress.h"
 #include "kube/operator/extension.h"
 #include "kube/operator/objects.h"
 #include "kube/operator/plan.h"
 #include "kube/operator/template.h"
-#include "kube/pod/configure.h"
+#include "kube/pod/engine.h"
 #include "kube/tls.h"
-
-#define PLAN_WEIGHT_MAX (SIEVE_FIELD_MAX - 32 * 1024) /* the rest is for what a turn adds */
 
 /* The fields of the spec that restart pods. One that is added here must have no default in the schema. */
 #define TIMING "electionTimeout heartbeatInterval probeTimeout"
@@ -141,6 +137,7 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
     json_t *values =
         json_pack("{s:s s:s s:o s:O s:{s:{s:s}}}", "name", cluster->name, "namespace", cluster->namespace,
                   "spec", spec, "plan", plan, "selector", "matchLabels", KUBE_CLUSTER_LABEL, cluster->name);
+    char name[SERVICE_NAME_BYTES];
 
     object_put(values, "engine", describe_engine(engine_of(spec), plan));
     object_put(values, "defaultImage", object_at(spec, "image") ? NULL : json_true());
@@ -165,6 +162,8 @@ static json_t *make_values(const struct cluster *cluster, json_t *plan)
     add_families(values, cluster);
     if (object_flag(plan, "restore"))
         add_restore(values, spec);
+    object_put(spec, "masterService", json_string(cluster_service_name(cluster, true, name)));
+    object_put(spec, "slaveService", json_string(cluster_service_name(cluster, false, name)));
     json_object_update_missing_new(spec, fill_template("defaults", values));
     return values;
 }
@@ -311,30 +310,7 @@ static json_t *render_all(const struct cluster *cluster, json_t *plan, struct er
     return objects;
 }
 
-/* A plan that the cache cannot read would never be replaced. It will hold the proven choices, old and then new. */
-static enum error_code check_plan(const struct cluster *cluster, const json_t *bare, struct error *err)
-{
-    json_auto_t *plan = json_deep_copy(bare);
-    json_auto_t *text = NULL;
-    json_auto_t *field = NULL;
-    size_t weight;
-
-    declarations_plan(cluster, plan);
-    TRY(declarations_check(cluster, plan, err));
-    object_put(plan, "proven", json_pack("[O? o?]", cluster_proven(cluster), render_choices(cluster, plan)));
-    text = object_dump(plan);
-    field = object_dump(text);
-    weight = sieve_weigh(object_text(field, ""));
-    if (weight <= PLAN_WEIGHT_MAX)
-        return ERR_OK;
-    return error_set(
-        err, ERR_INVALID,
-        "the spec is %zu%% too large for the cluster's plan, which holds about 1,000 grants; declare "
-        "fewer in spec.accounts, or shorten spec.initSQL.text or spec.podTemplate",
-        weight * 100 / PLAN_WEIGHT_MAX - 99);
-}
-
-static enum error_code check_templates(const struct cluster *cluster, json_t *plan, struct error *err)
+enum error_code render_check_templates(const struct cluster *cluster, json_t *plan, struct error *err)
 {
     err->code = ERR_OK;
     if (object_at(cluster->spec, "podTemplate") || object_at(cluster->spec, "serviceTemplates"))
@@ -342,21 +318,9 @@ static enum error_code check_templates(const struct cluster *cluster, json_t *pl
     return err->code;
 }
 
-enum error_code render_check(const struct cluster *cluster, json_t *plan, struct error *err)
-{
-    if (snprintf(NULL, 0, KUBE_MEMBER_HOST ":7420", cluster->instances[INSTANCES_MAX - 1].name, cluster->name,
-                 cluster->namespace) >= GROUP_ADDRESS_BYTES)
-        return error_set(
-            err, ERR_INVALID,
-            "the name and the namespace together are too long for a member's address; choose a shorter name");
-    TRY(check_plan(cluster, plan, err));
-    TRY(check_templates(cluster, plan, err));
-    return configure_check(cluster->spec, err);
-}
-
 json_t *render_objects(const struct cluster *cluster, json_t *plan)
 {
-    struct error refusal; /* render_check tells it */
+    struct error refusal; /* render_check_templates tells it */
 
     return render_all(cluster, plan, &refusal);
 }

@@ -6,8 +6,8 @@
 
 #define SET_VOLUME_SIZE "spec.volumeClaimTemplates.0.spec.resources.requests.storage"
 
-/* `plan` is plan_make()'s. ERR_INVALID: no pod would start, for a reason that the schema cannot see. */
-enum error_code render_check(const struct cluster *cluster, json_t *plan, struct error *err);
+/* ERR_INVALID: a part of the user's templates is left out of the objects. */
+enum error_code render_check_templates(const struct cluster *cluster, json_t *plan, struct error *err);
 /* A new array, in the order of writing. A StatefulSet that exists keeps its volume size, which cannot change. */
 json_t *render_objects(const struct cluster *cluster, json_t *plan);
 /* New: those fields of the spec that restart pods, with programsImage filled in. */

@@ -37,14 +37,12 @@ static const char *find_service_trouble(const struct cluster *cluster, const jso
 
 bool troubles_in_service(const struct cluster *cluster, bool writers, char text[SENTENCE_BYTES])
 {
-    const char *suffix = writers ? "-primary" : "-replicas", *trouble;
-    const char *chosen = object_text(cluster->spec, writers ? "masterService" : "slaveService");
-    const json_t *service;
+    char name[SERVICE_NAME_BYTES];
+    const json_t *service =
+        json_object_get(object_at(cluster->objects, "Service"), cluster_service_name(cluster, writers, name));
+    const char *trouble;
     bool linked = true;
-    char name[2 * KUBE_NAME_BYTES];
 
-    snprintf(name, sizeof name, "%s%s", chosen[0] ? chosen : cluster->name, chosen[0] ? "" : suffix);
-    service = json_object_get(object_at(cluster->objects, "Service"), name);
     for (unsigned family = 0; family < cluster_family_count(cluster); family++)
         linked &= strcmp(object_label(cluster_slice(cluster, writers, family), SERVICE_LABEL), name) == 0;
     if (!service || !linked) {

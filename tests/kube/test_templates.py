@@ -2,7 +2,7 @@
 
 import pytest
 
-from kubebed import wait_for
+from kubebed import stays, wait_for
 from kubebed.api import holds
 
 pytestmark = pytest.mark.full
@@ -13,7 +13,8 @@ def test_templates_reach_pods_and_services(kube, space):
     """https://github.com/mariadb-operator/mariadb-operator/issues/46, https://github.com/cloudnative-pg/cloudnative-pg/issues/7868"""
     image = kube.server_image("mariadb")
     space.create("configmaps", {"metadata": {"name": "words"}, "data": {"hello": "world"}})
-    sidecar = {"name": "side", "image": image, "command": ["sh", "-c", "trap exit TERM; sleep infinity & wait"], "securityContext": RESTRICTED}
+    sidecar = {"name": "side", "image": image, "command": ["sh", "-c", "trap exit TERM; sleep infinity & wait"], "securityContext": RESTRICTED,
+               "readinessProbe": {"exec": {"command": ["test", "!", "-e", "/dev/shm/unready"]}, "periodSeconds": 3, "timeoutSeconds": 10}}
     database = {"name": "database", "env": [{"name": "GREETING", "value": "${name}"}], "readinessProbe": {"timeoutSeconds": 7},
                 "volumeMounts": [{"name": "words", "mountPath": "/words"}]}
     pod = {"volumes": [{"name": "words", "configMap": {"name": "words"}}], "containers": [sidecar, database]}
@@ -28,6 +29,10 @@ def test_templates_reach_pods_and_services(kube, space):
     assert [services["shop-" + role]["spec"]["type"] for role in ("primary", "replicas")] == ["NodePort", "ClusterIP"]
 
     before = db.incarnations()
+    db.change(serviceTemplates={"primary": {"spec": {"sessionAffinity": "ClientIp"}}})
+    db.wait_condition("UpToDate", "False", "ClientIp", 40)
+    space.delete("endpointslices", "shop-primary")
+    wait_for("repairs go on while Kubernetes refuses the Service", db.endpoints, 30, 0.5)
     db.change(serviceTemplates=None)
     wait_for("the annotation is gone", lambda: "internal" not in space.get("services", "shop-primary")["metadata"]["annotations"], 30, 0.5)
     assert space.get("services", "shop-primary")["spec"]["type"] == "ClusterIP"
@@ -48,6 +53,15 @@ def test_templates_reach_pods_and_services(kube, space):
     db.change(podTemplate={"spec": pod})
     db.verify(120)
     assert sum(now != before[name] for name, now in db.incarnations().items()) == 1
+
+    # https://github.com/zalando/postgres-operator/issues/1291
+    primary, epoch = db.primary(), db.epoch()
+    db.exec(primary, "touch", "/dev/shm/unready")
+    wait_for("the sidecar makes its pod unready", lambda: not holds(db.pods()[primary], "Ready"), 60, 0.5)
+    stays("the client writes", lambda: db.client.wait_write(10), 10)
+    db.exec(primary, "rm", "/dev/shm/unready")
+    db.verify(60)
+    assert not db.changes_since(epoch)
 
 
 def test_the_servers_client_runs_as_it_is_typed(space, engine):

@@ -123,3 +123,16 @@ def test_a_size_that_no_volume_has_is_taken_back(space):
         new = db.primary(but=old)
         wait_for("the log tells", lambda: logged(new + " has won the election") and logged("cannot reach %s.*partition" % old), 60, 1)
     db.verify()
+
+
+def test_a_refused_spec_stops_no_repair(space):
+    db = space.start("mariadb", replicas=1, tls={"enabled": False}, settings={"ssl": "OFF"})
+    before = db.incarnations()
+    db.change(tls={"enabled": True})
+    db.wait_condition("UpToDate", "False", "spec.settings.ssl clashes", 30)
+    space.delete("endpointslices", "shop-primary")
+    wait_for("the Service leads to the primary again", lambda: db.endpoints() == {db.address("shop-0")}, 60, 0.5)
+    db.check_rows()
+    db.change(tls={"enabled": False})
+    db.verify(60)
+    assert db.incarnations() == before

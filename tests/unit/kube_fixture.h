@@ -9,6 +9,7 @@
 #include "kube/operator/changes.h"
 #include "kube/operator/conditions.h"
 #include "kube/operator/plan.h"
+#include "kube/operator/refusal.h"
 #include "kube/operator/render.h"
 #include "kube/operator/secrets.h"
 

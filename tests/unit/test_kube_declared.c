@@ -342,7 +342,7 @@ static const char *check_spec(void)
     turn();
     cluster_read(&cluster);
     bare = plan_make(&cluster);
-    if (render_check(&cluster, bare, &err) == ERR_OK)
+    if (refusal_check(&cluster, bare, &err) == ERR_OK)
         err.text[0] = '\0';
     cluster_free(&cluster);
     return err.text;
@@ -379,6 +379,28 @@ static void test_every_accepted_plan_can_be_read(void)
                                         "grants", grants));
     }
     CU_ASSERT(json_array_size(accounts) > 10 && strstr(check_spec(), "declare fewer"));
+    end();
+}
+
+static void test_too_many_grants_stop_no_repair(void)
+{
+    json_auto_t *stand_in = NULL;
+
+    begin(3);
+    set(cluster.resource, "spec.application", "{'user': 'app', 'database': 'app'}");
+    set(cluster.resource, "spec.accounts",
+        "[{'name': 'web', 'grants': [{'database': 'd', 'access': 'read'}]}]");
+    pass_seconds(3);
+    for (int i = 0; i < 3000; i++)
+        json_array_append_new(object_at(cluster.resource, "spec.accounts.0.grants"),
+                              json_pack("{s:o s:s}", "database", json_sprintf("d%d", i), "access", "read"));
+    cluster_read(&cluster);
+    CU_ASSERT(refusal_check(&cluster, plan, &(struct error){0}) == ERR_INVALID);
+    stand_in = refusal_stand_in(&cluster);
+    CU_ASSERT(stand_in &&
+              json_equal(object_at(stand_in, "accounts"), object_at(cluster.plan, "declared.accounts")));
+    CU_ASSERT_EQUAL(json_array_size(object_at(stand_in, "accounts.0.grants")), 1);
+    cluster_free(&cluster);
     end();
 }
 
@@ -420,6 +442,7 @@ int main(void)
     CU_add_test(suite, "the operator passes it on", test_the_operator_passes_it_on);
     CU_add_test(suite, "initSQL is for new clusters", test_init_sql_is_for_new_clusters);
     CU_add_test(suite, "every accepted plan can be read", test_every_accepted_plan_can_be_read);
+    CU_add_test(suite, "too many grants stop no repair", test_too_many_grants_stop_no_repair);
     CU_add_test(suite, "initSQL must reach the replicas", test_init_sql_must_reach_the_replicas);
     CU_basic_set_mode(CU_BRM_VERBOSE);
     CU_basic_run_tests();

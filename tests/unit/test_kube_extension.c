@@ -23,7 +23,7 @@ static const char *refusal_of(const char *field, const char *value)
     set(object_at(cluster.resource, "spec"), field, value);
     cluster_read(&cluster);
     bare = plan_make(&cluster);
-    if (render_check(&cluster, bare, &err) == ERR_OK)
+    if (refusal_check(&cluster, bare, &err) == ERR_OK)
         err.text[0] = '\0';
     cluster_free(&cluster);
     return err.text;
