@@ -118,7 +118,7 @@ static void choose_transport(const json_t *spec, struct text *options)
 }
 
 /* `address` NULL: by the socket. The servers resolve no names, so they have no host cache, and failures never block
- * the address (max_connect_errors). */
+ * the address (max_connect_errors). ERR_INVALID: the login works, but its session is read-only. */
 static enum error_code try_login(const json_t *spec, const char *address, const char *password,
                                  struct error *err)
 {
@@ -126,25 +126,37 @@ static enum error_code try_login(const json_t *spec, const char *address, const 
     const char *user = object_text(spec, "application.user"),
                *database = object_text(spec, "application.database");
     struct text login = {0};
+    struct pod_job job = {0};
+    const char *setting = "transaction_read_only";
     enum error_code code;
 
     pod_server_login(user, password, &login);
     if (address)
         choose_transport(spec, &login);
     if (engine == &db_postgresql) {
+        setting = "default_transaction_read_only";
         setenv("PGPASSWORD", password, 1);
         setenv("PGDATABASE", database, 1); /* as an argument it could be a connection string */
-        code = run_client(&(struct pod_job){0},
-                          ARGV(engine->client, "-Xw", "-h", address ?: KUBE_RUN, "-U", user, "-c", "SELECT"),
+        code = run_client(&job,
+                          ARGV(engine->client, "-XwAt", "-h", address ?: KUBE_RUN, "-U", user, "-c",
+                               "SHOW default_transaction_read_only"),
                           err);
     } else {
         configure_option("database", database, &login);
         if (address)
             text_add(&login, "protocol = tcp\nhost = %s\nport = 3306\n", address);
-        code = run_client(&(struct pod_job){.file = login.data},
-                          ARGV(engine->client, "--defaults-file=" JOB_FILE, "-e", "DO 0"), err);
+        job.file = login.data;
+        code = run_client(
+            &job,
+            ARGV(engine->client, "--defaults-file=" JOB_FILE, "-Ne", "SHOW VARIABLES LIKE 't%read_only'"),
+            err);
     }
     text_free(&login);
+    if (code == ERR_OK && (strcmp(job.output.last, "on") == 0 || text_ends_with(job.output.last, "ON")))
+        return error_set(
+            err, ERR_INVALID,
+            "the application cannot write, because its sessions start read-only; turn %s off for it",
+            setting);
     return code == ERR_OK ? code : error_prefix(err, "the application cannot log in");
 }
 
@@ -195,8 +207,10 @@ static enum error_code repair_login(const json_t *spec, const char *password, st
 /* If the socket takes the password, the account is right, and something else shuts the network out. */
 static enum error_code ensure_login(const struct kube_pod *pod, const char *password, struct error *err)
 {
-    if (try_login(pod->spec, pod->address, password, err) == ERR_OK)
-        return ERR_OK;
+    enum error_code code = try_login(pod->spec, pod->address, password, err);
+
+    if (code == ERR_OK || code == ERR_INVALID)
+        return code;
     if (try_login(pod->spec, NULL, password, err) != ERR_OK)
         TRY(repair_login(pod->spec, password, err));
     return try_login(pod->spec, pod->address, password, err);

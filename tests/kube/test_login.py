@@ -42,6 +42,14 @@ def test_a_server_that_takes_the_login_only_on_its_socket(space, engine):
     shut_out_the_network(db, primary, False)
     wait_for("the notes are gone", lambda: not notes(db), 60, 0.5)
 
+    # A login is not enough.
+    read_only = "ALTER DATABASE app SET default_transaction_read_only = %s" if engine == "postgresql" else "SET GLOBAL transaction_read_only = %s"
+    as_superuser(db, primary, read_only % "ON")
+    db.wait_condition("Ready", "False", "its sessions start read-only", 40)
+    as_superuser(db, primary, read_only % "OFF")
+    db.wait_condition("Ready", timeout_s=60)
+    wait_for("the notes are gone", lambda: not notes(db), 60, 0.5)
+
     # A password that the primary has not set is no fault of the replica.
     space.patch("secrets", "shop-app", {"stringData": {"password": "new"}})
     space.patch("pods", replica, {"metadata": {"annotations": {"touched": "yes"}}})  # or the kubelet takes a minute
