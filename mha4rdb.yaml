@@ -1424,9 +1424,12 @@ spec:
     resourceRules:
       - {apiGroups: [discovery.k8s.io], apiVersions: [v1], resources: [endpointslices], operations: [UPDATE]}
   matchConditions:
+    # The pods' account can pass its Role on to any other, so only the right to patch all slices is above this policy.
     - name: by-a-clusters-pods
       expression: >-
-        request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':') && request.userInfo.username.endsWith('-mha4rdb')
+        request.userInfo.username.startsWith('system:serviceaccount:' + request.namespace + ':') && request.userInfo.username.endsWith('-mha4rdb') ||
+        oldObject.metadata.?labels[?'endpointslice.kubernetes.io/managed-by'].orValue('') == 'mha4rdb.io' &&
+        !authorizer.group('discovery.k8s.io').resource('endpointslices').namespace(request.namespace).check('patch').allowed()
   variables:
     - {name: cluster, expression: "oldObject.metadata.?labels[?'mha4rdb.io/cluster'].orValue('')"}
     - {name: endpoints, expression: "has(object.endpoints) && object.endpoints != null ? object.endpoints : []"}

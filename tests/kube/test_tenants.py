@@ -38,9 +38,9 @@ def test_the_policy_needs_no_rights_that_the_release_did_not_need(kube, values, 
 
 
 def test_the_pods_account_writes_only_what_a_primary_would(kube, space):
-    def refusal(patch, slice="shop-primary", place=space):
+    def refusal(patch, slice="shop-primary", place=space, account="shop-mha4rdb"):
         result = place.kubectl("patch", "endpointslice", slice, "--dry-run=server", "--type=merge", "-p", json.dumps(patch),
-                               "--as", "system:serviceaccount:%s:shop-mha4rdb" % place.name, check=False)
+                               "--as", "system:serviceaccount:%s:%s" % (place.name, account), check=False)
         return result.stderr if result.returncode else ""
 
     def endpoints(*addresses, count=1, **more):
@@ -50,7 +50,7 @@ def test_the_pods_account_writes_only_what_a_primary_would(kube, space):
     def labelled(value, key="kubernetes.io/service-name"):
         return {"metadata": {"labels": {key: value}}}
 
-    space.database("mariadb", replicas=1, **NOWHERE)
+    db = space.database("mariadb", replicas=1, **NOWHERE)
     wait_for("it has its objects", lambda: space.get("statefulsets", "shop"), 60, 0.3)
     assert not refusal(labelled("taken"))
     with admission_policy(space, podNetworks=["192.0.2.0/24", "2001:db8::/64"]), Space(kube) as other:
@@ -71,6 +71,11 @@ def test_the_pods_account_writes_only_what_a_primary_would(kube, space):
             (endpoints("198.51.100.7"), "podNetworks"),
         ]:
             assert words in refusal(patch), patch
+
+        space.kubectl("create", "rolebinding", "passed-on", "--role=shop-mha4rdb", "--serviceaccount=%s:default" % space.name)
+        wait_for("another account with that Role is refused", lambda: "only that cluster's" in refusal(labelled("taken"), account="default"), 10, 0.5)
+        db.change(slaveService="readers")
+        wait_for("the operator is not", lambda: "readers" in space.get("endpointslices", "shop-replicas")["metadata"]["labels"].values(), 30, 0.5)
 
         for kind, name in (("roles", "shop-mha4rdb"), ("endpointslices", "shop-primary")):
             thing = space.get(kind, name)
