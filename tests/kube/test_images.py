@@ -1,5 +1,6 @@
 """What PostgreSQL meets in real images and on real nodes: BusyBox, huge pages, another C library, another user."""
 
+import contextlib
 import re
 
 import pytest
@@ -33,3 +34,18 @@ def test_what_an_image_or_a_node_can_do_to_postgresql(kube, space):
     db.wait_condition("UpToDate", "False", "belongs to user 999, but the pod runs as user 1000; set spec.podSecurityContext.runAsUser to 999", 90)
     db.change(podSecurityContext={"runAsUser": 999})
     db.verify(150)
+
+
+@pytest.mark.parametrize("image", ["postgresql15", "postgresql"])
+def test_initdb_asks_for_no_huge_pages(kube, space, image):
+    """On a node that has some, a pod without a limit for them would die of SIGBUS. The file is initdb's only while that runs."""
+    def settings():
+        with contextlib.suppress(OSError):
+            return "".join(path.read_text() for path in volume.glob("*/postgresql.conf"))
+
+    db = space.database("postgresql", replicas=1, image=kube.server_image(image))
+    volume = space.volume("data-shop-0")
+    wait_for("initdb's server has none", lambda: re.search(r"(?m)^huge_pages = '?off", settings() or ""), 90, 0.02)
+    db.wait_healthy()
+    db.write()
+    db.verify(60)

@@ -17,7 +17,7 @@ PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 DEBIAN = "base-files bash dash coreutils diffutils findutils grep gzip hostname libc-bin mawk sed tar tzdata util-linux"
 ORACLE_LINUX = "base-files bash coreutils findutils gawk grep gzip sed tar tzdata"  # no util-linux, diffutils, procps, hostname or dash
 NAMES = {"mariadb": "localhost/mariadb:11.8", "mysql": "localhost/mysql:8.4", "postgresql": "localhost/postgres:17",
-         "alpine": "localhost/postgres:17-alpine"}
+         "alpine": "localhost/postgres:17-alpine", "postgresql15": "localhost/postgres:15"}
 LEFT_OUT = "./dev/* ./usr/share/doc ./usr/share/man ./usr/share/locale ./var/cache/* ./opt/mysql/include *.a libLLVM* libz3* llvmjit* bitcode"
 OCI = "application/vnd.oci.image."
 
@@ -113,6 +113,12 @@ def _like_postgres(root):
             "Volumes": {"/var/lib/postgresql/data": {}}}
 
 
+def _like_postgres15(root):
+    """Its initdb takes no settings."""
+    _unpack(root, "bookworm", DEBIAN + " postgresql-15", "postgres")
+    return {"Env": [PATH + ":/usr/lib/postgresql/15/bin", "LANG=C.UTF-8"], "StopSignal": "SIGINT"}
+
+
 def _like_alpine(root):
     """Only its BusyBox, for which it is refused."""
     _unpack(root, "trixie", "base-files busybox-static", "postgres")
@@ -123,7 +129,7 @@ def _like_alpine(root):
 
 def server(name):
     """One of NAMES."""
-    make = {"mariadb": _like_mariadb, "mysql": _like_mysql, "postgresql": _like_postgres, "alpine": _like_alpine}[name]
+    make = {"mariadb": _like_mariadb, "mysql": _like_mysql, "postgresql": _like_postgres, "alpine": _like_alpine, "postgresql15": _like_postgres15}[name]
     recipe = repr((DEBIAN, ORACLE_LINUX, LEFT_OUT, inspect.getsource(_unpack), inspect.getsource(make)))
     return tools.cached(name, hashlib.sha256(recipe.encode()).hexdigest(), lambda folder: _pack(folder, make(folder / "root"))) / "image.tar"
 
