@@ -25,6 +25,7 @@ monitoring:
   podMonitor: false
   interval: 5s
   # A PrometheusRule with the alerts of mha4rdb-metrics(7), apart from those in withoutAlerts, such as [Mha4rdbNoSuccessor].
+  # They fire only for pods that are scraped as the job "mha4rdb", as they are with podMonitor.
   alerts: false
   withoutAlerts: []
   # What your Prometheus selects these two by, such as {release: kube-prometheus-stack}, and where it looks; by default they are beside the operator.
