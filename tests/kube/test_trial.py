@@ -126,7 +126,9 @@ def test_a_size_that_no_volume_has_is_taken_back(space):
 
 
 def test_a_refused_spec_stops_no_repair(space):
-    db = space.start("mariadb", replicas=1, tls={"enabled": False}, settings={"ssl": "OFF"})
+    space.shared_claim("backups")
+    db = space.start("mariadb", replicas=1, tls={"enabled": False}, settings={"ssl": "OFF"}, backup={"claimName": "backups"})
+    db.wait_condition("BackedUp", timeout_s=60)
     before = db.incarnations()
     db.change(tls={"enabled": True})
     db.wait_condition("UpToDate", "False", "spec.settings.ssl clashes", 30)
