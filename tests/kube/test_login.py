@@ -26,7 +26,7 @@ def shut_out_the_network(db, pod, shut):
 
 
 def test_a_server_that_takes_the_login_only_on_its_socket(space, engine):
-    db = space.database(engine, replicas=2)
+    db = space.database(engine, replicas=2, tls={"enabled": engine == "postgresql"})  # with TLS, the others' setting shuts nobody out
     db.wait_healthy()
     primary, (replica,), cause = db.primary(), db.replicas(), "rejects connection" if engine == "postgresql" else "insecure transport"
     if engine == "mysql":  # empties the cache of caching_sha2_password
