@@ -14,6 +14,8 @@
 #define POD_INIT_FILE KUBE_ETC "/init.sql"
 #define POD_PLUGINS KUBE_ETC "/plugin"
 #define POD_MYSQL_SOCKET KUBE_RUN "/mysqld.sock"
+/* A line for an option file. From 11.4 on, MariaDB's clients would refuse a server without TLS, even on its socket. */
+#define POD_TRUST_SOCKET "loose-disable-ssl-verify-server-cert\n"
 #define POD_COPY_USER "mha4rdb-copy" /* mariadb-backup's account; POD_MYSQL_OPTIONS has its password */
 #define POD_TERMINATION_LOG "/dev/termination-log"
 

@@ -56,8 +56,7 @@ enum error_code pod_server_before_start(const struct db_profile *engine, struct 
 
 void pod_server_login(const char *user, const char *password, struct text *out)
 {
-    /* From 11.4 on, MariaDB's clients would refuse a server without TLS, even on its socket. */
-    text_add(out, "[client-mariadb]\nloose-disable-ssl-verify-server-cert\n");
+    text_add(out, "[client-mariadb]\n" POD_TRUST_SOCKET);
     text_add(out, "[client]\nsocket = " POD_MYSQL_SOCKET "\ndefault-character-set = utf8mb4\n");
     configure_option("user", user, out);
     configure_option("password", password, out);
