@@ -35,6 +35,9 @@ def test_roles_and_a_kms_key_on_mariadb(space, cloud):
     def signers():
         return {(request.source, request.account) for request in cloud.requests}
 
+    def has_role():
+        return space.get("serviceaccounts", "shop-mha4rdb")["metadata"]["annotations"].get(ANNOTATION) == ROLE
+
     role = in_bucket(cloud, useServiceAccount=True)
     db = space.database("mariadb", replicas=1, backup=role, podTemplate=cloud.injected(None))
     db.wait_condition("BackedUp", "False", "created without a cloud role", 120)
@@ -44,8 +47,11 @@ def test_roles_and_a_kms_key_on_mariadb(space, cloud):
     pods = db.incarnations()
     db.wait_healthy(90)
     db.change(serviceAccountAnnotations={ANNOTATION: ROLE}, podTemplate=cloud.injected("sts"))
+    wait_for("the account has the role", has_role, 60, 0.1)
+    assert db.incarnations() == pods
     db.wait_condition("BackedUp", "False", "Not authorized to perform sts:AssumeRoleWithWebIdentity", 120)
-    assert space.get("serviceaccounts", "shop-mha4rdb")["metadata"]["annotations"][ANNOTATION] == ROLE and db.incarnations() != pods
+    db.wait_healthy(90)
+    assert has_role() and db.incarnations() != pods
     cloud.trusted.add("shop-mha4rdb")
     add(db, 1)
     backed_up(db)
