@@ -315,3 +315,14 @@ def test_tls_is_switched_on_and_off(space, engine):
         assert not space.get("configmaps", "shop-ca") and not replication_verifies(plain)
     assert "failover" not in plain.changes_since(epoch)
     assert not [event["message"] for event in plain.events() if event["reason"] == "TrialFailed" or "no replica can follow" in event["message"]]
+
+
+def test_galera_gives_up_tls_when_it_is_created_again(space):
+    db = space.start("galera")
+    space.delete(db.kind, "shop")
+    wait_for("its pods and Services are gone", lambda: not db.pods() and not space.list("services"), 180, 0.5)
+    db.client.stop()
+    space.database("galera", tls={"enabled": False}).wait_healthy()
+    db.write()
+    db.verify()
+    assert not replication_verifies(db)
