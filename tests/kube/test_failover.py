@@ -45,7 +45,8 @@ def test_what_a_new_cluster_offers(space, engine):
 
     account = db.account()
     assert (account["username"], account["database"]) == ("till", "orders")
-    assert db.exec(primary, "getent", "hosts", account["host"]).split()[0] == db.service()
+    assert account["host"] == "mysql-master.%s.svc" % space.name
+    db.exec(primary, "bash", "-c", 'exec 3<>"/dev/tcp/$0/$1"', account["host"], account["port"])
     assert db.setting("max_connections") == "77"
     with pytest.raises(SQL_ERRORS, match="denied"):
         db.sql("CREATE DATABASE other")
