@@ -79,7 +79,7 @@ def test_the_primary_dies_while_the_pods_have_revoked_tokens(space, programs):
     old, pods = db.primary(), db.incarnations()
     with space.without_operator():
         space.delete("serviceaccounts", "shop-mha4rdb")
-        wait_for("the primary is locked out", lambda: "Unauthorized" in space.log(old), 40, 0.5)
+        wait_for("all pods are locked out", lambda: all("Unauthorized" in space.log(pod) for pod in pods), 75, 0.5)
         if programs == "today":
             space.send(signal.SIGKILL, [pid for pod in pods for pid in db.reporter(pod)])
         db.kill_server(old)
