@@ -17,7 +17,7 @@ PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 DEBIAN = "base-files bash dash coreutils diffutils findutils grep gzip hostname libc-bin mawk sed tar tzdata util-linux"
 ORACLE_LINUX = "base-files bash coreutils findutils gawk grep gzip sed tar tzdata"  # no util-linux, diffutils, procps, hostname or dash
 NAMES = {"mariadb": "localhost/mariadb:11.8", "mysql": "localhost/mysql:8.4", "postgresql": "localhost/postgres:17",
-         "alpine": "localhost/postgres:17-alpine", "postgresql15": "localhost/postgres:15"}
+         "alpine": "localhost/postgres:17-alpine", "postgresql15": "localhost/postgres:15-bookworm"}
 LEFT_OUT = "./dev/* ./usr/share/doc ./usr/share/man ./usr/share/locale ./var/cache/* ./opt/mysql/include *.a libLLVM* libz3* llvmjit* bitcode"
 OCI = "application/vnd.oci.image."
 
