@@ -4,7 +4,7 @@
 #ifndef MHA_KUBE_OPERATOR_DECLARATIONS_H
 #define MHA_KUBE_OPERATOR_DECLARATIONS_H
 
-#include "kube/operator/progress.h"
+#include "kube/operator/verdict.h"
 
 /* Adds `declared` and `initSQL` (contract.h) to a new plan. */
 void declarations_plan(const struct cluster *cluster, json_t *plan);

@@ -13,22 +13,6 @@
 #define FAILURE_S 30
 #define STANDSTILL_MINUTES 10 /* as for a Deployment; a pod may be waiting for a new node */
 
-struct verdict verdict_of(const char *status, const char *reason, const char *message)
-{
-    struct verdict verdict = {.status = status, .reason = reason};
-
-    snprintf(verdict.message, sizeof verdict.message, "%s", message);
-    return verdict;
-}
-
-struct verdict verdict_for_user(const char *reason, const char *message)
-{
-    struct verdict verdict = verdict_of("False", reason, message);
-
-    verdict.needs_user = true;
-    return verdict;
-}
-
 static bool is_true(const struct verdict *verdict)
 {
     return strcmp(verdict->status, "True") == 0;

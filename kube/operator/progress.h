@@ -5,20 +5,11 @@
 #define MHA_KUBE_OPERATOR_PROGRESS_H
 
 #include "kube/operator/next.h"
-
-struct verdict {
-    const char *status, *reason;
-    char message[SENTENCE_BYTES];
-    bool needs_user; /* it will not pass by itself */
-};
+#include "kube/operator/verdict.h"
 
 struct progress {
     struct verdict reconciling, stalled;
 };
-
-struct verdict verdict_of(const char *status, const char *reason, const char *message);
-/* False, and `needs_user`. */
-struct verdict verdict_for_user(const char *reason, const char *message);
 
 /* Once in each turn. */
 struct progress progress_judge(const struct cluster *cluster, const json_t *plan, const struct next *next,
