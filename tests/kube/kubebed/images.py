@@ -129,7 +129,8 @@ def _like_alpine(root):
 
 def server(name):
     """One of NAMES."""
-    make = {"mariadb": _like_mariadb, "mysql": _like_mysql, "postgresql": _like_postgres, "alpine": _like_alpine, "postgresql15": _like_postgres15}[name]
+    make = {"mariadb": _like_mariadb, "mysql": _like_mysql, "postgresql": _like_postgres, "alpine": _like_alpine,
+            "postgresql15": _like_postgres15}[name]
     recipe = repr((DEBIAN, ORACLE_LINUX, LEFT_OUT, inspect.getsource(_unpack), inspect.getsource(make)))
     return tools.cached(name, hashlib.sha256(recipe.encode()).hexdigest(), lambda folder: _pack(folder, make(folder / "root"))) / "image.tar"
 
