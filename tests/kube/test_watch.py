@@ -98,7 +98,7 @@ def test_it_lists_again_only_after_410_and_waits_as_it_is_told(server):
 
 def test_a_new_cluster_has_no_turn_until_its_claims_are_listed(server):
     def turns():
-        return server.seen("get", "shop-plan")
+        return [each for each in list(server.requests) if each.verb == "get" and each.kind.startswith("shop")]
 
     server.refusals["list", "persistentvolumeclaims"] = [(429, 4)]
     server.events["databaseclusters"].put({"type": "ADDED", "object": {
