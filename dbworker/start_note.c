@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,6 +16,8 @@
 #define TEXT_BYTES 128
 
 static pthread_mutex_t saving = PTHREAD_MUTEX_INITIALIZER;
+static _Atomic uint64_t copies;
+static uint64_t newest_copy; /* that was to be written; under `saving` */
 
 /* Whether the server has let in the agent that keeps its notes beside `lock_path`. */
 static bool has_let_the_agent_in(const char *lock_path)
@@ -60,17 +63,19 @@ bool start_note_open(struct start_note *note, const char *lock_path)
     return true;
 }
 
-bool start_note_save(const struct start_note *note, bool wait)
+struct start_note start_note_copy(const struct start_note *note)
+{
+    struct start_note copy = *note;
+
+    copy.copy = ++copies;
+    return copy;
+}
+
+static bool write_start_note(const struct start_note *note)
 {
     char text[TEXT_BYTES];
     bool saved;
 
-    if (!note->path[0])
-        return false;
-    if (!wait && pthread_mutex_trylock(&saving) != 0)
-        return false; /* its disk hangs, say */
-    if (wait)
-        pthread_mutex_lock(&saving);
     snprintf(text, sizeof text, "v1 %u %u %" PRIx64 " %" PRIu64 " %u %u %d\n", (unsigned)note->ours,
              (unsigned)note->complete, note->incarnation, note->epoch, (unsigned)note->boots,
              (unsigned)note->killed, note->pid);
@@ -80,6 +85,24 @@ bool start_note_save(const struct start_note *note, bool wait)
                     "the database is writable",
                     note->path, strerror(errno));
         unlink(note->path);
+    }
+    return saved;
+}
+
+bool start_note_save(const struct start_note *note, bool wait)
+{
+    uint64_t copy = note->copy ? note->copy : ++copies;
+    bool saved = true;
+
+    if (!note->path[0])
+        return false;
+    if (!wait && pthread_mutex_trylock(&saving) != 0)
+        return false; /* its disk hangs, say */
+    if (wait)
+        pthread_mutex_lock(&saving);
+    if (copy > newest_copy) {
+        newest_copy = copy;
+        saved = write_start_note(note);
     }
     pthread_mutex_unlock(&saving);
     return saved;

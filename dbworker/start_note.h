@@ -36,11 +36,14 @@ struct start_note {
     enum server_boots boots; /* how a start was seen last */
     bool killed;             /* because it refused our login and might have been open; done only once */
     int pid;                 /* of the one that ran last, if it works in child processes; 0: not known */
+    uint64_t copy;           /* its number, if start_note_copy() made it; not saved */
 };
 
 /* Reads what an earlier worker left beside `lock_path` (NULL: none is kept). false: nothing, and what is
  * known is to be saved soon. */
 bool start_note_open(struct start_note *note, const char *lock_path);
+/* For another thread to save. Threads may get to that in any order, so a copy never replaces a later one. */
+struct start_note start_note_copy(const struct start_note *note);
 /* From any thread; may wait for a disk, and `wait`s for another one that saves. false: it is not saved. Where
  * it cannot be written that is logged, and there is none. */
 bool start_note_save(const struct start_note *note, bool wait);

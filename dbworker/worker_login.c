@@ -63,7 +63,8 @@ static bool starts_are_saved(const struct worker *worker)
 
 struct start_note worker_starts_to_save(struct worker *worker)
 {
-    return worker->login->starts_saved = worker->starts;
+    worker->login->starts_saved = worker->starts;
+    return start_note_copy(&worker->starts);
 }
 
 void worker_save_starts_soon(struct worker *worker)

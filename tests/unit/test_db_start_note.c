@@ -52,6 +52,33 @@ static void test_over_a_restart(void)
     CU_ASSERT_FALSE(later.complete || start_note_save(&later, true));
 }
 
+/* Or else the next worker would take an open server for a closed one. */
+static void test_a_late_thread_does_not_undo_an_opening(void)
+{
+    char lock[64];
+    struct start_note note, closed, opened, later;
+
+    snprintf(lock, sizeof lock, "%s/lock", dir);
+    start_note_open(&note, lock);
+    note.ours = note.complete = true;
+    closed = start_note_copy(&note);
+    note.incarnation = 7;
+    note.epoch = 3;
+    opened = start_note_copy(&note);
+    CU_ASSERT_TRUE(start_note_save(&opened, true));
+    CU_ASSERT_TRUE(start_note_save(&closed, true));
+    start_note_open(&later, lock);
+    CU_ASSERT_EQUAL(start_note_judge(&later, 7), START_OPENED);
+
+    opened = start_note_copy(&note);
+    note.epoch = 0;
+    CU_ASSERT_TRUE(start_note_save(&note, false)); /* as at the worker's exit */
+    CU_ASSERT_TRUE(start_note_save(&opened, true));
+    start_note_open(&later, lock);
+    CU_ASSERT_EQUAL(start_note_judge(&later, 7), START_CLOSED);
+    unlink(note.path);
+}
+
 /* An earlier release left no note, or another one; its agent's own tells whether the server has let it in. */
 static void test_whose_it_was_before(void)
 {
@@ -93,6 +120,7 @@ int main(void)
     suite = CU_add_suite("db: start note", NULL, NULL);
     CU_add_test(suite, "verdicts", test_verdicts);
     CU_add_test(suite, "over a restart", test_over_a_restart);
+    CU_add_test(suite, "a late thread does not undo an opening", test_a_late_thread_does_not_undo_an_opening);
     CU_add_test(suite, "whose it was before", test_whose_it_was_before);
     CU_basic_run_tests();
     failures = CU_get_number_of_failures();
