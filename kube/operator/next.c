@@ -200,7 +200,7 @@ static bool may_update(const struct cluster *cluster, const json_t *plan, const 
 static bool update_pods(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
     const struct instance *primary = cluster_primary(cluster);
-    const struct instance *subject = trial_subject(cluster, plan);
+    const struct instance *subject = trial_subject(cluster, plan), *obstacle;
     unsigned outdated = 0;
 
     EACH_INSTANCE (instance, cluster) {
@@ -213,10 +213,12 @@ static bool update_pods(const struct cluster *cluster, const json_t *plan, struc
         may_update(cluster, plan, primary))
         return choose_step(out, NEXT_SWITCHOVER, NULL, "Updating", "moving the primary away from %s",
                            primary->name);
-    if (trial_needs_primary_first(cluster, plan) && !object_is_terminating(primary->pod) &&
-        all_others_vote(cluster, primary) && !component_needs(cluster, primary)) {
-        choose_step(out, NEXT_RESTART, primary, "Updating",
-                    "restarting the primary %s first, because no replica can follow it", primary->name);
+    obstacle = trial_obstacle(cluster, plan);
+    if (obstacle && !object_is_terminating(obstacle->pod) && all_others_vote(cluster, obstacle)) {
+        choose_step(out, NEXT_RESTART, obstacle, "Updating",
+                    obstacle == primary ? "restarting the primary %s first, because no replica can follow it"
+                                        : "restarting %s first, because copies from it fail",
+                    obstacle->name);
         out->despite_budget = true;
         return true;
     }

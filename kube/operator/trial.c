@@ -184,17 +184,16 @@ void trial_note_restart(const struct cluster *cluster, json_t *plan, const struc
 }
 
 /* A restart with the same choices cures nothing. The operator of 0.3.0 did not name them on its pods. */
-static bool may_be_the_cause(const struct cluster *cluster, const json_t *plan,
-                             const struct instance *primary)
+static bool may_be_the_cause(const struct cluster *cluster, const json_t *plan, const struct instance *source)
 {
     json_auto_t *name = trial_name(cluster, plan);
-    const char *own = object_annotation(primary->pod, KUBE_CHOICES);
+    const char *own = object_annotation(source->pod, KUBE_CHOICES);
 
     return own[0] ? !object_is(name, "", own)
-                  : render_is_outdated(cluster, plan, primary) && standing_is_troubled(primary);
+                  : render_is_outdated(cluster, plan, source) && standing_is_troubled(source);
 }
 
-/* Or else the new spec may be what keeps the replica away, and would break the primary too. */
+/* Or else the new spec may be what keeps the replica away, and would break its source too. */
 static bool is_trusted(const struct cluster *cluster, const json_t *plan)
 {
     json_auto_t *name = trial_name(cluster, plan);
@@ -208,19 +207,31 @@ static bool is_trusted(const struct cluster *cluster, const json_t *plan)
     return !trial_is_open(cluster, plan) || json_equal(name, object_at(plan, "provenBefore"));
 }
 
-bool trial_needs_primary_first(const struct cluster *cluster, const json_t *plan)
+const struct instance *trial_obstacle(const struct cluster *cluster, const json_t *plan)
 {
-    const struct instance *primary = cluster_primary(cluster);
-    bool disconnected = false;
+    const struct instance *primary = cluster_primary(cluster), *donor = NULL;
+    bool followed = false, disconnected = false, uncopied = false, coming = false;
 
-    if (!primary || !may_be_the_cause(cluster, plan, primary))
-        return false;
     EACH_INSTANCE (instance, cluster) {
-        if (instance != primary && !instance->arbiter && instance_is_well(instance))
-            return false;
-        disconnected = disconnected || (has_new_spec(cluster, plan, instance) &&
-                                        standing_of(cluster, instance) == STANDING_DISCONNECTED &&
-                                        standing_age_s(cluster, instance) >= PATIENCE_S);
+        if (instance == primary || instance->arbiter || !instance_is_planned(instance, plan))
+            continue;
+        if (instance_is_well(instance) && !object_is_terminating(instance->pod)) {
+            followed = true;
+            donor = may_be_the_cause(cluster, plan, instance) ? instance : donor;
+        } else if (!has_new_spec(cluster, plan, instance)) {
+            coming = coming || is_being_replaced(standing_of(cluster, instance));
+        } else if (object_flag(instance->member, "copiesFail")) {
+            uncopied = true;
+        } else {
+            coming = true; /* it may be the donor that helps */
+            disconnected = disconnected || (standing_of(cluster, instance) == STANDING_DISCONNECTED &&
+                                            standing_age_s(cluster, instance) >= PATIENCE_S);
+        }
     }
-    return disconnected && is_trusted(cluster, plan);
+    uncopied = uncopied && !coming;
+    if (!primary || !is_trusted(cluster, plan))
+        return NULL;
+    if (followed)
+        return uncopied ? donor : NULL;
+    return (disconnected || uncopied) && may_be_the_cause(cluster, plan, primary) ? primary : NULL;
 }

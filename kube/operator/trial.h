@@ -24,7 +24,8 @@ bool trial_is_open(const struct cluster *cluster, const json_t *plan);
 const struct instance *trial_subject(const struct cluster *cluster, const json_t *plan);
 /* Whether a new pod in that one's place would have another spec, and may have it now. */
 bool trial_wants_restart(const struct cluster *cluster, const json_t *plan, const struct instance *instance);
-/* No replica can follow the primary as long as that has its old spec, so waiting for them would never end. */
-bool trial_needs_primary_first(const struct cluster *cluster, const json_t *plan);
+/* A pod whose old spec keeps others from following or copying it, so that waiting for them would never end. NULL:
+ * none. It is the primary only if no replica is well. */
+const struct instance *trial_obstacle(const struct cluster *cluster, const json_t *plan);
 
 #endif

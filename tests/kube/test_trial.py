@@ -100,6 +100,26 @@ def test_a_setting_that_shuts_everybody_out_is_taken_back(space):
     assert any("first, because no replica can follow it" in event["message"] for event in db.events())
 
 
+@pytest.mark.parametrize("server", ["galera", "mariadb"])
+def test_a_spec_that_breaks_copies_is_taken_back(space, server):
+    """It passes its trial, for which no copy is needed. Once a volume is lost, the donors' spec is what matters."""
+    space.create("configmaps", {"metadata": {"name": "tool"}, "data": {"broken": "#!/bin/sh\necho 'Illegal instruction' >&2\nexit 132\n"}})
+    db = space.start(server)
+    before = db.incarnations()
+    db.change(podTemplate={"spec": {
+        "volumes": [{"name": "tool", "configMap": {"name": "tool", "defaultMode": 0o755}}],
+        "containers": [{"name": "database", "volumeMounts": [{"name": "tool", "subPath": "broken", "mountPath": "/usr/bin/mariadb-backup"}]}]}})
+    wait_for("all have it", lambda: set(db.pods()) <= set(replaced(db, before)), 300, 0.5)
+    db.wait_condition("UpToDate")
+    empty = db.replicas()[0]
+    db.lose_volumes(empty)
+    db.wait_condition("Redundant", "False", "Illegal instruction")
+
+    db.change(podTemplate=None)
+    db.verify(400)
+    assert any("first, because copies from it fail" in event["message"] for event in db.events())
+
+
 def test_a_size_that_no_volume_has_is_taken_back(space):
     db = space.start("mariadb")
     space.create("resourcequotas", {"metadata": {"name": "team"}, "spec": {"hard": {"requests.storage": "10Gi"}}})

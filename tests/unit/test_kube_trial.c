@@ -210,6 +210,39 @@ static void test_the_way_back_begins_with_the_primary(void)
     EXPECT("");
 }
 
+/* Every pod has the new image, and shop-1 has lost its volume since. */
+static void fail_to_copy(const char *image)
+{
+    begin_trial(3);
+    pass_seconds(12);
+    start_pod(2);
+    start_pod(0);
+    disconnect(1);
+    set(member(1), "disconnected", "false");
+    edit("spec.image", image);
+    EXPECT("shop-1");
+    start_pod(1);
+    set(stored("Pod", "shop-1"), "status.conditions", "[]");
+    pass_seconds(35);
+    EXPECT(""); /* a copy may take hours */
+    set(member(1), "copiesFail", "true");
+}
+
+static void test_the_way_back_begins_with_a_donor(void)
+{
+    fail_to_copy("null");
+    EXPECT("shop-2");
+    CU_ASSERT(next_pod_gets("mysql:8.4"));
+    start_pod(2);
+    set(member(2), "well", "false");
+    EXPECT(""); /* not the primary, while the donor starts */
+    set(member(2), "well", "true");
+    EXPECT("");
+
+    fail_to_copy("'mysql:untried'");
+    EXPECT("");
+}
+
 static void test_a_standstill(void)
 {
     begin(3);
@@ -392,6 +425,7 @@ int main(void)
     CU_ADD_TEST(suite, test_the_programs_and_a_restart_are_remembered);
     CU_ADD_TEST(suite, test_a_failed_trial_spares_the_primary);
     CU_ADD_TEST(suite, test_the_way_back_begins_with_the_primary);
+    CU_ADD_TEST(suite, test_the_way_back_begins_with_a_donor);
     CU_ADD_TEST(suite, test_a_standstill);
     CU_ADD_TEST(suite, test_no_primary_is_explained);
     CU_ADD_TEST(suite, test_only_commands_are_reworded);
