@@ -327,6 +327,8 @@ static void tend_application(struct pod *pod, const struct status_view *view)
                            ? NULL
                            : application_next(&pod->application, role, pod->password, pod->now_us);
 
+    if (role != pod->application.role) /* its result would not count, and a failover needs the processor */
+        terminate_process(pod, APPLICATION);
     if (verb)
         start_process(pod, APPLICATION, ARGV(POD_SELF, "application", verb));
     if (role == APPLICATION_REPLICA) /* the password can change without this pod now */

@@ -211,7 +211,8 @@ static enum error_code ensure_login(const struct kube_pod *pod, const char *pass
 
     if (code == ERR_OK || code == ERR_INVALID)
         return code;
-    if (try_login(pod->spec, NULL, password, err) != ERR_OK)
+    code = try_login(pod->spec, NULL, password, err);
+    if (code != ERR_OK && code != ERR_INVALID)
         TRY(repair_login(pod->spec, password, err));
     return try_login(pod->spec, pod->address, password, err);
 }
