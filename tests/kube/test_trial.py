@@ -111,9 +111,15 @@ def test_a_spec_that_breaks_copies_is_taken_back(space, server):
         "containers": [{"name": "database", "volumeMounts": [{"name": "tool", "subPath": "broken", "mountPath": "/usr/bin/mariadb-backup"}]}]}})
     wait_for("all have it", lambda: set(db.pods()) <= set(replaced(db, before)), 300, 0.5)
     db.wait_condition("UpToDate")
-    empty = db.replicas()[0]
-    db.lose_volumes(empty)
-    db.wait_condition("Redundant", "False", "Illegal instruction")
+    db.exec(db.primary(), "/mha4rdb/bin/mha4rdb-kube", "sql", "-e", "FLUSH LOCAL BINARY LOGS")
+
+    def purged():  # or MariaDB would need no copy
+        return "000001" not in db.exec(db.primary(), "/mha4rdb/bin/mha4rdb-kube", "sql", "-e",
+                                       "PURGE BINARY LOGS BEFORE NOW() + INTERVAL 1 DAY; SHOW BINARY LOGS")
+
+    wait_for("the first log is gone", purged, 60, 1)
+    db.lose_volumes(db.replicas()[0])
+    wait_for("copies fail", lambda: "copiesFail" in json.dumps(space.list("configmaps")), 180, 1)
 
     db.change(podTemplate=None)
     db.verify(400)
