@@ -200,7 +200,7 @@ static bool may_update(const struct cluster *cluster, const json_t *plan, const 
 static bool update_pods(const struct cluster *cluster, const json_t *plan, struct next *out)
 {
     const struct instance *primary = cluster_primary(cluster);
-    const struct instance *subject = trial_subject(cluster, plan), *obstacle;
+    const struct instance *subject = trial_subject(cluster, plan), *source;
     unsigned outdated = 0;
 
     EACH_INSTANCE (instance, cluster) {
@@ -213,12 +213,12 @@ static bool update_pods(const struct cluster *cluster, const json_t *plan, struc
         may_update(cluster, plan, primary))
         return choose_step(out, NEXT_SWITCHOVER, NULL, "Updating", "moving the primary away from %s",
                            primary->name);
-    obstacle = trial_obstacle(cluster, plan);
-    if (obstacle && !object_is_terminating(obstacle->pod) && all_others_vote(cluster, obstacle)) {
-        choose_step(out, NEXT_RESTART, obstacle, "Updating",
-                    obstacle == primary ? "restarting the primary %s first, because no replica can follow it"
-                                        : "restarting %s first, because copies from it fail",
-                    obstacle->name);
+    source = trial_source_to_restart(cluster, plan);
+    if (source && !object_is_terminating(source->pod) && all_others_vote(cluster, source)) {
+        choose_step(out, NEXT_RESTART, source, "Updating",
+                    source == primary ? "restarting the primary %s first, because no replica can follow it"
+                                      : "restarting %s first, because copies from it fail",
+                    source->name);
         out->despite_budget = true;
         return true;
     }

@@ -207,7 +207,7 @@ static bool is_trusted(const struct cluster *cluster, const json_t *plan)
     return !trial_is_open(cluster, plan) || json_equal(name, object_at(plan, "provenBefore"));
 }
 
-const struct instance *trial_obstacle(const struct cluster *cluster, const json_t *plan)
+const struct instance *trial_source_to_restart(const struct cluster *cluster, const json_t *plan)
 {
     const struct instance *primary = cluster_primary(cluster), *donor = NULL;
     bool followed = false, disconnected = false, uncopied = false, coming = false;

@@ -26,6 +26,6 @@ const struct instance *trial_subject(const struct cluster *cluster, const json_t
 bool trial_wants_restart(const struct cluster *cluster, const json_t *plan, const struct instance *instance);
 /* A pod whose old spec keeps others from following or copying it, so that waiting for them would never end. NULL:
  * none. It is the primary only if no replica is well. */
-const struct instance *trial_obstacle(const struct cluster *cluster, const json_t *plan);
+const struct instance *trial_source_to_restart(const struct cluster *cluster, const json_t *plan);
 
 #endif

@@ -238,7 +238,10 @@ static void test_the_way_back_begins_with_a_donor(void)
     EXPECT(""); /* not the primary, while the donor starts */
     set(member(2), "well", "true");
     EXPECT("");
+}
 
+static void test_an_untried_spec_spares_the_donors(void)
+{
     fail_to_copy("'mysql:untried'");
     EXPECT("");
 }
@@ -426,6 +429,7 @@ int main(void)
     CU_ADD_TEST(suite, test_a_failed_trial_spares_the_primary);
     CU_ADD_TEST(suite, test_the_way_back_begins_with_the_primary);
     CU_ADD_TEST(suite, test_the_way_back_begins_with_a_donor);
+    CU_ADD_TEST(suite, test_an_untried_spec_spares_the_donors);
     CU_ADD_TEST(suite, test_a_standstill);
     CU_ADD_TEST(suite, test_no_primary_is_explained);
     CU_ADD_TEST(suite, test_only_commands_are_reworded);
