@@ -146,13 +146,14 @@ void trial_judge(const struct cluster *cluster, json_t *plan)
     }
 }
 
-/* It was created while the template was the subject's, or is left from an earlier trial. */
+/* It was created while the template was the subject's, or is left from an earlier trial. A donor that got the spec
+ * for the subject's sake keeps it, or it would be given it again and again. */
 static bool is_to_go_back(const struct cluster *cluster, const json_t *plan, const struct instance *instance)
 {
     const struct instance *subject = trial_subject(cluster, plan);
 
     return subject && instance != subject && is_failing(standing_of(cluster, instance)) &&
-           !has_proven_spec(plan, instance);
+           !has_proven_spec(plan, instance) && !object_at(subject->member, "copiesFail");
 }
 
 /* A replica that is left from an earlier trial goes first, so that only one is ever at risk. */
@@ -193,18 +194,23 @@ static bool may_be_the_cause(const struct cluster *cluster, const json_t *plan, 
                   : render_is_outdated(cluster, plan, source) && standing_is_troubled(source);
 }
 
-/* Or else the new spec may be what keeps the replica away, and would break its source too. */
-static bool is_trusted(const struct cluster *cluster, const json_t *plan)
+static bool is_going_back(const struct cluster *cluster, const json_t *plan)
 {
     json_auto_t *name = trial_name(cluster, plan);
 
+    return json_equal(name, object_at(plan, "provenBefore"));
+}
+
+/* Or else the new spec may be what keeps the replica away, and would break its source too. */
+static bool is_trusted(const struct cluster *cluster, const json_t *plan)
+{
     if (!object_at(plan, "proven"))
         return standing_is_troubled(cluster_primary(cluster));
     EACH_INSTANCE (instance, cluster)
         if (standing_of(cluster, instance) == STANDING_DISCONNECTED && has_proven_spec(plan, instance) &&
             standing_is_troubled(cluster_primary(cluster)))
             return true;
-    return !trial_is_open(cluster, plan) || json_equal(name, object_at(plan, "provenBefore"));
+    return !trial_is_open(cluster, plan) || is_going_back(cluster, plan);
 }
 
 const struct instance *trial_source_to_restart(const struct cluster *cluster, const json_t *plan)
@@ -218,17 +224,17 @@ const struct instance *trial_source_to_restart(const struct cluster *cluster, co
         if (instance_is_well(instance) && !object_is_terminating(instance->pod)) {
             followed = true;
             donor = may_be_the_cause(cluster, plan, instance) ? instance : donor;
-        } else if (!has_new_spec(cluster, plan, instance)) {
-            coming = coming || is_being_replaced(standing_of(cluster, instance));
-        } else if (object_flag(instance->member, "copiesFail")) {
+        } else if (has_new_spec(cluster, plan, instance) && object_flag(instance->member, "copiesFail")) {
             uncopied = true;
         } else {
-            coming = true; /* it may be the donor that helps */
-            disconnected = disconnected || (standing_of(cluster, instance) == STANDING_DISCONNECTED &&
+            coming = true; /* it may become a donor that helps */
+            disconnected = disconnected || (has_new_spec(cluster, plan, instance) &&
+                                            standing_of(cluster, instance) == STANDING_DISCONNECTED &&
                                             standing_age_s(cluster, instance) >= PATIENCE_S);
         }
     }
-    uncopied = uncopied && !coming;
+    /* Copies may fail for the empty pod's own reasons, so only the user's going back puts the blame on a spec. */
+    uncopied = uncopied && !coming && is_going_back(cluster, plan);
     if (!primary || !is_trusted(cluster, plan))
         return NULL;
     if (followed)

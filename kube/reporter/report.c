@@ -58,15 +58,20 @@ static bool has_outsiders(const Mha__StatusReply *status)
     return primary && galera_of(primary) && galera_of(primary)->cluster_size > status->n_nodes;
 }
 
-/* In a row; 0 while one is under way. */
+/* In a row. */
 static unsigned failed_copies(const Mha__NodeStatus *node)
 {
     const Mha__GaleraState *galera = galera_of(node);
 
     if (galera)
-        return galera->phase == MHA__GALERA_PHASE__GALERA_WAITING && !galera->has_data ? galera->failed_starts
-                                                                                       : 0;
-    return node->rebuild && !node->rebuild->phase[0] ? node->rebuild->failures : 0;
+        return galera->has_data ? 0 : galera->failed_starts;
+    return node->rebuild ? node->rebuild->failures : 0;
+}
+
+static bool is_between_copies(const Mha__NodeStatus *node)
+{
+    return galera_of(node) ? galera_of(node)->phase == MHA__GALERA_PHASE__GALERA_WAITING
+                           : !node->rebuild->phase[0];
 }
 
 static void explain_member(const Mha__NodeStatus *node, json_t *member)
@@ -83,8 +88,9 @@ static void explain_member(const Mha__NodeStatus *node, json_t *member)
     if (!rebuild[0] && node->database && node->database->state == MHA__DB_STATE__DB_UP &&
         !node->database->receiving)
         object_put(member, "disconnected", json_true());
-    if (failed_copies(node) >= 2) /* one failure may be a restart's doing */
-        object_put(member, "copiesFail", json_true());
+    /* One failure may be a restart's doing. While another copy is under way, the field is there but false. */
+    if (failed_copies(node) >= 2)
+        object_put(member, "copiesFail", json_boolean(is_between_copies(node)));
 }
 
 static json_t *list_members(const Mha__StatusReply *status)

@@ -240,6 +240,37 @@ static void test_the_way_back_begins_with_a_donor(void)
     EXPECT("");
 }
 
+static void test_a_donor_that_cannot_start_is_not_restarted_again(void)
+{
+    fail_to_copy("null");
+    EXPECT("shop-2");
+    start_pod(2);
+    break_pod(2);
+    EXPECT("");
+    set(member(1), "copiesFail", "false"); /* it tries again */
+    EXPECT("");
+}
+
+static void test_a_busy_donor_spares_the_primary(void)
+{
+    fail_to_copy("null");
+    set(member(2), "well", "false");
+    EXPECT("");
+}
+
+static void test_an_ordinary_update_spares_the_donors(void)
+{
+    begin_trial(3);
+    set(member(2), "well", "false"); /* or it would be next */
+    pass_seconds(12);
+    disconnect(1);
+    set(member(1), "disconnected", "false");
+    set(member(1), "copiesFail", "true");
+    set(member(2), "well", "true");
+    EXPECT("");
+    CU_ASSERT(object_is(plan, "proven.image", "mysql:new"));
+}
+
 static void test_an_untried_spec_spares_the_donors(void)
 {
     fail_to_copy("'mysql:untried'");
@@ -430,6 +461,9 @@ int main(void)
     CU_ADD_TEST(suite, test_the_way_back_begins_with_the_primary);
     CU_ADD_TEST(suite, test_the_way_back_begins_with_a_donor);
     CU_ADD_TEST(suite, test_an_untried_spec_spares_the_donors);
+    CU_ADD_TEST(suite, test_a_donor_that_cannot_start_is_not_restarted_again);
+    CU_ADD_TEST(suite, test_a_busy_donor_spares_the_primary);
+    CU_ADD_TEST(suite, test_an_ordinary_update_spares_the_donors);
     CU_ADD_TEST(suite, test_a_standstill);
     CU_ADD_TEST(suite, test_no_primary_is_explained);
     CU_ADD_TEST(suite, test_only_commands_are_reworded);
