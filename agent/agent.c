@@ -252,6 +252,7 @@ enum error_code agent_start(struct agent *agent, struct event_base *base, struct
                                   .keyring = &settings->group.keyring,
                                   .host_of = settings->group.cluster,
                                   .data_dir = settings->data_dir,
+                                  .site = settings->group.site,
                                   .heartbeat_us = settings->group.heartbeat_us,
                                   .election_us = settings->group.election_us,
                                   .node_count = settings->group.node_count,

@@ -158,6 +158,13 @@ static void log_command(const struct agent *agent, const struct cluster_command 
     case COMMAND_FORMER:
     case COMMAND_WRITTEN:
         break;
+    case COMMAND_PLACEMENT:
+        if (command->placement.site.name[0])
+            log_notice("%s is in the %ssite %s", command->placement.name,
+                       command->placement.site.distant ? "distant " : "", command->placement.site.name);
+        else
+            log_notice("%s has no site now", command->placement.name);
+        break;
     case COMMAND_PRIORITY:
         log_notice("the priority of %s was set to %u%s by %s", command->priority.name,
                    command->priority.value,

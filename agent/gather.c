@@ -101,6 +101,9 @@ static void gather_members(struct agent *agent)
                                               .learner = !member.voter,
                                               .self = member.self,
                                               .outside = member.self && member.outside,
+                                              .tells_site = member.site != NULL,
+                                              .site = member.site ? member.site->name : "",
+                                              .distant = member.site && member.site->distant,
                                               .heard_us = member.heard_us},
                                      .connected = member.connected};
         if (!member.self && member.id && (heard = find_node(agent, member.id)) && heard->message) {

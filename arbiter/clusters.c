@@ -102,6 +102,7 @@ static enum error_code open_group(struct arbiter_cluster *cluster, struct error 
                                   .name = settings->node,
                                   .keyring = &settings->keyring,
                                   .data_dir = dir,
+                                  .site = settings->site,
                                   .heartbeat_us = settings->heartbeat_us,
                                   .election_us = settings->election_us,
                                   .node_count = settings->node_count,

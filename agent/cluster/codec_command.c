@@ -32,6 +32,7 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
     Mha__RestoreStopCommand restore_stop = MHA__RESTORE_STOP_COMMAND__INIT;
     Mha__RestoreEndCommand restore_end = MHA__RESTORE_END_COMMAND__INIT;
     Mha__Doubt doubt;
+    Mha__Placement placement;
     Mha__TrustCommand trust = MHA__TRUST_COMMAND__INIT;
     struct settings_message settings_storage;
     struct galera_record_message galera;
@@ -184,6 +185,10 @@ size_t cluster_command_pack(const struct cluster_command *command, unsigned leve
         trust.node = command->node;
         trust.by = by;
         message_set_body(&message.base, &trust.base);
+        break;
+    case COMMAND_PLACEMENT:
+        placement_to_message(&command->placement, &placement);
+        message_set_body(&message.base, &placement.base);
         break;
     case COMMAND_LEVEL:
         raise.level = command->level;
@@ -353,6 +358,9 @@ static bool command_from_message(const Mha__Command *message, struct cluster_com
         out->kind = COMMAND_TRUST;
         out->node = message->trust->node;
         return codec_copy_text(out->by, sizeof out->by, message->trust->by);
+    case MHA__COMMAND__BODY_PLACEMENT:
+        out->kind = COMMAND_PLACEMENT;
+        return placement_from_message(message->placement, &out->placement);
     case MHA__COMMAND__BODY_LEVEL:
         out->kind = COMMAND_LEVEL;
         out->level = message->level->level;

@@ -23,6 +23,8 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     Mha__Priority *priority_pointers[CLUSTER_PRIORITIES_MAX];
     Mha__Doubt doubts[DOUBTS_MAX];
     Mha__Doubt *doubt_pointers[DOUBTS_MAX];
+    Mha__Placement placements[PLACEMENTS_MAX];
+    Mha__Placement *placement_pointers[PLACEMENTS_MAX];
     Mha__Change changes[CLUSTER_HISTORY_MAX];
     Mha__Change *change_pointers[CLUSTER_HISTORY_MAX];
     Mha__Phases phases[CLUSTER_HISTORY_MAX];
@@ -103,6 +105,12 @@ Mha__ClusterState *cluster_state_to_message(const struct cluster_state *state)
     for (unsigned i = 0; i < state->doubts.count; i++) {
         doubt_to_message(&state->doubts.list[i], &doubts[i]);
         doubt_pointers[i] = &doubts[i];
+    }
+    message.n_placements = state->placements.count;
+    message.placements = placement_pointers;
+    for (unsigned i = 0; i < state->placements.count; i++) {
+        placement_to_message(&state->placements.list[i], &placements[i]);
+        placement_pointers[i] = &placements[i];
     }
     message.n_history = state->history_count;
     message.history = change_pointers;
@@ -262,7 +270,8 @@ bool cluster_state_from_message(const Mha__ClusterState *message, struct cluster
 
     cluster_state_init(&out);
     if (message->format != STATE_FORMAT || message->level > LEVEL_NEWEST || !codec_known(message) ||
-        message->n_history > CLUSTER_HISTORY_MAX || message->n_doubts > DOUBTS_MAX || message->next_id == 0 ||
+        message->n_history > CLUSTER_HISTORY_MAX || message->n_doubts > DOUBTS_MAX ||
+        message->n_placements > PLACEMENTS_MAX || message->next_id == 0 ||
         !codec_copy_text(out.last_request_outcome, sizeof out.last_request_outcome,
                          message->last_request_outcome))
         return false;
@@ -280,6 +289,9 @@ bool cluster_state_from_message(const Mha__ClusterState *message, struct cluster
     out.history_count = (unsigned)message->n_history;
     for (size_t i = 0; i < message->n_doubts; i++)
         if (!doubt_from_message(message->doubts[i], &out.doubts.list[out.doubts.count++]))
+            return false;
+    for (size_t i = 0; i < message->n_placements; i++)
+        if (!placement_from_message(message->placements[i], &out.placements.list[out.placements.count++]))
             return false;
     if (message->level)
         out.level = message->level;

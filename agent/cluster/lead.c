@@ -152,6 +152,22 @@ static bool awaits_positions(const struct policy_input *input, struct policy_out
     return true;
 }
 
+/* A switchover's target that is not in the sync set is promotable only once it and the members are frozen. */
+static bool awaits_freezing(const struct policy_input *input, struct policy_output *output)
+{
+    const struct cluster_state *state = input->state;
+    uint64_t until_us = input->raft->leader_since_us + input->settings.election_us;
+
+    if (output->promotable || !state->switchover.id || state->switchover.to != input->self->id ||
+        cluster_sync_find(&state->sync, input->self->id) || policy_may_lose(input) ||
+        input->now_us >= until_us || !input->db || input->db->state != MHA__DB_STATE__DB_UP)
+        return false;
+    if (policy_freeze(input, output))
+        policy_set_reason(output, "waiting for the positions of the sync set");
+    policy_wake_at(output, until_us);
+    return true;
+}
+
 /* With durability = "available": the old primary has all, and is back or was never gone. In a switchover too:
  * one that was cut short may find its target behind. */
 static const struct policy_node *nothing_is_lost_with(const struct policy_input *input)
@@ -248,7 +264,7 @@ static void take_over_as_primary(struct policy_tracker *tracker, const struct po
                         (policy_paused_here(input) && (!input->db || policy_may_be_open_unseen(input->db)));
     if (policy_pause_forbids(input, output, policy_promotable))
         return;
-    if (awaits_positions(input, output))
+    if (awaits_positions(input, output) || awaits_freezing(input, output))
         return;
     if (!output->promotable || (state->force.id && state->force.node != input->self->id)) {
         lead_for_others(tracker, input, output);

@@ -67,4 +67,5 @@ void policy_decide(struct policy_tracker *tracker, const struct policy_input *in
     policy_record_doubts(input, output);
     policy_raise_level(tracker, input, output);
     policy_keep_vip(input, output);
+    policy_record_sites(input, output);
 }

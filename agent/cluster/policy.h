@@ -15,6 +15,7 @@
  *   service.c        since when nobody serves
  *   promotion.c      which node may be promoted: the promotion rule, on every node alike
  *   priority.c       which of those the operator prefers
+ *   sites.c          where the members stand
  *   first_start.c    the leader of a cluster that has had no primary yet
  *   lead.c           the leader: whom to promote, take over
  *   demote.c         the leader: how it is demoted, and who takes over
@@ -57,7 +58,10 @@ struct policy_node {
     bool arbiter;
     bool learner; /* a data node without a vote: it follows, and is in no sync set */
     bool self;
-    bool outside;                  /* self only: the group has not let it in, or has removed it */
+    bool outside;    /* self only: the group has not let it in, or has removed it */
+    bool tells_site; /* its file says the following; what counts is policy_site() */
+    bool distant;
+    const char *site;              /* "": none */
     uint64_t heard_us;             /* the last frame from it; 0: never. Self: now */
     const Mha__NodeReport *report; /* its newest; NULL: none. Self: made from own observations */
     uint64_t reported_us;          /* when that came */

@@ -4,6 +4,7 @@
 
 #include "agent/cluster/policy.h"
 #include "agent/cluster/priority.h"
+#include "agent/cluster/sites.h"
 
 /* A replica that had, a moment ago, what was then the end of the log may be counted on; and so long it may.
  */

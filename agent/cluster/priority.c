@@ -41,8 +41,9 @@ static bool could_serve_promptly(const struct policy_input *input, const struct 
 unsigned policy_rank(const struct policy_input *input, const struct policy_node *node)
 {
     unsigned priority = policy_priority(input, node);
+    unsigned rank = 2 * priority + policy_in_primarys_site(input, node);
 
-    return priority > PRIORITY_DEFAULT && !could_serve_promptly(input, node) ? PRIORITY_DEFAULT : priority;
+    return rank > 2 * PRIORITY_DEFAULT && !could_serve_promptly(input, node) ? 2 * PRIORITY_DEFAULT : rank;
 }
 
 const struct policy_node *policy_never_promoted_member(const struct policy_input *input)

@@ -398,6 +398,15 @@ static bool is_worth_a_moment(const struct policy_input *input, const struct pol
                                             node->report && node->report->term == input->raft->term);
 }
 
+/* It would take this node's place, if it could be promoted. */
+static bool would_go_before(const struct policy_input *input, const struct policy_node *node)
+{
+    return policy_is_ahead(input, node) ||
+           (policy_in_primarys_site(input, node) && node->id != input->state->primary.node &&
+            policy_rank(input, node) > policy_rank(input, input->self) &&
+            policy_has_all_of(policy_fresh_db(input, node), input->db, input->db->received));
+}
+
 const struct policy_node *policy_awaited(const struct policy_input *input)
 {
     for (unsigned i = 0; i < input->node_count; i++) {
@@ -411,7 +420,7 @@ const struct policy_node *policy_awaited(const struct policy_input *input)
         if (!policy_frozen_db(input, node) ||
             ((input->state->sync.acks > 0 || policy_may_lose(input)) &&
              input->state->primary.node != input->self->id &&
-             !cluster_sync_find(&input->state->sync, node->id) && policy_is_ahead(input, node) &&
+             !cluster_sync_find(&input->state->sync, node->id) && input->db && would_go_before(input, node) &&
              !node->report->promotable && (db->drained || db->applying)))
             return node;
     }
@@ -438,6 +447,60 @@ static unsigned sure_holders(const struct policy_input *input, const struct sync
     return equal > by_rule ? equal : by_rule;
 }
 
+/* Its frozen observation, if it could acknowledge as soon as it follows this node. */
+static const Mha__DbObservation *able_to_follow(const struct policy_input *input,
+                                                const struct policy_node *node)
+{
+    const Mha__DbObservation *db = policy_frozen_db(input, node);
+
+    if (!db || node->self || policy_is_leaving(node) || policy_is_too_old(node) || is_suspect(input, node) ||
+        policy_doubt(input, node) ||
+        (!db->drained && !db->applying) || /* told to follow it may drop what it cannot apply */
+        policy_is_other_history(db, input->db) || !policy_holds(input->db->received, db->executed) ||
+        !policy_holds(input->db->received, db->received))
+        return NULL;
+    return db;
+}
+
+/* It is no member, but durably holds all that this node holds. */
+static bool could_step_in(const struct policy_input *input, const struct policy_node *node,
+                          const Mha__DbObservation *db)
+{
+    return !node->learner && !cluster_exclusion_find(input->state, node->id) && db->incarnation &&
+           !db->filtered && !policy_disk_trouble(db) && !policy_never_promoted(input, node) &&
+           policy_holds_durably(input, db) && policy_has_all_of(db, input->db, input->db->received);
+}
+
+/* With `other_sites`, only of replicas that are not in this node's site, and then a standby will do too. */
+static void gather_sync_set(const struct policy_input *input, bool other_sites, struct sync_set *out)
+{
+    const struct cluster_state *state = input->state;
+    const struct site *here = policy_site(input, input->self);
+    bool forced = state->force.id && state->force.node == input->self->id;
+
+    memset(out, 0, sizeof *out);
+    out->version = state->sync.version + 1;
+    out->members[out->count++] = (struct sync_member){input->self->id, input->db->incarnation};
+    for (unsigned i = 0; i < state->sync.count && !forced; i++) {
+        const struct sync_member *member = &state->sync.members[i];
+        const struct policy_node *node = policy_find_node(input, member->node);
+        const Mha__DbObservation *db = able_to_follow(input, node);
+        if (db && counts_as_member(member, db) && out->count < CLUSTER_SYNC_MAX &&
+            (!other_sites || site_is_apart(here, policy_site(input, node))))
+            out->members[out->count++] = (struct sync_member){member->node, db->incarnation};
+    }
+    for (unsigned i = 0; i < input->node_count && other_sites && !forced && out->count == 1; i++) {
+        const struct policy_node *node = &input->nodes[i];
+        const Mha__DbObservation *db = able_to_follow(input, node);
+        if (db && !cluster_sync_find(&state->sync, node->id) && could_step_in(input, node, db) &&
+            policy_separation_from(input, input->self, node) == SEPARATION_OTHER_SITE)
+            out->members[out->count++] = (struct sync_member){node->id, db->incarnation};
+    }
+    out->acks = sure_holders(input, out);
+    if (out->acks > state->sync.acks)
+        out->acks = state->sync.acks;
+}
+
 /* Members stay that are here, and stay here, unchanged since they were in sync, frozen, and hold nothing that
  * the new primary lacks: they can acknowledge as soon as they follow. All others are removed in the same
  * entry, so that their return needs no second detection and they cannot count by mistake.
@@ -455,6 +518,9 @@ static unsigned sure_holders(const struct policy_input *input, const struct sync
  * in a planned switchover too, since the old primary stays. With two data nodes and the old one dead it is
  * {n}, 0. From there k is raised step by step, like always (sync_set.c).
  *
+ * With sites, a set of replicas in other sites is taken if it gives any k at all, so that the first commit is in
+ * two sites like the last.
+ *
  * No session is admitted until k members of the new M hold the epoch record (serve.c), and with it all that
  * this node made readable: from then on the commit rule speaks of those k.
  *
@@ -463,26 +529,10 @@ static unsigned sure_holders(const struct policy_input *input, const struct sync
 void policy_sync_after_promotion(const struct policy_input *input, struct sync_set *out)
 {
     const struct cluster_state *state = input->state;
-    bool forced = state->force.id && state->force.node == input->self->id;
 
-    memset(out, 0, sizeof *out);
-    out->version = state->sync.version + 1;
-    out->members[out->count++] = (struct sync_member){input->self->id, input->db->incarnation};
-    for (unsigned i = 0; i < state->sync.count && !forced; i++) {
-        const struct sync_member *member = &state->sync.members[i];
-        const struct policy_node *node = policy_find_node(input, member->node);
-        const Mha__DbObservation *db = policy_frozen_db(input, node);
-        if (!db || node->self || policy_is_leaving(node) || policy_is_too_old(node) ||
-            !counts_as_member(member, db) || is_suspect(input, node) || policy_doubt(input, node) ||
-            (!db->drained && !db->applying) || /* told to follow it may drop what it cannot apply */
-            policy_is_other_history(db, input->db) || !policy_holds(input->db->received, db->executed) ||
-            !policy_holds(input->db->received, db->received))
-            continue;
-        out->members[out->count++] = (struct sync_member){member->node, db->incarnation};
-    }
-    out->acks = sure_holders(input, out);
-    if (out->acks > state->sync.acks)
-        out->acks = state->sync.acks;
+    gather_sync_set(input, true, out);
+    if (out->acks == 0)
+        gather_sync_set(input, false, out);
     if (out->acks == 0) {
         out->count = 1;
     } else if (policy_adopts_open_database(input)) {

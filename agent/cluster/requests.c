@@ -22,6 +22,29 @@ static bool may_join(const struct policy_input *input, const struct policy_node 
            policy_eligible_replica(input, node) && !policy_never_promoted(input, node);
 }
 
+/* As a member, the primary's neighbour could acknowledge commits that no other site has. It does not need to be
+ * one: it gets all that the members hold before the handover. */
+static bool stays_outside(const struct policy_input *input, const struct policy_node *target)
+{
+    return !cluster_sync_find(&input->state->sync, target->id) &&
+           policy_separation(input, target) == SEPARATION_NONE && policy_commits_span_sites(input);
+}
+
+/* The promotion rule can judge one that stays outside only once positions are frozen. */
+static bool is_still_fit(const struct policy_input *input, const struct policy_node *target, char *why,
+                         size_t size)
+{
+    const Mha__DbObservation *db = policy_fresh_db(input, target);
+
+    if (policy_promotable(input, target, why, size))
+        return true;
+    if (!stays_outside(input, target))
+        return false;
+    if (input->db->open && !input->db_busy)
+        return may_join(input, target);
+    return db && db->state == MHA__DB_STATE__DB_UP && !policy_is_leaving(target);
+}
+
 #define APPLIED_WITHIN_US 250000u
 
 /* All that comes before the end of the writes may take three quarters of the time. */
@@ -136,11 +159,12 @@ bool policy_switchover_step(struct policy_tracker *tracker, const struct policy_
     output->db_watch = true;
     if (policy_switchover_is_settled(tracker, input, output))
         return true;
-    if (!cluster_sync_find(&input->state->sync, target->id) && !policy_may_lose(input)) {
+    if (!cluster_sync_find(&input->state->sync, target->id) && !policy_may_lose(input) &&
+        !stays_outside(input, target)) {
         let_target_join(tracker, input, output, target);
         return true;
     }
-    if (!policy_promotable(input, target, why, sizeof why)) {
+    if (!is_still_fit(input, target, why, sizeof why)) {
         policy_end_switchover(input, output, target->name, why);
         return true;
     }

@@ -577,6 +577,8 @@ const char *cluster_state_apply(struct cluster_state *state, const struct cluste
         return apply_doubt(state, &command->doubt);
     case COMMAND_TRUST:
         return doubt_record_remove(&state->doubts, command->node) ? NULL : "its data is not in doubt";
+    case COMMAND_PLACEMENT:
+        return placements_set(&state->placements, &command->placement);
     case COMMAND_PRIORITY:
         return apply_priority(state, command);
     case COMMAND_SETTINGS:

@@ -15,6 +15,7 @@
 #include "agent/cluster/dynamic.h"
 #include "agent/cluster/galera_record.h"
 #include "agent/cluster/level.h"
+#include "agent/cluster/placements.h"
 #include "cluster.pb-c.h"
 #include "common/status/priority.h"
 
@@ -155,6 +156,7 @@ struct cluster_state {
     struct cluster_restore restore;
     struct galera_record galera;
     struct doubt_record doubts;
+    struct placements placements;
     uint64_t restored_id, restored_epoch; /* of the last one that succeeded; 0: none */
     struct dynamic_settings settings;
     unsigned priority_count;
@@ -196,8 +198,9 @@ enum cluster_command_kind {
     COMMAND_GALERA,
     COMMAND_DOUBT,
     COMMAND_TRUST,
+    COMMAND_PLACEMENT,
 };
-#define CLUSTER_COMMANDS (COMMAND_TRUST + 1)
+#define CLUSTER_COMMANDS (COMMAND_PLACEMENT + 1)
 
 /* The fields mean what the messages of cluster.proto say; each kind uses those that its message has. */
 struct cluster_command {
@@ -222,6 +225,7 @@ struct cluster_command {
     struct cluster_priority priority;
     struct galera_record galera;
     struct doubt doubt;
+    struct placement placement;
     Mha__ChangeKind change;
     struct sync_set sync;
     struct cluster_phases phases;

@@ -22,6 +22,9 @@
  * Priorities: the highest joins first, and where one replica counts it replaces a lower one. A node that is
  * never promoted is a member only while no other replica is, even if k must be lower for that.
  *
+ * Sites come before priorities: in the same way, the primary's neighbour is a member only while no replica of
+ * another site is. Any k acknowledgements then put a commit in two sites.
+ *
  * A replica that the server counts syncs each event that it receives (MySQL): so one that lags behind while
  * nothing waits for it stands by until it has caught up. So does one that its source has not let connect.
  *
@@ -43,6 +46,8 @@
 #define LAGGARD_US 3000000u
 /* And what keeps who acknowledges from connecting comes again meanwhile. */
 #define LOCKED_OUT_US 30000000u
+/* After a move to a distant site, its replicas have so long to take the place of those that are now far. */
+#define FAR_MEMBERS_US 10000000u
 /* A replica that reconnects is counted twice for a moment. */
 #define FOREIGN_ACKS_US 10000000u
 /* While nothing waits for it yet, who is allowed to acknowledge has so long to change over. */
@@ -74,6 +79,12 @@ bool policy_is_near(const struct policy_tracker *tracker, const struct policy_in
            was_near(tracker, input, node->id) && input->now_us >= policy_calm_until_us(tracker, node->id);
 }
 
+/* The sync set holds replicas of one class only: the lowest that it can get. */
+static unsigned class_of(const struct policy_input *input, const struct policy_node *node)
+{
+    return 2 * policy_separation(input, node) + policy_never_promoted(input, node);
+}
+
 /* `other` is as good, and its applier does not stay behind on purpose. */
 static bool delays_less(const struct policy_input *input, const struct policy_node *node,
                         const struct policy_node *other)
@@ -81,27 +92,30 @@ static bool delays_less(const struct policy_input *input, const struct policy_no
     const Mha__DbObservation *db = policy_fresh_db(input, node), *theirs = policy_fresh_db(input, other);
 
     return db && theirs && db->applier_delay_s && !theirs->applier_delay_s &&
-           !policy_never_promoted(input, other);
+           !policy_never_promoted(input, other) &&
+           policy_separation(input, other) <= policy_separation(input, node);
 }
 
-/* A replica that may be promoted is a member, and is not due to be dropped. */
-static bool has_candidate(const struct policy_tracker *tracker, const struct policy_input *input)
+/* A replica of a lower class is a member, and is not due to be dropped. */
+static bool has_better_member(const struct policy_tracker *tracker, const struct policy_input *input,
+                              const struct policy_node *node)
 {
     for (unsigned i = 0; i < tracker->node_count; i++) {
         const struct policy_member *member = &tracker->nodes[i];
-        if (!policy_never_promoted(input, policy_find_node(input, member->id)) &&
+        if (class_of(input, policy_find_node(input, member->id)) < class_of(input, node) &&
             (!member->trouble_since_us || input->now_us < member->due_us))
             return true;
     }
     return false;
 }
 
-/* `other` would be the better successor: by its priority, unless it has much more to apply. */
+/* `other` would be the better member: by its class, or by its priority unless it has much more to apply. */
 static bool is_outranked(const struct policy_input *input, const struct policy_node *node,
                          const struct policy_node *other)
 {
-    return policy_priority(input, other) > policy_priority(input, node) &&
-           (policy_never_promoted(input, node) || !delays_less(input, other, node));
+    if (class_of(input, other) != class_of(input, node))
+        return class_of(input, other) < class_of(input, node);
+    return policy_priority(input, other) > policy_priority(input, node) && !delays_less(input, other, node);
 }
 
 /* The next node to join: one that is near, preferably not the last that failed, nor one that would have
@@ -113,8 +127,8 @@ static const struct policy_node *next_to_join(const struct policy_tracker *track
 
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
-        if (!policy_is_near(tracker, input, node) ||
-            (policy_never_promoted(input, node) && has_candidate(tracker, input)))
+        if (!policy_is_near(tracker, input, node) || has_better_member(tracker, input, node) ||
+            policy_separation(input, node) == SEPARATION_FAR)
             continue;
         if (!next || next->id == tracker->failed_node || delays_less(input, next, node) ||
             (node->id != tracker->failed_node && is_outranked(input, next, node)))
@@ -448,7 +462,8 @@ static bool is_outdone(const struct policy_input *input, uint64_t member, uint64
 
     if (db && theirs && !policy_cannot_apply(theirs) && is_outranked(input, node, by))
         return true;
-    return theirs && (policy_cannot_apply(db) || delays_less(input, node, by)) &&
+    return theirs && policy_separation(input, by) <= policy_separation(input, node) &&
+           (policy_cannot_apply(db) || delays_less(input, node, by)) &&
            !policy_holds(db->executed, theirs->executed);
 }
 
@@ -476,30 +491,54 @@ static uint64_t surplus_member(const struct policy_tracker *tracker, const struc
 static const struct policy_node *wanted_standby(const struct policy_tracker *tracker,
                                                 const struct policy_input *input)
 {
+    const struct policy_node *member = policy_find_node(input, tracker->nodes[0].id);
+
     if (!policy_one_replica_counts(input))
         return next_to_join(tracker, input);
     for (unsigned i = 0; i < input->node_count && tracker->node_count == 1; i++)
         if (policy_is_near(tracker, input, &input->nodes[i]) &&
             (is_recent(input, nearness_of(tracker, input->nodes[i].id).applied_us) ||
-             !has_candidate(tracker, input)) &&
+             policy_never_promoted(input, member) ||
+             class_of(input, &input->nodes[i]) < class_of(input, member)) &&
+            policy_separation(input, &input->nodes[i]) != SEPARATION_FAR &&
             is_outdone(input, tracker->nodes[0].id, input->nodes[i].id))
             return &input->nodes[i];
     return NULL;
 }
 
-/* A member that is never promoted leaves once a candidate has joined. true: that is the step now. */
-static bool drop_never_promoted(struct policy_tracker *tracker, const struct policy_input *input,
-                                struct policy_output *output)
+/* Static text; NULL: it may stay. */
+static const char *why_second_choice(const struct policy_tracker *tracker, const struct policy_input *input,
+                                     const struct policy_node *node)
 {
-    const struct policy_node *node = policy_never_promoted_member(input);
+    bool has_better = has_better_member(tracker, input, node);
 
-    if (!node || !has_candidate(tracker, input))
-        return false;
-    if (tracker->node_count > input->state->sync.acks)
-        drop_member(tracker, input, output, node->id, "its priority is \"never\"");
-    else
-        replace_or_lower_acks(tracker, input, output, node->id, "its priority is \"never\"");
-    return true;
+    if (policy_separation(input, node) == SEPARATION_FAR)
+        return has_better || input->now_us > tracker->open_us + FAR_MEMBERS_US ? "its site is distant" : NULL;
+    if (!has_better)
+        return NULL;
+    return policy_never_promoted(input, node) ? "its priority is \"never\""
+                                              : "a replica in another site has joined";
+}
+
+/* A member leaves once one of a lower class has joined. true: that is the step now. */
+static bool drop_second_choice(struct policy_tracker *tracker, const struct policy_input *input,
+                               struct policy_output *output)
+{
+    for (unsigned i = 0; i < tracker->node_count; i++) {
+        const struct policy_node *node = policy_find_node(input, tracker->nodes[i].id);
+        const Mha__DbObservation *db = node ? policy_fresh_db(input, node) : NULL;
+        const char *why =
+            db && db->state == MHA__DB_STATE__DB_UP ? why_second_choice(tracker, input, node) : NULL;
+
+        if (!why)
+            continue;
+        if (tracker->node_count > input->state->sync.acks)
+            drop_member(tracker, input, output, node->id, why);
+        else
+            replace_or_lower_acks(tracker, input, output, node->id, why);
+        return true;
+    }
+    return false;
 }
 
 /* All members are sound, k >= 1. */
@@ -523,7 +562,7 @@ static void keep_members(struct policy_tracker *tracker, const struct policy_inp
         drop_member(tracker, input, output, extra, "the set holds only one replica, and another has joined");
         return;
     }
-    if (drop_never_promoted(tracker, input, output))
+    if (drop_second_choice(tracker, input, output))
         return;
     if (tracker->change == RULE_CHANGE_DROP)
         policy_end_change(tracker); /* it has come back in time */
@@ -548,7 +587,8 @@ bool policy_join_closed(const struct policy_tracker *tracker, const struct polic
         return false;
     for (unsigned i = 0; i < input->node_count; i++) {
         const Mha__DbObservation *replica = policy_eligible_replica(input, &input->nodes[i]);
-        if (!replica || !policy_holds(replica->received, input->db->executed))
+        if (!replica || !policy_holds(replica->received, input->db->executed) ||
+            policy_separation(input, &input->nodes[i]) == SEPARATION_FAR)
             continue;
         if (!policy_holds_durably(input, replica)) {
             /* It would hold the only copy: first it must sync that to disk, as acknowledgers do. */

@@ -38,6 +38,7 @@ const char *const policy_trace_commands[POLICY_TRACE_COMMANDS] = {[COMMAND_PROMO
                                                                   [COMMAND_RESTORE_END] = "restore-end",
                                                                   [COMMAND_DOUBT] = "doubt",
                                                                   [COMMAND_TRUST] = "trust",
+                                                                  [COMMAND_PLACEMENT] = "placement",
                                                                   [COMMAND_GALERA] = "galera",
                                                                   [COMMAND_PRIORITY] = "priority"};
 static const char *const exclusions[] = {"rebuild", "drain", "init"};
@@ -74,15 +75,13 @@ const struct field policy_trace_peer_fields[] = {FIELD(struct raft_peer_status, 
                                                  FIELD(struct raft_peer_status, snapshot_bytes, U64),
                                                  FIELD_END};
 
-const struct field policy_trace_node_fields[] = {FIELD(struct policy_node, id, U64),
-                                                 FIELD(struct policy_node, name, TEXT),
-                                                 FIELD(struct policy_node, arbiter, BOOL),
-                                                 FIELD(struct policy_node, learner, BOOL),
-                                                 FIELD(struct policy_node, self, BOOL),
-                                                 FIELD(struct policy_node, outside, BOOL),
-                                                 FIELD(struct policy_node, heard_us, U64),
-                                                 FIELD(struct policy_node, reported_us, U64),
-                                                 FIELD_END};
+const struct field policy_trace_node_fields[] = {
+    FIELD(struct policy_node, id, U64),          FIELD(struct policy_node, name, TEXT),
+    FIELD(struct policy_node, arbiter, BOOL),    FIELD(struct policy_node, learner, BOOL),
+    FIELD(struct policy_node, self, BOOL),       FIELD(struct policy_node, outside, BOOL),
+    FIELD(struct policy_node, tells_site, BOOL), FIELD(struct policy_node, distant, BOOL),
+    FIELD(struct policy_node, site, TEXT),       FIELD(struct policy_node, heard_us, U64),
+    FIELD(struct policy_node, reported_us, U64), FIELD_END};
 
 const struct field policy_trace_decide_fields[] = {FIELD(struct policy_input, vip_released_epoch, U64),
                                                    FIELD(struct policy_input, vip_until_us, U64),

@@ -86,6 +86,7 @@ static void decide_turn(struct policy_tracker *tracker, const struct policy_inpu
     if (leads) {
         policy_record_doubts(input, output);
         policy_raise_level(tracker, input, output);
+        policy_record_sites(input, output);
         policy_keep_vip(input, output);
     }
 }

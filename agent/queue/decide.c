@@ -186,6 +186,7 @@ static void decide_as_leader(struct policy_tracker *tracker, const struct policy
     if (!output->transfer_to)
         policy_end_exclusions(tracker, input, output);
     policy_raise_level(tracker, input, output);
+    policy_record_sites(input, output);
     policy_keep_vip(input, output);
 }
 

@@ -21,6 +21,7 @@ bool greeting_pack(const struct raft_group *group, const char *to, const char *r
         return false;
     hello->version = WIRE_VERSION;
     hello->knows_arbiter_key = true;
+    hello->site = group->site;
     memcpy(hello->cluster, group->cluster, sizeof hello->cluster);
     memcpy(hello->name, group->name, sizeof hello->name);
     hello->id = group->id;

@@ -18,6 +18,7 @@ static enum error_code take_configuration(struct raft_group *group, const struct
                          "a cluster's configuration with a name too long, or without nodes");
     snprintf(group->cluster, sizeof group->cluster, "%s", config->cluster);
     snprintf(group->name, sizeof group->name, "%s", config->name);
+    group->site = config->site;
     group->heartbeat_us = config->heartbeat_us;
     group->election_us = config->election_us;
     group->node_count = config->node_count;
@@ -233,6 +234,7 @@ void group_member_at(const struct raft_group *group, unsigned i, struct group_me
     if (strcmp(out->name, group->name) == 0) {
         out->id = group->id;
         out->self = true;
+        out->site = &group->site;
         out->connected = out->calls = true;
         out->address = node->address; /* an operator may have changed it since the log got it */
         out->outside = out->outside || group->removed;
@@ -248,6 +250,7 @@ void group_member_at(const struct raft_group *group, unsigned i, struct group_me
     out->trouble = peers_trouble(peer);
     out->other_key = !peer->trouble[0] && net_link_other_key(peer->link);
     out->takes_no_arbiter_key = peer->takes_no_arbiter_key;
+    out->site = peer->has_greeted ? &peer->site : NULL;
 }
 
 bool group_member_keys(const struct raft_group *group, const char *name, struct net_keys *out)

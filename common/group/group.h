@@ -15,6 +15,7 @@
 #include <protobuf-c/protobuf-c.h>
 
 #include "common/base/error.h"
+#include "common/base/site.h"
 #include "common/base/trace.h"
 #include "common/net/net.h"
 #include "common/raft/raft.h"
@@ -39,6 +40,7 @@ struct group_config {
     const struct keyring *keyring; /* copied */
     const char *host_of; /* a database host: the cluster whose arbiter's key it derives; else NULL */
     const char *data_dir;
+    struct site site;
     uint64_t heartbeat_us;
     uint64_t election_us;
     unsigned node_count;
@@ -118,6 +120,7 @@ struct group_member {
     const char *trouble;       /* why it is not connected, for a person; "" */
     bool other_key;            /* `trouble` is that it has another key */
     bool takes_no_arbiter_key; /* by its last greeting: an older program */
+    const struct site *site;   /* likewise; NULL: there has been none */
 };
 
 /* A non-member that connected recently; `replaces` says which command would admit it. */

@@ -55,6 +55,8 @@ struct peer { /* a slot; its name is "" while it is free */
     struct net_conn *conn;    /* its link to us, after a fitting greeting; NULL: none */
     bool has_arbiter_key;     /* as it last said or proved: what it stores must be sealed */
     bool takes_no_arbiter_key;
+    bool has_greeted;
+    struct site site;               /* by its last greeting */
     struct wire_rotation *rotation; /* its last report on `conn`, from malloc; NULL: none */
     uint64_t heard_us;
     char trouble[WIRE_REFUSED_BYTES]; /* why its greeting or ours did not fit; "" = nothing */
@@ -114,6 +116,7 @@ struct raft_group {
 
     char cluster[GROUP_NAME_BYTES];
     char name[GROUP_NAME_BYTES];
+    struct site site;
     uint64_t heartbeat_us;
     uint64_t election_us;
     unsigned node_count;

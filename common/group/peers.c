@@ -46,6 +46,15 @@ bool peers_send(struct raft_group *group, uint64_t to, const struct wire_bytes *
     return peer && peers_connected(peer) && net_link_send(peer->link, bytes->data, bytes->size);
 }
 
+static void note_greeting(struct peer *peer, const struct wire_hello *hello)
+{
+    peer->takes_no_arbiter_key = !hello->knows_arbiter_key;
+    peer->has_greeted = true;
+    peer->site = hello->site;
+    if (!group_name_valid(peer->site.name)) /* it is shown to people */
+        peer->site = (struct site){0};
+}
+
 static void learn_membership(struct raft_group *group, const struct wire_hello *hello, bool limited)
 {
     if (hello->formed && (!limited || rights_may_found(group, &hello->membership)))
@@ -102,7 +111,7 @@ static void on_answer(struct peer *peer, const struct wire_hello *hello)
     }
     peer->welcomed = true;
     peer->has_arbiter_key |= limited;
-    peer->takes_no_arbiter_key = !hello->knows_arbiter_key;
+    note_greeting(peer, hello);
     addresses_confirm(peer);
     peer->unformed = !hello->formed;
     peer->heard_us = clock_now_us();
@@ -194,7 +203,7 @@ static void on_greeting(struct raft_group *group, struct net_conn *conn, const s
     peer->has_arbiter_key = limited;
     for (unsigned i = 0; i < keys->count; i++)
         peer->has_arbiter_key |= keys->for_arbiter[i];
-    peer->takes_no_arbiter_key = !hello->knows_arbiter_key;
+    note_greeting(peer, hello);
     peer->changed_us = clock_now_us();
     addresses_announce(peer, hello->address);
     rotation_take(peer, NULL);

@@ -27,6 +27,20 @@ static void check_name(const struct setting_reading *at)
                      at->text);
 }
 
+static void check_site(const struct setting_reading *at)
+{
+    if (at->text[0])
+        check_name(at);
+}
+
+static void check_distant(const struct setting_reading *at)
+{
+    const struct group_settings *out = at->record;
+
+    if (out->site.distant && !out->site.name[0])
+        setting_fail(at, "\"distant\" describes a site; name it with site = \"...\"");
+}
+
 /* It gives the two times their defaults. */
 static void take_profile(const struct setting_reading *at)
 {
@@ -207,6 +221,8 @@ static void read_keyring(const struct setting_reading *at)
 const struct setting group_setting_rows[] = {
     {"cluster", SETTING_TEXT, AT(cluster), .flags = SETTING_REQUIRED, .check = check_name},
     {"node", SETTING_TEXT, AT(node), .flags = SETTING_REQUIRED, .check = check_name},
+    {"site", SETTING_TEXT, AT(site.name), .check = check_site},
+    {"distant", SETTING_BOOL, AT(site.distant), .check = check_distant},
     {"key_file", SETTING_TEXT, AT(key_file), .flags = SETTING_REQUIRED},
     {"profile", SETTING_WORD, .size = 16, .text = "lan", .check = take_profile},
     {"heartbeat_ms", SETTING_NUMBER, AT(heartbeat_us), .unit = 1000, .min = 1, .max = ELECTION_MAX_MS / 3,

@@ -1,4 +1,4 @@
-/* settings.h - the settings that the agent's and the arbiter's files share: cluster, node, nodes, profile. */
+/* settings.h - the settings that the agent's and the arbiter's files share: cluster, node, site, nodes, profile. */
 #ifndef MHA_GROUP_SETTINGS_H
 #define MHA_GROUP_SETTINGS_H
 
@@ -13,6 +13,7 @@
 struct group_settings {
     char cluster[GROUP_NAME_BYTES];
     char node[GROUP_NAME_BYTES];
+    struct site site;
     char key_file[GROUP_PATH_BYTES];
     struct keyring keyring; /* as the files were when they were read: group_keyring has what counts now */
     uint64_t heartbeat_us;

@@ -40,6 +40,8 @@ enum error_code wire_pack_hello(const struct wire_hello *hello, struct wire_byte
     message.address = (char *)hello->address;
     message.arbiter = hello->arbiter;
     message.knows_arbiter_key = hello->knows_arbiter_key;
+    message.site = (char *)hello->site.name;
+    message.distant = hello->site.distant;
     if (hello->membership.count > 0) {
         wire_membership_to_proto(&hello->membership, &membership);
         message.membership = &membership.message;
@@ -151,6 +153,8 @@ static enum error_code hello_from_proto(const Mha__Hello *message, struct wire_h
     out->membership_index = message->membership_index;
     out->arbiter = message->arbiter;
     out->knows_arbiter_key = message->knows_arbiter_key;
+    out->site.distant = message->distant;
+    TRY(wire_copy_text(message->site, out->site.name, sizeof out->site.name, "the sender's site", err));
     TRY(wire_copy_text(message->cluster, out->cluster, sizeof out->cluster, "the cluster's name", err));
     TRY(wire_copy_text(message->name, out->name, sizeof out->name, "the sender's name", err));
     TRY(wire_copy_text(message->to, out->to, sizeof out->to, "the recipient's name", err));

@@ -43,6 +43,7 @@ struct wire_hello {
     char address[GROUP_ADDRESS_BYTES];  /* the sender's own; not checked: its user must check it */
     bool arbiter;
     bool knows_arbiter_key;
+    struct site site;
 };
 
 struct wire_rotation { /* as in peer.proto */
