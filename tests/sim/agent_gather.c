@@ -139,6 +139,16 @@ static void gather_local(struct cluster *cluster, unsigned host)
     facts->archived = cluster->archiving ? cluster->hosts[host].restore.archived : NULL;
 }
 
+/* As by its greeting. */
+static void tell_site(const struct cluster *cluster, unsigned host, struct policy_node *node)
+{
+    unsigned site = cluster->hosts[host].told_site;
+
+    node->tells_site = node->self || node->heard_us != 0;
+    node->site = world_site_name(node->tells_site ? site : 0);
+    node->distant = node->site[0] && site == cluster->config.world.distant_site;
+}
+
 static void gather_members(struct cluster *cluster, unsigned host)
 {
     struct agent_model *agent = agent_of(cluster, host);
@@ -162,17 +172,19 @@ static void gather_members(struct cluster *cluster, unsigned host)
                                      .learner = !member->voter,
                                      .self = member->id == world->nodes[host].id};
         is_member |= node->self;
-        if (node->self || member->id != world->nodes[i].id)
-            continue; /* the one that was there before its disk was lost */
-        node->heard_us = world->nodes[host].heard_us[i];
-        if (heard->message && heard->id == member->id) {
+        if (!node->self && member->id == world->nodes[i].id) /* not the one before its disk was lost */
+            node->heard_us = world->nodes[host].heard_us[i];
+        tell_site(cluster, i, node);
+        if (!node->self && member->id == world->nodes[i].id && heard->message && heard->id == member->id) {
             node->report = heard->message->report;
             node->reported_us = heard->reported_us;
         }
     }
-    if (!is_member && facts->member_count < POLICY_NODES_MAX)
-        facts->members[facts->member_count++].node = (struct policy_node){
+    if (!is_member && facts->member_count < POLICY_NODES_MAX) {
+        facts->members[facts->member_count].node = (struct policy_node){
             .id = facts->id, .name = world->nodes[host].name, .learner = true, .self = true, .outside = true};
+        tell_site(cluster, host, &facts->members[facts->member_count++].node);
+    }
 }
 
 void agent_gather(struct cluster *cluster, unsigned host)
@@ -236,8 +248,8 @@ void agent_send_report(struct cluster *cluster, unsigned host)
         if (i != host && cluster_linked(cluster, host, i) &&
             !world_chance(cluster->world, cluster->config.world.loss_permille)) {
             arena_hold(report.arena);
-            cluster_after(cluster, i, PROCESS_AGENT, cluster_net_delay_us(cluster), on_report, &report,
-                          sizeof report);
+            cluster_after(cluster, i, PROCESS_AGENT, cluster_net_delay_us(cluster, host, i), on_report,
+                          &report, sizeof report);
         }
     arena_release(&cluster->arenas, report.arena);
     agent->report_term = agent->raft.term;

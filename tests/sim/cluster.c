@@ -102,9 +102,15 @@ bool cluster_linked(const struct cluster *cluster, unsigned from, unsigned to)
     return cluster->hosts[from].powered && cluster->hosts[to].powered && !cluster->world->cut[from][to];
 }
 
-uint64_t cluster_net_delay_us(struct cluster *cluster)
+unsigned cluster_site_of(const struct cluster *cluster, unsigned host)
 {
-    return world_between(cluster->world, cluster->config.world.net_min_us, cluster->config.world.net_max_us);
+    return cluster->config.world.site_of[host];
+}
+
+uint64_t cluster_net_delay_us(struct cluster *cluster, unsigned from, unsigned to)
+{
+    return world_between(cluster->world, cluster->config.world.net_min_us, cluster->config.world.net_max_us) +
+           world_distance_us(cluster->world, from, to);
 }
 
 uint64_t cluster_op_delay_us(struct cluster *cluster)
@@ -352,6 +358,7 @@ static void hook_started(struct world *world, unsigned host, void *context)
 
     (void)world;
     cluster_process_begins(cluster, host, PROCESS_AGENT);
+    cluster->hosts[host].told_site = cluster->hosts[host].site_in_file;
     if (cluster->hosts[host].agent)
         agent_started(cluster, host);
 }
@@ -467,6 +474,7 @@ struct cluster *cluster_new(const struct cluster_config *config)
                                                               .restored = hook_restored,
                                                               .observed = hook_observed};
         host->installed_level = config->program_level;
+        host->site_in_file = config->world.site_of[i];
         if (i >= cluster->data_count)
             continue;
         host->server = server_new(cluster, i);

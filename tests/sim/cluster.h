@@ -78,6 +78,7 @@ struct host {
     char promotion[VERIFY_TEXT_BYTES];  /* the same */
     char evidence[EVIDENCE_TEXT_BYTES]; /* synced */
     bool unsynced, unsynced_noted;      /* sync_received = false in agent.conf; the agent's note of it */
+    unsigned site_in_file, told_site;   /* of agent.conf, and as the agent that runs has read it */
 };
 
 struct cluster;
@@ -219,10 +220,11 @@ bool cluster_stopped(const struct cluster *cluster, unsigned host, enum process 
 bool cluster_runs(const struct cluster *cluster, unsigned host, enum process process); /* up, not stopped */
 /* Without a pause; 0: it does not run. */
 uint64_t cluster_runs_since_us(const struct cluster *cluster, unsigned host, enum process process);
+unsigned cluster_site_of(const struct cluster *cluster, unsigned host); /* where it really stands; 0: none */
 uint64_t cluster_clock_us(const struct cluster *cluster, unsigned host);
 /* What `from` sends now arrives at `to` after some delay, or not at all. */
 bool cluster_linked(const struct cluster *cluster, unsigned from, unsigned to);
-uint64_t cluster_net_delay_us(struct cluster *cluster);
+uint64_t cluster_net_delay_us(struct cluster *cluster, unsigned from, unsigned to);
 uint64_t cluster_op_delay_us(struct cluster *cluster);
 const char *cluster_host_name(const struct cluster *cluster, unsigned host);
 void cluster_trace(const struct cluster *cluster, unsigned host, const char *format, ...)

@@ -17,7 +17,29 @@ bool policy_story_host(struct policy_story *story, const char *name, unsigned *h
     return *host < story->cluster->data_count || story_fail(&story->base, "%s has no database", name);
 }
 
+unsigned policy_story_site(const char *name, size_t length)
+{
+    for (unsigned site = 1; site <= WORLD_SITES; site++)
+        if (strlen(world_site_name(site)) == length && strncmp(world_site_name(site), name, length) == 0)
+            return site;
+    return 0;
+}
+
 /* ---- the cluster ---- */
+
+static bool place_hosts(struct policy_story *story, unsigned site, const char *names,
+                        struct cluster_config *config)
+{
+    for (; *names; names++) {
+        unsigned host =
+            *names >= 'X' ? config->world.data_nodes + (unsigned)(*names - 'X') : (unsigned)(*names - 'A');
+        if (host >= config->world.data_nodes + config->world.arbiters || host >= WORLD_NODES_MAX)
+            return story_fail(&story->base, "'%c' is not a node", *names);
+        config->world.site_of[host] = site;
+    }
+    config->program_level = LEVEL_NEWEST;
+    return true;
+}
 
 static bool option(struct policy_story *story, const char *word, struct cluster_config *config)
 {
@@ -55,6 +77,12 @@ static bool option(struct policy_story *story, const char *word, struct cluster_
             config->kind = (enum server_kind)i;
             return true;
         }
+    if (value && policy_story_site(word, (size_t)(value - word)))
+        return place_hosts(story, policy_story_site(word, (size_t)(value - word)), value + 1, config);
+    if (value && strncmp(word, "distant=", 8) == 0) {
+        config->world.distant_site = policy_story_site(value + 1, strlen(value + 1));
+        return config->world.distant_site != 0;
+    }
     if (value && strncmp(word, "seed=", 5) == 0) {
         config->world.seed = strtoull(value + 1, NULL, 10);
         return true;
@@ -67,6 +95,10 @@ static bool option(struct policy_story *story, const char *word, struct cluster_
         config->world.heartbeat_us = us;
     else if (strncmp(word, "net=", 4) == 0)
         config->world.net_min_us = config->world.net_max_us = us;
+    else if (strncmp(word, "apart=", 6) == 0)
+        config->world.apart_us = us;
+    else if (strncmp(word, "far=", 4) == 0)
+        config->world.far_us = us;
     else if (strncmp(word, "probe-timeout=", 14) == 0)
         config->probe_timeout_us = config->standstill_timeout_us = us;
     else if (strncmp(word, "start=", 6) == 0)
@@ -87,6 +119,8 @@ static bool do_cluster(struct policy_story *story, unsigned count, char **words)
     config.world.net_max_us = config.world.net_min_us =
         300; /* what is not told in a story is not by chance */
     config.world.disk_max_us = config.world.disk_min_us = 1000;
+    config.world.apart_us = 10000;
+    config.world.far_us = 50000;
     config.op_max_us = config.op_min_us = 500;
     config.apply_max_us = config.apply_min_us = 500;
     config.start_max_us = config.start_min_us = 400000;

@@ -6,6 +6,8 @@
  *           [mariadb | mysql | postgresql] [rejoin-auto] [shared-account] [copy=500ms]
  *           [available=10s]      durability, and lag_most
  *           [unsynced]           MySQL with sync_received = false
+ *           [east=AB] [west=CD] [north=X] [south=E]   sites, and with them the newest programs
+ *           [apart=10ms] [distant=south] [far=50ms]   one way between sites, and to the distant one
  *                                 the first line; all hosts are off
  *   on A B X | off A              power
  *   kill WHAT A                   server, agent, worker, vipd: SIGKILL; the service manager starts the last
@@ -17,6 +19,7 @@
  *   crash A after 3 steps         its agent, that many steps of its raft later
  *   told-to-stop A                SIGTERM to its agent
  *   install A B | put-back A      the newest programs, or older ones, for the next start of its agent
+ *   site A west | none            in its file, for the next start of its agent; it stands where it stood
  *   syncs-again A                 sync_received = true, for the next start of its agent
  *   late-lease A                  its vipd reads the last lease of the agent before only now
  *   cut A | B X, cut A > B, heal, delay KIND A > B 3s, drop KIND A > B        as in story.h

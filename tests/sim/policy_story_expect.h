@@ -21,6 +21,7 @@ struct policy_story_command {
 extern const struct policy_story_command policy_story_faults[];
 
 bool policy_story_host(struct policy_story *story, const char *name, unsigned *host);
+unsigned policy_story_site(const char *name, size_t length); /* 0: none is called so */
 /* The command `expect`. */
 bool policy_story_expect(struct policy_story *story, unsigned count, char **words);
 

@@ -135,6 +135,16 @@ static bool do_install(struct policy_story *story, unsigned count, char **words)
     return true;
 }
 
+static bool do_site(struct policy_story *story, unsigned count, char **words)
+{
+    unsigned host, site = policy_story_site(words[2], strlen(words[2]));
+
+    if (count != 3 || !story_node(&story->base, words[1], &host) || (!site && strcmp(words[2], "none") != 0))
+        return false;
+    story->cluster->hosts[host].site_in_file = site;
+    return true;
+}
+
 static bool do_syncs_again(struct policy_story *story, unsigned count, char **words)
 {
     unsigned host;
@@ -421,6 +431,7 @@ const struct policy_story_command policy_story_faults[] = {
     {"told-to-stop", 2, do_told_to_stop},
     {"install", 2, do_install},
     {"put-back", 2, do_put_back},
+    {"site", 3, do_site},
     {"syncs-again", 2, do_syncs_again},
     {"late-lease", 2, do_late_lease},
     {"cut", 4, do_cut},

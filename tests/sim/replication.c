@@ -197,8 +197,9 @@ static void acknowledge(struct cluster *cluster, unsigned host)
         return; /* said again by the next one, or by the stall's end */
     connection->acknowledged = connection->next;
     connection->replied_us = cluster->world->now_us;
-    cluster_after(cluster, server->source, PROCESS_SERVER, cluster_net_delay_us(cluster),
-                  acknowledgement_arrives, &ack, sizeof ack);
+    cluster_after(cluster, server->source, PROCESS_SERVER,
+                  cluster_net_delay_us(cluster, host, server->source), acknowledgement_arrives, &ack,
+                  sizeof ack);
 }
 
 /* ---- receiving ---- */
@@ -298,8 +299,9 @@ static void pump(struct cluster *cluster, unsigned host)
             counts_add(&cluster->world->counts, COUNT_SLOW_REPLICATION,
                        cluster->faults.replication_delay_us[host] > 0);
             cluster_after(cluster, host, PROCESS_SERVER,
-                          cluster_net_delay_us(cluster) + cluster->faults.replication_delay_us[host], arrive,
-                          &batch, offsetof(struct batch, txns) + batch.count * sizeof batch.txns[0]);
+                          cluster_net_delay_us(cluster, server->source, host) +
+                              cluster->faults.replication_delay_us[host],
+                          arrive, &batch, offsetof(struct batch, txns) + batch.count * sizeof batch.txns[0]);
             return;
         }
         connection->contact_us = cluster->world->now_us; /* its heartbeats */
@@ -430,7 +432,7 @@ void server_receiver_start(struct cluster *cluster, unsigned host)
     server->receiver_thread = ++server->last_thread;
     server->receiver_on = true;
     server->receiver_failed = server->not_in_log = false;
-    cluster_after(cluster, host, PROCESS_SERVER, cluster_net_delay_us(cluster), dial,
+    cluster_after(cluster, host, PROCESS_SERVER, cluster_net_delay_us(cluster, host, server->source), dial,
                   &server->connection.life, sizeof server->connection.life);
 }
 

@@ -250,6 +250,21 @@ const char *world_message_name(enum raft_message_kind kind)
     return names[kind];
 }
 
+const char *world_site_name(unsigned site)
+{
+    static const char *const names[WORLD_SITES + 1] = {"", "east", "west", "north", "south"};
+    return names[site];
+}
+
+uint64_t world_distance_us(const struct world *world, unsigned from, unsigned to)
+{
+    const struct world_config *config = &world->config;
+    unsigned here = config->site_of[from], there = config->site_of[to];
+    if (here == there || here == 0 || there == 0)
+        return 0;
+    return here == config->distant_site || there == config->distant_site ? config->far_us : config->apart_us;
+}
+
 void world_cut(struct world *world, unsigned from, unsigned to, bool cut)
 {
     world->cut[from][to] = cut;
@@ -321,7 +336,8 @@ static void post(struct world *world, unsigned from, unsigned to, const struct r
         counts_add(&world->counts, COUNT_DROP, 1);
         return;
     }
-    uint64_t arrival_us = world->now_us + delay_us + world->slow_us[from][to];
+    uint64_t arrival_us =
+        world->now_us + delay_us + world_distance_us(world, from, to) + world->slow_us[from][to];
     counts_add(&world->counts, COUNT_SLOW_LINK, world->slow_us[from][to] > 0);
     if (rule != NULL) {
         counts_add(&world->counts, COUNT_DELAY, rule->delay_us > 0);

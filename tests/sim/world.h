@@ -31,6 +31,7 @@
 
 #define WORLD_NODES_MAX 10
 #define WORLD_IDS_STEP 16 /* a node that was wiped has an id that is higher by this */
+#define WORLD_SITES 4     /* numbered from 1 */
 #define WORLD_RULES_MAX 16
 #define WORLD_READS_MAX 64
 #define WORLD_TEXT_BYTES 512
@@ -74,6 +75,9 @@ struct world_config {
     unsigned chunk_bytes;   /* of a snapshot on its way; 0: Raft's own */
     bool behind;            /* writes wait until a sync under way is done, before they are appended */
     uint64_t turn_us; /* an input's output may come so much later, one with that of others; 0: at once */
+    unsigned site_of[WORLD_NODES_MAX]; /* 0: none */
+    unsigned distant_site;             /* 0: none */
+    uint64_t apart_us, far_us; /* one way, on top of the network's: between sites, and to the distant one */
 };
 
 struct world_write {
@@ -240,6 +244,9 @@ void world_at(struct world *world, uint64_t at_us, void (*function)(struct world
 uint64_t world_clock_us(const struct world *world, unsigned node);
 
 /* ---- network ---- */
+const char *world_site_name(unsigned site); /* "" for 0 */
+/* What their sites add to every delay from one to the other. */
+uint64_t world_distance_us(const struct world *world, unsigned from, unsigned to);
 void world_cut(struct world *world, unsigned from, unsigned to, bool cut);
 void world_slow_link(struct world *world, unsigned from, unsigned to, uint64_t more_us);
 void world_heal(struct world *world); /* all links, all rules */
