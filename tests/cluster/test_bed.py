@@ -14,6 +14,7 @@ from bed import binlog, evidence, faults, rows, wire
 from bed.cluster import HERE, KINDS, VIP
 from bed.host import BedError, Host, Switch, wait_for
 from bed.server import APP_USER, SCHEMA, create_schema, settle
+from bed.sites import DELAY_MS, LAYOUTS, SiteSwitch, round_trip_ms
 
 
 class Pair:
@@ -362,3 +363,17 @@ def test_a_wall_clock_jumps_and_the_others_do_not(run):
     clock.jump(-7200)
     wall, boot = ask()
     assert abs(wall + 7200) < 5 and abs(boot) < 5
+
+
+def test_sites_are_apart(run):
+    switch = SiteSwitch(run, LAYOUTS["2+2"]["sites"], DELAY_MS)
+    db1, db2, db3, arb, app = [Host(run, name, 11 + i, switch) for i, name in enumerate(("db1", "db2", "db3", "arb", "app"))]
+    for one, other in ((db1, db3), (db2, arb), (arb, db3)):
+        assert 2 * DELAY_MS - 1 < round_trip_ms(one, other) < 3 * DELAY_MS
+    for one, other in ((db1, db2), (app, db1), (app, db3)):
+        assert round_trip_ms(one, other) < DELAY_MS / 2
+    switch.block(db1, db3)
+    assert not faults.hears(db3, db1) and faults.hears(db1, db3) and faults.hears(db3, db2)
+    db3.cut()
+    db3.uncut()
+    assert round_trip_ms(db2, db3) > 2 * DELAY_MS - 1

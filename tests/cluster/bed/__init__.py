@@ -11,6 +11,7 @@
     settings.py       the programs' configuration files
     spawner.py        what systemd's socket units do for a rebuild of MariaDB
     faults.py         disks, paths and clocks that fail
+    sites.py          sites, the delay between them, and their faults
     cluster.py        a whole cluster: configuration files, daemons, waiting
     galera_cluster.py the same with Galera: garbd, the first start, Galera without agents
     wire.py           just enough of the servers' protocols for a client that never blocks

@@ -19,6 +19,7 @@ from .network import NETWORKS
 from .postgresql import PostgreSQL
 from .server import APP_USER, ERRORS, create_schema
 from .settings import VIP  # noqa: F401
+from .sites import DELAY_MS, Site, SiteSwitch, acknowledgers
 
 KINDS = {"mariadb": MariaDB, "mysql": MySQL, "postgresql": PostgreSQL}
 EVERY_KIND = {**KINDS, "galera": Galera}  # Galera has tests of its own
@@ -31,6 +32,7 @@ class Node:
 
     def __init__(self, cluster, name, octet, arbiter):
         self.cluster, self.name, self.arbiter = cluster, name, arbiter
+        self.site = cluster.sites[cluster.switch.site_of[name]] if cluster.sites else None
         self.disk = faults.Disk(cluster.run, name, cluster.disk_mb, cluster.disk_folders) if cluster.disk_mb and not arbiter else None
         self.clock = faults.Clock(cluster.run, name) if cluster.clocks and not arbiter else None
         self.host = Host(cluster.run, name, octet, cluster.switch)
@@ -66,7 +68,8 @@ class Cluster:
     network: a name of network.py. additional, readers: for those lists of the vip group; each is an address, with or without a prefix length,
     on eth0, or (address, interface). vip_extra: further lines for that group. spare: addresses that only vipd.conf has.
     full_key: the arbiter has the cluster's key, as it always has with an earlier release.
-    verified: the servers have certificates of .authority, which the members verify."""
+    verified: the servers have certificates of .authority, which the members verify.
+    sites, distant, delay_ms, sites_told: see sites.py."""
 
     def __new__(cls, run=None, kind="mariadb", *_arguments, **_options):
         from .galera_cluster import GaleraCluster  # it imports this file
@@ -75,7 +78,7 @@ class Cluster:
     def __init__(self, run, kind="mariadb", profile="lan", data=("db1", "db2"), arbiter="arb", log_level="info", database_extra="",
                  agent_extra="", rejoin="auto", server_extra="", disk_mb=0, disk_folders=("data",), clocks=False, powercut=False,
                  server_class=None, trace=bool(os.environ.get("MHA_TRACE")), network=None, additional=(), readers=(),
-                 vip_extra="", spare=(), full_key=False, verified=False):
+                 vip_extra="", spare=(), full_key=False, verified=False, sites=None, distant=None, delay_ms=DELAY_MS, sites_told=True):
         if network:
             run.network = NETWORKS[network]
         self.places = {}  # address -> (address/length, interface), as in vipd.conf
@@ -97,7 +100,8 @@ class Cluster:
         self.sync_size = 1 if "available" in agent_extra else len(data[:EVERY_KIND[kind].SYNC_SET_MAX])
         if disk_mb:
             faults.own_mounts()
-        self.switch = Switch(run)
+        self.sites, self.sites_told = {name: Site(self, name, name == distant) for name in sites or ()}, sites_told
+        self.switch = SiteSwitch(run, sites, delay_ms) if sites else Switch(run)
         self.nodes = {name: Node(self, name, 11 + i, False) for i, name in enumerate(data)}
         if arbiter:
             self.nodes[arbiter] = Node(self, arbiter, 11 + len(data), True)
@@ -180,10 +184,12 @@ class Cluster:
     def dead(self, node):
         return not node.host.running(node.daemons[-1])
 
-    def add_data_host(self, name, lists):
+    def add_data_host(self, name, lists, site=None):
         """A further host, set up as the others, with `lists` in its file's `nodes`. Nothing on it is started, and the others' files do not
         name it."""
         self.data_names += (name,)
+        if site:
+            self.switch.site_of[name] = site
         node = self.nodes[name] = Node(self, name, 11 + len(self.nodes), False)
         node.lists = lists
         self.data.append(node)
@@ -337,9 +343,9 @@ class Cluster:
 
     def wait_in_sync(self, timeout_s=60.0, least=None):
         """All data hosts (or `least` of them) but the primary replicate from it, and its commits wait for them; and the cluster says
-        that as many are in its sync set as its database can wait for."""
+        that as many are in its sync set as its database can wait for. With sites, nobody else is in it than those that they call for."""
         least = least or len(self.data)
-        members = min(least, self.sync_size)
+        by_site = self.sites and self.sites_told and self.kind != "galera"
 
         def ready():
             primary = self.primary()
@@ -348,9 +354,13 @@ class Cluster:
             replicas = [n for n in self.data if n is not primary and n.server.replicating_from(primary.server)]
             if len(replicas) + 1 < least:
                 return False
+            wanted = [n.name for n in ([primary] + acknowledgers(primary, replicas) if by_site else self.data)]
+            members = min(least, self.sync_size, len(wanted))
             if members > 1 and not primary.server.commits_wait():
                 return False
             status = self.status(primary) or self.data_status()
+            if by_site and status and any(n["in_sync"] and n["name"] not in wanted for n in status["nodes"]):
+                return False
             return bool(status) and status["quorum"] and sum(self.stays_in_sync(n, primary) for n in status["nodes"]) >= members
 
         def quietly():

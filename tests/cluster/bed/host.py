@@ -234,7 +234,7 @@ class Host:
         self.switch.ip_batch("link set %s nomaster\n" % self.name)
 
     def uncut(self):
-        self.switch.ip_batch("link set %s master br0\n" % self.name)
+        self.switch.ip_batch("link set %s master %s\n" % (self.name, self.switch.bridge_of(self)))
 
     def link_down(self):
         self.switch.ip_batch("link set %s down\n" % self.name)
@@ -381,11 +381,21 @@ class Switch(Host):
 
     def power_on(self):
         super().power_on()
-        self.ip_batch("link add br0 type bridge stp_state 0 forward_delay 0 mcast_snooping 0\nlink set br0 up\n")
+        self.add_bridge("br0")
+
+    def add_bridge(self, name):
+        self.ip_batch("link add %s type bridge stp_state 0 forward_delay 0 mcast_snooping 0\nlink set %s up\n" % (name, name))
+
+    def bridge_of(self, _host):
+        return "br0"
+
+    def way(self, source, target):
+        """What matches the frames from one host to another, for nft."""
+        return 'iifname "%s" oifname "%s"' % (source.name, target.name)
 
     def plug(self, host):
-        self.ip_batch("link add %s type veth peer name eth0 netns %d\nlink set %s master br0\nlink set %s up\n"
-                      % (host.name, host.pid, host.name, host.name))
+        self.ip_batch("link add %s type veth peer name eth0 netns %d\nlink set %s master %s\nlink set %s up\n"
+                      % (host.name, host.pid, host.name, self.bridge_of(host), host.name))
 
     def unplug(self, host):
         """The port of a host that is off. With the host's end the kernel removes it too, but later."""
@@ -397,7 +407,11 @@ class Switch(Host):
 
     def block_all(self, ways):
         """All of them in the same moment."""
-        self.blocked |= {(source.name, target.name) for source, target in ways}
+        self.blocked |= {self.way(*way) for way in ways}
+        self._apply_blocks()
+
+    def unblock_all(self, ways):
+        self.blocked -= {self.way(*way) for way in ways}
         self._apply_blocks()
 
     def block_port(self, port, nodes):
@@ -407,11 +421,11 @@ class Switch(Host):
 
     def unblock(self, source=None, target=None):
         self.blocked_ports = set()
-        self.blocked = {b for b in self.blocked if source and b != (source.name, target.name)}
+        self.blocked = {b for b in self.blocked if source and b != self.way(source, target)}
         self._apply_blocks()
 
     def _apply_blocks(self):
-        rules = "".join('iifname "%s" oifname "%s" drop\n' % b for b in sorted(self.blocked))
+        rules = "".join("%s drop\n" % b for b in sorted(self.blocked))
         rules += "".join('iifname "%s" tcp dport %d drop\noifname "%s" tcp sport %d drop\n' % (b + b) for b in sorted(self.blocked_ports))
         table = ("table bridge cuts {}\nflush table bridge cuts\ntable bridge cuts {\nchain forward {\n"
                  "type filter hook forward priority 0; policy accept;\n%s}\n}\n" % rules)

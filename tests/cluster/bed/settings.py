@@ -16,7 +16,7 @@ NODE = '    {{ name = "{0}"; address = "{1}:%d"; {2}}}' % PORT
 
 AGENT_CONF = """cluster = "{cluster}";
 node = "{node}";
-key_file = "{dir}/etc/cluster.key";
+{site}key_file = "{dir}/etc/cluster.key";
 data_dir = "{dir}/agent";
 control_socket = "{dir}/agent-run/agent.sock";
 log_level = "{log_level}";
@@ -51,7 +51,7 @@ clusters = (
     {{
         cluster = "{cluster}";
         node = "{node}";
-        key_file = "{dir}/etc/cluster.key";
+{site}        key_file = "{dir}/etc/cluster.key";
         profile = "{profile}";
         nodes = (
 {nodes}
@@ -138,6 +138,7 @@ def values(cluster, node):
     tls, verifying = ("true", '    replication_ca_file = "%s/etc/ca.pem";\n' % host.dir) if cluster.authority else ("false", "")
     return {"cluster": "shop", "node": node.name, "dir": host.dir, "log_level": cluster.log_level, "profile": cluster.profile,
             "nodes": node_list(cluster, node.lists), "vip": cluster.vip, "address": host.address, "user": AGENT_USER,
+            "site": node.site.settings() if node.site and cluster.sites_told else "",
             "vip_more": vip_more(cluster), "vipd_addresses": vipd_addresses(cluster),
             "replication": "" if cluster.kind == "galera" else REPLICATION.format(user=server.REPLICATION_USER, dir=host.dir, tls=tls),
             "database_extra": verifying + cluster.database_extra, "agent_extra": cluster.agent_extra,

@@ -121,7 +121,7 @@ def stranger(cluster, key, name="shop"):
     host.file("etc/cluster.key", key, uid, 0o600)
     path = host.file("etc/arbiter.conf", settings.ARBITER_CONF.format(
         cluster=name, node=node, dir=host.dir, address=bracketed(host.address), log_level="info", profile="lan",
-        nodes=settings.node_list(cluster, as_arbiter=node)))
+        site="", nodes=settings.node_list(cluster, as_arbiter=node)))
     host.service("arbiter", [run.program("mha4rdb-arbiter"), "-c", path], uid)
     host.start("arbiter")
 
