@@ -118,6 +118,24 @@ static void test_several_addresses(void)
     good[11] = vip;
 }
 
+static void test_a_site(void)
+{
+    struct agent_settings settings;
+    struct error err = {0};
+
+    CU_ASSERT_EQUAL(read_with(13, "site = \"\";", &settings, &err), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(settings.group.site.name, "");
+    CU_ASSERT_EQUAL(read_with(13, "site = \"eu-west-1a\";", &settings, &err), ERR_OK);
+    CU_ASSERT_STRING_EQUAL(settings.group.site.name, "eu-west-1a");
+    CU_ASSERT_FALSE(settings.group.site.distant);
+    CU_ASSERT_EQUAL(read_with(13, "distant = true; site = \"south\";", &settings, &err), ERR_OK);
+    CU_ASSERT_TRUE(settings.group.site.distant);
+    CU_ASSERT_EQUAL(read_with(13, "distant = true;", &settings, &err), ERR_INVALID);
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "name it with site ="));
+    CU_ASSERT_EQUAL(read_with(13, "site = \"room 1\";", &settings, &err), ERR_INVALID);
+    CU_ASSERT_PTR_NOT_NULL(strstr(err.text, "room 1"));
+}
+
 /* What may stand there beside: `line` in the place of the timeout's. */
 static void test_choices(void)
 {
@@ -485,6 +503,7 @@ int main(void)
     CU_add_test(suite, "a good file", test_good_file);
     CU_add_test(suite, "several addresses", test_several_addresses);
     CU_add_test(suite, "typed by hand", test_typed_by_hand);
+    CU_add_test(suite, "a site", test_a_site);
     CU_add_test(suite, "choices", test_choices);
     CU_add_test(suite, "what members compare", test_what_members_compare);
     CU_add_test(suite, "what a host inherits", test_a_joining_host_has_room_for_all_it_inherits);

@@ -36,6 +36,9 @@ static void random_command(const struct cluster_state *state, struct cluster_com
     if (rand() % 2)
         command->settings = (struct dynamic_change){.unset = command->settings.to.set};
     snprintf(command->priority.name, sizeof command->priority.name, "db%d", rand() % 30);
+    snprintf(command->placement.name, sizeof command->placement.name, "db%d", rand() % 30);
+    if (rand() % 3)
+        command->placement.site = (struct site){"east", rand() % 2};
     command->priority.value = (unsigned)rand() % 4;
     command->doubt =
         (struct doubt){.node = b, .only_copy = rand() % 2, .epoch = (uint64_t)rand() % 9, .reason = "filter"};
