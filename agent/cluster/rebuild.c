@@ -31,6 +31,7 @@
 #define RECEIVER_FAILS_US 5000000u
 /* The lag limit for a donor replica. */
 #define DONOR_LAG_MS 10000u
+#define DONOR_TIERS 6
 /* Drained for a removal that does not come. */
 #define DRAINED_US 120000000u
 
@@ -132,26 +133,39 @@ static bool donor_may_lack_rows(const struct policy_input *input)
                      (donor->id != input->state->primary.node && policy_doubt(input, donor)));
 }
 
-/* "a replica when there is one": the primary has enough to do. NULL: there is none now. */
+/* The lower the better: the own site first, a far one last; within each a replica, as the primary has enough to do. */
+static unsigned donor_tier(const struct policy_input *input, const struct policy_node *node)
+{
+    const struct site *here = policy_site(input, input->self), *there = policy_site(input, node);
+    unsigned distance = site_is_shared(here, there) ? 0 : site_is_far(here, there) ? 2 : 1;
+
+    return 2 * distance + (node->id == input->state->primary.node);
+}
+
+/* A node that cannot donate does not say so beforehand, so each failure moves on to the next tier, and from the last to
+ * the first. NULL: there is none now. */
 static const struct policy_node *choose_donor(const struct policy_input *input,
                                               const struct cluster_exclusion *exclusion)
 {
-    const struct policy_node *best = policy_find_node(input, input->state->primary.node);
+    const struct policy_node *primary = policy_find_node(input, input->state->primary.node);
+    const struct policy_node *tiers[DONOR_TIERS] = {0};
+    unsigned count = 0;
 
     if (exclusion->donor) {
         const struct policy_node *asked = policy_find_node(input, exclusion->donor);
-        return asked && (asked == best || follows_primary(input, asked)) ? asked : NULL;
+        return asked && (asked == primary || follows_primary(input, asked)) ? asked : NULL;
     }
-    if (input->rebuild_failures % 2 == 1) /* a replica that cannot donate does not say so beforehand */
-        return best;
     for (unsigned i = 0; i < input->node_count; i++) {
         const struct policy_node *node = &input->nodes[i];
-        if (follows_primary(input, node) &&
-            (!best || best->id == input->state->primary.node ||
-             policy_fresh_db(input, node)->lag_ms < policy_fresh_db(input, best)->lag_ms))
-            best = node;
+        const struct policy_node **best = &tiers[donor_tier(input, node)];
+        if ((node == primary || follows_primary(input, node)) &&
+            (!*best || policy_fresh_db(input, node)->lag_ms < policy_fresh_db(input, *best)->lag_ms))
+            *best = node;
     }
-    return best;
+    for (unsigned i = 0; i < DONOR_TIERS; i++)
+        if (tiers[i])
+            tiers[count++] = tiers[i];
+    return count ? tiers[input->rebuild_failures % count] : NULL;
 }
 
 /* A donor sends one copy at a time. NULL: no other node is being rebuilt from it. */
