@@ -152,13 +152,16 @@ static bool awaits_positions(const struct policy_input *input, struct policy_out
     return true;
 }
 
-/* A switchover's target that is not in the sync set is promotable only once it and the members are frozen. */
+/* With sites, a node outside the sync set is given the leadership on purpose: as the primary's neighbour, or as a
+ * switchover's target. It is promotable only once it and the members are frozen in its own term. */
 static bool awaits_freezing(const struct policy_input *input, struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
     uint64_t until_us = input->raft->leader_since_us + input->settings.election_us;
+    bool meant = (state->switchover.id && state->switchover.to == input->self->id) ||
+                 (policy_in_primarys_site(input, input->self) && !policy_frozen_db(input, input->self));
 
-    if (output->promotable || !state->switchover.id || state->switchover.to != input->self->id ||
+    if (output->promotable || !meant || state->placements.count == 0 ||
         cluster_sync_find(&state->sync, input->self->id) || policy_may_lose(input) ||
         input->now_us >= until_us || !input->db || input->db->state != MHA__DB_STATE__DB_UP)
         return false;

@@ -403,6 +403,7 @@ static bool would_go_before(const struct policy_input *input, const struct polic
 {
     return policy_is_ahead(input, node) ||
            (policy_in_primarys_site(input, node) && node->id != input->state->primary.node &&
+            input->state->switchover.to != input->self->id &&
             policy_rank(input, node) > policy_rank(input, input->self) &&
             policy_has_all_of(policy_fresh_db(input, node), input->db, input->db->received));
 }
@@ -468,6 +469,7 @@ static bool could_step_in(const struct policy_input *input, const struct policy_
 {
     return !node->learner && !cluster_exclusion_find(input->state, node->id) && db->incarnation &&
            !db->filtered && !policy_disk_trouble(db) && !policy_never_promoted(input, node) &&
+           !policy_restore_trouble(input, node) && !policy_has_skipped(input, db) &&
            policy_holds_durably(input, db) && policy_has_all_of(db, input->db, input->db->received);
 }
 

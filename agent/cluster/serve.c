@@ -246,6 +246,7 @@ static void open_database(struct policy_tracker *tracker, const struct policy_in
                           struct policy_output *output)
 {
     const struct cluster_state *state = input->state;
+    const struct policy_node *awaited = policy_awaited_elsewhere(tracker, input);
     unsigned acks = state->sync.acks;
     struct acknowledgers who;
 
@@ -254,6 +255,9 @@ static void open_database(struct policy_tracker *tracker, const struct policy_in
     if (tracker->opening_fails_since_us && input->now_us < tracker->opening_failed_us + OPEN_AGAIN_US) {
         policy_set_reason(output, "enabling writes failed; trying again");
         policy_wake_at(output, tracker->opening_failed_us + OPEN_AGAIN_US);
+    } else if (awaited) {
+        policy_set_reason(output, "not enabling writes until %s, in another site, has caught up",
+                          awaited->name);
     } else if (input->raft->lease_until_us < input->now_us + input->settings.election_us / 4) {
         policy_set_reason(output, "waiting for lease renewal before enabling writes");
     } else if (input->proposal_pending)

@@ -2,6 +2,14 @@
 
 #include <stdio.h>
 
+#include "agent/cluster/doubt.h"
+#include "agent/cluster/policy_internal.h"
+
+/* Beyond an election timeout, for a replica elsewhere to follow and catch up. After a switchover its server may have to
+ * start first. */
+#define CATCH_UP_US 500000u
+#define CATCH_UP_PLANNED_US 5000000u
+
 const struct site *policy_site(const struct policy_input *input, const struct policy_node *node)
 {
     return placements_find(&input->state->placements, node ? node->name : "");
@@ -42,6 +50,46 @@ bool policy_commits_span_sites(const struct policy_input *input)
         beside += sync->members[i].node != input->state->primary.node &&
                   !site_is_apart(here, policy_site(input, policy_find_node(input, sync->members[i].node)));
     return beside < sync->acks;
+}
+
+/* 0: the last change of primary was no switchover. */
+static uint64_t switched_from(const struct cluster_state *state)
+{
+    const struct cluster_change *change =
+        &state->history[state->history_count ? state->history_count - 1 : 0];
+
+    return change->kind == MHA__CHANGE_KIND__CHANGE_SWITCHOVER ? change->from : 0;
+}
+
+static bool may_catch_up(const struct policy_input *input, const struct policy_node *node)
+{
+    const Mha__DbObservation *db = policy_fresh_db(input, node);
+
+    if (!db || node->learner || node->report->term != input->raft->term || policy_is_leaving(node) ||
+        policy_is_too_old(node) || cluster_exclusion_find(input->state, node->id) ||
+        policy_doubt(input, node) || policy_restore_trouble(input, node))
+        return false;
+    if (db->state != MHA__DB_STATE__DB_UP)
+        return input->settings.kind->closes_by_stopping && node->id == switched_from(input->state);
+    return !db->filtered && !db->applier_failed && !policy_disk_trouble(db) && !policy_cannot_go_on(db) &&
+           (db->source_epoch == input->state->primary.epoch ||
+            policy_has_all_of(input->db, db, db->received));
+}
+
+const struct policy_node *policy_awaited_elsewhere(const struct policy_tracker *tracker,
+                                                   const struct policy_input *input)
+{
+    uint64_t until_us = tracker->closed_us + input->settings.election_us +
+                        (switched_from(input->state) ? CATCH_UP_PLANNED_US : CATCH_UP_US);
+
+    if (tracker->open_us || !tracker->closed_us || input->now_us >= until_us ||
+        input->settings.durability_available || policy_commits_span_sites(input))
+        return NULL;
+    for (unsigned i = 0; i < input->node_count; i++)
+        if (policy_separation(input, &input->nodes[i]) == SEPARATION_OTHER_SITE &&
+            may_catch_up(input, &input->nodes[i]))
+            return &input->nodes[i];
+    return NULL;
 }
 
 static bool find_outdated(const struct policy_input *input, struct placement *out)

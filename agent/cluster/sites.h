@@ -25,6 +25,11 @@ bool policy_in_primarys_site(const struct policy_input *input, const struct poli
 /* By the committed rule, every acknowledged commit is in two sites: fewer than k members are beside the primary. */
 bool policy_commits_span_sites(const struct policy_input *input);
 
+/* On a primary that has not been open yet, and whose commits would be in one site: a replica elsewhere that is about to
+ * join the sync set. The opening waits for it, for a limited time. NULL: none. */
+const struct policy_node *policy_awaited_elsewhere(const struct policy_tracker *tracker,
+                                                   const struct policy_input *input);
+
 /* On the leader, after all else: proposes a site that a member tells and the state lacks, or drops a former member's. */
 void policy_record_sites(const struct policy_input *input, struct policy_output *output);
 

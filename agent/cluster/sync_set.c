@@ -23,7 +23,8 @@
  * never promoted is a member only while no other replica is, even if k must be lower for that.
  *
  * Sites come before priorities: in the same way, the primary's neighbour is a member only while no replica of
- * another site is. Any k acknowledgements then put a commit in two sites.
+ * another site is. Any k acknowledgements then put a commit in two sites. A new primary takes these steps before it
+ * opens, if that is soon (sites.h).
  *
  * A replica that the server counts syncs each event that it receives (MySQL): so one that lags behind while
  * nothing waits for it stands by until it has caught up. So does one that its source has not let connect.
@@ -96,6 +97,11 @@ static bool delays_less(const struct policy_input *input, const struct policy_no
            policy_separation(input, other) <= policy_separation(input, node);
 }
 
+static bool is_due(const struct policy_input *input, const struct policy_member *member)
+{
+    return member->trouble_since_us && input->now_us >= member->due_us;
+}
+
 /* A replica of a lower class is a member, and is not due to be dropped. */
 static bool has_better_member(const struct policy_tracker *tracker, const struct policy_input *input,
                               const struct policy_node *node)
@@ -103,7 +109,7 @@ static bool has_better_member(const struct policy_tracker *tracker, const struct
     for (unsigned i = 0; i < tracker->node_count; i++) {
         const struct policy_member *member = &tracker->nodes[i];
         if (class_of(input, policy_find_node(input, member->id)) < class_of(input, node) &&
-            (!member->trouble_since_us || input->now_us < member->due_us))
+            !is_due(input, member))
             return true;
     }
     return false;
@@ -118,8 +124,18 @@ static bool is_outranked(const struct policy_input *input, const struct policy_n
     return policy_priority(input, other) > policy_priority(input, node) && !delays_less(input, other, node);
 }
 
-/* The next node to join: one that is near, preferably not the last that failed, nor one that would have
- * much to apply before it could take over; of those, the one with the highest priority. NULL: nobody. */
+/* Preferably not the last that failed, nor one that would have much to apply before it could take over; of those, the
+ * one with the highest priority. A failure to raise k is no reason to give up the second site at the same k. */
+static bool joins_before(const struct policy_tracker *tracker, const struct policy_input *input,
+                         const struct policy_node *node, const struct policy_node *other)
+{
+    if (input->state->sync.acks > 0 && policy_separation(input, node) != policy_separation(input, other))
+        return policy_separation(input, node) < policy_separation(input, other);
+    return other->id == tracker->failed_node || delays_less(input, other, node) ||
+           (node->id != tracker->failed_node && is_outranked(input, other, node));
+}
+
+/* Of those that are near. NULL: nobody. */
 static const struct policy_node *next_to_join(const struct policy_tracker *tracker,
                                               const struct policy_input *input)
 {
@@ -130,8 +146,7 @@ static const struct policy_node *next_to_join(const struct policy_tracker *track
         if (!policy_is_near(tracker, input, node) || has_better_member(tracker, input, node) ||
             policy_separation(input, node) == SEPARATION_FAR)
             continue;
-        if (!next || next->id == tracker->failed_node || delays_less(input, next, node) ||
-            (node->id != tracker->failed_node && is_outranked(input, next, node)))
+        if (!next || joins_before(tracker, input, node, next))
             next = node;
     }
     return next;
@@ -498,7 +513,7 @@ static const struct policy_node *wanted_standby(const struct policy_tracker *tra
     for (unsigned i = 0; i < input->node_count && tracker->node_count == 1; i++)
         if (policy_is_near(tracker, input, &input->nodes[i]) &&
             (is_recent(input, nearness_of(tracker, input->nodes[i].id).applied_us) ||
-             policy_never_promoted(input, member) ||
+             policy_never_promoted(input, member) || is_due(input, &tracker->nodes[0]) ||
              class_of(input, &input->nodes[i]) < class_of(input, member)) &&
             policy_separation(input, &input->nodes[i]) != SEPARATION_FAR &&
             is_outdone(input, tracker->nodes[0].id, input->nodes[i].id))
@@ -513,11 +528,25 @@ static const char *why_second_choice(const struct policy_tracker *tracker, const
     bool has_better = has_better_member(tracker, input, node);
 
     if (policy_separation(input, node) == SEPARATION_FAR)
-        return has_better || input->now_us > tracker->open_us + FAR_MEMBERS_US ? "its site is distant" : NULL;
+        return has_better || (tracker->open_us && input->now_us > tracker->open_us + FAR_MEMBERS_US)
+                   ? "its site is distant"
+                   : NULL;
     if (!has_better)
         return NULL;
     return policy_never_promoted(input, node) ? "its priority is \"never\""
                                               : "a replica in another site has joined";
+}
+
+/* Then k goes down before any neighbour leaves. The other way round, commits would be in two sites, and in one again
+ * once k is lower. */
+static bool too_few_elsewhere(const struct policy_tracker *tracker, const struct policy_input *input)
+{
+    unsigned elsewhere = 0;
+
+    for (unsigned i = 0; i < tracker->node_count; i++)
+        elsewhere +=
+            policy_separation(input, policy_find_node(input, tracker->nodes[i].id)) == SEPARATION_OTHER_SITE;
+    return elsewhere > 0 && elsewhere < input->state->sync.acks;
 }
 
 /* A member leaves once one of a lower class has joined. true: that is the step now. */
@@ -532,7 +561,7 @@ static bool drop_second_choice(struct policy_tracker *tracker, const struct poli
 
         if (!why)
             continue;
-        if (tracker->node_count > input->state->sync.acks)
+        if (tracker->node_count > input->state->sync.acks && !too_few_elsewhere(tracker, input))
             drop_member(tracker, input, output, node->id, why);
         else
             replace_or_lower_acks(tracker, input, output, node->id, why);
@@ -566,7 +595,7 @@ static void keep_members(struct policy_tracker *tracker, const struct policy_inp
         return;
     if (tracker->change == RULE_CHANGE_DROP)
         policy_end_change(tracker); /* it has come back in time */
-    if (raise_acks(tracker, input, output))
+    if (input->db->open && raise_acks(tracker, input, output))
         return;
     policy_acknowledgers(tracker, input, &who);
     if (!policy_rule_is(input, output, sync->acks, &who))
@@ -636,7 +665,8 @@ void policy_keep_sync_set(struct policy_tracker *tracker, const struct policy_in
     }
     /* While a change of the set is in the log it may count already: the rule in the server may not be
      * weakened, nor may what was observed during an operation on it count. */
-    if (!input->db->open || input->state->switchover.id || input->proposal_pending || input->db_busy)
+    if ((!input->db->open && !policy_awaited_elsewhere(tracker, input)) || input->state->switchover.id ||
+        input->proposal_pending || input->db_busy)
         return;
     if (input->settings.durability_available && (sync->acks > 0 || input->db->acks > 0)) {
         wait_for_nobody(input, output);
